@@ -73,7 +73,7 @@ test-hosts: ## four Debian hosts under systemd, from getting started to power lo
 	$(SHIPPED) $(GO) test ./testenv/hosts -run '^TestScenarios$$' -count=1 -timeout 3h -v -hosts -only '$(value ONLY)'
 
 upgrade: ## upgrade each released version to this one under load, with failovers on the way
-	@$(TESTS) long TestAReleasedInstallationIsUpgradedUnderLoad
+	@$(TESTS) long TestEarlierReleaseIsUpgradedUnderLoad
 
 cover: LAYERS = test test-all test-long test-hosts
 cover: ## coverage of the product by LAYERS=targets, the built program included; lists the functions that never ran

@@ -66,7 +66,7 @@ func metrics(t *testing.T) (names []string) {
 	return names
 }
 
-func TestAlertsSpeakOfWhatThereIs(t *testing.T) {
+func TestAlertRulesUseOnlyExistingMetrics(t *testing.T) {
 	var rules []string
 	for _, r := range topology.Rules {
 		rules = append(rules, string(r.Name))
@@ -92,8 +92,8 @@ func TestAlertsSpeakOfWhatThereIs(t *testing.T) {
 	}
 }
 
-// TestAlertsLeadToTheManual follows the annotation of each to its heading.
-func TestAlertsLeadToTheManual(t *testing.T) {
+// TestAlertRulesLinkToHeadingsOfTheManual follows the annotation of each to its heading.
+func TestAlertRulesLinkToHeadingsOfTheManual(t *testing.T) {
 	for _, rule := range alerts(t) {
 		page, anchor, _ := strings.Cut(rule.Annotations["manual"], "#")
 		require.True(t, strings.HasPrefix(page, "docs/"), "%s has no page of the manual", rule.Alert)
@@ -184,8 +184,8 @@ func (w *world) series(with map[string]string) string {
 	return out.String()
 }
 
-// TestAlertsFireWhenTheyShould has Prometheus evaluate the rules over what the watchers really say.
-func TestAlertsFireWhenTheyShould(t *testing.T) {
+// TestAlertRulesFireOnRealWatcherMetrics has Prometheus evaluate the rules over what the watchers really say.
+func TestAlertRulesFireOnRealWatcherMetrics(t *testing.T) {
 	dead := func(w *world) {
 		views := apitest.LostViews("shop", "db1", "db2")
 		w.leader.See("shop", views...)

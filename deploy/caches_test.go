@@ -50,7 +50,7 @@ func servePHP(t *testing.T, dir string, settings ...string) (get func() string) 
 	return get
 }
 
-func TestTheNextRequestOfPHPHasTheNewMaster(t *testing.T) {
+func TestPHPSeesTheNewMasterOnItsNextRequest(t *testing.T) {
 	for name, settings := range map[string][]string{
 		"with OPcache's defaults": nil,
 		"without a look at times": {"-d", "opcache.validate_timestamps=0"},
@@ -72,7 +72,7 @@ func TestTheNextRequestOfPHPHasTheNewMaster(t *testing.T) {
 }
 
 // Python takes a module's cached bytecode while the source has the same size, and the same time in whole seconds.
-func TestPythonSeesTwoChangesInOneSecond(t *testing.T) {
+func TestPythonReloadsAConfigChangedTwiceInOneSecond(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("needs Python")

@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// TestUserDataWritesGoodConfigurations reads what each file for cloud-init writes, as the services will, and its commands as a shell.
-func TestUserDataWritesGoodConfigurations(t *testing.T) {
+// TestCloudInitFilesWriteValidConfigs reads what each file for cloud-init writes, as the services will, and its commands as a shell.
+func TestCloudInitFilesWriteValidConfigs(t *testing.T) {
 	load := map[string]func(path string) error{
 		"/etc/failoverd/watcher.yaml":           func(path string) error { _, err := config.Load(path); return err },
 		"/etc/failoverd/dump.yaml":              func(path string) error { _, err := config.LoadDump(path); return err },
@@ -56,7 +56,7 @@ func TestUserDataWritesGoodConfigurations(t *testing.T) {
 	assert.Equal(t, len(load), seen)
 }
 
-func TestUserDataFitsTheSchema(t *testing.T) {
+func TestCloudInitFilesMatchTheSchema(t *testing.T) {
 	if testing.Short() {
 		t.Skip("downloads cloud-init")
 	}

@@ -38,13 +38,13 @@ func read(t *testing.T, name string) string {
 	return string(text)
 }
 
-func TestWatcherExampleIsGood(t *testing.T) {
+func TestExampleWatcherConfigIsValid(t *testing.T) {
 	c, err := config.Load("watcher.yaml")
 	require.NoError(t, err)
 	assert.Len(t, c.Watchers, 3)
 }
 
-func TestDumpExampleIsGood(t *testing.T) {
+func TestExampleDumpConfigIsValid(t *testing.T) {
 	c, err := config.LoadDump("dump.yaml")
 	require.NoError(t, err)
 	assert.Equal(t, config.DefaultEvery, c.Every, "what the example says is the default")
@@ -91,7 +91,7 @@ func loads(t *testing.T, unit string, s config.Secret) {
 	assert.Contains(t, unit, "\nLoadCredential="+s.Credential+":/etc/failoverd/secrets/"+s.Credential+"\n")
 }
 
-func TestUnitGivesEveryCredentialThatTheWatcherReads(t *testing.T) {
+func TestSystemdUnitLoadsEveryWatcherCredential(t *testing.T) {
 	c, err := config.Load("watcher.yaml")
 	require.NoError(t, err)
 	unit := read(t, "failoverd-watcher.service")
@@ -103,9 +103,9 @@ func TestUnitGivesEveryCredentialThatTheWatcherReads(t *testing.T) {
 	assert.Equal(t, "/var/lib", filepath.Dir(c.Data))
 }
 
-// TestWatcherThatEndsItselfIsStartedAnew holds the unit against the bounds in the program: the process ends by its
+// TestSystemdUnitRestartsAWatcherAfterAWatchdogExit holds the unit against the bounds in the program: the process ends by its
 // own decision first, by systemd's only when it can no longer take one.
-func TestWatcherThatEndsItselfIsStartedAnew(t *testing.T) {
+func TestSystemdUnitRestartsAWatcherAfterAWatchdogExit(t *testing.T) {
 	unit := read(t, "failoverd-watcher.service")
 	for _, line := range []string{"Type=notify", "NotifyAccess=main", "Restart=always", "StartLimitIntervalSec=0"} {
 		assert.Contains(t, unit, "\n"+line+"\n")
@@ -117,7 +117,7 @@ func TestWatcherThatEndsItselfIsStartedAnew(t *testing.T) {
 	assert.GreaterOrEqual(t, watchdog, 2*cluster.DefaultTiming().Hopeless)
 }
 
-func TestProductsExampleIsGood(t *testing.T) {
+func TestExampleInventoryIsValid(t *testing.T) {
 	chains, err := inventory.Parse("products.yaml", []byte(read(t, "products.yaml")))
 	require.NoError(t, err)
 	require.Len(t, chains, 4)
@@ -132,7 +132,7 @@ func TestProductsExampleIsGood(t *testing.T) {
 	assert.Equal(t, topology.Duration(30*time.Second), chains[3].Policy.AloneAfter)
 }
 
-func TestFollowExampleRenders(t *testing.T) {
+func TestExampleFollowerConfigRendersItsTemplate(t *testing.T) {
 	cfg, err := follow.Load("follow.yaml")
 	require.NoError(t, err)
 	require.Len(t, cfg.Targets, 1)
@@ -193,9 +193,9 @@ var (
 	ownOfServers = []string{"server_id", "report_host", "bind_address"}
 )
 
-// TestServerExampleMeetsTheRequirements holds my.cnf against what doctor would
+// TestExampleMyCnfMeetsTheRequirements holds my.cnf against what doctor would
 // have one do.
-func TestServerExampleMeetsTheRequirements(t *testing.T) {
+func TestExampleMyCnfMeetsTheRequirements(t *testing.T) {
 	given := settings(t)
 	held := 0
 	for _, r := range topology.Requirements {
@@ -222,8 +222,8 @@ func TestServerExampleMeetsTheRequirements(t *testing.T) {
 	}
 }
 
-// TestServerStartsWithTheExample has a real server read every line of my.cnf.
-func TestServerStartsWithTheExample(t *testing.T) {
+// TestMySQLStartsWithTheExampleMyCnf has a real server read every line of my.cnf.
+func TestMySQLStartsWithTheExampleMyCnf(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}
@@ -259,8 +259,8 @@ func TestServerStartsWithTheExample(t *testing.T) {
 	}
 }
 
-// TestUnitsAreGood has systemd read the units, where it is.
-func TestUnitsAreGood(t *testing.T) {
+// TestSystemdAcceptsTheUnitFiles has systemd read the units, where it is.
+func TestSystemdAcceptsTheUnitFiles(t *testing.T) {
 	analyze, err := exec.LookPath("systemd-analyze")
 	if err != nil {
 		t.Skip("no systemd-analyze here")

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDashboardAsksForWhatThereIs has Prometheus' own tool parse every expression of the Grafana dashboard.
-func TestDashboardAsksForWhatThereIs(t *testing.T) {
+// TestGrafanaDashboardQueriesAreValid has Prometheus' own tool parse every expression of the Grafana dashboard.
+func TestGrafanaDashboardQueriesAreValid(t *testing.T) {
 	type place struct{ X, Y, W, H int }
 	var dashboard struct {
 		Annotations struct{ List []struct{ Expr string } }

@@ -31,9 +31,9 @@ func blocksOf(t *testing.T, page, heading string) (blocks []string) {
 	return blocks
 }
 
-// TestPrometheusTakesTheManualsConfiguration has Prometheus' own tool ask a watcher for targets, with the certificate that
+// TestPrometheusAcceptsTheDocumentedConfig has Prometheus' own tool ask a watcher for targets, with the certificate that
 // the manual names.
-func TestPrometheusTakesTheManualsConfiguration(t *testing.T) {
+func TestPrometheusAcceptsTheDocumentedConfig(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	require.NoError(t, pki.CreateCA(in("ca.crt"), in("ca.key")))

@@ -44,7 +44,7 @@ products:
       - {name: db2, host: 10.0.1.2, seat: candidate}
 `
 
-func TestEveryReleasedKeyIsKnown(t *testing.T) {
+func TestReleasedConfigKeysAreStillAccepted(t *testing.T) {
 	_, err := inventory.Parse("products.yaml", []byte(everyInventoryKey))
 	require.NoError(t, err)
 	known := map[string]bool{}

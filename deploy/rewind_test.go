@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOnlyARewindThatWasKilledHoldsUpMySQL runs what mysqld-rewind.conf runs before each start, and after it.
-func TestOnlyARewindThatWasKilledHoldsUpMySQL(t *testing.T) {
+// TestRewindDropInBlocksMySQLStartOnlyAfterAKilledRewind runs what mysqld-rewind.conf runs before each start, and after it.
+func TestRewindDropInBlocksMySQLStartOnlyAfterAKilledRewind(t *testing.T) {
 	for name, c := range map[string]struct {
 		program        string // empty: it is not installed
 		env            string

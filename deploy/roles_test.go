@@ -53,7 +53,7 @@ func findTools(t *testing.T, name string, packages ...string) testenv.Tools {
 	return tools
 }
 
-func TestAnsibleTakesTheRole(t *testing.T) {
+func TestAnsibleAcceptsTheRole(t *testing.T) {
 	tools := findTools(t, "ansible", "ansible-core")
 	program, err := tools.Path("ansible-playbook")
 	require.NoError(t, err)
@@ -65,15 +65,15 @@ func TestAnsibleTakesTheRole(t *testing.T) {
 	}
 }
 
-func TestPuppetTakesTheModule(t *testing.T) {
+func TestPuppetAcceptsTheModule(t *testing.T) {
 	tools := findTools(t, "puppet", "puppet-agent")
 	program, err := tools.Path("puppet")
 	require.NoError(t, err)
 	interpreted(t, tools, "ruby", program, "parser", "validate", "puppet/failoverd/manifests", "puppet/failoverd/examples")
 }
 
-// TestTheRolesConfigurationsAreGood reads what the example of an inventory makes of the variables.
-func TestTheRolesConfigurationsAreGood(t *testing.T) {
+// TestAnsibleRoleRendersValidConfigs reads what the example of an inventory makes of the variables.
+func TestAnsibleRoleRendersValidConfigs(t *testing.T) {
 	var hosts map[string]struct{ Vars map[string]any }
 	require.NoError(t, yaml.Unmarshal([]byte(read(t, "ansible/hosts.yml")), &hosts))
 	dir := t.TempDir()
@@ -92,8 +92,8 @@ func TestTheRolesConfigurationsAreGood(t *testing.T) {
 	}
 }
 
-// TestANewServerGetsItsAccountsOnce runs what the drop-in has systemd run.
-func TestANewServerGetsItsAccountsOnce(t *testing.T) {
+// TestSystemdDropInCreatesAccountsOnlyOnce runs what the drop-in has systemd run.
+func TestSystemdDropInCreatesAccountsOnlyOnce(t *testing.T) {
 	script := settingOfUnit.FindStringSubmatch(read(t, "mysqld-accounts.conf"))
 	require.Len(t, script, 4)
 	assert.NotContains(t, script[3], "$", "systemd would replace it")
@@ -125,8 +125,8 @@ func TestANewServerGetsItsAccountsOnce(t *testing.T) {
 	assert.Equal(t, "CREATE USER", string(text))
 }
 
-// TestTheRoleHasTheFilesThatItCopies: Ansible's own syntax check does not look for them.
-func TestTheRoleHasTheFilesThatItCopies(t *testing.T) {
+// TestAnsibleRoleContainsTheFilesItCopies: Ansible's own syntax check does not look for them.
+func TestAnsibleRoleContainsTheFilesItCopies(t *testing.T) {
 	tasks := read(t, "ansible/roles/failoverd/tasks/database.yml")
 	copied := regexp.MustCompile(`(?:file|src): ([a-z-]+\.conf)`).FindAllStringSubmatch(tasks, -1)
 	require.Len(t, copied, 3)

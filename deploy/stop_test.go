@@ -100,7 +100,7 @@ func (d dropIn) run(setting string, pid int) error {
 	return nil
 }
 
-func TestAStopHandsOverFirstAndClosesTheServerWhateverComesOfIt(t *testing.T) {
+func TestMySQLStopHookHandsOverThenAlwaysSetsReadOnly(t *testing.T) {
 	const handsOver, pid = `echo "$2" >>"$CALLS"`, 1 << 30 // no process has that number
 	for name, c := range map[string]struct {
 		program, env string
@@ -127,7 +127,7 @@ func TestAStopHandsOverFirstAndClosesTheServerWhateverComesOfIt(t *testing.T) {
 	}
 }
 
-func TestAServerThatCannotBeClosedIsKilled(t *testing.T) {
+func TestMySQLStopHookKillsAServerThatStaysWritable(t *testing.T) {
 	for name, c := range map[string]struct {
 		mysql  string
 		killed bool
@@ -151,8 +151,8 @@ func TestAServerThatCannotBeClosedIsKilled(t *testing.T) {
 	}
 }
 
-// TestACleanStopAcknowledgesNothingThatWaits cuts a master off from its only acker and stops it as systemd does.
-func TestACleanStopAcknowledgesNothingThatWaits(t *testing.T) {
+// TestMySQLStopConfirmsNoCommitThatAwaitsAnAck cuts a master off from its only acker and stops it as systemd does.
+func TestMySQLStopConfirmsNoCommitThatAwaitsAnAck(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}

@@ -80,7 +80,7 @@ func parse(t *testing.T, cmd *exec.Cmd, args ...string) (content map[string]any)
 
 type m = map[string]any
 
-func TestThePHPTemplate(t *testing.T) {
+func TestPHPTemplateRendersWriterAndReaders(t *testing.T) {
 	for _, c := range []struct {
 		readers []string
 		want    []any
@@ -94,7 +94,7 @@ func TestThePHPTemplate(t *testing.T) {
 	}
 }
 
-func TestTheRailsTemplate(t *testing.T) {
+func TestRailsTemplateRendersWriterAndReader(t *testing.T) {
 	for _, c := range []struct {
 		readers []string
 		host    string
@@ -138,7 +138,7 @@ func unpackedRoot(path string) (root string, unpacked bool) {
 	return filepath.Dir(filepath.Dir(filepath.Dir(path))), true
 }
 
-func TestTheDjangoTemplate(t *testing.T) {
+func TestDjangoTemplateRendersWriterAndReaders(t *testing.T) {
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("needs Python")
@@ -156,7 +156,7 @@ func TestTheDjangoTemplate(t *testing.T) {
 	}
 }
 
-func TestTheTemplateOfVariables(t *testing.T) {
+func TestEnvTemplateRendersWriterAndReaders(t *testing.T) {
 	assert.Equal(t, "SHOP_DB_HOST=db_1.example.net\nSHOP_DB_PORT=3306\nSHOP_DB_READERS=[fd00::2]:3307,10.0.0.3:3307\n",
 		read(t, render(t, "shop.env.tmpl", "db_1.example.net", "fd00::2", "10.0.0.3")))
 	path := render(t, "shop.env.tmpl", "fd00::1")
@@ -166,8 +166,8 @@ func TestTheTemplateOfVariables(t *testing.T) {
 	assert.Equal(t, "fd00::1 3306 <>\n", string(out))
 }
 
-// TestTheHAProxyTemplate has addresses alone: a name would be looked up.
-func TestTheHAProxyTemplate(t *testing.T) {
+// TestHAProxyTemplateRendersServerAddresses has addresses alone: a name would be looked up.
+func TestHAProxyTemplateRendersServerAddresses(t *testing.T) {
 	main := filepath.Join(t.TempDir(), "haproxy.cfg")
 	require.NoError(t, os.WriteFile(main, []byte(`
 global
@@ -187,7 +187,7 @@ frontend shop
 	}
 }
 
-func TestTheMySQLRouterTemplate(t *testing.T) {
+func TestMySQLRouterTemplateRendersRoutes(t *testing.T) {
 	with := read(t, render(t, "shop.mysqlrouter.conf.tmpl", "db_1.example.net", "fd00::2", "10.0.0.3"))
 	assert.Contains(t, with, "\nrouting_strategy = first-available\ndestinations = db_1.example.net:3306\n")
 	assert.Contains(t, with, "\nrouting_strategy = round-robin\ndestinations = [fd00::2]:3307,10.0.0.3:3307\n")

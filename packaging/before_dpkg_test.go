@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestOnlyThePackagesOwnMysqldGetsOtherOptions runs the hook of dpkg in a directory that stands for the machine.
-func TestOnlyThePackagesOwnMysqldGetsOtherOptions(t *testing.T) {
+// TestDpkgHookChangesOptionsOnlyForThePackagedMysqld runs the hook of dpkg in a directory that stands for the machine.
+func TestDpkgHookChangesOptionsOnlyForThePackagedMysqld(t *testing.T) {
 	hook, err := os.ReadFile("deb/before-dpkg")
 	require.NoError(t, err)
 	const closed, later = "super_read_only = ON", `test -e "$FILE" || echo --max_connections=9`

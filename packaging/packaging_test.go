@@ -51,7 +51,7 @@ func one(t *testing.T, pattern string) string {
 	return found[0]
 }
 
-func TestPackages(t *testing.T) {
+func TestReleasePackagesBuildWithTheExpectedContents(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the packages")
 	}

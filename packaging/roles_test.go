@@ -97,7 +97,7 @@ func withoutGuard(t *testing.T, d debian, apply string) {
 	assert.FileExists(t, d.dir+"/etc/my.cnf.d/zz-failoverd.cnf")
 }
 
-func TestAnsibleAndPuppetInACleanRoot(t *testing.T) {
+func TestAnsibleAndPuppetInstallInACleanRoot(t *testing.T) {
 	testenv.Long(t)
 	require.Zero(t, os.Geteuid(), "only root can install packages, even in a directory")
 	d := newDebian(t, "ansible-core", "python3-cffi-backend", "python3-apt", "puppet-agent")

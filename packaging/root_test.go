@@ -135,7 +135,7 @@ install -d -o failoverd -m 700 $CREDENTIALS_DIRECTORY; install -o failoverd -m 4
 as_service() { setpriv --reuid failoverd --regid failoverd --clear-groups -- "$@"; }
 `
 
-func TestInACleanRoot(t *testing.T) {
+func TestDebianPackageInstallsInACleanRoot(t *testing.T) {
 	testenv.Long(t)
 	require.Zero(t, os.Geteuid(), "only root can install packages, even in a directory")
 	d := newDebian(t, "systemd-sysv", "dbus")

@@ -97,7 +97,7 @@ func TestCommitWaitsForTheFrozenCandidate(t *testing.T) {
 	require.NoError(t, <-committed)
 }
 
-func TestStopAndStartGoOnReplicating(t *testing.T) {
+func TestReplicationResumesAfterAServerRestart(t *testing.T) {
 	c, ctx := newChain(t, Options{Relaxed: true}), testContext(t)
 	slave := c.Server("db3")
 	require.NoError(t, slave.Restart(ctx))
@@ -114,7 +114,7 @@ func TestBareServersAreStandalone(t *testing.T) {
 	assert.Zero(t, channels)
 }
 
-func TestServerRestartsByItsOwnWish(t *testing.T) {
+func TestServerComesBackAfterARestartStatement(t *testing.T) {
 	c, ctx := newChain(t, Options{Relaxed: true, Bare: true,
 		Servers: []ServerSpec{{Name: "only", Zone: "a", Seat: Master}}}), testContext(t)
 	s := c.At(Master)

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestABrowserIsFoundOrUnpacked(t *testing.T) {
+func TestBrowserIsFoundOrDownloaded(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it may download a browser")
 	}

@@ -39,7 +39,7 @@ func appOn(t *testing.T, c *Chain, server string) *sql.DB {
 	return app
 }
 
-func TestViewerCanBeCutResetAndDelayed(t *testing.T) {
+func TestClientLinkCanBeCutResetAndDelayed(t *testing.T) {
 	for _, network := range []Network{Loopback, Proxied} {
 		t.Run(string("network "+network), func(t *testing.T) {
 			c := newChain(t, Options{Relaxed: true, Network: network, Bare: true, Servers: DefaultServers()[:2]})
@@ -80,7 +80,7 @@ func TestLoopbackLinksBetweenServersCannotBeCut(t *testing.T) {
 	require.ErrorIs(t, c.Cut("db1", "db2"), ErrNotCuttable)
 }
 
-func TestStalledConnectionGoesOnAfterHeal(t *testing.T) {
+func TestStalledConnectionResumesAfterThePartitionHeals(t *testing.T) {
 	c, ctx := newChain(t, Options{Relaxed: true, Bare: true, Servers: DefaultServers()[:1]}), testContext(t)
 	db, err := c.Open("w1", "db1", Accounts.Probe, "")
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestDiskCanBeFullAndStandStill(t *testing.T) {
+func TestSimulatedDiskCanBeFilledAndFrozen(t *testing.T) {
 	if err := DisksWork(); err != nil {
 		t.Skip(err)
 	}
@@ -43,7 +43,7 @@ func TestDiskCanBeFullAndStandStill(t *testing.T) {
 	require.NoError(t, d.Thaw())
 }
 
-func TestServerOnADisk(t *testing.T) {
+func TestMySQLRunsOnASimulatedDisk(t *testing.T) {
 	if err := DisksWork(); err != nil {
 		t.Skip(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSupportedVersions(t *testing.T) {
+func TestMySQLVersionCheckAcceptsOnlySupportedVersions(t *testing.T) {
 	for printed, want := range map[string]string{
 		"mysqld  Ver 9.7.4-2 for Linux on x86_64 ((Debian))":                 "9.7.4-2",
 		"mysqld  Ver 8.0.26 for Linux on x86_64 (MySQL Community)":           "8.0.26",
@@ -23,7 +23,7 @@ func TestSupportedVersions(t *testing.T) {
 	}
 }
 
-func TestStatementsFollowTheVersion(t *testing.T) {
+func TestStatementsUseTheSyntaxOfTheMySQLVersion(t *testing.T) {
 	const statement = "RESET BINARY LOGS AND GTIDS"
 	for version, want := range map[string]string{
 		"8.0.33": "RESET MASTER", "8.1.0": "RESET MASTER", "8.2.0": statement, "8.4.2": statement, "9.7.4-2": statement, "26.4.0": statement,
@@ -32,7 +32,7 @@ func TestStatementsFollowTheVersion(t *testing.T) {
 	}
 }
 
-func TestMirrorIsReadFromSourceFiles(t *testing.T) {
+func TestPackageMirrorIsReadFromAptSources(t *testing.T) {
 	const list = `# deb http://commented.invalid/debian bookworm main
 deb-src http://sources.invalid/debian bookworm main
 deb http://other.invalid/x bookworm stable
@@ -55,13 +55,13 @@ Signed-By: /a.gpg
 	assert.Empty(t, mirrorInSources([]byte(sources), "trixie"))
 }
 
-func TestNamedServerThatIsNoneIsAnError(t *testing.T) {
+func TestFindServerRejectsABinaryThatIsNotMysqld(t *testing.T) {
 	t.Setenv("FAILOVERD_MYSQLD", "/bin/true")
 	_, err := FindServer(t.Context(), nil)
 	require.ErrorContains(t, err, "FAILOVERD_MYSQLD")
 }
 
-func TestSeriesMustBeMajorAndMinor(t *testing.T) {
+func TestMySQLSeriesMustHaveMajorAndMinorVersion(t *testing.T) {
 	t.Setenv("FAILOVERD_MYSQLD", "")
 	t.Setenv("FAILOVERD_SERIES", "8")
 	_, err := FindServer(t.Context(), nil)

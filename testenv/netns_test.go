@@ -15,7 +15,7 @@ func requireNetns(t *testing.T) {
 	}
 }
 
-func TestViewerInANamespaceCanBeCutAndReset(t *testing.T) {
+func TestClientLinkInANetworkNamespaceCanBeCutAndReset(t *testing.T) {
 	requireNetns(t)
 	c := newChain(t, Options{Relaxed: true, Network: Netns, Bare: true, Servers: DefaultServers()[:1]})
 	_, err := ask(t, c, "w1", "db1", 5*time.Second)
@@ -36,7 +36,7 @@ func TestViewerInANamespaceCanBeCutAndReset(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestNamespacesAreRemoved(t *testing.T) {
+func TestNetworkNamespacesAreCleanedUp(t *testing.T) {
 	requireNetns(t)
 	c := newChain(t, Options{Relaxed: true, Network: Netns, Bare: true, Servers: DefaultServers()[:1]})
 	name, err := c.Namespace(t.Context(), "db1")

@@ -19,7 +19,7 @@ import (
 // orphanDir, when set, makes the test binary a program that runs one server there until it is killed.
 const orphanDir = "TESTENV_ORPHAN_DIR"
 
-func TestNoServerOutlivesItsProgram(t *testing.T) {
+func TestMysqldExitsWhenItsParentProcessDies(t *testing.T) {
 	if dir := os.Getenv(orphanDir); dir != "" {
 		runUntilKilled(t, dir)
 		return
@@ -27,7 +27,7 @@ func TestNoServerOutlivesItsProgram(t *testing.T) {
 	for name, end := range map[string]syscall.Signal{"kill -9": syscall.SIGKILL, "Ctrl-C": syscall.SIGINT} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			child := exec.Command(os.Args[0], "-test.run=^TestNoServerOutlivesItsProgram$")
+			child := exec.Command(os.Args[0], "-test.run=^TestMysqldExitsWhenItsParentProcessDies$")
 			child.Env = append(os.Environ(), orphanDir+"="+dir)
 			out, err := child.StdoutPipe()
 			require.NoError(t, err)

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestCallerIsKnownWhileOtherConnectionsComeAndGo guards against a table of sockets that changes while it is read,
+// TestProxyIdentifiesTheCallerDuringConnectionChurn guards against a table of sockets that changes while it is read,
 // and, when it runs after the tests with network namespaces, against reading the table of one of those.
-func TestCallerIsKnownWhileOtherConnectionsComeAndGo(t *testing.T) {
+func TestProxyIdentifiesTheCallerDuringConnectionChurn(t *testing.T) {
 	listener, err := net.Listen("tcp4", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer listener.Close()

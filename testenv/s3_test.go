@@ -48,7 +48,7 @@ func s3Bench(t *testing.T) (*S3, func(value string) error, func() (string, error
 	return service, put, get
 }
 
-func TestS3DownRefusesAndUpKeepsTheData(t *testing.T) {
+func TestFakeS3RefusesWhileDownAndKeepsItsData(t *testing.T) {
 	service, put, get := s3Bench(t)
 	require.NoError(t, put("one"))
 	service.Down()
@@ -60,7 +60,7 @@ func TestS3DownRefusesAndUpKeepsTheData(t *testing.T) {
 	assert.Equal(t, "one", value)
 }
 
-func TestS3FailHasNoEffect(t *testing.T) {
+func TestFakeS3DoesNotApplyAFailedWrite(t *testing.T) {
 	service, put, get := s3Bench(t)
 	require.NoError(t, put("one"))
 	service.Fail(503, 1)
@@ -70,7 +70,7 @@ func TestS3FailHasNoEffect(t *testing.T) {
 	assert.Equal(t, "one", value)
 }
 
-func TestS3LoseReplyTakesEffect(t *testing.T) {
+func TestFakeS3AppliesAWriteWhoseReplyIsLost(t *testing.T) {
 	service, put, get := s3Bench(t)
 	require.NoError(t, put("one"))
 	service.LoseReply(1)
@@ -80,7 +80,7 @@ func TestS3LoseReplyTakesEffect(t *testing.T) {
 	assert.Equal(t, "two", value)
 }
 
-func TestS3DelayOutlastsTheDeadline(t *testing.T) {
+func TestFakeS3DelayMakesARequestTimeOut(t *testing.T) {
 	service, put, get := s3Bench(t)
 	service.Delay(time.Minute)
 	require.ErrorIs(t, put("one"), context.DeadlineExceeded)

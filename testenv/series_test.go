@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSeriesThatCannotBeInspectedIsKept(t *testing.T) {
+func TestCachedMySQLIsKeptWhenItCannotBeInspected(t *testing.T) {
 	cache := t.TempDir()
 	t.Setenv("FAILOVERD_CACHE", cache)
 	t.Setenv("PATH", t.TempDir()) // nothing can be fetched

@@ -19,8 +19,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// addition holds the arguments and flags of "server add".
-type addition struct {
+// addServerFlags holds the arguments and flags of "server add".
+type addServerFlags struct {
 	product string
 	server  topology.Server
 	// replace says that its data may go, whoever made it.
@@ -34,8 +34,8 @@ type addition struct {
 	copy        restoreFlags
 }
 
-// added is what "server add" prints with -o json or -o yaml.
-type added struct {
+// addServerOutput is what "server add" prints with -o json or -o yaml.
+type addServerOutput struct {
 	Product string        `json:"product"`
 	Server  string        `json:"server"`
 	Addr    string        `json:"addr"`
@@ -46,7 +46,7 @@ type added struct {
 }
 
 func (c *cli) addServerCommand() *cobra.Command {
-	a := addition{server: topology.Server{Seat: topology.Slave}}
+	a := addServerFlags{server: topology.Server{Seat: topology.Slave}}
 	var seat string
 	cmd := &cobra.Command{
 		Use:   "add PRODUCT NAME HOST[:PORT]",
@@ -66,10 +66,10 @@ changes nothing when the server is in rotation already.`,
   failoverd server add shop db5 10.0.0.25 --dry-run
   failoverd server add shop db5 10.0.0.25 --yes --snapshot newest --password-file pw`,
 		Args:              cobra.ExactArgs(3),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.product, a.server.Name, a.server.Seat = args[0], args[1], topology.Seat(seat)
-			if err := a.at(args[2]); err != nil {
+			if err := a.parseAddress(args[2]); err != nil {
 				return usageError(err)
 			}
 			err := c.addServer(cmd.Context(), a)
@@ -90,17 +90,17 @@ changes nothing when the server is in rotation already.`,
 		"a watcher's configuration `file`, with the account that repairs settings")
 	f.StringVar(&a.reason, "reason", "", "why, for the history")
 	f.BoolVar(&a.dryRun, "dry-run", false, "examine the server and show what would change")
-	yesFlag(cmd, &a.yes)
+	addYesFlag(cmd, &a.yes)
 	f.DurationVar(&a.wait, "wait", rebuildWait, "how long to wait until it is in rotation; 0 returns once it is in the inventory")
 	f.StringVar(&a.copy.id, "snapshot", "", "restore this snapshot into it, given by its `name`, the beginning of its name, or newest")
-	formatFlag(cmd, &a.output)
+	addFormatFlag(cmd, &a.output)
 	a.copy.from.flags(cmd)
 	a.copy.accountFlags(cmd)
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// at sets the server's host and port from HOST[:PORT].
-func (a *addition) at(address string) error {
+// parseAddress sets the server's host and port from HOST[:PORT].
+func (a *addServerFlags) parseAddress(address string) error {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
 		host, port = strings.Trim(address, "[]"), "3306"
@@ -113,8 +113,8 @@ func (a *addition) at(address string) error {
 	return nil
 }
 
-func (c *cli) addServer(ctx context.Context, a addition) error {
-	if err := c.mayAsk(a.yes || a.dryRun, yesOrDryRun); err != nil {
+func (c *cli) addServer(ctx context.Context, a addServerFlags) error {
+	if err := c.checkCanAsk(a.yes || a.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
 	client, err := c.client()
@@ -122,15 +122,15 @@ func (c *cli) addServer(ctx context.Context, a addition) error {
 		return err
 	}
 	began := time.Now()
-	aside := c.beside(a.output)
+	aside := c.messageCLI(a.output)
 	preview, err := aside.requestAddition(ctx, client, a, true)
 	if err != nil {
 		return err
 	}
-	done := added{Product: a.product, Server: a.server.Name, Addr: a.server.Addr(), Seat: a.server.Seat}
+	done := addServerOutput{Product: a.product, Server: a.server.Name, Addr: a.server.Addr(), Seat: a.server.Seat}
 	if !preview.Known {
 		done.Changed = true
-		if err := aside.enlist(ctx, client, a, preview); err != nil || a.dryRun {
+		if err := aside.addToInventory(ctx, client, a, preview); err != nil || a.dryRun {
 			return err
 		}
 	} else if preview.InRotation {
@@ -144,7 +144,7 @@ func (c *cli) addServer(ctx context.Context, a addition) error {
 		aside.sayf("", "%s is in the inventory. The same command without --wait 0 follows it into rotation", a.server.Name)
 		return c.encodeAdded(a, done)
 	}
-	if err := aside.awaitArrival(ctx, client, a); err != nil {
+	if err := aside.awaitInRotation(ctx, client, a); err != nil {
 		return err
 	}
 	done.Changed, done.Ms = true, time.Since(began).Milliseconds()
@@ -154,17 +154,17 @@ func (c *cli) addServer(ctx context.Context, a addition) error {
 }
 
 // encodeAdded prints the result of "server add" if -o asks for JSON or YAML.
-func (c *cli) encodeAdded(a addition, done added) error {
+func (c *cli) encodeAdded(a addServerFlags, done addServerOutput) error {
 	if a.output == asTable {
 		return nil
 	}
 	return c.encode(a.output, done)
 }
 
-// enlist shows the result of the dry run, asks for confirmation and adds the server to the inventory.
-func (c *cli) enlist(ctx context.Context, client *api.Client, a addition, preview api.AddServerReply) error {
+// addToInventory shows the result of the dry run, asks for confirmation and adds the server to the inventory.
+func (c *cli) addToInventory(ctx context.Context, client *api.Client, a addServerFlags, preview api.AddServerReply) error {
 	if preview.Refusal != nil {
-		repaired, err := c.repairNewcomer(ctx, a)
+		repaired, err := c.repairNewServer(ctx, a)
 		if err != nil {
 			return err
 		}
@@ -187,11 +187,11 @@ func (c *cli) enlist(ctx context.Context, client *api.Client, a addition, previe
 	}
 	if a.copy.id != "" {
 		restore := a.copy
-		if restore.id == newest {
+		if restore.id == newestSnapshot {
 			restore.id = ""
 		}
 		restore.into, restore.member = a.server.Addr(), true
-		if _, err := c.restoreInto(ctx, a.product, restore); err != nil {
+		if _, err := c.restoreChainServer(ctx, a.product, restore); err != nil {
 			return err
 		}
 	}
@@ -203,11 +203,11 @@ func (c *cli) enlist(ctx context.Context, client *api.Client, a addition, previe
 }
 
 // requestAddition sends the request. It retries while a plan is open or somebody else changes the inventory.
-func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addition, dryRun bool) (api.AddServerReply, error) {
+func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addServerFlags, dryRun bool) (api.AddServerReply, error) {
 	ask := api.AddServerRequest{Name: a.server.Name, Host: a.server.Host, Port: a.server.Port, Seat: a.server.Seat, Zone: a.server.Zone,
 		Promote: a.server.Promote, ReplaceData: a.replace, FromBackup: a.copy.id != "", DryRun: dryRun}
 	var reply api.AddServerReply
-	err := c.repeat(ctx, max(a.wait, time.Minute), func(line *progressLine) (again bool, err error) {
+	err := c.retryUpTo(ctx, max(a.wait, time.Minute), func(line *progressLine) (again bool, err error) {
 		reply, err = client.AddServer(ctx, a.product, ask)
 		if refused, is := errors.AsType[*api.Error](err); is && refused.Code == api.Stale && refused.Plan != 0 {
 			if state, err := client.Plan(ctx, refused.Plan, 0); err == nil && state.Open != nil {
@@ -219,7 +219,7 @@ func (c *cli) requestAddition(ctx context.Context, client *api.Client, a additio
 	return reply, err
 }
 
-func (c *cli) confirmAddition(ctx context.Context, a addition, losesData bool) error {
+func (c *cli) confirmAddition(ctx context.Context, a addServerFlags, losesData bool) error {
 	switch {
 	case a.yes:
 		return nil
@@ -229,9 +229,9 @@ func (c *cli) confirmAddition(ctx context.Context, a addition, losesData bool) e
 	return c.confirm(ctx, fmt.Sprintf("Add %s to %s?", a.server.Name, a.product))
 }
 
-// repairNewcomer repairs a new server's MySQL settings, if this machine has a watcher's configuration with the accounts.
-func (c *cli) repairNewcomer(ctx context.Context, a addition) (repaired bool, err error) {
-	credentials, err := credentialsOf(a.config)
+// repairNewServer repairs a new server's MySQL settings, if this machine has a watcher's configuration with the accounts.
+func (c *cli) repairNewServer(ctx context.Context, a addServerFlags) (repaired bool, err error) {
+	credentials, err := loadCredentials(a.config)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -247,11 +247,11 @@ func (c *cli) repairNewcomer(ctx context.Context, a addition) (repaired bool, er
 		return false, nil
 	}
 	remedies[0].Left = nil // the watchers name the rest
-	c.printRemarks(remedyRemarks(remedies))
+	c.printReportItems(remedyItems(remedies))
 	if a.dryRun {
 		return false, nil
 	}
-	if err := c.confirmUnless(ctx, a.yes, "Change "+several(fixes, "setting")+"?"); err != nil {
+	if err := c.confirmUnless(ctx, a.yes, "Change "+plural(fixes, "setting")+"?"); err != nil {
 		return false, err
 	}
 	return c.applyRemedy(ctx, remedies[0], credentials) > 0, nil

@@ -52,7 +52,7 @@ func emptyFifth(s *shell) {
 	}()
 }
 
-func TestANewServerIsCopiedAndComesIntoRotation(t *testing.T) {
+func TestServerAddClonesNewServerIntoRotation(t *testing.T) {
 	s := newShell(t)
 	emptyFifth(s)
 	code, out, errs := s.run("add-server shop db5 10.0.0.5 --zone a --dry-run")
@@ -73,13 +73,13 @@ func TestANewServerIsCopiedAndComesIntoRotation(t *testing.T) {
 	before := len(entries)
 	code, out, errs = s.run("add-server shop db5 10.0.0.5 --zone a --yes -o json")
 	require.Equal(t, exitDone, code, out+errs)
-	var done added
+	var done addServerOutput
 	require.NoError(t, json.Unmarshal([]byte(out), &done))
 	assert.False(t, done.Changed)
 	assert.Len(t, s.backend.State().History, before, "once more changes nothing")
 }
 
-func TestWhatIsNotAddedAndWhy(t *testing.T) {
+func TestServerAddExplainsEachRefusal(t *testing.T) {
 	strange := api.Finding{Server: "db5", Level: api.LevelError, Check: doctor.ForeignData, Text: "crm (12 tables), and nothing of this chain"}
 	for _, c := range []struct {
 		name, line, says string
@@ -122,7 +122,7 @@ func TestWhatIsNotAddedAndWhy(t *testing.T) {
 		s := newShell(t)
 		chain := apitest.Shop("shop")
 		chain.Servers = append(chain.Servers, topology.Server{Name: "db5", Host: "10.0.0.5", Port: 3306, Seat: topology.Slave})
-		s.backend.Must(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
+		s.backend.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 		s.backend.See("shop", withFifth(isEmpty)...)
 		s.backend.Findings, s.backend.Runs = []api.Finding{strange}, true
 		code, _, errs := s.run("add-server shop db5 10.0.0.5 --yes --wait 2s")
@@ -133,7 +133,7 @@ func TestWhatIsNotAddedAndWhy(t *testing.T) {
 	})
 }
 
-func TestAnInterruptedAdditionIsFollowedByTheSameCommand(t *testing.T) {
+func TestServerAddResumesAfterInterrupt(t *testing.T) {
 	s := newShell(t)
 	s.backend.See("shop", withFifth(isEmpty)...)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -150,7 +150,7 @@ func TestAnInterruptedAdditionIsFollowedByTheSameCommand(t *testing.T) {
 	require.Equal(t, exitDone, code, out+errs)
 }
 
-func TestTwoAdditionsAtATimeKeepEachOther(t *testing.T) {
+func TestConcurrentServerAddsKeepBothServers(t *testing.T) {
 	s := newShell(t)
 	s.backend.See("shop", withFifth(isEmpty)...)
 	codes := make(chan int, 2)

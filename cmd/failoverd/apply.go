@@ -14,15 +14,15 @@ import (
 	"github.com/failoverd/failoverd/internal/inventory"
 )
 
-// application holds the flags of "apply".
-type application struct {
+// applyFlags holds the flags of "apply".
+type applyFlags struct {
 	file                       string
 	dryRun, prune, yes, detail bool
 	output                     format
 }
 
 func (c *cli) applyCommand() *cobra.Command {
-	var a application
+	var a applyFlags
 	cmd := &cobra.Command{
 		Use:   "apply -f FILE",
 		Short: "Add and change products from a YAML inventory",
@@ -55,14 +55,14 @@ Before a server or a product is removed, failoverd switches semi-sync off there.
 	f.StringVarP(&a.file, "file", "f", "", "the inventory `file`, - for standard input")
 	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would change")
 	f.BoolVar(&a.prune, "prune", false, "forget the products that are not in the file")
-	yesFlag(cmd, &a.yes)
+	addYesFlag(cmd, &a.yes)
 	f.BoolVar(&a.detail, "detailed-exitcode", false, "exit with 2 when something changed, or would with --dry-run")
-	formatFlag(cmd, &a.output)
+	addFormatFlag(cmd, &a.output)
 	_ = cmd.MarkFlagRequired("file")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-func (c *cli) apply(ctx context.Context, a application) error {
+func (c *cli) apply(ctx context.Context, a applyFlags) error {
 	source, err := c.readInventory(ctx, a.file)
 	if err != nil {
 		return usageError(err)
@@ -71,7 +71,7 @@ func (c *cli) apply(ctx context.Context, a application) error {
 	if err != nil {
 		return usageError(err)
 	}
-	if a.prune && len(chains) == 0 && !inventory.SaysNone(source) {
+	if a.prune && len(chains) == 0 && !inventory.IsExplicitlyEmpty(source) {
 		return usagef("%s has no products, and --prune would forget all there are. If that is meant, write \"products: {}\" in it", a.file)
 	}
 	client, err := c.client()
@@ -99,7 +99,7 @@ func (c *cli) apply(ctx context.Context, a application) error {
 		c.printChange(change)
 	}
 	if change.Changed && !a.dryRun {
-		if change, err = c.applyChange(ctx, client, a, ask); err != nil {
+		if change, err = c.confirmAndApply(ctx, client, a, ask); err != nil {
 			return err
 		}
 	}
@@ -114,8 +114,9 @@ func (c *cli) apply(ctx context.Context, a application) error {
 	return nil
 }
 
-func (c *cli) applyChange(ctx context.Context, client *api.Client, a application, ask api.InventoryRequest) (api.InventoryChange, error) {
-	if err := c.mayAsk(a.yes, yesOrDryRun); err != nil {
+func (c *cli) confirmAndApply(ctx context.Context, client *api.Client, a applyFlags, ask api.InventoryRequest) (api.InventoryChange,
+	error) {
+	if err := c.checkCanAsk(a.yes, yesOrDryRun); err != nil {
 		return api.InventoryChange{}, err
 	}
 	if err := c.confirmUnless(ctx, a.yes, "Apply this?"); err != nil {
@@ -168,7 +169,7 @@ func (c *cli) printChange(change api.InventoryChange) {
 }
 
 func (c *cli) inventoryCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "inventory",
 		Short: "Print the inventory as \"apply\" takes it",
 		Args:  cobra.NoArgs,

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestTheInventoryFromBeforeAPromotionChangesNothing(t *testing.T) {
+func TestApplyOfInventoryFromBeforePromotionChangesNothing(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs, s.backend.Settles = true, true
 	_, s.in, _ = s.run("inventory")
@@ -28,7 +28,7 @@ func TestTheInventoryFromBeforeAPromotionChangesNothing(t *testing.T) {
 	assert.Contains(t, out, "applied")
 }
 
-func TestApplyNamesOnlyACommandThatIsAccepted(t *testing.T) {
+func TestApplySuggestsSwitchoverOnlyWhenItIsPossible(t *testing.T) {
 	s := newShell(t)
 	_, inventory, _ := s.run("inventory")
 	s.in = strings.NewReplacer("seat: master", "seat: candidate", "seat: candidate", "seat: master", "10.0.0.4", "10.0.9.4").Replace(inventory)
@@ -39,7 +39,7 @@ func TestApplyNamesOnlyACommandThatIsAccepted(t *testing.T) {
 	assert.NotContains(t, out, "failoverd switchover")
 }
 
-func TestAnInventoryWithThePresentSeatsReordersTheSlaves(t *testing.T) {
+func TestApplyWithCurrentSeatsReordersSlaves(t *testing.T) {
 	s := newShell(t)
 	_, present, _ := s.run("inventory")
 	const db5 = "      - {name: db5, host: 10.0.0.5, port: 3306, seat: slave}\n"

@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// awaitArrival asks the leader to admit the server until it is in rotation, and prints what it waits for.
-func (c *cli) awaitArrival(ctx context.Context, client *api.Client, a addition) error {
+// awaitInRotation asks the leader to admit the server until it is in rotation, and prints what it waits for.
+func (c *cli) awaitInRotation(ctx context.Context, client *api.Client, a addServerFlags) error {
 	w := &leaderWait{work: "the addition of " + a.server.Name, every: pollEvery, limit: a.wait,
 		hint: a.server.Name + " is in the inventory, and a leader goes on with it: the same command again follows it"}
 	var refusedSince time.Time
 	var plan uint64 // whose steps are being printed
-	var seen progress
+	var seen printedProgress
 	return c.await(ctx, w, func() (pollResult, error) {
 		if plan != 0 {
 			state, err := client.Plan(ctx, plan, 0)
@@ -38,7 +38,7 @@ func (c *cli) awaitArrival(ctx context.Context, client *api.Client, a addition) 
 			if refusedSince = cmp.Or(refusedSince, time.Now()); time.Since(refusedSince) > c.refusalTimeout() {
 				return ended, err
 			}
-			c.sayWaiting(w, err.Error())
+			c.printWaiting(w, err.Error())
 		case err != nil:
 			return pendingIfRetryable(err)
 		case now.State == api.Admitted:
@@ -46,9 +46,9 @@ func (c *cli) awaitArrival(ctx context.Context, client *api.Client, a addition) 
 		case now.State == api.AdmissionBlocked:
 			return ended, &exitError{code: exitRefused, message: now.Text, hint: now.Help}
 		case now.Plan != 0:
-			plan, seen, refusedSince, w.waitsFor = now.Plan, progress{}, time.Time{}, now.Text
+			plan, seen, refusedSince, w.waitsFor = now.Plan, printedProgress{}, time.Time{}, now.Text
 		default:
-			c.sayWaiting(w, now.Text)
+			c.printWaiting(w, now.Text)
 		}
 		return pending, nil
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyTheUnitsOwnFileIsCheckedAsTheUnit(t *testing.T) {
+func TestCheckRunsAsSystemdUnitOnlyForTheUnitsConfigFile(t *testing.T) {
 	cmd, _, err := newRootCommand(&cli{}).Find([]string{"follow"})
 	require.NoError(t, err)
 	for line, reads := range map[string]bool{
@@ -25,7 +25,7 @@ func TestOnlyTheUnitsOwnFileIsCheckedAsTheUnit(t *testing.T) {
 	assert.Equal(t, []string{"--noop=true", "--proxy=a=:1", "--proxy=b=:2"}, givenFlags(cmd))
 }
 
-func TestGuardEnvWinsOverTheEnvironmentAndNotOverFlags(t *testing.T) {
+func TestGuardEnvFileOverridesEnvironmentButNotFlags(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "guard.env")
 	text := "FAILOVERD_ENDPOINTS=127.0.0.1:1, 127.0.0.1:2\nFAILOVERD_CERT=db1.crt\nFAILOVERD_KEY=db1.key\n"
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
@@ -34,7 +34,7 @@ func TestGuardEnvWinsOverTheEnvironmentAndNotOverFlags(t *testing.T) {
 	assert.Equal(t, connection{endpoints: []string{"127.0.0.1:1", "127.0.0.1:2"}, cert: "db1.crt", key: "flag.key"}, c.connection)
 }
 
-func TestATableKeepsWhatOtherCommandsNeed(t *testing.T) {
+func TestTableNeverTruncatesIDColumns(t *testing.T) {
 	var out strings.Builder
 	id, rows := strings.Repeat("i", 70), table{whole: 1}
 	rows.row(plain(id), plain(strings.Repeat("s", 60)))

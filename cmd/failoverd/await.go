@@ -24,13 +24,13 @@ type leaderWait struct {
 	// limit counts from the start of the wait. With sinceProgress it counts from the last progress.
 	limit         time.Duration
 	sinceProgress bool
-	// silence is how long polls may fail in a row, leaderReturns if it is 0.
+	// silence is how long polls may fail in a row, leaderTimeout if it is 0.
 	silence time.Duration
 
 	// waitsFor is what the work waits for, as the last poll has set it.
 	waitsFor string
 	line     *progressLine
-	progress *patience
+	progress *idleTimeout
 }
 
 // pollResult tells await how to go on after a poll.
@@ -55,33 +55,33 @@ func pendingIfRetryable(err error) (pollResult, error) {
 
 // await polls until the work has ended. After Ctrl-C, without a leader, and at the limit it returns an error with the exit code 4.
 func (c *cli) await(ctx context.Context, w *leaderWait, poll func() (pollResult, error)) error {
-	w.line, w.progress = c.newProgressLine(), newPatience(w.limit)
+	w.line, w.progress = c.newProgressLine(), newIdleTimeout(w.limit)
 	defer w.line.end()
-	for answers := newPatience(cmp.Or(w.silence, c.limit(leaderReturns))); ; {
+	for answers := newIdleTimeout(cmp.Or(w.silence, c.limit(leaderTimeout))); ; {
 		result, err := poll()
 		if err == nil {
-			answers.renew()
+			answers.reset()
 		}
 		switch {
 		case result == ended && (err == nil || ctx.Err() == nil):
 			return err
 		case ctx.Err() != nil:
-			return w.unfinished("interrupted before the end of %s", w.work)
+			return w.unfinishedf("interrupted before the end of %s", w.work)
 		case result == pollAgain:
 			continue
-		case err != nil && (answers.over() || w.progress.over()):
-			return w.unanswered(ctx, err)
+		case err != nil && (answers.expired() || w.progress.expired()):
+			return w.noAnswerError(ctx, err)
 		case err != nil:
 			w.line.show("waiting: " + err.Error())
-		case w.progress.over():
-			return w.late()
+		case w.progress.expired():
+			return w.timeoutError()
 		}
 		retry.Sleep(ctx, w.every)
 	}
 }
 
-// advanced restarts the timeout, because the awaited work has made progress.
-func (w *leaderWait) advanced() { w.progress.renew() }
+// noteProgress restarts the timeout, because the awaited work has made progress.
+func (w *leaderWait) noteProgress() { w.progress.reset() }
 
 // show puts what the work waits for on the progress line.
 func (w *leaderWait) show(waitsFor string) {
@@ -89,41 +89,41 @@ func (w *leaderWait) show(waitsFor string) {
 	w.line.show(waitsFor)
 }
 
-// sayWaiting prints what the work waits for on a line of its own, if that has changed.
-func (c *cli) sayWaiting(w *leaderWait, waitsFor string) {
+// printWaiting prints what the work waits for on a line of its own, if that has changed.
+func (c *cli) printWaiting(w *leaderWait, waitsFor string) {
 	if w.line.end(); waitsFor != w.waitsFor {
 		c.say("  … ", waitsFor)
 	}
 	w.waitsFor = waitsFor
 }
 
-// unanswered returns the error of a wait whose polls keep failing. A poll's own exitError is returned unchanged.
-func (w *leaderWait) unanswered(ctx context.Context, err error) error {
+// noAnswerError returns the error of a wait whose polls keep failing. A poll's own exitError is returned unchanged.
+func (w *leaderWait) noAnswerError(ctx context.Context, err error) error {
 	if own, is := errors.AsType[*exitError](err); is {
 		return own
 	}
-	cause := explainError(ctx, err)
-	unknown := w.unfinished("the outcome of %s is unknown: %s", w.work, cause.message)
+	cause := toExitError(ctx, err)
+	unknown := w.unfinishedf("the outcome of %s is unknown: %s", w.work, cause.message)
 	unknown.reasons = cause.reasons
 	return unknown
 }
 
-// late returns the error of a wait that has timed out.
-func (w *leaderWait) late() error {
+// timeoutError returns the error of a wait that has timed out.
+func (w *leaderWait) timeoutError() error {
 	state := "is not finished after"
 	if w.sinceProgress {
 		state = "has got no further for"
 	}
-	return w.unfinished("%s %s %s%s", w.work, state, w.limit, strings.TrimSuffix(": "+w.waitsFor, ": "))
+	return w.unfinishedf("%s %s %s%s", w.work, state, w.limit, strings.TrimSuffix(": "+w.waitsFor, ": "))
 }
 
-// unfinished returns an error with exit code 4 (not finished) and the wait's hint.
-func (w *leaderWait) unfinished(format string, args ...any) *exitError {
+// unfinishedf returns an error with exit code 4 (not finished) and the wait's hint.
+func (w *leaderWait) unfinishedf(format string, args ...any) *exitError {
 	return exitf(exitUnknown, format, args...).withHint("%s", w.hint)
 }
 
-// repeat calls try until it returns again = false or limit has passed, and returns its last error. It is for temporary refusals.
-func (c *cli) repeat(ctx context.Context, limit time.Duration, try func(*progressLine) (again bool, err error)) error {
+// retryUpTo calls try until it returns again = false or limit has passed, and returns its last error. It is for temporary refusals.
+func (c *cli) retryUpTo(ctx context.Context, limit time.Duration, try func(*progressLine) (again bool, err error)) error {
 	line := c.newProgressLine()
 	defer line.end()
 	for end := time.Now().Add(limit); ; {

@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// baseOnce takes one physical base backup, and shows its progress.
-func (c *cli) baseOnce(ctx context.Context, service *backup.Service) error {
+// takeBase takes one physical base backup, and shows its progress.
+func (c *cli) takeBase(ctx context.Context, service *backup.Service) error {
 	line := c.newProgressLine()
 	m, err := service.OnceBase(ctx, func(p snapshot.Progress) { line.show(progressText(p.Bytes, p.Estimate, p.Elapsed)) })
 	line.end()
@@ -24,14 +24,14 @@ func (c *cli) baseOnce(ctx context.Context, service *backup.Service) error {
 			hint: "\"systemctl kill --kill-whom=main -s USR1 failoverd-dump\" asks the running dump service for a physical base"}
 	}
 	if m.ID != "" {
-		c.printf("%s: a physical base of %s, %s, %s stored, in %s\n", c.paint(console.Good, m.ID), holdsText(m), console.Size(m.Totals.Bytes),
+		c.printf("%s: a physical base of %s, %s, %s stored, in %s\n", c.paint(console.Good, m.ID), contentsText(m), console.Size(m.Totals.Bytes),
 			console.Size(m.Totals.StoredBytes), console.Took(m.Finished.Sub(m.Started).Milliseconds()))
 	}
 	return err
 }
 
-// orderBases asks the dump service for a physical base backup at each SIGUSR1, until ctx ends.
-func orderBases(ctx context.Context, service *backup.Service) {
+// takeBasesOnSignal asks the dump service for a physical base backup at each SIGUSR1, until ctx ends.
+func takeBasesOnSignal(ctx context.Context, service *backup.Service) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
 	go func() {
@@ -39,7 +39,7 @@ func orderBases(ctx context.Context, service *backup.Service) {
 		for {
 			select {
 			case <-asked:
-				service.OrderBase()
+				service.RequestBase()
 			case <-ctx.Done():
 				return
 			}
@@ -57,8 +57,8 @@ func (c *cli) printFiles(m snapshot.Manifest) {
 	c.printTable(t)
 }
 
-// toVerify yields the (store, snapshot ID) pairs to verify: m in every store and, if withBase is set, the newest physical base.
-func toVerify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest,
+// verifyTargets yields the (store, snapshot ID) pairs to verify: m in every store and, if withBase is set, the newest physical base.
+func verifyTargets(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest,
 	withBase bool) iter.Seq2[snapshot.NamedStore, string] {
 	ids := []string{m.ID}
 	held, _ := repository.List(ctx) // the search for m has reported what cannot be read
@@ -66,7 +66,7 @@ func toVerify(ctx context.Context, repository *snapshot.Repository, m snapshot.M
 		ids = append(ids, held[len(held)-1].ID)
 	}
 	return func(yield func(snapshot.NamedStore, string) bool) {
-		for _, p := range repository.Places {
+		for _, p := range repository.Stores {
 			for _, id := range ids {
 				if !yield(p, id) {
 					return

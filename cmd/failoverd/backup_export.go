@@ -50,12 +50,12 @@ A physical base backup cannot be exported: a logical snapshot is taken instead.`
 		},
 	}
 	r := &e.point
-	formatFlag(cmd, &r.output)
+	addFormatFlag(cmd, &r.output)
 	r.from.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&e.dir, "to", "", "the `directory` for the files, new or empty")
 	f.StringVar(&r.id, "snapshot", "", "this snapshot, given by its `name` or the beginning of it, without the log unless a point is given")
-	f.StringVar(&r.toTime, "to-time", "", "end the log at this `time`: "+momentHelp)
+	f.StringVar(&r.toTime, "to-time", "", "end the log at this `time`: "+pastTimeHelp)
 	f.StringVar(&r.toGTID, "to-gtid", "", "end the log once it has this GTID `set`")
 	f.StringVar(&r.before, "before", "", "end the log before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one")
@@ -67,8 +67,8 @@ A physical base backup cannot be exported: a logical snapshot is taken instead.`
 	return cmd
 }
 
-// partial reports whether --table or --database limits the export.
-func (e *exportFlags) partial() bool { return len(e.tables)+len(e.databases) > 0 }
+// isPartial reports whether --table or --database limits the export.
+func (e *exportFlags) isPartial() bool { return len(e.tables)+len(e.databases) > 0 }
 
 // parse validates the flags and parses their values.
 func (e *exportFlags) parse() (err error) {
@@ -81,7 +81,7 @@ func (e *exportFlags) parse() (err error) {
 	if err := e.point.parse(); err != nil {
 		return err
 	}
-	if w := e.point.wanted(); e.partial() && (!w.ToTime.IsZero() || !w.ToGTIDs.Empty() || !w.Before.Empty()) {
+	if w := e.point.wanted(); e.isPartial() && (!w.ToTime.IsZero() || !w.ToGTIDs.Empty() || !w.Before.Empty()) {
 		return errors.New("--table and --database are exported as a snapshot has them, for the binary log is of the whole server. " +
 			"For a point in time export everything, or use \"failoverd backup restore --table\"")
 	}
@@ -98,7 +98,7 @@ type exportOutput struct {
 	Last         time.Time `json:"last,omitzero"` // commit time of the last exported transaction
 	Warnings     []string  `json:"warnings,omitempty"`
 	Directory    string    `json:"directory"`
-	dump.Exported
+	dump.ExportResult
 }
 
 // exportBackup chooses a backup, writes it and prints how to load it.
@@ -108,24 +108,24 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 		return err
 	}
 	wanted := e.point.wanted()
-	wanted.LeasePurpose, wanted.SnapshotOnly = "export", wanted.SnapshotOnly || e.partial()
+	wanted.LeasePurpose, wanted.SnapshotOnly = "export", wanted.SnapshotOnly || e.isPartial()
 	choice, err := restore.Choose(ctx, repository, wanted)
 	defer choice.Release()
 	if err != nil {
-		return c.noChoice(err, product, choice.Manifest, e.point)
+		return c.explainChooseError(err, product, choice.Manifest, e.point)
 	}
 	m := choice.Manifest
 	contents, err := choice.Contents(ctx)
 	if err != nil {
 		return err
 	}
-	if e.partial() {
+	if e.isPartial() {
 		if contents, err = contents.Part(e.only, e.databases); err != nil {
 			return exitf(exitUsage, "%s", err).withHint("\"failoverd backup show %s %s\" lists its tables", product, m.ID)
 		}
 	}
 	if e.point.output == asTable {
-		c.sayPlan(choice, e.point.until)
+		c.printChoice(choice, e.point.until)
 	}
 	done := exportOutput{Snapshot: m.ID, Store: choice.From.Name, Timeline: choice.Timeline.Number, Point: m.Point, Warnings: m.Warnings,
 		Directory: e.dir}
@@ -134,10 +134,10 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 	}
 	line, began := c.newProgressLine(), time.Now()
 	progress := func(bytes int64) { line.show("exporting: " + progressText(bytes, 0, time.Since(began))) }
-	done.Exported, err = dump.Export{Dir: e.dir, Progress: progress}.Write(ctx, choice, contents)
+	done.ExportResult, err = dump.Export{Dir: e.dir, Progress: progress}.Write(ctx, choice, contents)
 	line.end()
 	if err != nil && ctx.Err() == nil {
-		if failed := failedCheck(fmt.Errorf("nothing was exported: %w", err), product, choice, e.point); failed != nil {
+		if failed := failedCheckError(fmt.Errorf("nothing was exported: %w", err), product, choice, e.point); failed != nil {
 			return failed
 		}
 	}
@@ -149,20 +149,20 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 	case errors.Is(err, dump.ErrNotEmpty):
 		return exitf(exitRefused, "%s", err).withHint("name another directory with --to")
 	case err != nil:
-		return exitf(exitFailed, "%s", explainError(ctx, err).message).withHint("nothing was exported: the unfinished files are removed")
+		return exitf(exitFailed, "%s", toExitError(ctx, err).message).withHint("nothing was exported: the unfinished files are removed")
 	case e.point.output != asTable:
 		return errors.Join(c.encode(e.point.output, done), differs)
 	}
-	c.printExported(done, e.partial())
+	c.printExported(done, e.isPartial())
 	return differs
 }
 
 func (c *cli) printExported(done exportOutput, partial bool) {
-	what := fmt.Sprintf("%s, %s rows", several(done.Tables, "table"), groupText(done.Rows))
+	what := fmt.Sprintf("%s, %s rows", plural(done.Tables, "table"), thousands(done.Rows))
 	if done.Transactions > 0 {
-		what += fmt.Sprintf(", and %s up to %s", several(int(done.Transactions), "transaction"), at(done.Last))
+		what += fmt.Sprintf(", and %s up to %s", plural(int(done.Transactions), "transaction"), utcText(done.Last))
 	} else {
-		what += ", as of " + at(done.Point)
+		what += ", as of " + utcText(done.Point)
 	}
 	c.printNotes(done.Notes)
 	c.printf("%s %s: %s\n", c.paint(console.Good, "exported"), console.Size(done.Bytes), what)
@@ -172,7 +172,7 @@ func (c *cli) printExported(done exportOutput, partial bool) {
 	}
 	c.sayf("", "Load it into %s, and stop at the first command that fails.", server)
 	c.println("Give each mysql the server and an account with root's privileges, such as -h HOST -u root -p.")
-	c.printf("  cd %s\n", commandWord(done.Directory))
+	c.printf("  cd %s\n", shellArg(done.Directory))
 	for _, command := range done.Commands { // not wrapped, for they are to be copied
 		c.printf("  %s\n", command)
 	}

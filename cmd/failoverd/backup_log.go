@@ -70,10 +70,10 @@ Passwords, hashes and the values of rows are never printed.`,
 			return c.searchLog(cmd.Context(), l)
 		},
 	}
-	formatFlag(cmd, &l.output)
+	addFormatFlag(cmd, &l.output)
 	l.from.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+momentHelp)
+	f.StringVar(&l.sinceText, "since", "", "from this `time`: "+pastTimeHelp)
 	f.StringVar(&l.untilText, "until", "", "up to this `time`, written as for --since (UTC)")
 	f.StringVar(&l.aroundText, "around", "", "from 5 minutes before this `time` to 5 minutes after it, written as for --since (UTC)")
 	f.StringSliceVar(&l.tables, "table", nil, "only changes of this table, `database.table`; can be repeated")
@@ -97,7 +97,7 @@ func (l *logFlags) parse(now time.Time) (err error) {
 		if t.text == "" {
 			continue
 		}
-		if *t.to, err = moment(t.text, now); err != nil {
+		if *t.to, err = parsePastTime(t.text, now); err != nil {
 			return fmt.Errorf("%s %w", t.flag, err)
 		}
 	}
@@ -106,7 +106,7 @@ func (l *logFlags) parse(now time.Time) (err error) {
 	}
 	switch r := l.request; {
 	case !r.Until.IsZero() && r.Until.Before(r.Since):
-		return fmt.Errorf("--until %s is before --since %s", at(r.Until), at(r.Since))
+		return fmt.Errorf("--until %s is before --since %s", utcText(r.Until), utcText(r.Since))
 	case l.filter.MinRows < 0:
 		return fmt.Errorf("--min-rows %d is below 0", l.filter.MinRows)
 	case slices.Contains(l.filter.Databases, ""):
@@ -119,8 +119,8 @@ func (l *logFlags) parse(now time.Time) (err error) {
 	return err
 }
 
-// logFindings is the summary that "backup log" prints after the matching transactions.
-type logFindings struct {
+// logSearchResult is the summary that "backup log" prints after the matching transactions.
+type logSearchResult struct {
 	// Complete is false if the search was interrupted or failed.
 	Complete bool      `json:"complete"`
 	Timeline uint64    `json:"timeline"`
@@ -147,13 +147,13 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	printer := c.newLogPrinter(l.output)
 	streams := l.all || l.output != asTable
 	line := c.newProgressLine()
-	var found logFindings
+	var found logSearchResult
 	var shown time.Time
-	keys := dump.OpenLogKeys(ctx, l.request.Repository, l.request.Timeline)
+	keys := dump.NewCascadeMarker(ctx, l.request.Repository, l.request.Timeline)
 	reader := summary.NewReader(func(t search.Transaction) error {
 		if found.Read++; !streams && time.Since(shown) > pollEvery {
 			shown = time.Now()
-			line.show(fmt.Sprintf("at %s: %s transactions read, %s match", at(t.Committed), groupText(found.Read), groupText(list.Seen)))
+			line.show(fmt.Sprintf("at %s: %s transactions read, %s match", utcText(t.Committed), thousands(found.Read), thousands(list.Seen)))
 		}
 		keys.Mark(ctx, t)
 		t, matches := l.filter.Apply(t)
@@ -161,7 +161,7 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 			return nil
 		}
 		if list.Add(t); streams {
-			return printer.transaction(t)
+			return printer.printTransaction(t)
 		}
 		return nil
 	})
@@ -189,7 +189,7 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	}
 	if !streams {
 		for _, t := range list.Transactions() {
-			if err := printer.transaction(t); err != nil {
+			if err := printer.printTransaction(t); err != nil {
 				return err
 			}
 		}
@@ -202,25 +202,25 @@ func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
 	undo := l.filter.Undo(t)
 	for _, id := range undo.Tables {
-		chosen = append(chosen, "--table "+listWord(id.String()))
+		chosen = append(chosen, "--table "+shellListArg(id.String()))
 	}
 	for _, name := range undo.Databases {
-		chosen = append(chosen, "--database "+listWord(name))
+		chosen = append(chosen, "--database "+shellListArg(name))
 	}
 	slices.Sort(chosen)
-	words := slices.Concat([]string{"failoverd backup restore", commandWord(l.request.Repository.Product)}, slices.Compact(chosen),
+	words := slices.Concat([]string{"failoverd backup restore", shellArg(l.request.Repository.Product)}, slices.Compact(chosen),
 		[]string{"--before", t.GTID})
 	if l.request.Timeline != 0 {
 		words = append(words, "--timeline", strconv.FormatUint(l.request.Timeline, 10))
 	}
 	if l.from.config != "" {
-		words = append(words, "--config", commandWord(l.from.config))
+		words = append(words, "--config", shellArg(l.from.config))
 	}
 	for _, store := range l.from.stores {
-		words = append(words, "--store", listWord(store))
+		words = append(words, "--store", shellListArg(store))
 	}
 	if l.from.identity != "" {
-		words = append(words, "--identity", commandWord(l.from.identity))
+		words = append(words, "--identity", shellArg(l.from.identity))
 	}
 	return strings.Join(append(words, "--into MASTER:3306 --replace"), " ")
 }

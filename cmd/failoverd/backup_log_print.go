@@ -22,11 +22,11 @@ type logPrinter struct {
 
 func (c *cli) newLogPrinter(output format) *logPrinter { return &logPrinter{cli: c, output: output} }
 
-// transaction prints one transaction. Its error ends the search, for example when the reader of a pipe has gone.
-func (p *logPrinter) transaction(t search.Transaction) error {
+// printTransaction prints one transaction. Its error ends the search, for example when the reader of a pipe has gone.
+func (p *logPrinter) printTransaction(t search.Transaction) error {
 	p.count++
 	if p.output == asTable {
-		_, err := fmt.Fprint(p.out, p.lines(t))
+		_, err := fmt.Fprint(p.out, p.formatLines(t))
 		return err
 	}
 	text, err := jsonLine(t)
@@ -47,8 +47,8 @@ func jsonLine(value any) (string, error) {
 	return printableJSON(strings.TrimSpace(b.String())), err
 }
 
-// lines formats a transaction: a line for each change and each statement. Names are never cut, because users pass them to commands.
-func (p *logPrinter) lines(t search.Transaction) string {
+// formatLines formats a transaction: a line for each change and each statement. Names are never cut, because users pass them to commands.
+func (p *logPrinter) formatLines(t search.Transaction) string {
 	const layout = "%-23s  %-46s  %s  %9s  %s"
 	var lines []string
 	if p.count == 1 {
@@ -58,19 +58,19 @@ func (p *logPrinter) lines(t search.Transaction) string {
 	for i, c := range t.Changes {
 		rows, style := "-", console.Plain
 		if c.Rows > 0 {
-			rows = groupText(c.Rows)
+			rows = thousands(c.Rows)
 		}
 		if c.Destroys && c.Statement != "" {
 			style = console.Bad
 		}
 		kind := p.paint(style, fmt.Sprintf("%-8s", c.Kind))
-		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, visible(c.Name())), " "))
+		lines = append(lines, strings.TrimRight(fmt.Sprintf(layout, when, gtid, kind, rows, escapeText(c.Name())), " "))
 		if c.Statement != "" && (i == len(t.Changes)-1 || t.Changes[i+1].Statement != c.Statement) {
-			lines = append(lines, "    "+console.Cut(visible(c.Statement), 2*pageWidth))
+			lines = append(lines, "    "+console.Truncate(escapeText(c.Statement), 2*pageWidth))
 		}
 		for _, to := range c.Cascades {
 			if !to.Logged {
-				lines = append(lines, fmt.Sprintf(layout, "", "  may cascade to", fmt.Sprintf("%-8s", to.Kind), "?", visible(to.String())))
+				lines = append(lines, fmt.Sprintf(layout, "", "  may cascade to", fmt.Sprintf("%-8s", to.Kind), "?", escapeText(to.String())))
 			}
 		}
 		when, gtid = "", ""
@@ -79,9 +79,9 @@ func (p *logPrinter) lines(t search.Transaction) string {
 }
 
 // finish prints what follows the transactions.
-func (p *logPrinter) finish(found logFindings, l logFlags) error {
+func (p *logPrinter) finish(found logSearchResult, l logFlags) error {
 	if p.output == asTable {
-		p.sayFindings(found, l)
+		p.printSummary(found, l)
 		return nil
 	}
 	text, err := jsonLine(found)
@@ -117,12 +117,12 @@ func (p *logPrinter) finishYAML(object string) error {
 	return err
 }
 
-func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
+func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	if p.count > 0 {
 		p.println()
 	}
-	p.sayf("", "Searched %s: %s of %s transactions match.", spanText(l.request.Since, l.request.Until), groupText(found.Matched),
-		groupText(found.Read))
+	p.sayf("", "Searched %s: %s of %s transactions match.", timeRangeText(l.request.Since, l.request.Until), thousands(found.Matched),
+		thousands(found.Read))
 	if p.count < found.Matched {
 		p.sayf("", "The list has %d of them: the largest of each table and kind. --table, --kind and --min-rows narrow the search; "+
 			"--all lists every one.", p.count)
@@ -131,26 +131,27 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 	case !found.Complete:
 		p.say("", p.paint(console.Warn, "The search did not reach its end."))
 	case found.Begins.IsZero():
-		p.sayf("", "The stored log of timeline %d ends at %s.", found.Timeline, at(found.Ends))
+		p.sayf("", "The stored log of timeline %d ends at %s.", found.Timeline, utcText(found.Ends))
 	default:
-		p.sayf("", "The stored log of timeline %d begins at %s and ends at %s.", found.Timeline, at(found.Begins), at(found.Ends))
+		p.sayf("", "The stored log of timeline %d begins at %s and ends at %s.", found.Timeline, utcText(found.Begins), utcText(found.Ends))
 	}
 	for _, g := range found.Gaps {
-		p.say(p.paint(console.Warn, "gap")+": ", visible(g))
+		p.say(p.paint(console.Warn, "gap")+": ", escapeText(g))
 	}
 	if found.KeysUnknown != "" {
 		p.sayf(p.paint(console.Warn, "warning")+": ", "the foreign keys are not known, so their cascades are not shown: %s",
-			visible(found.KeysUnknown))
+			escapeText(found.KeysUnknown))
 	}
 	if found.LeftOut != "" {
 		p.sayf(p.paint(console.Warn, "left out")+": ", "%s did not survive a promotion, or was written to the dump slave", found.LeftOut)
 	}
 	if found.Matched == 0 && (!l.request.Since.IsZero() || !l.request.Until.IsZero()) {
-		p.sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.", at(time.Now()))
+		p.sayf("", "Times are UTC, and it is %s now. For another day or zone, give a time such as 2026-11-28T15:03:00+01:00.",
+			utcText(time.Now()))
 	}
 	for _, u := range found.Undo {
 		destructive := slices.DeleteFunc(slices.Clone(u.Changes), func(c search.Change) bool { return !c.Destroys })
-		p.printf("\nTo undo %s at %s:\n", changesText(destructive), at(u.Committed))
+		p.printf("\nTo undo %s at %s:\n", changesText(destructive), utcText(u.Committed))
 		p.printf("  %s\n", u.Command) // not wrapped, for it is to be copied
 		undo := l.filter.Undo(u.Transaction)
 		if len(undo.Cascaded) > 0 {
@@ -168,7 +169,7 @@ func (p *logPrinter) sayFindings(found logFindings, l logFlags) {
 func tablesText(ids []snapshot.TableID) string {
 	var names []string
 	for _, id := range ids {
-		names = append(names, visible(id.String()))
+		names = append(names, escapeText(id.String()))
 	}
 	return strings.Join(names, ", ")
 }
@@ -182,14 +183,14 @@ func changesText(changes []search.Change) string {
 		if c.Rows == 1 {
 			text += "1 row in "
 		} else if c.Rows > 1 {
-			text += groupText(c.Rows) + " rows in "
+			text += thousands(c.Rows) + " rows in "
 		}
 		if c.Name() == "" {
 			text = "a statement"
 		} else if c.Table == "" {
 			text += "database "
 		}
-		parts = append(parts, text+visible(c.Name()))
+		parts = append(parts, text+escapeText(c.Name()))
 	}
 	if len(changes) > most {
 		parts = append(parts, fmt.Sprintf("and %d more", len(changes)-most))
@@ -197,15 +198,15 @@ func changesText(changes []search.Change) string {
 	return strings.Join(parts, ", ")
 }
 
-// spanText formats a time range. A zero time is an open end.
-func spanText(from, to time.Time) string {
+// timeRangeText formats a time range. A zero time is an open end.
+func timeRangeText(from, to time.Time) string {
 	switch {
 	case from.IsZero() && to.IsZero():
 		return "the whole log"
 	case from.IsZero():
-		return "up to " + at(to)
+		return "up to " + utcText(to)
 	case to.IsZero():
-		return "from " + at(from) + " on"
+		return "from " + utcText(from) + " on"
 	}
-	return "from " + at(from) + " to " + at(to)
+	return "from " + utcText(from) + " to " + utcText(to)
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
-func TestLogAndExportRefuseBadInput(t *testing.T) {
+func TestBackupLogAndExportRefuseBadInput(t *testing.T) {
 	s := newShell(t)
 	for line, want := range map[string]string{
 		"log shop --around noon":                         `--around "noon" is not a time`,
@@ -39,7 +39,7 @@ func TestLogAndExportRefuseBadInput(t *testing.T) {
 	assert.Contains(t, errs, "the stores hold no binary log of shop")
 }
 
-func TestTheLogOfAReleaseIsListedInEveryFormat(t *testing.T) {
+func TestBackupLogListsEarlierReleasesBinlogInEveryFormat(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Second.Unpack(dir))
 	s, command := newShell(t), "backup log shop --store file://"+filepath.Join(dir, "copies", "store")
@@ -68,7 +68,7 @@ func TestTheLogOfAReleaseIsListedInEveryFormat(t *testing.T) {
 	assert.Contains(t, out, "begins at 2026-12-25")
 }
 
-func TestADroppedDatabaseIsUndoneAsFarAsItWasAskedFor(t *testing.T) {
+func TestUndoOfDroppedDatabaseRestoresOnlyRequestedTables(t *testing.T) {
 	drop := search.Transaction{GTID: "u:7", Changes: []search.Change{{Kind: search.Drop, Database: "shop", Destroys: true}}}
 	var l logFlags
 	l.request.Repository, l.request.Timeline = &snapshot.Repository{Product: "p"}, 2
@@ -78,10 +78,10 @@ func TestADroppedDatabaseIsUndoneAsFarAsItWasAskedFor(t *testing.T) {
 	assert.Contains(t, l.undoCommand(drop), "restore p --table 'shop.my orders' --before u:7 ")
 }
 
-func TestAPrintedWordIsReadBackByTheShell(t *testing.T) {
+func TestQuotedWordsSurviveShellParsing(t *testing.T) {
 	for _, text := range []string{"shop.orders", "it's $HOME `x`", "a\x1b[2J\u009b\u202e\\'\nb", "größe"} {
-		word := commandWord(text)
-		assert.Equal(t, word, visible(word))
+		word := shellArg(text)
+		assert.Equal(t, word, escapeText(word))
 		var out bytes.Buffer
 		cmd := exec.CommandContext(t.Context(), "bash", "-c", "printf %s "+word)
 		cmd.Stdout = &out

@@ -62,7 +62,7 @@ restored. Shorten it only while no snapshot of the product runs ("failoverd stat
 			return c.prune(cmd.Context(), repository, request, output)
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flags(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&dryRun, "dry-run", false, "show what would go and what would stay, remove nothing")
@@ -96,8 +96,8 @@ func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Reposit
 	return snapshot.UnknownRetention, nil
 }
 
-// pruned is what "backup prune" removed from one store, or would remove in a dry run.
-type pruned struct {
+// pruneOutput is what "backup prune" removed from one store, or would remove in a dry run.
+type pruneOutput struct {
 	Store    string          `json:"store"`
 	DryRun   bool            `json:"dryRun"`
 	Kept     []snapshot.Kept `json:"kept"`
@@ -112,14 +112,14 @@ type pruned struct {
 }
 
 func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, request snapshot.SweepRequest, output format) (failed error) {
-	all := []pruned{}
-	for _, p := range repository.Places {
+	all := []pruneOutput{}
+	for _, p := range repository.Stores {
 		r, err := binlog.Sweep(ctx, repository, p, request)
 		if err != nil { // the next store may be the full one
 			failed = errors.Join(failed, fmt.Errorf("store %s: %w", p.Name, err))
 			continue
 		}
-		all = append(all, pruned{p.Name, request.DryRun, r.Kept, r.Expired, r.Removed, r.Discarded, r.RemovedBytes, r.Left, r.LeftBytes,
+		all = append(all, pruneOutput{p.Name, request.DryRun, r.Kept, r.Expired, r.Removed, r.Discarded, r.RemovedBytes, r.Left, r.LeftBytes,
 			r.Held, r.Warnings})
 	}
 	if errors.Is(failed, snapshot.ErrBusy) {
@@ -137,18 +137,18 @@ func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, reques
 	return failed
 }
 
-func (c *cli) printPruned(r pruned) {
+func (c *cli) printPruned(r pruneOutput) {
 	verb := "removed"
 	if r.DryRun {
 		verb = "would remove"
 	}
 	uploads := ""
 	if r.Uploads > 0 {
-		uploads = " and " + several(r.Uploads, "unfinished upload")
+		uploads = " and " + plural(r.Uploads, "unfinished upload")
 	}
-	c.printf("store %s: %s %s with %s (%s)%s; %s stay, %s\n", c.paint(console.Bold, r.Store), verb, several(len(r.Expired), "snapshot"),
-		several(r.Objects, "object"), console.Size(r.Bytes), uploads,
-		several(len(r.Kept), "snapshot"), console.Size(r.LeftSize))
+	c.printf("store %s: %s %s with %s (%s)%s; %s stay, %s\n", c.paint(console.Bold, r.Store), verb, plural(len(r.Expired), "snapshot"),
+		plural(r.Objects, "object"), console.Size(r.Bytes), uploads,
+		plural(len(r.Kept), "snapshot"), console.Size(r.LeftSize))
 	if r.Held != "" {
 		c.say("  ", "data was left alone: "+r.Held)
 	}

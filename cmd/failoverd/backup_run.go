@@ -62,7 +62,7 @@ until you run this command once with --weaken. That stores the policy and exits:
 			if err != nil {
 				return usageError(err)
 			}
-			c.warnAboutFile(cfg.Warnings)
+			c.printConfigWarnings(cfg.Warnings)
 			if base && (!once || cfg.Base.Dir == "") {
 				return usagef("--base needs --once, and base.dir in %s: a directory with room for all of the server's files", path)
 			}
@@ -78,7 +78,7 @@ until you run this command once with --weaken. That stores the policy and exits:
 			case len(parts) > 0:
 				policy, err := setup.Weaken(ctx, parts)
 				if err != nil {
-					return refusedIfPlain(err)
+					return refuseUnencrypted(err)
 				}
 				c.say("", "The backups' policy is now: "+policy.String())
 				if !once {
@@ -87,17 +87,17 @@ until you run this command once with --weaken. That stores the policy and exits:
 				}
 			}
 			if once {
-				take := c.dumpOnce
+				take := c.takeSnapshot
 				if base {
-					take = c.baseOnce
+					take = c.takeBase
 				}
 				const hint = "no snapshot was taken: run the same command again once the server answers"
-				return refusedIfPlain(setup.Once(ctx, func(service *backup.Service) error {
-					return c.whileAnswering(ctx, setup.Server(), hint, func(ctx context.Context) error { return take(ctx, service) })
+				return refuseUnencrypted(setup.Once(ctx, func(service *backup.Service) error {
+					return c.abortIfFrozen(ctx, setup.Server(), hint, func(ctx context.Context) error { return take(ctx, service) })
 				}))
 			}
 			return setup.Run(ctx, func(ctx context.Context, service *backup.Service) {
-				orderBases(ctx, service)
+				takeBasesOnSignal(ctx, service)
 				setup.Log.Info("dump service started", "product", cfg.Product, "server", cfg.Server.Name, "version", buildVersion(), "every", cfg.Every)
 				_, _ = daemon.SdNotify(false, daemon.SdNotifyReady) // without systemd it does nothing
 				service.Run(ctx)
@@ -125,9 +125,9 @@ func parsePolicyParts(names []string) (parts []snapshot.PolicyPart, err error) {
 	return parts, nil
 }
 
-// refusedIfPlain gives snapshot.ErrWouldBePlain (backups would be unencrypted) exit code 3. Other errors pass unchanged.
-func refusedIfPlain(err error) error {
-	if errors.Is(err, snapshot.ErrWouldBePlain) {
+// refuseUnencrypted gives snapshot.ErrUnencrypted (backups would be unencrypted) exit code 3. Other errors pass unchanged.
+func refuseUnencrypted(err error) error {
+	if errors.Is(err, snapshot.ErrUnencrypted) {
 		return &exitError{code: exitRefused, message: err.Error(), cause: err}
 	}
 	return err
@@ -154,8 +154,8 @@ func (c *cli) printDumpCheck(found dump.Findings) error {
 	return nil
 }
 
-// dumpOnce takes one snapshot, and shows its progress.
-func (c *cli) dumpOnce(ctx context.Context, service *backup.Service) error {
+// takeSnapshot takes one snapshot, and shows its progress.
+func (c *cli) takeSnapshot(ctx context.Context, service *backup.Service) error {
 	line := c.newProgressLine()
 	defer line.end()
 	watching, stop := context.WithCancel(ctx)
@@ -176,7 +176,7 @@ func (c *cli) dumpOnce(ctx context.Context, service *backup.Service) error {
 			hint: "\"failoverd backup now PRODUCT\" asks the running dump service"}
 	}
 	if m.ID != "" && !m.Finished.IsZero() {
-		c.printTaken(backup.Summarize(m, c.now()))
+		c.printNewSnapshot(backup.Summarize(m, c.now()))
 	}
 	return err
 }

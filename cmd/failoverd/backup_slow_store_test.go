@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestCommandsLeaveOutFrozenStore(t *testing.T) {
+func TestBackupCommandsSkipFrozenStore(t *testing.T) {
 	service, err := testenv.NewS3(t.Context())
 	require.NoError(t, err)
 	defer service.Close()

@@ -46,8 +46,8 @@ A failover or switchover that a person asks for is never stopped.`,
 				ask.For = length.String()
 			}
 			if mode == journal.BrakeOn || mode == journal.BrakeOff {
-				o := order{reason: reason}
-				if err := c.needReason(cmd.Context(), &o, "brake "+string(mode)); err != nil {
+				o := planFlags{reason: reason}
+				if err := c.requireReason(cmd.Context(), &o, "brake "+string(mode)); err != nil {
 					return err
 				}
 				ask.Reason = o.reason
@@ -62,20 +62,20 @@ A failover or switchover that a person asks for is never stopped.`,
 			} else {
 				brake, err = client.SetBrake(cmd.Context(), ask)
 			}
-			return show(c, output, brake, err, c.sayBrake)
+			return printResult(c, output, brake, err, c.printBrake)
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for the history and for others who see the brake")
 	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: until it is changed)")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// sayBrake prints the state of the global brake on automatic failovers, and how to change it.
-func (c *cli) sayBrake(b api.Brake) {
+// printBrake prints the state of the global brake on automatic failovers, and how to change it.
+func (c *cli) printBrake(b api.Brake) {
 	lately := fmt.Sprintf("%d of %d products failed over within 10 minutes", len(b.Failed), b.Products)
 	if len(b.Failed) > 0 {
-		lately += " (" + some(b.Failed, 5) + ")"
+		lately += " (" + joinSome(b.Failed, 5) + ")"
 	}
 	switch {
 	case b.Mode == journal.BrakeOn:
@@ -96,8 +96,8 @@ func (c *cli) sayBrake(b api.Brake) {
 	}
 }
 
-// some joins the first names with commas, and adds "and N more" for the rest.
-func some(names []string, most int) string {
+// joinSome joins the first names with commas, and adds "and N more" for the rest.
+func joinSome(names []string, most int) string {
 	if len(names) <= most+1 {
 		return strings.Join(names, ", ")
 	}
@@ -109,5 +109,5 @@ func untilText(t time.Time, otherwise string) string {
 	if t.IsZero() {
 		return "until " + otherwise
 	}
-	return "until " + at(t)
+	return "until " + utcText(t)
 }

@@ -29,7 +29,7 @@ type fleet struct {
 
 func newFleet(s *shell, t *testing.T, products int) *fleet {
 	f := &fleet{Backend: s.backend, t: t, controllers: map[string]*watcher.Controller{}}
-	f.Must(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
+	f.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 	for i := range products {
 		name := fmt.Sprintf("p%02d", i)
 		f.AddShop(name)
@@ -119,7 +119,7 @@ func (f *fleet) skips() map[string][]string {
 	return out
 }
 
-func TestOfFiftyProductsThirtyFailAndTenFailOver(t *testing.T) {
+func TestBrakeAllowsTenFailoversWhenThirtyOfFiftyProductsFail(t *testing.T) {
 	s := newShell(t)
 	f := newFleet(s, t, 50)
 	var dead []string

@@ -26,8 +26,8 @@ const (
 
 var checkWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
-// reading is one measured value of a Nagios check, with its thresholds.
-type reading struct {
+// checkValue is one measured value of a Nagios check, with its thresholds.
+type checkValue struct {
 	label  string
 	number float64 // infinite where it is not known, and that is as bad as can be
 	unit   string  // s, or nothing
@@ -62,32 +62,32 @@ or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 		Args:      cobra.ArbitraryArgs, // a wrong one is UNKNOWN, not CRITICAL
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
-				return c.checkFails(args, errors.New("--timeout must be above 0"))
+				return c.reportUnknown(args, errors.New("--timeout must be above 0"))
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
-			status, err := c.askForCheck(ctx, args, timeout)
+			status, err := c.fetchCheckStatus(ctx, args, timeout)
 			if err != nil {
-				return c.checkFails(args, err)
+				return c.reportUnknown(args, err)
 			}
-			return c.sayCheck(args, status, warning, critical)
+			return c.runCheck(args, status, warning, critical)
 		},
 	}
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return c.checkFails(cmd.Flags().Args(), err) })
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return c.reportUnknown(cmd.Flags().Args(), err) })
 	cmd.Flags().StringVarP(&warning, "warning", "w", "", "`range` outside of which the state is WARNING")
 	cmd.Flags().StringVarP(&critical, "critical", "c", "", "`range` outside of which the state is CRITICAL")
 	cmd.Flags().DurationVarP(&timeout, "timeout", "t", 8*time.Second,
 		"how long the watchers may take; Nagios itself waits for a minute, NRPE for 10 s")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // checkIndex returns the index in checks of the check with this name, or -1.
 func checkIndex(name string) int {
-	return slices.IndexFunc(checks, func(k check) bool { return k.name == name })
+	return slices.IndexFunc(checks, func(k nagiosCheck) bool { return k.name == name })
 }
 
-// askForCheck validates the arguments of "check", and fetches the status that the check needs from the watchers.
-func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Duration) (status api.Status, err error) {
+// fetchCheckStatus validates the arguments of "check", and fetches the status that the check needs from the watchers.
+func (c *cli) fetchCheckStatus(ctx context.Context, args []string, timeout time.Duration) (status api.Status, err error) {
 	if len(args) == 0 || len(args) > 2 {
 		return status, errors.New("usage: failoverd check NAME [PRODUCT]; --help lists the names")
 	}
@@ -111,7 +111,7 @@ func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Durat
 	case err != nil:
 		return status, err
 	}
-	if err := choose(&status, args[1:]); err != nil {
+	if err := filterProducts(&status, args[1:]); err != nil {
 		return status, err
 	}
 	if checks[at].name != "quorum" && !status.Leads {
@@ -120,12 +120,12 @@ func (c *cli) askForCheck(ctx context.Context, args []string, timeout time.Durat
 	return status, nil
 }
 
-// sayCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first.
-func (c *cli) sayCheck(args []string, status api.Status, warning, critical string) error {
+// runCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first.
+func (c *cli) runCheck(args []string, status api.Status, warning, critical string) error {
 	name := args[0]
 	readings, summary := checks[checkIndex(name)].read(status, len(args) == 2)
 	if len(readings) == 0 {
-		return c.checkFails(args, errors.New(summary))
+		return c.reportUnknown(args, errors.New(summary))
 	}
 	said, data := map[int][]string{}, []string{}
 	for _, r := range readings {
@@ -137,23 +137,23 @@ func (c *cli) sayCheck(args []string, status api.Status, warning, critical strin
 		}
 		warn, err := parseRange(r.warning)
 		if err != nil {
-			return c.checkFails([]string{name}, fmt.Errorf("--warning: %w", err))
+			return c.reportUnknown([]string{name}, fmt.Errorf("--warning: %w", err))
 		}
 		crit, err := parseRange(r.critical)
 		if err != nil {
-			return c.checkFails([]string{name}, fmt.Errorf("--critical: %w", err))
+			return c.reportUnknown([]string{name}, fmt.Errorf("--critical: %w", err))
 		}
 		own := checkOK
 		switch {
 		case r.unknown:
 			own = checkUnknown
-		case crit.alerts(r.number):
+		case crit.isViolatedBy(r.number):
 			own = checkCritical
-		case warn.alerts(r.number):
+		case warn.isViolatedBy(r.number):
 			own = checkWarning
 		}
 		said[own] = append(said[own], r.text)
-		data = append(data, r.data())
+		data = append(data, r.perfData())
 	}
 	state, worstFirst := checkOK, []int{checkCritical, checkWarning, checkUnknown}
 	if i := slices.IndexFunc(worstFirst, func(one int) bool { return len(said[one]) > 0 }); i >= 0 {
@@ -162,26 +162,26 @@ func (c *cli) sayCheck(args []string, status api.Status, warning, critical strin
 	if a := status.Answering(); name != "quorum" && !a.All() { // it is no reason to alert here
 		summary += "; " + a.String()
 	}
-	return c.endCheck(name, state, summary, strings.Join(data, " "))
+	return c.printCheckLine(name, state, summary, strings.Join(data, " "))
 }
 
-// checkFails prints the Nagios state UNKNOWN with err as its reason.
-func (c *cli) checkFails(args []string, err error) error {
+// reportUnknown prints the Nagios state UNKNOWN with err as its reason.
+func (c *cli) reportUnknown(args []string, err error) error {
 	name := "check"
 	if len(args) > 0 {
 		name = args[0]
 	}
-	outcome := explainError(context.Background(), err)
+	outcome := toExitError(context.Background(), err)
 	text := outcome.message
 	if answer, ok := errors.AsType[*api.Error](err); ok {
 		text = answer.Error()
 	}
-	return c.endCheck(name, checkUnknown, text, "")
+	return c.printCheckLine(name, checkUnknown, text, "")
 }
 
-// endCheck prints a Nagios plugin's one line, and returns its exit code as an error. It replaces line breaks and bars, which end the
+// printCheckLine prints a Nagios plugin's one line, and returns its exit code as an error. It replaces line breaks and bars, which end the
 // text.
-func (c *cli) endCheck(name string, state int, text, data string) error {
+func (c *cli) printCheckLine(name string, state int, text, data string) error {
 	text = strings.NewReplacer("\n", " ", "|", "/").Replace(text)
 	if data != "" {
 		text += " | " + data
@@ -195,8 +195,8 @@ func (c *cli) endCheck(name string, state int, text, data string) error {
 
 var plainLabel = regexp.MustCompile(`^[\w./:-]+$`)
 
-// data formats the value as Nagios performance data: 'label'=value[unit];warning;critical;minimum.
-func (r reading) data() string {
+// perfData formats the value as Nagios performance data: 'label'=value[unit];warning;critical;minimum.
+func (r checkValue) perfData() string {
 	label := strings.ReplaceAll(r.label, "=", "_")
 	if !plainLabel.MatchString(label) {
 		label = "'" + strings.ReplaceAll(label, "'", "''") + "'"

@@ -10,49 +10,49 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// check is one check of "failoverd check". If nothing is known, read returns no values and the reason.
-type check struct {
+// nagiosCheck is one check of "failoverd check". If nothing is known, read returns no values and the reason.
+type nagiosCheck struct {
 	name, about string
 	ofProducts  bool
-	read        func(s api.Status, one bool) (readings []reading, summary string)
+	read        func(s api.Status, one bool) (readings []checkValue, summary string)
 }
 
-var checks = []check{
-	{"state", "the state of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, readState},
-	{"writer", "each product has a master that takes writes", true, readWriter},
-	{"lag", "how far the replicas are behind, in seconds (60, 300)", true, readLag},
-	{"quorum", "a watcher leads, and three or more are there and all work", false, readQuorum},
-	{"protection", "each acknowledged write is on two servers", true, readProtection},
-	{"snapshot-age", "the age of the newest backup (2 and 4 times the snapshot interval)", true, readSnapshotAge},
-	{"recovery-point", "how much a restore would lose (70 s and 350 s with the default settings)", true, readRecoveryPoint},
-	{"drill-age", "the last restore drill passed, and is recent (10 days, 21 days)", true, readDrillAge},
-	{"followers", "web servers that run on an old config, or are silent", false, readFollowers},
-	{"config-age", "for how long a store has lacked the published config (60, 300)", false, readConfigAge},
+var checks = []nagiosCheck{
+	{"state", "the state of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, checkState},
+	{"writer", "each product has a master that takes writes", true, checkWriter},
+	{"lag", "how far the replicas are behind, in seconds (60, 300)", true, checkLag},
+	{"quorum", "a watcher leads, and three or more are there and all work", false, checkQuorum},
+	{"protection", "each acknowledged write is on two servers", true, checkProtection},
+	{"snapshot-age", "the age of the newest backup (2 and 4 times the snapshot interval)", true, checkSnapshotAge},
+	{"recovery-point", "how much a restore would lose (70 s and 350 s with the default settings)", true, checkRecoveryPoint},
+	{"drill-age", "the last restore drill passed, and is recent (10 days, 21 days)", true, checkDrillAge},
+	{"followers", "web servers that run on an old config, or are silent", false, checkFollowers},
+	{"config-age", "for how long a store has lacked the published config (60, 300)", false, checkConfigAge},
 }
 
-// fact returns a check value that is 1 if the condition holds, and otherwise 0 and CRITICAL.
-func fact(label string, is bool, otherwise string) reading {
-	r := reading{label: label, critical: "1:", text: otherwise}
+// boolValue returns a check value that is 1 if the condition holds, and otherwise 0 and CRITICAL.
+func boolValue(label string, is bool, otherwise string) checkValue {
+	r := checkValue{label: label, critical: "1:", text: otherwise}
 	if is {
 		r.number = 1
 	}
 	return r
 }
 
-func seconds(ms int64) float64 { return float64(ms) / 1000 }
+func msToSeconds(ms int64) float64 { return float64(ms) / 1000 }
 
 // levelStates maps each level to the state of a check.
 var levelStates = map[summary.Level]int{summary.Healthy: checkOK, summary.InProgress: checkWarning, summary.AtRisk: checkWarning,
 	summary.NeedsYou: checkCritical, summary.Unknown: checkUnknown}
 
-func readState(s api.Status, _ bool) (out []reading, said string) {
+func checkState(s api.Status, _ bool) (out []checkValue, said string) {
 	said = "there are no products"
 	for _, p := range s.Products {
 		level := p.Level()
 		said = fmt.Sprintf("%s: %s", p.Name, level.Word())
-		r := reading{label: p.Name, number: float64(levelStates[level]), warning: "0", critical: "1", text: said,
+		r := checkValue{label: p.Name, number: float64(levelStates[level]), warning: "0", critical: "1", text: said,
 			unknown: level == summary.Unknown}
-		if worst := p.Rehearsed().Worst(); worst.Answer != topology.Yes {
+		if worst := p.FailoverReadiness().Worst(); worst.Answer != topology.Yes {
 			r.text += " (" + worst.Why + ")"
 		}
 		out = append(out, r)
@@ -63,11 +63,11 @@ func readState(s api.Status, _ bool) (out []reading, said string) {
 	return out, said
 }
 
-func readWriter(s api.Status, _ bool) (out []reading, summary string) {
+func checkWriter(s api.Status, _ bool) (out []checkValue, summary string) {
 	summary = "there are no products"
 	for _, p := range s.Products {
-		writes := p.Summarized().Writes
-		r := fact(p.Name, writes.Answer == topology.Yes, fmt.Sprintf("do writes work in %s? %s", p.Name, writes.Text))
+		writes := p.SummaryOrFallback().Writes
+		r := boolValue(p.Name, writes.Answer == topology.Yes, fmt.Sprintf("do writes work in %s? %s", p.Name, writes.Text))
 		r.unknown = writes.Answer == topology.Unknown
 		out = append(out, r)
 		for _, server := range p.Servers {
@@ -82,11 +82,11 @@ func readWriter(s api.Status, _ bool) (out []reading, summary string) {
 	return out, summary
 }
 
-// readProtection is the Nagios check that every acknowledged write is on two servers.
-func readProtection(s api.Status, one bool) (out []reading, summary string) {
+// checkProtection is the Nagios check that every acknowledged write is on two servers.
+func checkProtection(s api.Status, one bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
 		if p.Policy.Durability == topology.SemiSync || one { // elsewhere it is as somebody wants it
-			out = append(out, fact(p.Name, p.Protected, p.Name+" is not protected: "+p.ProtectedWhy))
+			out = append(out, boolValue(p.Name, p.Protected, p.Name+" is not protected: "+p.ProtectedWhy))
 		}
 	}
 	if len(out) == 0 {
@@ -95,20 +95,20 @@ func readProtection(s api.Status, one bool) (out []reading, summary string) {
 	return out, "every acknowledged write is on two servers"
 }
 
-func readLag(s api.Status, one bool) (out []reading, summary string) {
+func checkLag(s api.Status, one bool) (out []checkValue, summary string) {
 	worst := 0.0
 	for _, p := range s.Products {
 		for _, server := range p.Servers {
 			if server.Seat == topology.Master || server.Standing != topology.In {
 				continue
 			}
-			r := reading{label: server.Name, number: math.Inf(1), unit: "s", warning: "60", critical: "300",
+			r := checkValue{label: server.Name, number: math.Inf(1), unit: "s", warning: "60", critical: "300",
 				text: fmt.Sprintf("nobody knows how far %s of %s is behind: it does not answer, or its replication is stopped", server.Name, p.Name)}
 			if !one {
 				r.label = p.Name + "/" + server.Name
 			}
 			if server.LagMs != nil && server.Up {
-				r.number = seconds(*server.LagMs)
+				r.number = msToSeconds(*server.LagMs)
 				r.text = fmt.Sprintf("%s of %s is %s behind", server.Name, p.Name, console.Age(*server.LagMs))
 				worst = max(worst, r.number)
 			}
@@ -121,28 +121,29 @@ func readLag(s api.Status, one bool) (out []reading, summary string) {
 	return out, fmt.Sprintf("no replica is more than %s behind", console.Age(int64(worst*1000)))
 }
 
-func readQuorum(s api.Status, _ bool) ([]reading, string) {
+func checkQuorum(s api.Status, _ bool) ([]checkValue, string) {
 	a := s.Answering()
-	r := reading{label: "watchers", number: float64(a.Storing()), warning: fmt.Sprintf("%d:", max(a.Voters(), summary.EnoughWatchers)),
+	r := checkValue{label: "watchers", number: float64(a.Storing()), warning: fmt.Sprintf("%d:", max(a.Voters(), summary.EnoughWatchers)),
 		critical: fmt.Sprintf("%d:", a.Voters()/2+1), text: answeringText(a)}
 	if a.Voters() < summary.EnoughWatchers {
 		r.text += fmt.Sprintf("; with fewer than %d, the loss of one ends all failovers", summary.EnoughWatchers)
 	}
-	leads := fact("leader", s.Leader.ID != "", "no watcher leads: nothing is promoted")
+	leads := boolValue("leader", s.Leader.ID != "", "no watcher leads: nothing is promoted")
 	leads.side = true
-	return []reading{leads, r}, fmt.Sprintf("%s leads, %s", s.Leader.ID, a)
+	return []checkValue{leads, r}, fmt.Sprintf("%s leads, %s", s.Leader.ID, a)
 }
 
-func readSnapshotAge(s api.Status, _ bool) (out []reading, summary string) {
+func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
-		if p.Copies == nil {
+		if p.Backups == nil {
 			continue
 		}
-		every := seconds(p.Copies.EveryMs)
-		r := reading{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", 2*every), critical: fmt.Sprintf("%.0f", 4*every),
-			text: "there is no backup of " + p.Name}
-		if newest := p.Copies.Newest; newest != nil {
-			r.number = seconds(newest.AgeMs)
+		every := msToSeconds(p.Backups.EveryMs)
+		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", 2*every),
+			critical: fmt.Sprintf("%.0f", 4*every),
+			text:     "there is no backup of " + p.Name}
+		if newest := p.Backups.Newest; newest != nil {
+			r.number = msToSeconds(newest.AgeMs)
 			r.text = fmt.Sprintf("the newest backup of %s is %s old", p.Name, console.Age(newest.AgeMs))
 			summary = r.text
 			if newest.Diverged {
@@ -152,52 +153,53 @@ func readSnapshotAge(s api.Status, _ bool) (out []reading, summary string) {
 		}
 		out = append(out, r)
 	}
-	return out, overProducts(out, summary, "each product has a recent backup")
+	return out, backupCheckSummary(out, summary, "each product has a recent backup")
 }
 
-func readRecoveryPoint(s api.Status, _ bool) (out []reading, summary string) {
+func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
-		if p.Copies == nil {
+		if p.Backups == nil {
 			continue
 		}
-		point := p.Copies.Recovery
+		point := p.Backups.Recovery
 		if point == nil {
 			return nil, "the leading watcher is of an earlier release, which does not tell the recovery point"
 		}
-		limit := seconds(point.LimitMs)
-		r := reading{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", limit), critical: fmt.Sprintf("%.0f", 5*limit),
-			text: fmt.Sprintf("the recovery point of %s is unknown: no backup is known to be restorable", p.Name)}
+		limit := msToSeconds(point.LimitMs)
+		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: fmt.Sprintf("%.0f", limit),
+			critical: fmt.Sprintf("%.0f", 5*limit),
+			text:     fmt.Sprintf("the recovery point of %s is unknown: no backup is known to be restorable", p.Name)}
 		if point.Known() {
-			r.number = seconds(point.AgeMs)
+			r.number = msToSeconds(point.AgeMs)
 			r.text = fmt.Sprintf("a restore of %s would lose the last %s", p.Name, console.Age(point.AgeMs))
 		}
 		out, summary = append(out, r), r.text
 	}
-	return out, overProducts(out, summary, "each product has a recent recovery point")
+	return out, backupCheckSummary(out, summary, "each product has a recent recovery point")
 }
 
-func readDrillAge(s api.Status, _ bool) (out []reading, summary string) {
+func checkDrillAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
-		if p.Copies == nil {
+		if p.Backups == nil {
 			continue
 		}
-		r := reading{label: p.Name, number: math.Inf(1), unit: "s", warning: "864000", critical: "1814400",
+		r := checkValue{label: p.Name, number: math.Inf(1), unit: "s", warning: "864000", critical: "1814400",
 			text: "no restore drill of " + p.Name + " has run yet"}
-		if drill := p.Copies.Drill; drill != nil {
-			r.number = seconds(drill.AgeMs)
+		if drill := p.Backups.Drill; drill != nil {
+			r.number = msToSeconds(drill.AgeMs)
 			r.text = fmt.Sprintf("the last restore drill of %s was %s ago", p.Name, console.Age(drill.AgeMs))
 			summary = r.text
-			exact := fact(p.Name+"/exact", drill.Passed, fmt.Sprintf("the last restore drill of %s failed: %s", p.Name, drill.Why))
+			exact := boolValue(p.Name+"/exact", drill.Passed, fmt.Sprintf("the last restore drill of %s failed: %s", p.Name, drill.Why))
 			exact.side = true
 			out = append(out, exact)
 		}
 		out = append(out, r)
 	}
-	return out, overProducts(out, summary, "restore drills pass")
+	return out, backupCheckSummary(out, summary, "restore drills pass")
 }
 
-// overProducts picks the summary of a backup check by the number of products: ofOne, ofAll, or a text for none.
-func overProducts(out []reading, ofOne, ofAll string) string {
+// backupCheckSummary picks the summary of a backup check by the number of products: ofOne, ofAll, or a text for none.
+func backupCheckSummary(out []checkValue, ofOne, ofAll string) string {
 	products := 0
 	for _, r := range out {
 		if !r.side {
@@ -213,29 +215,30 @@ func overProducts(out []reading, ofOne, ofAll string) string {
 	return ofAll
 }
 
-// readFollowers is the Nagios check for web servers that run on an old config or have stopped reporting.
-func readFollowers(s api.Status, _ bool) ([]reading, string) {
+// checkFollowers is the Nagios check for web servers that run on an old config or have stopped reporting.
+func checkFollowers(s api.Status, _ bool) ([]checkValue, string) {
 	f := s.Followers
 	if f == nil {
 		return nil, "no web server reports to the leader"
 	}
-	count := func(label string, n int, text string) reading {
-		return reading{label: label, number: float64(n), text: fmt.Sprintf(text, n)}
+	count := func(label string, n int, text string) checkValue {
+		return checkValue{label: label, number: float64(n), text: fmt.Sprintf(text, n)}
 	}
 	behind, silent, known := count("behind", f.Behind, "%d web servers run on an old config"),
 		count("silent", f.Silent, "%d web servers are silent"), count("known", f.Known, "%d web servers report")
 	behind.critical, silent.warning, silent.side, known.side = "0", "0", true, true
-	return []reading{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
+	return []checkValue{behind, silent, known}, fmt.Sprintf("%d web servers run on the newest config", f.Known)
 }
 
-// readConfigAge is the Nagios check of how long each object store has lacked the newest published config.
-func readConfigAge(s api.Status, _ bool) (out []reading, summary string) {
+// checkConfigAge is the Nagios check of how long each object store has lacked the newest published config.
+func checkConfigAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, store := range s.Head.Stores {
 		text := fmt.Sprintf("the store %s has lacked the newest config for %s", store.Name, console.Age(store.BehindMs))
 		if store.Error != "" {
 			text += ": " + store.Error
 		}
-		out = append(out, reading{label: store.Name, number: seconds(store.BehindMs), unit: "s", warning: "60", critical: "300", text: text})
+		out = append(out, checkValue{label: store.Name, number: msToSeconds(store.BehindMs), unit: "s", warning: "60", critical: "300",
+			text: text})
 	}
 	if len(out) == 0 {
 		return nil, "no store of the published config is known"

@@ -48,7 +48,7 @@ func parseRange(text string) (alertRange, error) {
 	return r, nil
 }
 
-func (r alertRange) alerts(value float64) bool {
+func (r alertRange) isViolatedBy(value float64) bool {
 	if r.text == "" {
 		return false
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRangesAreThoseOfNagios(t *testing.T) {
+func TestThresholdRangesFollowNagiosSyntax(t *testing.T) {
 	for text, want := range map[string]struct{ alert, fine []float64 }{
 		"":       {nil, []float64{-1, 0, 1e9, math.Inf(1)}},
 		"10":     {[]float64{-1, 10.1, math.Inf(1)}, []float64{0, 10}},
@@ -21,10 +21,10 @@ func TestRangesAreThoseOfNagios(t *testing.T) {
 		r, err := parseRange(text)
 		require.NoError(t, err, text)
 		for _, v := range want.alert {
-			assert.True(t, r.alerts(v), "%q: %g", text, v)
+			assert.True(t, r.isViolatedBy(v), "%q: %g", text, v)
 		}
 		for _, v := range want.fine {
-			assert.False(t, r.alerts(v), "%q: %g", text, v)
+			assert.False(t, r.isViolatedBy(v), "%q: %g", text, v)
 		}
 	}
 	for _, wrong := range []string{"x", "20:10", "10:20:30", ":", "@", "5m", "~", "nan", "1e999"} {

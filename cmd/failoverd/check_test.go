@@ -22,7 +22,7 @@ import (
 var pluginLine = regexp.MustCompile(`^[A-Z-]+ (OK|WARNING|CRITICAL|UNKNOWN): ` +
 	`[^|\n]+( \| (('([^'=]|'')+'|[^\s'=]+)=(U|-?[\d.]+s?);[\d.:@~]*;[\d.:@~]*;0 ?)+)?\n$`)
 
-func TestChecks(t *testing.T) {
+func TestNagiosChecksReportStateAndExitCode(t *testing.T) {
 	late := func(s *shell) {
 		views := apitest.HealthyViews("shop")
 		views[0].Sightings["db2"].Facts.Link.Behind = 90e9
@@ -90,7 +90,7 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-func TestChecksOfFollowersAndStores(t *testing.T) {
+func TestNagiosChecksCoverWebServersAndConfigStores(t *testing.T) {
 	w := newWebShell(t)
 	w.report("web1", 1)
 	_, out, _ := w.run("check followers")
@@ -103,7 +103,7 @@ func TestChecksOfFollowersAndStores(t *testing.T) {
 	assert.Contains(t, out, "FOLLOWERS CRITICAL: 1 web servers run on an old config; 1 web servers are silent |")
 }
 
-func TestACheckEndsInTime(t *testing.T) {
+func TestNagiosCheckEndsWithinItsTimeout(t *testing.T) {
 	s := newShell(t)
 	hangs, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nobody answers
 	require.NoError(t, err)
@@ -122,9 +122,9 @@ func TestACheckEndsInTime(t *testing.T) {
 	assert.Contains(t, out, "WRITER UNKNOWN: no watcher answers: 127.0.0.1:1: ")
 }
 
-// TestNagiosUnderstandsTheCheck runs it under negate of the monitoring plugins, which runs any plugin and goes by its exit
+// TestNagiosAcceptsCheckOutput runs it under negate of the monitoring plugins, which runs any plugin and goes by its exit
 // code and its word for the state.
-func TestNagiosUnderstandsTheCheck(t *testing.T) {
+func TestNagiosAcceptsCheckOutput(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the monitoring plugins")
 	}

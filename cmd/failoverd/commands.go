@@ -36,7 +36,7 @@ func (c *cli) addCommands(root *cobra.Command) {
 		c.grantsCommand(), c.tlsCommand(), c.keyCommand(), c.storeCommand(), c.notifyCommand())
 	section("Run", c.serveCommand(), c.followCommand(), c.guardCommand(), c.rewindCommand(), newDemoCommand())
 	root.AddCommand(c.versionCommand(), c.manCommand(root), keepLoginsCommand())
-	c.addOldSpellings(root)
+	c.addLegacyCommands(root)
 }
 
 // commandGroup returns a command that only holds subcommands. Alone, it prints its help.
@@ -50,9 +50,9 @@ func commandGroup(name, short string, commands ...*cobra.Command) *cobra.Command
 // newSpelling is the annotation of a hidden old command that holds its present spelling.
 const newSpelling = "new-spelling"
 
-// addOldSpellings adds the top-level commands of earlier releases, which scripts and units still use.
+// addLegacyCommands adds the top-level commands of earlier releases, which scripts and units still use.
 // They are hidden, and print no warning.
-func (c *cli) addOldSpellings(root *cobra.Command) {
+func (c *cli) addLegacyCommands(root *cobra.Command) {
 	rehearse := c.switchoverCommand()
 	_ = rehearse.Flags().Set("and-back", "true")
 	for _, old := range []struct {

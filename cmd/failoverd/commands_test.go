@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/duration"
 )
 
-func TestHelpSaysWhatEachCommandDoes(t *testing.T) {
+func TestHelpDescribesEveryCommand(t *testing.T) {
 	s := newShell(t)
 	_, overview, _ := s.run("help")
 	golden(t, "help", overview)
@@ -38,7 +38,7 @@ func TestHelpSaysWhatEachCommandDoes(t *testing.T) {
 	assert.NotContains(t, all, "add-server")
 }
 
-func TestOldSpellingsAreHiddenAndTakeTheFlagsOfTheNewOnes(t *testing.T) {
+func TestLegacyCommandsAreHiddenAndTakeTheCurrentFlags(t *testing.T) {
 	root := newRootCommand(&cli{})
 	find := func(line string) *cobra.Command {
 		cmd, rest, err := root.Find(strings.Fields(line))
@@ -71,7 +71,7 @@ func TestOldSpellingsAreHiddenAndTakeTheFlagsOfTheNewOnes(t *testing.T) {
 	}
 }
 
-func TestOldSpellingsDoWhatTheNewOnesDo(t *testing.T) {
+func TestLegacyCommandsBehaveLikeTheirReplacements(t *testing.T) {
 	for old, now := range map[string]string{
 		"raise shop db3 --yes":                     "server make-candidate shop db3 --yes",
 		"maintenance shop db3 --reason disk --yes": "server maintenance shop db3 --reason disk --yes",
@@ -125,7 +125,7 @@ func TestTyposGetASuggestion(t *testing.T) {
 	}
 }
 
-func TestWrongUsageNamesWhatIsMissingOrTooMuch(t *testing.T) {
+func TestUsageErrorNamesMissingOrExtraArgument(t *testing.T) {
 	s := newShell(t)
 	for line, want := range map[string]string{
 		"explain":                          "PRODUCT is missing",
@@ -147,7 +147,7 @@ func TestWrongUsageNamesWhatIsMissingOrTooMuch(t *testing.T) {
 
 func TestSuggestionsNameCommandsThatExist(t *testing.T) {
 	root := newRootCommand(&cli{})
-	for _, commands := range doneElsewhere {
+	for _, commands := range commandHints {
 		for _, line := range commands {
 			_, rest, err := root.Find(strings.Fields(line))
 			assert.NoError(t, err, line)
@@ -156,7 +156,7 @@ func TestSuggestionsNameCommandsThatExist(t *testing.T) {
 	}
 }
 
-func TestTheVersionFlagPrintsWhatTheCommandPrints(t *testing.T) {
+func TestVersionFlagMatchesVersionCommand(t *testing.T) {
 	s := newShell(t)
 	_, want, _ := s.run("version")
 	code, out, _ := s.run("--version")
@@ -186,7 +186,7 @@ func TestEveryDurationFlagTakesDays(t *testing.T) {
 	assert.Contains(t, errs, `"1w" for "--for" flag: not a duration such as 90s, 15m, 2h, 30d or 1d12h`)
 }
 
-func TestDurations(t *testing.T) {
+func TestDurationParserAcceptsDaysAndRejectsBadInput(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"0": 0, "0d": 0, "250ms": 250 * time.Millisecond, "-1s": -time.Second,
 		"30d": 720 * time.Hour, "1.5d": 36 * time.Hour, "1d12h30m": 36*time.Hour + 30*time.Minute,

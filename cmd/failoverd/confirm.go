@@ -17,15 +17,15 @@ const (
 	yesOrDryRun = yesOnly + ", or --dry-run to see what would be done"
 )
 
-// mayAsk returns a usage error with hint if a confirmation is needed (no --yes) and there is no terminal. Call it before any change.
-func (c *cli) mayAsk(yes bool, hint string) error {
+// checkCanAsk returns a usage error with hint if a confirmation is needed (no --yes) and there is no terminal. Call it before any change.
+func (c *cli) checkCanAsk(yes bool, hint string) error {
 	if yes || c.inTerminal {
 		return nil
 	}
 	return &exitError{code: exitUsage, message: "this command asks for confirmation, but there is no terminal: nothing was done", hint: hint}
 }
 
-func yesFlag(cmd *cobra.Command, yes *bool) {
+func addYesFlag(cmd *cobra.Command, yes *bool) {
 	cmd.Flags().BoolVarP(yes, "yes", "y", false, "do not ask")
 }
 
@@ -39,7 +39,7 @@ func (c *cli) confirmUnless(ctx context.Context, yes bool, question string) erro
 
 // confirm asks a yes/no question on the terminal. It returns an error for any answer but yes, and when ctx ends.
 func (c *cli) confirm(ctx context.Context, question string) error {
-	switch strings.ToLower(strings.TrimSpace(c.question(ctx, question+" [y/N] "))) {
+	switch strings.ToLower(strings.TrimSpace(c.prompt(ctx, question+" [y/N] "))) {
 	case "y", "yes":
 		return nil
 	}
@@ -48,14 +48,14 @@ func (c *cli) confirm(ctx context.Context, question string) error {
 
 // confirmName makes the user type name to confirm an irreversible action, because "y" is typed too quickly.
 func (c *cli) confirmName(ctx context.Context, warning, name string) error {
-	if strings.TrimSpace(c.question(ctx, fmt.Sprintf("%s Type %s to go ahead: ", c.paint(console.Bad, warning), name))) == name {
+	if strings.TrimSpace(c.prompt(ctx, fmt.Sprintf("%s Type %s to go ahead: ", c.paint(console.Bad, warning), name))) == name {
 		return nil
 	}
 	return exitf(exitRefused, "that was not %q: nothing was changed", name)
 }
 
-// question prints a question and reads one line from the terminal. It returns "" if there is no answer.
-func (c *cli) question(ctx context.Context, question string) string {
+// prompt prints a question and reads one line from the terminal. It returns "" if there is no answer.
+func (c *cli) prompt(ctx context.Context, question string) string {
 	fmt.Fprint(c.err, question)
 	if c.lines == nil {
 		c.lines = bufio.NewReader(c.in) // one for all questions, for it reads ahead

@@ -22,22 +22,22 @@ type connection struct {
 // findConnection takes each value from its flag, else from its variable, else from the client file.
 // An enrolled host that has none of these uses the certificate of one of its services.
 func (c *cli) findConnection() (connection, error) {
-	with := c.connection.or(connection{ca: c.env("FAILOVERD_CA"), cert: c.env("FAILOVERD_CERT"), key: c.env("FAILOVERD_KEY"),
+	with := c.connection.withDefaults(connection{ca: c.env("FAILOVERD_CA"), cert: c.env("FAILOVERD_CERT"), key: c.env("FAILOVERD_KEY"),
 		endpoints: splitEndpoints(c.env("FAILOVERD_ENDPOINTS"))})
 	if path := config.FindClient(c.env, c.systemClient); path != "" && !with.isComplete() {
 		file, err := config.LoadClient(path)
 		switch {
 		case err == nil:
-			with = with.or(connection{file.Endpoints, file.CA, file.Cert, file.Key})
+			with = with.withDefaults(connection{file.Endpoints, file.CA, file.Cert, file.Key})
 		case errors.Is(err, fs.ErrPermission) && path == c.systemClient && with.hasCertificate():
 			// This user has a certificate, and the file is root's.
 		default:
-			return connection{}, unreadable(err)
+			return connection{}, connectionFileError(err)
 		}
 	} else if len(with.endpoints) == 0 && with.ca+with.cert+with.key == "" {
 		with = c.hostConnection()
 	}
-	return with.or(connection{endpoints: []string{api.DefaultListen}}), nil
+	return with.withDefaults(connection{endpoints: []string{api.DefaultListen}}), nil
 }
 
 func splitEndpoints(list string) []string {
@@ -50,8 +50,8 @@ func splitEndpoints(list string) []string {
 	return endpoints
 }
 
-// or returns c with its empty fields taken from other.
-func (c connection) or(other connection) connection {
+// withDefaults returns c with its empty fields taken from other.
+func (c connection) withDefaults(other connection) connection {
 	if len(c.endpoints) == 0 {
 		c.endpoints = other.endpoints
 	}
@@ -66,12 +66,12 @@ func (c connection) isComplete() bool {
 	return len(c.endpoints) > 0 && (c.hasCertificate() || !needsCertificate)
 }
 
-func (c connection) tls() (*tls.Config, error) {
+func (c connection) tlsConfig() (*tls.Config, error) {
 	switch {
 	case c.hasCertificate():
 		_, client, err := pki.LoadTLS(c.ca, c.cert, c.key)
 		if err != nil {
-			return nil, unreadable(err)
+			return nil, connectionFileError(err)
 		}
 		return client, nil
 	case c.ca == "" && c.cert == "" && c.key == "":
@@ -80,8 +80,8 @@ func (c connection) tls() (*tls.Config, error) {
 	return nil, usagef("--ca, --cert and --key (or FAILOVERD_CA, _CERT and _KEY, or ca, cert and key in client.yaml) go together")
 }
 
-// unreadable returns the usage error for a client file or certificate that cannot be read, with a hint if permission is denied.
-func unreadable(err error) error {
+// connectionFileError returns the usage error for a client file or certificate that cannot be read, with a hint if permission is denied.
+func connectionFileError(err error) error {
 	e := &exitError{code: exitUsage, message: err.Error(), cause: err}
 	if errors.Is(err, fs.ErrPermission) {
 		e.hint = "run the command with sudo, or name a certificate of your own in ~/.config/failoverd/client.yaml"

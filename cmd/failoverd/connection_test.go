@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestWhereTheConnectionComesFrom(t *testing.T) {
+func TestConnectionComesFromFlagsThenEnvThenClientFile(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	for name, text := range map[string]string{
@@ -65,5 +65,5 @@ func TestWhereTheConnectionComesFrom(t *testing.T) {
 		pair := in("host/" + role)
 		assert.Equal(t, connection{[]string{in("host/watchers")}, in("host/ca.crt"), pair + ".crt", pair + ".key"}, got)
 	}
-	assert.Contains(t, explainError(t.Context(), unreadable(&fs.PathError{Err: fs.ErrPermission})).hint, "sudo")
+	assert.Contains(t, toExitError(t.Context(), connectionFileError(&fs.PathError{Err: fs.ErrPermission})).hint, "sudo")
 }

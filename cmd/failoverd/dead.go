@@ -9,7 +9,7 @@ import (
 )
 
 func (c *cli) markDeadCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	cmd := &cobra.Command{
 		Use:   "mark-dead PRODUCT SERVER --reason TEXT",
 		Short: "Declare that the host of a server is lost for good",
@@ -21,16 +21,17 @@ reaches the server. If the server answers later, it returns to rotation once it 
 confirmed to have no errant transactions.`,
 		Example:           `  failoverd server mark-dead shop db2 --reason "board burnt"`,
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: c.productsAndServers,
+		ValidArgsFunction: c.completeServers,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.needReason(cmd.Context(), &o, "server mark-dead"); err != nil {
+			if err := c.requireReason(cmd.Context(), &o, "server mark-dead"); err != nil {
 				return err
 			}
-			return c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				return client.Dead(ctx, args[0], api.DeadRequest{Server: args[1], Reason: o.reason, DryRun: dryRun, Epoch: as.epoch})
 			})
 		},
 	}
 	o.flags(cmd)
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }

@@ -37,7 +37,7 @@ when anything still does.`,
 		Example: `  failoverd doctor shop
   failoverd doctor --fix --dry-run shop
   failoverd doctor --fix --addr 10.0.0.21:3306 --config watcher.yaml`,
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var findings []api.Finding
 			var err error
@@ -49,9 +49,9 @@ when anything still does.`,
 			case (yes || dryRun) && !fix:
 				return usagef("--yes and --dry-run go with --fix")
 			case fix:
-				return c.fix(cmd.Context(), fixing{products: args, addr: addr, config: path, yes: yes, dryRun: dryRun})
+				return c.doctorFix(cmd.Context(), doctorFixFlags{products: args, addr: addr, config: path, yes: yes, dryRun: dryRun})
 			case addr != "":
-				findings, err = examine(cmd.Context(), addr, path)
+				findings, err = examineServer(cmd.Context(), addr, path)
 			default:
 				findings, err = c.examineProducts(cmd.Context(), args)
 			}
@@ -61,33 +61,33 @@ when anything still does.`,
 			if output != asTable {
 				err = c.encode(output, findings)
 			} else {
-				c.printExamination(findings, all)
-				c.sayCertificates(cmd.Context(), addr == "")
+				c.printDoctorReport(findings, all)
+				c.warnOfExpiringCerts(cmd.Context(), addr == "")
 			}
-			if err == nil && count(findings, api.LevelError) > 0 {
+			if err == nil && countAtLevel(findings, api.LevelError) > 0 {
 				return &exitError{code: exitFailed}
 			}
 			return err
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().StringVar(&addr, "addr", "", "examine this one server, `host:port`, from here")
 	cmd.Flags().StringVarP(&path, "config", "c", "/etc/failoverd/watcher.yaml", "a watcher's configuration `file`, for --addr and --fix")
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "show also the checks that passed")
 	cmd.Flags().BoolVar(&fix, "fix", false, "repair what can be repaired while the servers run")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask, with --fix")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show what --fix would do")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// sayCertificates prints the certificates that expire soon. It does nothing if installed is false (doctor --addr).
-func (c *cli) sayCertificates(ctx context.Context, installed bool) {
+// warnOfExpiringCerts prints the certificates that expire soon. It does nothing if installed is false (doctor --addr).
+func (c *cli) warnOfExpiringCerts(ctx context.Context, installed bool) {
 	if !installed {
 		return
 	}
 	if client, err := c.client(); err == nil {
 		if status, err := client.Status(ctx, false); err == nil { // else the findings said so already
-			c.sayExpiring(status.Expiring)
+			c.printExpiring(status.Expiring)
 		}
 	}
 }
@@ -115,35 +115,35 @@ func (c *cli) examineProducts(ctx context.Context, products []string) ([]api.Fin
 	return findings, nil
 }
 
-// examine runs the doctor's checks on one server directly, with the accounts in the watcher configuration at path.
-func examine(ctx context.Context, addr, path string) ([]api.Finding, error) {
-	server, err := serverAt(addr)
+// examineServer runs the doctor's checks on one server directly, with the accounts in the watcher configuration at path.
+func examineServer(ctx context.Context, addr, path string) ([]api.Finding, error) {
+	server, err := parseServerAddr(addr)
 	if err != nil {
 		return nil, err
 	}
-	credentials, err := credentialsOf(path)
+	credentials, err := loadCredentials(path)
 	if err != nil {
 		return nil, err
 	}
-	return app.Findings("", doctor.Examine(ctx, server, credentials).Findings), nil
+	return app.ToAPIFindings("", doctor.Examine(ctx, server, credentials).Findings), nil
 }
 
-// printExamination prints the problems, the SQL that repairs them, and totals. With all it also prints the checks that passed.
-func (c *cli) printExamination(found []api.Finding, all bool) {
+// printDoctorReport prints the problems, the SQL that repairs them, and totals. With all it also prints the checks that passed.
+func (c *cli) printDoctorReport(found []api.Finding, all bool) {
 	printed := c.printFindings(slices.DeleteFunc(slices.Clone(found), func(f api.Finding) bool {
 		return f.Level == api.LevelOK && f.Fix == "" && !all
 	}))
-	servers := map[place]bool{}
+	servers := map[serverRef]bool{}
 	for _, f := range found {
 		if f.Server != "" { // else it is about the whole chain
-			servers[place{f.Product, f.Server}] = true
+			servers[serverRef{f.Product, f.Server}] = true
 		}
 	}
-	c.printf("%s: %s, %s; %s passed\n", several(len(servers), "server"), several(printed[api.LevelError], "error"),
-		several(printed[api.LevelWarn], "warning"), several(count(found, api.LevelOK), "check"))
+	c.printf("%s: %s, %s; %s passed\n", plural(len(servers), "server"), plural(printed[api.LevelError], "error"),
+		plural(printed[api.LevelWarn], "warning"), plural(countAtLevel(found, api.LevelOK), "check"))
 }
 
-func count(findings []api.Finding, level string) int {
+func countAtLevel(findings []api.Finding, level string) int {
 	n := 0
 	for _, f := range findings {
 		if f.Level == level {
@@ -181,10 +181,10 @@ to standard error. It changes nothing: apply the inventory to take the chain in.
 			}
 			toErr := *c
 			toErr.out, toErr.outTerminal = c.err, false
-			toErr.printExamination(reply.Findings, false)
+			toErr.printDoctorReport(reply.Findings, false)
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&product, "product", "adopted", "the `name` that the chain gets")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }

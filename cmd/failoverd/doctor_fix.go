@@ -20,20 +20,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// fixing holds the arguments and flags of "doctor --fix".
-type fixing struct {
+// doctorFixFlags holds the arguments and flags of "doctor --fix".
+type doctorFixFlags struct {
 	products    []string
 	addr        string
 	config      string // a watcher's configuration file, for the accounts
 	yes, dryRun bool
 }
 
-// fix runs "doctor --fix": it repairs the settings that can change while the servers run. It exits as "doctor" would afterwards.
-func (c *cli) fix(ctx context.Context, f fixing) error {
-	if err := c.mayAsk(f.yes || f.dryRun, yesOrDryRun); err != nil {
+// doctorFix runs "doctor --fix": it repairs the settings that can change while the servers run. It exits as "doctor" would afterwards.
+func (c *cli) doctorFix(ctx context.Context, f doctorFixFlags) error {
+	if err := c.checkCanAsk(f.yes || f.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
-	files, err := credentialsOf(f.config)
+	files, err := loadCredentials(f.config)
 	if err != nil {
 		return err
 	}
@@ -50,11 +50,11 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 		}
 	}
 	remedies, fixes := doctor.PlanRemedies(ctx, chains, credentials)
-	c.printRemarks(remedyRemarks(remedies))
+	c.printReportItems(remedyItems(remedies))
 	if fixes == 0 || f.dryRun {
-		return c.concludeFix(remedies, several(fixes, "setting")+" to change")
+		return c.printFixSummary(remedies, plural(fixes, "setting")+" to change")
 	}
-	if err := c.confirmUnless(ctx, f.yes, "Change "+several(fixes, "setting")+"?"); err != nil {
+	if err := c.confirmUnless(ctx, f.yes, "Change "+plural(fixes, "setting")+"?"); err != nil {
 		return err
 	}
 	changed := 0
@@ -62,14 +62,14 @@ func (c *cli) fix(ctx context.Context, f fixing) error {
 		changed += c.applyRemedy(ctx, r, credentials[r.Chain.Product])
 	}
 	remedies, _ = doctor.PlanRemedies(ctx, chains, credentials)
-	return c.concludeFix(remedies, several(changed, "setting")+" changed")
+	return c.printFixSummary(remedies, plural(changed, "setting")+" changed")
 }
 
 // chainsToFix returns the chains of the chosen products from the watchers' inventory, or a chain of one server for --addr.
-func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, error) {
+func (c *cli) chainsToFix(ctx context.Context, f doctorFixFlags) ([]topology.Chain, error) {
 	if f.addr != "" {
-		server, err := serverAt(f.addr)
-		return []topology.Chain{doctor.Alone(server)}, err
+		server, err := parseServerAddr(f.addr)
+		return []topology.Chain{doctor.SingleServerChain(server)}, err
 	}
 	client, err := c.client()
 	if err != nil {
@@ -99,20 +99,20 @@ func (c *cli) chainsToFix(ctx context.Context, f fixing) ([]topology.Chain, erro
 	return chains, nil
 }
 
-// remedyRemarks returns report items for the changes that "doctor --fix" will make, and for the problems left to the operator.
-func remedyRemarks(remedies []doctor.Remedy) (remarks []remark) {
+// remedyItems returns report items for the changes that "doctor --fix" will make, and for the problems left to the operator.
+func remedyItems(remedies []doctor.Remedy) (remarks []reportItem) {
 	for _, r := range remedies {
 		for _, f := range r.Fixes {
-			lines := []remarkLine{{text: f.Before}}
+			lines := []reportLine{{text: f.Before}}
 			for _, statement := range f.Statements {
-				lines = append(lines, remarkLine{label: "run", text: strings.Join(strings.Fields(statement), " "), copied: true})
+				lines = append(lines, reportLine{label: "run", text: strings.Join(strings.Fields(statement), " "), copied: true})
 			}
-			lines = append(lines, remarkLine{label: "note", text: f.Note})
-			remarks = append(remarks, remark{place{r.Chain.Product, f.Server.Name}, levelFix, f.Requirement, lines})
+			lines = append(lines, reportLine{label: "note", text: f.Note})
+			remarks = append(remarks, reportItem{serverRef{r.Chain.Product, f.Server.Name}, levelFix, f.Requirement, lines})
 		}
 		for _, left := range r.Left {
-			one := remarkOf(app.Findings(r.Chain.Product, []doctor.Finding{left.Finding})[0])
-			one.lines = append(one.lines, remarkLine{label: "left to you", text: left.Reason})
+			one := reportItemOf(app.ToAPIFindings(r.Chain.Product, []doctor.Finding{left.Finding})[0])
+			one.lines = append(one.lines, reportLine{label: "left to you", text: left.Reason})
 			remarks = append(remarks, one)
 		}
 	}
@@ -123,7 +123,7 @@ func remedyRemarks(remedies []doctor.Remedy) (remarks []remark) {
 func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysql.Credentials) (changed int) {
 	for _, f := range r.Fixes {
 		after, err := f.Apply(ctx, credentials)
-		name := c.paint(console.Bold, placesText([]place{{r.Chain.Product, f.Server.Name}}))
+		name := c.paint(console.Bold, serverRefsText([]serverRef{{r.Chain.Product, f.Server.Name}}))
 		if err != nil {
 			c.printf("%s %s  %s\n", c.paint(console.Bad, "failed"), name, f.Requirement)
 			c.say("      ", err.Error())
@@ -135,17 +135,17 @@ func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysq
 	return changed
 }
 
-// concludeFix prints how many errors and warnings remain after "doctor --fix", and fails if an error remains.
-func (c *cli) concludeFix(remedies []doctor.Remedy, did string) error {
+// printFixSummary prints how many errors and warnings remain after "doctor --fix", and fails if an error remains.
+func (c *cli) printFixSummary(remedies []doctor.Remedy, did string) error {
 	wrong := doctor.CountByLevel(remedies)
-	c.printf("%s: %s, %s left\n", did, several(wrong[doctor.Fail], "error"), several(wrong[doctor.Warn], "warning"))
+	c.printf("%s: %s, %s left\n", did, plural(wrong[doctor.Fail], "error"), plural(wrong[doctor.Warn], "warning"))
 	if wrong[doctor.Fail] > 0 {
 		return &exitError{code: exitFailed}
 	}
 	return nil
 }
 
-func serverAt(addr string) (topology.Server, error) {
+func parseServerAddr(addr string) (topology.Server, error) {
 	host, portText, err := net.SplitHostPort(addr)
 	port, portErr := strconv.Atoi(portText)
 	if err != nil || portErr != nil {
@@ -154,8 +154,8 @@ func serverAt(addr string) (topology.Server, error) {
 	return topology.Server{Name: addr, Host: host, Port: port}, nil
 }
 
-// credentialsOf reads the MySQL accounts from a watcher's configuration file.
-func credentialsOf(path string) (mysql.Credentials, error) {
+// loadCredentials reads the MySQL accounts from a watcher's configuration file.
+func loadCredentials(path string) (mysql.Credentials, error) {
 	cfg, err := config.Load(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return mysql.Credentials{}, &exitError{code: exitUsage, message: err.Error(), cause: err,

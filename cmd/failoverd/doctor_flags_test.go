@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestDoctorsFlagsGoTogether(t *testing.T) {
+func TestDoctorRejectsConflictingFlags(t *testing.T) {
 	s := newShell(t)
 	for _, line := range []string{"doctor --yes", "doctor --dry-run shop", "doctor --fix -o json",
 		"doctor --fix --dry-run --config /none shop"} {

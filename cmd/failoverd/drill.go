@@ -49,7 +49,7 @@ Exits with 1 when anything differs, and says what and where.`,
 				return exitf(exitFailed, "interrupted: the drill's server is removed, and the backup is unchanged")
 			}
 			if report.Snapshot == "" {
-				return c.notFound(err, args[0])
+				return c.hintIfNoSnapshot(err, args[0])
 			}
 			if said := c.printDrill(report, output); said != nil {
 				return said
@@ -65,7 +65,7 @@ Exits with 1 when anything differs, and says what and where.`,
 			return err
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&id, "snapshot", "", "the `name` of the snapshot, or the beginning of it (default: the newest, with the binary log)")
@@ -94,13 +94,13 @@ func (c *cli) printDrill(r snapshot.DrillReport, output format) error {
 	}
 	c.printTable(t)
 	if r.RTOSeconds > 0 && r.Passed {
-		c.printf("  a server that holds everything in %s, %s rows, %s, %s/s\n", console.Took(int64(r.RTOSeconds*1000)), groupText(r.Rows),
+		c.printf("  a server that holds everything in %s, %s rows, %s, %s/s\n", console.Took(int64(r.RTOSeconds*1000)), thousands(r.Rows),
 			console.Size(r.Bytes), console.Size(int64(r.BytesPerSecond)))
 	}
 	c.printf("  the snapshot was %s old; what came later is in the binary log\n", console.Age(int64(r.RPOSeconds*1000)))
 	if r.Replayed > 0 {
 		c.say("  ", fmt.Sprintf("binary log: %s replayed, up to %s; the GTIDs were compared afterwards",
-			several(int(r.Replayed), "transaction"), at(r.ReplayedUntil)))
+			plural(int(r.Replayed), "transaction"), utcText(r.ReplayedUntil)))
 	}
 	if r.Joined != "" {
 		c.say("  ", "replication: "+r.Joined)

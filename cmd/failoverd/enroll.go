@@ -18,8 +18,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// setup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
-type setup struct {
+// hostSetup holds the flags that "init" and "enroll" share, and prints the plan and progress of a host's set-up.
+type hostSetup struct {
 	*cli
 	options     enroll.Options
 	dryRun, yes bool
@@ -28,7 +28,7 @@ type setup struct {
 	waitedAt time.Time
 }
 
-func (s *setup) flags(cmd *cobra.Command) {
+func (s *hostSetup) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
 	f.StringVar(&s.options.Address, "address", "", "the `address` or DNS name by which the other hosts reach this one (default: found out)")
@@ -39,8 +39,8 @@ func (s *setup) flags(cmd *cobra.Command) {
 }
 
 // run calls a set-up with the options, and prints its outcome.
-func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, error)) error {
-	if err := s.mayAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
+func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, error)) error {
+	if err := s.checkCanAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
 	keys := api.StoreKeys{Access: s.env("AWS_ACCESS_KEY_ID"), Secret: s.env("AWS_SECRET_ACCESS_KEY")}
@@ -56,9 +56,9 @@ func (s *setup) run(ctx context.Context, do func(enroll.Options) ([]string, erro
 }
 
 // report prints the outcome of a command, or explains at which step it stopped.
-func (s *setup) report(ctx context.Context, outcome []string, err error) error {
+func (s *hostSetup) report(ctx context.Context, outcome []string, err error) error {
 	if failed, begun := errors.AsType[*enroll.StepError](err); begun {
-		cause := explainError(ctx, failed.Err)
+		cause := toExitError(ctx, failed.Err)
 		const again = "the same command continues from here"
 		stopped := &exitError{code: exitFailed, message: fmt.Sprintf("stopped at %q: %s", failed.Step, cause.message), reasons: cause.reasons,
 			hint: again}
@@ -77,7 +77,7 @@ func (s *setup) report(ctx context.Context, outcome []string, err error) error {
 }
 
 // Propose prints the set-up plan and asks for confirmation. It returns false in a dry run.
-func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
+func (s *hostSetup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
 	for _, warning := range plan.Warnings {
 		s.say("warning: ", warning)
 	}
@@ -101,7 +101,7 @@ func (s *setup) Propose(ctx context.Context, plan enroll.Plan) (bool, error) {
 }
 
 // Waits prints what a set-up step waits for, if that has changed, at most once in two seconds.
-func (s *setup) Waits(text string) {
+func (s *hostSetup) Waits(text string) {
 	if text != s.waited && time.Since(s.waitedAt) >= 2*time.Second {
 		s.waited, s.waitedAt = text, time.Now()
 		s.say("  … ", text)
@@ -109,12 +109,12 @@ func (s *setup) Waits(text string) {
 }
 
 // Done prints a finished step.
-func (s *setup) Done(text string) {
-	s.printf("  %s %s\n", s.paint(console.Good, "✓"), console.Cut(text, pageWidth-4))
+func (s *hostSetup) Done(text string) {
+	s.printf("  %s %s\n", s.paint(console.Good, "✓"), console.Truncate(text, pageWidth-4))
 }
 
 func (c *cli) enrollCommand() *cobra.Command {
-	s := setup{cli: c}
+	s := hostSetup{cli: c}
 	var tokenFile, identity string
 	var roles, proxies, targets []string
 	cmd := &cobra.Command{

@@ -46,7 +46,7 @@ func (c *cli) watchersRepository(ctx context.Context, path, product, identity st
 	} else if err != nil {
 		return nil, err
 	}
-	if address, err := snapshot.ReadAddress(ctx, repository.Places[0].Store, product); err == nil && address.URL != watcher.Store {
+	if address, err := snapshot.ReadAddress(ctx, repository.Stores[0].Store, product); err == nil && address.URL != watcher.Store {
 		return nil, exitf(exitUsage, "the backups of %s are in %s, not in the watchers' store", product, address.URL).
 			withHint("run the command on the dump server, or give --store with keys for that store")
 	}

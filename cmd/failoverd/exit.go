@@ -65,13 +65,13 @@ func usageError(err error) error {
 
 func usagef(format string, args ...any) error { return usageError(fmt.Errorf(format, args...)) }
 
-// explainError converts any error to an exitError with an exit code and a hint.
-func explainError(ctx context.Context, err error) *exitError {
+// toExitError converts any error to an exitError with an exit code and a hint.
+func toExitError(ctx context.Context, err error) *exitError {
 	if known, ok := errors.AsType[*exitError](err); ok {
 		return known
 	}
 	if answer, ok := errors.AsType[*api.Error](err); ok {
-		return &exitError{code: codeOf(answer.Code), message: answer.Message, reasons: answer.Reasons, hint: answer.Help}
+		return &exitError{code: exitCodeOf(answer.Code), message: answer.Message, reasons: answer.Reasons, hint: answer.Help}
 	}
 	_, misconfigured := errors.AsType[*app.ConfigError](err)
 	switch {
@@ -89,7 +89,7 @@ func explainError(ctx context.Context, err error) *exitError {
 	return &exitError{code: exitFailed, message: cause.Plain(err).Error()}
 }
 
-func codeOf(code api.Code) int {
+func exitCodeOf(code api.Code) int {
 	switch code {
 	case api.BadRequest, api.NotFound:
 		return exitUsage

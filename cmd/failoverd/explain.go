@@ -25,15 +25,15 @@ func (c *cli) explainCommand() *cobra.Command {
 shows which rule applies and why, what each watcher sees, and the plan that the verdict
 asks for. It changes nothing.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			e, err := client.Explain(ctx, args[0])
-			return show(c, output, e, err, func(e api.Explanation) { c.printExplanation(e, all) })
+			return printResult(c, output, e, err, func(e api.Explanation) { c.printExplanation(e, all) })
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "show every rule in order, not only those that match")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) printExplanation(e api.Explanation, all bool) {
@@ -65,18 +65,18 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	if e.Acks > 0 {
 		c.say("  ", acksText(topology.SemiSync, e.Acks, e.Ackers)+".")
 	}
-	for _, outlook := range console.Readiness(e.Rehearsed(), e.Verdict) {
+	for _, outlook := range console.DescribeReadiness(e.FailoverReadiness(), e.Verdict) {
 		c.say("  ", outlook.Text)
 	}
 	c.printFitness(e.Fitness)
-	if e.Refill != nil {
-		c.say("  ", e.Refill.Text)
+	if e.Restore != nil {
+		c.say("  ", e.Restore.Text)
 	}
 	if e.Override != "" {
 		c.sayf("  ", "to do it anyway: \"%s --reason TEXT\", first with --dry-run", e.Override)
 		if e.Loss != nil {
 			c.say("  ", "what that may lose:")
-			c.sayLoss("  ", e.Verdict.Server, e.Loss)
+			c.printLossAndFencing("  ", e.Verdict.Server, e.Loss)
 		}
 	}
 	c.println("\nrules, the first that fits wins:")
@@ -101,7 +101,7 @@ func (c *cli) printFitness(f api.Fitness) {
 	if f.ProtectedWhy != "" {
 		c.say("  ", "not protected: "+f.ProtectedWhy)
 	}
-	for _, text := range console.Unmet(f.Unmet) {
+	for _, text := range console.DescribeUnmet(f.Unmet) {
 		c.say("  ", text)
 	}
 	for _, w := range f.Warnings {
@@ -166,7 +166,7 @@ func (c *cli) printSteps(plan promote.Plan) {
 		case step.Lenient:
 			mark, lenient = cell{"*", console.Dim}, true
 		}
-		t.row(cell{fmt.Sprintf("%2d", i+1), console.Dim}, mark, plain(console.PlainStep(step.String())))
+		t.row(cell{fmt.Sprintf("%2d", i+1), console.Dim}, mark, plain(console.DescribeStep(step.String())))
 	}
 	c.printTable(t)
 	if plan.Kind.Promotes() {
@@ -176,6 +176,6 @@ func (c *cli) printSteps(plan promote.Plan) {
 		c.say("  * ", "tried once; if it fails, a later repair does it")
 	}
 	for _, step := range plan.Undo {
-		c.say("  if given up before that: ", console.PlainStep(step.String()))
+		c.say("  if given up before that: ", console.DescribeStep(step.String()))
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func (c *cli) failoverCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	var to string
 	var acceptLoss bool
 	cmd := &cobra.Command{
@@ -33,9 +33,9 @@ when its ackers cannot be reached (split brain).`,
   failoverd failover shop --accept-data-loss --dry-run
   failoverd failover shop --accept-data-loss --reason "rack a burnt down, db1 and db2 are gone"`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.needReason(cmd.Context(), &o, "failover"); err != nil {
+			if err := c.requireReason(cmd.Context(), &o, "failover"); err != nil {
 				return err
 			}
 			o.confirm = func(ctx context.Context, reply api.PlanReply) error {
@@ -44,7 +44,8 @@ when its ackers cannot be reached (split brain).`,
 				}
 				return c.confirmName(ctx, "Writes may be lost for good.", args[0])
 			}
-			return c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				return client.Failover(ctx, args[0], api.FailoverRequest{To: to, Reason: o.reason, AcceptDataLoss: acceptLoss, DryRun: dryRun,
 					Epoch: as.epoch, Overrides: as.plan})
 			})
@@ -53,16 +54,16 @@ when its ackers cannot be reached (split brain).`,
 	o.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `server` to promote; default: the best available replica")
 	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on without the servers that cannot be reached")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// needReason prompts for a missing --reason on a terminal, and fails if there is still none. A dry run needs no reason.
-func (c *cli) needReason(ctx context.Context, o *order, command string) error {
+// requireReason prompts for a missing --reason on a terminal, and fails if there is still none. A dry run needs no reason.
+func (c *cli) requireReason(ctx context.Context, o *planFlags, command string) error {
 	if strings.TrimSpace(o.reason) != "" || o.dryRun {
 		return nil
 	}
 	if c.inTerminal && !o.yes {
-		o.reason = strings.TrimSpace(c.question(ctx, "Reason, for the history: "))
+		o.reason = strings.TrimSpace(c.prompt(ctx, "Reason, for the history: "))
 	}
 	if o.reason == "" {
 		return exitf(exitUsage, "--reason is missing: the history must say why this was done").
@@ -71,17 +72,17 @@ func (c *cli) needReason(ctx context.Context, o *order, command string) error {
 	return nil
 }
 
-// sayLoss prints what a failover may lose, and which server must be fenced by hand first.
-func (c *cli) sayLoss(indent, from string, loss *promote.Loss) {
-	c.sayLost(indent, from, loss)
-	if fence := console.TwoMasters(from, loss); fence != "" {
+// printLossAndFencing prints what a failover may lose, and which server must be fenced by hand first.
+func (c *cli) printLossAndFencing(indent, from string, loss *promote.Loss) {
+	c.printLoss(indent, from, loss)
+	if fence := console.SplitBrainWarning(from, loss); fence != "" {
 		c.say(indent+"- ", fence)
 	}
 }
 
-// sayLost prints what a failover may have lost.
-func (c *cli) sayLost(indent, from string, loss *promote.Loss) {
-	for _, sentence := range console.Lost(from, loss) {
+// printLoss prints what a failover may have lost.
+func (c *cli) printLoss(indent, from string, loss *promote.Loss) {
+	for _, sentence := range console.DescribeLoss(from, loss) {
 		c.say(indent+"- ", sentence)
 	}
 }

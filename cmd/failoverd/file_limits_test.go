@@ -98,8 +98,8 @@ func oversizedFiles() []oversized {
 	}
 }
 
-// TestOversizedFilesAreRefusedUnderACap runs each reader in a process with 256 MB. Under the race detector there is no cap.
-func TestOversizedFilesAreRefusedUnderACap(t *testing.T) {
+// TestOversizedFilesAreRefusedWithinMemoryLimit runs each reader in a process with 256 MB. Under the race detector there is no cap.
+func TestOversizedFilesAreRefusedWithinMemoryLimit(t *testing.T) {
 	if path := os.Getenv("POST_INVENTORY"); path != "" {
 		postInventory(t, path)
 	}
@@ -161,7 +161,7 @@ func postInventory(t *testing.T, path string) {
 	os.Exit(exitUsage)
 }
 
-func TestTheLargestInventoryThatCanBePublishedIsRead(t *testing.T) {
+func TestApplyReadsLargestPublishableInventory(t *testing.T) {
 	testenv.Long(t)
 	chains, err := inventory.Parse("one", []byte(`products: {p: {ackers: [candidate, slave, dump], syncRelayLog: true,
   rebuild: never, maxLoss: 2m, maxApplyLag: 2s, aloneAfter: 20s, deadAfter: 4s, linkDeadAfter: 3s, killAfter: 1s, holdDown: 1m,
@@ -174,7 +174,7 @@ func TestTheLargestInventoryThatCanBePublishedIsRead(t *testing.T) {
 		chains[0].Product = fmt.Sprint("p", i)
 		all = append(all, chains[0])
 	}
-	most := sort.Search(len(all), func(n int) bool { return watcher.Publishable(all[:n+1]) != nil })
+	most := sort.Search(len(all), func(n int) bool { return watcher.CheckConfigSize(all[:n+1]) != nil })
 	text := inventory.Print(all[:most])
 	t.Logf("%d products, %d bytes", most, len(text))
 	read, err := inventory.Parse("largest", []byte(text))

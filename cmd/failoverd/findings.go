@@ -10,18 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// remark is the doctor's result for one check at one server, ready for printing.
-type remark struct {
-	at           place
+// reportItem is the doctor's result for one check at one server, ready for printing.
+type reportItem struct {
+	at           serverRef
 	level, check string
-	lines        []remarkLine
+	lines        []reportLine
 }
 
-// place names a server of a product, or the whole product if server is empty.
-type place struct{ product, server string }
+// serverRef names a server of a product, or the whole product if server is empty.
+type serverRef struct{ product, server string }
 
-// remarkLine is a line below the heading of an item in the doctor's report.
-type remarkLine struct {
+// reportLine is a line below the heading of an item in the doctor's report.
+type reportLine struct {
 	label, text string
 	// copied is for a statement, which is never wrapped.
 	copied bool
@@ -30,56 +30,56 @@ type remarkLine struct {
 // levelFix is the level of a change that "doctor --fix" will make.
 const levelFix = "fix"
 
-// remarkLevels are the levels of the doctor's report, in the order of printing.
-var remarkLevels = []string{levelFix, api.LevelError, api.LevelWarn, api.LevelOK}
+// reportLevels are the levels of the doctor's report, in the order of printing.
+var reportLevels = []string{levelFix, api.LevelError, api.LevelWarn, api.LevelOK}
 
-var remarkStyles = map[string]console.Style{levelFix: console.Good, api.LevelError: console.Bad, api.LevelWarn: console.Warn,
+var reportStyles = map[string]console.Style{levelFix: console.Good, api.LevelError: console.Bad, api.LevelWarn: console.Warn,
 	api.LevelOK: console.Good}
 
-func remarkOf(f api.Finding) remark {
+func reportItemOf(f api.Finding) reportItem {
 	found, why := f.Text, ""
 	if rest, ok := strings.CutPrefix(f.Text, f.Found+": "); ok { // what was found may differ by server, and the reason seldom does
 		found, why = f.Found, rest
 	}
-	fix := remarkLine{label: "repair", text: f.Fix, copied: true}
+	fix := reportLine{label: "repair", text: f.Fix, copied: true}
 	if f.Level == api.LevelOK {
-		fix = remarkLine{label: "advice", text: f.Fix}
+		fix = reportLine{label: "advice", text: f.Fix}
 	}
-	return remark{place{f.Product, f.Server}, f.Level, f.Check, []remarkLine{{text: found}, {label: "why", text: why}, fix}}
+	return reportItem{serverRef{f.Product, f.Server}, f.Level, f.Check, []reportLine{{text: found}, {label: "why", text: why}, fix}}
 }
 
 // printFindings prints each finding once, with its servers, and returns how many it printed of each level.
 func (c *cli) printFindings(found []api.Finding) map[string]int {
-	var remarks []remark
+	var remarks []reportItem
 	for _, f := range found {
-		remarks = append(remarks, remarkOf(f))
+		remarks = append(remarks, reportItemOf(f))
 	}
-	return c.printRemarks(remarks)
+	return c.printReportItems(remarks)
 }
 
-// printRemarks prints the items of one level and check under one heading, and returns the number of headings by level.
-func (c *cli) printRemarks(remarks []remark) map[string]int {
+// printReportItems prints the items of one level and check under one heading, and returns the number of headings by level.
+func (c *cli) printReportItems(remarks []reportItem) map[string]int {
 	printed := map[string]int{}
-	slices.SortStableFunc(remarks, func(a, b remark) int {
-		return cmp.Compare(slices.Index(remarkLevels, a.level), slices.Index(remarkLevels, b.level))
+	slices.SortStableFunc(remarks, func(a, b reportItem) int {
+		return cmp.Compare(slices.Index(reportLevels, a.level), slices.Index(reportLevels, b.level))
 	})
-	for _, alike := range groupBy(remarks, func(r remark) string { return r.level + " " + r.check }) {
-		c.printAlike(alike)
+	for _, alike := range groupBy(remarks, func(r reportItem) string { return r.level + " " + r.check }) {
+		c.printItemGroup(alike)
 		printed[alike[0].level]++
 	}
 	return printed
 }
 
-// printAlike prints report items of the same check under one heading, each line once. A line that applies to only some servers names
+// printItemGroup prints report items of the same check under one heading, each line once. A line that applies to only some servers names
 // them.
-func (c *cli) printAlike(alike []remark) {
+func (c *cli) printItemGroup(alike []reportItem) {
 	const indent = "      "
 	type lineAt struct {
-		remarkLine
+		reportLine
 		position int
-		at       place
+		at       serverRef
 	}
-	var places []place
+	var places []serverRef
 	var lines []lineAt
 	for _, r := range alike {
 		places = append(places, r.at)
@@ -89,29 +89,29 @@ func (c *cli) printAlike(alike []remark) {
 			}
 		}
 	}
-	level, all := alike[0].level, placesText(places)
+	level, all := alike[0].level, serverRefsText(places)
 	heading := all
-	if products := len(groupBy(places, func(p place) string { return p.product })); products > 1 {
-		heading = several(products, "product")
+	if products := len(groupBy(places, func(p serverRef) string { return p.product })); products > 1 {
+		heading = plural(products, "product")
 	}
-	c.printf("%s %s  %s\n", c.paint(remarkStyles[level], fmt.Sprintf("%-5s", level)), c.paint(console.Bold, heading), alike[0].check)
+	c.printf("%s %s  %s\n", c.paint(reportStyles[level], fmt.Sprintf("%-5s", level)), c.paint(console.Bold, heading), alike[0].check)
 	if heading != all {
 		c.say(indent+"at: ", all)
 	}
 	slices.SortStableFunc(lines, func(a, b lineAt) int { return cmp.Compare(a.position, b.position) })
-	for _, same := range groupBy(lines, func(l lineAt) remarkLine { return l.remarkLine }) {
+	for _, same := range groupBy(lines, func(l lineAt) reportLine { return l.reportLine }) {
 		line := same[0]
-		var own []place
+		var own []serverRef
 		for _, l := range same {
 			own = append(own, l.at)
 		}
-		if placesText(own) != all {
+		if serverRefsText(own) != all {
 			if heading == all { // it has the product
 				for i := range own {
-					own[i] = place{server: cmp.Or(own[i].server, own[i].product)}
+					own[i] = serverRef{server: cmp.Or(own[i].server, own[i].product)}
 				}
 			}
-			line.label = strings.TrimSpace(line.label + " at " + placesText(own))
+			line.label = strings.TrimSpace(line.label + " at " + serverRefsText(own))
 		}
 		if line.label != "" {
 			line.label += ": "
@@ -124,10 +124,10 @@ func (c *cli) printAlike(alike []remark) {
 	}
 }
 
-// placesText lists servers by product, such as "shop db1, db2; wiki db1".
-func placesText(places []place) string {
+// serverRefsText lists servers by product, such as "shop db1, db2; wiki db1".
+func serverRefsText(places []serverRef) string {
 	var products []string
-	for _, ofProduct := range groupBy(places, func(p place) string { return p.product }) {
+	for _, ofProduct := range groupBy(places, func(p serverRef) string { return p.product }) {
 		var servers []string
 		for _, p := range ofProduct {
 			if p.server != "" && !slices.Contains(servers, p.server) {

@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestDoctorSaysEachFindingOnceWithItsServers(t *testing.T) {
+func TestDoctorPrintsEachFindingOnceWithItsServers(t *testing.T) {
 	finding := func(level, product, server, check, found, fix string) api.Finding {
 		return api.Finding{Level: level, Product: product, Server: server, Check: check, Found: found, Text: found + ": it matters", Fix: fix}
 	}
 	var out strings.Builder
 	var c cli
 	c.out = &out
-	c.printExamination([]api.Finding{
+	c.printDoctorReport([]api.Finding{
 		finding(api.LevelWarn, "shop", "db1", "sync-binlog", "sync_binlog = 0", "SET PERSIST sync_binlog = 1"),
 		finding(api.LevelError, "shop", "db1", "errant", "a:1", "rebuild db1"),
 		finding(api.LevelWarn, "shop", "db2", "sync-binlog", "sync_binlog = 0", "SET PERSIST sync_binlog = 1"),

@@ -45,7 +45,7 @@ reload fails. When all sources are away the last good config stays in force.`,
 			if err != nil {
 				return usageError(err)
 			}
-			c.warnAboutFile(cfg.Warnings)
+			c.printConfigWarnings(cfg.Warnings)
 			for _, text := range proxies {
 				p, err := proxy.Parse(text)
 				if err != nil {
@@ -53,7 +53,7 @@ reload fails. When all sources are away the last good config stays in force.`,
 				}
 				cfg.Proxies = append(cfg.Proxies, p)
 			}
-			if err := openFollowed(cmd.Context(), &cfg); err != nil {
+			if err := openConfigStores(cmd.Context(), &cfg); err != nil {
 				return usageError(err)
 			}
 			cfg.Noop, cfg.Out = noop, unfiltered(c.out)
@@ -86,8 +86,8 @@ func useStoreKeys(config string) {
 	}
 }
 
-// openFollowed opens the object stores from which a web server reads the published config.
-func openFollowed(ctx context.Context, cfg *follow.Config) (err error) {
+// openConfigStores opens the object stores from which a web server reads the published config.
+func openConfigStores(ctx context.Context, cfg *follow.Config) (err error) {
 	if cfg.StoreURL != "" {
 		if cfg.Store, err = s3.Open(ctx, cfg.StoreURL, s3.Options{}); err != nil {
 			return err

@@ -30,11 +30,11 @@ the object store alone, without endpoints, are not here.`,
 		Args: cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			all, err := client.Followers(ctx, "")
-			return show(c, output, all, err, c.printFollowers)
+			return printResult(c, output, all, err, c.printFollowers)
 		}),
 	}
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) printFollowers(all api.Followers) {
@@ -60,7 +60,7 @@ func (c *cli) printFollowers(all api.Followers) {
 		}
 		t.row(cell{f.Label(), console.Bold}, plain(version), late, c.reloadCell(f.Reload), heard)
 	}
-	c.printf("%s, %d behind; the newest config is %d\n", several(len(all.Followers), "web server"), behind, all.Version)
+	c.printf("%s, %d behind; the newest config is %d\n", plural(len(all.Followers), "web server"), behind, all.Version)
 	c.printTable(t)
 	for _, f := range all.Followers {
 		if why := whyBehind(f); why != "" {
@@ -95,10 +95,10 @@ func whyBehind(f api.Follower) string {
 	return ""
 }
 
-// share is a percentage, the value of --wait-followers.
-type share int
+// percentFlag is a percentage, the value of --wait-followers.
+type percentFlag int
 
-func (s *share) String() string {
+func (s *percentFlag) String() string {
 	if *s == 0 {
 		return ""
 	}
@@ -106,24 +106,24 @@ func (s *share) String() string {
 }
 
 // Type implements pflag.Value.
-func (s *share) Type() string { return "share" }
+func (s *percentFlag) Type() string { return "share" }
 
 // Set implements pflag.Value.
-func (s *share) Set(text string) error {
+func (s *percentFlag) Set(text string) error {
 	n, err := strconv.Atoi(strings.TrimSuffix(text, "%"))
 	if err != nil || n < 1 || n > 100 {
 		return fmt.Errorf("%q is not a share such as 95%%", text)
 	}
-	*s = share(n)
+	*s = percentFlag(n)
 	return nil
 }
 
 // reached reports whether moved is at least this percentage of all.
-func (s share) reached(moved, all int) bool { return moved*100 >= int(s)*all }
+func (s percentFlag) reached(moved, all int) bool { return moved*100 >= int(s)*all }
 
-// waitFor counts the web servers that run on epoch, and lists those still awaited, including any that a new leader has not heard
+// splitFollowers counts the web servers that run on epoch, and lists those still awaited, including any that a new leader has not heard
 // from. One that was silent before the switchover and still is may be gone, and is left out.
-func waitFor(now, before api.Followers, product string, epoch uint64) (moved int, missing []api.Follower) {
+func splitFollowers(now, before api.Followers, product string, epoch uint64) (moved int, missing []api.Follower) {
 	type key struct{ name, host, id string }
 	counted := map[key]api.Follower{}
 	for _, f := range before.Followers {
@@ -147,12 +147,12 @@ func waitFor(now, before api.Followers, product string, epoch uint64) (moved int
 	return moved, missing
 }
 
-// reportWithin is how soon after a switchover every web server that moved has reported, also to a new leader.
-const reportWithin = 15 * time.Second
+// followerReportTime is how soon after a switchover every web server that moved has reported, also to a new leader.
+const followerReportTime = 15 * time.Second
 
-// awaitFollowers records the web servers before a switchover, and returns a function that waits for them to use the new master.
-func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
-	o order) (func(context.Context, promote.Plan) error, error) {
+// followersWaiter records the web servers before a switchover, and returns a function that waits for them to use the new master.
+func (c *cli) followersWaiter(ctx context.Context, product string, enough percentFlag,
+	o planFlags) (func(context.Context, promote.Plan) error, error) {
 	if o.wait <= 0 {
 		return nil, usagef("--wait-followers needs a --wait above 0")
 	}
@@ -164,7 +164,7 @@ func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 	if err != nil {
 		return nil, fmt.Errorf("ask for the web servers: %w", err)
 	}
-	if _, known := waitFor(before, before, product, ^uint64(0)); len(known) == 0 && before.Complete {
+	if _, known := splitFollowers(before, before, product, ^uint64(0)); len(known) == 0 && before.Complete {
 		return nil, exitf(exitRefused, "no web server reports to the leader: nothing was changed").
 			withHint("\"failoverd followers\" lists them; without --wait-followers the switchover waits for none")
 	}
@@ -176,19 +176,19 @@ func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 		reached := func() bool { return unanswered == nil && moved > 0 && enough.reached(moved, moved+len(missing)) }
 		err := c.await(ctx, w, func() (pollResult, error) {
 			now, err := client.Followers(ctx, product)
-			moved, missing = waitFor(now, before, product, plan.Epoch)
+			moved, missing = splitFollowers(now, before, product, plan.Epoch)
 			if unanswered = err; err != nil {
 				return pendingIfRetryable(err)
 			}
-			w.show(fmt.Sprintf("%d of %s run on epoch %d", moved, several(moved+len(missing), "web server"), plan.Epoch))
-			if reached() && (now.Complete || time.Since(began) > reportWithin) {
+			w.show(fmt.Sprintf("%d of %s run on epoch %d", moved, plural(moved+len(missing), "web server"), plan.Epoch))
+			if reached() && (now.Complete || time.Since(began) > followerReportTime) {
 				return ended, nil
 			}
 			return pending, nil
 		})
 		switch _, gaveUp := errors.AsType[*exitError](err); {
 		case !reached() && gaveUp: // the switchover is done, so this is no unknown outcome
-			return stayedBehind(plan, moved, missing, unanswered)
+			return followersBehindError(plan, moved, missing, unanswered)
 		case !reached():
 			return err
 		case o.output == asTable:
@@ -198,14 +198,14 @@ func (c *cli) awaitFollowers(ctx context.Context, product string, enough share,
 	}, nil
 }
 
-// namesMost is how many web servers a message names.
-const namesMost = 20
+// maxNamesShown is how many web servers a message names.
+const maxNamesShown = 20
 
-// stayedBehind returns the error (exit code 7) for a finished switchover that too few web servers have picked up.
-func stayedBehind(plan promote.Plan, moved int, missing []api.Follower, err error) error {
+// followersBehindError returns the error (exit code 7) for a finished switchover that too few web servers have picked up.
+func followersBehindError(plan promote.Plan, moved int, missing []api.Follower, err error) error {
 	out := &exitError{code: exitBehind, hint: "\"failoverd followers\" says why; they take the config as soon as they can", cause: err,
 		message: fmt.Sprintf("%s is the master of %s, but %d of %s do not run on epoch %d yet", plan.Target, plan.Product, len(missing),
-			several(moved+len(missing), "web server"), plan.Epoch)}
+			plural(moved+len(missing), "web server"), plan.Epoch)}
 	if err != nil {
 		out.message = fmt.Sprintf("%s is the master of %s, but the leader does not say which web servers run on epoch %d: %v",
 			plan.Target, plan.Product, plan.Epoch, err)
@@ -214,8 +214,8 @@ func stayedBehind(plan promote.Plan, moved int, missing []api.Follower, err erro
 		out.message = fmt.Sprintf("%s is the master of %s, but no web server reports to the leader", plan.Target, plan.Product)
 	}
 	for i, f := range missing {
-		if i == namesMost {
-			out.reasons = append(out.reasons, fmt.Sprintf("and %d more", len(missing)-namesMost))
+		if i == maxNamesShown {
+			out.reasons = append(out.reasons, fmt.Sprintf("and %d more", len(missing)-maxNamesShown))
 			break
 		}
 		reason := f.Label()

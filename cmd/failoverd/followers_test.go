@@ -62,7 +62,7 @@ func (w *webShell) report(name string, epoch uint64, change ...func(*wire.Report
 	}
 	data, err := json.Marshal(r)
 	require.NoError(w.t, err)
-	response, err := http.Post(w.url+wire.Path, "application/json", strings.NewReader(string(data)))
+	response, err := http.Post(w.url+wire.ReportPath, "application/json", strings.NewReader(string(data)))
 	require.NoError(w.t, err)
 	require.NoError(w.t, response.Body.Close())
 	require.Equal(w.t, http.StatusOK, response.StatusCode)
@@ -73,7 +73,7 @@ func fails(r *wire.Report) {
 		Error: "reload: exit status 1: no such host; the old file is back and reloaded"}
 }
 
-func TestFollowersAreListed(t *testing.T) {
+func TestFollowersCommandListsWebServers(t *testing.T) {
 	w := newWebShell(t)
 	_, out, _ := w.run("followers")
 	assert.Contains(t, out, "no web server reports")
@@ -135,14 +135,14 @@ func TestSwitchoverWaitsForTheWebServers(t *testing.T) {
 	assert.Contains(t, out, "1 of 2 web servers run on epoch 2")
 }
 
-func TestWhoIsWaitedFor(t *testing.T) {
+func TestSwitchoverDoesNotWaitForLongSilentWebServers(t *testing.T) {
 	f := func(name string, epoch uint64, away bool) api.Follower {
 		return api.Follower{Name: name, Epochs: map[string]uint64{"shop": epoch}, Away: away}
 	}
 	before := api.Followers{Complete: true, Followers: []api.Follower{f("a", 1, false), f("b", 1, false), f("c", 1, true), f("d", 1, false)}}
 	now := api.Followers{Complete: true, Followers: []api.Follower{f("a", 2, false), f("b", 1, true), f("c", 1, true), f("new", 1, false)}}
 	names := func() (out []string) {
-		moved, missing := waitFor(now, before, "shop", 2)
+		moved, missing := splitFollowers(now, before, "shop", 2)
 		assert.Equal(t, 1, moved)
 		for _, f := range missing {
 			out = append(out, f.Name)
@@ -154,7 +154,7 @@ func TestWhoIsWaitedFor(t *testing.T) {
 	assert.Equal(t, []string{"b", "new", "d"}, names(), "a new leader may not have heard of d yet")
 
 	for _, c := range []struct {
-		enough     share
+		enough     percentFlag
 		moved, all int
 		want       bool
 	}{{95, 95, 100, true}, {95, 94, 100, false}, {95, 19, 20, true}, {100, 19, 20, false}, {95, 18, 19, false}, {1, 0, 3, false}} {

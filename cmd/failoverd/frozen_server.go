@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// whileAnswering runs work, and cancels it if the MySQL server stops answering. The error then carries hint.
-func (c *cli) whileAnswering(ctx context.Context, server mysql.Config, hint string, work func(context.Context) error) error {
-	ctx, stop := conn.WhileAnswering(ctx, server.Login(), c.limit(serverSilence))
+// abortIfFrozen runs work, and cancels it if the MySQL server stops answering. The error then carries hint.
+func (c *cli) abortIfFrozen(ctx context.Context, server mysql.Config, hint string, work func(context.Context) error) error {
+	ctx, stop := conn.CancelOnSilence(ctx, server.Login(), c.limit(serverIdleTimeout))
 	defer stop()
 	err := work(ctx)
 	if silence, is := errors.AsType[*conn.SilenceError](context.Cause(ctx)); is && err != nil {

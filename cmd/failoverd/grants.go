@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/load"
 )
 
-// granting holds the flags of "grants".
-type granting struct {
+// grantsFlags holds the flags of "grants".
+type grantsFlags struct {
 	config, initFile, host string
 	writeProbe, withDump   bool
 	withRestore            bool
@@ -25,7 +25,7 @@ type granting struct {
 }
 
 func (c *cli) grantsCommand() *cobra.Command {
-	g := granting{dumper: mysql.Account{User: "failoverd_dump"}, filler: mysql.Account{User: "failoverd_fill"},
+	g := grantsFlags{dumper: mysql.Account{User: "failoverd_dump"}, filler: mysql.Account{User: "failoverd_fill"},
 		users: mysql.Credentials{Probe: mysql.Account{User: "failoverd_probe"},
 			Control: mysql.Account{User: "failoverd"}, Replication: mysql.Replication{Account: mysql.Account{User: "failoverd_repl"}}}}
 	cmd := &cobra.Command{
@@ -58,7 +58,7 @@ into the new server when no other server is left ("restore" in dump.yaml). It ha
 privileges, and is dropped after the restore. Its password is in
 FAILOVERD_RESTORE_PASSWORD.`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return c.grants(g) },
+		RunE: func(*cobra.Command, []string) error { return c.printGrants(g) },
 	}
 	f := cmd.Flags()
 	f.StringVarP(&g.config, "config", "c", "", "take the names from this watcher's configuration `file`")
@@ -75,7 +75,7 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	return cmd
 }
 
-func (c *cli) grants(g granting) error {
+func (c *cli) printGrants(g grantsFlags) error {
 	if strings.TrimSpace(g.host) == "" {
 		return usagef("--host is empty: give a pattern such as 10.0.0.0/24, or leave it out")
 	}
@@ -104,10 +104,10 @@ func (c *cli) grants(g granting) error {
 	return err
 }
 
-func (g granting) statements(grants func(conn.Accounts) []string) []string {
+func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
 	statements := grants(g.users.Accounts())
 	if g.writeProbe {
-		statements = append(statements, mysql.HeartbeatTable(g.users)...)
+		statements = append(statements, mysql.HeartbeatTableSQL(g.users)...)
 	}
 	if g.withDump {
 		statements = append(statements, dump.Grants(g.dumper)...)
@@ -119,9 +119,9 @@ func (g granting) statements(grants func(conn.Accounts) []string) []string {
 }
 
 // writeInitFile writes the SQL file that creates failoverd's accounts on a server that is not in a chain yet.
-func (c *cli) writeInitFile(g granting) error {
+func (c *cli) writeInitFile(g grantsFlags) error {
 	if g.config != "" {
-		credentials, err := credentialsOf(g.config)
+		credentials, err := loadCredentials(g.config)
 		if err != nil {
 			return err
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
-// guardAnswer is a little longer than the leader takes to answer a guard's long poll. A later answer counts as lost.
-const guardAnswer = 5 * time.Second
+// guardPollTimeout is a little longer than the leader takes to answer a guard's long poll. A later answer counts as lost.
+const guardPollTimeout = 5 * time.Second
 
 func (c *cli) guardCommand() *cobra.Command {
 	dataDir, restartCommand, syncEvery := "", "", time.Duration(0)
@@ -50,17 +50,17 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			if err != nil {
 				return err
 			}
-			client.RetryFor, client.AnswerTimeout, client.FrozenAfter = 0, guardAnswer, 0 // its long polls are not slow requests
+			client.RetryFor, client.AnswerTimeout, client.FrozenAfter = 0, guardPollTimeout, 0 // its long polls are not slow requests
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.err})
-			disks := &rewind.DiskReport{Leader: client}
+			disks := &rewind.DiskReporter{Leader: client}
 			go disks.Run(cmd.Context(), dataDir)
-			relayLog := &rewind.RelayLogSync{Leader: disks, Every: syncEvery}
+			relayLog := &rewind.RelayLogSyncer{Leader: disks, Every: syncEvery}
 			if syncEvery > 0 {
 				go relayLog.Run(cmd.Context(), dataDir, logger) // not waited for: a sync may hang with its disk
 			}
 			restarter := &rewind.Restarter{Leader: client, DataDir: dataDir, Command: restartCommand, Logger: logger}
 			go restarter.Run(cmd.Context())
-			throttle := &rewind.ThrottleEnd{Leader: relayLog, Root: mysql.LocalRoot{}}
+			throttle := &rewind.ThrottleRemover{Leader: relayLog, Root: mysql.LocalRoot{}}
 			go throttle.Run(cmd.Context(), dataDir, logger)
 			rewind.Guard(cmd.Context(), dataDir, throttle, logger)
 			return nil
@@ -70,5 +70,5 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 	cmd.Flags().StringVar(&restartCommand, "restart-command", "", "the shell `command` that restarts mysqld (default: its systemd service)")
 	cmd.Flags().DurationVar(&syncEvery, "sync-relay-log", 10*time.Millisecond,
 		"the `interval` between syncs of an acker's relay log, 0 for none")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }

@@ -29,7 +29,7 @@ func (l *mortalLeader) Guard(context.Context, api.GuardRequest) (api.GuardReply,
 	return api.GuardReply{CommitDelay: &l.own}, l.gone
 }
 
-func TestGuardEndsAnAbandonedThrottleAndKeepsAPersonsDelay(t *testing.T) {
+func TestGuardEndsAbandonedThrottleButKeepsManualCommitDelay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}
@@ -39,7 +39,7 @@ func TestGuardEndsAnAbandonedThrottleAndKeepsAPersonsDelay(t *testing.T) {
 	s := c.Server("a")
 	require.NoError(t, s.Exec(t.Context(), "SET GLOBAL binlog_group_commit_sync_delay = 20037"))
 	leader := &mortalLeader{own: topology.CommitDelay{Micros: 200, Count: 5}}
-	end := &rewind.ThrottleEnd{Root: mysql.LocalRoot{}, Leader: leader}
+	end := &rewind.ThrottleRemover{Root: mysql.LocalRoot{}, Leader: leader}
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})
 	leader.gone = errors.New("no watcher answers")
 	_, _ = end.Guard(t.Context(), api.GuardRequest{})

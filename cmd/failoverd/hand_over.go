@@ -37,7 +37,7 @@ does not stop MySQL. It reads ` + guardEnvFile + `, as the guard does.`,
 				return err
 			}
 			if dataDir == "" {
-				dataDir = rewind.ConfiguredPlace(cmd.Context()).DataDir
+				dataDir = rewind.ConfiguredPaths(cmd.Context()).DataDir
 			}
 			uuid, err := rewind.ServerUUID(dataDir)
 			if err != nil {
@@ -61,5 +61,5 @@ does not stop MySQL. It reads ` + guardEnvFile + `, as the guard does.`,
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "datadir", "", "the server's data `directory` (default: as in MySQL's option files)")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }

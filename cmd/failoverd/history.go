@@ -15,12 +15,12 @@ import (
 func (c *cli) historyCommand() *cobra.Command {
 	var output format
 	var n int
-	var from since
+	var from sinceFlag
 	cmd := &cobra.Command{
 		Use:               "history [PRODUCT]",
 		Short:             "What was done, by whom, why, and how long each step took",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if n < 1 {
 				return usagef("--number must be at least 1")
@@ -44,25 +44,25 @@ func (c *cli) historyCommand() *cobra.Command {
 				return c.encode(output, entries)
 			}
 			for _, e := range entries {
-				c.printEntry(e)
+				c.printHistoryEntry(e)
 			}
 			return nil
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flag(cmd)
 	cmd.Flags().IntVarP(&n, "number", "n", 20, "how many entries, the latest ones")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-func (c *cli) printEntry(e journal.Entry) {
+func (c *cli) printHistoryEntry(e journal.Entry) {
 	what := e.Title()
 	product := cmp.Or(e.Product, "all products") // the brake's
 	skipped := e.Result == journal.ResultSkipped
 	if skipped {
 		what = c.paint(console.Warn, what+" skipped")
 	}
-	line := fmt.Sprintf("%s  %s  %s", at(e.At), c.paint(console.Bold, product), what)
+	line := fmt.Sprintf("%s  %s  %s", utcText(e.At), c.paint(console.Bold, product), what)
 	if e.Plan == 0 && e.Ms != 0 {
 		line += "  " + console.Took(e.Ms)
 	}
@@ -70,10 +70,10 @@ func (c *cli) printEntry(e journal.Entry) {
 		line += fmt.Sprintf("  epoch %d, plan %d, %s", e.Epoch, e.Plan, console.Took(e.Ms))
 	}
 	if !e.Due.IsZero() {
-		line += "  for " + at(e.Due)
+		line += "  for " + utcText(e.Due)
 	}
 	if !e.Until.IsZero() {
-		line += "  until " + at(e.Until)
+		line += "  until " + utcText(e.Until)
 	}
 	line += "  by " + e.Actor
 	if e.IssuedBy != "" {
@@ -93,22 +93,22 @@ func (c *cli) printEntry(e journal.Entry) {
 	}
 	if e.Loss != nil {
 		c.println("    " + c.paint(console.Bad, "loss that "+e.Actor+" accepted:"))
-		c.sayLost("    ", e.From, e.Loss)
+		c.printLoss("    ", e.From, e.Loss)
 	}
 	for _, note := range e.Timeline() {
-		c.printNote("    ", note)
+		c.printStepResult("    ", note)
 	}
 }
 
-// printNote prints a finished step of a plan: its duration, its action and its result.
-func (c *cli) printNote(indent string, n promote.Note) {
-	mark, text := c.paint(console.Good, "✓"), console.PlainStep(n.Step)
+// printStepResult prints a finished step of a plan: its duration, its action and its result.
+func (c *cli) printStepResult(indent string, n promote.Note) {
+	mark, text := c.paint(console.Good, "✓"), console.DescribeStep(n.Step)
 	if n.Failed {
-		mark, n.Text = c.paint(console.Warn, "–"), console.Cause(n.Text) // left to the repair rules
+		mark, n.Text = c.paint(console.Warn, "–"), console.StepCause(n.Text) // left to the repair rules
 	}
 	if n.Text != "" {
 		text += " (" + n.Text + ")"
 	}
 	took := fmt.Sprintf(" %7s  ", console.Took(n.Ms))
-	c.wrap(indent+mark+took, indent+strings.Repeat(" ", len(took)+3), text)
+	c.printWrapped(indent+mark+took, indent+strings.Repeat(" ", len(took)+3), text)
 }

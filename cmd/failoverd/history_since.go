@@ -11,48 +11,48 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// since is the flag --since of "history".
-type since struct {
+// sinceFlag is the flag --since of "history".
+type sinceFlag struct {
 	text string
 	at   time.Time
 }
 
-const sinceHelp = "2h for two hours ago, 2026-11-28, " + momentHelp
+const sinceHelp = "2h for two hours ago, 2026-11-28, " + pastTimeHelp
 
-func (s *since) flag(cmd *cobra.Command) {
+func (s *sinceFlag) flag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.text, "since", "", "all entries from this `time` on: "+sinceHelp)
 }
 
 // parse reads the flag. With it the number of entries n has no limit, unless --number was given too.
-func (s *since) parse(cmd *cobra.Command, now time.Time, n *int) error {
+func (s *sinceFlag) parse(cmd *cobra.Command, now time.Time, n *int) error {
 	if !cmd.Flags().Changed("since") {
 		return nil
 	}
 	if !cmd.Flags().Changed("number") {
-		*n = journal.HistoryKept
+		*n = journal.MaxHistory
 	}
 	if length, err := duration.Parse(s.text); err == nil && length > 0 {
 		s.at = now.Add(-length)
 	} else if s.at, err = time.Parse(time.DateOnly, s.text); err != nil {
-		if s.at, err = moment(s.text, now); err != nil {
+		if s.at, err = parsePastTime(s.text, now); err != nil {
 			return usagef("--since %q is not a time such as %s", s.text, sinceHelp)
 		}
 	}
 	if s.at.After(now) {
-		return usagef("--since %s is in the future: it is %s now", at(s.at), at(now))
+		return usagef("--since %s is in the future: it is %s now", utcText(s.at), utcText(now))
 	}
 	return nil
 }
 
 // entriesSince returns the history entries from --since on, and prints to standard error how it understood that time.
-func (c *cli) entriesSince(s since, entries []journal.Entry) []journal.Entry {
+func (c *cli) entriesSince(s sinceFlag, entries []journal.Entry) []journal.Entry {
 	entries = slices.DeleteFunc(entries, func(e journal.Entry) bool { return e.At.Before(s.at) })
 	switch {
 	case s.at.IsZero():
 	case len(entries) == 0:
-		fmt.Fprintf(c.err, "the history has no entry since %s\n", c.when(s.at))
+		fmt.Fprintf(c.err, "the history has no entry since %s\n", c.timeText(s.at))
 	case !c.forPrograms:
-		fmt.Fprintf(c.err, "the history since %s:\n", c.when(s.at))
+		fmt.Fprintf(c.err, "the history since %s:\n", c.timeText(s.at))
 	}
 	return entries
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestHistorySince(t *testing.T) {
+func TestHistorySinceFlagFiltersByTime(t *testing.T) {
 	s := newShell(t)
 	s.run("pause shop --reason early")
 	s.backend.Clock = s.backend.Clock.Add(24 * time.Hour) // 2026-11-23 20:51

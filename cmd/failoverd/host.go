@@ -24,11 +24,11 @@ func (c *cli) hostListCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			hosts, err := client.Hosts(ctx)
-			return show(c, output, hosts, err, c.printHosts)
+			return printResult(c, output, hosts, err, c.printHosts)
 		}),
 	}
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) printHosts(hosts []api.HostInfo) {
@@ -64,7 +64,7 @@ type hostRemoval struct {
 
 func (r *hostRemoval) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show how the host would be taken out")
-	yesFlag(cmd, &r.yes)
+	addYesFlag(cmd, &r.yes)
 }
 
 func (c *cli) hostRemoveCommand() *cobra.Command {
@@ -88,18 +88,18 @@ address, run "failoverd token create --replace NAME" instead.`,
 		}),
 	}
 	r.flags(cmd)
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // removeHost shows the steps of a host's removal, asks for confirmation, and has the leader carry them out.
 func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval) (api.HostRemoval, error) {
-	if err := c.mayAsk(r.yes || r.DryRun, yesOrDryRun); err != nil {
+	if err := c.checkCanAsk(r.yes || r.DryRun, yesOrDryRun); err != nil {
 		return api.HostRemoval{}, err
 	}
 	preview := r.RemoveHostRequest
 	preview.DryRun = true
 	var plan api.HostRemoval
-	err := c.repeat(ctx, c.refusalTimeout(), func(line *progressLine) (again bool, err error) {
+	err := c.retryUpTo(ctx, c.refusalTimeout(), func(line *progressLine) (again bool, err error) {
 		if plan, err = client.RemoveHost(ctx, preview); hasCode(err, api.Stale) {
 			line.show("waiting: " + err.Error())
 		}
@@ -115,9 +115,9 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 	for _, step := range plan.Steps {
 		c.say("  - ", step)
 	}
-	c.sayNotes(plan.Notes, nil)
+	c.printNewNotes(plan.Notes, nil)
 	if r.DryRun {
-		c.saySecrets(plan)
+		c.printExposedSecrets(plan)
 		c.println("dry run: nothing was changed")
 		return plan, nil
 	}
@@ -129,14 +129,14 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 	if err != nil {
 		return done, err
 	}
-	c.sayNotes(done.Notes, plan.Notes)
+	c.printNewNotes(done.Notes, plan.Notes)
 	c.printf("%s is removed\n", host.Name)
-	c.saySecrets(done)
+	c.printExposedSecrets(done)
 	return done, nil
 }
 
-// sayNotes prints the notes that are not in said, the list of those already printed.
-func (c *cli) sayNotes(notes, said []string) {
+// printNewNotes prints the notes that are not in said, the list of those already printed.
+func (c *cli) printNewNotes(notes, said []string) {
 	for _, note := range notes {
 		if !slices.Contains(said, note) {
 			c.say("note: ", note)
@@ -144,8 +144,8 @@ func (c *cli) sayNotes(notes, said []string) {
 	}
 }
 
-// saySecrets lists the secrets that a removed host knew, and how to change each.
-func (c *cli) saySecrets(r api.HostRemoval) {
+// printExposedSecrets lists the secrets that a removed host knew, and how to change each.
+func (c *cli) printExposedSecrets(r api.HostRemoval) {
 	if len(r.Secrets) > 0 {
 		c.sayf("", "If others may get at the disk of %s, change what it knew:", r.Host.Name)
 	}
@@ -167,13 +167,13 @@ func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, name string,
 		case hasCode(err, api.Stale) || api.IsRetryable(err):
 			return pending, err
 		case err != nil: // earlier steps may have been taken, so this is no plain refusal
-			cause := explainError(ctx, err)
+			cause := toExitError(ctx, err)
 			return ended, &exitError{code: exitUnknown, message: w.work + " is not finished: " + cause.message, reasons: cause.reasons,
 				hint: strings.TrimPrefix(cause.hint+"; "+w.hint, "; ")}
 		case now.Done:
 			return ended, nil
 		}
-		c.sayWaiting(w, now.Waits)
+		c.printWaiting(w, now.Waits)
 		return pending, nil
 	})
 	return now, err

@@ -13,9 +13,9 @@ import (
 )
 
 func (c *cli) initCommand() *cobra.Command {
-	s := setup{cli: c}
+	s := hostSetup{cli: c}
 	var in enroll.Installation
-	backup := firstBackup{cli: c}
+	backup := initBackup{cli: c}
 	var noTokens bool
 	cmd := &cobra.Command{
 		Use:   "init --store URL [--product PRODUCT [--from-backup]]",
@@ -76,7 +76,7 @@ func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) 
 	if err != nil {
 		return err
 	}
-	missing := enroll.Missing(len(status.Watchers), tokens, product)
+	missing := enroll.MissingHostTokens(len(status.Watchers), tokens, product)
 	if len(missing) > 0 {
 		c.println("\nRun one of these as root on each further host, within an hour. Add --zone NAME if you have zones.")
 	}
@@ -88,7 +88,7 @@ func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) 
 		if slices.Contains(request.Roles, journal.DumpHost) {
 			token.Token += dumpFlags
 		}
-		c.printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(handout(request.Roles, product), "\n  # "), token.Token)
+		c.printf("\n  # %s\n  failoverd enroll %s\n", strings.Join(describeAccess(request.Roles, product), "\n  # "), token.Token)
 	}
 	if product != "" && len(missing) > 0 {
 		c.printf("\nThen switch automatic failover on, here: failoverd mode %s auto\n", product)

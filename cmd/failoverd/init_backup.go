@@ -21,8 +21,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// firstBackup is the backup of "init --from-backup". It implements enroll.Backup.
-type firstBackup struct {
+// initBackup is the backup of "init --from-backup". It implements enroll.Backup.
+type initBackup struct {
 	*cli
 	chosen bool
 	// product is restored from store, which is the watchers' if empty.
@@ -30,12 +30,12 @@ type firstBackup struct {
 	restoreFlags
 }
 
-func (b *firstBackup) flags(cmd *cobra.Command) {
+func (b *initBackup) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&b.chosen, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
 	f.StringVar(&b.store, "backup-store", "", "with --from-backup: the `URL` of the store with the backups (default: --store)")
 	f.StringVar(&b.from.identity, "identity", "", "with --from-backup: the `file` with the age identity of encrypted backups")
-	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`: "+momentHelp)
+	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`: "+pastTimeHelp)
 	f.StringVar(&b.before, "before", "", "with --from-backup: stop before the transaction with this `GTID`")
 	f.Uint64Var(&b.timeline, "timeline", 0, "with --from-backup: follow the timeline with this `number` (default: the current one)")
 	f.StringVar(&b.id, "snapshot", "", "with --from-backup: the snapshot of this `name`, without later changes unless --to-time asks")
@@ -43,7 +43,7 @@ func (b *firstBackup) flags(cmd *cobra.Command) {
 }
 
 // addTo checks the flags, and gives the installation its backup if they ask for one.
-func (b *firstBackup) addTo(in *enroll.Installation) error {
+func (b *initBackup) addTo(in *enroll.Installation) error {
 	switch {
 	case !b.chosen && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
 		return usagef("--backup-store, --identity, --to-time, --before, --timeline and --snapshot need --from-backup")
@@ -62,54 +62,54 @@ func (b *firstBackup) addTo(in *enroll.Installation) error {
 }
 
 // Describe returns which snapshot and point in time the restore would reach.
-func (b *firstBackup) Describe(ctx context.Context) (string, error) {
+func (b *initBackup) Describe(ctx context.Context) (string, error) {
 	repository, _, err := b.openRepository(ctx, b.from, b.product)
 	if err != nil {
 		return "", err
 	}
 	choice, err := restore.Choose(ctx, repository, b.wanted())
 	if err != nil {
-		return "", b.noChoice(err, b.product, choice.Manifest, b.restoreFlags)
+		return "", b.explainChooseError(err, b.product, choice.Manifest, b.restoreFlags)
 	}
 	if _, err := choice.Schema(ctx); err != nil {
 		return "", err
 	}
-	if err := b.checkSilent(ctx, repository); err != nil {
+	if err := b.checkNotGrowing(ctx, repository); err != nil {
 		return "", err
 	}
-	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, at(endOf(choice)), choice.Manifest.ID)
+	text := fmt.Sprintf("%s as of %s, from snapshot %s", b.product, utcText(restoreEndTime(choice)), choice.Manifest.ID)
 	if !b.until.IsZero() {
-		text += ", for --to-time " + b.when(b.until)
+		text += ", for --to-time " + b.timeText(b.until)
 	}
 	return text, nil
 }
 
 // Policy returns the product's policy as the dump service stored it.
-func (b *firstBackup) Policy(ctx context.Context) (topology.Policy, error) {
-	repository, _, err := b.repositoryOf(ctx, b.from, b.product) // a slow store is waited for, or the product would get the default policy
+func (b *initBackup) Policy(ctx context.Context) (topology.Policy, error) {
+	repository, _, err := b.openAllStores(ctx, b.from, b.product) // a slow store is waited for, or the product would get the default policy
 	if err != nil {
 		return topology.Policy{}, err
 	}
-	policy, err := snapshot.ReadProductPolicy(ctx, repository.Places[0].Store, b.product)
+	policy, err := snapshot.ReadProductPolicy(ctx, repository.Stores[0].Store, b.product)
 	if errors.Is(err, object.ErrNotFound) {
 		err = errors.New("releases up to 0.3.0 did not store it")
 	}
 	return policy, err
 }
 
-// endOf returns the time of the last change that a restore includes.
-func endOf(choice restore.Choice) time.Time {
+// restoreEndTime returns the time of the last change that a restore includes.
+func restoreEndTime(choice restore.Choice) time.Time {
 	if h := choice.History; h != nil && h.Last.After(choice.Manifest.Point) {
 		return h.Last
 	}
 	return choice.Manifest.Point
 }
 
-// checkSilent refuses backups that still grow: their chain is alive, and would keep running beside the restored one.
-func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repository) error {
+// checkNotGrowing refuses backups that still grow: their chain is alive, and would keep running beside the restored one.
+func (b *initBackup) checkNotGrowing(ctx context.Context, repository *snapshot.Repository) error {
 	end := func() time.Time {
 		choice, _ := restore.Choose(ctx, repository, restore.Wanted{}) // a backup without a usable end does not grow
-		return endOf(choice)
+		return restoreEndTime(choice)
 	}
 	before := end()
 	if time.Since(before) > time.Minute {
@@ -126,14 +126,14 @@ func (b *firstBackup) checkSilent(ctx context.Context, repository *snapshot.Repo
 }
 
 // Restore restores the backup into the server at addr.
-func (b *firstBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
+func (b *initBackup) Restore(ctx context.Context, addr, user, passwordFile string) error {
 	b.into, b.user, b.password, b.member = addr, user, passwordFile, true
 	_, err := b.restoreBackup(ctx, b.product, b.restoreFlags)
 	return err
 }
 
 // dumpFlags returns the flags with which a new dump server continues these backups.
-func (b *firstBackup) dumpFlags() (flags string) {
+func (b *initBackup) dumpFlags() (flags string) {
 	for _, flag := range [][2]string{{"--backup-store", b.store}, {"--identity", b.from.identity}} {
 		if flag[1] != "" {
 			flags += " " + flag[0] + " '" + strings.ReplaceAll(flag[1], "'", `'\''`) + "'"

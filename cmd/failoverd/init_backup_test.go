@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestTheFlagsOfARecoveryAreCheckedBeforeTheHostIsTouched(t *testing.T) {
+func TestInitFromBackupValidatesFlagsBeforeChangingHost(t *testing.T) {
 	s := newShell(t)
 	for flags, says := range map[string]string{
 		"--from-backup":                               "needs --product",

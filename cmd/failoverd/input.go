@@ -22,14 +22,14 @@ func (c *cli) input(ctx context.Context) io.Reader {
 		}(make([]byte, len(p)))
 		var silent <-chan time.Time
 		if !c.inTerminal {
-			silent = time.After(c.limit(inputSilence))
+			silent = time.After(c.limit(inputIdleTimeout))
 		}
 		select {
 		case r := <-read:
 			return copy(p, r.data), r.err
 		case <-silent:
 			return 0, fmt.Errorf("standard input has sent nothing for %s, and is still open: nothing was done. Give a file instead of \"-\"",
-				c.limit(inputSilence))
+				c.limit(inputIdleTimeout))
 		case <-ctx.Done():
 			return 0, errors.New("interrupted while reading standard input: nothing was done")
 		}

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// cleanUpFor is how long a command cleans up after Ctrl-C before a second one may end it.
-const cleanUpFor = 3 * time.Second
+// cleanUpGrace is how long a command cleans up after Ctrl-C before a second one may end it.
+const cleanUpGrace = 3 * time.Second
 
-// untilSignal returns a context that ends at SIGINT or SIGTERM. If the process is still there some time after Ctrl-C, as with a
+// signalContext returns a context that ends at SIGINT or SIGTERM. If the process is still there some time after Ctrl-C, as with a
 // file system that hangs, it says so on out and lets the next one end the process.
-func untilSignal(out io.Writer) context.Context {
+func signalContext(out io.Writer) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -23,7 +23,7 @@ func untilSignal(out io.Writer) context.Context {
 		first := <-signals
 		cancel()
 		if first == os.Interrupt {
-			time.Sleep(cleanUpFor)
+			time.Sleep(cleanUpGrace)
 			signal.Reset(os.Interrupt)
 			fmt.Fprintln(out, "failoverd: still cleaning up; another Ctrl-C ends it at once, like a kill")
 		}

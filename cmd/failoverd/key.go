@@ -42,7 +42,7 @@ func (c *cli) keyGenerateCommand() *cobra.Command {
 				body []byte
 			}{{privatePath, 0o600, private}, {publicPath, 0o644, public}} {
 				if err := writeNew(file.path, file.mode, file.body); err != nil {
-					return existing(err, "to rotate, make the new pair in another --dir, and let everybody trust both public keys for a while")
+					return hintIfExists(err, "to rotate, make the new pair in another --dir, and let everybody trust both public keys for a while")
 				}
 			}
 			c.printf("%s (key %s) goes to every watcher, the same one; %s to every web server\n", privatePath, key.ID(), publicPath)

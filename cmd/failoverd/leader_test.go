@@ -60,7 +60,7 @@ func otherWatcher(t *testing.T, prepare func(*apitest.Backend)) string {
 }
 
 // It is not parallel: its hundred commands at once would starve the tests that give a watcher a second or two.
-func TestReadingCommandsAskOnUntilTheyFindTheLeader(t *testing.T) {
+func TestReadCommandsTryWatchersUntilLeaderIsFound(t *testing.T) {
 	s := newShell(t)
 	s.backend.AddShop("blog")
 	s.run("brake on --reason storm")
@@ -116,7 +116,7 @@ func TestStatusAndCheckWaitForAnElection(t *testing.T) {
 	}
 }
 
-func TestWithoutALeaderAnAnswerIsSaidToBeOld(t *testing.T) {
+func TestCommandsWarnOfStaleAnswerWithoutLeader(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.backend.Lose()
@@ -132,7 +132,7 @@ func TestWithoutALeaderAnAnswerIsSaidToBeOld(t *testing.T) {
 	assert.Equal(t, checkCritical, code, "what is known counts when the time is up: %s", out)
 }
 
-func TestALeaderThatDoesNotAnswerIsNamed(t *testing.T) {
+func TestErrorNamesUnreachableLeader(t *testing.T) {
 	s := newShell(t)
 	dead := deadPeer(t)
 	follower := otherWatcher(t, func(b *apitest.Backend) { b.LeaderID, b.LeaderAPI = "w3", "http://"+dead })
@@ -141,7 +141,7 @@ func TestALeaderThatDoesNotAnswerIsNamed(t *testing.T) {
 	assert.Contains(t, errs, strings.TrimPrefix(follower, "http://")+" refers to the leader at "+dead)
 }
 
-func TestASlowWatcherIsNotTakenForAFrozenOne(t *testing.T) {
+func TestSlowWatcherIsNotTreatedAsFrozen(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.hurry = 2
@@ -164,7 +164,7 @@ func TestASlowWatcherIsNotTakenForAFrozenOne(t *testing.T) {
 	assert.Equal(t, exitDone, code, errs)
 }
 
-func TestAWatcherThatDoesNotAnswerIsShown(t *testing.T) {
+func TestStatusShowsUnreachableWatcher(t *testing.T) {
 	for silence, heard := range map[int64]string{4000: `4\.0 s ago`, -1: "not since the election"} {
 		s := newShell(t)
 		s.backend.Members[2].LastContactMs = silence
@@ -174,7 +174,7 @@ func TestAWatcherThatDoesNotAnswerIsShown(t *testing.T) {
 			assert.Regexp(t, want, out, line)
 		}
 		says("check writer", "WRITER OK: db1 takes the writes of shop; 2 of 3 watchers answer")
-		s.backend.Must(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
+		s.backend.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 		says("status", `(?s)w1 leads, 2 of 3 watchers answer.*w3 does not answer; if one more fails, nothing is promoted`)
 		says("watchers", `w3 +no answer .* `+heard+`\n2 of 3 watchers answer: w3 does not answer`)
 		says("watchers -o json", `"presence": "silent"`)
@@ -188,7 +188,7 @@ func TestAWatcherThatDoesNotAnswerIsShown(t *testing.T) {
 	}
 }
 
-func TestAWatcherThatDoesNotLeadSaysWhatItCannotTell(t *testing.T) {
+func TestNonLeaderReportsOtherWatchersAsUnknown(t *testing.T) {
 	s := newShell(t)
 	follower := otherWatcher(t, func(b *apitest.Backend) {
 		b.LeaderID, b.LeaderAPI, b.Members[0].LastContactMs, b.Members[0].Leader = "w1", s.server.URL, 20, true

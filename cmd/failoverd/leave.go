@@ -7,7 +7,7 @@ import (
 )
 
 func (c *cli) leaveCommand() *cobra.Command {
-	s := setup{cli: c}
+	s := hostSetup{cli: c}
 	var options enroll.LeaveOptions
 	cmd := &cobra.Command{
 		Use:   "leave",
@@ -23,7 +23,7 @@ go on, run "failoverd host remove" first.`,
   failoverd leave`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := s.mayAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
+			if err := s.checkCanAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
 				return err
 			}
 			outcome, err := enroll.Leave(cmd.Context(), options, &s)

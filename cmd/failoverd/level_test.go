@@ -49,7 +49,7 @@ func (w caseWatcher) Live(context.Context, string, bool) (control.Live, error) {
 	return control.Live{Case: w.seen, Verdict: topology.Judge(w.seen), At: w.seen.Now}, nil
 }
 
-func TestEveryOutputMapsOneLevelAndOneSummaryInEveryRuleCase(t *testing.T) {
+func TestAllOutputsAgreeOnHealthLevelInEveryRuleCase(t *testing.T) {
 	levels := map[summary.Level]int{}
 	for _, name := range rulecase.Names(t) {
 		t.Run(name, func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestEveryOutputMapsOneLevelAndOneSummaryInEveryRuleCase(t *testing.T) {
 	assert.Positive(t, levels[summary.Healthy], "never saying healthy is no way to agree")
 }
 
-func TestLevelCountsWhatIsBesideTheServers(t *testing.T) {
+func TestHealthLevelCountsNonServerRisksSuchAsPause(t *testing.T) {
 	command := func(line string) func(*shell) { return func(s *shell) { s.run(line) } }
 	for _, c := range []struct {
 		fact         string
@@ -173,8 +173,8 @@ func assertOutputsAgree(t *testing.T, s *shell, p api.Product) {
 // assertMessagesAgree lets the state last for ten minutes.
 func assertMessagesAgree(t *testing.T, state *journal.State, p api.Product, now time.Time) {
 	t.Helper()
-	follow := incident.Follow{Targets: func(incident.Kind, string) []string { return []string{"chat"} }}
-	seen := incident.Seen{At: now, Chains: map[string]incident.Chain{
+	follow := incident.Tracker{Targets: func(incident.Kind, string) []string { return []string{"chat"} }}
+	seen := incident.Observation{At: now, Chains: map[string]incident.Chain{
 		"shop": {Verdict: p.Verdict, Also: p.Also, Summary: p.Summary, Level: p.Level()}}}
 	follow.Next(state, seen, now)
 	seen.At = now.Add(10 * time.Minute)
@@ -223,7 +223,7 @@ func letters(text string) string { return noLetter.ReplaceAllString(strings.ToLo
 func pageOf(t *testing.T, h http.Handler, path string) string {
 	t.Helper()
 	request, recorder := httptest.NewRequest(http.MethodGet, "http://127.0.0.1"+path, nil), httptest.NewRecorder()
-	h.ServeHTTP(recorder, request.WithContext(login.With(request.Context(), login.Person{Name: "ada", Role: journal.Admin})))
+	h.ServeHTTP(recorder, request.WithContext(login.WithPerson(request.Context(), login.Person{Name: "ada", Role: journal.Admin})))
 	require.Equal(t, http.StatusOK, recorder.Code, recorder.Body.String())
 	return recorder.Body.String()
 }

@@ -15,9 +15,9 @@ import (
 )
 
 func main() {
-	ctx := untilSignal(os.Stderr)
+	ctx := signalContext(os.Stderr)
 	code := run(ctx, streams{
-		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now, systemClient: config.SystemClient,
+		in: os.Stdin, out: os.Stdout, err: os.Stderr, env: os.Getenv, now: time.Now, systemClient: config.SystemClientPath,
 		inTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		outTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 	}, os.Args[1:])
@@ -51,7 +51,7 @@ func run(ctx context.Context, s streams, args []string) int {
 	if err == nil {
 		return exitDone
 	}
-	outcome := explainError(ctx, err)
+	outcome := toExitError(ctx, err)
 	if outcome.message != "" {
 		fmt.Fprintf(s.err, "failoverd: %s\n", outcome.message)
 	}

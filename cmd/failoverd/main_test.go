@@ -73,7 +73,7 @@ func golden(t *testing.T, name, got string) {
 	assert.Equal(t, string(want), got)
 }
 
-func TestOutputs(t *testing.T) {
+func TestCommandOutputsMatchGoldenFiles(t *testing.T) {
 	for _, c := range []struct {
 		name, line string
 		prepare    func(*shell)
@@ -82,7 +82,7 @@ func TestOutputs(t *testing.T) {
 		{name: "status", line: "status"},
 		{name: "status-busy", line: "status", prepare: busy},
 		{name: "status-no-products", line: "status", prepare: func(s *shell) {
-			s.backend.Must(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
+			s.backend.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 		}},
 		{name: "status-colour", line: "status", prepare: func(s *shell) { busy(s); s.colour = true }},
 		{name: "status-json", line: "status shop -o json"},
@@ -157,9 +157,9 @@ func TestOutputs(t *testing.T) {
 		{name: "history-hooks", line: "history", prepare: func(s *shell) {
 			s.backend.Runs = true
 			s.run("switchover shop --yes --reason kernel")
-			s.backend.Must(journal.Command{Hooked: &journal.Hooked{Product: "shop", Plan: 1,
+			s.backend.Must(journal.Command{Hooked: &journal.HooksDone{Product: "shop", Plan: 1,
 				Hooks: journal.Hooks{Moment: journal.Before, Runs: []journal.HookRun{{Name: "jobs", Ms: 12}}}}})
-			s.backend.Must(journal.Command{Hooked: &journal.Hooked{Product: "shop", Plan: 1, Hooks: journal.Hooks{Moment: journal.After,
+			s.backend.Must(journal.Command{Hooked: &journal.HooksDone{Product: "shop", Plan: 1, Hooks: journal.Hooks{Moment: journal.After,
 				Runs: []journal.HookRun{{Name: "warm", Ms: 5000, Failed: "killed after 5s: waiting for cache3"}}}}})
 		}},
 		{name: "history-copies", line: "history", prepare: func(s *shell) {
@@ -167,7 +167,7 @@ func TestOutputs(t *testing.T) {
 				{Product: "shop", Server: "db4", What: "snapshot", Outcome: "failed: no store takes it: s3: access denied", Why: "it is tried again"},
 				{Product: "shop", Server: "db4", What: "drill", Outcome: "done", Why: "20261122T204500Z-e1-aabbcc was restored in 41.5s", Ms: 65_000},
 			} {
-				s.backend.Must(journal.Command{Actor: "dump-1", Copies: &e})
+				s.backend.Must(journal.Command{Actor: "dump-1", BackupEvent: &e})
 			}
 		}},
 		{name: "watchers", line: "watchers"},
@@ -210,7 +210,7 @@ func (s *shell) dump(changes ...func(*wire.Report)) {
 	if err != nil {
 		panic(err)
 	}
-	if _, err := client.ReportCopies(s.ctx, "shop", report); err != nil {
+	if _, err := client.ReportBackups(s.ctx, "shop", report); err != nil {
 		panic(err)
 	}
 }
@@ -237,7 +237,7 @@ func busy(s *shell) {
 // bothLost is a shop whose master and candidate died together, three transactions with them.
 func bothLost(s *shell) {
 	s.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
-	s.backend.Must(journal.Command{HighWater: &journal.HighWater{Product: "shop", Epoch: 1,
+	s.backend.Must(journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1,
 		Set: topology.MustGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429561:1-1003")}})
 }
 
@@ -253,7 +253,7 @@ func waits(s *shell) {
 	b.Step("shop", "", 1)
 	bothLost(s)
 	b.Waiting = "drained db2: connection refused"
-	b.Must(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover,
+	b.Must(journal.Command{Actor: "failoverd", Skipped: &journal.SkippedRecovery{Product: "shop", Action: topology.Failover,
 		Rule: "master-dead-no-target",
 		Why:  "db1 is dead, but so is db2", Because: "acknowledged writes would be lost"}})
 }
@@ -283,7 +283,7 @@ func foreign(s *shell) {
 		}
 		s.backend.Must(journal.Command{Actor: "failoverd", Accept: promote.For(live.Case, live.Verdict)})
 		if open := s.backend.State().Products["shop"].Open; rule == "server-stray" {
-			s.backend.Must(journal.Command{Actor: "failoverd", Done: &journal.Done{Product: "shop", Plan: open.Plan.ID,
+			s.backend.Must(journal.Command{Actor: "failoverd", Done: &journal.StepDone{Product: "shop", Plan: open.Plan.ID,
 				Note: promote.Note{Errant: live.Verdict.Errant}}})
 			continue
 		}
@@ -319,7 +319,7 @@ func sick(s *shell) {
 	}
 }
 
-func TestExitCodes(t *testing.T) {
+func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		name, line string
 		prepare    func(*shell)
@@ -395,8 +395,8 @@ func TestExitCodes(t *testing.T) {
 				go func() {
 					for changed := s.backend.Changed(); s.ctx.Err() == nil; changed = s.backend.Changed() {
 						if open := s.backend.State().Products["shop"].Open; open != nil {
-							s.backend.Must(journal.Command{Abort: &journal.End{Product: "shop", Plan: open.Plan.ID,
-								Why: promote.GivesWay + "a replica is astray", GivesWay: true}})
+							s.backend.Must(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: open.Plan.ID,
+								Why: promote.GivesWayPrefix + "a replica is astray", GivesWay: true}})
 							return
 						}
 						<-changed
@@ -420,7 +420,7 @@ func TestExitCodes(t *testing.T) {
 			prepare: func(s *shell) { s.run("switchover shop --yes --wait 0") }},
 		{name: "taken back", line: "wait 1", code: exitRefused, says: "taken back: db2 went away", prepare: func(s *shell) {
 			s.run("switchover shop --yes --wait 0")
-			s.backend.Must(journal.Command{Abort: &journal.End{Product: "shop", Plan: 1, Why: "db2 went away"}})
+			s.backend.Must(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: 1, Why: "db2 went away"}})
 			s.backend.Finish("shop")
 		}},
 		{name: "not a plan", line: "wait 1x", code: exitUsage},
@@ -443,7 +443,7 @@ func TestExitCodes(t *testing.T) {
 }
 
 // What is asked must be seen, on the terminal too when the output is for a program.
-func TestTheLossIsShownBeforeTheQuestionWhateverTheFormat(t *testing.T) {
+func TestFailoverShowsLossBeforePromptInEveryFormat(t *testing.T) {
 	s := newShell(t)
 	bothLost(s)
 	s.terminal, s.in, s.backend.Runs = true, "shop\n", true
@@ -457,7 +457,7 @@ func TestTheLossIsShownBeforeTheQuestionWhateverTheFormat(t *testing.T) {
 	assert.EqualValues(t, 3, state.Outcome.Loss.Known.Count())
 }
 
-func TestNoWatcherAnswers(t *testing.T) {
+func TestCommandFailsWhenNoWatcherAnswers(t *testing.T) {
 	s := newShell(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -469,7 +469,7 @@ func TestNoWatcherAnswers(t *testing.T) {
 	assert.Contains(t, errs, "hint: the watchers' addresses come from")
 }
 
-func TestAnInterruptedLookSaysSo(t *testing.T) {
+func TestInterruptedStatusPrintsInterrupted(t *testing.T) {
 	s := newShell(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
@@ -479,7 +479,7 @@ func TestAnInterruptedLookSaysSo(t *testing.T) {
 	assert.Equal(t, "failoverd: interrupted\n", errs)
 }
 
-func TestAnInterruptLeavesThePlanRunningAndSaysHowToFollowIt(t *testing.T) {
+func TestInterruptLeavesPlanRunningAndPrintsHowToFollowIt(t *testing.T) {
 	s := newShell(t)
 	ctx, interrupt := context.WithCancel(t.Context())
 	s.ctx = ctx
@@ -517,7 +517,7 @@ func TestGrantsHavePlaceholdersForPasswords(t *testing.T) {
 	assert.Contains(t, errs, "--init-file", "it may do everything, and is for a new server alone")
 }
 
-func TestApply(t *testing.T) {
+func TestApplyPreviewsAndChangesInventory(t *testing.T) {
 	s := newShell(t)
 	path := filepath.Join(t.TempDir(), "products.yaml")
 	write := func(text string) { require.NoError(t, os.WriteFile(path, []byte(text), 0o644)) }
@@ -579,7 +579,7 @@ func TestPauseResumeAndModeReachTheJournal(t *testing.T) {
 	assert.Equal(t, topology.Observe, chain.Mode)
 }
 
-func TestJSONAndYAMLSayTheSame(t *testing.T) {
+func TestJSONAndYAMLOutputsAreEquivalent(t *testing.T) {
 	s := newShell(t)
 	_, asText, _ := s.run("status -o json")
 	var status api.Status
@@ -589,7 +589,7 @@ func TestJSONAndYAMLSayTheSame(t *testing.T) {
 	assert.Contains(t, asText, "lagTransactions: 7\n")
 }
 
-func TestColourIsForTerminalsThatWantIt(t *testing.T) {
+func TestColourIsUsedOnlyOnTerminalsThatAllowIt(t *testing.T) {
 	for _, c := range []struct {
 		terminal bool
 		env      map[string]string
@@ -606,7 +606,7 @@ func TestColourIsForTerminalsThatWantIt(t *testing.T) {
 	}
 }
 
-func TestKeysAndCertificates(t *testing.T) {
+func TestKeyAndTLSCommandsCreateKeysAndCertificates(t *testing.T) {
 	s := newShell(t)
 	dir := t.TempDir()
 	for _, step := range []struct {
@@ -649,7 +649,7 @@ func (s *shell) orders(report wire.Report) wire.Orders {
 	if err != nil {
 		panic(err)
 	}
-	orders, err := client.ReportCopies(s.ctx, "shop", report)
+	orders, err := client.ReportBackups(s.ctx, "shop", report)
 	if err != nil {
 		panic(err)
 	}

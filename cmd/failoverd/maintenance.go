@@ -10,7 +10,7 @@ import (
 )
 
 func (c *cli) maintenanceCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	var length time.Duration
 	var end bool
 	cmd := &cobra.Command{
@@ -24,7 +24,7 @@ is confirmed to have no errant transactions.`,
 		Example: `  failoverd server maintenance shop db3 --reason "new disk" --for 2h
   failoverd server maintenance shop db3 --end`,
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: c.productsAndServers,
+		ValidArgsFunction: c.completeServers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ask := api.MaintenanceRequest{Server: args[1], End: end}
 			switch {
@@ -36,11 +36,12 @@ is confirmed to have no errant transactions.`,
 				ask.For = length.String()
 			}
 			if !end {
-				if err := c.needReason(cmd.Context(), &o, "server maintenance"); err != nil {
+				if err := c.requireReason(cmd.Context(), &o, "server maintenance"); err != nil {
 					return err
 				}
 			}
-			return c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				ask.Reason, ask.DryRun, ask.Epoch = o.reason, dryRun, as.epoch
 				return client.Maintenance(ctx, args[0], ask)
 			})
@@ -49,13 +50,13 @@ is confirmed to have no errant transactions.`,
 	o.flags(cmd)
 	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: until --end)")
 	cmd.Flags().BoolVar(&end, "end", false, "take it back in")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// productsAndServers is the shell completion for a product's name, followed by one of its servers.
-func (c *cli) productsAndServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
+// completeServers is the shell completion for a product's name, followed by one of its servers.
+func (c *cli) completeServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
 	if len(args) != 1 {
-		return c.products(cmd, args, to)
+		return c.completeProducts(cmd, args, to)
 	}
 	client, err := c.client()
 	if err != nil {

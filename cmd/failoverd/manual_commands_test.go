@@ -69,7 +69,7 @@ func TestCommandsInTheManualAreAccepted(t *testing.T) {
 	assert.Greater(t, found, 80, "the manual's commands are found")
 }
 
-func TestWrongCommandsInTheManualAreNoticed(t *testing.T) {
+func TestManualCheckDetectsInvalidCommands(t *testing.T) {
 	for _, text := range []string{"failoverd statsu", "failoverd status --jsno", "failoverd mode shop", "failoverd pause shop --for soon",
 		"failoverd pause shop"} {
 		assert.Error(t, accepted(manualLine{text: text, block: true}), text)

@@ -28,11 +28,11 @@ servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.
 			if len(args) == 1 {
 				return []string{string(topology.Observe), string(topology.Auto)}, cobra.ShellCompDirectiveNoFileComp
 			}
-			return c.products(cmd, args, to)
+			return c.completeProducts(cmd, args, to)
 		},
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			if topology.Mode(args[1]) == topology.Auto {
-				if err := c.beforeAuto(ctx, client, args[0], yes); err != nil {
+				if err := c.confirmAutoMode(ctx, client, args[0], yes); err != nil {
 					return err
 				}
 			}
@@ -43,12 +43,12 @@ servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.
 			return nil
 		}),
 	}
-	yesFlag(cmd, &yes)
-	return c.remote(cmd)
+	addYesFlag(cmd, &yes)
+	return c.withConnectionFlags(cmd)
 }
 
-// beforeAuto prints what failoverd will do at once in mode auto, and asks for confirmation on a terminal. Scripts are not asked.
-func (c *cli) beforeAuto(ctx context.Context, client *api.Client, product string, yes bool) error {
+// confirmAutoMode prints what failoverd will do at once in mode auto, and asks for confirmation on a terminal. Scripts are not asked.
+func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product string, yes bool) error {
 	e, err := client.Explain(ctx, product)
 	if err != nil {
 		return err

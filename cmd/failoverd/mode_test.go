@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestModeAutoSaysWhatFollowsAndAsks: from then on data may be replaced.
-func TestModeAutoSaysWhatFollowsAndAsks(t *testing.T) {
+// TestModeAutoShowsConsequencesAndAsksForConfirmation: from then on data may be replaced.
+func TestModeAutoShowsConsequencesAndAsksForConfirmation(t *testing.T) {
 	s := newShell(t)
 	mode := func() topology.Mode { return s.backend.State().Products["shop"].Chain.Mode }
 	s.backend.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})

@@ -16,7 +16,7 @@ func (c *cli) notifyCommand() *cobra.Command {
 }
 
 func (c *cli) notifyTestCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "test [NAME]",
 		Short: "Send a test message to each receiver",
 		Long: `The watcher that leads sends one test message to each receiver of its configuration, or to

@@ -22,8 +22,8 @@ const (
 	asYAML  format = "yaml"
 )
 
-// formatFlag adds the flag -o (--output) to cmd.
-func formatFlag(cmd *cobra.Command, to *format) {
+// addFormatFlag adds the flag -o (--output) to cmd.
+func addFormatFlag(cmd *cobra.Command, to *format) {
 	*to = asTable
 	cmd.Flags().VarP(to, "output", "o", "`format`: table, json or yaml")
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml"}, cobra.ShellCompDirectiveNoFileComp))
@@ -72,8 +72,8 @@ func (c *cli) paint(s console.Style, text string) string {
 func (c *cli) printf(format string, args ...any) { fmt.Fprintf(c.out, format, args...) }
 func (c *cli) println(args ...any)               { fmt.Fprintln(c.out, args...) }
 
-// show returns err if it is set. Otherwise it prints answer as JSON or YAML, or by asText for the table format.
-func show[T any](c *cli, output format, answer T, err error, asText func(T)) error {
+// printResult returns err if it is set. Otherwise it prints answer as JSON or YAML, or by asText for the table format.
+func printResult[T any](c *cli, output format, answer T, err error, asText func(T)) error {
 	switch {
 	case err != nil:
 		return err
@@ -84,8 +84,8 @@ func show[T any](c *cli, output format, answer T, err error, asText func(T)) err
 	return nil
 }
 
-// beside returns a copy of c for progress messages. It prints to standard error when standard output carries JSON or YAML.
-func (c *cli) beside(output format) *cli {
+// messageCLI returns a copy of c for progress messages. It prints to standard error when standard output carries JSON or YAML.
+func (c *cli) messageCLI(output format) *cli {
 	aside := *c
 	if output != asTable {
 		aside.out = c.err
@@ -134,7 +134,7 @@ func (c *cli) printTable(t table) {
 		var line strings.Builder
 		line.WriteString(t.indent)
 		for i, cell := range row {
-			text := console.Cut(cell.text, widths[i])
+			text := console.Truncate(cell.text, widths[i])
 			line.WriteString(c.paint(cell.style, text))
 			if i < len(row)-1 {
 				line.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(text)+2))
@@ -172,11 +172,11 @@ func (t *table) widths() []int {
 
 // say prints a sentence after the prefix indent, wrapped to the page width with a hanging indent.
 func (c *cli) say(indent, sentence string) {
-	c.wrap(indent, strings.Repeat(" ", len(indent)-len(strings.TrimLeft(indent, " "))+2), sentence)
+	c.printWrapped(indent, strings.Repeat(" ", len(indent)-len(strings.TrimLeft(indent, " "))+2), sentence)
 }
 
-// wrap prints a sentence after the prefix line, wrapped to the page width. Further lines begin with hang.
-func (c *cli) wrap(line, hang, sentence string) {
+// printWrapped prints a sentence after the prefix line, wrapped to the page width. Further lines begin with hang.
+func (c *cli) printWrapped(line, hang, sentence string) {
 	for _, word := range strings.Fields(sentence) {
 		if utf8.RuneCountInString(line)+utf8.RuneCountInString(word) > pageWidth-1 && strings.TrimSpace(line) != "" {
 			c.println(strings.TrimRight(line, " "))
@@ -190,8 +190,8 @@ func (c *cli) wrap(line, hang, sentence string) {
 // sayf formats a sentence, and prints it wrapped to the page width after the prefix indent.
 func (c *cli) sayf(indent, format string, args ...any) { c.say(indent, fmt.Sprintf(format, args...)) }
 
-// several returns a count with its noun, such as "1 error" or "2 errors".
-func several(n int, what string) string {
+// plural returns a count with its noun, such as "1 error" or "2 errors".
+func plural(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}

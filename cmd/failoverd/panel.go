@@ -25,7 +25,7 @@ func (c *cli) panelCommand() *cobra.Command {
 	var lasts time.Duration
 	var output format
 	var cmd *cobra.Command
-	cmd = c.remote(&cobra.Command{
+	cmd = c.withConnectionFlags(&cobra.Command{
 		Use:   "panel",
 		Short: "Open the control panel in a browser",
 		Long: `Prints a link that opens the control panel once. It expires after ten minutes; the session
@@ -58,9 +58,9 @@ A session never allows more than your certificate does, and it ends with that ce
 			case listen != "":
 				ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 				defer stop()
-				return c.panelHere(ctx, client, listen, ask)
+				return c.serveLocalPanel(ctx, client, listen, ask)
 			case sessions:
-				return c.panelSessions(ctx, client, output)
+				return c.printPanelSessions(ctx, client, output)
 			case end != "":
 				return client.EndSession(ctx, end)
 			}
@@ -80,7 +80,7 @@ A session never allows more than your certificate does, and it ends with that ce
 	f.StringVar(&listen, "listen", "", "run the panel here, on this loopback `host:port`")
 	f.BoolVar(&sessions, "sessions", false, "list who uses the panel")
 	f.StringVar(&end, "end", "", "end the session with this `ID`")
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.MarkFlagsMutuallyExclusive("listen", "sessions", "end")
 	for _, flag := range []string{"name", "role", "product", "for"} {
 		cmd.MarkFlagsMutuallyExclusive(flag, "sessions", "end")
@@ -88,7 +88,7 @@ A session never allows more than your certificate does, and it ends with that ce
 	return cmd
 }
 
-func (c *cli) panelSessions(ctx context.Context, client *api.Client, output format) error {
+func (c *cli) printPanelSessions(ctx context.Context, client *api.Client, output format) error {
 	all, err := client.Sessions(ctx)
 	if err != nil {
 		return err
@@ -109,13 +109,13 @@ func (c *cli) panelSessions(ctx context.Context, client *api.Client, output form
 		if s.IssuedBy != "" {
 			way += " from " + s.IssuedBy
 		}
-		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, way, at(s.Until))
+		c.printf("%s  %s, %s of %s, by %s, until %s\n", s.ID, s.Name, s.Role, products, way, utcText(s.Until))
 	}
 	return nil
 }
 
-// panelHere serves the panel on this machine, as a client of the watchers.
-func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, ask api.LinkRequest) error {
+// serveLocalPanel serves the panel on this machine, as a client of the watchers.
+func (c *cli) serveLocalPanel(ctx context.Context, client *api.Client, addr string, ask api.LinkRequest) error {
 	if ask.Name != "" {
 		return usagef("--listen and --name do not go together: the watchers record what this panel does under your certificate's name")
 	}
@@ -129,7 +129,7 @@ func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, as
 			return err
 		}
 	}
-	session, lasts, err := control.Grant(owner, ask, known.Products)
+	session, lasts, err := control.SessionForLink(owner, ask, known.Products)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (c *cli) panelHere(ctx context.Context, client *api.Client, addr string, as
 		lasts = login.Forever
 	}
 	client.SeeksLeader, client.OnLeaderless = false, nil // a page says at once that no watcher leads
-	url, wait, err := login.Here(ctx, addr, session, lasts, panel.New(panel.Config{Client: client}))
+	url, wait, err := login.ServeLocal(ctx, addr, session, lasts, panel.New(panel.Config{Client: client}))
 	if err != nil {
 		return usagef("--listen: %w", err)
 	}

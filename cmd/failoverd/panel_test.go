@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAPanelOnThisMachineObeysItsFlags(t *testing.T) {
+func TestLocalPanelHonoursItsFlags(t *testing.T) {
 	s := newShell(t)
 	s.backend.AddShop("wiki")
 	for flags, want := range map[string]string{"--name ada": "do not go together", "--role root": "is not viewer",

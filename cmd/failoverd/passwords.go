@@ -36,12 +36,12 @@ Ctrl-C both work, and the same command continues.
 Exit codes: 0 done, 3 refused, 4 not finished.`,
 		Example:           `  failoverd passwords rotate shop`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			if wait <= 0 {
 				return usagef("--wait must be above 0")
 			}
-			if err := c.mayAsk(yes, yesOnly); err != nil {
+			if err := c.checkCanAsk(yes, yesOnly); err != nil {
 				return err
 			}
 			if _, err := client.Passwords(ctx, args[0]); err != nil { // a wrong name or certificate needs no question
@@ -54,9 +54,9 @@ Exit codes: 0 done, 3 refused, 4 not finished.`,
 			return c.rotatePasswords(ctx, client, args[0], wait)
 		}),
 	}
-	yesFlag(cmd, &yes)
+	addYesFlag(cmd, &yes)
 	cmd.Flags().DurationVar(&wait, "wait", 10*time.Minute, "how long to wait while it gets no further")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // rotatePasswords asks the leader for one step after the other, until the rotation is done.
@@ -75,7 +75,7 @@ func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product s
 			if now.ID != sofar.ID || !slices.Contains(sofar.Cleared, server) {
 				w.line.end()
 				c.printf("%s %s has the new passwords, and no session from before\n", c.paint(console.Good, "✓"), server)
-				w.advanced()
+				w.noteProgress()
 			}
 		}
 		switch sofar = now; {
@@ -86,7 +86,7 @@ func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product s
 		case now.Waiting == "":
 			return pollAgain, nil
 		}
-		w.show(withoutControls(now.Waiting))
+		w.show(quoteControls(now.Waiting))
 		return pending, nil
 	})
 }
@@ -95,13 +95,13 @@ func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product s
 const rotationPause = time.Second
 
 func (c *cli) passwordsShowCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "show PRODUCT",
 		Short: "Print a product's MySQL passwords",
 		Long: `Prints the passwords of a product's probe, control, replication and dump accounts. You need
 them only for a server that you prepare by hand, or to repair an account.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			reply, err := client.Passwords(ctx, args[0])
 			if err != nil {

@@ -11,49 +11,49 @@ import (
 const (
 	// frozenAfter is how long a watcher may give no sign of life before the next one is asked.
 	frozenAfter = 3 * time.Second
-	// leaderReturns is how long a request is followed while no leader answers.
-	leaderReturns = 30 * time.Second
-	// refusalPasses is how long a refused request is repeated. Most reasons pass, such as an outdated status probe.
-	refusalPasses = 30 * time.Second
-	// serverSilence is how long a MySQL server may give no sign of life during a backup or a restore.
-	serverSilence = 30 * time.Second
-	// inputSilence is how long a pipe on standard input may stay open without sending anything.
-	inputSilence = time.Minute
+	// leaderTimeout is how long a request is followed while no leader answers.
+	leaderTimeout = 30 * time.Second
+	// defaultRefusalTimeout is how long a refused request is repeated. Most reasons pass, such as an outdated status probe.
+	defaultRefusalTimeout = 30 * time.Second
+	// serverIdleTimeout is how long a MySQL server may give no sign of life during a backup or a restore.
+	serverIdleTimeout = 30 * time.Second
+	// inputIdleTimeout is how long a pipe on standard input may stay open without sending anything.
+	inputIdleTimeout = time.Minute
 )
 
 // limit returns the timeout d, shortened in tests.
 func (s streams) limit(d time.Duration) time.Duration { return d / time.Duration(max(s.hurry, 1)) }
 
 // refusalTimeout returns how long a refused request is retried. Tests can override it.
-func (s streams) refusalTimeout() time.Duration { return cmp.Or(s.retryFor, refusalPasses) }
+func (s streams) refusalTimeout() time.Duration { return cmp.Or(s.retryFor, defaultRefusalTimeout) }
 
-// patience expires when there has been no progress for longer than its limit.
-type patience struct {
+// idleTimeout expires when there has been no progress for longer than its limit.
+type idleTimeout struct {
 	limit time.Duration
 	since time.Time
 }
 
-func newPatience(limit time.Duration) *patience { return &patience{limit, time.Now()} }
+func newIdleTimeout(limit time.Duration) *idleTimeout { return &idleTimeout{limit, time.Now()} }
 
-// renew restarts the timeout after progress.
-func (p *patience) renew() { p.since = time.Now() }
+// reset restarts the timeout after progress.
+func (p *idleTimeout) reset() { p.since = time.Now() }
 
-// over reports whether the limit has passed since the last reset.
-func (p *patience) over() bool { return time.Since(p.since) > p.limit }
+// expired reports whether the limit has passed since the last reset.
+func (p *idleTimeout) expired() bool { return time.Since(p.since) > p.limit }
 
-// standstill is the flag --wait of a long-running command: how long to follow work that makes no progress.
-type standstill struct {
+// idleWaitFlag is the flag --wait of a long-running command: how long to follow work that makes no progress.
+type idleWaitFlag struct {
 	cmd  *cobra.Command
 	wait time.Duration
 }
 
-func (s *standstill) flag(cmd *cobra.Command) {
+func (s *idleWaitFlag) flag(cmd *cobra.Command) {
 	s.cmd = cmd
 	cmd.Flags().DurationVar(&s.wait, "wait", 30*time.Minute,
 		"how long to follow it while it gets no further; at least twice --timeout by default")
 }
 
-func (s *standstill) check() error {
+func (s *idleWaitFlag) check() error {
 	if s.wait <= 0 {
 		return usagef("--wait must be above 0")
 	}
@@ -61,7 +61,7 @@ func (s *standstill) check() error {
 }
 
 // limit returns the value of --wait. Unless the flag was given, it is at least twice the timeout of the work itself.
-func (s *standstill) limit(timeout time.Duration) time.Duration {
+func (s *idleWaitFlag) limit(timeout time.Duration) time.Duration {
 	if s.cmd.Flags().Changed("wait") {
 		return s.wait
 	}

@@ -27,7 +27,7 @@ that too.
 A switchover that you ask for still works. Set --for where you can: a forgotten pause is
 a failover that does not happen.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ask, until := api.PauseRequest{Reason: reason}, "until \"failoverd resume "+args[0]+"\""
 			if cmd.Flags().Changed("for") {
@@ -50,15 +50,15 @@ a failover that does not happen.`,
 	cmd.Flags().StringVar(&reason, "reason", "", "the reason, for others who see the pause")
 	cmd.Flags().DurationVar(&length, "for", 0, "for how long (default: until it is resumed)")
 	_ = cmd.MarkFlagRequired("reason")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) resumeCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:               "resume PRODUCT",
 		Short:             "End a pause",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			if err := client.Resume(ctx, args[0]); err != nil {
 				return err

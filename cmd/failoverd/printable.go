@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// visible escapes the control and invisible characters in a user's text, for printing on a terminal.
-func visible(text string) string {
+// escapeText escapes the control and invisible characters in a user's text, for printing on a terminal.
+func escapeText(text string) string {
 	return escapeHidden(text, func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
 }
 
@@ -27,13 +27,13 @@ func printableJSON(text string) string {
 
 var bareWord = regexp.MustCompile(`^[A-Za-z0-9._/:-]+$`)
 
-// commandWord quotes text as one shell word that is safe to print on a terminal and to copy from there.
-func commandWord(text string) string {
+// shellArg quotes text as one shell word that is safe to print on a terminal and to copy from there.
+func shellArg(text string) string {
 	switch {
 	case bareWord.MatchString(text):
 		return text
-	case visible(text) == text:
-		return quoted(text)
+	case escapeText(text) == text:
+		return shellQuote(text)
 	}
 	return "$'" + escapeHidden(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(text), func(r rune) (escape string) {
 		for _, b := range utf8.AppendRune(nil, r) {
@@ -55,10 +55,10 @@ func escapeHidden(text string, escape func(rune) string) string {
 	return b.String()
 }
 
-// listWord quotes text as one shell word for a list flag, whose value is parsed as CSV.
-func listWord(text string) string {
+// shellListArg quotes text as one shell word for a list flag, whose value is parsed as CSV.
+func shellListArg(text string) string {
 	if strings.ContainsAny(text, ",\"\r\n") {
 		text = `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 	}
-	return commandWord(text)
+	return shellArg(text)
 }

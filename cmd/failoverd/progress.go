@@ -23,8 +23,8 @@ type progressLine struct {
 	saidAt   time.Time
 }
 
-// sayEvery is how often a progress line is printed when the output is not a terminal.
-const sayEvery = 30 * time.Second
+// progressInterval is how often a progress line is printed when the output is not a terminal.
+const progressInterval = 30 * time.Second
 
 // newProgressLine writes to standard error, so that the output stays clean.
 func (c *cli) newProgressLine() *progressLine {
@@ -42,13 +42,13 @@ func (p *progressLine) show(text string) {
 		if p.saidAt.IsZero() {
 			p.saidAt = time.Now() // what is done within that time needs no line
 		}
-		if time.Since(p.saidAt) >= sayEvery {
+		if time.Since(p.saidAt) >= progressInterval {
 			fmt.Fprintln(p.out, text)
 			p.said, p.saidAt = text, time.Now()
 		}
 		return
 	}
-	text = console.Cut(printable.Line(text), pageWidth-1)
+	text = console.Truncate(printable.Line(text), pageWidth-1)
 	width := utf8.RuneCountInString(text)
 	fmt.Fprint(unfiltered(p.out), "\r"+text+strings.Repeat(" ", max(0, p.width-width)))
 	p.width, p.said = width, text

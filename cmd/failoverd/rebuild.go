@@ -14,11 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// newest is the value of --snapshot that selects the newest complete snapshot and the binary log after it.
-const newest = "newest"
+// newestSnapshot is the value of --snapshot that selects the newest complete snapshot and the binary log after it.
+const newestSnapshot = "newest"
 
 func (c *cli) rebuildCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	var from string
 	var acceptLoss bool
 	var r restoreFlags
@@ -46,7 +46,7 @@ rotation once it is confirmed to have no errant transactions.`,
   failoverd server rebuild shop db3 --snapshot newest --password-file pw
   failoverd server rebuild shop db3 --snapshot newest --store s3://example-backups/shop?region=eu-central-1`,
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: c.productsAndServers,
+		ValidArgsFunction: c.completeServers,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.output = o.output
 			if r.id != "" {
@@ -58,19 +58,20 @@ rotation once it is confirmed to have no errant transactions.`,
 				}
 				return c.confirm(ctx, fmt.Sprintf("Replace all data of %s?", args[1]))
 			}
-			err := c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			err := c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				return client.Rebuild(ctx, args[0], api.RebuildRequest{Server: args[1], From: from, Reason: o.reason, AcceptDataLoss: acceptLoss,
 					DryRun: dryRun, Epoch: as.epoch})
 			})
 			var refused *api.Error
-			if !errors.As(err, &refused) || refused.Copy == nil || refused.Copy.Choice || o.dryRun || o.yes {
+			if !errors.As(err, &refused) || refused.Backup == nil || refused.Backup.Choice || o.dryRun || o.yes {
 				return err // --yes is said to a CLONE, not to older data
 			}
 			for _, reason := range refused.Reasons {
 				fmt.Fprintf(c.err, "  - %s\n", reason)
 			}
-			r.id = newest
-			return c.restoreMember(cmd.Context(), args[0], *refused.Copy, o, r)
+			r.id = newestSnapshot
+			return c.restoreAndRejoin(cmd.Context(), args[0], *refused.Backup, o, r)
 		},
 	}
 	o.flags(cmd)
@@ -84,7 +85,7 @@ rotation once it is confirmed to have no errant transactions.`,
 	cmd.MarkFlagsMutuallyExclusive("accept-data-loss", "snapshot")
 	r.from.flags(cmd)
 	r.accountFlags(cmd)
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // rebuildWait is how long a rebuild is followed unless --wait says otherwise.
@@ -92,8 +93,8 @@ const rebuildWait = time.Hour
 
 // rebuildFromBackup restores a backup into the server, but only if the watchers confirm that no server can be cloned. A
 // backup is always older than a clone.
-func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o order, r restoreFlags) error {
-	if err := c.mayAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
+func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o planFlags, r restoreFlags) error {
+	if err := c.checkCanAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
 	client, err := c.client()
@@ -106,10 +107,10 @@ func (c *cli) rebuildFromBackup(ctx context.Context, product, name string, o ord
 	case err == nil:
 		return exitf(exitRefused, "nothing was changed: %s is alive and can be cloned, and no backup is as recent", donorOf(dry.Plan)).
 			withHint("\"failoverd server rebuild %s %s\" does that", product, name)
-	case !errors.As(err, &refused) || refused.Copy == nil:
+	case !errors.As(err, &refused) || refused.Backup == nil:
 		return err
 	}
-	return c.restoreMember(ctx, product, *refused.Copy, o, r)
+	return c.restoreAndRejoin(ctx, product, *refused.Backup, o, r)
 }
 
 // donorOf returns the name of the server that a rebuild plan clones from.
@@ -122,10 +123,10 @@ func donorOf(plan promote.Plan) string {
 	return "a server"
 }
 
-// restoreMember restores a backup into a server of a chain, and asks the watchers to take it back.
-func (c *cli) restoreMember(ctx context.Context, product string, to api.CopyInstead, o order, r restoreFlags) error {
+// restoreAndRejoin restores a backup into a server of a chain, and asks the watchers to take it back.
+func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyInstead, o planFlags, r restoreFlags) error {
 	which := "snapshot " + r.id
-	if r.id == newest {
+	if r.id == newestSnapshot {
 		which, r.id = "the newest snapshot and the binary log after it", ""
 	}
 	r.into, r.member = to.Addr, true
@@ -136,7 +137,7 @@ func (c *cli) restoreMember(ctx context.Context, product string, to api.CopyInst
 	if err := c.confirmUnless(ctx, o.yes, question); err != nil {
 		return err
 	}
-	id, err := c.restoreInto(ctx, product, r)
+	id, err := c.restoreChainServer(ctx, product, r)
 	if err != nil {
 		return err
 	}
@@ -151,31 +152,31 @@ func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyI
 	}
 	choice, err := restore.Choose(ctx, repository, r.wanted())
 	if err != nil {
-		return c.noChoice(err, product, choice.Manifest, r)
+		return c.explainChooseError(err, product, choice.Manifest, r)
 	}
-	aside := c.beside(r.output)
+	aside := c.messageCLI(r.output)
 	aside.printf("this would be restored into %s (%s), if it is empty:\n", to.Server, to.Addr)
-	aside.sayPlan(choice, r.until)
+	aside.printChoice(choice, r.until)
 	aside.println("dry run: nothing was changed")
 	return nil
 }
 
 // rejoin tells the watchers that the server was restored, and follows their plan. If they refuse, it stays out of rotation.
-func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id string, o order) error {
+func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id string, o planFlags) error {
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
 	reply, err := c.reportRestored(ctx, client, product, api.RebuildRequest{Server: to.Server, Restored: id, Was: to.UUID, Reason: o.reason})
 	if err != nil {
-		failed := explainError(ctx, err)
+		failed := toExitError(ctx, err)
 		return &exitError{code: exitUnknown, message: fmt.Sprintf("%s is restored, and stays out of rotation: %s", to.Server, failed.message),
 			reasons: failed.reasons, cause: err,
 			hint: fmt.Sprintf("\"failoverd status %s\" says what to do", product)}
 	}
-	aside := c.beside(o.output) // standard output has the restore already
+	aside := c.messageCLI(o.output) // standard output has the restore already
 	if o.wait > 0 && reply.Plan.ID != 0 {
-		if err := aside.follow(ctx, client, reply.Plan.ID, o.wait, asTable); err != nil {
+		if err := aside.followPlan(ctx, client, reply.Plan.ID, o.wait, asTable); err != nil {
 			return err
 		}
 	}
@@ -187,15 +188,15 @@ func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id
 // reportRestored repeats the request until the watchers have probed the restored server, which they do within their next rounds.
 func (c *cli) reportRestored(ctx context.Context, client *api.Client, product string, ask api.RebuildRequest) (api.PlanReply, error) {
 	var reply api.PlanReply
-	err := c.repeat(ctx, c.refusalTimeout(), func(*progressLine) (again bool, err error) {
+	err := c.retryUpTo(ctx, c.refusalTimeout(), func(*progressLine) (again bool, err error) {
 		reply, err = client.Rebuild(ctx, product, ask)
 		return api.IsRetryable(err) || hasCode(err, api.Refused, api.Stale), err
 	})
 	return reply, err
 }
 
-// restoreInto restores a backup into a server of a chain, and returns the snapshot's name. Its errors have hints for that case.
-func (c *cli) restoreInto(ctx context.Context, product string, r restoreFlags) (id string, err error) {
+// restoreChainServer restores a backup into a server of a chain, and returns the snapshot's name. Its errors have hints for that case.
+func (c *cli) restoreChainServer(ctx context.Context, product string, r restoreFlags) (id string, err error) {
 	done, err := c.restoreBackup(ctx, product, r)
 	said, ok := errors.AsType[*exitError](err)
 	// it was the plan that failed, not the replay

@@ -10,22 +10,22 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// rebuildResumes is how long the leader may take to resume an interrupted rebuild once no other plan is open.
-const rebuildResumes = 15 * time.Second
+// rebuildResumeTimeout is how long the leader may take to resume an interrupted rebuild once no other plan is open.
+const rebuildResumeTimeout = 15 * time.Second
 
 // nextRebuild waits for the plan that resumes a rebuild which another repair interrupted. It returns the plan's ID, or 0 if none comes by
 // end.
 func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *journal.Entry, end time.Time) (next uint64) {
-	idle := newPatience(c.limit(rebuildResumes))
-	_ = c.repeat(ctx, time.Until(end), func(*progressLine) (again bool, _ error) { // after Ctrl-C there is no next plan
+	idle := newIdleTimeout(c.limit(rebuildResumeTimeout))
+	_ = c.retryUpTo(ctx, time.Until(end), func(*progressLine) (again bool, _ error) { // after Ctrl-C there is no next plan
 		status, _ := client.StatusOf(ctx, false, api.Filter{Products: []string{gaveWay.Product}}) // without an answer, idle runs out
 		for _, p := range status.Products {
 			if p.Open != nil && p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == gaveWay.To {
 				next = p.Open.Plan.ID
 				return false, nil
 			}
-			if p.Open != nil || cloneGoesOn(p, gaveWay.To) {
-				idle.renew()
+			if p.Open != nil || cloneWillResume(p, gaveWay.To) {
+				idle.reset()
 			}
 		}
 		history, _ := client.History(ctx, gaveWay.Product, 0)
@@ -35,13 +35,13 @@ func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *jour
 				return false, nil
 			}
 		}
-		return !idle.over(), nil
+		return !idle.expired(), nil
 	})
 	return next
 }
 
-// cloneGoesOn reports whether the server's clone has begun and will be resumed without an operator's request.
-func cloneGoesOn(p api.Product, name string) bool {
+// cloneWillResume reports whether the server's clone has begun and will be resumed without an operator's request.
+func cloneWillResume(p api.Product, name string) bool {
 	if p.Mode != topology.Auto || p.Pause != nil || p.Summary == nil {
 		return false
 	}

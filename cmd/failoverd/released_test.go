@@ -28,7 +28,7 @@ func alone(t *testing.T, args ...string) (code int, out, errs string) {
 	return code, stdout.String(), stderr.String()
 }
 
-func TestEveryReleasedCommandTakesItsFlags(t *testing.T) {
+func TestReleasedCommandsStillAcceptTheirFlags(t *testing.T) {
 	offered := map[string][]string{}
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
@@ -48,7 +48,7 @@ func TestEveryReleasedCommandTakesItsFlags(t *testing.T) {
 	}
 }
 
-func TestAFollowerStartsFromAReleasedCache(t *testing.T) {
+func TestFollowerStartsFromCacheOfEarlierRelease(t *testing.T) {
 	for _, c := range []releasedCache{
 		{release: released.First, dir: "follower", version: "64", writer: "127.30.0.1:25306"},
 		{release: released.Second, dir: "follower", version: "5", writer: "127.30.0.3:25306"},
@@ -86,7 +86,7 @@ func (c releasedCache) startFollower(t *testing.T) {
 	assert.Equal(t, c.writer, string(written))
 }
 
-func TestReleasedCopiesAreRead(t *testing.T) {
+func TestBackupsOfEarlierReleasesAreReadable(t *testing.T) {
 	for _, release := range released.All {
 		t.Run(string(release), func(t *testing.T) { verifyReleasedSnapshots(t, release) })
 	}

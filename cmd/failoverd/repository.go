@@ -49,7 +49,7 @@ func (c *cli) withRepository(from *repositoryFlags, run func(context.Context, *s
 // openRepository opens a product's backups, and also returns the dump configuration if there is one. It warns on standard error of damage
 // that is not fatal, and of slow stores, which it skips.
 func (c *cli) openRepository(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
-	repository, cfg, err := c.repositoryOf(ctx, d, product)
+	repository, cfg, err := c.openAllStores(ctx, d, product)
 	if err == nil {
 		var told sync.Map
 		repository.Warn = func(err error) {
@@ -62,8 +62,8 @@ func (c *cli) openRepository(ctx context.Context, d repositoryFlags, product str
 	return repository, cfg, err
 }
 
-// repositoryOf opens a product's backups in the stores of --store or of the configuration, slow stores included.
-func (c *cli) repositoryOf(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
+// openAllStores opens a product's backups in the stores of --store or of the configuration, slow stores included.
+func (c *cli) openAllStores(ctx context.Context, d repositoryFlags, product string) (*snapshot.Repository, *config.Dump, error) {
 	if len(d.stores) > 0 {
 		if d.config != "" {
 			return nil, nil, usagef("give either --config or --store")

@@ -51,14 +51,14 @@ snapshot.
 			return err
 		},
 	}
-	formatFlag(cmd, &r.output)
+	addFormatFlag(cmd, &r.output)
 	r.from.flags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&r.into, "into", "", "the server to restore into, `host:port`; an empty one, except for a part")
 	f.StringVar(&r.dir, "new", "", "the `directory` of a new server")
 	f.StringVar(&r.id, "snapshot", "",
 		"this snapshot, given by its `name` or the beginning of it, without later changes unless --to-time or --to-gtid asks for them")
-	f.StringVar(&r.toTime, "to-time", "", "stop before changes that were committed after this `time`: "+momentHelp)
+	f.StringVar(&r.toTime, "to-time", "", "stop before changes that were committed after this `time`: "+pastTimeHelp)
 	f.StringVar(&r.toGTID, "to-gtid", "", "stop once it holds this GTID `set`")
 	f.StringVar(&r.before, "before", "", "stop before the transaction with this `GTID`")
 	f.Uint64Var(&r.timeline, "timeline", 0, "follow the timeline with this `number`, not the current one; \"backup ls\" lists them")
@@ -87,7 +87,7 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 		return done, err
 	}
 	const hint = "the restore has stopped: run the same command again once the server answers"
-	err = c.whileAnswering(ctx, server, hint, func(ctx context.Context) (err error) {
+	err = c.abortIfFrozen(ctx, server, hint, func(ctx context.Context) (err error) {
 		done, err = c.chooseAndRestore(ctx, product, r)
 		return err
 	})
@@ -112,7 +112,7 @@ func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFla
 		if hidden := repository.Hidden(ctx); hidden != nil {
 			c.say("warning: ", hidden.Error())
 		}
-		return c.unfinished(ctx, r)
+		return c.unfinishedRestore(ctx, r)
 	}
 	choice, err := planRestore(ctx, repository, wanted, r)
 	defer func() { choice.Release() }()
@@ -121,12 +121,12 @@ func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFla
 			Timeline: choice.Timeline.Number}
 	}
 	if err != nil {
-		return done, c.noChoice(err, product, choice.Manifest, r)
+		return done, c.explainChooseError(err, product, choice.Manifest, r)
 	}
 	done.Server = r.into + r.dir
-	err = c.runPlan(ctx, &choice, r, &done)
+	err = c.runRestorePlan(ctx, &choice, r, &done)
 	if _, explained := errors.AsType[*exitError](err); err != nil && !explained && ctx.Err() == nil {
-		if failed := failedCheck(err, product, choice.Choice, r); failed != nil {
+		if failed := failedCheckError(err, product, choice.Choice, r); failed != nil {
 			return done, failed
 		}
 	}

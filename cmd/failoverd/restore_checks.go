@@ -8,23 +8,23 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// startOver returns the instruction for removing an unfinished restore.
-func (r restoreFlags) startOver() string {
+// startOverHint returns the instruction for removing an unfinished restore.
+func (r restoreFlags) startOverHint() string {
 	if r.dir != "" {
 		return "remove the directory " + r.dir
 	}
 	return "run SET GLOBAL super_read_only = OFF at " + r.into + " and drop its databases, failoverd_restore last"
 }
 
-// unfitSnapshot explains why snapshot m, which was named or begun, cannot be restored. It returns nil for other errors.
-func unfitSnapshot(err error, product string, m snapshot.Manifest, r restoreFlags) error {
-	past, isPast := errors.AsType[*restore.PastError](err)
+// unusableSnapshotError explains why snapshot m, which was named or begun, cannot be restored. It returns nil for other errors.
+func unusableSnapshotError(err error, product string, m snapshot.Manifest, r restoreFlags) error {
+	past, isPast := errors.AsType[*restore.TooNewError](err)
 	damaged, isDamaged := errors.AsType[*restore.DamagedError](err)
 	e := &exitError{code: exitRefused, message: err.Error(), cause: err}
 	switch {
 	case isPast && past.Resumed, isDamaged && damaged.Resumed:
 		e.message = fmt.Sprintf("%s holds an unfinished restore that cannot go on: %s", r.into+r.dir, err)
-		e.hint = "nothing was changed. To start over, " + r.startOver() + ", and give the same command again"
+		e.hint = "nothing was changed. To start over, " + r.startOverHint() + ", and give the same command again"
 	case isPast:
 		e.hint = "nothing was started. Without --snapshot the command takes the newest snapshot before that point"
 	case !isDamaged:
@@ -35,23 +35,23 @@ func unfitSnapshot(err error, product string, m snapshot.Manifest, r restoreFlag
 		e.hint = "nothing was started. Unless you name a snapshot, the command takes a sound one and the binary log after it"
 	default:
 		e.hint = fmt.Sprintf("nothing was started. In the place of --snapshot, --to-gtid %s restores the same from an earlier snapshot "+
-			"and the binary log", commandWord(m.GTIDs.String()))
+			"and the binary log", shellArg(m.GTIDs.String()))
 	}
 	return e
 }
 
-// failedCheck adds a hint to the error of a restore or export that failed an integrity check. It returns nil for other errors.
-func failedCheck(err error, product string, choice restore.Choice, r restoreFlags) error {
+// failedCheckError adds a hint to the error of a restore or export that failed an integrity check. It returns nil for other errors.
+func failedCheckError(err error, product string, choice restore.Choice, r restoreFlags) error {
 	from := func(id string) string {
 		if choice.Reaches().Empty() {
 			return "--snapshot " + id
 		}
-		return fmt.Sprintf("--snapshot %s --to-gtid %s", id, commandWord(choice.Reaches().String()))
+		return fmt.Sprintf("--snapshot %s --to-gtid %s", id, shellArg(choice.Reaches().String()))
 	}
 	const alone = ", as the only flags that say what to restore"
 	first := "" // an export and a part leave nothing behind
 	if r.into+r.dir != "" && r.part.Empty() {
-		first = r.startOver() + ", then "
+		first = r.startOverHint() + ", then "
 	}
 	differs, isDifferent := errors.AsType[*restore.DiffersError](err)
 	_, inReplay := errors.AsType[*restore.ReplayError](err)
@@ -64,7 +64,7 @@ func failedCheck(err error, product string, choice restore.Choice, r restoreFlag
 		} else if !differs.Damaged {
 			e.hint += fmt.Sprintf(". To have them, %srepeat it with %s", first, from(differs.Newer))
 		}
-	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrPoint) && first != "":
+	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrWrongPoint) && first != "":
 		e.hint = first + "give the same command again"
 	case inReplay || !snapshot.IsDamage(err):
 		return nil

@@ -15,13 +15,13 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// noChoice turns an error of restore.Choose into an exit code and a hint.
-func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restoreFlags) error {
-	var gone *restore.GoneError
+// explainChooseError turns an error of restore.Choose into an exit code and a hint.
+func (c *cli) explainChooseError(err error, product string, m snapshot.Manifest, r restoreFlags) error {
+	var gone *restore.SnapshotGoneError
 	var ambiguous *restore.AmbiguousError
 	var short *binlog.ShortError
-	var older *restore.OlderError
-	if unfit := unfitSnapshot(err, product, m, r); unfit != nil {
+	var older *restore.IncompleteError
+	if unfit := unusableSnapshotError(err, product, m, r); unfit != nil {
 		return unfit
 	}
 	switch {
@@ -37,11 +37,11 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 	case errors.As(err, &older):
 		earlier := "--snapshot " + m.ID
 		if !older.Reaches.Equal(m.GTIDs) {
-			earlier = "--to-gtid " + commandWord(older.Reaches.String())
+			earlier = "--to-gtid " + shellArg(older.Reaches.String())
 		}
 		return &exitError{code: exitRefused, message: err.Error(), cause: err, hint: fmt.Sprintf("nothing was started. Give the same command "+
 			"with \"--snapshot %s --include-diverged\" for all that was there at %s, or with \"%s\" for the older state",
-			older.Newer.ID, at(older.Newer.Point), earlier)}
+			older.Newer.ID, utcText(older.Newer.Point), earlier)}
 	case errors.Is(err, restore.ErrDiverged):
 		hint := "--include-diverged restores it all the same; without --snapshot the newest good one is taken"
 		if r.member {
@@ -54,15 +54,15 @@ func (c *cli) noChoice(err error, product string, m snapshot.Manifest, r restore
 			hint: "nothing was started. Without --method and --snapshot the command takes a snapshot that fits. A physical base is " +
 				"restored whole with --new, by a --mysqld of its MySQL series"}
 	case errors.As(err, &gone):
-		hint := r.startOver() + ", and give the same command again"
+		hint := r.startOverHint() + ", and give the same command again"
 		return &exitError{code: exitRefused, message: fmt.Sprintf("%s holds an unfinished restore of snapshot %s, which no store has any more",
 			r.into+r.dir, gone.ID), hint: hint}
 	case m.ID != "" && (errors.Is(err, binlog.ErrHistory) || errors.Is(err, restore.ErrUnreadable) || errors.Is(err, snapshot.ErrDamaged)):
 		return &exitError{code: exitRefused, message: err.Error(), cause: err,
 			hint: fmt.Sprintf("nothing was started. \"failoverd backup restore %s --snapshot %s …\" restores what was there at %s, "+
-				"and nothing after it", product, m.ID, at(m.Point))}
+				"and nothing after it", product, m.ID, utcText(m.Point))}
 	}
-	return c.notFound(err, product)
+	return c.hintIfNoSnapshot(err, product)
 }
 
 // explainRestoreError gives a failed restore its exit code, and a hint on how to continue.
@@ -77,7 +77,7 @@ func explainRestoreError(ctx context.Context, err error, r restoreFlags, done re
 		return e
 	}
 	switch {
-	case inReplay && errors.Is(err, changes.ErrNotAsLeft):
+	case inReplay && errors.Is(err, changes.ErrServerChanged):
 		e.code, e.hint = exitRefused, "nothing was changed. Use an empty server, or a point in time after all that this one holds"
 		return e
 	case inReplay && r.dir == "":

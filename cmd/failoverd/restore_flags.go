@@ -54,7 +54,7 @@ func (r *restoreFlags) parse() (err error) {
 		}
 	}
 	if r.toTime != "" {
-		if r.until, err = moment(r.toTime, time.Now()); err != nil {
+		if r.until, err = parsePastTime(r.toTime, time.Now()); err != nil {
 			return fmt.Errorf("--to-time %w", err)
 		}
 	}

@@ -33,22 +33,22 @@ func (r restoreFlags) checkMethod() error {
 // planRestore chooses what to restore.
 func planRestore(ctx context.Context, repository *snapshot.Repository, wanted restore.Wanted, r restoreFlags) (restore.Plan, error) {
 	if r.makesWholeServer() {
-		return restore.PlanNew(ctx, repository, wanted, restore.Method(r.method), dump.ThisMachine(r.mysqld))
+		return restore.PlanNewServer(ctx, repository, wanted, restore.Method(r.method), dump.ThisMachine(r.mysqld))
 	}
 	choice, err := restore.Choose(ctx, repository, wanted)
 	return restore.Plan{Choice: choice}, err
 }
 
-// runPlan runs a restore. If the physical base is unusable, it falls back to a logical snapshot, and updates plan and done.
-func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
+// runRestorePlan runs a restore. If the physical base is unusable, it falls back to a logical snapshot, and updates plan and done.
+func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
 	for {
 		done.Snapshot, done.Store, done.Point = plan.Manifest.ID, plan.From.Name, plan.Manifest.Point
 		done.Timeline, done.Method, done.Why = plan.Timeline.Number, plan.Method(), plan.Why
 		if r.output == asTable && plan.Why != "" {
-			c.sayf("", "restoring from a %s: %s", kindText(plan.Manifest), plan.Why)
+			c.sayf("", "restoring from a %s: %s", snapshotKindText(plan.Manifest), plan.Why)
 		}
 		if r.output == asTable {
-			c.sayPlan(plan.Choice, r.until)
+			c.printChoice(plan.Choice, r.until)
 			if !r.part.Empty() && plan.History == nil {
 				c.say("  note: ", "changes after the snapshot are not restored; --to-time or --before GTID restores them up to a point")
 			}
@@ -65,19 +65,19 @@ func (c *cli) runPlan(ctx context.Context, plan *restore.Plan, r restoreFlags, d
 	}
 }
 
-func kindText(m snapshot.Manifest) string {
+func snapshotKindText(m snapshot.Manifest) string {
 	if m.Physical {
 		return "physical base"
 	}
 	return "logical snapshot"
 }
 
-// holdsText returns the row count of a snapshot, or the file count of a physical base, as text.
-func holdsText(m snapshot.Manifest) string {
+// contentsText returns the row count of a snapshot, or the file count of a physical base, as text.
+func contentsText(m snapshot.Manifest) string {
 	if m.Physical {
-		return several(m.Totals.Tables, "file")
+		return plural(m.Totals.Tables, "file")
 	}
-	return groupText(m.Totals.Rows) + " rows"
+	return thousands(m.Totals.Rows) + " rows"
 }
 
 // newServerOptions returns the restore options for --new: workers by CPU count unless --workers is given, and progress by phase.
@@ -106,7 +106,7 @@ func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, 
 // showNow is like show, but prints the line at once even if the output is not a terminal.
 func (p *progressLine) showNow(text string) {
 	p.mu.Lock()
-	p.saidAt = time.Now().Add(-sayEvery)
+	p.saidAt = time.Now().Add(-progressInterval)
 	p.mu.Unlock()
 	p.show(text)
 }

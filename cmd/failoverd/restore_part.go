@@ -86,7 +86,7 @@ func (p *partFlags) parse() (err error) {
 func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreFlags, o restore.Options, warn func(snapshot.Note)) (
 	restore.Result, error) {
 	if r.output != asTable { // the document comes only at the end
-		warn = func(n snapshot.Note) { fmt.Fprintf(c.err, "note: %s\n", visible(n.Text)) }
+		warn = func(n snapshot.Note) { fmt.Fprintf(c.err, "note: %s\n", escapeText(n.Text)) }
 	}
 	part := dump.PartRestore{Part: r.part.Selection, TempDir: r.part.tempDir, Mysqld: r.mysqld, Warn: warn}
 	if r.dir != "" {

@@ -23,16 +23,16 @@ type restoreOutput struct {
 	Server string `json:"server"` // host:port, or the directory
 }
 
-// sayPlan prints which snapshot and binary log a restore will use. until is the time of --to-time, zero without it.
-func (c *cli) sayPlan(choice restore.Choice, until time.Time) {
+// printChoice prints which snapshot and binary log a restore will use. until is the time of --to-time, zero without it.
+func (c *cli) printChoice(choice restore.Choice, until time.Time) {
 	if !until.IsZero() {
-		c.println("--to-time is " + c.when(until))
+		c.println("--to-time is " + c.timeText(until))
 	}
 	m, h := choice.Manifest, choice.History
-	c.printf("snapshot %s from store %s: %s, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, holdsText(m),
-		console.Size(m.Totals.Bytes), at(m.Point))
+	c.printf("snapshot %s from store %s: %s, %s, as of %s\n", c.paint(console.Bold, m.ID), choice.From.Name, contentsText(m),
+		console.Size(m.Totals.Bytes), utcText(m.Point))
 	c.say("", "following "+timelineText(choice.Timeline))
-	if around := choice.Around(); around != "" {
+	if around := choice.SkippedDamage(); around != "" {
 		c.say("  note: ", around)
 	}
 	for _, w := range m.Warnings { // before hours of loading, and again at the end
@@ -47,11 +47,11 @@ func (c *cli) sayPlan(choice restore.Choice, until time.Time) {
 	if h.GTIDs.Empty() {
 		c.println("no later changes are needed")
 	} else {
-		c.printf("then %s, %s of binary log, the last committed at %s\n", several(int(h.GTIDs.Count()), "transaction"),
-			console.Size(h.Bytes), at(h.Last))
+		c.printf("then %s, %s of binary log, the last committed at %s\n", plural(int(h.GTIDs.Count()), "transaction"),
+			console.Size(h.Bytes), utcText(h.Last))
 	}
 	if !h.Until.IsZero() && h.Until.After(h.Last) {
-		c.printf("nothing else was committed until %s\n", at(h.Until))
+		c.printf("nothing else was committed until %s\n", utcText(h.Until))
 	}
 	if !h.LeftOut.Empty() {
 		c.sayf(c.paint(console.Warn, "left out")+": ", "%s did not survive a promotion, or was written to the dump slave; "+
@@ -69,12 +69,12 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 	}
 	c.printTable(t)
 	c.printNotes(done.Report.Notes)
-	c.printf("%s in %s: %s", c.paint(console.Good, "restored"), console.Took(done.Ms), several(done.Report.Tables, "table"))
+	c.printf("%s in %s: %s", c.paint(console.Good, "restored"), console.Took(done.Ms), plural(done.Report.Tables, "table"))
 	if done.Method != restore.Physical { // nobody has counted the rows in its files
-		c.printf(", %s rows", groupText(done.Report.Rows))
+		c.printf(", %s rows", thousands(done.Report.Rows))
 	}
 	if h != nil && !h.GTIDs.Empty() {
-		c.printf(", and %s up to %s", several(int(done.Replayed), "transaction"), at(done.Last))
+		c.printf(", and %s up to %s", plural(int(done.Replayed), "transaction"), utcText(done.Last))
 	}
 	c.println()
 	switch {

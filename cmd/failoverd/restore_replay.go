@@ -10,7 +10,7 @@ import (
 
 // replayText is the line of progress while the binary log is replayed.
 func replayText(p restore.Progress) string {
-	text := fmt.Sprintf("replaying %s: %d done", several(int(p.Transactions), "transaction"), p.Replayed)
+	text := fmt.Sprintf("replaying %s: %d done", plural(int(p.Transactions), "transaction"), p.Replayed)
 	switch {
 	case p.Waiting != "":
 		return fmt.Sprintf("%d of %d: %s", p.Replayed, p.Transactions, p.Waiting)
@@ -24,7 +24,7 @@ func replayText(p restore.Progress) string {
 func stoppedHint(e *changes.StoppedError, where string) string {
 	before := "the same command with --before " + e.GTID + " as its only end finishes the restore without that transaction and all later ones"
 	switch {
-	case e.Passing():
+	case e.IsTransient():
 		return "give the server what it lacks, then run the same command again to continue. Or " + before
 	case e.LacksXA():
 		return "restore into an empty server from a snapshot that was taken before XA PREPARE or after XA COMMIT: " +

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// unfinished returns the snapshot of an interrupted restore in the server of --into or --new, or "".
-func (c *cli) unfinished(ctx context.Context, r restoreFlags) (id string, err error) {
+// unfinishedRestore returns the snapshot of an interrupted restore in the server of --into or --new, or "".
+func (c *cli) unfinishedRestore(ctx context.Context, r restoreFlags) (id string, err error) {
 	if !r.part.Empty() { // a part starts over
 		return "", nil
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMomentsNameTheirZoneOrAreOfToday(t *testing.T) {
+func TestTimeFlagsNeedAZoneOrMeanTodayInUTC(t *testing.T) {
 	now := time.Date(2026, 11, 28, 19, 7, 0, 0, time.FixedZone("x", 3*3600))
 	for text, want := range map[string]time.Time{
 		"2026-11-28T19:04:59Z":      time.Date(2026, 11, 28, 19, 4, 59, 0, time.UTC),
@@ -20,17 +20,17 @@ func TestMomentsNameTheirZoneOrAreOfToday(t *testing.T) {
 		"15:04:05":                  time.Date(2026, 11, 28, 15, 4, 5, 0, time.UTC),
 		"15:04:05.25":               time.Date(2026, 11, 28, 15, 4, 5, 250_000_000, time.UTC),
 	} {
-		got, err := moment(text, now)
+		got, err := parsePastTime(text, now)
 		require.NoError(t, err, text)
 		assert.True(t, want.Equal(got), "%s is %s", text, got)
 	}
 	for _, text := range []string{"", "yesterday", "2026-11-28 19:04:59", "25:00"} {
-		_, err := moment(text, now)
+		_, err := parsePastTime(text, now)
 		assert.Error(t, err, "%q", text)
 	}
 }
 
-func TestCopiesThatAreNotThereAreExplained(t *testing.T) {
+func TestBackupCommandsExplainMissingBackups(t *testing.T) {
 	s := newShell(t)
 	empty := "--store file://" + t.TempDir()
 	good := filepath.Join(t.TempDir(), "dump.yaml")

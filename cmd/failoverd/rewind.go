@@ -46,7 +46,7 @@ unless it could read the binary log and a watcher answered.`,
 		"`directory` for what is cut off while no object store takes it (default: the data directory with \"-errant\" at its end)")
 	f.DurationVar(&o.Wait, "wait", 15*time.Second, "how long MySQL's start may be held up, for instance while a failover is under way")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only say what would be done")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error {
@@ -54,7 +54,7 @@ func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error 
 	if err != nil {
 		return err
 	}
-	configured := rewind.ConfiguredPlace(ctx)
+	configured := rewind.ConfiguredPaths(ctx)
 	if o.DataDir != "" && filepath.Clean(o.DataDir) != filepath.Clean(configured.DataDir) { // the option files are another server's
 		configured.LogBin = rewind.DefaultLogBin
 	}

@@ -14,9 +14,9 @@ import (
 )
 
 func (c *cli) rollingRestartCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	var timeout time.Duration
-	var still standstill
+	var still idleWaitFlag
 	var last, cancel, detach bool
 	cmd := &cobra.Command{
 		Use:   "rolling-restart PRODUCT",
@@ -33,7 +33,7 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 		Example: `  failoverd rolling-restart shop --dry-run
   failoverd rolling-restart shop --reason "larger buffer pool"`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, product := cmd.Context(), args[0]
 			if cmd.Flags().Changed("timeout") && timeout <= 0 {
@@ -49,13 +49,13 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 			var r api.Rolling
 			switch {
 			case cancel:
-				return c.cancelRolling(ctx, client, product, o.output)
+				return c.cancelRollingRestart(ctx, client, product, o.output)
 			case last:
 				if r, err = client.LastRollingRestart(ctx, product); err == nil && o.output == asTable {
-					c.printRolling(product, api.RollingReply{Rolling: r, Joined: true})
+					c.printRollingRestart(product, api.RollingReply{Rolling: r, Joined: true})
 				}
 			default:
-				r, err = c.beginRolling(ctx, client, product, o, api.RollingRequest{Reason: o.reason, Timeout: topology.Duration(timeout)})
+				r, err = c.startRollingRestart(ctx, client, product, o, api.RollingRequest{Reason: o.reason, Timeout: topology.Duration(timeout)})
 			}
 			switch {
 			case err != nil || o.dryRun:
@@ -66,25 +66,26 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 				c.printf("\"failoverd rolling-restart %s --last\" follows it\n", product)
 				return nil
 			}
-			return c.followRolling(ctx, client, product, r, still.limit(r.Timeout.Std()), o.output)
+			return c.followRollingRestart(ctx, client, product, r, still.limit(r.Timeout.Std()), o.output)
 		},
 	}
 	f := cmd.Flags()
-	formatFlag(cmd, &o.output)
+	addFormatFlag(cmd, &o.output)
 	f.StringVar(&o.reason, "reason", "", "why, for the history")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check everything and show the order, change nothing")
-	yesFlag(cmd, &o.yes)
+	addYesFlag(cmd, &o.yes)
 	f.DurationVar(&timeout, "timeout", 0, "how long a server may take to restart, and again to catch up (default 10m)")
 	still.flag(cmd)
 	f.BoolVar(&detach, "detach", false, "return once it has begun")
 	f.BoolVar(&last, "last", false, "follow or show the latest one, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "restart no further server")
 	cmd.MarkFlagsMutuallyExclusive("dry-run", "detach", "last", "cancel")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// beginRolling shows the servers' order, asks, and starts or resumes a rolling restart. It joins a running one without asking.
-func (c *cli) beginRolling(ctx context.Context, client *api.Client, product string, o order, ask api.RollingRequest) (api.Rolling, error) {
+// startRollingRestart shows the servers' order, asks, and starts or resumes a rolling restart. It joins a running one without asking.
+func (c *cli) startRollingRestart(ctx context.Context, client *api.Client, product string, o planFlags,
+	ask api.RollingRequest) (api.Rolling, error) {
 	ask.DryRun = true
 	dry, err := client.RollingRestart(ctx, product, ask)
 	if err != nil {
@@ -94,7 +95,7 @@ func (c *cli) beginRolling(ctx context.Context, client *api.Client, product stri
 		return dry.Rolling, c.encode(o.output, dry)
 	}
 	if o.output == asTable || !o.yes {
-		c.beside(o.output).printRolling(product, dry)
+		c.messageCLI(o.output).printRollingRestart(product, dry)
 	}
 	if o.dryRun {
 		c.println("dry run: nothing was changed")
@@ -102,7 +103,7 @@ func (c *cli) beginRolling(ctx context.Context, client *api.Client, product stri
 	if o.dryRun || dry.Joined {
 		return dry.Rolling, nil
 	}
-	if err := c.mayAsk(o.yes, yesOrDryRun); err != nil {
+	if err := c.checkCanAsk(o.yes, yesOrDryRun); err != nil {
 		return api.Rolling{}, err
 	}
 	if err := c.confirmUnless(ctx, o.yes, "Go ahead?"); err != nil {
@@ -113,12 +114,12 @@ func (c *cli) beginRolling(ctx context.Context, client *api.Client, product stri
 	return begun.Rolling, err
 }
 
-func (c *cli) printRolling(product string, r api.RollingReply) {
+func (c *cli) printRollingRestart(product string, r api.RollingReply) {
 	switch {
 	case r.Joined:
-		c.say("", fmt.Sprintf("%s: the rolling restart by %s (%s) began at %s and is %s", product, r.Actor, r.Why, at(r.Began), r.State))
+		c.say("", fmt.Sprintf("%s: the rolling restart by %s (%s) began at %s and is %s", product, r.Actor, r.Why, utcText(r.Began), r.State))
 	case r.ID != 0:
-		c.printf("%s: resume the rolling restart that began at %s\n", product, at(r.Began))
+		c.printf("%s: resume the rolling restart that began at %s\n", product, utcText(r.Began))
 	default:
 		c.printf("%s: rolling restart\n", product)
 	}
@@ -139,8 +140,8 @@ func (c *cli) printRolling(product string, r api.RollingReply) {
 	}
 }
 
-// followRolling prints the progress of a rolling restart until it ends or stops. The error tells the outcome.
-func (c *cli) followRolling(ctx context.Context, client *api.Client, product string, r api.Rolling, limit time.Duration,
+// followRollingRestart prints the progress of a rolling restart until it ends or stops. The error tells the outcome.
+func (c *cli) followRollingRestart(ctx context.Context, client *api.Client, product string, r api.Rolling, limit time.Duration,
 	output format) error {
 	w := &leaderWait{work: "the rolling restart", every: pollEvery, limit: limit, sinceProgress: true,
 		hint: fmt.Sprintf("it goes on without this command: \"failoverd rolling-restart %s --last\" follows it again; --cancel ends it", product)}
@@ -156,16 +157,16 @@ func (c *cli) followRolling(ctx context.Context, client *api.Client, product str
 			return ended, exitf(exitUnknown, "the rolling restart has ended, and %s began another", now.Actor).
 				withHint("see \"failoverd history %s\"", product)
 		case now.Version != r.Version:
-			w.advanced()
+			w.noteProgress()
 		}
-		for _, news := range rollingNews(r.Rolling, now.Rolling) {
+		for _, news := range rollingRestartEvents(r.Rolling, now.Rolling) {
 			w.line.end()
-			c.beside(output).println(news)
+			c.messageCLI(output).println(news)
 		}
 		if r = now; r.State != promote.RollingRunning {
 			return ended, nil
 		}
-		w.show(withoutControls(r.Waiting))
+		w.show(quoteControls(r.Waiting))
 		return pending, nil
 	})
 	if err != nil {
@@ -178,7 +179,7 @@ func (c *cli) followRolling(ctx context.Context, client *api.Client, product str
 	}
 	switch r.State {
 	case promote.RollingStopped:
-		return exitf(exitFailed, "the rolling restart has stopped: %s", withoutControls(r.Problem)).
+		return exitf(exitFailed, "the rolling restart has stopped: %s", quoteControls(r.Problem)).
 			withHint("remove the cause; then \"failoverd rolling-restart %s\" resumes it, and --cancel ends it", product)
 	case promote.RollingCancelled:
 		return exitf(exitFailed, "the rolling restart was cancelled").withHint("see \"failoverd history %s\"", product)
@@ -189,8 +190,8 @@ func (c *cli) followRolling(ctx context.Context, client *api.Client, product str
 	return nil
 }
 
-// rollingNews returns a line for each event between two states of one rolling restart.
-func rollingNews(was, now promote.Rolling) (lines []string) {
+// rollingRestartEvents returns a line for each event between two states of one rolling restart.
+func rollingRestartEvents(was, now promote.Rolling) (lines []string) {
 	before := map[string]promote.RestartStage{}
 	for _, s := range was.Servers {
 		before[s.Server] = s.Stage
@@ -210,7 +211,7 @@ func rollingNews(was, now promote.Rolling) (lines []string) {
 	return lines
 }
 
-func (c *cli) cancelRolling(ctx context.Context, client *api.Client, product string, output format) error {
+func (c *cli) cancelRollingRestart(ctx context.Context, client *api.Client, product string, output format) error {
 	if err := client.CancelRollingRestart(ctx, product); err != nil {
 		return err
 	}
@@ -243,5 +244,5 @@ func rollingText(product string, r api.Rolling) string {
 	case r.Waiting != "":
 		text += ": " + r.Waiting
 	}
-	return withoutControls(text)
+	return quoteControls(text)
 }

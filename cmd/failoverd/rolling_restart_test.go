@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestARollingRestartIsBegunFollowedResumedAndCancelled(t *testing.T) {
+func TestRollingRestartStartsFollowsResumesAndCancels(t *testing.T) {
 	s := newShell(t)
 	product := func() journal.Product { p, _ := s.backend.Product("shop"); return p }
 	views, uuids := apitest.SettledViews(product().Chain), map[string]string{}
@@ -23,7 +23,7 @@ func TestARollingRestartIsBegunFollowedResumedAndCancelled(t *testing.T) {
 		sighting.Facts.Process, uuids[name] = "old", sighting.Facts.UUID
 	}
 	s.backend.See("shop", views...)
-	s.backend.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: uuids}})
+	s.backend.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: uuids}})
 	client, err := api.NewClient([]string{s.env["FAILOVERD_ENDPOINTS"]}, nil)
 	require.NoError(t, err)
 	report := func(unable string) {
@@ -60,7 +60,7 @@ func TestARollingRestartIsBegunFollowedResumedAndCancelled(t *testing.T) {
 	says("rolling-restart shop", exitUnknown, "goes on without this command")
 	s.ctx = t.Context()
 
-	s.backend.Must(journal.Command{Roll: &journal.Roll{Product: "shop", Next: *product().Rolling.Stop("db3 is not back")}})
+	s.backend.Must(journal.Command{Roll: &journal.SetRollingRestart{Product: "shop", Next: *product().Rolling.Stop("db3 is not back")}})
 	says("rolling-restart shop --last", exitFailed, "has stopped: db3 is not back")
 	says("rolling-restart shop --yes --detach", exitDone, "resume the rolling restart")
 	assert.Equal(t, begun.ID, product().Rolling.ID)

@@ -62,8 +62,8 @@ Durations are written as 90s, 15m, 2h, 30d or 1d12h.
 	return root
 }
 
-// remote adds --endpoints, --ca, --cert and --key to a command that calls the watchers, and returns cmd.
-func (c *cli) remote(cmd *cobra.Command) *cobra.Command {
+// withConnectionFlags adds --endpoints, --ca, --cert and --key to a command that calls the watchers, and returns cmd.
+func (c *cli) withConnectionFlags(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringSliceVar(&c.connection.endpoints, "endpoints", nil, "watchers to ask, `host:port,...` (FAILOVERD_ENDPOINTS)")
 	f.StringVar(&c.connection.ca, "ca", "", "the CA's certificate `file` (FAILOVERD_CA)")
@@ -91,7 +91,7 @@ func (c *cli) client() (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	tlsConfig, err := with.tls()
+	tlsConfig, err := with.tlsConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -123,8 +123,8 @@ func (c *cli) actor() string {
 	return user + "@" + host
 }
 
-// products is the shell completion for product names.
-func (c *cli) products(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+// completeProducts is the shell completion for product names.
+func (c *cli) completeProducts(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	client, err := c.client()
 	if err != nil || len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp

@@ -8,20 +8,20 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// schedule sets the request's time from text, the value of --at. It does nothing if text is empty.
-func (c *cli) schedule(ask *api.SwitchoverRequest, text string, webs share) error {
+// scheduleSwitchover sets the request's time from text, the value of --at. It does nothing if text is empty.
+func (c *cli) scheduleSwitchover(ask *api.SwitchoverRequest, text string, webs percentFlag) error {
 	if text == "" {
 		return nil
 	}
 	if webs > 0 {
 		return usagef("--wait-followers waits now: it does not go with --at")
 	}
-	at, err := later(text, c.now())
+	at, err := parseFutureTime(text, c.now())
 	if err != nil {
 		return usagef("--at: %w", err)
 	}
 	if !at.After(c.now()) {
-		return usagef("--at: %s has passed", c.when(at))
+		return usagef("--at: %s has passed", c.timeText(at))
 	}
 	ask.At = at
 	return nil
@@ -29,7 +29,7 @@ func (c *cli) schedule(ask *api.SwitchoverRequest, text string, webs share) erro
 
 func (c *cli) scheduledText(product string, s journal.Scheduled) string {
 	return fmt.Sprintf("%s becomes the master at %s, requested by %s (%s); \"failoverd switchover %s --cancel\" cancels it",
-		s.To, c.when(s.At), s.Actor, s.Why, product)
+		s.To, c.timeText(s.At), s.Actor, s.Why, product)
 }
 
 func (c *cli) cancelSwitchover(ctx context.Context, product string) error {

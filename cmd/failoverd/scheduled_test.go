@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestASwitchoverIsScheduledAndCancelled(t *testing.T) {
+func TestSwitchoverCanBeScheduledAndCancelled(t *testing.T) {
 	s := newShell(t)
 	code, out, errs := s.run("switchover shop --at 02:30 --reason kernel --yes")
 	require.Zero(t, code, errs)
@@ -29,7 +29,7 @@ func TestASwitchoverIsScheduledAndCancelled(t *testing.T) {
 	assert.Contains(t, errs, "is not a time such as 02:30")
 }
 
-func TestTimesToCome(t *testing.T) {
+func TestFutureTimeFlagParsesClockTimesAndDurations(t *testing.T) {
 	berlin := time.FixedZone("CET", 3600)
 	now := time.Date(2026, 11, 22, 20, 51, 0, 0, berlin)
 	for text, want := range map[string]time.Time{
@@ -42,12 +42,12 @@ func TestTimesToCome(t *testing.T) {
 		"2026-12-01T02:30:00Z":      time.Date(2026, 12, 1, 2, 30, 0, 0, time.UTC),
 		"2026-12-01T02:30:00+05:00": time.Date(2026, 11, 30, 21, 30, 0, 0, time.UTC),
 	} {
-		got, err := later(text, now)
+		got, err := parseFutureTime(text, now)
 		require.NoError(t, err, text)
 		assert.True(t, want.Equal(got), "%s: %s", text, got)
 	}
 	for _, text := range []string{"", "soon", "-2h", "25:00", "2026-12-01"} {
-		_, err := later(text, now)
+		_, err := parseFutureTime(text, now)
 		assert.Error(t, err, text)
 	}
 }

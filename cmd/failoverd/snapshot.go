@@ -29,7 +29,7 @@ and follows it. If a snapshot is already running, a new one starts after it.
 
 Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, args []string) error {
 			reply, err := client.Snapshot(ctx, args[0])
 			if err != nil {
@@ -48,10 +48,10 @@ Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 			return c.followSnapshot(ctx, client, args[0], reply.Order, wait, silence, output)
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().DurationVar(&wait, "wait", time.Hour, "how long to follow it; 0 returns at once")
 	cmd.Flags().DurationVar(&silence, "silence", 20*time.Second, "give up when the watchers or the dump service are silent for so long")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as silence.
@@ -65,17 +65,17 @@ func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product st
 		switch {
 		case err != nil && !api.IsRetryable(err):
 			return ended, err
-		case err == nil && p.Copies != nil && p.Copies.Done >= order:
+		case err == nil && p.Backups != nil && p.Backups.Done >= order:
 			w.line.end()
-			return ended, c.snapshotDone(*p.Copies, output)
+			return ended, c.printSnapshotResult(*p.Backups, output)
 		}
-		switch stalled := snapshotStalled(product, p.Copies, err); {
+		switch stalled := snapshotStalled(product, p.Backups, err); {
 		case stalled != nil:
 			return pending, stalled
-		case p.Copies.Running != nil:
-			w.show(progressText(p.Copies.Running.Bytes, p.Copies.Running.Of, time.Duration(p.Copies.Running.ForMs)*time.Millisecond))
-		case p.Copies.Waiting != "":
-			w.show("waiting: " + p.Copies.Waiting)
+		case p.Backups.Running != nil:
+			w.show(progressText(p.Backups.Running.Bytes, p.Backups.Running.Of, time.Duration(p.Backups.Running.ForMs)*time.Millisecond))
+		case p.Backups.Waiting != "":
+			w.show("waiting: " + p.Backups.Waiting)
 		default:
 			w.show("the dump service has not begun it")
 		}
@@ -103,7 +103,7 @@ func snapshotStalled(product string, copies *api.Copies, err error) *exitError {
 	return nil
 }
 
-func (c *cli) snapshotDone(copies api.Copies, output format) error {
+func (c *cli) printSnapshotResult(copies api.Copies, output format) error {
 	switch {
 	case copies.DoneWhy != "":
 		return &exitError{code: exitFailed, message: "no snapshot: " + copies.DoneWhy,
@@ -114,18 +114,18 @@ func (c *cli) snapshotDone(copies api.Copies, output format) error {
 		c.println("done")
 		return nil
 	}
-	c.printTaken(*copies.Newest)
+	c.printNewSnapshot(*copies.Newest)
 	return nil
 }
 
-// printTaken prints the size and timing of a snapshot that was just taken.
-func (c *cli) printTaken(n wire.Copy) {
-	c.printf("%s: %s rows, %s, %s stored, in %s; the applier was stopped for %s\n", c.paint(console.Good, n.ID), groupText(n.Rows),
+// printNewSnapshot prints the size and timing of a snapshot that was just taken.
+func (c *cli) printNewSnapshot(n wire.Copy) {
+	c.printf("%s: %s rows, %s, %s stored, in %s; the applier was stopped for %s\n", c.paint(console.Good, n.ID), thousands(n.Rows),
 		console.Size(n.Bytes), console.Size(n.StoredBytes), console.Took(n.TookMs), console.Took(n.StallMs))
 }
 
-// groupText formats a number with commas between the thousands.
-func groupText(n int64) string {
+// thousands formats a number with commas between the thousands.
+func thousands(n int64) string {
 	text := fmt.Sprint(n)
 	for i := len(text) - 3; i > 0; i -= 3 {
 		text = text[:i] + "," + text[i:]

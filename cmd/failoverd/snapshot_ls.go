@@ -48,9 +48,9 @@ restore can reach.`,
 			}()
 			holdings := backup.ReadHoldings(ctx, repository, held, errs)
 			if output != asTable {
-				list := []listed{}
+				list := []snapshotListEntry{}
 				for _, h := range held {
-					list = append(list, listed{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Places, h.Timeline,
+					list = append(list, snapshotListEntry{backup.Summarize(h.Manifest, c.now()), h.GTIDs.String(), h.Server, h.Stores, h.Timeline,
 						h.Physical, h.Encrypted, h.Damage, holdings.Reach(h.Manifest)})
 				}
 				return c.encode(output, list)
@@ -75,13 +75,13 @@ restore can reach.`,
 			return nil
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flags(cmd)
 	return cmd
 }
 
-// listed is one snapshot in the JSON or YAML output of "backup ls".
-type listed struct {
+// snapshotListEntry is one snapshot in the JSON or YAML output of "backup ls".
+type snapshotListEntry struct {
 	wire.Copy
 	GTIDs     string   `json:"gtids"`
 	Server    string   `json:"server"`
@@ -97,7 +97,7 @@ type listed struct {
 // printTimelines lists the snapshots of each timeline, the current one last.
 func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.StoredSnapshot) {
 	if len(timelines) == 1 {
-		c.printHeld(held)
+		c.printSnapshotTable(held)
 		return
 	}
 	for i, t := range timelines {
@@ -111,7 +111,7 @@ func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.Store
 		}
 		c.say("", text)
 		if on := slices.DeleteFunc(slices.Clone(held), func(h snapshot.StoredSnapshot) bool { return h.Timeline != t.Number }); len(on) > 0 {
-			c.printHeld(on)
+			c.printSnapshotTable(on)
 		} else {
 			c.println("no snapshots")
 		}
@@ -122,16 +122,16 @@ func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.Store
 func timelineText(t snapshot.Timeline) string {
 	switch {
 	case t.Doubt != "":
-		return fmt.Sprintf("timeline %d, which began at %s and may lack rows after %s", t.Number, at(t.Began), t.Fork)
+		return fmt.Sprintf("timeline %d, which began at %s and may lack rows after %s", t.Number, utcText(t.Began), t.Fork)
 	case t.Began.IsZero():
 		return fmt.Sprintf("timeline %d", t.Number)
 	case t.Parent == 0:
-		return fmt.Sprintf("timeline %d, which began at %s and shares nothing with earlier ones", t.Number, at(t.Began))
+		return fmt.Sprintf("timeline %d, which began at %s and shares nothing with earlier ones", t.Number, utcText(t.Began))
 	}
-	return fmt.Sprintf("timeline %d, which began at %s and forks from timeline %d after %s", t.Number, at(t.Began), t.Parent, t.Fork)
+	return fmt.Sprintf("timeline %d, which began at %s and forks from timeline %d after %s", t.Number, utcText(t.Began), t.Parent, t.Fork)
 }
 
-func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
+func (c *cli) printSnapshotTable(held []snapshot.StoredSnapshot) {
 	t := table{whole: 1}
 	t.head("SNAPSHOT", "AGE", "EPOCH", "KIND", "ROWS", "SIZE", "READ", "STORED", "TOOK", "STORES")
 	for _, h := range held {
@@ -146,10 +146,10 @@ func (c *cli) printHeld(held []snapshot.StoredSnapshot) {
 		case h.Full:
 			kind = plain("full")
 		}
-		t.row(cell{h.ID, console.Bold}, plain(age), plain(fmt.Sprint(h.Epoch)), kind, plain(groupText(h.Totals.Rows)),
+		t.row(cell{h.ID, console.Bold}, plain(age), plain(fmt.Sprint(h.Epoch)), kind, plain(thousands(h.Totals.Rows)),
 			plain(console.Size(h.Totals.Bytes)),
 			plain(console.Size(h.Totals.ReadBytes)), plain(console.Size(h.Totals.StoredBytes)),
-			plain(console.Took(h.Finished.Sub(h.Started).Milliseconds())), plain(strings.Join(h.Places, ",")))
+			plain(console.Took(h.Finished.Sub(h.Started).Milliseconds())), plain(strings.Join(h.Stores, ",")))
 	}
 	c.printTable(t)
 }
@@ -165,17 +165,17 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 			held, errs := repository.List(ctx)
 			place, m, err := findToShow(ctx, repository, held, strings.Join(args[1:], ""))
 			if err != nil {
-				return c.notFound(err, args[0])
+				return c.hintIfNoSnapshot(err, args[0])
 			}
 			until := backup.ReadHoldings(ctx, repository, held, errs).Reach(m)
 			if output != asTable {
-				return c.encode(output, shownSnapshot{m, m.Encrypted, until})
+				return c.encode(output, snapshotShowOutput{m, m.Encrypted, until})
 			}
 			c.printManifest(place, m, until)
 			return nil
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flags(cmd)
 	return cmd
 }
@@ -195,15 +195,15 @@ func findToShow(ctx context.Context, repository *snapshot.Repository, held []sna
 	return place, m, err
 }
 
-// shownSnapshot is what "backup show" prints with -o json or -o yaml. Its other fields are as in snapshotListEntry.
-type shownSnapshot struct {
+// snapshotShowOutput is what "backup show" prints with -o json or -o yaml. Its other fields are as in snapshotListEntry.
+type snapshotShowOutput struct {
 	snapshot.Manifest
 	Encrypted       bool      `json:"encrypted"`
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
-// notFound turns snapshot.ErrNoSnapshot into a usage error that suggests "backup ls". Other errors pass unchanged.
-func (c *cli) notFound(err error, product string) error {
+// hintIfNoSnapshot turns snapshot.ErrNoSnapshot into a usage error that suggests "backup ls". Other errors pass unchanged.
+func (c *cli) hintIfNoSnapshot(err error, product string) error {
 	if errors.Is(err, snapshot.ErrNoSnapshot) {
 		return &exitError{code: exitUsage, message: err.Error(), cause: err, hint: fmt.Sprintf("\"failoverd backup ls %s\" lists them", product)}
 	}
@@ -215,9 +215,9 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, unti
 	if !m.Full {
 		kind = "part, on " + m.Parent
 	}
-	holds := fmt.Sprintf("%s, %s in %s", holdsText(m), console.Size(m.Totals.Bytes), several(m.Totals.Tables, "table"))
+	holds := fmt.Sprintf("%s, %s in %s", contentsText(m), console.Size(m.Totals.Bytes), plural(m.Totals.Tables, "table"))
 	if m.Physical {
-		kind, holds = kindText(m), holdsText(m)+", "+console.Size(m.Totals.Bytes)
+		kind, holds = snapshotKindText(m), contentsText(m)+", "+console.Size(m.Totals.Bytes)
 	}
 	encrypted, reaches := "no", "a restore of the current history does not begin with it"
 	if m.Encrypted {
@@ -225,14 +225,14 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, unti
 	}
 	switch {
 	case until.After(m.Point):
-		reaches = "any moment until " + at(until)
+		reaches = "any moment until " + utcText(until)
 	case !until.IsZero():
 		reaches = "only its own moment, as far as the stores tell"
 	}
 	t := table{}
 	for _, row := range [][2]string{
 		{"snapshot", m.ID + " (" + kind + ")"}, {"in store", place.Name},
-		{"data as of", at(m.Point) + ", " + console.Age(c.now().Sub(m.Point).Milliseconds()) + " ago"},
+		{"data as of", utcText(m.Point) + ", " + console.Age(c.now().Sub(m.Point).Milliseconds()) + " ago"},
 		{"server", fmt.Sprintf("%s (%s), MySQL %s, timeline %d, epoch %d", m.Server, m.UUID, m.Version, m.Timeline, m.Epoch)},
 		{"taken in", console.Took(m.Finished.Sub(m.Started).Milliseconds()) + ", the applier was stopped for " + console.Took(m.StallMs)},
 		{"holds", fmt.Sprintf("%s; read %s, stored %s", holds, console.Size(m.Totals.ReadBytes), console.Size(m.Totals.StoredBytes))},
@@ -260,7 +260,7 @@ func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, unti
 	tables := table{}
 	tables.head("TABLE", "ROWS", "SIZE", "WAY", "SUM")
 	for _, s := range m.Tables {
-		tables.row(plain(s.TableID.String()), plain(groupText(s.Rows)), plain(console.Size(s.Bytes)), plain(string(s.Way)),
+		tables.row(plain(s.TableID.String()), plain(thousands(s.Rows)), plain(console.Size(s.Bytes)), plain(string(s.Way)),
 			cell{s.Sum.String()[:16], console.Dim})
 	}
 	c.printTable(tables)

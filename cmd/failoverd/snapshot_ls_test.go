@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
-func TestLsAndShowTellEncryptionRangeAndDamage(t *testing.T) {
+func TestBackupLsAndShowPrintEncryptionRangeAndDamage(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
 	for _, c := range []struct{ store, command, says string }{

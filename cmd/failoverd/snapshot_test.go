@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-func TestSnapshotNowIsFollowedToItsEnd(t *testing.T) {
+func TestBackupNowWaitsForTheSnapshot(t *testing.T) {
 	s := newShell(t)
 	s.dump()
 	var service sync.WaitGroup
@@ -32,7 +32,7 @@ func TestSnapshotNowIsFollowedToItsEnd(t *testing.T) {
 	assert.Equal(t, "20261122T205100Z-e1-ddeeff: 4,211,000 rows, 5.3 GB, 1.21 GB stored, in 42.0 s; the applier was stopped for 21 ms\n", out)
 }
 
-func TestSnapshotNowThatFailedSaysWhy(t *testing.T) {
+func TestBackupNowPrintsWhySnapshotFailed(t *testing.T) {
 	s := newShell(t)
 	s.dump()
 	code, out, _ := s.run("snapshot now shop --wait 0")
@@ -58,25 +58,25 @@ func TestSnapshotNowThatFailedSaysWhy(t *testing.T) {
 	assert.Contains(t, errs, "no snapshot: no store takes it")
 }
 
-func TestProgressText(t *testing.T) {
+func TestProgressTextShowsBytesRateAndTimeLeft(t *testing.T) {
 	assert.Equal(t, "1 GB of 4 GB (25 %), 100 MB/s, 30 s left", progressText(1e9, 4e9, 10*time.Second))
 	assert.Equal(t, "12.3 MB, 6.15 MB/s", progressText(12_300_000, 0, 2*time.Second))
 	assert.Equal(t, "0 B of 5 B (0 %), 0 B/s", progressText(0, 5, time.Second))
 	assert.Equal(t, "7 GB of 5 GB (100 %), 7 GB/s", progressText(7e9, 5e9, time.Second), "a forecast is one")
 }
 
-func TestLongNumbersAreGrouped(t *testing.T) {
-	assert.Equal(t, "1,234,567", groupText(1_234_567))
-	assert.Equal(t, "123", groupText(123))
+func TestLongNumbersGetThousandsSeparators(t *testing.T) {
+	assert.Equal(t, "1,234,567", thousands(1_234_567))
+	assert.Equal(t, "123", thousands(123))
 }
 
-func TestPruneNeverTakesWhatIsBeingWrittenForDead(t *testing.T) {
+func TestPruneRejectsZeroGracePeriod(t *testing.T) {
 	code, _, errs := newShell(t).run("snapshot prune shop --grace 0s --store file://" + t.TempDir())
 	assert.Equal(t, exitUsage, code)
 	assert.Contains(t, errs, "--grace 0s: it must be above 0")
 }
 
-func TestSnapshotNowEndsWhenNobodyWorksOnIt(t *testing.T) {
+func TestBackupNowGivesUpWhenDumpServiceOrWatchersAreGone(t *testing.T) {
 	for says, die := range map[string]func(*shell){
 		"the dump service beside db4 has not reported": func(s *shell) { s.dump(func(r *wire.Report) { r.Leaving = true }) },
 		"the watchers do not answer":                   func(s *shell) { s.server.Close() },
@@ -97,7 +97,7 @@ func TestSnapshotNowEndsWhenNobodyWorksOnIt(t *testing.T) {
 	}
 }
 
-func TestDoctorWarnsWhereNoDrillProvesTheBackups(t *testing.T) {
+func TestDoctorWarnsOfBackupsWithoutRestoreDrill(t *testing.T) {
 	weekly, passed := &wire.Schedule{DrillEveryMs: 604_800_000}, &wire.DrillNote{Passed: true, AgeMs: 1000}
 	for _, c := range []struct {
 		schedule *wire.Schedule

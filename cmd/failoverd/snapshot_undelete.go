@@ -27,9 +27,9 @@ dump machine. Snapshots that had expired come back too, and go with the next swe
 		Args:    cobra.ExactArgs(1),
 		RunE: c.withRepository(&from, func(ctx context.Context, repository *snapshot.Repository, _ []string) error {
 			var failed []error
-			for _, p := range repository.Places {
+			for _, p := range repository.Stores {
 				back, err := repository.Undelete(ctx, p)
-				if errors.Is(err, snapshot.ErrNotKept) {
+				if errors.Is(err, snapshot.ErrNoVersions) {
 					c.printf("store %s: %v\n", c.paint(console.Bold, p.Name), err)
 					continue
 				}
@@ -37,8 +37,8 @@ dump machine. Snapshots that had expired come back too, and go with the next swe
 					failed = append(failed, fmt.Errorf("store %s: %w", p.Name, err))
 					continue
 				}
-				c.printf("store %s: %s and %s are back\n", c.paint(console.Bold, p.Name), several(len(back.Snapshots), "snapshot"),
-					several(back.Objects-len(back.Snapshots), "other object"))
+				c.printf("store %s: %s and %s are back\n", c.paint(console.Bold, p.Name), plural(len(back.Snapshots), "snapshot"),
+					plural(back.Objects-len(back.Snapshots), "other object"))
 			}
 			return errors.Join(failed...)
 		}),

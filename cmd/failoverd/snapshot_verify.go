@@ -40,22 +40,22 @@ Exits with 1 when something is not as it was written, and says what and where.`,
 			}
 			_, m, err := repository.Find(ctx, strings.Join(args[1:], ""), time.Time{})
 			if err != nil && m.Damage == "" {
-				return c.notFound(err, args[0])
+				return c.hintIfNoSnapshot(err, args[0])
 			}
-			if err := c.verify(ctx, repository, m, !quick, len(args) == 1, output); err != nil || len(args) > 1 {
+			if err := c.verifyBackup(ctx, repository, m, !quick, len(args) == 1, output); err != nil || len(args) > 1 {
 				return err
 			}
 			return skipped
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	from.flags(cmd)
 	cmd.Flags().BoolVar(&quick, "quick", false, "compare checksums only")
 	return cmd
 }
 
-// verified is the result of "backup verify" for one snapshot in one store.
-type verified struct {
+// verifyOutput is the result of "backup verify" for one snapshot in one store.
+type verifyOutput struct {
 	Store   string   `json:"store"`
 	ID      string   `json:"id"`
 	Deep    bool     `json:"deep"`
@@ -64,20 +64,21 @@ type verified struct {
 	Rows    int64    `json:"rows"`
 	Damages []string `json:"damages"`
 	// Log is nil where the binary log was not read.
-	Log *verifiedLog `json:"log,omitempty"`
+	Log *verifyLogOutput `json:"log,omitempty"`
 }
 
-// verifiedLog is the result of "backup verify" for the binary log in one store.
-type verifiedLog struct {
+// verifyLogOutput is the result of "backup verify" for the binary log in one store.
+type verifyLogOutput struct {
 	Segments int      `json:"segments"`
 	Damages  []string `json:"damages"`
 }
 
-// verify verifies snapshot m in every store and prints the results. withLog adds the binary log and the newest physical base.
-func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool, output format) error {
-	found, damaged := []verified{}, false
+// verifyBackup verifies snapshot m in every store and prints the results. withLog adds the binary log and the newest physical base.
+func (c *cli) verifyBackup(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool,
+	output format) error {
+	found, damaged := []verifyOutput{}, false
 	var failures error
-	for p, id := range toVerify(ctx, repository, m, withLog) {
+	for p, id := range verifyTargets(ctx, repository, m, withLog) {
 		began := time.Now()
 		v, has, err := verifySnapshot(ctx, repository, p, id, deep)
 		if err == nil && withLog && id == m.ID {
@@ -109,9 +110,9 @@ func (c *cli) verify(ctx context.Context, repository *snapshot.Repository, m sna
 
 // verifySnapshot verifies a snapshot in one store. has is false if the store lacks it.
 func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
-	deep bool) (v verified, has bool, err error) {
+	deep bool) (v verifyOutput, has bool, err error) {
 	report, err := backup.VerifySnapshot(ctx, repository, p, id, deep)
-	v = verified{Store: p.Name, ID: id, Deep: deep, Pieces: report.Pieces, Bytes: report.Bytes, Rows: report.Rows, Damages: []string{}}
+	v = verifyOutput{Store: p.Name, ID: id, Deep: deep, Pieces: report.Pieces, Bytes: report.Bytes, Rows: report.Rows, Damages: []string{}}
 	if errors.Is(err, object.ErrNotFound) {
 		return v, false, nil
 	}
@@ -121,15 +122,15 @@ func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 	return v, true, err
 }
 
-func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (*verifiedLog, error) {
+func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (*verifyLogOutput, error) {
 	found, err := backup.VerifyLog(ctx, repository, p, func(binlog.SegmentID) bool { return true })
 	if err != nil {
 		return nil, err
 	}
 	if found.Sealed > 0 {
-		return nil, fmt.Errorf("%s of the binary log: %w", several(found.Sealed, "segment"), snapshot.ErrSealed)
+		return nil, fmt.Errorf("%s of the binary log: %w", plural(found.Sealed, "segment"), snapshot.ErrNoIdentity)
 	}
-	log := &verifiedLog{Segments: found.Read, Damages: []string{}}
+	log := &verifyLogOutput{Segments: found.Read, Damages: []string{}}
 	for _, damage := range found.Damages {
 		log.Damages = append(log.Damages, damage.Error())
 	}
@@ -139,7 +140,7 @@ func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.
 	return log, nil
 }
 
-func (c *cli) printVerified(v verified, has bool, spent time.Duration) {
+func (c *cli) printVerified(v verifyOutput, has bool, spent time.Duration) {
 	say := func(what, amount string, damages []string) {
 		verdict := c.paint(console.Good, "as it was written")
 		if len(damages) > 0 {
@@ -152,7 +153,7 @@ func (c *cli) printVerified(v verified, has bool, spent time.Duration) {
 	}
 	rows := ""
 	if v.Deep {
-		rows = groupText(v.Rows) + " rows, "
+		rows = thousands(v.Rows) + " rows, "
 	}
 	if has {
 		say(v.ID, fmt.Sprintf("%d pieces, %s%s as stored, in %s", v.Pieces, rows, console.Size(v.Bytes), console.Took(spent.Milliseconds())),
@@ -161,6 +162,6 @@ func (c *cli) printVerified(v verified, has bool, spent time.Duration) {
 		c.printf("store %s: %s is not there\n", v.Store, v.ID)
 	}
 	if v.Log != nil && (v.Log.Segments > 0 || len(v.Log.Damages) > 0) {
-		say("the binary log", several(v.Log.Segments, "segment"), v.Log.Damages)
+		say("the binary log", plural(v.Log.Segments, "segment"), v.Log.Damages)
 	}
 }

@@ -40,21 +40,21 @@ or an acker's host. The config is the signed file that tells web servers who the
 
 With many products, --attention shows those that are not healthy. --find shows those that
 have each of the words in their name, verdict, servers, hosts or zones.`,
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, only []string) error {
 			wanted.Products = only
 			if !watch {
-				return c.status(ctx, client, wanted, local, output)
+				return c.printStatus(ctx, client, wanted, local, output)
 			}
 			return c.watchStatus(ctx, client, wanted, local, output)
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again every second until interrupted")
 	cmd.Flags().BoolVar(&local, "local", false, "what the first endpoint itself knows, without going to the leader")
 	cmd.Flags().StringVar(&wanted.Find, "find", "", "only products that have all these `words`")
 	cmd.Flags().BoolVar(&wanted.Attention, "attention", false, "only products that are not healthy")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // watchStatus prints the status every second. It keeps going while no watcher answers, because the status matters most then.
@@ -65,9 +65,9 @@ func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Fi
 			fmt.Fprint(unfiltered(c.out), "\x1b[H\x1b[2J")
 		}
 		if output == asTable {
-			c.println(at(c.now()))
+			c.println(utcText(c.now()))
 		}
-		if err := c.status(ctx, client, wanted, local, output); err != nil {
+		if err := c.printStatus(ctx, client, wanted, local, output); err != nil {
 			if ctx.Err() != nil {
 				return nil
 			}
@@ -82,13 +82,13 @@ func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	}
 }
 
-func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter, local bool, output format) error {
+func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Filter, local bool, output format) error {
 	status, err := client.StatusOf(ctx, local, wanted)
 	if err != nil {
 		return err
 	}
 	if wanted.Find == "" && !wanted.Attention { // else a product may be there and not fit
-		if err := choose(&status, wanted.Products); err != nil {
+		if err := filterProducts(&status, wanted.Products); err != nil {
 			return err
 		}
 	}
@@ -96,20 +96,20 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 		return c.encode(output, status)
 	}
 	c.printSummaries(status.Products)
-	c.printHead(status)
+	c.printStatusHeader(status)
 	if status.Brake.Holds || status.Brake.Mode != journal.BrakeWatch {
-		c.sayBrake(status.Brake)
+		c.printBrake(status.Brake)
 	}
 	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && !status.Leads {
-		c.printf("%s; only a leader can tell which of them are healthy\n", several(status.Total, "product"))
+		c.printf("%s; only a leader can tell which of them are healthy\n", plural(status.Total, "product"))
 		return nil
 	}
 	if len(status.Products) == 0 && status.Total > 0 && wanted.Attention && wanted.Find == "" && len(wanted.Products) == 0 {
-		c.printf("%s, and all are healthy\n", several(status.Total, "product"))
+		c.printf("%s, and all are healthy\n", plural(status.Total, "product"))
 		return nil
 	}
 	if len(status.Products) == 0 && status.Total > 0 {
-		c.printf("%s, and none of them is as asked for\n", several(status.Total, "product"))
+		c.printf("%s, and none of them is as asked for\n", plural(status.Total, "product"))
 		return nil
 	}
 	if len(status.Products) == 0 {
@@ -132,17 +132,17 @@ func (c *cli) status(ctx context.Context, client *api.Client, wanted api.Filter,
 	}
 	c.printTable(t)
 	for _, p := range status.Products {
-		c.sayProduct(p)
+		c.printProductNotes(p)
 	}
-	c.sayLags(status.Products)
-	c.sayRestorable(status.Products)
-	c.sayPromises(status.Products)
-	c.sayReadiness(status.Products)
+	c.printLags(status.Products)
+	c.printRestorable(status.Products)
+	c.printDurability(status.Products)
+	c.printReadiness(status.Products)
 	return nil
 }
 
-// sayPromises prints where the acknowledged writes of protected products are stored, one line for each kind of guarantee.
-func (c *cli) sayPromises(products []api.Product) {
+// printDurability prints where the acknowledged writes of protected products are stored, one line for each kind of guarantee.
+func (c *cli) printDurability(products []api.Product) {
 	for _, promise := range []topology.Promise{topology.InMemory, topology.OnDisk} {
 		var names []string
 		for _, p := range products {
@@ -150,9 +150,9 @@ func (c *cli) sayPromises(products []api.Product) {
 				names = append(names, p.Name)
 			}
 		}
-		who, text := strings.Join(names, ", "), console.Promise(promise)
+		who, text := strings.Join(names, ", "), console.DescribeDurability(promise)
 		if len(names) > 3 {
-			who = several(len(names), "product")
+			who = plural(len(names), "product")
 		}
 		if len(names) > 0 {
 			c.say(who+": ", text)
@@ -164,7 +164,7 @@ func (c *cli) sayPromises(products []api.Product) {
 func productStatus(ctx context.Context, client *api.Client, product string) (api.Product, error) {
 	status, err := client.Status(ctx, false)
 	if err == nil {
-		err = choose(&status, []string{product})
+		err = filterProducts(&status, []string{product})
 	}
 	if err != nil {
 		return api.Product{}, err
@@ -172,8 +172,8 @@ func productStatus(ctx context.Context, client *api.Client, product string) (api
 	return status.Products[0], nil
 }
 
-// choose removes all products but those in only from the status, and fails if one is unknown. An empty list keeps all.
-func choose(status *api.Status, only []string) error {
+// filterProducts removes all products but those in only from the status, and fails if one is unknown. An empty list keeps all.
+func filterProducts(status *api.Status, only []string) error {
 	for _, name := range only {
 		if !slices.ContainsFunc(status.Products, func(p api.Product) bool { return p.Name == name }) {
 			return exitf(exitUsage, "there is no product %q", name).withHint("\"failoverd status\" lists them")
@@ -185,10 +185,10 @@ func choose(status *api.Status, only []string) error {
 	return nil
 }
 
-// printHead prints the leader and the state of the published config.
-func (c *cli) printHead(s api.Status) {
+// printStatusHeader prints the leader and the state of the published config.
+func (c *cli) printStatusHeader(s api.Status) {
 	if len(s.Watchers) == 0 && s.Leader.ID == "" {
-		c.sayNoCluster(s.Watcher)
+		c.printNoCluster(s.Watcher)
 		return
 	}
 	line := c.leaderText(s)
@@ -207,13 +207,13 @@ func (c *cli) printHead(s api.Status) {
 		line += fmt.Sprintf("; config %d is in the store", s.Head.Version)
 	}
 	c.println(line)
-	c.sayMissingWatchers(s)
+	c.printWatcherProblems(s)
 	if s.Head.StoreError != "" {
 		c.say("  store: ", s.Head.StoreError)
 	}
 	for i, store := range s.Head.Stores {
 		if i > 0 { // the line above has the first one
-			c.sayFurther(store, s.Head.Version)
+			c.printStoreProblem(store, s.Head.Version)
 		}
 	}
 	for _, web := range s.Refusing {
@@ -225,11 +225,11 @@ func (c *cli) printHead(s api.Status) {
 		c.say("  web servers: ", c.paint(console.Warn, fmt.Sprintf("%d of %d run on an old config", s.Followers.Behind, s.Followers.Known))+
 			"; \"failoverd followers\" names them")
 	}
-	c.sayExpiring(s.Expiring)
+	c.printExpiring(s.Expiring)
 }
 
-// sayFurther prints a line if a secondary store of the published config is behind or failing.
-func (c *cli) sayFurther(store api.ConfigStore, newest uint64) {
+// printStoreProblem prints a line if a secondary store of the published config is behind or failing.
+func (c *cli) printStoreProblem(store api.ConfigStore, newest uint64) {
 	var wrong []string
 	if store.Version < newest {
 		has := "no good config"
@@ -246,8 +246,8 @@ func (c *cli) sayFurther(store api.ConfigStore, newest uint64) {
 	}
 }
 
-// sayExpiring prints the certificates that expire soon, with the command that renews each.
-func (c *cli) sayExpiring(certificates []api.Certificate) {
+// printExpiring prints the certificates that expire soon, with the command that renews each.
+func (c *cli) printExpiring(certificates []api.Certificate) {
 	for _, one := range certificates {
 		who, renew := one.Role+" "+one.Name, fmt.Sprintf("\"failoverd tls renew %s\" renews it, where ca.key is", one.Name)
 		if one.Role == "" {
@@ -294,8 +294,8 @@ func productRow(p api.Product) []cell {
 		{console.Verdict(p.Verdict), levelStyles[p.Level()]}}
 }
 
-// sayProduct prints the status lines about a product's problems, pauses and running work.
-func (c *cli) sayProduct(p api.Product) {
+// printProductNotes prints the status lines about a product's problems, pauses and running work.
+func (c *cli) printProductNotes(p api.Product) {
 	say := func(text string) { c.say(p.Name+": ", text) }
 	if p.Verdict.Action != topology.None {
 		say(p.Verdict.Why)
@@ -325,12 +325,12 @@ func (c *cli) sayProduct(p api.Product) {
 			say(text)
 		}
 	}
-	if text := acksText(p.Policy.Durability, p.Acks, p.Ackers); text != "" && !usualAcks(p) {
+	if text := acksText(p.Policy.Durability, p.Acks, p.Ackers); text != "" && !hasDefaultAcks(p) {
 		say(text)
 	}
-	sayFitness(p, say)
+	describeFitness(p, say)
 	if p.ThrottleMicros > 0 {
-		say(console.Throttle(p.ThrottleMicros))
+		say(console.DescribeThrottle(p.ThrottleMicros))
 	}
 	if p.Versions != "" {
 		say(p.Versions)
@@ -341,8 +341,8 @@ func (c *cli) sayProduct(p api.Product) {
 	if p.Waiting != "" {
 		say(console.Waiting(p.Waiting, p.Underway))
 	}
-	if p.Refill != nil {
-		say(p.Refill.Text)
+	if p.Restore != nil {
+		say(p.Restore.Text)
 	}
 	if v := p.Verification; v != nil {
 		text := fmt.Sprintf("data compared %s ago: %s", console.Age(max(c.now().Sub(v.Ended).Milliseconds(), 0)), v.Summary)
@@ -354,8 +354,8 @@ func (c *cli) sayProduct(p api.Product) {
 	c.printBackupProblems(p)
 }
 
-// sayFitness calls say with why a product is not protected, with each requirement that its servers fail, and with each warning.
-func sayFitness(p api.Product, say func(string)) {
+// describeFitness calls say with why a product is not protected, with each requirement that its servers fail, and with each warning.
+func describeFitness(p api.Product, say func(string)) {
 	said := map[string]bool{p.Verdict.Why: true}
 	for _, v := range p.Also {
 		said[v.Why] = true
@@ -367,7 +367,7 @@ func sayFitness(p api.Product, say func(string)) {
 	default:
 		say("not protected: " + p.ProtectedWhy)
 	}
-	for _, text := range console.Unmet(p.Unmet()) {
+	for _, text := range console.DescribeUnmet(p.Unmet()) {
 		say(text)
 	}
 	for _, w := range p.Warnings {
@@ -414,7 +414,7 @@ func acksText(durability topology.Durability, acks int, ackers []string) string 
 	return "each commit is acknowledged by " + who
 }
 
-// usualAcks reports whether the candidate is the only semi-sync replica, which is the default.
-func usualAcks(p api.Product) bool {
+// hasDefaultAcks reports whether the candidate is the only semi-sync replica, which is the default.
+func hasDefaultAcks(p api.Product) bool {
 	return p.Acks == 1 && len(p.Ackers) == 1 && p.IsCandidate(p.Ackers[0])
 }

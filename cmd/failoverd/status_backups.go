@@ -11,7 +11,7 @@ import (
 
 // backupCell is the age of the newest backup in object stores, for the table of products.
 func backupCell(p api.Product) cell {
-	c := p.Copies
+	c := p.Backups
 	switch {
 	case c == nil:
 		return plain("")
@@ -19,7 +19,7 @@ func backupCell(p api.Product) cell {
 		return cell{"none", console.Bad}
 	}
 	text, look := console.Age(c.Newest.AgeMs), console.Plain
-	if c.Away || c.Failing != "" || stale(c) {
+	if c.Away || c.Failing != "" || isBackupOverdue(c) {
 		look = console.Bad
 	}
 	return cell{text, look}
@@ -27,10 +27,10 @@ func backupCell(p api.Product) cell {
 
 // recoveryCell is the age of the last moment that a restore would reach, for the table of products.
 func recoveryCell(p api.Product) cell {
-	if p.Copies == nil {
+	if p.Backups == nil {
 		return plain("")
 	}
-	switch point := p.Copies.RecoveryPoint(); {
+	switch point := p.Backups.RecoveryPoint(); {
 	case !point.Known():
 		return cell{"unknown", console.Bad}
 	case point.Behind():
@@ -40,22 +40,24 @@ func recoveryCell(p api.Product) cell {
 	}
 }
 
-// stale reports whether the newest backup is older than two snapshot intervals and a minute.
-func stale(c *api.Copies) bool { return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000 }
+// isBackupOverdue reports whether the newest backup is older than two snapshot intervals and a minute.
+func isBackupOverdue(c *api.Copies) bool {
+	return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000
+}
 
 // anyBackups says whether any product has a dump service.
 func anyBackups(products []api.Product) bool {
-	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Copies != nil })
+	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Backups != nil })
 }
 
-// sayRestorable prints whether the backups are encrypted and which times a restore can reach. With many products it only names those not
+// printRestorable prints whether the backups are encrypted and which times a restore can reach. With many products it only names those not
 // known to be encrypted.
-func (c *cli) sayRestorable(products []api.Product) {
+func (c *cli) printRestorable(products []api.Product) {
 	const most = 3
-	products = slices.DeleteFunc(slices.Clone(products), func(p api.Product) bool { return p.Copies == nil })
+	products = slices.DeleteFunc(slices.Clone(products), func(p api.Product) bool { return p.Backups == nil })
 	var open []string
 	for _, p := range products {
-		switch r := p.Copies.Restorable; {
+		switch r := p.Backups.Restorable; {
 		case len(products) <= most:
 			c.say(p.Name+": ", "backups: "+restorableText(r))
 		case r == nil || r.Encryption != wire.Encrypted:
@@ -65,7 +67,7 @@ func (c *cli) sayRestorable(products []api.Product) {
 	if len(products) > most {
 		text := "all are encrypted"
 		if len(open) > 0 {
-			text = "those of " + some(open, 5) + " are not known to be encrypted"
+			text = "those of " + joinSome(open, 5) + " are not known to be encrypted"
 		}
 		c.say("backups: ", text+". \"failoverd status PRODUCT\" says what a restore can reach")
 	}
@@ -75,7 +77,7 @@ func restorableText(r *wire.Restorable) string { return r.EncryptionText() + "; 
 
 // printBackupProblems prints a line for each problem with the backups of a product.
 func (c *cli) printBackupProblems(p api.Product) {
-	copies := p.Copies
+	copies := p.Backups
 	if copies == nil {
 		return
 	}
@@ -96,7 +98,7 @@ func (c *cli) printBackupProblems(p api.Product) {
 		say("no snapshot for %s: %s", console.Age(copies.FailingMs), copies.Failing)
 	case copies.Waiting != "":
 		say("a snapshot is due and waits: %s", copies.Waiting)
-	case stale(copies):
+	case isBackupOverdue(copies):
 		say("the newest is %s old, one is due every %s", console.Age(copies.Newest.AgeMs), console.Age(copies.EveryMs))
 	}
 	if n := copies.Newest; n != nil && n.StallMs > longStallMs {

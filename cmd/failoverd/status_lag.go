@@ -20,8 +20,8 @@ func longestLag(p api.Product) string {
 	return p.LagText(slices.MaxFunc(replicas, func(a, b api.Server) int { return cmp.Compare(lagMs(a), lagMs(b)) }))
 }
 
-// sayLags prints each replica's lag, for the products in which one is behind or delayed.
-func (c *cli) sayLags(products []api.Product) {
+// printLags prints each replica's lag, for the products in which one is behind or delayed.
+func (c *cli) printLags(products []api.Product) {
 	const behindMs = 2000
 	for _, p := range products {
 		var lags []string

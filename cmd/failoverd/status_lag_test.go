@@ -23,7 +23,7 @@ func TestStatusGivesTheLagInSeconds(t *testing.T) {
 	var out strings.Builder
 	var c cli
 	c.out = &out
-	c.sayLags([]api.Product{p, {Name: "wiki", Servers: p.Servers[:2]}})
+	c.printLags([]api.Product{p, {Name: "wiki", Servers: p.Servers[:2]}})
 	assert.Regexp(t, `^shop: lag: db2 0 s, db3 42 s, db4 60 min \(delay: 1h\w*\)\n$`, out.String())
 
 	p.Servers[1].Behind = nil

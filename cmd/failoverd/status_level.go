@@ -7,46 +7,46 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// askLevel is the label of the health level in the summary of "status".
-const askLevel = "State"
+// levelLabel is the label of the health level in the summary of "status".
+const levelLabel = "State"
 
 var levelStyles = map[summary.Level]console.Style{summary.NeedsYou: console.Bad, summary.InProgress: console.Warn,
 	summary.AtRisk: console.Warn, summary.Unknown: console.Warn, summary.Healthy: console.Good}
 
 // levelLine returns the summary line with a product's health level, such as "State: Healthy."
 func levelLine(level summary.Level) summary.Line {
-	return summary.Line{Question: askLevel, Answer: level.Word() + "."}
+	return summary.Line{Question: levelLabel, Answer: level.Word() + "."}
 }
 
-// fleetLevels returns one summary line for each health level that some product has, the worst first.
-func fleetLevels(products []api.Product) (lines []summary.Line) {
+// levelLines returns one summary line for each health level that some product has, the worst first.
+func levelLines(products []api.Product) (lines []summary.Line) {
 	names := map[summary.Level][]string{}
 	for _, p := range products {
 		level := p.Level()
 		names[level] = append(names[level], p.Name)
 	}
 	for _, level := range summary.Levels {
-		who := some(names[level], 12)
+		who := joinSome(names[level], 12)
 		if level == summary.Healthy {
-			who = several(len(names[level]), "product")
+			who = plural(len(names[level]), "product")
 		}
 		if len(names[level]) > 0 {
 			lines = append(lines, summary.Line{Answer: who + ": " + level.Word() + "."})
 		}
 	}
-	lines[0].Question = askLevel
+	lines[0].Question = levelLabel
 	return lines
 }
 
-// sayReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
+// printReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
 // omits the ackers whose loss is not known to stop writes.
-func (c *cli) sayReadiness(products []api.Product) {
+func (c *cli) printReadiness(products []api.Product) {
 	var texts []string
 	names := map[string][]string{}
 	for _, p := range products {
-		outlooks := console.Readiness(p.Rehearsed(), p.Verdict)
+		outlooks := console.DescribeReadiness(p.FailoverReadiness(), p.Verdict)
 		for _, o := range outlooks {
-			if !o.OfMaster && o.Answer != topology.No && len(products) > fewProducts {
+			if !o.OfMaster && o.Answer != topology.No && len(products) > maxProductsNamed {
 				continue
 			}
 			if names[o.Text] == nil {
@@ -56,6 +56,6 @@ func (c *cli) sayReadiness(products []api.Product) {
 		}
 	}
 	for _, text := range texts {
-		c.say(some(names[text], fewProducts)+": ", text)
+		c.say(joinSome(names[text], maxProductsNamed)+": ", text)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-func TestStatusSaysThatASnapshotHeldUpReplication(t *testing.T) {
+func TestStatusReportsSnapshotThatStalledReplication(t *testing.T) {
 	for stallMs, said := range map[int64]bool{5000: false, 40_000: true} {
 		s := newShell(t)
 		s.dump(func(r *wire.Report) { r.Newest.StallMs = stallMs })

@@ -12,23 +12,23 @@ import (
 
 // printSummaries prints the summary (events, writes, losses, task) and the health level, unless the watcher is too old to send them.
 func (c *cli) printSummaries(products []api.Product) {
-	var all []summary.Named
+	var all []summary.ProductSummary
 	for _, p := range products {
 		if p.Summary == nil {
 			return
 		}
-		all = append(all, summary.Named{Product: p.Name, Summary: *p.Summary})
+		all = append(all, summary.ProductSummary{Product: p.Name, Summary: *p.Summary})
 	}
 	switch {
 	case len(all) == 1:
 		c.printAnswers(append(all[0].Lines(c.now()), levelLine(products[0].Level())))
 	case len(all) > 1:
-		c.printAnswers(append(summary.FleetLines(all, c.now()), fleetLevels(products)...))
+		c.printAnswers(append(summary.FleetLines(all, c.now()), levelLines(products)...))
 	}
 }
 
-// unbroken matches a word or a quoted command. A line is never wrapped inside one, so that commands can be copied.
-var unbroken = regexp.MustCompile(`"[^"]{1,80}"\S*|\S+`)
+// wrapUnit matches a word or a quoted command. A line is never wrapped inside one, so that commands can be copied.
+var wrapUnit = regexp.MustCompile(`"[^"]{1,80}"\S*|\S+`)
 
 // printAnswers prints questions and answers in two columns, and an empty line.
 func (c *cli) printAnswers(lines []summary.Line) {
@@ -39,7 +39,7 @@ func (c *cli) printAnswers(lines []summary.Line) {
 			label = line.Question + ":"
 		}
 		text, width := c.paint(console.Bold, label)+strings.Repeat(" ", column-1-len(label)), column-1
-		for i, word := range unbroken.FindAllString(visible(line.Answer), -1) {
+		for i, word := range wrapUnit.FindAllString(escapeText(line.Answer), -1) {
 			length := 1 + utf8.RuneCountInString(word)
 			if i > 0 && width+length > pageWidth {
 				c.println(text)
@@ -52,5 +52,5 @@ func (c *cli) printAnswers(lines []summary.Line) {
 	c.println()
 }
 
-// fewProducts is the most products that one line of the status names.
-const fewProducts = 3
+// maxProductsNamed is the most products that one line of the status names.
+const maxProductsNamed = 3

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-func TestAWatcherWithoutSummariesGetsNoAnswersPrinted(t *testing.T) {
+func TestStatusOmitsSummaryForOlderWatcher(t *testing.T) {
 	var out strings.Builder
 	var c cli
 	c.out, c.now = &out, time.Now
@@ -19,7 +19,7 @@ func TestAWatcherWithoutSummariesGetsNoAnswersPrinted(t *testing.T) {
 	assert.Empty(t, out.String())
 }
 
-func TestAnAnswerKeepsACommandOnOneLineAndControlCharactersOffTheTerminal(t *testing.T) {
+func TestSummaryKeepsCommandsUnwrappedAndEscapesControlCharacters(t *testing.T) {
 	var out strings.Builder
 	const command = `"failoverd failover shop --accept-data-loss --dry-run".`
 	var c cli

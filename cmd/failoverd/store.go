@@ -60,8 +60,8 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 	return cmd
 }
 
-// examined is the result of "store check" for one store, as -o json prints it.
-type examined struct {
+// storeCheckOutput is the result of "store check" for one store, as -o json prints it.
+type storeCheckOutput struct {
 	Name string `json:"name,omitempty"`
 	URL  string `json:"url"`
 	// Unusable is why nothing could be tried.
@@ -80,8 +80,8 @@ type examined struct {
 	Missing map[string][]string `json:"missing"`
 }
 
-// checkTimeout is how long the examination of all stores may take.
-const checkTimeout = time.Minute
+// storeCheckTimeout is how long the examination of all stores may take.
+const storeCheckTimeout = time.Minute
 
 func (c *cli) storeCheckCommand() *cobra.Command {
 	var path, role string
@@ -108,7 +108,7 @@ The role is that of the configuration; with a URL, name it with --role.`,
 			if len(args) > 0 {
 				stores = []config.DumpStore{{URL: args[0]}}
 			} else {
-				of, configured, err := storesIn(path)
+				of, configured, err := storesInConfig(path)
 				if err != nil {
 					return usageError(err)
 				}
@@ -118,7 +118,7 @@ The role is that of the configuration; with a URL, name it with --role.`,
 			if _, err := s3.FindRole(role); role != "" && err != nil {
 				return usageError(err)
 			}
-			all, err := examineStores(cmd.Context(), stores)
+			all, err := checkStores(cmd.Context(), stores)
 			if err != nil {
 				return err
 			}
@@ -127,9 +127,9 @@ The role is that of the configuration; with a URL, name it with --role.`,
 					return err
 				}
 			} else {
-				c.printExamined(all, role)
+				c.printStoreChecks(all, role)
 			}
-			if slices.ContainsFunc(all, func(e examined) bool { return e.Unusable != "" || len(e.Missing[role]) > 0 }) {
+			if slices.ContainsFunc(all, func(e storeCheckOutput) bool { return e.Unusable != "" || len(e.Missing[role]) > 0 }) {
 				return &exitError{code: exitFailed}
 			}
 			return nil
@@ -139,15 +139,15 @@ The role is that of the configuration; with a URL, name it with --role.`,
 	f.StringVarP(&path, "config", "c", "/etc/failoverd/watcher.yaml",
 		"watcher.yaml, dump.yaml or follow.yaml: the `file` that names the stores")
 	f.StringVar(&role, "role", "", "the `role` that must have all that it needs: watcher, follower, dump, restore or undelete")
-	formatFlag(cmd, &as)
+	addFormatFlag(cmd, &as)
 	return cmd
 }
 
-// examineStores tests the features and permissions of all stores in parallel.
-func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+// checkStores tests the features and permissions of all stores in parallel.
+func checkStores(ctx context.Context, stores []config.DumpStore) ([]storeCheckOutput, error) {
+	ctx, cancel := context.WithTimeout(ctx, storeCheckTimeout)
 	defer cancel()
-	out := make([]examined, len(stores))
+	out := make([]storeCheckOutput, len(stores))
 	var wg sync.WaitGroup
 	for i, s := range stores {
 		options, err := app.StoreOptions(config.Store{Name: s.Name, URL: s.URL, S3: s.S3},
@@ -157,7 +157,7 @@ func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, 
 		}
 		wg.Go(func() {
 			found := s3.Examine(ctx, s.URL, options)
-			out[i] = examined{Name: s.Name, URL: s.URL, Conditions: found.Conditions, List: found.List, Delete: found.Delete,
+			out[i] = storeCheckOutput{Name: s.Name, URL: s.URL, Conditions: found.Conditions, List: found.List, Delete: found.Delete,
 				Ranges: found.Ranges, Parts: found.Parts, Versions: found.Versions, Lock: found.Lock, Lifecycle: found.Lifecycle,
 				LifecycleRules: found.LifecycleRules, Missing: map[string][]string{}}
 			if found.Unusable != nil {
@@ -172,8 +172,8 @@ func examineStores(ctx context.Context, stores []config.DumpStore) ([]examined, 
 	return out, nil
 }
 
-// printExamined prints the result of "store check" for each store, and highlights role if it lacks a permission.
-func (c *cli) printExamined(all []examined, role string) {
+// printStoreChecks prints the result of "store check" for each store, and highlights role if it lacks a permission.
+func (c *cli) printStoreChecks(all []storeCheckOutput, role string) {
 	styles := map[s3.Answer]console.Style{s3.Yes: console.Good, s3.No: console.Warn}
 	for i, e := range all {
 		if i > 0 {
@@ -219,8 +219,8 @@ func (c *cli) printExamined(all []examined, role string) {
 	}
 }
 
-// storesIn returns the stores that a configuration file names, and the role of the service that reads the file.
-func storesIn(path string) (role string, stores []config.DumpStore, err error) {
+// storesInConfig returns the stores that a configuration file names, and the role of the service that reads the file.
+func storesInConfig(path string) (role string, stores []config.DumpStore, err error) {
 	file, err := yamlfile.Read(path)
 	if err != nil {
 		return "", nil, fmt.Errorf("configuration: %w", err)
@@ -231,7 +231,7 @@ func storesIn(path string) (role string, stores []config.DumpStore, err error) {
 		if err != nil {
 			return "", nil, err
 		}
-		return "watcher", plainStores(serve.Stores(cfg)), nil
+		return "watcher", toDumpStores(serve.Stores(cfg)), nil
 	case file.Has("product"):
 		cfg, err := config.LoadDump(path)
 		return "dump", cfg.Stores, err
@@ -246,11 +246,11 @@ func storesIn(path string) (role string, stores []config.DumpStore, err error) {
 	if len(cfg.Stores) == 0 {
 		return "", nil, errors.New(path + " names no store: this web server listens to the watchers alone")
 	}
-	return "follower", plainStores(cfg.Stores), nil
+	return "follower", toDumpStores(cfg.Stores), nil
 }
 
-// plainStores converts stores to config.DumpStore values without an object lock.
-func plainStores(stores []config.Store) []config.DumpStore {
+// toDumpStores converts stores to config.DumpStore values without an object lock.
+func toDumpStores(stores []config.Store) []config.DumpStore {
 	var out []config.DumpStore
 	for _, s := range stores {
 		out = append(out, config.DumpStore{Name: s.Name, URL: s.URL, S3: s.S3})

@@ -46,7 +46,7 @@ func TestStoreCheckPrintsMissingLifecycleRule(t *testing.T) {
 	assert.Contains(t, out, `"NoncurrentVersionExpiration"`)
 }
 
-func TestStoreCheck(t *testing.T) {
+func TestStoreCheckReportsFeaturesAndPermissions(t *testing.T) {
 	service, err := testenv.NewS3(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(service.Close)
@@ -71,7 +71,7 @@ func TestStoreCheck(t *testing.T) {
 	require.NoError(t, os.WriteFile(config, []byte(text), 0o600))
 	code, out, _ = s.run("store check -o json --config " + config)
 	assert.Equal(t, exitFailed, code, "one of them is not there")
-	var all []examined
+	var all []storeCheckOutput
 	require.NoError(t, json.Unmarshal([]byte(out), &all), out)
 	require.Len(t, all, 2)
 	assert.Equal(t, "store", all[0].Name)
@@ -82,7 +82,7 @@ func TestStoreCheck(t *testing.T) {
 	assert.Empty(t, keys, "it removed what it wrote")
 
 	for file, role := range map[string]string{"watcher.yaml": "watcher", "dump.yaml": "dump", "follow.yaml": "follower"} {
-		got, stores, err := storesIn("../../deploy/" + file)
+		got, stores, err := storesInConfig("../../deploy/" + file)
 		require.NoError(t, err)
 		assert.Equal(t, role, got)
 		assert.NotEmpty(t, stores)

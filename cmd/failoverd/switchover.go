@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// order holds the flags of a command that requests a plan.
-type order struct {
+// planFlags holds the flags of a command that requests a plan.
+type planFlags struct {
 	reason      string
 	dryRun, yes bool
 	wait        time.Duration
@@ -24,22 +24,22 @@ type order struct {
 	then func(context.Context, promote.Plan) error
 }
 
-// seen is the chain's epoch and open plan as the dry run showed them. The real request carries both, so that two operators cannot do
+// dryRunState is the chain's epoch and open plan as the dry run showed them. The real request carries both, so that two operators cannot do
 // the same thing twice.
-type seen struct{ epoch, plan uint64 }
+type dryRunState struct{ epoch, plan uint64 }
 
-func (o *order) flags(cmd *cobra.Command) {
-	formatFlag(cmd, &o.output)
+func (o *planFlags) flags(cmd *cobra.Command) {
+	addFormatFlag(cmd, &o.output)
 	cmd.Flags().StringVar(&o.reason, "reason", "", "why, for the history")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "check everything and show the steps, change nothing")
-	yesFlag(cmd, &o.yes)
+	addYesFlag(cmd, &o.yes)
 	cmd.Flags().DurationVar(&o.wait, "wait", time.Minute, "how long to follow the plan; 0 returns once it is accepted")
 }
 
 func (c *cli) switchoverCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	var to string
-	var webs share
+	var webs percentFlag
 	var when string
 	var cancel, andBack bool
 	cmd := &cobra.Command{
@@ -71,7 +71,7 @@ it stops and prints the command that does. --wait applies to each step.`,
   failoverd switchover shop --and-back --reason "test before the sale"
   failoverd server make-candidate shop db3 && failoverd switchover shop --to db3`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if andBack {
 				return c.switchoverAndBack(cmd, args[0], o)
@@ -80,17 +80,18 @@ it stops and prints the command that does. --wait applies to each step.`,
 				return c.cancelSwitchover(cmd.Context(), args[0])
 			}
 			request := api.SwitchoverRequest{To: to, Reason: o.reason}
-			if err := c.schedule(&request, when, webs); err != nil {
+			if err := c.scheduleSwitchover(&request, when, webs); err != nil {
 				return err
 			}
 			if webs > 0 && !o.dryRun {
-				wait, err := c.awaitFollowers(cmd.Context(), args[0], webs, o)
+				wait, err := c.followersWaiter(cmd.Context(), args[0], webs, o)
 				if err != nil {
 					return err
 				}
 				o.then = wait
 			}
-			return c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				request.DryRun, request.Epoch = dryRun, as.epoch
 				return client.Switchover(ctx, args[0], request)
 			})
@@ -98,53 +99,55 @@ it stops and prints the command that does. --wait applies to each step.`,
 	}
 	o.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `server` to promote (default: the candidate)")
-	cmd.Flags().StringVar(&when, "at", "", "do it at this `time`: "+laterHelp)
+	cmd.Flags().StringVar(&when, "at", "", "do it at this `time`: "+futureTimeHelp)
 	cmd.Flags().BoolVar(&cancel, "cancel", false, "cancel the switchover that --at scheduled")
 	cmd.Flags().BoolVar(&andBack, "and-back", false, "switch back afterwards, and measure both ways")
 	cmd.MarkFlagsMutuallyExclusive("at", "cancel")
 	cmd.Flags().Var(&webs, "wait-followers", "wait until this `share` of the web servers has moved, such as 95%")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) makeCandidateCommand() *cobra.Command {
-	var o order
+	var o planFlags
 	cmd := &cobra.Command{
 		Use:   "make-candidate PRODUCT SERVER",
 		Short: "Make a slave the candidate, and the candidate a slave",
 		Long: `Makes the named slave the candidate, and the candidate a slave. Writes go on. It
 is the step before a switchover to that server.`,
 		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.order(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as seen) (api.PlanReply, error) {
+			return c.requestPlan(cmd.Context(), o, func(ctx context.Context, client *api.Client, dryRun bool, as dryRunState) (api.PlanReply,
+				error) {
 				return client.Raise(ctx, args[0], api.RaiseRequest{Server: args[1], Reason: o.reason, DryRun: dryRun, Epoch: as.epoch})
 			})
 		},
 	}
 	o.flags(cmd)
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// order shows a dry run of a plan, asks for confirmation, submits the request and follows the plan to its end.
-func (c *cli) order(ctx context.Context, o order, ask func(context.Context, *api.Client, bool, seen) (api.PlanReply, error)) error {
-	if err := c.mayAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
+// requestPlan shows a dry run of a plan, asks for confirmation, submits the request and follows the plan to its end.
+func (c *cli) requestPlan(ctx context.Context, o planFlags,
+	ask func(context.Context, *api.Client, bool, dryRunState) (api.PlanReply, error)) error {
+	if err := c.checkCanAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	dry, err := ask(ctx, client, true, seen{})
+	dry, err := ask(ctx, client, true, dryRunState{})
 	if err != nil {
 		return err
 	}
 	switch {
 	case o.output == asTable:
-		c.printReply(dry)
+		c.printPlanReply(dry)
 	case o.dryRun:
 		return c.encode(o.output, dry)
 	case !o.yes: // what is asked must be seen
-		c.beside(o.output).printReply(dry)
+		c.messageCLI(o.output).printPlanReply(dry)
 	}
 	if o.dryRun {
 		c.println("dry run: nothing was changed")
@@ -160,7 +163,7 @@ func (c *cli) order(ctx context.Context, o order, ask func(context.Context, *api
 			return err
 		}
 	}
-	as := seen{epoch: dry.Plan.Epoch}
+	as := dryRunState{epoch: dry.Plan.Epoch}
 	if dry.Plan.Kind.Promotes() {
 		as.epoch-- // the chain's present one
 	}
@@ -182,17 +185,17 @@ func (c *cli) order(ctx context.Context, o order, ask func(context.Context, *api
 		c.printf("plan %d is accepted: \"failoverd wait %d\" follows it\n", accepted.Plan.ID, accepted.Plan.ID)
 		return nil
 	}
-	if err := c.follow(ctx, client, accepted.Plan.ID, o.wait, o.output); err != nil || o.then == nil {
+	if err := c.followPlan(ctx, client, accepted.Plan.ID, o.wait, o.output); err != nil || o.then == nil {
 		return err
 	}
 	return o.then(ctx, accepted.Plan)
 }
 
-// printReply prints a plan, its notes, and what it may lose.
-func (c *cli) printReply(reply api.PlanReply) {
+// printPlanReply prints a plan, its notes, and what it may lose.
+func (c *cli) printPlanReply(reply api.PlanReply) {
 	c.printPlan(reply.Plan)
 	if reply.Scheduled != nil {
-		c.say("  at ", c.when(reply.Scheduled.At))
+		c.say("  at ", c.timeText(reply.Scheduled.At))
 	}
 	if reply.Overrides != nil {
 		c.say("  gives up ", console.Progress(*reply.Overrides))
@@ -205,7 +208,7 @@ func (c *cli) printReply(reply api.PlanReply) {
 	}
 	if reply.Plan.Loss != nil {
 		c.println(c.paint(console.Bad, "what may be lost:"))
-		c.sayLoss("  ", reply.Plan.From, reply.Plan.Loss)
+		c.printLossAndFencing("  ", reply.Plan.From, reply.Plan.Loss)
 	} else if reply.Plan.Kind == promote.Failover {
 		c.println(c.paint(console.Good, "no acknowledged write is lost by it"))
 	}
@@ -240,18 +243,18 @@ func (c *cli) waitCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return c.follow(cmd.Context(), client, id, wait, output)
+			return c.followPlan(cmd.Context(), client, id, wait, output)
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().DurationVar(&wait, "wait", 10*time.Minute, "how long to wait")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// follow prints a plan's steps as they end, and turns its outcome into an exit code.
-func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, limit time.Duration, output format) error {
+// followPlan prints a plan's steps as they end, and turns its outcome into an exit code.
+func (c *cli) followPlan(ctx context.Context, client *api.Client, id uint64, limit time.Duration, output format) error {
 	w, end := &leaderWait{limit: limit}, time.Now().Add(limit)
-	var seen progress
+	var seen printedProgress
 	resumed := false
 	return c.await(ctx, w, func() (pollResult, error) {
 		w.work, w.hint = fmt.Sprintf("plan %d", id), fmt.Sprintf("it goes on without this command: \"failoverd wait %d\" follows it", id)
@@ -278,21 +281,21 @@ func (c *cli) follow(ctx context.Context, client *api.Client, id uint64, limit t
 				c.say("  … ", "another repair goes first, then the rebuild goes on")
 			}
 			if next := c.nextRebuild(ctx, client, e, end); next != 0 {
-				id, seen, resumed = next, progress{}, true
+				id, seen, resumed = next, printedProgress{}, true
 				return pollAgain, nil
 			}
 		}
-		return ended, c.finished(state, output)
+		return ended, c.reportOutcome(state, output)
 	})
 }
 
-// progress records how much of a plan's progress has been printed.
-type progress struct {
+// printedProgress records how much of a plan's progress has been printed.
+type printedProgress struct {
 	notes   int
 	waiting string
 }
 
-func (c *cli) printProgress(seen *progress, state api.PlanState) {
+func (c *cli) printProgress(seen *printedProgress, state api.PlanState) {
 	var notes []promote.Note
 	if state.Open != nil {
 		notes = state.Open.Notes
@@ -300,7 +303,7 @@ func (c *cli) printProgress(seen *progress, state api.PlanState) {
 		notes = state.Outcome.Phases
 	}
 	for ; seen.notes < len(notes); seen.notes++ {
-		c.printNote("  ", notes[seen.notes])
+		c.printStepResult("  ", notes[seen.notes])
 	}
 	if state.Waiting != seen.waiting {
 		seen.waiting = state.Waiting
@@ -310,8 +313,8 @@ func (c *cli) printProgress(seen *progress, state api.PlanState) {
 	}
 }
 
-// finished prints the outcome of a finished plan, and returns an error with an exit code unless it succeeded.
-func (c *cli) finished(state api.PlanState, output format) error {
+// reportOutcome prints the outcome of a finished plan, and returns an error with an exit code unless it succeeded.
+func (c *cli) reportOutcome(state api.PlanState, output format) error {
 	e := state.Outcome
 	if output != asTable {
 		if err := c.encode(output, state); err != nil {

@@ -19,13 +19,13 @@ import (
 // roundTrip is a switchover to the candidate and back again.
 type roundTrip struct {
 	*cli
-	order
+	planFlags
 	client  *api.Client
 	product string
 }
 
 // switchoverAndBack is "switchover --and-back": it switches over, switches back, and prints both write outages.
-func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) error {
+func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o planFlags) error {
 	ctx := cmd.Context()
 	switch {
 	case slices.ContainsFunc([]string{"to", "at", "cancel", "wait-followers"}, cmd.Flags().Changed) || o.output != asTable:
@@ -35,14 +35,14 @@ func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) err
 	case o.wait <= 0:
 		return usagef("--wait must be above 0")
 	}
-	if err := c.mayAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
+	if err := c.checkCanAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
 		return err
 	}
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	r := &roundTrip{cli: c, order: o, client: client, product: product}
+	r := &roundTrip{cli: c, planFlags: o, client: client, product: product}
 	p, err := productStatus(ctx, r.client, r.product)
 	if err != nil {
 		return err
@@ -68,9 +68,9 @@ func (c *cli) switchoverAndBack(cmd *cobra.Command, product string, o order) err
 	if err != nil {
 		return err
 	}
-	back, err := r.back(ctx, from)
+	back, err := r.switchBack(ctx, from)
 	if err != nil {
-		return r.stuck(ctx, from, to, err)
+		return r.switchBackError(ctx, from, to, err)
 	}
 	if err := r.makeCandidate(ctx, to); err != nil {
 		fmt.Fprintf(c.err, "note: %s is not the candidate again: %v; once that is over, \"failoverd server make-candidate %s %s\"\n",
@@ -98,7 +98,7 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 	if err != nil {
 		return 0, err
 	}
-	if err := r.follow(ctx, r.client, accepted.Plan.ID, r.wait, asTable); err != nil {
+	if err := r.followPlan(ctx, r.client, accepted.Plan.ID, r.wait, asTable); err != nil {
 		return 0, err
 	}
 	state, err := r.client.Plan(ctx, accepted.Plan.ID, 0)
@@ -111,18 +111,18 @@ func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time
 	return promote.Outage(promote.Switchover, state.Outcome.Phases, state.Outcome.Seen), nil
 }
 
-// back makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a
+// switchBack makes the old master the master again. It asks again after a refusal: a busy server that was healthy may just have missed a
 // probe.
-func (r *roundTrip) back(ctx context.Context, to string) (outage time.Duration, err error) {
-	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
-		outage, err = r.tryBack(ctx, to)
+func (r *roundTrip) switchBack(ctx context.Context, to string) (outage time.Duration, err error) {
+	err = r.retryUpTo(ctx, r.wait, func(*progressLine) (bool, error) {
+		outage, err = r.trySwitchBack(ctx, to)
 		return hasCode(err, api.Refused), err
 	})
 	return outage, err
 }
 
-// tryBack waits until the chain is healthy, and asks for the switchover.
-func (r *roundTrip) tryBack(ctx context.Context, to string) (time.Duration, error) {
+// trySwitchBack waits until the chain is healthy, and asks for the switchover.
+func (r *roundTrip) trySwitchBack(ctx context.Context, to string) (time.Duration, error) {
 	if _, err := r.awaitHealthy(ctx); err != nil {
 		return 0, err
 	}
@@ -138,7 +138,7 @@ func (r *roundTrip) tryBack(ctx context.Context, to string) (time.Duration, erro
 
 // awaitHealthy waits until nothing blocks a switchover.
 func (r *roundTrip) awaitHealthy(ctx context.Context) (p api.Product, err error) {
-	err = r.repeat(ctx, r.wait, func(*progressLine) (bool, error) {
+	err = r.retryUpTo(ctx, r.wait, func(*progressLine) (bool, error) {
 		if p, err = productStatus(ctx, r.client, r.product); err != nil {
 			return api.IsRetryable(err), err
 		}
@@ -164,12 +164,12 @@ func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	return r.follow(ctx, r.client, accepted.Plan.ID, r.wait, asTable)
+	return r.followPlan(ctx, r.client, accepted.Plan.ID, r.wait, asTable)
 }
 
-// stuck returns the error for a failed switch back. Its hint has the command that switches back.
-func (r *roundTrip) stuck(ctx context.Context, from, to string, err error) error {
-	why := explainError(ctx, err)
+// switchBackError returns the error for a failed switch back. Its hint has the command that switches back.
+func (r *roundTrip) switchBackError(ctx context.Context, from, to string, err error) error {
+	why := toExitError(ctx, err)
 	command := fmt.Sprintf("failoverd switchover %s --to %s", r.product, from)
 	looking, cancel := context.WithTimeout(context.WithoutCancel(ctx), frozenAfter)
 	defer cancel()

@@ -25,7 +25,7 @@ func seats(s *shell) map[string]topology.Seat {
 	return out
 }
 
-func TestRehearsalGoesThereAndBack(t *testing.T) {
+func TestSwitchoverAndBackReturnsToOldMaster(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs, s.backend.Settles = true, true
 	before := seats(s)
@@ -51,7 +51,7 @@ func TestRehearsalGoesThereAndBack(t *testing.T) {
 	assert.EqualValues(t, 3, p.Chain.Epoch)
 }
 
-func TestRehearsalIsRefusedWhereTheChainCouldNotStandIt(t *testing.T) {
+func TestSwitchoverAndBackIsRefusedOnUnsafeChain(t *testing.T) {
 	s := newShell(t)
 	s.backend.See("shop", apitest.LostViews("shop", "db3")...)
 	s.run("pause shop --reason rack")
@@ -61,7 +61,7 @@ func TestRehearsalIsRefusedWhereTheChainCouldNotStandIt(t *testing.T) {
 	assert.Contains(t, errs, "paused by")
 }
 
-func TestRehearsalAsksAgainWhenTheWayBackIsRefused(t *testing.T) {
+func TestSwitchoverAndBackRetriesRefusedReturn(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs, s.backend.Settles = true, true
 	var refused atomic.Bool
@@ -85,7 +85,7 @@ func TestRehearsalAsksAgainWhenTheWayBackIsRefused(t *testing.T) {
 	assert.Equal(t, topology.Master, seats(s)["db1"])
 }
 
-func TestRehearsalStopsWhereTheWayBackIsNotPossible(t *testing.T) {
+func TestSwitchoverAndBackStopsWhenReturnIsImpossible(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs = true // the servers stay as they were: the chain is not healthy after the first half
 	code, _, errs := s.run("switchover shop --and-back --yes --reason sale --wait 300ms")

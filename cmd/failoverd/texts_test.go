@@ -21,7 +21,7 @@ const (
 	controls = "\x1b\u009b\u202e\x7f\r"
 )
 
-func TestStoredReasonsAndNamesReachNoTerminal(t *testing.T) {
+func TestControlCharactersInStoredTextsNeverReachTerminal(t *testing.T) {
 	s := newShell(t)
 	stored := rawText + strings.Repeat("x", 300_000)
 	s.backend.Must(journal.Command{Actor: rawText,
@@ -46,7 +46,7 @@ func TestStoredReasonsAndNamesReachNoTerminal(t *testing.T) {
 	assert.True(t, strings.Contains(strings.Join(reasons, ""), stored), "a program gets what is stored")
 }
 
-func TestReasonsAndNamesAreLimitedWhereTheyEnter(t *testing.T) {
+func TestReasonsAndNamesAreValidatedOnInput(t *testing.T) {
 	s := newShell(t)
 	code, _, errs := s.run("pause shop --reason " + strings.Repeat("x", 1001))
 	assert.Equal(t, exitUsage, code)

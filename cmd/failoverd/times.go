@@ -10,12 +10,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// at formats a time in UTC, as all of failoverd's output does.
-func at(t time.Time) string { return topology.Clock(t) }
+// utcText formats a time in UTC, as all of failoverd's output does.
+func utcText(t time.Time) string { return topology.FormatTime(t) }
 
-// when formats a time in UTC, adds the local time if it differs, and for a future time how long it is until then.
-func (c *cli) when(t time.Time) string {
-	text, here := at(t), t.In(c.now().Location())
+// timeText formats a time in UTC, adds the local time if it differs, and for a future time how long it is until then.
+func (c *cli) timeText(t time.Time) string {
+	text, here := utcText(t), t.In(c.now().Location())
 	if _, offset := here.Zone(); offset != 0 {
 		text += fmt.Sprintf(" (%s here)", here.Format("2006-01-02 15:04:05 MST"))
 	}
@@ -25,8 +25,8 @@ func (c *cli) when(t time.Time) string {
 	return text
 }
 
-// zoned parses a date and time that includes its zone: RFC 3339, or a form that failoverd prints or once printed.
-func zoned(text string) (time.Time, bool) {
+// parseZonedTime parses a date and time that includes its zone: RFC 3339, or a form that failoverd prints or once printed.
+func parseZonedTime(text string) (time.Time, bool) {
 	if inUTC, says := strings.CutSuffix(text, " UTC"); says {
 		text = inUTC + "Z"
 	}
@@ -38,12 +38,12 @@ func zoned(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// momentHelp lists the formats of parsePastTime, for the help of a flag.
-const momentHelp = `"2026-11-28 19:04:59 UTC", RFC 3339, or 19:04 for today in UTC`
+// pastTimeHelp lists the formats of parsePastTime, for the help of a flag.
+const pastTimeHelp = `"2026-11-28 19:04:59 UTC", RFC 3339, or 19:04 for today in UTC`
 
-// moment parses a flag's time in the past. A time of day without a date means today, in UTC.
-func moment(text string, now time.Time) (time.Time, error) {
-	if t, ok := zoned(text); ok {
+// parsePastTime parses a flag's time in the past. A time of day without a date means today, in UTC.
+func parsePastTime(text string, now time.Time) (time.Time, error) {
+	if t, ok := parseZonedTime(text); ok {
 		return t, nil
 	}
 	for _, layout := range []string{"15:04:05.999", "15:04"} {
@@ -52,28 +52,28 @@ func moment(text string, now time.Time) (time.Time, error) {
 			return time.Date(year, month, day, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.UTC), nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, momentHelp)
+	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, pastTimeHelp)
 }
 
-// layouts are the ways to write a local time. Those without a date mean the next time that the clock shows it.
-var layouts = []struct {
+// localTimeLayouts are the ways to write a local time. Those without a date mean the next time that the clock shows it.
+var localTimeLayouts = []struct {
 	layout string
 	dated  bool
 }{{"2006-01-02 15:04", true}, {"2006-01-02 15:04:05", true}, {"2006-01-02T15:04", true}, {"2006-01-02T15:04:05", true},
 	{"15:04", false}, {"15:04:05", false}}
 
-// laterHelp lists the formats of parseFutureTime, for the help of a flag.
-const laterHelp = `02:30 or "2026-11-23 02:30" in this machine's zone, "2026-11-23 02:30 UTC", RFC 3339, or 2h from now`
+// futureTimeHelp lists the formats of parseFutureTime, for the help of a flag.
+const futureTimeHelp = `02:30 or "2026-11-23 02:30" in this machine's zone, "2026-11-23 02:30 UTC", RFC 3339, or 2h from now`
 
-// later parses a flag's time in the future: a time with a zone, a duration from now, or a local time.
-func later(text string, now time.Time) (time.Time, error) {
+// parseFutureTime parses a flag's time in the future: a time with a zone, a duration from now, or a local time.
+func parseFutureTime(text string, now time.Time) (time.Time, error) {
 	if length, err := duration.Parse(text); err == nil && length > 0 {
 		return now.Add(length), nil
 	}
-	if at, ok := zoned(text); ok {
+	if at, ok := parseZonedTime(text); ok {
 		return at, nil
 	}
-	for _, l := range layouts {
+	for _, l := range localTimeLayouts {
 		at, err := time.ParseInLocation(l.layout, text, now.Location())
 		switch {
 		case err != nil:
@@ -88,5 +88,5 @@ func later(text string, now time.Time) (time.Time, error) {
 		}
 		return today, nil
 	}
-	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, laterHelp)
+	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, futureTimeHelp)
 }

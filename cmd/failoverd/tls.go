@@ -52,7 +52,7 @@ func (c *cli) tlsCACommand() *cobra.Command {
 			}
 			cert, key := filepath.Join(dir, "ca.crt"), filepath.Join(dir, "ca.key")
 			if err := pki.CreateCA(cert, key); err != nil {
-				return existing(err, "a new CA would lock out every certificate of the old one")
+				return hintIfExists(err, "a new CA would lock out every certificate of the old one")
 			}
 			c.printf("%s goes to every watcher, operator and web server; %s stays where you issue certificates\n", cert, key)
 			return nil
@@ -71,7 +71,7 @@ func (c *cli) tlsIssuerCommand() *cobra.Command {
 		RunE: func(*cobra.Command, []string) error {
 			file := func(name string) string { return filepath.Join(dir, name) }
 			if err := pki.CreateIssuer(file("ca.crt"), file("ca.key"), file("issuer.crt"), file("issuer.key")); err != nil {
-				return existing(err, "copy the issuer that is there to the watchers")
+				return hintIfExists(err, "copy the issuer that is there to the watchers")
 			}
 			c.printf("%s and %s go to every watcher; they sign for machines, never for an operator or a viewer\n", file("issuer.crt"),
 				file("issuer.key"))
@@ -107,7 +107,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			if request.Role == pki.RoleWatcher && len(request.Products) > 0 {
 				return usagef("a watcher watches all products: leave --product out")
 			}
-			if cmd.Flags().Changed("product") && (len(request.Products) == 0 || slices.ContainsFunc(request.Products, isNotPlain)) {
+			if cmd.Flags().Changed("product") && (len(request.Products) == 0 || slices.ContainsFunc(request.Products, isNotPlainWord)) {
 				return usagef("--product %q is not a list of products' names", strings.Join(request.Products, ","))
 			}
 			if days < 1 {
@@ -118,7 +118,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			cert, key := file(request.Name+".crt"), file(request.Name+".key")
 			old, _ := pki.Inspect(cert) // most often there is none
 			if err := pki.Issue(file("ca.crt"), file("ca.key"), cert, key, request); err != nil {
-				return existing(err, "\"failoverd tls renew "+request.Name+"\" renews it")
+				return hintIfExists(err, "\"failoverd tls renew "+request.Name+"\" renews it")
 			}
 			made, err := pki.Inspect(cert)
 			if err != nil {
@@ -127,7 +127,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			c.printf("%s and %s, for the role %s, valid until %s\n", cert, key, roleOf(made), made.NotAfter.UTC().Format(time.DateOnly))
 			if old.Role != "" {
 				c.printf("The old pair stays valid until you revoke it:\n  failoverd tls revoke --role %s --name %s --key-id %s\n", old.Role,
-					quoted(old.Name), old.Key)
+					shellQuote(old.Name), old.Key)
 			}
 			if with, err := c.findConnection(); err == nil && with.hasCertificate() && len(request.Products) > 0 {
 				if client, err := c.client(); err == nil { // the CA may be on a machine that reaches no watcher
@@ -136,9 +136,9 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 			}
 			if browser {
 				bundle := file(request.Name + ".p12")
-				password, err := pki.ForBrowser(file("ca.crt"), cert, key, bundle)
+				password, err := pki.WritePKCS12(file("ca.crt"), cert, key, bundle)
 				if err != nil {
-					return existing(err, "move it away first")
+					return hintIfExists(err, "move it away first")
 				}
 				c.printf("%s is for a browser, and its password is %s\n", bundle, password)
 			}
@@ -160,14 +160,14 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 	return cmd
 }
 
-// isNotPlain reports whether a text is empty, or has more than the letters, digits and marks that a product's name may have.
-func isNotPlain(text string) bool { return !plainWord.MatchString(text) }
+// isNotPlainWord reports whether a text is empty, or has more than the letters, digits and marks that a product's name may have.
+func isNotPlainWord(text string) bool { return !plainWord.MatchString(text) }
 
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-// quoted puts text in single quotes for a shell, unless it is a plain word.
-func quoted(text string) string {
-	if isNotPlain(text) {
+// shellQuote puts text in single quotes for a shell, unless it is a plain word.
+func shellQuote(text string) string {
+	if isNotPlainWord(text) {
 		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 	}
 	return text
@@ -181,8 +181,8 @@ func roleOf(cert pki.Certificate) string {
 	return cmp.Or(cert.Role, "authority")
 }
 
-// existing turns a "file exists" error into a refusal with hint. Other errors pass unchanged.
-func existing(err error, hint string) error {
+// hintIfExists turns a "file exists" error into a refusal with hint. Other errors pass unchanged.
+func hintIfExists(err error, hint string) error {
 	if errors.Is(err, fs.ErrExist) {
 		return &exitError{code: exitRefused, message: err.Error(), hint: hint, cause: err}
 	}
@@ -223,6 +223,6 @@ func (c *cli) tlsShowCommand() *cobra.Command {
 			return nil
 		},
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	return cmd
 }

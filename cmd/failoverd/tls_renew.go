@@ -31,7 +31,7 @@ renewing itself.`,
 			if days < 0 {
 				return usagef("--days must be at least 1")
 			}
-			pairs, err := renewable(dir, names)
+			pairs, err := certsToRenew(dir, names)
 			if err != nil {
 				return err
 			}
@@ -52,7 +52,7 @@ renewing itself.`,
 				fmt.Fprintf(c.err, "failoverd: warning: %s no longer renews itself, because its issuer did not sign it. "+
 					"Enroll its host again with a token of \"failoverd token create\"\n", pair.Cert)
 			}
-			return c.sayRenewed(pairs, renewal)
+			return c.printRenewed(pairs, renewal)
 		},
 	}
 	f := cmd.Flags()
@@ -68,8 +68,8 @@ func renewsItself(pair pki.Pair) bool {
 	return err == nil && cert.Issued
 }
 
-// renewable returns the named certificates in dir or, without names, all there that carry a role.
-func renewable(dir string, names []string) ([]pki.Pair, error) {
+// certsToRenew returns the named certificates in dir or, without names, all there that carry a role.
+func certsToRenew(dir string, names []string) ([]pki.Pair, error) {
 	var pairs []pki.Pair
 	for _, name := range names {
 		if strings.ContainsAny(name, "/\\") {
@@ -106,7 +106,7 @@ func renewable(dir string, names []string) ([]pki.Pair, error) {
 	return pairs, nil
 }
 
-func (c *cli) sayRenewed(pairs []pki.Pair, by pki.Renewal) error {
+func (c *cli) printRenewed(pairs []pki.Pair, by pki.Renewal) error {
 	t := table{}
 	t.head("RENEWED", "VALID UNTIL", "COPY IT TO")
 	for _, pair := range pairs {

@@ -26,10 +26,10 @@ certificate that this owner has now; one that you make later, with a new key, wo
   failoverd tls revoke web1.crt`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, files []string) error {
-			if err := nameRevoked(&ask, files); err != nil {
+			if err := setRevokeTarget(&ask, files); err != nil {
 				return err
 			}
-			if err := c.mayAsk(yes || ask.DryRun, yesOrDryRun); err != nil {
+			if err := c.checkCanAsk(yes || ask.DryRun, yesOrDryRun); err != nil {
 				return err
 			}
 			client, err := c.client()
@@ -47,13 +47,13 @@ certificate that this owner has now; one that you make later, with a new key, wo
 	f.StringVar(&ask.Reason, "reason", "", "why, for the history")
 	f.BoolVar(&ask.Own, "own", false, "also if it is the certificate that you use now")
 	f.BoolVar(&ask.DryRun, "dry-run", false, "only show what would be done")
-	yesFlag(cmd, &yes)
+	addYesFlag(cmd, &yes)
 	_ = cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(pki.Roles, cobra.ShellCompDirectiveNoFileComp))
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
-// nameRevoked fills the request's owner and key from a certificate file, or checks that the flags name an owner.
-func nameRevoked(ask *api.RevokeRequest, files []string) error {
+// setRevokeTarget fills the request's owner and key from a certificate file, or checks that the flags name an owner.
+func setRevokeTarget(ask *api.RevokeRequest, files []string) error {
 	switch {
 	case len(files) == 0 && (ask.Role == "" || ask.Name == ""):
 		return usagef("give the certificate's file, or its owner with --role and --name")
@@ -89,7 +89,7 @@ func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequ
 		c.printf("%s is revoked already\n", what)
 		return nil
 	}
-	c.sayRevocation(what, ask, reply)
+	c.printRevocation(what, ask, reply)
 	if ask.DryRun {
 		return nil
 	}
@@ -103,8 +103,8 @@ func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequ
 	return nil
 }
 
-// sayRevocation prints what a revocation ends, and what it does not.
-func (c *cli) sayRevocation(what string, ask api.RevokeRequest, reply api.RevokeReply) {
+// printRevocation prints what a revocation ends, and what it does not.
+func (c *cli) printRevocation(what string, ask api.RevokeRequest, reply api.RevokeReply) {
 	c.sayf("", "This revokes %s.", what)
 	for _, s := range reply.Sessions {
 		c.printf("  ends the panel session %s of %s\n", s.ID, s.Name)
@@ -151,14 +151,14 @@ func (c *cli) tlsRevokedCommand() *cobra.Command {
 					keys = shortKey(strings.Join(r.Keys, ""))
 				}
 				if !r.RefusedAt.IsZero() {
-					refused = at(r.RefusedAt)
+					refused = utcText(r.RefusedAt)
 				}
-				t.row(plain(r.Owner()), plain(keys), plain(at(r.At)), plain(r.Actor), plain(refused), plain(r.Reason))
+				t.row(plain(r.Owner()), plain(keys), plain(utcText(r.At)), plain(r.Actor), plain(refused), plain(r.Reason))
 			}
 			c.printTable(t)
 			return nil
 		}),
 	}
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // An authority ends, too, and a certificate that outlives it is worth nothing.
-func TestAnAuthorityInItsLastYearIsReplacedByTheStepsThatAreSaid(t *testing.T) {
+func TestExpiringCAIsReplacedByThePrintedSteps(t *testing.T) {
 	t.Chdir(t.TempDir())
 	now := time.Now()
 	do := func(line string) string {
@@ -53,7 +53,7 @@ func TestAnAuthorityInItsLastYearIsReplacedByTheStepsThatAreSaid(t *testing.T) {
 	do("tls renew")
 }
 
-func TestRenewalKeepsAHostsCertificateRenewingItself(t *testing.T) {
+func TestTLSRenewKeepsHostCertificateAutoRenewable(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, pki.CreateCA("ca.crt", "ca.key"))
 	require.NoError(t, pki.CreateIssuer("ca.crt", "ca.key", "issuer.crt", "issuer.key"))

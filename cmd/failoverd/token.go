@@ -56,7 +56,7 @@ its server keeps its entry in the inventory.`,
 			if output != asTable {
 				return c.encode(output, token)
 			}
-			fmt.Fprintln(c.err, strings.Join(handout(token.Roles, token.Product), "\n"))
+			fmt.Fprintln(c.err, strings.Join(describeAccess(token.Roles, token.Product), "\n"))
 			c.println(token.Token)
 			return nil
 		}),
@@ -67,8 +67,8 @@ its server keeps its entry in the inventory.`,
 	f.DurationVar(&life, "for", time.Hour, "how long the token can be used, at most 7d")
 	f.StringVar(&old.Name, "replace", "", "take the host of this `name` out, and give the token its roles and product")
 	old.flags(cmd)
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }
 
 // createToken returns a token for the roles and the product, or for the replacement of a host if old names one.
@@ -85,7 +85,7 @@ func (c *cli) createToken(ctx context.Context, client *api.Client, roles []strin
 	case len(roles) > 0 || product != "":
 		return api.TokenInfo{}, usagef("--replace takes the roles and the product of that host: leave --role and --product out")
 	}
-	done, err := c.beside(asJSON).removeHost(ctx, client, old) // standard output is for the token alone
+	done, err := c.messageCLI(asJSON).removeHost(ctx, client, old) // standard output is for the token alone
 	if done.Token == nil {
 		return api.TokenInfo{}, err
 	}
@@ -100,11 +100,11 @@ func (c *cli) tokenListCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, _ []string) error {
 			tokens, err := client.Tokens(ctx)
-			return show(c, output, tokens, err, c.printTokens)
+			return printResult(c, output, tokens, err, c.printTokens)
 		}),
 	}
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) printTokens(tokens []api.TokenInfo) {
@@ -128,7 +128,7 @@ func (c *cli) printTokens(tokens []api.TokenInfo) {
 }
 
 func (c *cli) tokenRevokeCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "revoke ID",
 		Short: "Take a token back",
 		Long: `Takes a token back, by the ID that "failoverd token ls" shows. A host that has used it keeps

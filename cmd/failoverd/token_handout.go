@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// handout returns, for each role of a token, the data and secrets that the enrolling host receives.
-func handout(roles []journal.HostRole, product string) (lines []string) {
+// describeAccess returns, for each role of a token, the data and secrets that the enrolling host receives.
+func describeAccess(roles []journal.HostRole, product string) (lines []string) {
 	gets := map[journal.HostRole]string{
 		journal.WatcherHost:  "the MySQL passwords of all products, the store's keys and the signing keys",
 		journal.DatabaseHost: "the data of " + product + ", and the passwords of failoverd's accounts there",

@@ -9,10 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestATokenSaysWhatItHandsOut(t *testing.T) {
-	both := strings.Join(handout([]journal.HostRole{journal.DumpHost, journal.WebHost}, "shop"), "\n")
+func TestTokenCreateListsSecretsTheHostReceives(t *testing.T) {
+	both := strings.Join(describeAccess([]journal.HostRole{journal.DumpHost, journal.WebHost}, "shop"), "\n")
 	assert.Contains(t, both, "store policy dump URL --product shop")
 	assert.Contains(t, both, "not for your other web servers")
 	assert.Equal(t, []string{"The role web gets the addresses of the servers of all products, and no password."},
-		handout([]journal.HostRole{journal.WebHost}, ""))
+		describeAccess([]journal.HostRole{journal.WebHost}, ""))
 }

@@ -19,13 +19,13 @@ func (c *cli) topologyCommand() *cobra.Command {
 		Short: "The servers as a tree: who replicates from whom",
 		Long: `The servers of each product as a tree by replication, as it is and not as it should be.
 "acks" marks a semi-sync replica. The epoch goes up by one with each new master.`,
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: c.withClient(func(ctx context.Context, client *api.Client, only []string) error {
 			status, err := client.Status(ctx, false)
 			if err != nil {
 				return err
 			}
-			if err := choose(&status, only); err != nil {
+			if err := filterProducts(&status, only); err != nil {
 				return err
 			}
 			if output != asTable {
@@ -40,27 +40,27 @@ func (c *cli) topologyCommand() *cobra.Command {
 			return nil
 		}),
 	}
-	formatFlag(cmd, &output)
-	return c.remote(cmd)
+	addFormatFlag(cmd, &output)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) printTree(p api.Product) {
 	c.printf("%s  %s, epoch %d, %s\n", c.paint(console.Bold, p.Name), p.Mode, p.Epoch,
 		c.paint(levelStyles[p.Level()], console.Verdict(p.Verdict)))
-	b := branches{product: p, printed: map[string]bool{}}
-	b.grow()
+	b := replicationTree{product: p, printed: map[string]bool{}}
+	b.addAll()
 	c.printTable(b.table)
 }
 
-// branches lays a chain out as a tree. Every server is printed once, even if links form a ring.
-type branches struct {
+// replicationTree lays a chain out as a tree. Every server is printed once, even if links form a ring.
+type replicationTree struct {
 	product api.Product
 	table   table
 	printed map[string]bool
 }
 
-// grow adds all servers to the tree, starting from the master and other servers without a source.
-func (b *branches) grow() {
+// addAll adds all servers to the tree, starting from the master and other servers without a source.
+func (b *replicationTree) addAll() {
 	for _, s := range b.product.Servers {
 		if s.Seat == topology.Master || b.source(s) == "" {
 			b.add(s, "", "")
@@ -72,7 +72,7 @@ func (b *branches) grow() {
 }
 
 // source is the name of the server that s really replicates from. It is empty when that server is not in the chain.
-func (b *branches) source(s api.Server) string {
+func (b *replicationTree) source(s api.Server) string {
 	if s.Facts == nil || s.Facts.Link == nil {
 		return ""
 	}
@@ -85,7 +85,7 @@ func (b *branches) source(s api.Server) string {
 }
 
 // add adds a row for s and then for its replicas. mark is the prefix of its row, and below that of the rows under it.
-func (b *branches) add(s api.Server, mark, below string) {
+func (b *replicationTree) add(s api.Server, mark, below string) {
 	if b.printed[s.Name] {
 		return
 	}
@@ -120,12 +120,12 @@ func serverCells(p api.Product, s api.Server, source string) []cell {
 	} else if !s.Up {
 		up = cell{"down", console.Bad}
 	}
-	remarks, style := serverRemarks(s, source)
+	remarks, style := serverNotes(s, source)
 	return []cell{plain(string(s.Seat)), plain(s.Addr()), plain(zone), up, plain(lag), {remarks, style}}
 }
 
-// serverRemarks returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour.
-func serverRemarks(s api.Server, source string) (string, console.Style) {
+// serverNotes returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour.
+func serverNotes(s api.Server, source string) (string, console.Style) {
 	var words []string
 	look := console.Plain
 	add := func(st console.Style, format string, args ...any) {

@@ -24,7 +24,7 @@ func explainWrongArgs(cmd *cobra.Command) {
 		}
 		for n := len(args) - 1; n >= 0; n-- {
 			if check(cmd, args[:n]) == nil {
-				return wrongUsage(cmd, fmt.Sprintf("unexpected argument %q", args[n]))
+				return usageLineError(cmd, fmt.Sprintf("unexpected argument %q", args[n]))
 			}
 		}
 		names := strings.Fields(strings.ReplaceAll(cmd.Use, "...", ""))[1:] // it begins with the arguments that are needed
@@ -32,7 +32,7 @@ func explainWrongArgs(cmd *cobra.Command) {
 		for n < len(names) && check(cmd, names[:n]) != nil {
 			n++
 		}
-		return wrongUsage(cmd, missing(names[len(args):n]))
+		return usageLineError(cmd, missingText(names[len(args):n]))
 	}
 }
 
@@ -45,7 +45,7 @@ func checkFlagRules(cmd *cobra.Command) error {
 	}
 	m := brokenFlagRule.FindStringSubmatch(err.Error())
 	if m == nil {
-		return wrongUsage(cmd, err.Error())
+		return usageLineError(cmd, err.Error())
 	}
 	flags := strings.Fields(m[1])
 	for i, name := range flags {
@@ -53,24 +53,24 @@ func checkFlagRules(cmd *cobra.Command) error {
 	}
 	switch m[2] {
 	case "not set":
-		return wrongUsage(cmd, missing(flags))
+		return usageLineError(cmd, missingText(flags))
 	case "is required":
-		return wrongUsage(cmd, "give "+strings.Join(flags, " or "))
+		return usageLineError(cmd, "give "+strings.Join(flags, " or "))
 	}
-	return wrongUsage(cmd, strings.Join(flags, " and ")+" cannot be given together")
+	return usageLineError(cmd, strings.Join(flags, " and ")+" cannot be given together")
 }
 
 var brokenFlagRule = regexp.MustCompile(`["\[]([^\[\]]+)["\]] (not set|is required|were all set)$`)
 
-func missing(names []string) string {
+func missingText(names []string) string {
 	if len(names) == 1 {
 		return names[0] + " is missing"
 	}
 	return strings.Join(names, " and ") + " are missing"
 }
 
-// wrongUsage returns a usage error whose hint is the command's usage line.
-func wrongUsage(cmd *cobra.Command, message string) error {
+// usageLineError returns a usage error whose hint is the command's usage line.
+func usageLineError(cmd *cobra.Command, message string) error {
 	return exitf(exitUsage, "%s", message).withHint("usage: %s", cmd.UseLine())
 }
 
@@ -95,7 +95,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	}
 	typed := cmp.Or(synonyms[args[0]], args[0])
 	suggestions := suggestCommands(typed, cmd.Commands())
-	if elsewhere := doneElsewhere[cmd.Name()+" "+typed]; elsewhere != nil {
+	if elsewhere := commandHints[cmd.Name()+" "+typed]; elsewhere != nil {
 		suggestions = nil
 		for _, line := range elsewhere {
 			suggestions = append(suggestions, "failoverd "+line)
@@ -121,8 +121,8 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 // synonyms are the words that other programs have for failoverd's commands.
 var synonyms = map[string]string{"list": "ls", "rm": "remove", "delete": "remove"}
 
-// doneElsewhere maps subcommands that users expect, and that do not exist, to the commands that do the job.
-var doneElsewhere = map[string][]string{
+// commandHints maps subcommands that users expect, and that do not exist, to the commands that do the job.
+var commandHints = map[string][]string{
 	"failoverd ls":   {"status"},
 	"server ls":      {"topology", "host ls"},
 	"server remove":  {"host remove", "apply"},

@@ -21,7 +21,7 @@ func (c *cli) verifyDataCommand() *cobra.Command {
 	var load int
 	var timeout time.Duration
 	var last, cancel bool
-	var still standstill
+	var still idleWaitFlag
 	var output format
 	cmd := &cobra.Command{
 		Use:   "verify PRODUCT",
@@ -39,7 +39,7 @@ the comparison again. verifyEvery in the product's policy runs it on a schedule.
 
 Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything was compared.`,
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: c.products,
+		ValidArgsFunction: c.completeProducts,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, product := cmd.Context(), args[0]
 			if load == 0 || timeout == 0 {
@@ -82,10 +82,10 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 	still.flag(cmd)
 	f.BoolVar(&last, "last", false, "show the latest result, and start nothing")
 	f.BoolVar(&cancel, "cancel", false, "stop the comparison that is running")
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.MarkFlagsMutuallyExclusive("last", "cancel")
 	cmd.MarkFlagsMutuallyExclusive("output", "cancel")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 // compareData starts a comparison, or joins the one under way, and waits for its end.
@@ -97,7 +97,7 @@ func (c *cli) compareData(ctx context.Context, client *api.Client, product strin
 	}
 	began := state.Running.Began
 	if !state.Started {
-		fmt.Fprintf(c.err, "following the comparison that %s started at %s, with its settings\n", state.Running.Actor, at(began))
+		fmt.Fprintf(c.err, "following the comparison that %s started at %s, with its settings\n", state.Running.Actor, utcText(began))
 	}
 	w := &leaderWait{work: "the comparison", every: pollEvery, limit: limit, sinceProgress: true, hint: fmt.Sprintf(
 		"it goes on without this command: \"failoverd verify %s\" follows it again; --cancel stops it, --last shows the result", product)}
@@ -110,7 +110,7 @@ func (c *cli) compareData(ctx context.Context, client *api.Client, product strin
 		case now != nil && now.Began.Equal(began):
 			if now.Rows != was.Rows || now.Tables != was.Tables {
 				was = *now
-				w.advanced()
+				w.noteProgress()
 			}
 			w.show(comparisonProgress(now))
 			return pending, nil
@@ -129,30 +129,30 @@ func comparisonProgress(r *verify.Running) string {
 		text += ", waiting for " + r.WaitsFor
 	}
 	if r.Table != "" {
-		text += ", at " + withoutControls(r.Table)
+		text += ", at " + quoteControls(r.Table)
 	}
 	return text
 }
 
 func (c *cli) printVerification(state api.VerifyState) {
 	if r := state.Running; r != nil {
-		c.printf("running since %s: %s\n", at(r.Began), comparisonProgress(r))
+		c.printf("running since %s: %s\n", utcText(r.Began), comparisonProgress(r))
 	}
 	v := state.Last
 	if v == nil {
 		return
 	}
-	c.printf("%s and %s of the master %s, read in %s, until %s\n", several(v.Tables, "table"), several(int(v.Rows), "row"),
-		v.Master, console.Age(v.Ended.Sub(v.Began).Milliseconds()), at(v.Ended))
+	c.printf("%s and %s of the master %s, read in %s, until %s\n", plural(v.Tables, "table"), plural(int(v.Rows), "row"),
+		v.Master, console.Age(v.Ended.Sub(v.Began).Milliseconds()), utcText(v.Ended))
 	styles := map[journal.Equality]console.Style{
 		journal.DataEqual: console.Good, journal.DataDiffers: console.Bad, journal.DataUnknown: console.Warn}
 	for _, r := range v.Replicas {
 		c.printf("%s: %s\n", r.Server, c.paint(styles[r.Result], string(r.Result)))
 		if r.Why != "" {
-			c.printf("  %s\n", withoutControls(r.Why))
+			c.printf("  %s\n", quoteControls(r.Why))
 		}
 		for _, f := range r.Findings {
-			c.printf("  %s\n", withoutControls(f.String()))
+			c.printf("  %s\n", quoteControls(f.String()))
 		}
 		if r.Omitted > 0 {
 			c.printf("  and %d more\n", r.Omitted)
@@ -160,8 +160,8 @@ func (c *cli) printVerification(state api.VerifyState) {
 	}
 }
 
-// withoutControls quotes text if it has control characters, which a terminal would act on. A table name may hold any character.
-func withoutControls(text string) string {
+// quoteControls quotes text if it has control characters, which a terminal would act on. A table name may hold any character.
+func quoteControls(text string) string {
 	if strings.ContainsFunc(text, unicode.IsControl) {
 		return strconv.Quote(text)
 	}

@@ -14,8 +14,8 @@ import (
 // version is set by the linker: -X main.version=1.2.3.
 var version string
 
-// build holds the version, revision and platform of this binary.
-type build struct {
+// buildInfo holds the version, revision and platform of this binary.
+type buildInfo struct {
 	Version  string `json:"version"`
 	Revision string `json:"revision,omitempty"`
 	Time     string `json:"time,omitempty"` // of the revision
@@ -24,8 +24,8 @@ type build struct {
 	Platform string `json:"platform"`
 }
 
-func thisBuild() build {
-	b := build{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+func currentBuild() buildInfo {
+	b := buildInfo{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	info, ok := debug.ReadBuildInfo()
 	if ok && b.Version == "" && info.Main.Version != "(devel)" {
 		b.Version = info.Main.Version
@@ -47,7 +47,7 @@ func thisBuild() build {
 }
 
 // buildVersion returns the version of this binary.
-func buildVersion() string { return thisBuild().Version }
+func buildVersion() string { return currentBuild().Version }
 
 func (c *cli) versionCommand() *cobra.Command {
 	var output format
@@ -57,12 +57,12 @@ func (c *cli) versionCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return c.printVersion(output) },
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	return cmd
 }
 
 func (c *cli) printVersion(output format) error {
-	b := thisBuild()
+	b := currentBuild()
 	if output != asTable {
 		return c.encode(output, b)
 	}

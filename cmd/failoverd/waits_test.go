@@ -99,7 +99,7 @@ var withoutRow = map[string][]string{
 	"it needs a binary log; --wait limits all its waiting": {"rewind"},
 }
 
-func TestEveryCommandSaysWhatItWaitsFor(t *testing.T) {
+func TestEveryCommandDeclaresWhatItWaitsFor(t *testing.T) {
 	var excused, found []string
 	for _, names := range withoutRow {
 		excused = append(excused, names...)
@@ -187,7 +187,7 @@ func (b *lockedBuffer) String() string {
 	return b.text.String()
 }
 
-func TestNoCommandWaitsForAFrozenPeerWithoutEnd(t *testing.T) {
+func TestEveryCommandTimesOutOnFrozenPeer(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "test") // so that the SDK asks nobody for keys
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "test")
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
@@ -214,7 +214,7 @@ func TestNoCommandWaitsForAFrozenPeerWithoutEnd(t *testing.T) {
 	all.Wait()
 }
 
-func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
+func TestCommandThatLosesLeaderReportsThatWorkContinues(t *testing.T) {
 	t.Parallel()
 	const progress = "1 of 2 tables, 5 of about 9 rows, waiting for db3"
 	comparing := api.VerifyState{Started: true, Running: &verify.Running{
@@ -276,7 +276,7 @@ func TestAnOrderThatCannotBeFollowedSaysThatItGoesOn(t *testing.T) {
 	all.Wait()
 }
 
-func TestAwaitEndsWithExitCode4UnlessTheWorkEnds(t *testing.T) {
+func TestAwaitExitsWithCode4UnlessWorkFinishes(t *testing.T) {
 	lost, refused := fmt.Errorf("%w: w1", api.ErrUnreachable), api.Errorf(api.Refused, "no")
 	for name, c := range map[string]struct {
 		// poll gets the time since the wait began. The limit is a minute.
@@ -286,16 +286,16 @@ func TestAwaitEndsWithExitCode4UnlessTheWorkEnds(t *testing.T) {
 		took time.Duration
 	}{
 		"a new leader answers in time": {func(_ *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
-			if spent < leaderReturns {
+			if spent < leaderTimeout {
 				return pendingIfRetryable(lost)
 			}
 			return pendingIfRetryable(refused)
-		}, exitRefused, "no", leaderReturns},
+		}, exitRefused, "no", leaderTimeout},
 		"no leader returns": {func(*leaderWait, time.Duration, func()) (pollResult, error) { return pending, lost },
-			exitUnknown, "the outcome of the work is unknown: no watcher answers: w1", leaderReturns + time.Second},
+			exitUnknown, "the outcome of the work is unknown: no watcher answers: w1", leaderTimeout + time.Second},
 		"the limit counts from the last progress": {func(w *leaderWait, spent time.Duration, _ func()) (pollResult, error) {
 			if w.show("db3"); spent <= time.Hour {
-				w.advanced()
+				w.noteProgress()
 			}
 			return pending, nil
 		}, exitUnknown, "the work has got no further for 1m0s: db3", time.Hour + 61*time.Second},
@@ -311,7 +311,7 @@ func TestAwaitEndsWithExitCode4UnlessTheWorkEnds(t *testing.T) {
 			err := (&cli{streams: streams{err: io.Discard}}).await(ctx, w, func() (pollResult, error) {
 				return c.poll(w, time.Since(began), interrupt)
 			})
-			assert.Equal(t, c.code, explainError(ctx, err).code, name)
+			assert.Equal(t, c.code, toExitError(ctx, err).code, name)
 			assert.EqualError(t, err, c.says, name)
 			assert.Equal(t, c.took, time.Since(began), name)
 		})

@@ -30,13 +30,13 @@ func (c *cli) watchersCommand() *cobra.Command {
 			return nil
 		}),
 	}
-	formatFlag(cmd, &output)
+	addFormatFlag(cmd, &output)
 	cmd.Flags().BoolVar(&local, "local", false, "what the first endpoint itself knows, without going to the leader")
-	return c.remote(cmd)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) watchersAddCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "add ID RAFT-HOST:PORT",
 		Short: "Add a new, empty watcher to the cluster",
 		Long: `Makes a watcher a member. It must be running ("failoverd serve", without
@@ -62,7 +62,7 @@ func (c *cli) watchersRemoveCommand() *cobra.Command {
 itself: transfer the leadership first. For an enrolled host, "failoverd host remove" does all that.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := c.mayAsk(yes, yesOnly); err != nil {
+			if err := c.checkCanAsk(yes, yesOnly); err != nil {
 				return err
 			}
 			client, err := c.client()
@@ -79,12 +79,12 @@ itself: transfer the leadership first. For an enrolled host, "failoverd host rem
 			return nil
 		},
 	}
-	yesFlag(cmd, &yes)
-	return c.remote(cmd)
+	addYesFlag(cmd, &yes)
+	return c.withConnectionFlags(cmd)
 }
 
 func (c *cli) watchersTransferCommand() *cobra.Command {
-	return c.remote(&cobra.Command{
+	return c.withConnectionFlags(&cobra.Command{
 		Use:   "transfer [ID]",
 		Short: "Hand the leadership to another watcher",
 		Long:  "Hands the leadership to the named watcher, or to the one that is most up to date. Writes to MySQL are not touched.",
@@ -121,7 +121,7 @@ compared "failoverd status" with your servers and say "failoverd mode PRODUCT au
 			if err != nil {
 				return usageError(err)
 			}
-			if err := c.mayAsk(yes, yesOnly); err != nil {
+			if err := c.checkCanAsk(yes, yesOnly); err != nil {
 				return err
 			}
 			if living := serve.ReachablePeers(cfg); len(living) > 0 {
@@ -146,6 +146,6 @@ compared "failoverd status" with your servers and say "failoverd mode PRODUCT au
 		},
 	}
 	cmd.Flags().StringVarP(&path, "config", "c", "/etc/failoverd/watcher.yaml", "configuration `file`")
-	yesFlag(cmd, &yes)
+	addYesFlag(cmd, &yes)
 	return cmd
 }

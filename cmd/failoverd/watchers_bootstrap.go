@@ -37,7 +37,7 @@ disk, or for a further one: these get their state from the leader.`,
 	return cmd
 }
 
-// sayNoCluster prints that the answering watcher is a member of no Raft cluster, and what to do about it.
-func (c *cli) sayNoCluster(watcher string) {
+// printNoCluster prints that the answering watcher is a member of no Raft cluster, and what to do about it.
+func (c *cli) printNoCluster(watcher string) {
 	c.say("", c.paint(console.Bad, "no watcher leads")+": "+watcher+" is a member of no cluster (0 voters): "+api.HelpNoCluster)
 }

@@ -10,13 +10,13 @@ import (
 // printWatchers prints a row for each watcher, and how many of them answer.
 func (c *cli) printWatchers(s api.Status) {
 	if len(s.Watchers) == 0 {
-		c.sayNoCluster(s.Watcher)
+		c.printNoCluster(s.Watcher)
 		return
 	}
 	t := table{whole: 1}
 	t.head("WATCHER", "ROLE", "RAFT", "API", "FREE", "HEARD")
 	for _, w := range s.Watchers {
-		t.row(cell{w.ID, console.Bold}, roleCell(s, w), plain(w.Raft), plain(w.API), freeCell(w.Disk), plain(heardText(s, w)))
+		t.row(cell{w.ID, console.Bold}, roleCell(s, w), plain(w.Raft), plain(w.API), freeCell(w.Disk), plain(lastContactText(s, w)))
 	}
 	c.printTable(t)
 	c.say("", answeringText(s.Answering()))
@@ -51,7 +51,7 @@ func freeCell(disk *api.Space) cell {
 	return plain(console.Size(disk.FreeBytes))
 }
 
-func heardText(s api.Status, w api.Watcher) string {
+func lastContactText(s api.Status, w api.Watcher) string {
 	switch {
 	case w.LastContactMs >= 1000:
 		return console.Age(w.LastContactMs) + " ago"
@@ -64,7 +64,7 @@ func heardText(s api.Status, w api.Watcher) string {
 }
 
 // answeringText returns how many watchers answer, and names those that do not.
-func answeringText(a api.Answering) string {
+func answeringText(a api.VoterPresence) string {
 	if missing := a.Missing(); missing != "" {
 		return a.String() + ": " + missing
 	}
@@ -87,8 +87,8 @@ func (c *cli) leaderText(s api.Status) string {
 	return fmt.Sprintf("%s leads, %s", s.Leader.ID, answering)
 }
 
-// sayMissingWatchers prints the watchers that are not known to answer, cannot store entries or are low on disk space, and the effect.
-func (c *cli) sayMissingWatchers(s api.Status) {
+// printWatcherProblems prints the watchers that are not known to answer, cannot store entries or are low on disk space, and the effect.
+func (c *cli) printWatcherProblems(s api.Status) {
 	for _, w := range s.Watchers {
 		if text := w.DiskWarning(console.Size); text != "" {
 			c.say("  watchers: ", text)

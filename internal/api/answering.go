@@ -40,8 +40,8 @@ func (s Status) WithPresence() Status {
 	return s
 }
 
-// Answering groups the IDs of the voting watchers by whether they are reachable.
-type Answering struct {
+// VoterPresence groups the IDs of the voting watchers by whether they are reachable.
+type VoterPresence struct {
 	// SeenBy is the watcher whose knowledge this is.
 	SeenBy  string
 	Answer  []string
@@ -52,7 +52,7 @@ type Answering struct {
 }
 
 // Answering says which voting watchers answer. It also works on the status from a watcher of an earlier release.
-func (s Status) Answering() Answering {
+func (s Status) Answering() VoterPresence {
 	with := func(p Presence) []string {
 		ids := []string{}
 		for _, w := range s.Watchers {
@@ -63,7 +63,7 @@ func (s Status) Answering() Answering {
 		slices.Sort(ids)
 		return ids
 	}
-	a := Answering{SeenBy: s.Watcher, Answer: with(PresenceAnswers), Silent: with(PresenceSilent), Unknown: with(PresenceUnknown)}
+	a := VoterPresence{SeenBy: s.Watcher, Answer: with(PresenceAnswers), Silent: with(PresenceSilent), Unknown: with(PresenceUnknown)}
 	for _, w := range s.Watchers {
 		if w.Voter && w.CannotStore != "" {
 			a.CannotStore = append(a.CannotStore, w)
@@ -73,7 +73,7 @@ func (s Status) Answering() Answering {
 }
 
 // Storing returns the number of voting watchers that answer and can store journal entries. A failover needs a majority of them.
-func (a Answering) Storing() int {
+func (a VoterPresence) Storing() int {
 	n := len(a.Answer)
 	for _, w := range a.CannotStore {
 		if slices.Contains(a.Answer, w.ID) {
@@ -84,16 +84,16 @@ func (a Answering) Storing() int {
 }
 
 // Voters returns the number of voting watchers.
-func (a Answering) Voters() int { return len(a.Answer) + len(a.Silent) + len(a.Unknown) }
+func (a VoterPresence) Voters() int { return len(a.Answer) + len(a.Silent) + len(a.Unknown) }
 
 // All reports whether every voting watcher is known to answer, and can store entries.
-func (a Answering) All() bool { return len(a.Answer) > 0 && a.Storing() == a.Voters() }
+func (a VoterPresence) All() bool { return len(a.Answer) > 0 && a.Storing() == a.Voters() }
 
 // Majority reports whether enough watchers are known to answer to elect a leader.
-func (a Answering) Majority() bool { return len(a.Answer) > a.Voters()/2 }
+func (a VoterPresence) Majority() bool { return len(a.Answer) > a.Voters()/2 }
 
 // String returns "2 of 3 watchers answer", or "at least 2 of 3 watchers answer" while some are unknown.
-func (a Answering) String() string {
+func (a VoterPresence) String() string {
 	text := fmt.Sprintf("%d of %d watchers answer", len(a.Answer), a.Voters())
 	if a.Voters() == 1 {
 		text = fmt.Sprintf("%d of 1 watcher answers", len(a.Answer))
@@ -108,7 +108,7 @@ func (a Answering) String() string {
 }
 
 // Missing names the watchers that are not known to answer or cannot store entries, as in "w3 does not answer". It may be empty.
-func (a Answering) Missing() string {
+func (a VoterPresence) Missing() string {
 	verb := func(ids []string, one, several string) string {
 		if len(ids) == 1 {
 			return ids[0] + " " + one

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestAnsweringCountsOnlyWatchersThatWereHeardJustNow(t *testing.T) {
+func TestOnlyRecentlyHeardWatchersCountAsReachable(t *testing.T) {
 	for _, c := range []struct {
 		fact          string
 		leads         bool

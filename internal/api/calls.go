@@ -99,8 +99,8 @@ func (c *Client) Snapshot(ctx context.Context, product string) (SnapshotReply, e
 	return call[SnapshotReply](ctx, c, productPath(product, "snapshot"), struct{}{}, true)
 }
 
-// ReportCopies sends a dump service's backup status to the leader, and returns the leader's instructions.
-func (c *Client) ReportCopies(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
+// ReportBackups sends a dump service's backup status to the leader, and returns the leader's instructions.
+func (c *Client) ReportBackups(ctx context.Context, product string, report wire.Report) (wire.Orders, error) {
 	path, query := productPath(product, "copies"), url.Values{}
 	if report.Schedule != nil {
 		query, report.Schedule = report.Schedule.Query(), nil
@@ -121,13 +121,13 @@ func (c *Client) ReportCopies(ctx context.Context, product string, report wire.R
 	return call[wire.Orders](ctx, c, path, report, false)
 }
 
-// ReportRefill sends the leader the progress of an automatic restore of a backup into an empty server.
-func (c *Client) ReportRefill(ctx context.Context, product string, told wire.Refilling) error {
+// ReportRestore sends the leader the progress of an automatic restore of a backup into an empty server.
+func (c *Client) ReportRestore(ctx context.Context, product string, told wire.Refilling) error {
 	return c.send(ctx, productPath(product, "copies/fill"), told, &Ack{}, true)
 }
 
-// NoteCopies records a backup event, such as a test restore, in the history.
-func (c *Client) NoteCopies(ctx context.Context, product string, event wire.Event) error {
+// RecordBackupEvent records a backup event, such as a test restore, in the history.
+func (c *Client) RecordBackupEvent(ctx context.Context, product string, event wire.Event) error {
 	return c.post(ctx, productPath(product, "copies/event"), event)
 }
 

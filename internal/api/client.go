@@ -67,7 +67,7 @@ func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	if len(addresses) == 0 {
 		return nil, errors.New("no watcher's address is given: use --endpoints or FAILOVERD_ENDPOINTS")
 	}
-	watchers, err := endpoints.Follow(addresses, func(entries []string) ([]string, error) { return baseURLs(entries, tlsConfig != nil) })
+	watchers, err := endpoints.Reloading(addresses, func(entries []string) ([]string, error) { return baseURLs(entries, tlsConfig != nil) })
 	if err != nil {
 		return nil, err
 	}
@@ -182,11 +182,11 @@ func (c *Client) roundTrip(ctx context.Context, address string, e exchange) (rep
 	}
 	client, frozenAfter := c.reads, c.FrozenAfter
 	if e.changes {
-		client, frozenAfter = c.changes, changePatience*frozenAfter
+		client, frozenAfter = c.changes, changeTimeoutFactor*frozenAfter
 	}
 	if frozenAfter > 0 {
 		var stop func()
-		ctx, stop = c.whileAlive(ctx, request.URL, frozenAfter)
+		ctx, stop = c.cancelIfFrozen(ctx, request.URL, frozenAfter)
 		defer stop()
 	}
 	sent := false

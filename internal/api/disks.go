@@ -52,19 +52,19 @@ func ParseStorage(header string) Storage {
 	return Storage{Disk: parseSpace(values.Get("disk")), CannotStore: values.Get("cannotStore")}
 }
 
-// Files is a kind of MySQL files: data, binary log or relay log. The values are a wire format and metric labels.
-type Files string
+// FileKind is a kind of MySQL files: data, binary log or relay log. The values are a wire format and metric labels.
+type FileKind string
 
 // The values of Files.
 const (
-	DataFiles Files = "data"
-	BinaryLog Files = "binlog"
-	RelayLog  Files = "relaylog"
+	DataFiles FileKind = "data"
+	BinaryLog FileKind = "binlog"
+	RelayLog  FileKind = "relaylog"
 )
 
 // Disk is the file system that holds one kind of a server's files.
 type Disk struct {
-	Holds Files `json:"holds"`
+	Holds FileKind `json:"holds"`
 	Space
 }
 
@@ -83,7 +83,7 @@ func (d Disks) Query() url.Values {
 
 // ParseDisks is the inverse of Disks.Query. It leaves out what it cannot read: a guard's poll must not fail for that.
 func ParseDisks(query url.Values) (disks Disks) {
-	for _, holds := range []Files{DataFiles, BinaryLog, RelayLog} {
+	for _, holds := range []FileKind{DataFiles, BinaryLog, RelayLog} {
 		if space := parseSpace(query.Get(string(holds))); space != nil {
 			disks = append(disks, Disk{Holds: holds, Space: *space})
 		}

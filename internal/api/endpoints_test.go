@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestARunningClientFollowsItsFileOfWatchers(t *testing.T) {
+func TestClientReloadsItsEndpointsFile(t *testing.T) {
 	watcher := func(id string) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = w.Write([]byte(`{"watcher":"` + id + `"}`))

@@ -36,8 +36,8 @@ type Error struct {
 	Help string `json:"help,omitempty"`
 	// Plan is the plan that this is about, 0 when there is none or it is not known.
 	Plan uint64 `json:"plan,omitempty"`
-	// Copy is set when a rebuild was refused for lack of a donor, and the server can be restored from a backup instead.
-	Copy *CopyInstead `json:"copy,omitempty"`
+	// Backup is set when a rebuild was refused for lack of a donor, and the server can be restored from a backup instead.
+	Backup *CopyInstead `json:"copy,omitempty"`
 	// Revoked is true if the request is Forbidden because the caller's certificate was revoked.
 	Revoked bool `json:"revoked,omitempty"`
 }

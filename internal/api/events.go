@@ -37,7 +37,7 @@ func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) err
 	watchers := c.watchers()
 	for i := range watchers {
 		at := (int(c.first.Load()) + i) % len(watchers)
-		opened, err := c.eventsAt(ctx, watchers[at]+path, heard)
+		opened, err := c.streamEventsFrom(ctx, watchers[at]+path, heard)
 		if opened {
 			return err
 		}
@@ -49,9 +49,9 @@ func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) err
 // EventsKeepAlive is the interval of keep-alive comments on an idle event stream.
 const EventsKeepAlive = 10 * time.Second
 
-// eventsAt reads one watcher's stream. opened is false if the watcher did not answer at all.
-func (c *Client) eventsAt(ctx context.Context, address string, heard func(Event) error) (opened bool, err error) {
-	ctx, alive, stop := untilSilent(ctx, EventsKeepAlive/2)
+// streamEventsFrom reads one watcher's stream. opened is false if the watcher did not answer at all.
+func (c *Client) streamEventsFrom(ctx context.Context, address string, heard func(Event) error) (opened bool, err error) {
+	ctx, alive, stop := withIdleTimeout(ctx, EventsKeepAlive/2)
 	defer stop()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {

@@ -41,8 +41,8 @@ type Explanation struct {
 	Fitness
 	// Stake has a sentence for each server whose data could be replaced when failoverd acts.
 	Stake []string `json:"stake,omitempty"`
-	// Refill is the state of an automatic restore, nil when no server needs one.
-	Refill *Refill `json:"refill,omitempty"`
+	// Restore is the state of an automatic restore, nil when no server needs one.
+	Restore *Refill `json:"refill,omitempty"`
 }
 
 // Fitness says whether a chain's acknowledged writes are on two servers, and which requirements its servers fail.
@@ -85,7 +85,7 @@ func (p Product) RoundTripBlockers() []string {
 	if p.Pause != nil {
 		say("it is paused by %s (%s): no server would be promoted if the new master died", p.Pause.Actor, p.Pause.Reason)
 	}
-	if r := p.Rehearsed().Master(); r.Obstacle == promote.ObstacleServers {
+	if r := p.FailoverReadiness().Master(); r.Obstacle == promote.ObstacleServers {
 		say("no server could be promoted if the master died: %s", r.Why)
 	}
 	if !p.Protected && p.Policy.Durability == topology.SemiSync {

@@ -84,7 +84,7 @@ type Refusing struct {
 
 // FollowersInBrief lists all web servers. To keep the reply small, it omits the up-to-date Epochs of those with over 50 products.
 func (c *Client) FollowersInBrief(ctx context.Context) (Followers, error) {
-	return get[Followers](ctx, c, wire.Path, url.Values{"brief": {"1"}})
+	return get[Followers](ctx, c, wire.ReportPath, url.Values{"brief": {"1"}})
 }
 
 // Followers lists the web servers and their config versions. If product is set, it lists only the followers of that
@@ -94,5 +94,5 @@ func (c *Client) Followers(ctx context.Context, product string) (Followers, erro
 	if product != "" {
 		query.Set("product", product)
 	}
-	return get[Followers](ctx, c, wire.Path, query)
+	return get[Followers](ctx, c, wire.ReportPath, query)
 }

@@ -14,17 +14,17 @@ import (
 // errSilent is the cause with which a request to a frozen watcher is cancelled.
 var errSilent = errors.New("it gives no sign of life")
 
-// changePatience multiplies FrozenAfter for a request that changes something, because giving up leaves its outcome unknown.
-const changePatience = 4
+// changeTimeoutFactor multiplies FrozenAfter for a request that changes something, because giving up leaves its outcome unknown.
+const changeTimeoutFactor = 4
 
-// whileAlive returns a context that ends when the watcher at address has given no sign of life for limit. It asks /livez meanwhile,
+// cancelIfFrozen returns a context that ends when the watcher at address has given no sign of life for limit. It asks /livez meanwhile,
 // so a slow request to a living watcher is not cut off.
-func (c *Client) whileAlive(ctx context.Context, address *url.URL, limit time.Duration) (context.Context, func()) {
-	ctx, heard, stop := untilSilent(ctx, limit)
+func (c *Client) cancelIfFrozen(ctx context.Context, address *url.URL, limit time.Duration) (context.Context, func()) {
+	ctx, heard, stop := withIdleTimeout(ctx, limit)
 	livez := address.Scheme + "://" + address.Host + "/livez"
 	go func() {
 		for retry.Sleep(ctx, limit/3) {
-			if c.answers(ctx, livez) {
+			if c.responds(ctx, livez) {
 				heard(limit)
 			}
 		}
@@ -32,8 +32,8 @@ func (c *Client) whileAlive(ctx context.Context, address *url.URL, limit time.Du
 	return ctx, stop
 }
 
-// answers reports whether a GET request gets any response.
-func (c *Client) answers(ctx context.Context, address string) bool {
+// responds reports whether a GET request gets any response.
+func (c *Client) responds(ctx context.Context, address string) bool {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
 		return false
@@ -47,8 +47,8 @@ func (c *Client) answers(ctx context.Context, address string) bool {
 	return err == nil
 }
 
-// untilSilent returns a context that is cancelled after limit. Each call of heard restarts the timer with a new limit.
-func untilSilent(ctx context.Context, limit time.Duration) (_ context.Context, heard func(next time.Duration), stop func()) {
+// withIdleTimeout returns a context that is cancelled after limit. Each call of heard restarts the timer with a new limit.
+func withIdleTimeout(ctx context.Context, limit time.Duration) (_ context.Context, heard func(next time.Duration), stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(limit, func() { cancel(errSilent) })
 	return ctx, func(next time.Duration) { timer.Reset(next) }, func() { timer.Stop(); cancel(nil) }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnEventStreamLeavesAFrozenWatcher(t *testing.T) {
+func TestEventStreamSkipsFrozenWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, err := NewClient([]string{"frozen:1", "freezes:1"}, nil)
 		require.NoError(t, err)

@@ -11,9 +11,9 @@ import (
 
 // Level returns the product's overall health level. Status, panel, checks, metrics and notifications only map it to their own words.
 func (p Product) Level() summary.Level {
-	answers, ready, v := p.Summarized(), p.Rehearsed().Worst(), p.Verdict
+	answers, ready, v := p.SummaryOrFallback(), p.FailoverReadiness().Worst(), p.Verdict
 	switch {
-	case !p.judged():
+	case !p.hasVerdict():
 		return summary.Unknown
 	case answers.Do.Needed && !answers.Do.Chosen:
 		return summary.NeedsYou
@@ -28,17 +28,17 @@ func (p Product) Level() summary.Level {
 	return summary.Healthy
 }
 
-// judged reports whether a leader has set the verdict. A later release may use a rule that this one does not know.
-func (p Product) judged() bool {
+// hasVerdict reports whether a leader has set the verdict. A later release may use a rule that this one does not know.
+func (p Product) hasVerdict() bool {
 	return p.Verdict.Row().Name != "" || p.Verdict.Action != topology.None && p.Verdict.Action != ""
 }
 
-// Summarized returns p.Summary. If an older watcher sent none, it derives the write state and the task from the other fields.
-func (p Product) Summarized() Summary {
+// SummaryOrFallback returns p.Summary. If an older watcher sent none, it derives the write state and the task from the other fields.
+func (p Product) SummaryOrFallback() Summary {
 	if p.Summary != nil {
 		return *p.Summary
 	}
-	out := Summary{Writes: p.writesByServers(), Lost: topology.Claimf(topology.Unknown, "The watcher is of an earlier release.")}
+	out := Summary{Writes: p.inferWritesWork(), Lost: topology.Claimf(topology.Unknown, "The watcher is of an earlier release.")}
 	if p.Verdict.Action == topology.Alert || p.Verdict.Row().BlocksFailover != "" || p.Would != "" || p.Waiting != "" && !p.Underway ||
 		p.WritesStalled {
 		out.Do = summary.Task{Needed: true, Command: "failoverd explain " + p.Name}
@@ -47,8 +47,8 @@ func (p Product) Summarized() Summary {
 	return out
 }
 
-// writesByServers infers from the master's state whether writes work, for an older watcher that sends no Summary.
-func (p Product) writesByServers() topology.Claim {
+// inferWritesWork infers from the master's state whether writes work, for an older watcher that sends no Summary.
+func (p Product) inferWritesWork() topology.Claim {
 	i := slices.IndexFunc(p.Servers, func(s Server) bool { return s.Seat == topology.Master })
 	if i < 0 {
 		return topology.Claimf(topology.No, "The product has no master.")
@@ -67,14 +67,18 @@ func (p Product) writesByServers() topology.Claim {
 	}
 }
 
-// Rehearsed returns p.Readiness. An older watcher sends none and checks only the servers, so the answer is then no or unknown.
-func (p Product) Rehearsed() promote.Readiness { return readinessOr(p.Readiness, p.NoFailover) }
+// FailoverReadiness returns p.Readiness. An older watcher sends none and checks only the servers, so the answer is then no or unknown.
+func (p Product) FailoverReadiness() promote.Readiness {
+	return readinessOrFallback(p.Readiness, p.NoFailover)
+}
 
-// Rehearsed returns e.Readiness, or an answer of no or unknown if an older watcher sent none.
-func (e Explanation) Rehearsed() promote.Readiness { return readinessOr(e.Readiness, e.NoFailover) }
+// FailoverReadiness returns e.Readiness, or an answer of no or unknown if an older watcher sent none.
+func (e Explanation) FailoverReadiness() promote.Readiness {
+	return readinessOrFallback(e.Readiness, e.NoFailover)
+}
 
-// readinessOr returns sent or, if an older watcher sent none, a readiness derived from its reason noFailover.
-func readinessOr(sent promote.Readiness, noFailover string) promote.Readiness {
+// readinessOrFallback returns sent or, if an older watcher sent none, a readiness derived from its reason noFailover.
+func readinessOrFallback(sent promote.Readiness, noFailover string) promote.Readiness {
 	switch {
 	case len(sent) > 0:
 		return sent

@@ -23,5 +23,5 @@ func (c *Client) makePrintable(reply any) {
 
 // printableSentence returns text as one line without control characters, cut to four times the longest reason.
 func printableSentence(text string) string {
-	return printable.Line(printable.Cut(text, 4*printable.MaxReason))
+	return printable.Line(printable.Truncate(text, 4*printable.MaxReason))
 }

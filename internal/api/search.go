@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// search is the state of one request that tries watcher after watcher until the leader answers.
-type search struct {
+// leaderSearch is the state of one request that tries watcher after watcher until the leader answers.
+type leaderSearch struct {
 	*Client
 	exchange
 	// named are further base URLs, which watchers without a leader have named.
@@ -29,9 +29,9 @@ type search struct {
 // do sends the request and decodes the response. While no watcher answers or leads, it retries for up to RetryFor.
 func (c *Client) do(ctx context.Context, e exchange) error {
 	defer c.makePrintable(e.out)
-	s, giveUp := &search{Client: c, exchange: e}, time.Now().Add(c.RetryFor)
+	s, giveUp := &leaderSearch{Client: c, exchange: e}, time.Now().Add(c.RetryFor)
 	for {
-		err := s.round(ctx)
+		err := s.tryEachWatcher(ctx)
 		if !IsRetryable(err) {
 			return err
 		}
@@ -54,8 +54,8 @@ func IsRetryable(err error) bool {
 	return errors.Is(err, ErrUnreachable) || errors.Is(err, ErrNoQuorum)
 }
 
-// round sends the request to each watcher in turn. It moves on only if one is unreachable or cannot redirect to the leader.
-func (s *search) round(ctx context.Context) error {
+// tryEachWatcher sends the request to each watcher in turn. It moves on only if one is unreachable or cannot redirect to the leader.
+func (s *leaderSearch) tryEachWatcher(ctx context.Context) error {
 	var failures []string
 	var noQuorum error
 	s.down = map[string]error{}
@@ -71,10 +71,10 @@ func (s *search) round(ctx context.Context) error {
 		if i < len(given) && s.down[hostOf(base)] != nil && !errors.Is(ctx.Err(), context.Canceled) {
 			s.first.Store(int32((at + 1) % len(given))) // also for a caller whose time is used up by one frozen watcher
 		}
-		s.learn(r.peers, given)
+		s.addPeers(r.peers, given)
 		switch {
 		case errors.Is(err, ErrUnreachable):
-			failures = append(failures, reasonOf(err))
+			failures = append(failures, unreachableReason(err))
 		case err != nil:
 			return err
 		case errors.Is(r.refusal, ErrNoQuorum):
@@ -96,18 +96,18 @@ func (s *search) round(ctx context.Context) error {
 	return cmp.Or(noQuorum, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(failures, "; ")))
 }
 
-// learn adds the peers that a leaderless watcher has named to the watchers to try.
-func (s *search) learn(peers, given []string) {
+// addPeers adds the peers that a leaderless watcher has named to the watchers to try.
+func (s *leaderSearch) addPeers(peers, given []string) {
 	for _, peer := range peers {
 		isNew := !slices.Contains(given, peer) && !slices.Contains(s.named, peer)
-		if s.SeeksLeader && isNew && len(s.named) < maxNamed && strings.HasPrefix(peer, "https://") == (s.tls() != nil) {
+		if s.SeeksLeader && isNew && len(s.named) < maxNamed && strings.HasPrefix(peer, "https://") == (s.tlsConfig() != nil) {
 			s.named = append(s.named, peer)
 		}
 	}
 }
 
 // followRedirects sends the request to one watcher and follows redirects to the leader. The error says why no reply came.
-func (s *search) followRedirects(ctx context.Context, address string) (r reply, err error) {
+func (s *leaderSearch) followRedirects(ctx context.Context, address string) (r reply, err error) {
 	asked := hostOf(address)
 	for range maxHops {
 		host := hostOf(address)
@@ -117,7 +117,7 @@ func (s *search) followRedirects(ctx context.Context, address string) (r reply, 
 		if errors.Is(err, ErrUnreachable) {
 			s.down[host] = err
 			if host != asked {
-				err = fmt.Errorf("%w: %s refers to the leader at %s", ErrUnreachable, asked, reasonOf(err))
+				err = fmt.Errorf("%w: %s refers to the leader at %s", ErrUnreachable, asked, unreachableReason(err))
 			}
 		}
 		if err != nil || r.next == "" {
@@ -139,8 +139,10 @@ func (e exchange) decode(r reply) error {
 	return nil
 }
 
-// reasonOf returns the text of an ErrUnreachable without the prefix "no watcher answers: ".
-func reasonOf(err error) string { return strings.TrimPrefix(err.Error(), ErrUnreachable.Error()+": ") }
+// unreachableReason returns the text of an ErrUnreachable without the prefix "no watcher answers: ".
+func unreachableReason(err error) string {
+	return strings.TrimPrefix(err.Error(), ErrUnreachable.Error()+": ")
+}
 
 // hostOf returns the host:port of a URL.
 func hostOf(address string) string {

@@ -78,17 +78,17 @@ func (p Product) LagText(s Server) string {
 	case !masterUp || !s.Up || s.Behind == nil && s.LagMs == nil:
 		return "unknown"
 	case s.Behind == nil && *s.LagMs < 1000:
-		return Seconds(0)
+		return FormatLag(0)
 	case s.Behind == nil:
-		return "at most " + Seconds(*s.LagMs+999)
+		return "at most " + FormatLag(*s.LagMs+999)
 	case s.Behind.AtLeast:
-		return "at least " + Seconds(s.Behind.Ms)
+		return "at least " + FormatLag(s.Behind.Ms)
 	}
-	return Seconds(s.Behind.Ms)
+	return FormatLag(s.Behind.Ms)
 }
 
-// Seconds formats milliseconds as whole seconds, or a long time as minutes or hours.
-func Seconds(ms int64) string {
+// FormatLag formats milliseconds as whole seconds, or a long time as minutes or hours.
+func FormatLag(ms int64) string {
 	switch d := time.Duration(ms) * time.Millisecond; {
 	case d < 10*time.Minute:
 		return fmt.Sprintf("%d s", d/time.Second)

@@ -102,10 +102,10 @@ type Product struct {
 	Scheduled *journal.Scheduled `json:"scheduled,omitempty"`
 	// Rolling is a rolling restart that runs or has stopped.
 	Rolling *Rolling `json:"rollingRestart,omitempty"`
-	// Copies is the state of the backups, nil unless a dump service reports to the leader.
-	Copies *Copies `json:"copies,omitempty"`
-	// Refill is the state of an automatic restore, nil when no server needs one.
-	Refill *Refill `json:"refill,omitempty"`
+	// Backups is the state of the backups, nil unless a dump service reports to the leader.
+	Backups *Copies `json:"copies,omitempty"`
+	// Restore is the state of an automatic restore, nil when no server needs one.
+	Restore *Refill `json:"refill,omitempty"`
 }
 
 // Server is one server as the watchers see it.

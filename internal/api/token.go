@@ -36,24 +36,24 @@ func Pin(ca []byte) string {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
 }
 
-// brackets escapes the brackets of IPv6 addresses in a token, which a shell would expand.
-var brackets = strings.NewReplacer("[", "%5B", "]", "%5D", "%", "%25")
+// bracketEscaper escapes the brackets of IPv6 addresses in a token, which a shell would expand.
+var bracketEscaper = strings.NewReplacer("[", "%5B", "]", "%5D", "%", "%25")
 
 // Text returns the token as it is printed, with its secret.
 func (t Token) Text() string {
-	endpoints := brackets.Replace(strings.Join(t.Endpoints, ","))
+	endpoints := bracketEscaper.Replace(strings.Join(t.Endpoints, ","))
 	return strings.Join([]string{tokenFormat, journal.JoinRoles(t.Roles, "+"), t.Product, endpoints, t.Pin, t.Secret}, "/")
 }
 
 // ID names the token without its secret.
 func (t Token) ID() string { return journal.Token{Hash: HashSecret(t.Secret)}.ID() }
 
-// tokenText matches a whole token.
-var tokenText = regexp.MustCompile(`^` + tokenFormat + `/([a-z+]+)/([\w.-]*)/([^/\s]+)/([A-Z2-7]{52})/([A-Z2-7]{26})$`)
+// tokenPattern matches a whole token.
+var tokenPattern = regexp.MustCompile(`^` + tokenFormat + `/([a-z+]+)/([\w.-]*)/([^/\s]+)/([A-Z2-7]{52})/([A-Z2-7]{26})$`)
 
 // ParseToken reads the text of a token. Its errors never repeat the secret.
 func ParseToken(text string) (Token, error) {
-	parts := tokenText.FindStringSubmatch(strings.TrimSpace(text))
+	parts := tokenPattern.FindStringSubmatch(strings.TrimSpace(text))
 	if parts == nil {
 		return Token{}, errors.New("this is not a whole token: a token is one word that begins with " + tokenFormat +
 			"/, as \"failoverd token create\" prints it")

@@ -53,7 +53,7 @@ func (c *Client) LocalStatuses(ctx context.Context, watchers []Watcher) []LocalS
 				out[i].Error = "the address of its API is not known"
 				return
 			}
-			one, err := NewClient([]string{w.API}, c.tls())
+			one, err := NewClient([]string{w.API}, c.tlsConfig())
 			if err == nil {
 				one.RetryFor = 0
 				var status Status
@@ -69,4 +69,4 @@ func (c *Client) LocalStatuses(ctx context.Context, watchers []Watcher) []LocalS
 	return out
 }
 
-func (c *Client) tls() *tls.Config { return c.reads.Transport.(*http.Transport).TLSClientConfig }
+func (c *Client) tlsConfig() *tls.Config { return c.reads.Transport.(*http.Transport).TLSClientConfig }

@@ -59,8 +59,8 @@ func MySQLTLS(path, verify string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
 }
 
-// Findings converts the results of package doctor's checks to the API's type, and labels each with product.
-func Findings(product string, found []doctor.Finding) []api.Finding {
+// ToAPIFindings converts the results of package doctor's checks to the API's type, and labels each with product.
+func ToAPIFindings(product string, found []doctor.Finding) []api.Finding {
 	out := make([]api.Finding, 0, len(found))
 	levels := map[doctor.Level]string{doctor.OK: api.LevelOK, doctor.Warn: api.LevelWarn, doctor.Fail: api.LevelError}
 	for _, f := range found {

@@ -7,13 +7,13 @@ import (
 )
 
 const (
-	// leastSample is how many bytes must be written to tell a store's bandwidth.
-	leastSample = 1 << 20
-	// A store has low bandwidth once writes have waited narrowWait, while it takes less than narrowRate bytes a second and
-	// another store takes narrowFactor times as many.
-	narrowWait   = 10 * time.Second
-	narrowRate   = 10 << 20
-	narrowFactor = 4
+	// minSampleBytes is how many bytes must be written to tell a store's bandwidth.
+	minSampleBytes = 1 << 20
+	// A store has low bandwidth once writes have waited lowBandwidthWait, while it takes less than lowBandwidthRate bytes a second and
+	// another store takes lowBandwidthFactor times as many.
+	lowBandwidthWait   = 10 * time.Second
+	lowBandwidthRate   = 10 << 20
+	lowBandwidthFactor = 4
 )
 
 // bandwidths maps the name of a store to the write speed that its last snapshot or copy measured.
@@ -25,20 +25,20 @@ type bandwidth struct {
 	low  bool
 }
 
-// isNarrow reports whether a store is so much slower than another that a snapshot should go there first, and be copied.
-func (b bandwidths) isNarrow(store string) bool {
+// isMuchSlower reports whether a store is so much slower than another that a snapshot should go there first, and be copied.
+func (b bandwidths) isMuchSlower(store string) bool {
 	for _, other := range b {
-		if b[store].low && other.rate >= narrowFactor*b[store].rate {
+		if b[store].low && other.rate >= lowBandwidthFactor*b[store].rate {
 			return true
 		}
 	}
 	return false
 }
 
-// noteBandwidth records the write speed that was observed at a store.
-func (c *Runner) noteBandwidth(name string, store *object.Observed) {
+// recordBandwidth records the write speed that was observed at a store.
+func (c *Runner) recordBandwidth(name string, store *object.Observed) {
 	bytes, busy := store.Written()
-	if bytes < leastSample || store.WriteFailed() {
+	if bytes < minSampleBytes || store.WriteFailed() {
 		return
 	}
 	c.mu.Lock()
@@ -47,5 +47,5 @@ func (c *Runner) noteBandwidth(name string, store *object.Observed) {
 		c.bandwidths = bandwidths{}
 	}
 	rate := float64(bytes) / max(busy, time.Millisecond).Seconds()
-	c.bandwidths[name] = bandwidth{rate: rate, low: rate < narrowRate && (busy >= narrowWait || c.bandwidths[name].low)}
+	c.bandwidths[name] = bandwidth{rate: rate, low: rate < lowBandwidthRate && (busy >= lowBandwidthWait || c.bandwidths[name].low)}
 }

@@ -18,15 +18,15 @@ type BaseTiming struct {
 	Logical bool
 }
 
-// basePause is the shortest backoff after a failed physical base. An attempt may have copied the whole server.
-const basePause = 10 * time.Minute
+// minBaseBackoff is the shortest backoff after a failed physical base. An attempt may have copied the whole server.
+const minBaseBackoff = 10 * time.Minute
 
 // BaseDue reports whether a physical base should start now. If t.Every is 0, only an operator's request starts one.
 func BaseDue(t BaseTiming) bool {
-	if t.Ordered {
+	if t.Requested {
 		return t.Wait == ""
 	}
-	pause := retry.Backoff{First: min(basePause, t.Every), Max: t.Every}.After(t.Failures)
+	pause := retry.Backoff{First: min(minBaseBackoff, t.Every), Max: t.Every}.After(t.Failures)
 	if t.Every <= 0 || !t.Logical || t.Failures > 0 && t.Now.Before(t.Failed.Add(pause)) {
 		return false
 	}
@@ -35,16 +35,16 @@ func BaseDue(t BaseTiming) bool {
 	return begin
 }
 
-// OrderBase asks a running service to take a physical base (a copy of the data directory) now.
-func (s *Service) OrderBase() { s.set(func() { s.baseOrdered = true }) }
+// RequestBase asks a running service to take a physical base (a copy of the data directory) now.
+func (s *Service) RequestBase() { s.withLock(func() { s.baseRequested = true }) }
 
-// takeBases takes a physical base whenever one is due. Snapshots and shipping go on meanwhile.
-func (s *Service) takeBases(ctx context.Context) {
+// baseLoop takes a physical base whenever one is due. Snapshots and shipping go on meanwhile.
+func (s *Service) baseLoop(ctx context.Context) {
 	t := BaseTiming{Timing: Timing{Product: s.config.Product, Every: s.config.BaseEvery}}
 	var taken snapshot.Manifest // a survey that began before it was stored does not know it
-	for ; ctx.Err() == nil; retry.Sleep(ctx, beat) {
-		s.set(func() {
-			t.Now, t.Wait, t.Ordered, t.Logical = time.Now(), s.waitLocked(), s.baseOrdered, s.survey.Newest != nil
+	for ; ctx.Err() == nil; retry.Sleep(ctx, tickInterval) {
+		s.withLock(func() {
+			t.Now, t.Wait, t.Requested, t.Logical = time.Now(), s.whyWaitLocked(), s.baseRequested, s.survey.Newest != nil
 			t.Acks, t.Newest = s.orders.Acks && t.Now.Sub(s.heard) < waitRequestTimeout, s.survey.PhysicalBegan
 			if t.Newest.Before(taken.Started) && s.survey.At.Before(taken.Finished.Add(2*tendEvery)) {
 				t.Newest = taken.Started
@@ -55,7 +55,7 @@ func (s *Service) takeBases(ctx context.Context) {
 		}
 		s.config.Logger.Info("physical base begun", "product", s.config.Product)
 		m, err := s.takeBase(ctx, nil)
-		_, gaveWay := errors.AsType[yielded](err)
+		_, gaveWay := errors.AsType[cancelledError](err)
 		switch {
 		case ctx.Err() != nil:
 		case gaveWay:
@@ -63,30 +63,30 @@ func (s *Service) takeBases(ctx context.Context) {
 			continue
 		case err != nil:
 			s.config.Logger.Error("physical base failed", "error", err)
-			if t.Failures, t.Failed = t.Failures+1, time.Now(); t.Failures == 1 || t.Ordered {
-				s.note(wire.Event{What: "snapshot", Outcome: "failed: no physical base: " + err.Error(), Why: "logical snapshots go on"})
+			if t.Failures, t.Failed = t.Failures+1, time.Now(); t.Failures == 1 || t.Requested {
+				s.queueEvent(wire.Event{What: "snapshot", Outcome: "failed: no physical base: " + err.Error(), Why: "logical snapshots go on"})
 			}
 		default:
 			s.config.Logger.Info("physical base taken", "id", m.ID, "bytes", m.Totals.Bytes, "stored", m.Totals.StoredBytes,
 				"took", m.Finished.Sub(m.Started).Round(time.Millisecond))
 			if t.Failures > 0 {
-				s.note(wire.Event{What: "snapshot", Outcome: "done", Why: "the physical base " + m.ID + " is complete"})
+				s.queueEvent(wire.Event{What: "snapshot", Outcome: "done", Why: "the physical base " + m.ID + " is complete"})
 			}
 			taken, t.Failures = m, 0
-			s.wake()
+			s.wakeMaintenance()
 		}
-		s.set(func() { s.baseOrdered = s.baseOrdered && !t.Ordered })
+		s.withLock(func() { s.baseRequested = s.baseRequested && !t.Requested })
 	}
 }
 
 // takeBase takes one physical base. A failover cancels it as it does a snapshot, and the error is then a cancelledError.
 func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
-	task := s.task()
+	task := s.takeOptions()
 	task.Physical = true
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s.set(func() { s.base = runningBase{epoch: task.Epoch, cancel: cancel} })
-	defer s.set(func() { s.base = runningBase{} })
+	s.withLock(func() { s.base = runningBase{epoch: task.Epoch, cancel: cancel} })
+	defer s.withLock(func() { s.base = runningBase{} })
 	m, err := s.config.Work.Take(ctx, task, tell)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -104,25 +104,25 @@ type runningBase struct {
 func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {
-		s.exchange(ctx, once)
+		s.sendReport(ctx, onceInstance)
 		listening, stop := context.WithCancel(ctx)
 		done := make(chan struct{})
 		go func() { // a failover may begin in the hours that this takes
 			defer close(done)
-			for retry.Sleep(listening, beat) {
-				s.exchange(listening, once)
+			for retry.Sleep(listening, tickInterval) {
+				s.sendReport(listening, onceInstance)
 			}
 		}()
-		defer func() { stop(); <-done; s.leave(ctx, once) }()
+		defer func() { stop(); <-done; s.reportShutdown(ctx, onceInstance) }()
 	}
-	if why := s.wait(); why != "" {
+	if why := s.whyWait(); why != "" {
 		return snapshot.Manifest{}, fmt.Errorf("%w: %s", ErrNotNow, why)
 	}
 	m, err := s.takeBase(ctx, tell)
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
-	return m, s.tendAll(ctx)
+	return m, s.maintainStores(ctx)
 }
 
 // lockFor takes the lock that a backup needs. A physical base leaves the server's lock to the snapshots that run beside it; its

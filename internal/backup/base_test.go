@@ -41,7 +41,7 @@ func runningWithBases(t *testing.T) (snapshots, bases *fakeWork, leader *fakeLea
 	return snapshots, bases, leader
 }
 
-func TestSnapshotsGoOnWhileABaseIsTaken(t *testing.T) {
+func TestSnapshotsContinueDuringPhysicalBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		snapshots, bases, _ := runningWithBases(t)
 		time.Sleep(50 * time.Minute)
@@ -52,7 +52,7 @@ func TestSnapshotsGoOnWhileABaseIsTaken(t *testing.T) {
 	})
 }
 
-func TestABaseYieldsToAFailover(t *testing.T) {
+func TestFailoverCancelsPhysicalBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, bases, leader := runningWithBases(t)
 		time.Sleep(10 * time.Minute)
@@ -67,7 +67,7 @@ func TestABaseYieldsToAFailover(t *testing.T) {
 	})
 }
 
-func TestAFailedBaseIsInTheHistoryOnceAndIsRetriedSlowly(t *testing.T) {
+func TestFailedPhysicalBackupIsReportedOnceAndBacksOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, bases, leader := runningWithBases(t)
 		bases.set(func() { bases.lasts, bases.fails = time.Second, errors.New("no room") })
@@ -77,10 +77,10 @@ func TestAFailedBaseIsInTheHistoryOnceAndIsRetriedSlowly(t *testing.T) {
 	})
 }
 
-func TestABaseWithoutAScheduleIsTakenOnRequest(t *testing.T) {
+func TestUnscheduledPhysicalBackupRunsOnRequest(t *testing.T) {
 	timing := BaseTiming{Timing: Timing{Now: time.Now()}, Logical: true}
 	assert.False(t, BaseDue(timing))
-	timing.Ordered = true
+	timing.Requested = true
 	assert.True(t, BaseDue(timing))
 	timing.Wait = "a failover"
 	assert.False(t, BaseDue(timing))

@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// calendarLength is how far back a report lists the days with snapshots and drills.
-const calendarLength = 6 * 7 * 24 * time.Hour
+// calendarPeriod is how far back a report lists the days with snapshots and drills.
+const calendarPeriod = 6 * 7 * 24 * time.Hour
 
 // calendar counts the snapshots and drills of each day, by UTC date.
 type calendar map[string]*wire.Day
 
-// of returns the entry for the UTC date of at, and creates it if needed.
-func (c calendar) of(at time.Time) *wire.Day {
+// day returns the entry for the UTC date of at, and creates it if needed.
+func (c calendar) day(at time.Time) *wire.Day {
 	date := at.UTC().Format(time.DateOnly)
 	if c[date] == nil {
 		c[date] = &wire.Day{Date: date}
@@ -24,13 +24,13 @@ func (c calendar) of(at time.Time) *wire.Day {
 	return c[date]
 }
 
-// drills counts the passed and failed drills of one store. Each report is in only one store.
-func (c calendar) drills(reports []snapshot.DrillReport) {
+// addDrills counts the passed and failed drills of one store. Each report is in only one store.
+func (c calendar) addDrills(reports []snapshot.DrillReport) {
 	for _, r := range reports {
 		if r.Passed {
-			c.of(r.Finished).Passed++
+			c.day(r.Finished).Passed++
 		} else {
-			c.of(r.Finished).Failed++
+			c.day(r.Finished).Failed++
 		}
 	}
 }

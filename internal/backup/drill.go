@@ -14,38 +14,38 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// testBackups runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
-func (s *Service) testBackups(ctx context.Context) {
+// drillAndScrubLoop runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
+func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	scrubbed := time.Now()
-	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*beat) {
+	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*tickInterval) {
 		now := time.Now()
-		if s.config.ScrubEvery > 0 && scrubbed.Before(Slot(s.config.Product+"/scrub", s.config.ScrubEvery, now)) && s.wait() == "" {
+		if s.config.ScrubEvery > 0 && scrubbed.Before(LastDueTime(s.config.Product+"/scrub", s.config.ScrubEvery, now)) && s.whyWait() == "" {
 			scrubbed = now
 			s.scrub(ctx)
 		}
-		if s.drillDue(now) {
+		if s.isDrillDue(now) {
 			s.drill(ctx)
 		}
 	}
 }
 
-func (s *Service) drillDue(now time.Time) bool {
-	if s.config.DrillEvery <= 0 || s.wait() != "" {
+func (s *Service) isDrillDue(now time.Time) bool {
+	if s.config.DrillEvery <= 0 || s.whyWait() != "" {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	starting := s.config.Ship && !slices.ContainsFunc(s.config.Stores, func(store string) bool { return s.ships[store].known })
-	if s.survey.Newest == nil || starting || s.shortfallLocked() != "" { // a snapshot that closes a gap goes first
+	if s.survey.Newest == nil || starting || s.whyUrgentLocked() != "" { // a snapshot that closes a gap goes first
 		return false
 	}
-	return s.survey.Drill == nil || s.survey.Drill.At.Before(Slot(s.config.Product+"/drill", s.config.DrillEvery, now))
+	return s.survey.Drill == nil || s.survey.Drill.At.Before(LastDueTime(s.config.Product+"/drill", s.config.DrillEvery, now))
 }
 
 // drill runs a test restore. A drill that could not run counts as failed.
 func (s *Service) drill(ctx context.Context) {
-	s.set(func() { s.drilling = true })
-	defer s.set(func() { s.drilling = false })
+	s.withLock(func() { s.drilling = true })
+	defer s.withLock(func() { s.drilling = false })
 	began := time.Now()
 	s.config.Logger.Info("drill begun")
 	note, err := s.config.Work.Drill(ctx)
@@ -55,8 +55,8 @@ func (s *Service) drill(ctx context.Context) {
 	if err != nil {
 		note = wire.DrillNote{At: began, Why: err.Error(), TookMs: time.Since(began).Milliseconds()}
 	}
-	s.set(func() { s.survey.Drill = &note })
-	s.note(EventOfDrill(note))
+	s.withLock(func() { s.survey.Drill = &note })
+	s.queueEvent(DrillEvent(note))
 	if !note.Passed {
 		s.config.Logger.Error("drill failed", "snapshot", note.Snapshot, "why", note.Why)
 		return
@@ -69,21 +69,21 @@ func (s *Service) drill(ctx context.Context) {
 func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch, Workers: c.Workers}.Run(ctx, "")
 	if report.LogFailed && ctx.Err() == nil {
-		for _, p := range c.Repository.Places {
-			c.noteLogDamage(p.Name, errors.New("the last drill could not replay the binary log"))
+		for _, p := range c.Repository.Stores {
+			c.recordLogDamage(p.Name, errors.New("the last drill could not replay the binary log"))
 		}
 	}
-	return NoteOfDrill(report), err
+	return SummarizeDrill(report), err
 }
 
-// NoteOfDrill returns the summary of a drill report that is sent to the watchers.
-func NoteOfDrill(r snapshot.DrillReport) wire.DrillNote {
+// SummarizeDrill returns the summary of a drill report that is sent to the watchers.
+func SummarizeDrill(r snapshot.DrillReport) wire.DrillNote {
 	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
 		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
 }
 
-// EventOfDrill returns the history entry for a drill.
-func EventOfDrill(n wire.DrillNote) wire.Event {
+// DrillEvent returns the history entry for a drill.
+func DrillEvent(n wire.DrillNote) wire.Event {
 	e := wire.Event{What: "drill", Outcome: "done", Ms: n.TookMs}
 	if n.Snapshot != "" {
 		e.Why = fmt.Sprintf("%s was restored in %s", n.Snapshot, (time.Duration(n.RestoreMs) * time.Millisecond).Round(100*time.Millisecond))

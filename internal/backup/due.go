@@ -20,8 +20,8 @@ type Timing struct {
 	Failed   time.Time
 	// Needed is when it turned out that a restore falls short until there is a new snapshot; zero if it does not.
 	Needed time.Time
-	// Ordered says that a person asked for one.
-	Ordered bool
+	// Requested says that a person asked for one.
+	Requested bool
 	// Wait and Acks are the leader's, see Orders.
 	Wait string
 	Acks bool
@@ -30,61 +30,61 @@ type Timing struct {
 // Due reports whether a snapshot should start now. If one is due but must wait, why gives the reason.
 func Due(t Timing) (begin bool, why string) {
 	switch {
-	case !t.Ordered && !t.missing() && !t.urgent():
+	case !t.Requested && !t.lacksSnapshot() && !t.isUrgent():
 		return false, ""
 	case t.Wait != "":
 		return false, t.Wait
-	case !t.Ordered && t.Now.Before(t.Failed.Add(pauseAfter(t.Failures, t.Every))):
-		return false, "the last attempt failed, retrying in " + t.Failed.Add(pauseAfter(t.Failures, t.Every)).Sub(t.Now).
+	case !t.Requested && t.Now.Before(t.Failed.Add(backoffAfter(t.Failures, t.Every))):
+		return false, "the last attempt failed, retrying in " + t.Failed.Add(backoffAfter(t.Failures, t.Every)).Sub(t.Now).
 			Round(time.Second).String()
-	case !t.Ordered && !t.urgent() && t.Acks && !t.Newest.IsZero() && t.Now.Sub(t.Newest) < 2*t.Every:
+	case !t.Requested && !t.isUrgent() && t.Acks && !t.Newest.IsZero() && t.Now.Sub(t.Newest) < 2*t.Every:
 		// An acker is spared, but not without limit: it may remain one for days.
 		return false, "the server acknowledges commits"
 	}
 	return true, ""
 }
 
-// RefillTiming holds the facts that decide whether an automatic restore starts now.
-type RefillTiming struct {
+// RestoreTiming holds the facts that decide whether an automatic restore starts now.
+type RestoreTiming struct {
 	Now time.Time
-	// Order is the leader's request, or nil. Heard is when the leader last answered.
-	Order *wire.Refill
-	Heard time.Time
-	// Told is the outcome of the previous request.
-	Told wire.Refilling
+	// Request is the leader's request, or nil. Heard is when the leader last answered.
+	Request *wire.Refill
+	Heard   time.Time
+	// Previous is the outcome of the previous request.
+	Previous wire.Refilling
 	// Failures is how many attempts in a row failed for that server, Failed when the latest did.
 	Failures int
 	Failed   time.Time
 }
 
-// refillPause is the longest backoff after failed automatic restores.
-const refillPause = 5 * time.Minute
+// maxRestoreBackoff is the longest backoff after failed automatic restores.
+const maxRestoreBackoff = 5 * time.Minute
 
-// RefillDue reports whether an automatic restore is to start now.
-func RefillDue(t RefillTiming) bool {
+// RestoreDue reports whether an automatic restore is to start now.
+func RestoreDue(t RestoreTiming) bool {
 	switch {
-	case t.Order == nil || t.Now.Sub(t.Heard) >= refillLeaderTimeout:
+	case t.Request == nil || t.Now.Sub(t.Heard) >= restoreLeaderTimeout:
 		return false
-	case t.Order.UUID != t.Told.UUID:
+	case t.Request.UUID != t.Previous.UUID:
 		return true // another server, or a new data directory
-	case t.Told.Restored != "":
+	case t.Previous.Restored != "":
 		return false
 	}
-	return !t.Now.Before(t.Failed.Add(pauseAfter(t.Failures, refillPause)))
+	return !t.Now.Before(t.Failed.Add(backoffAfter(t.Failures, maxRestoreBackoff)))
 }
 
-// urgent reports whether a snapshot is needed at once, and none has started since that was noticed.
-func (t Timing) urgent() bool { return t.Newest.Before(t.Needed) }
+// isUrgent reports whether a snapshot is needed at once, and none has started since that was noticed.
+func (t Timing) isUrgent() bool { return t.Newest.Before(t.Needed) }
 
-// missing reports whether the current interval has no snapshot yet. A snapshot from the future does not count: a clock was wrong
+// lacksSnapshot reports whether the current interval has no snapshot yet. A snapshot from the future does not count: a clock was wrong
 // when it was taken.
-func (t Timing) missing() bool {
-	return t.Newest.Before(Slot(t.Product, t.Every, t.Now)) || t.Newest.Sub(t.Now) > t.Every
+func (t Timing) lacksSnapshot() bool {
+	return t.Newest.Before(LastDueTime(t.Product, t.Every, t.Now)) || t.Newest.Sub(t.Now) > t.Every
 }
 
-// Slot returns the latest scheduled time at or before now. These times are multiples of every on the UTC clock, plus a jitter
+// LastDueTime returns the latest scheduled time at or before now. These times are multiples of every on the UTC clock, plus a jitter
 // from the product's name, so that not all products start in the same second.
-func Slot(product string, every time.Duration, now time.Time) time.Time {
+func LastDueTime(product string, every time.Duration, now time.Time) time.Time {
 	late := jitter(product, every)
 	return now.Add(-late).UTC().Truncate(every).Add(late)
 }
@@ -101,7 +101,7 @@ func jitter(product string, every time.Duration) time.Duration {
 	return late
 }
 
-// pauseAfter returns the wait after failed attempts. It starts at 5 s and doubles, but never exceeds the interval every.
-func pauseAfter(failures int, every time.Duration) time.Duration {
+// backoffAfter returns the wait after failed attempts. It starts at 5 s and doubles, but never exceeds the interval every.
+func backoffAfter(failures int, every time.Duration) time.Duration {
 	return retry.Backoff{First: 5 * time.Second, Max: min(every, 1280*time.Second)}.After(failures)
 }

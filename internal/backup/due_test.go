@@ -7,17 +7,18 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestSlotsAreOnTheWallClock(t *testing.T) {
+func TestSnapshotScheduleAlignsToWallClock(t *testing.T) {
 	const every = 15 * time.Minute
 	now := time.Date(2026, 11, 28, 19, 7, 0, 0, time.UTC)
 	late := jitter("shop", every)
-	assert.Equal(t, time.Date(2026, 11, 28, 19, 0, 0, 0, time.UTC).Add(late), Slot("shop", every, now))
-	assert.Equal(t, Slot("shop", every, now).Add(every), Slot("shop", every, now.Add(every)))
-	assert.Equal(t, Slot("shop", every, now), Slot("shop", every, Slot("shop", every, now)), "a slot is its own")
-	assert.Equal(t, Slot("shop", every, now), Slot("shop", every, now.In(time.FixedZone("x", 1800))).UTC(), "whatever the machine's zone")
+	assert.Equal(t, time.Date(2026, 11, 28, 19, 0, 0, 0, time.UTC).Add(late), LastDueTime("shop", every, now))
+	assert.Equal(t, LastDueTime("shop", every, now).Add(every), LastDueTime("shop", every, now.Add(every)))
+	assert.Equal(t, LastDueTime("shop", every, now), LastDueTime("shop", every, LastDueTime("shop", every, now)), "a slot is its own")
+	assert.Equal(t, LastDueTime("shop", every, now), LastDueTime("shop", every, now.In(time.FixedZone("x", 1800))).UTC(),
+		"whatever the machine's zone")
 }
 
-func TestProductsDoNotBeginTogether(t *testing.T) {
+func TestJitterSpreadsSnapshotStartsOfProducts(t *testing.T) {
 	seen := map[time.Duration]bool{}
 	for _, name := range []string{"shop", "blog", "search", "orders", "mail", "cart"} {
 		late := jitter(name, 15*time.Minute)
@@ -28,9 +29,9 @@ func TestProductsDoNotBeginTogether(t *testing.T) {
 	assert.Greater(t, len(seen), 4)
 }
 
-func TestDue(t *testing.T) {
+func TestDueDecidesWhenSnapshotStarts(t *testing.T) {
 	const every = 15 * time.Minute
-	slot := Slot("shop", every, time.Date(2026, 11, 28, 19, 20, 0, 0, time.UTC))
+	slot := LastDueTime("shop", every, time.Date(2026, 11, 28, 19, 20, 0, 0, time.UTC))
 	for _, c := range []struct {
 		fact   string
 		timing Timing
@@ -42,8 +43,9 @@ func TestDue(t *testing.T) {
 		{"one that was asked for counts for its interval", Timing{Now: slot.Add(14 * time.Minute), Newest: slot.Add(time.Minute)}, false, ""},
 		{"the next interval begins", Timing{Now: slot, Newest: slot.Add(-every)}, true, ""},
 		{"the machine slept over it", Timing{Now: slot.Add(10 * time.Minute), Newest: slot.Add(-2 * every)}, true, ""},
-		{"a person asks", Timing{Now: slot.Add(time.Minute), Newest: slot, Ordered: true}, true, ""},
-		{"a person asks in the midst of a failover", Timing{Now: slot.Add(time.Minute), Newest: slot, Ordered: true, Wait: "a failover is open"},
+		{"a person asks", Timing{Now: slot.Add(time.Minute), Newest: slot, Requested: true}, true, ""},
+		{"a person asks in the midst of a failover",
+			Timing{Now: slot.Add(time.Minute), Newest: slot, Requested: true, Wait: "a failover is open"},
 			false, "a failover is open"},
 		{"a failover is open", Timing{Now: slot, Newest: slot.Add(-every), Wait: "a failover is open"}, false, "a failover is open"},
 		{"a failover is open and none is due", Timing{Now: slot.Add(1), Newest: slot, Wait: "a failover is open"}, false, ""},
@@ -55,7 +57,7 @@ func TestDue(t *testing.T) {
 		{"a try failed a while ago", Timing{Now: slot.Add(5 * time.Second), Newest: slot.Add(-every), Failures: 1, Failed: slot}, true, ""},
 		{"tries failed for a day", Timing{Now: slot.Add(every), Newest: slot.Add(-96 * every), Failures: 200, Failed: slot}, true, ""},
 		{"a person asks after a failure", Timing{Now: slot.Add(time.Second), Newest: slot.Add(-every), Failures: 9, Failed: slot,
-			Ordered: true}, true, ""},
+			Requested: true}, true, ""},
 		{"the newest is a little in the future", Timing{Now: slot, Newest: slot.Add(time.Second)}, false, ""},
 		{"the newest is far in the future", Timing{Now: slot, Newest: slot.Add(2 * every)}, true, ""},
 	} {

@@ -24,10 +24,10 @@ type Holdings struct {
 
 // ReadHoldings lists the binary log in each store, and combines it with the results of Repository.List (held and unread).
 func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
-	return readHoldings(ctx, r, held, unread, binlog.ExtentIn)
+	return readHoldings(ctx, r, held, unread, binlog.ReadExtent)
 }
 
-// extentReader lists the binary log in one store, as binlog.ExtentIn does.
+// extentReader lists the binary log in one store, as binlog.ReadExtent does.
 type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
 
 // readHoldings is ReadHoldings with the function that lists a store's binary log as an argument.
@@ -44,7 +44,7 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 	if h.line = line; len(unread) > 0 {
 		h.unknown = "not all snapshots can be read"
 	}
-	for _, p := range r.Places {
+	for _, p := range r.Stores {
 		if log, err := read(ctx, r, p, line); err != nil {
 			h.unknown = cmp.Or(h.unknown, "the binary log in store "+p.Name+" cannot be read")
 		} else {
@@ -77,8 +77,8 @@ func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 	return until
 }
 
-// mostWindows is the most restorable time ranges that a report lists.
-const mostWindows = 4
+// maxWindows is the most restorable time ranges that a report lists.
+const maxWindows = 4
 
 // Restorable returns the restorable time ranges and the state of encryption, as status, the panel and "backup ls" show them.
 func (h Holdings) Restorable() wire.Restorable {
@@ -103,7 +103,7 @@ func (h Holdings) Restorable() wire.Restorable {
 			r.Snapshots++
 		}
 	}
-	r.EarlierWindows = max(0, len(r.Windows)-mostWindows)
+	r.EarlierWindows = max(0, len(r.Windows)-maxWindows)
 	r.Windows = r.Windows[r.EarlierWindows:]
 	return r
 }
@@ -128,8 +128,8 @@ func (h Holdings) encryption() wire.EncryptedPart {
 	return wire.EncryptionUnknown
 }
 
-// with returns the holdings plus the binary log that was shipped to a store since they were listed.
-func (h Holdings) with(store string, shipped Shipped) Holdings {
+// withShipped returns the holdings plus the binary log that was shipped to a store since they were listed.
+func (h Holdings) withShipped(store string, shipped Shipped) Holdings {
 	log, listed := h.logs[store]
 	if !listed || shipped.Timeline.Number != h.line.Last().Number {
 		return h

@@ -20,7 +20,7 @@ func (l *life) restorable() wire.Restorable {
 	return ReadHoldings(l.t.Context(), l.reader, held, errs).Restorable()
 }
 
-func TestEveryMomentOfWindowIsRestorable(t *testing.T) {
+func TestRestoreReachesEveryMomentOfReportedWindow(t *testing.T) {
 	for seed := range uint64(*lives) / 2 {
 		l := plainLife(t, seed)
 		for range 25 {
@@ -40,7 +40,7 @@ func TestEveryMomentOfWindowIsRestorable(t *testing.T) {
 	}
 }
 
-func TestWindowEndsAtGapAndAtMissingSegment(t *testing.T) {
+func TestRestoreWindowEndsAtBinlogGapOrMissingSegment(t *testing.T) {
 	l := lived(t)
 	end := l.ship().Until
 	l.write(3)
@@ -53,7 +53,7 @@ func TestWindowEndsAtGapAndAtMissingSegment(t *testing.T) {
 	assert.Equal(t, end, windows[0].To)
 	assert.True(t, windows[1].From.After(end))
 
-	for i, p := range l.writer.Places {
+	for i, p := range l.writer.Stores {
 		require.NoError(t, p.Store.Delete(t.Context(), l.segments(i)[0]))
 	}
 	r := l.restorable()
@@ -61,7 +61,7 @@ func TestWindowEndsAtGapAndAtMissingSegment(t *testing.T) {
 	assert.Equal(t, 1, r.Snapshots)
 }
 
-func TestWindowLeavesOutDoubtAndDamage(t *testing.T) {
+func TestRestoreWindowExcludesDoubtedAndDamagedBackups(t *testing.T) {
 	l := lived(t)
 	l.snapshot()
 	l.write(2)
@@ -79,7 +79,7 @@ func TestWindowLeavesOutDoubtAndDamage(t *testing.T) {
 	assert.WithinRange(t, windows[len(windows)-1].To, trusted, l.chain.DoubtSince)
 }
 
-func TestEncryptionIsThatOfWhatIsStored(t *testing.T) {
+func TestEncryptionStatusReflectsStoredBackups(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
@@ -102,21 +102,21 @@ func TestEncryptionIsThatOfWhatIsStored(t *testing.T) {
 	assert.Equal(t, wire.PartlyEncrypted, l.restorable().Encryption, "only the binary log is plain")
 }
 
-func TestShipperExtendsListedWindow(t *testing.T) {
+func TestShippedBinlogExtendsRestoreWindow(t *testing.T) {
 	l := lived(t)
 	survey := (&Runner{Repository: l.writer}).Survey(t.Context())
 	before := slices.Clone(survey.Holdings.Restorable().Windows)
 	l.write(2)
-	extended := survey.Holdings.with("near", l.ship(0)).Restorable()
+	extended := survey.Holdings.withShipped("near", l.ship(0)).Restorable()
 	assert.Equal(t, l.restorable(), extended)
 	assert.Equal(t, before, survey.Holdings.Restorable().Windows)
 }
 
-func TestSurveyCountsSnapshotThatOnlyOneStoreHasDamaged(t *testing.T) {
+func TestSurveyCountsSnapshotDamagedInOnlyOneStore(t *testing.T) {
 	l := lived(t)
 	held, _ := l.reader.List(t.Context())
-	near, far := l.writer.Places[0].Store, l.writer.Places[1].Store
-	require.NoError(t, snapshot.Replicate(t.Context(), near, far, l.writer.Codec, "shop", held[0].ID))
+	near, far := l.writer.Stores[0].Store, l.writer.Stores[1].Store
+	require.NoError(t, snapshot.CopySnapshot(t.Context(), near, far, l.writer.Codec, "shop", held[0].ID))
 	require.NoError(t, snapshot.MarkDamage(t.Context(), near, "shop",
 		snapshot.VerifyReport{ID: held[0].ID, Damages: []snapshot.Damage{{What: "a piece is cut off"}}}))
 	surveyed := (&Runner{Repository: l.writer}).Survey(t.Context()).Holdings.Restorable()

@@ -69,8 +69,8 @@ type life struct {
 func newLife(t *testing.T, seed uint64, writes, reads *snapshot.Codec) *life {
 	places := []snapshot.NamedStore{{Name: "near", Store: objecttest.NewMemory()}, {Name: "far", Store: objecttest.NewMemory()}}
 	l := &life{t: t, dice: rand.New(rand.NewPCG(seed, 4)), now: time.Date(2026, 11, 28, 19, 0, 0, 0, time.UTC),
-		writer:    &snapshot.Repository{Product: "shop", Codec: writes, Places: places},
-		reader:    &snapshot.Repository{Product: "shop", Codec: reads, Places: places},
+		writer:    &snapshot.Repository{Product: "shop", Codec: writes, Stores: places},
+		reader:    &snapshot.Repository{Product: "shop", Codec: reads, Stores: places},
 		snapshots: map[string][]commit{}, chain: binlog.Chain{Watched: true, Epoch: 1}}
 	l.master, l.other, l.uuid = l.newUUID(), l.newUUID(), l.newUUID()
 	l.write(1)
@@ -186,7 +186,7 @@ func (l *life) place() (binlog.Placement, snapshot.Lineage, error) {
 	kills := l.kills
 	defer func() { l.kills = kills }()
 	l.kills = false
-	placed, err := binlog.Place(l.t.Context(), l.writer, l, l.chain, l.tick())
+	placed, err := binlog.ResolveTimeline(l.t.Context(), l.writer, l, l.chain, l.tick())
 	if err != nil {
 		require.ErrorIs(l.t, err, binlog.ErrUndecided)
 		return placed, nil, err
@@ -199,7 +199,7 @@ func (l *life) place() (binlog.Placement, snapshot.Lineage, error) {
 // ship ships to the stores, all unless some are named by their places, and returns how far the last one is.
 func (l *life) ship(stores ...int) (shipped Shipped) {
 	placed, line, err := l.place()
-	for i, p := range l.writer.Places {
+	for i, p := range l.writer.Stores {
 		if err != nil || len(stores) > 0 && !slices.Contains(stores, i) {
 			continue
 		}
@@ -217,14 +217,14 @@ func (l *life) snapshot() {
 	if err != nil {
 		return
 	}
-	ctx, store, at := l.t.Context(), l.writer.Places[0].Store, l.tick()
+	ctx, store, at := l.t.Context(), l.writer.Stores[0].Store, l.tick()
 	m := snapshot.Manifest{Format: 1, ID: snapshot.NewID(at, placed.Epoch), Product: "shop", Timeline: line.Last().Number, Epoch: placed.Epoch,
 		UUID: l.uuid, GTIDs: setOf(l.held), Started: at, Point: at, Finished: at, Full: true}
-	m.Diverged = diverged(line.Last(), placed.Epoch, snapshot.About{GTIDs: m.GTIDs, At: at, UUID: l.uuid}, l.empty, nil)
+	m.Diverged = divergedGTIDs(line.Last(), placed.Epoch, snapshot.PointInfo{GTIDs: m.GTIDs, At: at, UUID: l.uuid}, l.empty, nil)
 	require.Empty(l.t, m.Diverged.String(), "the dump slave has what the master has")
 	catalog, err := json.Marshal(snapshot.Catalog{})
 	require.NoError(l.t, err)
-	m.Catalog, err = snapshot.PutSealed(ctx, store, l.writer.Codec, snapshot.DataPrefix("shop", m.ID)+"catalog", catalog)
+	m.Catalog, err = snapshot.PutEncoded(ctx, store, l.writer.Codec, snapshot.DataPrefix("shop", m.ID)+"catalog", catalog)
 	require.NoError(l.t, err)
 	m.Schema = m.Catalog
 	require.NoError(l.t, snapshot.PutManifest(ctx, store, l.writer.Codec, m))
@@ -286,7 +286,7 @@ func (l *life) settle() {
 	}
 }
 
-func TestARestoreBringsTheHistoryOrRefuses(t *testing.T) {
+func TestRestoreReturnsExactHistoryOrFails(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})

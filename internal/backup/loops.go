@@ -15,21 +15,21 @@ import (
 
 // The loops of a Service. Each does one kind of work, and none waits for another.
 
-// take takes a snapshot whenever one is due.
-func (s *Service) take(ctx context.Context) {
-	for ; ctx.Err() == nil; retry.Sleep(ctx, beat) {
-		begin, why, order := s.due(time.Now())
-		s.set(func() { s.waiting = why })
+// snapshotLoop takes a snapshot whenever one is due.
+func (s *Service) snapshotLoop(ctx context.Context) {
+	for ; ctx.Err() == nil; retry.Sleep(ctx, tickInterval) {
+		begin, why, order := s.isSnapshotDue(time.Now())
+		s.withLock(func() { s.waiting = why })
 		if begin {
-			s.takeOne(ctx, order)
+			s.takeSnapshot(ctx, order)
 		}
 	}
 }
 
-// due reports whether a snapshot should start now, or else why it waits. The last result is the number of the operator's
+// isSnapshotDue reports whether a snapshot should start now, or else why it waits. The last result is the number of the operator's
 // request that it answers, or 0.
-func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
-	wait := s.wait()
+func (s *Service) isSnapshotDue(now time.Time) (begin bool, why string, order uint64) {
+	wait := s.whyWait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.surveyed {
@@ -38,15 +38,15 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	if s.orders.Take > s.done {
 		order = s.orders.Take
 	}
-	if why := s.shortfallLocked(); why != s.need { // one reason starts one snapshot
+	if why := s.whyUrgentLocked(); why != s.need { // one reason starts one snapshot
 		if s.need, s.needed = why, (time.Time{}); why != "" {
 			s.needed = now
 			s.config.Logger.Warn("a snapshot is needed at once", "why", why)
 		}
 	}
 	t := Timing{Needed: s.needed, Product: s.config.Product, Every: s.config.Every, Now: now, Failures: s.failures, Failed: s.failedAt,
-		Ordered: order != 0,
-		Wait:    wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
+		Requested: order != 0,
+		Wait:      wait, Acks: s.orders.Acks && now.Sub(s.heard) < waitRequestTimeout}
 	if s.survey.Newest != nil {
 		t.Newest = s.survey.Newest.Started
 	}
@@ -57,8 +57,8 @@ func (s *Service) due(now time.Time) (begin bool, why string, order uint64) {
 	return begin, why, order
 }
 
-// shortfallLocked returns why a restore would be incomplete until a new snapshot is taken, or "".
-func (s *Service) shortfallLocked() string {
+// whyUrgentLocked returns why a restore would be incomplete until a new snapshot is taken, or "".
+func (s *Service) whyUrgentLocked() string {
 	newest := s.survey.Newest
 	if newest == nil || s.survey.Damaged != "" {
 		return s.survey.Damaged
@@ -82,8 +82,8 @@ func (s *Service) shortfallLocked() string {
 	return ""
 }
 
-// task returns the settings for the next snapshot.
-func (s *Service) task() TakeOptions {
+// takeOptions returns the settings for the next snapshot.
+func (s *Service) takeOptions() TakeOptions {
 	t := TakeOptions{Chain: s.chain(), Latest: s.chain}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,29 +94,29 @@ func (s *Service) task() TakeOptions {
 	return t
 }
 
-// takeOne takes one snapshot and records the outcome. The last argument is the number of the operator's request, or 0.
-func (s *Service) takeOne(ctx context.Context, order uint64) {
+// takeSnapshot takes one snapshot and records the outcome. The last argument is the number of the operator's request, or 0.
+func (s *Service) takeSnapshot(ctx context.Context, order uint64) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	task := s.task()
-	s.set(func() { s.began, s.taking, s.progress, s.cancel = time.Now(), task.Epoch, snapshot.Progress{}, cancel })
+	task := s.takeOptions()
+	s.withLock(func() { s.began, s.taking, s.progress, s.cancel = time.Now(), task.Epoch, snapshot.Progress{}, cancel })
 	s.config.Logger.Info("snapshot begun", "product", s.config.Product, "full", task.Full)
-	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.set(func() { s.progress = p }) })
-	s.set(func() { s.began, s.cancel = time.Time{}, nil })
-	var gaveWay yielded
+	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.withLock(func() { s.progress = p }) })
+	s.withLock(func() { s.began, s.cancel = time.Time{}, nil })
+	var gaveWay cancelledError
 	switch {
 	case err == nil:
 		s.surveyStores(ctx) // the recovery point may depend on it
-		s.took(m, order)
+		s.recordSnapshot(m, order)
 	case errors.As(context.Cause(ctx), &gaveWay):
 		s.config.Logger.Info("snapshot interrupted", "why", gaveWay.why)
 	case ctx.Err() == nil:
-		s.failed(err, order)
+		s.recordFailure(err, order)
 	}
 }
 
-// took logs a successful snapshot, clears the failure state and wakes the maintenance of the stores.
-func (s *Service) took(m snapshot.Manifest, order uint64) {
+// recordSnapshot logs a successful snapshot, clears the failure state and wakes the maintenance of the stores.
+func (s *Service) recordSnapshot(m snapshot.Manifest, order uint64) {
 	s.config.Logger.Info("snapshot taken", "id", m.ID, "rows", m.Totals.Rows, "bytes", m.Totals.Bytes, "read", m.Totals.ReadBytes,
 		"stored", m.Totals.StoredBytes,
 		"took", m.Finished.Sub(m.Started).Round(time.Millisecond), "stall", time.Duration(m.StallMs)*time.Millisecond, "full", m.Full)
@@ -124,26 +124,26 @@ func (s *Service) took(m snapshot.Manifest, order uint64) {
 	failing, since := s.failing, s.failedFirst
 	s.failures, s.failing = 0, ""
 	s.survey.Newest = &m
-	s.answerLocked(order, "")
+	s.finishRequestLocked(order, "")
 	s.mu.Unlock()
 	if len(m.Drifted) > 0 {
 		// This one is right: it was read from the server. Those since the last that was read
 		// in full may not be.
 		s.config.Logger.Error("snapshots drifted", "id", m.ID, "tables", m.Drifted)
-		s.note(wire.Event{What: "snapshot",
+		s.queueEvent(wire.Event{What: "snapshot",
 			Outcome: fmt.Sprintf("failed: what was read in full is not what the snapshots before and the binary log say, in %s",
-				snapshot.TablesText(m.Drifted)),
+				snapshot.DescribeTables(m.Drifted)),
 			Why: m.ID + " was read from the server and is right; those before it may not be"})
 	}
 	if failing != "" {
-		s.note(wire.Event{What: "snapshot", Outcome: "done",
-			Why: fmt.Sprintf("%s is complete; since %s: %s", m.ID, topology.Clock(since), failing)})
+		s.queueEvent(wire.Event{What: "snapshot", Outcome: "done",
+			Why: fmt.Sprintf("%s is complete; since %s: %s", m.ID, topology.FormatTime(since), failing)})
 	}
-	s.wake()
+	s.wakeMaintenance()
 }
 
-// failed records a failed snapshot. Of consecutive failures, only the first goes into the history.
-func (s *Service) failed(err error, order uint64) {
+// recordFailure records a failed snapshot. Of consecutive failures, only the first goes into the history.
+func (s *Service) recordFailure(err error, order uint64) {
 	s.config.Logger.Error("snapshot failed", "error", err)
 	now := time.Now()
 	s.mu.Lock()
@@ -153,15 +153,15 @@ func (s *Service) failed(err error, order uint64) {
 	}
 	s.failures++
 	s.failedAt, s.failing = now, cause.Plain(err).Error()
-	s.answerLocked(order, err.Error())
+	s.finishRequestLocked(order, err.Error())
 	s.mu.Unlock()
 	if first {
-		s.note(wire.Event{What: "snapshot", Outcome: "failed: " + err.Error(), Why: "it is retried"})
+		s.queueEvent(wire.Event{What: "snapshot", Outcome: "failed: " + err.Error(), Why: "it is retried"})
 	}
 }
 
-// answerLocked marks an operator's snapshot request as done. why is its error, or "". Number 0 is ignored.
-func (s *Service) answerLocked(order uint64, why string) {
+// finishRequestLocked marks an operator's snapshot request as done. why is its error, or "". Number 0 is ignored.
+func (s *Service) finishRequestLocked(order uint64, why string) {
 	if order != 0 {
 		s.done, s.doneWhy = order, why
 	}
@@ -177,7 +177,7 @@ func (s *Service) surveyStores(ctx context.Context) {
 		return
 	}
 	if survey.At = time.Now(); survey.Bases == nil {
-		survey.Bases = map[string]*Base{}
+		survey.Bases = map[string]*RestoreStart{}
 	}
 	answered := len(survey.Stores) == 0
 	for _, store := range survey.Stores {
@@ -200,27 +200,27 @@ func (s *Service) surveyStores(ctx context.Context) {
 	s.surveyed = s.surveyed || answered
 }
 
-// shipTimeout is how long binary log shipping may fail before that is recorded in the history.
-const shipTimeout = time.Minute
+// shipFailureGrace is how long binary log shipping may fail before that is recorded in the history.
+const shipFailureGrace = time.Minute
 
-// ship ships the binary log to a store, and retries after a failure.
-func (s *Service) ship(ctx context.Context, store string) {
-	for ; ctx.Err() == nil; retry.Sleep(ctx, 5*beat) {
-		err := s.config.Work.Ship(ctx, store, s.chain, func(now Shipped) { s.shipped(store, now) })
+// shipLoop ships the binary log to a store, and retries after a failure.
+func (s *Service) shipLoop(ctx context.Context, store string) {
+	for ; ctx.Err() == nil; retry.Sleep(ctx, 5*tickInterval) {
+		err := s.config.Work.Ship(ctx, store, s.chain, func(now Shipped) { s.recordShipped(store, now) })
 		if ctx.Err() != nil {
 			return
 		}
 		if err == nil {
 			err = errors.New("it ended by itself")
 		}
-		s.shipFailed(store, err)
+		s.recordShipFailure(store, err)
 	}
 }
 
-// shipped records the progress of shipping to a store, and reports new gaps, new timelines and recovery from a failure.
-func (s *Service) shipped(store string, now Shipped) {
+// recordShipped records the progress of shipping to a store, and reports new gaps, new timelines and recovery from a failure.
+func (s *Service) recordShipped(store string, now Shipped) {
 	if now.Unavailable != nil {
-		s.shipFailed(store, now.Unavailable)
+		s.recordShipFailure(store, now.Unavailable)
 		return
 	}
 	s.mu.Lock()
@@ -229,28 +229,28 @@ func (s *Service) shipped(store string, now Shipped) {
 	_, gap := recoveryPoint(s.survey.Bases[store], now)
 	noted, err, since, isNew := ship.noted, ship.err, ship.since, gap != "" && gap != ship.gap
 	fell := now.Behind != "" && now.Behind != ship.Behind && store == s.config.Stores[0]
-	*ship = shipping{Shipped: now, known: true, gap: gap}
+	*ship = shipState{Shipped: now, known: true, gap: gap}
 	s.mu.Unlock()
 	if forked && t.Why != "" {
-		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("timeline %d of the backups begins: %s", t.Number, t.Why)})
+		s.queueEvent(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("timeline %d of the backups begins: %s", t.Number, t.Why)})
 	}
 	if fell {
 		s.config.Logger.Warn("the recovery point does not follow the master", "server", s.config.Server, "why", now.Behind)
 	}
 	if isNew {
 		s.config.Logger.Warn("binary log has a gap", "store", store, "gap", gap)
-		s.note(wire.Event{What: "ship", Outcome: "failed: there is a gap before what is shipped now: " + gap, Why: "to " + store})
+		s.queueEvent(wire.Event{What: "ship", Outcome: "failed: there is a gap before what is shipped now: " + gap, Why: "to " + store})
 	}
 	if err != "" {
 		s.config.Logger.Info("binary log is shipped again", "store", store)
 	}
 	if noted {
-		s.note(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("to %s; since %s: %s", store, topology.Clock(since), err)})
+		s.queueEvent(wire.Event{What: "ship", Outcome: "done", Why: fmt.Sprintf("to %s; since %s: %s", store, topology.FormatTime(since), err)})
 	}
 }
 
-// shipFailed records that shipping to a store failed. A lasting failure goes into the history once.
-func (s *Service) shipFailed(store string, err error) {
+// recordShipFailure records that shipping to a store failed. A lasting failure goes into the history once.
+func (s *Service) recordShipFailure(store string, err error) {
 	now := time.Now()
 	s.mu.Lock()
 	ship := s.ships[store]
@@ -259,13 +259,13 @@ func (s *Service) shipFailed(store string, err error) {
 	}
 	first := ship.err == ""
 	ship.err, ship.known = err.Error(), true
-	tell := !ship.noted && now.Sub(ship.since) >= shipTimeout
+	tell := !ship.noted && now.Sub(ship.since) >= shipFailureGrace
 	ship.noted = ship.noted || tell
 	s.mu.Unlock()
 	if first {
 		s.config.Logger.Warn("binary log is not shipped", "store", store, "error", err)
 	}
 	if tell {
-		s.note(wire.Event{What: "ship", Outcome: "failed: " + err.Error(), Why: "to " + store})
+		s.queueEvent(wire.Event{What: "ship", Outcome: "failed: " + err.Error(), Why: "to " + store})
 	}
 }

@@ -14,19 +14,19 @@ import (
 )
 
 const (
-	// A snapshot abandons a store after slowLooks slow probes in a row, one each slowLookEvery. Much work is lost, so one is not enough.
-	slowLooks     = 3
-	slowLookEvery = 5 * time.Second
+	// A snapshot abandons a store after slowProbes slow probes in a row, one each slowProbeEvery. Much work is lost, so one is not enough.
+	slowProbes     = 3
+	slowProbeEvery = 5 * time.Second
 	// cleanupTimeout is how long the next store waits for a snapshot that has left a slow one to end.
 	cleanupTimeout = 12 * time.Second
 )
 
-// intoFirstWorking tries to take a snapshot into each store in turn. It stops at the first success, or at an error that is not the
+// takeWithFallback tries to take a snapshot into each store in turn. It stops at the first success, or at an error that is not the
 // store's fault.
-func (c *Runner) intoFirstWorking(ctx context.Context,
+func (c *Runner) takeWithFallback(ctx context.Context,
 	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
-	if len(c.Repository.Places) == 1 {
-		p := c.Repository.Places[0]
+	if len(c.Repository.Stores) == 1 {
+		p := c.Repository.Stores[0]
 		m, err := take(ctx, p)
 		if err != nil && ctx.Err() == nil {
 			err = fmt.Errorf("store %s: %v", p.Name, err)
@@ -34,33 +34,33 @@ func (c *Runner) intoFirstWorking(ctx context.Context,
 		return m, err
 	}
 	var failures []string
-	for _, p := range c.inOrderOfUse(ctx) {
+	for _, p := range c.rankStores(ctx) {
 		store := &object.Observed{Store: p.Store}
-		m, err := c.unlessSlow(ctx, snapshot.NamedStore{Name: p.Name, Store: store}, take)
-		c.noteBandwidth(p.Name, store)
+		m, err := c.takeUnlessSlow(ctx, snapshot.NamedStore{Name: p.Name, Store: store}, take)
+		c.recordBandwidth(p.Name, store)
 		if err == nil || ctx.Err() != nil {
 			return m, err
 		}
 		failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		if !store.WriteFailed() && !errors.Is(err, object.ErrUnavailable) && !errors.Is(err, snapshot.ErrDamaged) &&
-			!errors.As(err, new(unreadStore)) {
+			!errors.As(err, new(storeListError)) {
 			break
 		}
 		c.Logger.Warn("a store does not take the snapshot", "store", p.Name, "error", err)
-		c.noteRefusal(p.Name, true)
+		c.setRefused(p.Name, true)
 	}
 	return snapshot.Manifest{}, errors.New(strings.Join(failures, "; "))
 }
 
-// unreadStore is the error of a store whose snapshots or timelines cannot be listed.
-type unreadStore struct{ error }
+// storeListError is the error of a store whose snapshots or timelines cannot be listed.
+type storeListError struct{ error }
 
-func (u unreadStore) Unwrap() error { return u.error }
+func (u storeListError) Unwrap() error { return u.error }
 
-// inOrderOfUse returns the stores in the order in which a snapshot tries them: healthy ones as configured, then those with low
+// rankStores returns the stores in the order in which a snapshot tries them: healthy ones as configured, then those with low
 // bandwidth, then those that refused a snapshot and took no copy since, then those that fail a test write. A nearly full store must come
 // late, or the server would be read twice each time.
-func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
+func (c *Runner) rankStores(ctx context.Context) []snapshot.NamedStore {
 	key := snapshot.ProbeKey(c.Repository.Product)
 	errs := c.Repository.Probe(ctx, func(ctx context.Context, store object.Store) error {
 		_, err := store.Put(ctx, key, []byte("{}"), object.Always)
@@ -69,7 +69,7 @@ func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var working, narrow, refused, failing []snapshot.NamedStore
-	for i, p := range c.Repository.Places {
+	for i, p := range c.Repository.Stores {
 		switch {
 		case errs[i] != nil:
 			if ctx.Err() == nil {
@@ -78,7 +78,7 @@ func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
 			failing = append(failing, p)
 		case c.refused[p.Name]:
 			refused = append(refused, p)
-		case c.bandwidths.isNarrow(p.Name):
+		case c.bandwidths.isMuchSlower(p.Name):
 			c.Logger.Info("a store takes data much more slowly than another, so the snapshot tries that first", "store", p.Name)
 			narrow = append(narrow, p)
 		default:
@@ -88,8 +88,8 @@ func (c *Runner) inOrderOfUse(ctx context.Context) []snapshot.NamedStore {
 	return slices.Concat(working, narrow, refused, failing)
 }
 
-// noteRefusal records that a store refused a snapshot (true), or has accepted a copy of one since (false).
-func (c *Runner) noteRefusal(store string, refused bool) {
+// setRefused records that a store refused a snapshot (true), or has accepted a copy of one since (false).
+func (c *Runner) setRefused(store string, refused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.refused == nil {
@@ -98,10 +98,10 @@ func (c *Runner) noteRefusal(store string, refused bool) {
 	c.refused[store] = refused
 }
 
-// unlessSlow takes a snapshot into a store, and cancels it with snapshot.ErrSlow if that store stays slow.
-func (c *Runner) unlessSlow(ctx context.Context, p snapshot.NamedStore,
+// takeUnlessSlow takes a snapshot into a store, and cancels it with snapshot.ErrSlow if that store stays slow.
+func (c *Runner) takeUnlessSlow(ctx context.Context, p snapshot.NamedStore,
 	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
-	taking, cancel := c.untilSlow(ctx, p.Name, slowLookEvery, slowLooks)
+	taking, cancel := c.cancelWhenSlow(ctx, p.Name, slowProbeEvery, slowProbes)
 	defer cancel()
 	waiting, leave := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer leave(nil)
@@ -110,7 +110,7 @@ func (c *Runner) unlessSlow(ctx context.Context, p snapshot.NamedStore,
 			leave(snapshot.ErrSlow)
 		}
 	})
-	m, err := object.Abandoning(waiting, func() (snapshot.Manifest, error) { return take(taking, p) })
+	m, err := object.RunCancelable(waiting, func() (snapshot.Manifest, error) { return take(taking, p) })
 	if err != nil && errors.Is(context.Cause(taking), snapshot.ErrSlow) {
 		err = snapshot.ErrSlow
 	}

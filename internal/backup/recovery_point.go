@@ -15,8 +15,8 @@ type Shipped struct {
 	Encrypted bool
 }
 
-// Base describes the snapshot that a restore from one store would start with.
-type Base struct {
+// RestoreStart describes the snapshot that a restore from one store would start with.
+type RestoreStart struct {
 	GTIDs topology.GTIDSet
 	Point time.Time
 	// Damage is what a scrub has found wrong with the log after it, or empty.
@@ -25,7 +25,7 @@ type Base struct {
 
 // recoveryPoint returns the last moment that a restore from a store reaches, or zero if that is not known. If the restore does not
 // reach the end of the log, gap says why. base is nil for a store without a snapshot of this history.
-func recoveryPoint(base *Base, log Shipped) (at time.Time, gap string) {
+func recoveryPoint(base *RestoreStart, log Shipped) (at time.Time, gap string) {
 	switch {
 	case log.Timeline.Doubt != "":
 		return log.Timeline.Trusted, "later backups may lack rows, for the dump slave's data is doubted: " + log.Timeline.Doubt
@@ -49,9 +49,9 @@ type damagedLog struct {
 	why string
 }
 
-// noteLogDamage records that a restore from a store's newest snapshot would fail in the binary log. That stops the store's recovery
+// recordLogDamage records that a restore from a store's newest snapshot would fail in the binary log. That stops the store's recovery
 // point from advancing, and starts a new snapshot.
-func (c *Runner) noteLogDamage(place string, err error) {
+func (c *Runner) recordLogDamage(place string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.logDamage == nil {
@@ -60,11 +60,11 @@ func (c *Runner) noteLogDamage(place string, err error) {
 	c.logDamage[place] = damagedLog{time.Now(), err.Error()}
 }
 
-// baseOf describes snapshot m in a store as the start of a restore, with any known damage to the log after it.
-func (c *Runner) baseOf(place string, m snapshot.Manifest) *Base {
+// restoreStartOf describes snapshot m in a store as the start of a restore, with any known damage to the log after it.
+func (c *Runner) restoreStartOf(place string, m snapshot.Manifest) *RestoreStart {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	base := &Base{GTIDs: m.GTIDs, Point: m.Point}
+	base := &RestoreStart{GTIDs: m.GTIDs, Point: m.Point}
 	if damage := c.logDamage[place]; m.Started.Before(damage.at) {
 		base.Damage = damage.why
 	}

@@ -12,36 +12,36 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-func TestRefillDue(t *testing.T) {
+func TestRestoreDueDecidesWhenAutomaticRestoreStarts(t *testing.T) {
 	now := time.Date(2026, 11, 28, 19, 20, 0, 0, time.UTC)
 	order := &wire.Refill{Server: "db3", UUID: "new"}
 	for fact, c := range map[string]struct {
-		timing RefillTiming
+		timing RestoreTiming
 		begin  bool
 	}{
-		"no order":                     {RefillTiming{Heard: now}, false},
-		"the first order":              {RefillTiming{Order: order, Heard: now}, true},
-		"the leader is silent":         {RefillTiming{Order: order, Heard: now.Add(-refillLeaderTimeout)}, false},
-		"it is whole":                  {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new", Restored: "x"}}, false},
-		"it has a new disk again":      {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "old", Restored: "x"}}, true},
-		"the last try was interrupted": {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new"}}, true},
-		"a try failed just now": {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new"}, Failures: 1,
+		"no order":                     {RestoreTiming{Heard: now}, false},
+		"the first order":              {RestoreTiming{Request: order, Heard: now}, true},
+		"the leader is silent":         {RestoreTiming{Request: order, Heard: now.Add(-restoreLeaderTimeout)}, false},
+		"it is whole":                  {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new", Restored: "x"}}, false},
+		"it has a new disk again":      {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "old", Restored: "x"}}, true},
+		"the last try was interrupted": {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new"}}, true},
+		"a try failed just now": {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new"}, Failures: 1,
 			Failed: now.Add(-4 * time.Second)}, false},
-		"a try failed a while ago": {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new"}, Failures: 1,
+		"a try failed a while ago": {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new"}, Failures: 1,
 			Failed: now.Add(-5 * time.Second)}, true},
-		"many failed, the last a while ago": {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new"}, Failures: 99,
-			Failed: now.Add(-refillPause)}, true},
-		"many failed, the last a moment ago": {RefillTiming{Order: order, Heard: now, Told: wire.Refilling{UUID: "new"}, Failures: 99,
+		"many failed, the last a while ago": {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new"}, Failures: 99,
+			Failed: now.Add(-maxRestoreBackoff)}, true},
+		"many failed, the last a moment ago": {RestoreTiming{Request: order, Heard: now, Previous: wire.Refilling{UUID: "new"}, Failures: 99,
 			Failed: now.Add(-time.Minute)}, false},
 	} {
 		t.Run(fact, func(t *testing.T) {
 			c.timing.Now = now
-			assert.Equal(t, c.begin, RefillDue(c.timing))
+			assert.Equal(t, c.begin, RestoreDue(c.timing))
 		})
 	}
 }
 
-func TestServiceFillsAServerWhileItIsAskedTo(t *testing.T) {
+func TestServiceRestoresServerOnlyWhileLeaderRequestsIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(3 * time.Second)
@@ -60,7 +60,7 @@ func TestServiceFillsAServerWhileItIsAskedTo(t *testing.T) {
 		leader.order(func(o *wire.Orders) { o.Refill = order })
 		time.Sleep(10 * time.Second)
 		leader.order(func(*wire.Orders) { leader.err = errors.New("away") })
-		time.Sleep(refillLeaderTimeout + 3*time.Second)
+		time.Sleep(restoreLeaderTimeout + 3*time.Second)
 		leader.order(func(*wire.Orders) { leader.err = nil })
 		require.Len(t, work.look().refills, 2)
 		time.Sleep(3 * time.Second)
@@ -76,7 +76,7 @@ func TestServiceFillsAServerWhileItIsAskedTo(t *testing.T) {
 	})
 }
 
-func TestServiceTriesAgainToFillAServer(t *testing.T) {
+func TestServiceRetriesFailedAutomaticRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(2 * time.Minute) // a snapshot is there

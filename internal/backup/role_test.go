@@ -16,11 +16,11 @@ import (
 // emptyPoint is a server without tables.
 type emptyPoint struct {
 	snapshot.Point
-	about snapshot.About
+	about snapshot.PointInfo
 }
 
 func (p emptyPoint) Open(context.Context, int) (snapshot.Point, error) { return p, nil }
-func (p emptyPoint) About() snapshot.About                             { return p.about }
+func (p emptyPoint) About() snapshot.PointInfo                         { return p.about }
 func (emptyPoint) Schema(context.Context) (snapshot.Schema, error)     { return snapshot.Schema{}, nil }
 func (emptyPoint) Close() error                                        { return nil }
 
@@ -28,7 +28,7 @@ func (emptyPoint) Close() error                                        { return 
 func (s slave) takeOnce() string {
 	c := &Runner{Repository: s.writer, Log: s, Logger: hclog.NewNullLogger(),
 		Lock:   func(context.Context) (func(), error) { return func() {}, nil },
-		Source: emptyPoint{about: snapshot.About{UUID: s.uuid, GTIDs: setOf(s.held), At: s.tick()}}}
+		Source: emptyPoint{about: snapshot.PointInfo{UUID: s.uuid, GTIDs: setOf(s.held), At: s.tick()}}}
 	m, err := c.Take(s.t.Context(), TakeOptions{Chain: s.chain}, nil)
 	require.NoError(s.t, err)
 	return m.Diverged.String()
@@ -43,7 +43,7 @@ func slaveWithOwnGTID(l *life) slave {
 	return slave{life: l}
 }
 
-func TestWriteAtSlaveWithOwnGTIDDivergesNextSnapshot(t *testing.T) {
+func TestErrantWriteOnSlaveMarksNextSnapshotDiverged(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
@@ -58,7 +58,7 @@ func TestWriteAtSlaveWithOwnGTIDDivergesNextSnapshot(t *testing.T) {
 	}
 }
 
-func TestFormerMasterDivergesOnlyByWritesAsSlave(t *testing.T) {
+func TestSnapshotOfFormerMasterDivergesOnlyByWritesAsSlave(t *testing.T) {
 	for _, shipped := range []string{"never", "as slave", "as master"} {
 		s := slaveWithOwnGTID(plainLife(t, 1))
 		s.takeOnce()
@@ -79,7 +79,7 @@ func TestFormerMasterDivergesOnlyByWritesAsSlave(t *testing.T) {
 	}
 }
 
-func TestSlaveMayHaveBeenMasterInEpochsSinceItsSnapshot(t *testing.T) {
+func TestErrantCheckAllowsForSlavePromotedSinceLastSnapshot(t *testing.T) {
 	s := slaveWithOwnGTID(plainLife(t, 1))
 	s.takeOnce()
 	s.writeAtSlave()

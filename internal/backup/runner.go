@@ -25,7 +25,7 @@ type Runner struct {
 	Server string
 	Source snapshot.Source
 	// Changes says what changed since the last snapshot; nil reads everything each time.
-	Changes snapshot.Changes
+	Changes snapshot.ChangeReader
 	Log     binlog.Log
 	// Lock keeps other processes from backing up the same server. Its error names the process that holds the lock.
 	Lock func(ctx context.Context) (release func(), err error)
@@ -43,17 +43,17 @@ type Runner struct {
 	ShipBytes      int
 	Logger         hclog.Logger
 
-	placing placing
-	extents extents
+	placing timelineState
+	extents extentCache
 	stores  slowStores
 
 	mu         sync.Mutex
 	logDamage  map[string]damagedLog // by store
 	swept      map[string]time.Time
-	marks      map[string]*snapshot.Marks
+	marks      map[string]*snapshot.RefCache
 	refused    map[string]bool // by store: it refused a snapshot, and none was copied to it since
 	bandwidths bandwidths
-	scrubs     map[string]logScrubs // by store
+	scrubs     map[string]logScrubState // by store
 }
 
 // sweepEvery is how often expired backups are removed from a store. Each sweep lists the whole store.
@@ -66,11 +66,11 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 		return snapshot.Manifest{}, err
 	}
 	defer release()
-	placed, err := c.place(ctx, t.Chain, false)
+	placed, err := c.resolveTimeline(ctx, t.Chain, false)
 	if err != nil {
 		return snapshot.Manifest{}, err
 	}
-	return c.intoFirstWorking(ctx, func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+	return c.takeWithFallback(ctx, func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
 		return c.takeInto(ctx, p, t, placed, tell)
 	})
 }
@@ -80,26 +80,26 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
 	if len(manifests) == 0 && len(errs) > 0 && !errors.Is(errs[0], snapshot.ErrDamaged) {
-		return snapshot.Manifest{}, unreadStore{errs[0]}
+		return snapshot.Manifest{}, storeListError{errs[0]}
 	}
-	line, err := c.enter(ctx, p, placed)
+	line, err := c.writeTimelines(ctx, p, placed)
 	if err != nil {
-		return snapshot.Manifest{}, unreadStore{err}
+		return snapshot.Manifest{}, storeListError{err}
 	}
 	manifests = slices.DeleteFunc(manifests, func(m snapshot.Manifest) bool { return m.Timeline != line.Last().Number })
-	source := c.witnessed(t, manifests)
+	source := c.newCheckedSource(t, manifests)
 	r := snapshot.TakeRequest{Source: source, Store: p.Store, Codec: c.Repository.Codec, Product: c.Repository.Product,
 		Timeline: line.Last().Number, Epoch: placed.Epoch, Server: c.Server, Workers: c.Workers,
-		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.wholeParent(ctx, p, parentIn(manifests)), Changes: c.Changes, Full: t.Full,
+		BytesPerSecond: c.BytesPerSecond, Progress: tell, Parent: c.loadParent(ctx, p, chooseParent(manifests)), Changes: c.Changes, Full: t.Full,
 		DisabledEvents: t.DisabledEvents, Role: source.roleAt,
-		Diverged: func(point snapshot.About) topology.GTIDSet {
-			return diverged(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantIn(ctx, point, t.Physical))
+		Diverged: func(point snapshot.PointInfo) topology.GTIDSet {
+			return divergedGTIDs(line.Last(), placed.Epoch, point, t.Empty, manifests).Union(source.errantGTIDs(ctx, point, t.Physical))
 		}}
 	if t.Physical {
 		return snapshot.TakePhysical(ctx, r, c.Cloner)
 	}
 	if r.Parent != nil { // it stays until what refers to its data is there
-		lease, err := snapshot.Hold(ctx, p.Store, c.Repository.Product, r.Parent.ID, "the next snapshot")
+		lease, err := snapshot.LeaseSnapshot(ctx, p.Store, c.Repository.Product, r.Parent.ID, "the next snapshot")
 		if errors.Is(err, object.ErrNotFound) {
 			r.Parent = nil // it has just expired
 		}
@@ -108,8 +108,8 @@ func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOpti
 	return snapshot.Take(ctx, r)
 }
 
-// parentIn returns the newest snapshot that an incremental one can build on, or nil.
-func parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
+// chooseParent returns the newest snapshot that an incremental one can build on, or nil.
+func chooseParent(manifests []snapshot.Manifest) *snapshot.Manifest {
 	for _, m := range slices.Backward(manifests) {
 		if !m.Logical() || !m.Diverged.Empty() {
 			continue
@@ -123,13 +123,13 @@ func parentIn(manifests []snapshot.Manifest) *snapshot.Manifest {
 	return nil
 }
 
-// wholeParent reads the full manifest of the parent snapshot. It returns nil if it cannot, as without the private key. The next snapshot
+// loadParent reads the full manifest of the parent snapshot. It returns nil if it cannot, as without the private key. The next snapshot
 // is then a full one.
-func (c *Runner) wholeParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
+func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
 	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
 		return nil
 	}
-	m, err := snapshot.Load(ctx, p.Store, c.Repository.Codec, c.Repository.Product, listed.ID)
+	m, err := snapshot.LoadManifest(ctx, p.Store, c.Repository.Codec, c.Repository.Product, listed.ID)
 	if err != nil {
 		c.Logger.Warn("the snapshot before cannot be read, so everything is", "store", p.Name, "error", err)
 		return nil
@@ -143,38 +143,39 @@ func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) err
 	if err != nil {
 		return err
 	}
-	p := c.Repository.Place(store)
+	p := c.Repository.StoreNamed(store)
 	if err = snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, timelines); errors.Is(err, object.ErrUnavailable) {
 		return err
 	}
 	if err == nil {
-		err = c.fill(ctx, p)
+		err = c.copyMissing(ctx, p)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errors.Join(err, c.sweep(ctx, p)) // a store that is full needs the sweep most
+	return errors.Join(err, c.sweepIfDue(ctx, p)) // a store that is full needs the sweep most
 }
 
-// fill copies into a store the snapshots that only other stores have.
-func (c *Runner) fill(ctx context.Context, p snapshot.NamedStore) error {
+// copyMissing copies into a store the snapshots that only other stores have.
+func (c *Runner) copyMissing(ctx context.Context, p snapshot.NamedStore) error {
 	store := &object.Observed{Store: p.Store}
-	defer c.noteBandwidth(p.Name, store)
-	return c.prompt().Fill(ctx, snapshot.NamedStore{Name: p.Name, Store: store}, c.Retention, func(id, from string, took time.Duration) {
-		c.Logger.Info("snapshot copied", "id", id, "from", from, "to", p.Name, "took", took.Round(time.Millisecond))
-		c.noteRefusal(p.Name, false)
-	})
+	defer c.recordBandwidth(p.Name, store)
+	return c.failFastRepository().Fill(ctx, snapshot.NamedStore{Name: p.Name, Store: store}, c.Retention,
+		func(id, from string, took time.Duration) {
+			c.Logger.Info("snapshot copied", "id", id, "from", from, "to", p.Name, "took", took.Round(time.Millisecond))
+			c.setRefused(p.Name, false)
+		})
 }
 
-// sweep removes expired backups from a store, at most once every sweepEvery.
-func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
+// sweepIfDue removes expired backups from a store, at most once every sweepEvery.
+func (c *Runner) sweepIfDue(ctx context.Context, p snapshot.NamedStore) error {
 	c.mu.Lock()
 	if c.swept == nil {
-		c.swept, c.marks = map[string]time.Time{}, map[string]*snapshot.Marks{}
+		c.swept, c.marks = map[string]time.Time{}, map[string]*snapshot.RefCache{}
 	}
 	due := time.Since(c.swept[p.Name]) >= sweepEvery
 	if c.marks[p.Name] == nil {
-		c.marks[p.Name] = &snapshot.Marks{}
+		c.marks[p.Name] = &snapshot.RefCache{}
 	}
 	marks := c.marks[p.Name]
 	if due {
@@ -202,7 +203,7 @@ func (c *Runner) sweep(ctx context.Context, p snapshot.NamedStore) error {
 	return nil
 }
 
-// Refill implements Operations. It restores the newest backup into a server of the chain.
-func (c *Runner) Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
+// RestoreServer implements Operations. It restores the newest backup into a server of the chain.
+func (c *Runner) RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
 	return c.Restore(ctx, c.Repository, order, tell)
 }

@@ -24,7 +24,7 @@ func twoStores(t *testing.T) (d *snapshot.Repository, near, far *objecttest.Memo
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	near, far = objecttest.NewMemory(), objecttest.NewMemory()
-	return &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "near", Store: near},
+	return &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "near", Store: near},
 		{Name: "far", Store: far}}}, near, far
 }
 
@@ -36,7 +36,7 @@ func storeEmpty(t *testing.T, d *snapshot.Repository, store object.Store, at tim
 	put := func(name string, content any) snapshot.Ref {
 		plain, err := json.Marshal(content)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), store, d.Codec, snapshot.DataPrefix(d.Product, m.ID)+name, plain)
+		ref, err := snapshot.PutEncoded(t.Context(), store, d.Codec, snapshot.DataPrefix(d.Product, m.ID)+name, plain)
 		require.NoError(t, err)
 		return ref
 	}
@@ -45,11 +45,11 @@ func storeEmpty(t *testing.T, d *snapshot.Repository, store object.Store, at tim
 	return m
 }
 
-func TestASurveySaysWhatEachStoreLacks(t *testing.T) {
+func TestSurveyCountsSnapshotsMissingFromEachStore(t *testing.T) {
 	d, near, far := twoStores(t)
 	now := time.Now().UTC().Truncate(time.Second)
 	old := storeEmpty(t, d, near, now.Add(-2*time.Hour))
-	require.NoError(t, snapshot.Replicate(t.Context(), near, far, d.Codec, d.Product, old.ID))
+	require.NoError(t, snapshot.CopySnapshot(t.Context(), near, far, d.Codec, d.Product, old.ID))
 	young := storeEmpty(t, d, far, now.Add(-time.Hour))
 	survey := (&Runner{Repository: d}).Survey(t.Context())
 	require.NotNil(t, survey.Newest)
@@ -59,7 +59,7 @@ func TestASurveySaysWhatEachStoreLacks(t *testing.T) {
 	assert.InDelta(t, time.Hour.Milliseconds(), survey.Stores[1].AgeMs, 60_000)
 }
 
-func TestWhoMayOnlyStoreKnowsThatThereIsSomething(t *testing.T) {
+func TestSurveyFindsSnapshotsWithoutPrivateKey(t *testing.T) {
 	d, near, _ := twoStores(t)
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
@@ -69,7 +69,7 @@ func TestWhoMayOnlyStoreKnowsThatThereIsSomething(t *testing.T) {
 	stored := storeEmpty(t, d, near, time.Now().UTC().Add(-time.Hour).Truncate(time.Second))
 	blind, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
 	require.NoError(t, err)
-	survey := (&Runner{Repository: &snapshot.Repository{Product: d.Product, Codec: blind, Places: d.Places}}).Survey(t.Context())
+	survey := (&Runner{Repository: &snapshot.Repository{Product: d.Product, Codec: blind, Stores: d.Stores}}).Survey(t.Context())
 	require.NotNil(t, survey.Newest, "else it would take one after the other")
 	assert.Equal(t, stored.ID, survey.Newest.ID)
 	assert.Equal(t, stored.Started, survey.Newest.Started)
@@ -77,25 +77,25 @@ func TestWhoMayOnlyStoreKnowsThatThereIsSomething(t *testing.T) {
 	assert.Empty(t, survey.Stores[0].Error)
 }
 
-func TestARunnerBringsWhatAStoreLacksAndWhereEpochsEnded(t *testing.T) {
+func TestRunnerCopiesMissingSnapshotsAndPromotionsToStore(t *testing.T) {
 	d, near, far := twoStores(t)
 	now := time.Now().UTC()
 	young := storeEmpty(t, d, near, now.Add(-time.Hour))
 	ancient := storeEmpty(t, d, near, now.Add(-365*24*time.Hour))
 	runner := &Runner{Repository: d, Log: &followed{}, Retention: snapshot.DefaultRetention, Logger: hclog.NewNullLogger()}
 	cut := snapshot.Cut{Epoch: 2, UUID: "3e11fa47-71ca-11e1-9e33-c80aa9429562"}
-	for _, p := range d.Places {
+	for _, p := range d.Stores {
 		require.NoError(t, runner.Tend(t.Context(), p.Name, binlog.Chain{Watched: true, Epoch: 2, Cuts: []snapshot.Cut{cut}}))
 	}
 	for _, store := range []object.Store{near, far} {
-		m, err := snapshot.Load(t.Context(), store, d.Codec, d.Product, young.ID)
+		m, err := snapshot.LoadManifest(t.Context(), store, d.Codec, d.Product, young.ID)
 		require.NoError(t, err)
 		_, err = snapshot.LoadCatalog(t.Context(), store, d.Codec, m)
 		require.NoError(t, err, "its data is there too")
 		timelines, err := (&snapshot.Repository{Product: d.Product}).TimelinesIn(t.Context(), snapshot.NamedStore{Store: store})
 		require.NoError(t, err)
 		assert.Equal(t, []snapshot.Cut{cut}, timelines.Current().Cuts)
-		_, err = snapshot.Load(t.Context(), store, d.Codec, d.Product, ancient.ID)
+		_, err = snapshot.LoadManifest(t.Context(), store, d.Codec, d.Product, ancient.ID)
 		assert.ErrorIs(t, err, object.ErrNotFound, "it had expired")
 	}
 }
@@ -112,7 +112,7 @@ func (f *followed) Follow(_ context.Context, without topology.GTIDSet, _ func(bi
 	return context.Canceled
 }
 
-func TestTheBinaryLogBeginsWhereTheFirstSnapshotEnds(t *testing.T) {
+func TestBinlogShippingStartsAtFirstSnapshot(t *testing.T) {
 	d, near, _ := twoStores(t)
 	log := &followed{}
 	runner := &Runner{Repository: d, Log: log}

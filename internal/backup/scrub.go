@@ -17,7 +17,7 @@ func (s *Service) scrub(ctx context.Context) {
 	s.config.Logger.Info("scrub begun")
 	if err := s.config.Work.Scrub(ctx); err != nil && ctx.Err() == nil {
 		s.config.Logger.Error("scrub found damage", "error", err)
-		s.note(wire.Event{What: "snapshot", Outcome: "failed: the scrub found damage: " + err.Error(),
+		s.queueEvent(wire.Event{What: "snapshot", Outcome: "failed: the scrub found damage: " + err.Error(),
 			Why: "what is stored is not what was written"})
 	}
 }
@@ -25,7 +25,7 @@ func (s *Service) scrub(ctx context.Context) {
 // Scrub implements Operations. It verifies the newest snapshots and the binary log in each store that is not slow.
 func (c *Runner) Scrub(ctx context.Context) error {
 	var failures []string
-	for _, p := range c.Repository.WithoutSlow(ctx).Places {
+	for _, p := range c.Repository.WithoutSlow(ctx).Stores {
 		for _, err := range slices.Concat(c.scrubSnapshots(ctx, p), c.scrubLog(ctx, p)) {
 			failures = append(failures, fmt.Sprintf("store %s: %v", p.Name, err))
 		}
@@ -47,7 +47,7 @@ func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []er
 		if m.ID == "" {
 			continue
 		}
-		damage, err := c.damageOf(ctx, p, m)
+		damage, err := c.findDamage(ctx, p, m)
 		switch {
 		case err != nil:
 			errs = append(errs, err)
@@ -55,18 +55,18 @@ func (c *Runner) scrubSnapshots(ctx context.Context, p snapshot.NamedStore) []er
 			errs = append(errs, fmt.Errorf("physical base %s: %s", m.ID, damage))
 		case damage != "":
 			err = fmt.Errorf("snapshot %s: %s", m.ID, damage)
-			c.noteLogDamage(p.Name, err)
+			c.recordLogDamage(p.Name, err)
 			errs = append(errs, err)
 		}
 	}
 	return errs
 }
 
-// damageOf verifies a listed snapshot, and describes the first damage that it finds, or returns "".
-func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot.Manifest) (string, error) {
+// findDamage verifies a listed snapshot, and describes the first damage that it finds, or returns "".
+func (c *Runner) findDamage(ctx context.Context, p snapshot.NamedStore, m snapshot.Manifest) (string, error) {
 	if m.Sealed() {
 		c.Logger.Warn("the scrub cannot read the snapshot without the identity, and only compares its size", "store", p.Name, "id", m.ID)
-		_, err := snapshot.OwnData(ctx, p.Store, m)
+		_, err := snapshot.ListOwnData(ctx, p.Store, m)
 		if errors.Is(err, snapshot.ErrDamaged) {
 			return err.Error(), nil
 		}
@@ -79,8 +79,8 @@ func (c *Runner) damageOf(ctx context.Context, p snapshot.NamedStore, m snapshot
 	return "", err
 }
 
-// logScrubs records how far the scrubs of one store's binary log have got.
-type logScrubs struct {
+// logScrubState records how far the scrubs of one store's binary log have got.
+type logScrubState struct {
 	rounds uint64
 	last   map[uint64]uint64 // the number of the newest segment that was read, by timeline
 }
@@ -88,8 +88,8 @@ type logScrubs struct {
 // scrubRounds is the number of scrubs in which every older segment is read again.
 const scrubRounds = 7
 
-// due reports whether the next scrub reads a segment: each new one, and the older ones in turn.
-func (l logScrubs) due(id binlog.SegmentID) bool {
+// isDue reports whether the next scrub reads a segment: each new one, and the older ones in turn.
+func (l logScrubState) isDue(id binlog.SegmentID) bool {
 	return id.Seq > l.last[id.Timeline] || id.Seq%scrubRounds == l.rounds%scrubRounds
 }
 
@@ -98,15 +98,15 @@ func (c *Runner) scrubLog(ctx context.Context, p snapshot.NamedStore) (errs []er
 	c.mu.Lock()
 	before := c.scrubs[p.Name]
 	c.mu.Unlock()
-	found, err := VerifyLog(ctx, c.Repository, p, before.due)
+	found, err := VerifyLog(ctx, c.Repository, p, before.isDue)
 	if err != nil {
 		return []error{err}
 	}
 	c.mu.Lock()
 	if c.scrubs == nil {
-		c.scrubs = map[string]logScrubs{}
+		c.scrubs = map[string]logScrubState{}
 	}
-	c.scrubs[p.Name] = logScrubs{rounds: before.rounds + 1, last: found.Last}
+	c.scrubs[p.Name] = logScrubState{rounds: before.rounds + 1, last: found.Last}
 	c.mu.Unlock()
 	if found.Sealed > 0 {
 		c.Logger.Warn("the scrub cannot read segments of an earlier release without the identity", "store", p.Name, "segments", found.Sealed)
@@ -115,10 +115,10 @@ func (c *Runner) scrubLog(ctx context.Context, p snapshot.NamedStore) (errs []er
 		errs = append(errs, fmt.Errorf("%w (faults in the binary log: %d)", found.Damages[0], len(found.Damages)))
 	}
 	if found.Refusal == nil && len(found.Damages) > 0 && c.Repository.Codec.OnlyEncrypts() {
-		c.noteLogDamage(p.Name, found.Damages[0]) // it is not known here whether a restore needs that segment
+		c.recordLogDamage(p.Name, found.Damages[0]) // it is not known here whether a restore needs that segment
 	}
 	if found.Refusal != nil {
-		c.noteLogDamage(p.Name, found.Refusal)
+		c.recordLogDamage(p.Name, found.Refusal)
 		errs = append(errs, fmt.Errorf("a restore from it is refused: %w", found.Refusal))
 	}
 	return errs

@@ -31,8 +31,8 @@ func scrubbed(t *testing.T, l *life) (runner *Runner, near *objecttest.Memory, s
 	l.snapshot()
 	l.write(6)
 	l.ship()
-	near = l.writer.Places[0].Store.(*objecttest.Memory)
-	ids, err := binlog.Segments(t.Context(), near, "shop")
+	near = l.writer.Stores[0].Store.(*objecttest.Memory)
+	ids, err := binlog.ListSegments(t.Context(), near, "shop")
 	require.NoError(t, err)
 	for _, id := range ids {
 		segments = append(segments, id.Key("shop"))
@@ -48,7 +48,7 @@ func spoil(t *testing.T, store object.Store, key string) {
 	require.NoError(t, err)
 }
 
-func TestDamageAfterTheNewestSnapshotHoldsTheRecoveryPointBack(t *testing.T) {
+func TestDamagedBinlogAfterNewestSnapshotStopsRecoveryPoint(t *testing.T) {
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
 	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
@@ -62,7 +62,7 @@ func TestDamageAfterTheNewestSnapshotHoldsTheRecoveryPointBack(t *testing.T) {
 	}
 }
 
-func TestScrubsReadTheOlderLogInTurn(t *testing.T) {
+func TestScrubRereadsOlderSegmentsInRotation(t *testing.T) {
 	runner, near, segments := scrubbed(t, plainLife(t, 1))
 	require.NoError(t, runner.Scrub(t.Context()))
 	spoil(t, near, segments[2])
@@ -88,20 +88,20 @@ func TestScrubsReadTheOlderLogInTurn(t *testing.T) {
 	assert.ErrorContains(t, runner.Scrub(t.Context()), "segments 5 to 5 of the binary log are missing")
 }
 
-func TestSnapshotThatFailedVerificationIsNoParentInAnyProcess(t *testing.T) {
+func TestSnapshotThatFailedVerificationIsNeverUsedAsParent(t *testing.T) {
 	runner, near, _ := scrubbed(t, plainLife(t, 1))
-	place := runner.Repository.Places[0]
+	place := runner.Repository.Stores[0]
 	list := func() []snapshot.Manifest {
 		listed, errs := runner.Repository.Only(place).ListIn(t.Context(), place)
 		require.Empty(t, errs)
 		return listed
 	}
-	newest := *parentIn(list())
+	newest := *chooseParent(list())
 	whole, err := near.Get(t.Context(), newest.Catalog.Key)
 	require.NoError(t, err)
 	spoil(t, near, newest.Catalog.Key)
 	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+newest.ID)
-	assert.Nil(t, parentIn(list()))
+	assert.Nil(t, chooseParent(list()))
 	assert.Contains(t, runner.Survey(t.Context()).Damaged, newest.ID)
 	_, m, err := runner.Repository.Only(place).Find(t.Context(), newest.ID, time.Time{})
 	require.NoError(t, err, "a restore may still try it")
@@ -110,7 +110,7 @@ func TestSnapshotThatFailedVerificationIsNoParentInAnyProcess(t *testing.T) {
 	_, err = near.Put(t.Context(), newest.Catalog.Key, whole.Body, object.Always)
 	require.NoError(t, err)
 	require.NoError(t, runner.Scrub(t.Context()))
-	assert.NotNil(t, parentIn(list()), "it was repaired")
+	assert.NotNil(t, chooseParent(list()), "it was repaired")
 }
 
 func TestScrubFindsLostDeltaPieces(t *testing.T) {
@@ -130,6 +130,6 @@ func TestScrubFindsLostDeltaPieces(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	runner := &Runner{Logger: hclog.NewNullLogger(),
-		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "near", Store: store}}}}
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "near", Store: store}}}}
 	assert.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+released.DamagedSnapshots[1])
 }

@@ -40,8 +40,8 @@ type Service struct {
 	cancel   context.CancelCauseFunc
 	waiting  string
 	// The physical base being taken, and whether a person has asked for one.
-	base        runningBase
-	baseOrdered bool
+	base          runningBase
+	baseRequested bool
 	// Failures in a row, when the first and the latest was, and why.
 	failures              int
 	failedFirst, failedAt time.Time
@@ -49,8 +49,8 @@ type Service struct {
 	done                  uint64
 	doneWhy               string
 	drilling              bool
-	refilling             refilling
-	ships                 map[string]*shipping
+	restore               restoreState
+	ships                 map[string]*shipState
 	events                []wire.Event
 	cuts                  []snapshot.Cut // as the leader told them
 	// needed is as in Timing, and need its reason.
@@ -107,9 +107,9 @@ type Operations interface {
 	Drill(ctx context.Context) (wire.DrillNote, error)
 	// Scrub reads what is stored of the newest snapshot and of the binary log, and holds it against its checksums.
 	Scrub(ctx context.Context) error
-	// Refill restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
+	// RestoreServer restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
 	// unfinished restore. It reports its progress to tell.
-	Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error)
+	RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error)
 	// Ship ships the binary log to a store until ctx ends or it cannot go on. It tells how far it is.
 	Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error
 }
@@ -137,15 +137,15 @@ type Survey struct {
 	PhysicalBegan time.Time
 	Stores        []wire.StoreReport // their ages are as of At
 	// Bases are the newest good snapshots of the current history, by store.
-	Bases    map[string]*Base
+	Bases    map[string]*RestoreStart
 	Holdings Holdings
 	Drill    *wire.DrillNote
 	Days     []wire.Day
 	At       time.Time
 }
 
-// shipping is the state of binary log shipping to one store.
-type shipping struct {
+// shipState is the state of binary log shipping to one store.
+type shipState struct {
 	Shipped
 	known bool   // the shipper has reported, or failed
 	gap   string // that the history has
@@ -155,13 +155,13 @@ type shipping struct {
 }
 
 const (
-	beat          = time.Second
+	tickInterval  = time.Second
 	reportTimeout = 2 * time.Second
 	// waitRequestTimeout is how long the leader's last request to wait stays in force while the watchers are unreachable.
 	// Without a majority they cannot start a plan either.
 	waitRequestTimeout = time.Minute
 	tendEvery          = time.Minute
-	eventsKept         = 32
+	maxQueuedEvents    = 32
 )
 
 // NewService returns a Service, to be Run once.
@@ -169,9 +169,9 @@ func NewService(c ServiceConfig) *Service {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
 	}
-	s := &Service{config: c, ships: map[string]*shipping{}, tend: map[string]chan struct{}{}, surveying: make(chan struct{}, 1)}
+	s := &Service{config: c, ships: map[string]*shipState{}, tend: map[string]chan struct{}{}, surveying: make(chan struct{}, 1)}
 	for _, name := range c.Stores {
-		s.ships[name], s.tend[name] = &shipping{}, make(chan struct{}, 1)
+		s.ships[name], s.tend[name] = &shipState{}, make(chan struct{}, 1)
 	}
 	return s
 }
@@ -183,59 +183,59 @@ func (s *Service) Run(ctx context.Context) {
 	instance := hex.EncodeToString(raw[:])
 	s.surveyStores(ctx)
 	if s.config.Leader != nil { // before the first decision on the timeline
-		_ = s.exchange(ctx, instance)
+		_ = s.sendReport(ctx, instance)
 	}
 	var loops sync.WaitGroup
-	loops.Go(func() { s.report(ctx, instance) })
-	loops.Go(func() { s.take(ctx) })
-	loops.Go(func() { s.takeBases(ctx) })
+	loops.Go(func() { s.reportLoop(ctx, instance) })
+	loops.Go(func() { s.snapshotLoop(ctx) })
+	loops.Go(func() { s.baseLoop(ctx) })
 	for _, store := range s.config.Stores {
-		loops.Go(func() { s.tending(ctx, store) })
+		loops.Go(func() { s.maintenanceLoop(ctx, store) })
 	}
-	loops.Go(func() { s.testBackups(ctx) })
-	loops.Go(func() { s.refill(ctx) })
+	loops.Go(func() { s.drillAndScrubLoop(ctx) })
+	loops.Go(func() { s.restoreLoop(ctx) })
 	if s.config.Ship {
 		for _, store := range s.config.Stores {
-			loops.Go(func() { s.ship(ctx, store) })
+			loops.Go(func() { s.shipLoop(ctx, store) })
 		}
 	}
 	loops.Wait()
 }
 
-// once is the instance name of a process that takes a single snapshot.
-const once = "once"
+// onceInstance is the instance name of a process that takes a single snapshot.
+const onceInstance = "once"
 
 // Once takes one snapshot now and copies it to all stores.
 func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {
-		s.exchange(ctx, once)
-		defer s.leave(ctx, once)
+		s.sendReport(ctx, onceInstance)
+		defer s.reportShutdown(ctx, onceInstance)
 	}
-	if why := s.wait(); why != "" {
+	if why := s.whyWait(); why != "" {
 		return snapshot.Manifest{}, fmt.Errorf("%w: %s", ErrNotNow, why)
 	}
-	task := s.task()
+	task := s.takeOptions()
 	if s.config.Leader != nil { // no loop reports meanwhile
 		task.Latest = func() binlog.Chain {
-			_ = s.exchange(ctx, once)
+			_ = s.sendReport(ctx, onceInstance)
 			return s.chain()
 		}
 	}
-	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.set(func() { s.progress = p }) })
+	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.withLock(func() { s.progress = p }) })
 	if err != nil {
 		return m, err
 	}
-	return m, s.tendAll(ctx)
+	return m, s.maintainStores(ctx)
 }
 
-// report sends the service's status to the leader once a second.
-func (s *Service) report(ctx context.Context, instance string) {
+// reportLoop sends the service's status to the leader once a second.
+func (s *Service) reportLoop(ctx context.Context, instance string) {
 	if s.config.Leader == nil {
 		return
 	}
 	for away := false; ctx.Err() == nil; {
-		err := s.exchange(ctx, instance)
+		err := s.sendReport(ctx, instance)
 		switch {
 		case errors.Is(err, ErrRefused) && !away:
 			s.config.Logger.Warn("no snapshots are taken", "error", err)
@@ -246,17 +246,17 @@ func (s *Service) report(ctx context.Context, instance string) {
 		}
 		away = err != nil
 		if !away {
-			s.tellRefill(ctx, instance)
+			s.reportRestore(ctx, instance)
 			s.sendEvents(ctx)
 		}
-		retry.Sleep(ctx, beat)
+		retry.Sleep(ctx, tickInterval)
 	}
-	s.leave(ctx, instance)
+	s.reportShutdown(ctx, instance)
 }
 
-// leave tells the leader that this service ends, so that a new one can start at once. It ignores a failure:
+// reportShutdown tells the leader that this service ends, so that a new one can start at once. It ignores a failure:
 // the leader then notices the silence later.
-func (s *Service) leave(ctx context.Context, instance string) {
+func (s *Service) reportShutdown(ctx context.Context, instance string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
 	report := s.Report(time.Now())
@@ -264,8 +264,8 @@ func (s *Service) leave(ctx context.Context, instance string) {
 	_, _ = s.config.Leader.Report(ctx, report)
 }
 
-// exchange sends one report to the leader and stores the requests in its answer.
-func (s *Service) exchange(ctx context.Context, instance string) error {
+// sendReport sends one report to the leader and stores the requests in its answer.
+func (s *Service) sendReport(ctx context.Context, instance string) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	asked := time.Now()
@@ -274,7 +274,7 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 	orders, err := s.config.Leader.Report(ctx, report)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	defer func() { s.refillOrderedLocked(time.Now()) }()
+	defer func() { s.reconcileRestoreLocked(time.Now()) }()
 	switch {
 	case errors.Is(err, ErrRefused):
 		s.refused = err.Error()
@@ -285,43 +285,43 @@ func (s *Service) exchange(ctx context.Context, instance string) error {
 			s.cuts = nil
 		}
 		if len(orders.Cuts) > 0 || orders.Doubt != s.orders.Doubt { // until that is stored, a restore knows nothing of it
-			s.wake()
+			s.wakeMaintenance()
 		}
 		s.refused, s.orders, s.heard, s.cuts = "", orders, time.Now(), snapshot.MergeCuts(s.cuts, orders.Cuts)
 		s.asked = asked
 	}
-	if why := s.yieldLocked(s.taking); why != "" && s.cancel != nil {
-		s.cancel(yielded{why})
+	if why := s.whyCancelLocked(s.taking); why != "" && s.cancel != nil {
+		s.cancel(cancelledError{why})
 	}
-	if why := s.yieldLocked(s.base.epoch); why != "" && s.base.cancel != nil {
-		s.base.cancel(yielded{why})
+	if why := s.whyCancelLocked(s.base.epoch); why != "" && s.base.cancel != nil {
+		s.base.cancel(cancelledError{why})
 	}
 	return err
 }
 
-// yieldLocked returns why a running snapshot of that epoch must be cancelled, or "". A higher epoch reveals a promotion that ended
+// whyCancelLocked returns why a running snapshot of that epoch must be cancelled, or "". A higher epoch reveals a promotion that ended
 // between two answers of the leader.
-func (s *Service) yieldLocked(epoch uint64) string {
-	if why := s.waitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
+func (s *Service) whyCancelLocked(epoch uint64) string {
+	if why := s.whyWaitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why
 	}
 	return fmt.Sprintf("another server became the master meanwhile (epoch %d)", s.orders.Epoch)
 }
 
-// yielded is the cause of a snapshot or restore that was cancelled for an outside reason, such as a failover.
-type yielded struct{ why string }
+// cancelledError is the cause of a snapshot or restore that was cancelled for an outside reason, such as a failover.
+type cancelledError struct{ why string }
 
-func (y yielded) Error() string { return "it was cancelled: " + y.why }
+func (y cancelledError) Error() string { return "it was cancelled: " + y.why }
 
-// wait returns why no snapshot may run now, or "" if one may.
-func (s *Service) wait() string {
+// whyWait returns why no snapshot may run now, or "" if one may.
+func (s *Service) whyWait() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.waitLocked()
+	return s.whyWaitLocked()
 }
 
-// waitLocked returns why no snapshot may run now, or "". The caller holds s.mu.
-func (s *Service) waitLocked() string {
+// whyWaitLocked returns why no snapshot may run now, or "". The caller holds s.mu.
+func (s *Service) whyWaitLocked() string {
 	switch {
 	case s.refused != "":
 		return s.refused
@@ -335,7 +335,7 @@ func (s *Service) waitLocked() string {
 func (s *Service) chain() binlog.Chain {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	chain := binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.waitLocked(),
+	chain := binlog.Chain{Watched: s.config.Leader != nil, Epoch: s.orders.Epoch, Cuts: s.cuts, Wait: s.whyWaitLocked(),
 		Doubt: s.orders.Doubt, DoubtSince: s.heard.Add(-time.Duration(s.orders.DoubtMs) * time.Millisecond),
 		Empty: s.orders.Empty, Quarantined: s.orders.Quarantined, Asked: s.asked}
 	if m := s.orders.Master; m != nil {
@@ -352,7 +352,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 	r := wire.Report{Server: s.config.Server, EveryMs: s.config.Every.Milliseconds(), Waiting: s.waiting, Failing: s.failing,
 		Drilling: s.drilling,
 		Done:     s.done, DoneWhy: s.doneWhy, Stores: []wire.StoreReport{},
-		NextMs: Slot(s.config.Product, s.config.Every, now).Add(s.config.Every).Sub(now).Milliseconds()}
+		NextMs: LastDueTime(s.config.Product, s.config.Every, now).Add(s.config.Every).Sub(now).Milliseconds()}
 	if s.failing != "" {
 		r.FailingMs = now.Sub(s.failedFirst).Milliseconds()
 	}
@@ -379,7 +379,7 @@ func (s *Service) Report(now time.Time) wire.Report {
 		}
 		store.ShippedMs = -1
 		if ship := s.ships[store.Name]; ship != nil && s.config.Ship {
-			holdings, behind = holdings.with(store.Name, ship.Shipped), cmp.Or(behind, ship.Behind)
+			holdings, behind = holdings.withShipped(store.Name, ship.Shipped), cmp.Or(behind, ship.Behind)
 			var point time.Time
 			point, store.Gap = recoveryPoint(s.survey.Bases[store.Name], ship.Shipped)
 			if store.ShipError = ship.err; !point.IsZero() {
@@ -393,15 +393,15 @@ func (s *Service) Report(now time.Time) wire.Report {
 	return r
 }
 
-// note queues a history event to be sent to the leader.
-func (s *Service) note(e wire.Event) {
+// queueEvent queues a history event to be sent to the leader.
+func (s *Service) queueEvent(e wire.Event) {
 	e.Server = cmp.Or(e.Server, s.config.Server)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.config.Leader == nil {
 		return
 	}
-	if s.events = append(s.events, e); len(s.events) > eventsKept {
+	if s.events = append(s.events, e); len(s.events) > maxQueuedEvents {
 		s.events = s.events[1:]
 	}
 }
@@ -421,11 +421,11 @@ func (s *Service) sendEvents(ctx context.Context) {
 		if err != nil && !errors.Is(err, ErrRefused) {
 			return // it is retried after the next report
 		}
-		s.set(func() { s.events = s.events[1:] })
+		s.withLock(func() { s.events = s.events[1:] })
 	}
 }
 
-func (s *Service) set(change func()) {
+func (s *Service) withLock(change func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change()

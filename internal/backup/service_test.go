@@ -62,7 +62,7 @@ func (w *fakeWork) Survey(context.Context) Survey {
 	}
 	if len(w.taken) > 0 {
 		newest := w.taken[len(w.taken)-1]
-		s.Newest, s.Bases = &newest, map[string]*Base{"s3": {GTIDs: newest.GTIDs, Point: newest.Point}}
+		s.Newest, s.Bases = &newest, map[string]*RestoreStart{"s3": {GTIDs: newest.GTIDs, Point: newest.Point}}
 	}
 	return s
 }
@@ -120,7 +120,8 @@ func (w *fakeWork) Drill(ctx context.Context) (wire.DrillNote, error) {
 	return note, nil
 }
 
-func (w *fakeWork) Refill(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
+func (w *fakeWork) RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult,
+	error) {
 	w.mu.Lock()
 	w.refills = append(w.refills, order)
 	lasts, fails := w.lasts, w.fails
@@ -260,11 +261,11 @@ func running(t *testing.T, change func(*ServiceConfig)) (*fakeWork, *fakeLeader)
 			assert.True(t, leader.report().Leaving, "it says goodbye")
 		}
 	})
-	time.Sleep(beat / 2) // the test looks between what happens on the second
+	time.Sleep(tickInterval / 2) // the test looks between what happens on the second
 	return work, leader
 }
 
-func TestServiceTakesOneInEachInterval(t *testing.T) {
+func TestServiceTakesOneSnapshotPerInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(6*time.Hour + time.Minute)
@@ -284,7 +285,7 @@ func TestServiceTakesOneInEachInterval(t *testing.T) {
 	})
 }
 
-func TestServiceReadsEverythingAnewFromTimeToTime(t *testing.T) {
+func TestServiceTakesFullSnapshotPeriodically(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, _ := running(t, func(c *ServiceConfig) { c.ScrubEvery = 4 * time.Hour })
 		time.Sleep(12 * time.Hour)
@@ -298,7 +299,7 @@ func TestServiceReadsEverythingAnewFromTimeToTime(t *testing.T) {
 	})
 }
 
-func TestServiceGivesWayToAFailoverAndGoesOnAfterIt(t *testing.T) {
+func TestServiceCancelsSnapshotDuringFailoverAndRetries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(30 * time.Second) // the first is half done
@@ -319,7 +320,7 @@ func TestServiceGivesWayToAFailoverAndGoesOnAfterIt(t *testing.T) {
 	})
 }
 
-func TestServiceGivesWayToAFailoverThatIsOverBeforeItHeardOfIt(t *testing.T) {
+func TestServiceCancelsSnapshotAfterMissedFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(30 * time.Second) // the first is half done
@@ -333,7 +334,7 @@ func TestServiceGivesWayToAFailoverThatIsOverBeforeItHeardOfIt(t *testing.T) {
 	})
 }
 
-func TestServicePassesOnWhereEpochsEnded(t *testing.T) {
+func TestServiceWritesPromotionsToStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(30 * time.Second)
@@ -346,7 +347,7 @@ func TestServicePassesOnWhereEpochsEnded(t *testing.T) {
 	})
 }
 
-func TestServiceGoesOnWhileTheWatchersAreAway(t *testing.T) {
+func TestServiceTakesSnapshotsWhileWatchersAreDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(2 * time.Minute)
@@ -361,7 +362,7 @@ func TestServiceGoesOnWhileTheWatchersAreAway(t *testing.T) {
 	})
 }
 
-func TestServiceTakesOneWhenItIsAskedTo(t *testing.T) {
+func TestServiceTakesSnapshotOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
 		time.Sleep(2 * time.Minute)
@@ -379,7 +380,7 @@ func TestServiceTakesOneWhenItIsAskedTo(t *testing.T) {
 	})
 }
 
-func TestServiceTellsOfAFailureOnce(t *testing.T) {
+func TestServiceReportsRepeatedSnapshotFailureOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		work.set(func() { work.fails = errors.New("disk on fire") })
@@ -395,7 +396,7 @@ func TestServiceTellsOfAFailureOnce(t *testing.T) {
 	})
 }
 
-func TestServiceTellsOfSnapshotsThatDrifted(t *testing.T) {
+func TestServiceReportsTablesThatDriftedFromBinlog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		work.set(func() {
@@ -408,19 +409,19 @@ func TestServiceTellsOfSnapshotsThatDrifted(t *testing.T) {
 		for _, name := range strings.Split("abcdefg", "") {
 			seven = append(seven, snapshot.TableID{Database: "a", Name: name})
 		}
-		assert.Equal(t, "a.a, a.b, a.c, a.d, a.e and 2 more", snapshot.TablesText(seven))
+		assert.Equal(t, "a.a, a.b, a.c, a.d, a.e and 2 more", snapshot.DescribeTables(seven))
 	})
 }
 
-func TestServiceKnowsWhatAnEarlierProcessTook(t *testing.T) {
+func TestServiceFindsExistingSnapshotsAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, _ := running(t, func(c *ServiceConfig) {
 			w := c.Work.(*fakeWork)
-			slot := Slot("shop", c.Every, time.Now())
+			slot := LastDueTime("shop", c.Every, time.Now())
 			w.before = &snapshot.Manifest{ID: "old", Started: slot, Point: slot, Epoch: 9}
 			c.Leader.(*fakeLeader).err = errors.New("no watcher answers")
 		})
-		time.Sleep(time.Until(Slot("shop", 15*time.Minute, time.Now()).Add(15*time.Minute)) - time.Second)
+		time.Sleep(time.Until(LastDueTime("shop", 15*time.Minute, time.Now()).Add(15*time.Minute)) - time.Second)
 		assert.Zero(t, work.count(), "this interval has one")
 		time.Sleep(3 * time.Minute)
 		require.Equal(t, 1, work.count())
@@ -428,7 +429,7 @@ func TestServiceKnowsWhatAnEarlierProcessTook(t *testing.T) {
 	})
 }
 
-func TestServiceThatMayNotBeDoesNothing(t *testing.T) {
+func TestServiceRefusedByLeaderTakesNoSnapshots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) {
 			c.Leader.(*fakeLeader).err = fmt.Errorf("%w: another dump service takes the snapshots of shop", ErrRefused)
@@ -444,7 +445,7 @@ func TestServiceThatMayNotBeDoesNothing(t *testing.T) {
 	})
 }
 
-func TestServiceWaitsForAStore(t *testing.T) {
+func TestServiceTakesNoSnapshotUntilStoreAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Work.(*fakeWork).storeAway = true })
 		time.Sleep(10 * time.Minute)
@@ -456,7 +457,7 @@ func TestServiceWaitsForAStore(t *testing.T) {
 	})
 }
 
-func TestServiceDrills(t *testing.T) {
+func TestServiceRunsScheduledTestRestores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.DrillEvery = 4 * time.Hour })
 		time.Sleep(8*time.Hour + 10*time.Minute)
@@ -471,7 +472,7 @@ func TestServiceDrills(t *testing.T) {
 	})
 }
 
-func TestServiceShipsAgainAfterAFailure(t *testing.T) {
+func TestServiceRetriesBinlogShippingAfterFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(2 * time.Minute)
@@ -489,7 +490,7 @@ func TestServiceShipsAgainAfterAFailure(t *testing.T) {
 	})
 }
 
-func TestShippedAgeGrowsWhileStoreCannotBeListed(t *testing.T) {
+func TestRecoveryPointAgesWhileStoreCannotBeListed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(2 * time.Minute)
@@ -509,7 +510,7 @@ func TestDamagedNewestSnapshotIsReplacedAtOnce(t *testing.T) {
 	})
 }
 
-func TestAGapStartsASnapshotAndHoldsTheRecoveryPointUntilThen(t *testing.T) {
+func TestBinlogGapStopsRecoveryPointAndTriggersSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
 		leader.order(func(o *wire.Orders) { o.Acks = true })
@@ -530,7 +531,7 @@ func TestAGapStartsASnapshotAndHoldsTheRecoveryPointUntilThen(t *testing.T) {
 	})
 }
 
-func TestADrillWaitsForTheSnapshotThatClosesAGap(t *testing.T) {
+func TestDrillWaitsForSnapshotAfterBinlogGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, _ := running(t, func(c *ServiceConfig) {
 			c.DrillEvery = time.Hour
@@ -544,7 +545,7 @@ func TestADrillWaitsForTheSnapshotThatClosesAGap(t *testing.T) {
 	})
 }
 
-func TestNewWatchersStartASnapshotAndTellTheirOwnPromotions(t *testing.T) {
+func TestNewWatchersTriggerSnapshotAndReplacePromotionList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
 		leader.order(func(o *wire.Orders) { o.Cuts = []snapshot.Cut{{Epoch: 3}} })
@@ -556,7 +557,7 @@ func TestNewWatchersStartASnapshotAndTellTheirOwnPromotions(t *testing.T) {
 	})
 }
 
-func TestOnceTakesOneAndSaysWhyNot(t *testing.T) {
+func TestOnceTakesOneSnapshotOrReturnsReason(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work := &fakeWork{worked: worked{lasts: time.Second}}
 		leader := &fakeLeader{orders: wire.Orders{Epoch: 5}}

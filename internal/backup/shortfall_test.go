@@ -10,18 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDivergedSnapshotAfterAGapIsTakenAgain(t *testing.T) {
+func TestDivergedSnapshotAfterBinlogGapIsRetaken(t *testing.T) {
 	upTo := func(last string) topology.GTIDSet {
 		return topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-" + last)
 	}
-	taken, log := time.Now(), &shipping{}
-	s := &Service{config: ServiceConfig{Stores: []string{"s3"}}, ships: map[string]*shipping{"s3": log}}
-	s.survey.Bases = map[string]*Base{"s3": {GTIDs: upTo("5")}}
+	taken, log := time.Now(), &shipState{}
+	s := &Service{config: ServiceConfig{Stores: []string{"s3"}}, ships: map[string]*shipState{"s3": log}}
+	s.survey.Bases = map[string]*RestoreStart{"s3": {GTIDs: upTo("5")}}
 	s.survey.Newest = &snapshot.Manifest{GTIDs: upTo("9"), Diverged: upTo("2"), Finished: taken}
 	log.Run.Needs, log.Behind = upTo("8"), "it is quarantined"
-	gap := s.shortfallLocked()
+	gap := s.whyUrgentLocked()
 	assert.Contains(t, gap, "the binary log goes on after")
 
 	log.Behind, log.Until = "", taken.Add(time.Second)
-	assert.NotContains(t, []string{"", gap}, s.shortfallLocked(), "only another reason starts another snapshot")
+	assert.NotContains(t, []string{"", gap}, s.whyUrgentLocked(), "only another reason starts another snapshot")
 }

@@ -14,8 +14,8 @@ import (
 const (
 	// probeAfter is how long a call may take before the stores are probed. A long call alone proves nothing: it may be a large listing.
 	probeAfter = time.Second
-	// probeLife is how long the result of a probe is used.
-	probeLife = 5 * time.Second
+	// probeTTL is how long the result of a probe is used.
+	probeTTL = 5 * time.Second
 )
 
 // slowStores caches which stores were slow at the last probe. If no store answers in time, none counts as slow, and all are waited for.
@@ -29,16 +29,16 @@ type slowStores struct {
 	probing chan struct{} // closed when the running probe ends; nil without one
 }
 
-// prompt returns the repository for queries to all stores. In it a slow store fails as if it were down, so that it delays no
+// failFastRepository returns the repository for queries to all stores. In it a slow store fails as if it were down, so that it delays no
 // other. Work on one store, and an unattended restore, use Runner.Repository and wait.
-func (c *Runner) prompt() *snapshot.Repository {
-	if len(c.Repository.Places) < 2 {
+func (c *Runner) failFastRepository() *snapshot.Repository {
+	if len(c.Repository.Stores) < 2 {
 		return c.Repository
 	}
 	c.stores.once.Do(func() {
 		d := &snapshot.Repository{Product: c.Repository.Product, Codec: c.Repository.Codec, Warn: c.Repository.Warn}
-		for _, p := range c.Repository.Places {
-			d.Places = append(d.Places, snapshot.NamedStore{Name: p.Name, Store: promptStore{p.Store, c, p.Name}})
+		for _, p := range c.Repository.Stores {
+			d.Stores = append(d.Stores, snapshot.NamedStore{Name: p.Name, Store: failFastStore{p.Store, c, p.Name}})
 		}
 		c.stores.prompt = d
 	})
@@ -48,9 +48,9 @@ func (c *Runner) prompt() *snapshot.Repository {
 // isSlow reports whether a store is slow. It probes all stores unless that was just done.
 func (c *Runner) isSlow(ctx context.Context, store string) bool {
 	c.stores.mu.Lock()
-	if c.stores.probing == nil && time.Since(c.stores.probed) >= probeLife {
+	if c.stores.probing == nil && time.Since(c.stores.probed) >= probeTTL {
 		c.stores.probing = make(chan struct{})
-		go c.findSlow(context.WithoutCancel(ctx)) // it outlasts a call that is answered meanwhile, for the next call needs it too
+		go c.probeStores(context.WithoutCancel(ctx)) // it outlasts a call that is answered meanwhile, for the next call needs it too
 	}
 	probing := c.stores.probing
 	c.stores.mu.Unlock()
@@ -64,8 +64,8 @@ func (c *Runner) isSlow(ctx context.Context, store string) bool {
 	return c.wasSlow(store)
 }
 
-// findSlow runs the probe that isSlow has started, and caches which stores are slow.
-func (c *Runner) findSlow(ctx context.Context) {
+// probeStores runs the probe that isSlow has started, and caches which stores are slow.
+func (c *Runner) probeStores(ctx context.Context) {
 	slow := c.Repository.SlowStores(ctx)
 	c.stores.mu.Lock()
 	defer c.stores.mu.Unlock()
@@ -80,9 +80,10 @@ func (c *Runner) wasSlow(store string) bool {
 	return slices.Contains(c.stores.slow, store)
 }
 
-// untilSlow returns a context that is cancelled with snapshot.ErrSlow once the store was slow at that many probes in a row, one
+// cancelWhenSlow returns a context that is cancelled with snapshot.ErrSlow once the store was slow at that many probes in a row, one
 // each interval.
-func (c *Runner) untilSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context, context.CancelFunc) {
+func (c *Runner) cancelWhenSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context,
+	context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for slow := 0; retry.Sleep(ctx, interval); {
@@ -96,45 +97,45 @@ func (c *Runner) untilSlow(ctx context.Context, store string, interval time.Dura
 	return ctx, func() { cancel(nil) }
 }
 
-// promptStore wraps a store so that its calls, except uploads, fail with snapshot.ErrSlow while the store is slow.
-type promptStore struct {
+// failFastStore wraps a store so that its calls, except uploads, fail with snapshot.ErrSlow while the store is slow.
+type failFastStore struct {
 	object.Store
 	runner *Runner
 	name   string
 }
 
-// promptly runs one call to a store, and abandons it with snapshot.ErrSlow if the store is or becomes slow.
-func promptly[T any](ctx context.Context, s promptStore, call func(context.Context) (T, error)) (none T, err error) {
+// callUnlessSlow runs one call to a store, and abandons it with snapshot.ErrSlow if the store is or becomes slow.
+func callUnlessSlow[T any](ctx context.Context, s failFastStore, call func(context.Context) (T, error)) (none T, err error) {
 	if s.runner.wasSlow(s.name) && s.runner.isSlow(ctx, s.name) {
 		return none, snapshot.ErrSlow
 	}
-	ctx, cancel := s.runner.untilSlow(ctx, s.name, probeAfter, 1)
+	ctx, cancel := s.runner.cancelWhenSlow(ctx, s.name, probeAfter, 1)
 	defer cancel()
-	return object.Abandoning(ctx, func() (T, error) { return call(ctx) })
+	return object.RunCancelable(ctx, func() (T, error) { return call(ctx) })
 }
 
 // Get implements object.Store.
-func (s promptStore) Get(ctx context.Context, key string) (object.Object, error) {
-	return promptly(ctx, s, func(ctx context.Context) (object.Object, error) { return s.Store.Get(ctx, key) })
+func (s failFastStore) Get(ctx context.Context, key string) (object.Object, error) {
+	return callUnlessSlow(ctx, s, func(ctx context.Context) (object.Object, error) { return s.Store.Get(ctx, key) })
 }
 
 // GetRange implements object.Store.
-func (s promptStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
-	return promptly(ctx, s, func(ctx context.Context) ([]byte, error) { return s.Store.GetRange(ctx, key, offset, size) })
+func (s failFastStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
+	return callUnlessSlow(ctx, s, func(ctx context.Context) ([]byte, error) { return s.Store.GetRange(ctx, key, offset, size) })
 }
 
 // List implements object.Store.
-func (s promptStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
-	return promptly(ctx, s, func(ctx context.Context) ([]object.Entry, error) { return s.Store.List(ctx, prefix) })
+func (s failFastStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
+	return callUnlessSlow(ctx, s, func(ctx context.Context) ([]object.Entry, error) { return s.Store.List(ctx, prefix) })
 }
 
 // Put implements object.Store.
-func (s promptStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
-	return promptly(ctx, s, func(ctx context.Context) (string, error) { return s.Store.Put(ctx, key, body, cond) })
+func (s failFastStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
+	return callUnlessSlow(ctx, s, func(ctx context.Context) (string, error) { return s.Store.Put(ctx, key, body, cond) })
 }
 
 // Delete implements object.Store.
-func (s promptStore) Delete(ctx context.Context, key string) error {
-	_, err := promptly(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.Store.Delete(ctx, key) })
+func (s failFastStore) Delete(ctx context.Context, key string) error {
+	_, err := callUnlessSlow(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.Store.Delete(ctx, key) })
 	return err
 }

@@ -59,10 +59,10 @@ func runnerOf(d *snapshot.Repository) *Runner {
 // storesTried stores one object as a snapshot would, and returns the stores that were tried.
 func storesTried(t *testing.T, c *Runner) []string {
 	t.Helper()
-	tried := make(chan string, len(c.Repository.Places))
-	_, err := c.intoFirstWorking(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+	tried := make(chan string, len(c.Repository.Stores))
+	_, err := c.takeWithFallback(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
 		tried <- p.Name
-		_, err := snapshot.PutSealed(ctx, p.Store, c.Repository.Codec, snapshot.DataPrefix("shop", snapshot.NewID(time.Now(), 1))+"x", nil)
+		_, err := snapshot.PutEncoded(ctx, p.Store, c.Repository.Codec, snapshot.DataPrefix("shop", snapshot.NewID(time.Now(), 1))+"x", nil)
 		return snapshot.Manifest{}, err
 	})
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func storesTried(t *testing.T, c *Runner) []string {
 	return names
 }
 
-func TestSnapshotGoesToNextStore(t *testing.T) {
+func TestSnapshotFallsBackToNextStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		fault func(*testing.T) storeFault
 		tried []string
@@ -105,7 +105,7 @@ func TestSnapshotGoesToNextStore(t *testing.T) {
 				near.Inject(nil)
 				time.Sleep(time.Minute)
 				require.NoError(t, runner.Tend(t.Context(), "near", binlog.Chain{}))
-				_, err := snapshot.Load(t.Context(), near, d.Codec, d.Product, missed.ID)
+				_, err := snapshot.LoadManifest(t.Context(), near, d.Codec, d.Product, missed.ID)
 				require.NoError(t, err, "it is filled up")
 				assert.Equal(t, []string{"near"}, storesTried(t, runner))
 			})
@@ -116,7 +116,7 @@ func TestSnapshotGoesToNextStore(t *testing.T) {
 func TestServerErrorIsNotRetriedInNextStore(t *testing.T) {
 	d, _, _ := twoStores(t)
 	tries := 0
-	_, err := runnerOf(d).intoFirstWorking(t.Context(), func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error) {
+	_, err := runnerOf(d).takeWithFallback(t.Context(), func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error) {
 		tries++
 		return snapshot.Manifest{}, errors.New("access denied for user")
 	})
@@ -124,7 +124,7 @@ func TestServerErrorIsNotRetriedInNextStore(t *testing.T) {
 	assert.Equal(t, 1, tries)
 }
 
-func TestSlowStoreHoldsUpNoOther(t *testing.T) {
+func TestSlowStoreDoesNotDelayOtherStores(t *testing.T) {
 	for name, fault := range map[string]func(*testing.T) storeFault{
 		"slow": func(*testing.T) storeFault { return delayed(20 * time.Second) }, "frozen": hung,
 	} {
@@ -132,7 +132,7 @@ func TestSlowStoreHoldsUpNoOther(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d, near, far := twoStores(t)
 				third := objecttest.NewMemory()
-				d.Places = append(d.Places, snapshot.NamedStore{Name: "third", Store: third})
+				d.Stores = append(d.Stores, snapshot.NamedStore{Name: "third", Store: third})
 				ancient := storeEmpty(t, d, far, time.Now().Add(-365*24*time.Hour))
 				young := storeEmpty(t, d, far, time.Now())
 				near.Inject(fault(t))
@@ -149,11 +149,11 @@ func TestSlowStoreHoldsUpNoOther(t *testing.T) {
 				assert.Equal(t, young.ID, survey.Stores[1].Newest)
 
 				require.NoError(t, runner.Tend(soon(), "third", binlog.Chain{}))
-				_, err := snapshot.Load(t.Context(), third, d.Codec, d.Product, young.ID)
+				_, err := snapshot.LoadManifest(t.Context(), third, d.Codec, d.Product, young.ID)
 				require.NoError(t, err, "it was copied")
 
 				require.NoError(t, runner.Tend(soon(), "far", binlog.Chain{}))
-				_, err = snapshot.Load(t.Context(), far, d.Codec, d.Product, ancient.ID)
+				_, err = snapshot.LoadManifest(t.Context(), far, d.Codec, d.Product, ancient.ID)
 				require.ErrorIs(t, err, object.ErrNotFound, "it was pruned")
 
 				err = runner.Ship(soon(), "far", func() binlog.Chain { return binlog.Chain{} }, func(Shipped) {})
@@ -189,7 +189,7 @@ func TestFullStoreIsPrunedThoughCopiesFail(t *testing.T) {
 	err := runnerOf(d).Tend(t.Context(), "near", binlog.Chain{})
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	assert.Equal(t, 1, strings.Count(err.Error(), "copy snapshot"), "the older ones are not tried")
-	_, err = snapshot.Load(t.Context(), near, d.Codec, d.Product, ancient.ID)
+	_, err = snapshot.LoadManifest(t.Context(), near, d.Codec, d.Product, ancient.ID)
 	assert.ErrorIs(t, err, object.ErrNotFound)
 }
 
@@ -204,7 +204,7 @@ func (w stuckTending) Tend(ctx context.Context, store string, chain binlog.Chain
 	return w.fakeWork.Tend(ctx, store, chain)
 }
 
-func TestEachStoreIsTendedOnItsOwn(t *testing.T) {
+func TestStoresAreMaintainedIndependently(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work := &fakeWork{}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*tendEvery)
@@ -214,7 +214,7 @@ func TestEachStoreIsTendedOnItsOwn(t *testing.T) {
 	})
 }
 
-func TestScrubLeavesOutFrozenStore(t *testing.T) {
+func TestScrubSkipsUnresponsiveStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, near, far := twoStores(t)
 		stored := storeEmpty(t, d, far, time.Now())
@@ -233,23 +233,23 @@ func TestSnapshotAvoidsStoreOfLowBandwidth(t *testing.T) {
 		d, near, far := twoStores(t)
 		runner := runnerOf(d)
 		takeAndCopy := func() (into string) {
-			_, err := runner.intoFirstWorking(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+			_, err := runner.takeWithFallback(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
 				into = p.Name
 				m := storeEmpty(t, d, p.Store, time.Now())
 				schema, err := p.Store.Get(ctx, m.Schema.Key)
 				require.NoError(t, err)
-				_, err = p.Store.Put(ctx, m.Schema.Key, append(schema.Body, make([]byte, leastSample)...), object.Always)
+				_, err = p.Store.Put(ctx, m.Schema.Key, append(schema.Body, make([]byte, minSampleBytes)...), object.Always)
 				return m, err
 			})
 			require.NoError(t, err)
-			for _, p := range d.Places {
+			for _, p := range d.Stores {
 				require.NoError(t, runner.Tend(t.Context(), p.Name, binlog.Chain{}))
 			}
 			time.Sleep(time.Minute)
 			return into
 		}
-		near.Inject(onWrites("/data/", delayed(narrowWait)))
-		far.Inject(onWrites("/data/", delayed(narrowWait)))
+		near.Inject(onWrites("/data/", delayed(lowBandwidthWait)))
+		far.Inject(onWrites("/data/", delayed(lowBandwidthWait)))
 		assert.Equal(t, "near", takeAndCopy())
 		far.Inject(nil)
 		assert.Equal(t, "near", takeAndCopy(), "the other was no faster")

@@ -14,24 +14,24 @@ import (
 // Survey implements Operations. It lists the backups in all stores. A read error goes into the report of its store.
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
-	s := Survey{At: now, Bases: map[string]*Base{}}
-	line, unknown := c.prompt().Lineage(ctx, 0) // the report of each store has the reason
+	s := Survey{At: now, Bases: map[string]*RestoreStart{}}
+	line, unknown := c.failFastRepository().Lineage(ctx, 0) // the report of each store has the reason
 	var held []snapshot.StoredSnapshot
 	var unread []error
 	newestIDs := map[string]string{}
 	var all []string           // in any store
 	var last snapshot.Manifest // sound or not
 	days := calendar{}
-	for _, p := range c.prompt().Places {
+	for _, p := range c.failFastRepository().Stores {
 		report := wire.StoreReport{Name: p.Name, AgeMs: -1, ShippedMs: -1}
-		manifests, errs := c.prompt().ListIn(ctx, p)
-		held, unread = snapshot.WithListed(held, p.Name, manifests), append(unread, errs...)
+		manifests, errs := c.failFastRepository().ListIn(ctx, p)
+		held, unread = snapshot.MergeListing(held, p.Name, manifests), append(unread, errs...)
 		for _, err := range errs {
 			report.Error = err.Error()
 		}
-		if drills, err := c.prompt().Drills(ctx, p); err == nil && len(drills) > 0 {
-			days.drills(drills)
-			if last := NoteOfDrill(drills[len(drills)-1]); s.Drill == nil || last.At.After(s.Drill.At) {
+		if drills, err := c.failFastRepository().Drills(ctx, p); err == nil && len(drills) > 0 {
+			days.addDrills(drills)
+			if last := SummarizeDrill(drills[len(drills)-1]); s.Drill == nil || last.At.After(s.Drill.At) {
 				s.Drill = &last
 			}
 		}
@@ -50,12 +50,12 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 			}
 			if !slices.Contains(all, m.ID) {
 				all = append(all, m.ID)
-				days.of(m.Point).Snapshots++
+				days.day(m.Point).Snapshots++
 			}
 			base := s.Bases[p.Name]
 			restorable := unknown == nil && m.Diverged.Empty() && line.Holds(m) && (line.Last().Doubt == "" || m.Timeline != line.Last().Number)
 			if restorable && (base == nil || m.Point.After(base.Point)) {
-				s.Bases[p.Name] = c.baseOf(p.Name, m)
+				s.Bases[p.Name] = c.restoreStartOf(p.Name, m)
 				report.Newest, report.AgeMs = m.ID, max(0, now.Sub(m.Point).Milliseconds())
 			}
 			newestIDs[p.Name] = max(newestIDs[p.Name], m.ID)
@@ -65,7 +65,7 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 		}
 		s.Stores = append(s.Stores, report)
 	}
-	for i, p := range c.prompt().Places {
+	for i, p := range c.failFastRepository().Stores {
 		for _, id := range all {
 			if id > newestIDs[p.Name] {
 				s.Stores[i].Behind++
@@ -75,20 +75,20 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	if last.Damage != "" {
 		s.Damaged = "snapshot " + last.ID + " is damaged"
 	}
-	s.Holdings = readHoldings(ctx, c.prompt(), held, unread, c.extentIn)
-	s.Days = days.since(now.Add(-calendarLength))
+	s.Holdings = readHoldings(ctx, c.failFastRepository(), held, unread, c.extentIn)
+	s.Days = days.since(now.Add(-calendarPeriod))
 	return s
 }
 
-// extents caches the listing of each store's binary log. A listing takes hundreds of requests, so the shippers report what was added
+// extentCache caches the listing of each store's binary log. A listing takes hundreds of requests, so the shippers report what was added
 // since.
-type extents struct {
+type extentCache struct {
 	mu     sync.Mutex
-	listed map[string]listedExtent // by store
+	listed map[string]cachedExtent // by store
 }
 
-// listedExtent is a cached listing of one store's binary log.
-type listedExtent struct {
+// cachedExtent is a cached listing of one store's binary log.
+type cachedExtent struct {
 	binlog.Extent
 	at time.Time
 	// timeline is the one that it follows, and known is how many timelines there were.
@@ -96,7 +96,7 @@ type listedExtent struct {
 	known    int
 }
 
-// extentIn is binlog.ExtentIn with a cache. It lists a store again after a sweep, and when a new timeline has begun.
+// extentIn is binlog.ReadExtent with a cache. It lists a store again after a sweep, and when a new timeline has begun.
 func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
 	line snapshot.Lineage) (binlog.Extent, error) {
 	timelines, err := r.TimelinesIn(ctx, p)
@@ -110,12 +110,12 @@ func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapsho
 	defer c.extents.mu.Unlock()
 	e := c.extents.listed[p.Name]
 	if e.timeline != line.Last().Number || e.known != len(timelines) || e.at.Before(swept) || time.Since(e.at) > sweepEvery {
-		e = listedExtent{at: time.Now(), timeline: line.Last().Number, known: len(timelines)}
-		if e.Extent, err = binlog.ExtentIn(ctx, r, p, line); err != nil {
+		e = cachedExtent{at: time.Now(), timeline: line.Last().Number, known: len(timelines)}
+		if e.Extent, err = binlog.ReadExtent(ctx, r, p, line); err != nil {
 			return binlog.Extent{}, err
 		}
 		if c.extents.listed == nil {
-			c.extents.listed = map[string]listedExtent{}
+			c.extents.listed = map[string]cachedExtent{}
 		}
 		c.extents.listed[p.Name] = e
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// tending copies missing snapshots to one store and prunes it, after each snapshot and every minute.
-func (s *Service) tending(ctx context.Context, store string) {
+// maintenanceLoop copies missing snapshots to one store and prunes it, after each snapshot and every minute.
+func (s *Service) maintenanceLoop(ctx context.Context, store string) {
 	for failing := false; ctx.Err() == nil; {
 		err := s.config.Work.Tend(ctx, store, s.chain())
 		if err != nil && ctx.Err() == nil && !failing {
@@ -25,8 +25,8 @@ func (s *Service) tending(ctx context.Context, store string) {
 	}
 }
 
-// tendAll copies missing snapshots to all stores and prunes them, once and in parallel.
-func (s *Service) tendAll(ctx context.Context) error {
+// maintainStores copies missing snapshots to all stores and prunes them, once and in parallel.
+func (s *Service) maintainStores(ctx context.Context) error {
 	errs := make([]error, len(s.config.Stores))
 	var wg sync.WaitGroup
 	for i, store := range s.config.Stores {
@@ -40,8 +40,8 @@ func (s *Service) tendAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// wake makes the maintenance loop of each store run now.
-func (s *Service) wake() {
+// wakeMaintenance makes the maintenance loop of each store run now.
+func (s *Service) wakeMaintenance() {
 	for _, tend := range s.tend {
 		select {
 		case tend <- struct{}{}:

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// placing is what a Runner knows about the timeline that its server is on.
-type placing struct {
+// timelineState is what a Runner knows about the timeline that its server is on.
+type timelineState struct {
 	turn sync.Mutex // one Place at a time
 
 	witness binlog.Witness
@@ -27,15 +27,15 @@ type placing struct {
 // errNewTimeline ends the shippers of a timeline that is no longer the current one.
 var errNewTimeline = errors.New("a new timeline has begun")
 
-// place returns the timeline that the server is on, and starts a new one if the server continues none. Unless again is set, it
+// resolveTimeline returns the timeline that the server is on, and starts a new one if the server continues none. Unless again is set, it
 // reuses the last result while a shipper runs, which proves that the history is unchanged.
-func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
-	if placed, proved := c.proved(ctx, chain); proved && !again {
+func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
+	if placed, proved := c.cachedPlacement(ctx, chain); proved && !again {
 		return placed, nil
 	}
 	c.placing.turn.Lock()
 	defer c.placing.turn.Unlock()
-	placed, err := binlog.Place(ctx, c.prompt(), c.Log, chain, time.Now())
+	placed, err := binlog.ResolveTimeline(ctx, c.failFastRepository(), c.Log, chain, time.Now())
 	if placed.Timelines == nil {
 		return placed, err
 	}
@@ -56,49 +56,49 @@ func (c *Runner) place(ctx context.Context, chain binlog.Chain, again bool) (bin
 	return placed, err
 }
 
-// provingTimeout limits the search for timelines that another process has started: a store that hangs must not delay the others.
-const provingTimeout = 5 * time.Second
+// timelineListTimeout limits the search for timelines that another process has started: a store that hangs must not delay the others.
+const timelineListTimeout = 5 * time.Second
 
-// proved returns the server's last known timeline with the chain's latest promotions added, and whether that is still valid.
-func (c *Runner) proved(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
+// cachedPlacement returns the server's last known timeline with the chain's latest promotions added, and whether that is still valid.
+func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
 	c.placing.mu.Lock()
 	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
 	c.placing.mu.Unlock()
 	if !shipping || chain.DoubtChanged(placed.Timelines.Current()) || chain.Contradicts(placed.Timelines.Current(), placed.Epoch) {
 		return placed, false
 	}
-	ctx, cancel := context.WithTimeout(ctx, provingTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timelineListTimeout)
 	defer cancel()
-	stored, _ := c.prompt().Timelines(ctx)
+	stored, _ := c.failFastRepository().Timelines(ctx)
 	all := placed.Timelines.Merge(stored)
-	return binlog.Placement{Timelines: chain.Noted(all), Epoch: max(placed.Epoch, chain.Epoch)},
+	return binlog.Placement{Timelines: chain.AddPromotions(all), Epoch: max(placed.Epoch, chain.Epoch)},
 		all.Current().Number == placed.Timelines.Current().Number
 }
 
 // timelines returns the timelines and promotions that every store should record.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
-	stored, err := c.prompt().Timelines(ctx)
-	if err != nil || len(chain.Noted(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
+	stored, err := c.failFastRepository().Timelines(ctx)
+	if err != nil || len(chain.AddPromotions(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
 		return stored, err
 	}
 	// A promotion must not be written into the timeline of another chain.
-	if placed, _ := c.place(ctx, chain, false); placed.Timelines != nil { // shippers and snapshots report the error
+	if placed, _ := c.resolveTimeline(ctx, chain, false); placed.Timelines != nil { // shippers and snapshots report the error
 		return placed.Timelines, nil
 	}
 	return stored, nil
 }
 
-// enter writes the timelines to a store, before anything that belongs to them, and returns the server's lineage.
-func (c *Runner) enter(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
+// writeTimelines writes the timelines to a store, before anything that belongs to them, and returns the server's lineage.
+func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
 	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, placed.Timelines); err != nil {
 		return nil, err
 	}
 	return placed.Timelines.Lineage(0)
 }
 
-// diverged returns the transactions of a snapshot that its chain lost in a promotion. GTIDs that the leader reports as filled with
+// divergedGTIDs returns the transactions of a snapshot that its chain lost in a promotion. GTIDs that the leader reports as filled with
 // empty transactions do not count. Nor do those in good snapshots of this epoch, which covers the time when the leader is down.
-func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty topology.GTIDSet,
+func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty topology.GTIDSet,
 	before []snapshot.Manifest) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
 	for _, m := range before {
@@ -112,7 +112,7 @@ func diverged(t snapshot.Timeline, epoch uint64, point snapshot.About, empty top
 // Ship implements Operations. It ships the binary log to a store, and starts over when a new timeline begins.
 func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
 	for again := false; ; {
-		err := c.shipTimeline(ctx, c.Repository.Place(store), chain, again, tell)
+		err := c.shipTimeline(ctx, c.Repository.StoreNamed(store), chain, again, tell)
 		if forked := errors.Is(err, binlog.ErrForked); forked && !again || errors.Is(err, errNewTimeline) {
 			again = forked
 			continue
@@ -123,31 +123,31 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 
 // shipTimeline ships the binary log to store p until an error occurs or a new timeline begins.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
-	start, err := c.firstSnapshot(ctx, p)
+	start, err := c.awaitFirstSnapshot(ctx, p)
 	if err != nil {
 		return err
 	}
-	placed, err := c.place(ctx, chain(), again)
+	placed, err := c.resolveTimeline(ctx, chain(), again)
 	if err != nil {
 		return err
 	}
-	line, err := c.enter(ctx, p, placed)
+	line, err := c.writeTimelines(ctx, p, placed)
 	if err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	defer c.noteShipper(p.Name, line.Last(), nil)
+	defer c.registerShipper(p.Name, line.Last(), nil)
 	r := binlog.ShipRequest{Log: c.placing.witness.Log(c.Log, chain), Store: p.Store, Codec: c.Repository.Codec,
 		Product: c.Repository.Product, Lineage: line,
 		Epoch: func() uint64 { return max(placed.Epoch, chain().Epoch) }, Every: c.ShipEvery, Bytes: c.ShipBytes,
 		Report: func(s binlog.Shipped) {
-			if !c.noteShipper(p.Name, line.Last(), stop) || chain().DoubtChanged(line.Last()) {
+			if !c.registerShipper(p.Name, line.Last(), stop) || chain().DoubtChanged(line.Last()) {
 				stop(errNewTimeline)
 				return
 			}
 			if s.Unavailable != nil { // it does not read the server's log meanwhile, so it proves nothing
-				c.noteShipper(p.Name, line.Last(), nil)
+				c.registerShipper(p.Name, line.Last(), nil)
 			}
 			tell(Shipped{Shipped: s, Timeline: line.Last(), Encrypted: c.Repository.Codec.Encrypts()})
 		}}
@@ -163,8 +163,8 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	return err
 }
 
-// noteShipper records that a store's shipper runs, or with a nil stop that it has ended. It reports whether t is the current timeline.
-func (c *Runner) noteShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
+// registerShipper records that a store's shipper runs, or with a nil stop that it has ended. It reports whether t is the current timeline.
+func (c *Runner) registerShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
 	c.placing.mu.Lock()
 	defer c.placing.mu.Unlock()
 	delete(c.placing.shippers, store)
@@ -178,18 +178,18 @@ func (c *Runner) noteShipper(store string, t snapshot.Timeline, stop context.Can
 	return current
 }
 
-// firstSnapshot lists the snapshots of a store. It waits while the store has neither a snapshot nor a binary log, because the log
+// awaitFirstSnapshot lists the snapshots of a store. It waits while the store has neither a snapshot nor a binary log, because the log
 // must begin where the first snapshot ends.
-func (c *Runner) firstSnapshot(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Manifest, error) {
+func (c *Runner) awaitFirstSnapshot(ctx context.Context, p snapshot.NamedStore) ([]snapshot.Manifest, error) {
 	for {
 		manifests, errs := c.Repository.ListIn(ctx, p)
 		if len(manifests) > 0 {
 			return manifests, nil
 		}
-		if segments, err := binlog.Segments(ctx, p.Store, c.Repository.Product); err != nil || len(segments) > 0 || len(errs) > 0 {
+		if segments, err := binlog.ListSegments(ctx, p.Store, c.Repository.Product); err != nil || len(segments) > 0 || len(errs) > 0 {
 			return nil, err
 		}
-		if !retry.Sleep(ctx, beat) {
+		if !retry.Sleep(ctx, tickInterval) {
 			return nil, context.Cause(ctx)
 		}
 	}

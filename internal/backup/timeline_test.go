@@ -30,7 +30,7 @@ func (l *life) refusal(w restore.Wanted) error {
 }
 
 func (l *life) segments(store int) (keys []string) {
-	ids, err := binlog.Segments(l.t.Context(), l.writer.Places[store].Store, "shop")
+	ids, err := binlog.ListSegments(l.t.Context(), l.writer.Stores[store].Store, "shop")
 	require.NoError(l.t, err)
 	for _, id := range ids {
 		keys = append(keys, id.Key("shop"))
@@ -39,11 +39,11 @@ func (l *life) segments(store int) (keys []string) {
 }
 
 func (l *life) overwrite(store int, key, text string) {
-	_, err := l.writer.Places[store].Store.Put(l.t.Context(), key, []byte(text), object.Always)
+	_, err := l.writer.Stores[store].Store.Put(l.t.Context(), key, []byte(text), object.Always)
 	require.NoError(l.t, err)
 }
 
-func TestASecondRestoreDoesNotRepeatTheAccident(t *testing.T) {
+func TestSecondRestoreDoesNotReplayUndoneTransactions(t *testing.T) {
 	l := lived(t)
 	before := slices.Clone(l.history)
 	l.restored(10, false)
@@ -70,7 +70,7 @@ func TestASecondRestoreDoesNotRepeatTheAccident(t *testing.T) {
 	assert.ErrorIs(t, l.refusal(restore.Wanted{Timeline: 3}), snapshot.ErrNoTimeline)
 }
 
-func TestBackupsGoOnAfterATotalLoss(t *testing.T) {
+func TestBackupsContinueAfterLossOfAllServers(t *testing.T) {
 	l := lived(t)
 	l.failover(0)
 	l.write(2)
@@ -84,7 +84,7 @@ func TestBackupsGoOnAfterATotalLoss(t *testing.T) {
 	assert.Equal(t, uint64(2), l.requireRestored(restore.Wanted{}, l.history).Timeline.Number)
 }
 
-func TestAMasterThatGivesOutGTIDsAgainBeginsATimeline(t *testing.T) {
+func TestMasterThatReusesGTIDsStartsNewTimeline(t *testing.T) {
 	for _, writes := range []int{3, 30} {
 		l := lived(t)
 		l.history = slices.Clone(l.history[:10]) // the same server is emptied and restored
@@ -95,7 +95,7 @@ func TestAMasterThatGivesOutGTIDsAgainBeginsATimeline(t *testing.T) {
 	}
 }
 
-func TestAnEmptyOrQuarantinedServerBeginsNoTimeline(t *testing.T) {
+func TestEmptyOrQuarantinedServerStartsNoTimeline(t *testing.T) {
 	l := lived(t)
 	l.held, l.chain.Wait = l.held[:5], "it is quarantined"
 	_, _, err := l.place()
@@ -106,7 +106,7 @@ func TestAnEmptyOrQuarantinedServerBeginsNoTimeline(t *testing.T) {
 	assert.Equal(t, uint64(1), l.requireRestored(restore.Wanted{}, l.history).Timeline.Number)
 }
 
-func TestWhatANewChainLostBeforeItsFirstBackupIsNotRestored(t *testing.T) {
+func TestRestoreOmitsWritesLostBeforeFirstBackupOfNewChain(t *testing.T) {
 	l := lived(t)
 	l.failover(0)
 	l.failover(0)
@@ -120,7 +120,7 @@ func TestWhatANewChainLostBeforeItsFirstBackupIsNotRestored(t *testing.T) {
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: setOf(l.history).Union(lost.gtid)}), "does not hold")
 }
 
-func TestWhatADoubtedServerLoggedIsRestoredOnlyOnRequest(t *testing.T) {
+func TestBinlogOfDoubtedServerIsRestoredOnlyOnRequest(t *testing.T) {
 	for _, rebuilt := range []bool{true, false} {
 		l := lived(t)
 		good := slices.Clone(l.history)
@@ -135,7 +135,7 @@ func TestWhatADoubtedServerLoggedIsRestoredOnlyOnRequest(t *testing.T) {
 		filtered() // before the watchers notice
 		l.chain.Doubt, l.chain.DoubtSince = "it has a filter", l.now
 		filtered()
-		point, gap := recoveryPoint(&Base{}, l.ship())
+		point, gap := recoveryPoint(&RestoreStart{}, l.ship())
 		assert.Equal(t, good[len(good)-1].at, point)
 		assert.Contains(t, gap, "it has a filter")
 		first := l.writer.NewestName(t.Context())
@@ -164,7 +164,7 @@ func TestWhatADoubtedServerLoggedIsRestoredOnlyOnRequest(t *testing.T) {
 	}
 }
 
-func TestARestoreDoesNotPassOverAGap(t *testing.T) {
+func TestRestoreRefusesToSkipBinlogGap(t *testing.T) {
 	l := lived(t)
 	whole := l.history
 	l.write(3)
@@ -176,7 +176,7 @@ func TestARestoreDoesNotPassOverAGap(t *testing.T) {
 	l.requireRestored(restore.Wanted{ToTime: short.Until}, whole)
 
 	for _, log := range []Shipped{log, l.ship()} { // the service is restarted
-		point, gap := recoveryPoint(&Base{GTIDs: setOf(whole[:1])}, log)
+		point, gap := recoveryPoint(&RestoreStart{GTIDs: setOf(whole[:1])}, log)
 		assert.Equal(t, short.Until, point)
 		assert.Contains(t, gap, "no longer has")
 	}
@@ -184,7 +184,7 @@ func TestARestoreDoesNotPassOverAGap(t *testing.T) {
 	l.requireRestored(restore.Wanted{}, l.history)
 }
 
-func TestDamagedSegmentsAreReadFromTheOtherStore(t *testing.T) {
+func TestRestoreReadsDamagedSegmentsFromOtherStore(t *testing.T) {
 	l := lived(t)
 	near, far := l.segments(0), l.segments(1)
 	l.overwrite(0, near[1], "damaged")
@@ -203,7 +203,7 @@ func TestDamagedSegmentsAreReadFromTheOtherStore(t *testing.T) {
 	l.requireRestored(restore.Wanted{}, l.history, "damage before the snapshot does not count")
 }
 
-func TestARestoreNoticesMissingSegments(t *testing.T) {
+func TestRestoreDetectsMissingBinlogSegments(t *testing.T) {
 	for name, which := range map[string]func([]string) string{
 		"in the middle": func(keys []string) string { return keys[2] },
 		"the last":      func(keys []string) string { return keys[len(keys)-1] },
@@ -211,30 +211,30 @@ func TestARestoreNoticesMissingSegments(t *testing.T) {
 		l := plainLife(t, 1)
 		l.write(20)
 		l.ship(0)
-		require.NoError(t, l.writer.Places[0].Store.Delete(t.Context(), which(l.segments(0))))
+		require.NoError(t, l.writer.Stores[0].Store.Delete(t.Context(), which(l.segments(0))))
 		assert.ErrorIs(t, l.refusal(restore.Wanted{}), binlog.ErrHistory, name)
 	}
 }
 
-func TestARestoreNoticesANewerSnapshotThatCannotBeRead(t *testing.T) {
+func TestRestoreDetectsUnreadableNewerSnapshot(t *testing.T) {
 	l := plainLife(t, 1)
 	l.write(5)
 	l.snapshot()
 	l.overwrite(0, snapshot.ManifestKey("shop", l.writer.NewestName(t.Context())), "damaged")
-	l.reader = &snapshot.Repository{Product: "shop", Codec: l.reader.Codec, Places: l.reader.Places}
+	l.reader = &snapshot.Repository{Product: "shop", Codec: l.reader.Codec, Stores: l.reader.Stores}
 	assert.ErrorIs(t, l.refusal(restore.Wanted{}), restore.ErrUnreadable)
 	l.ship()
 	l.requireRestored(restore.Wanted{}, l.history, "the log makes up for it")
 }
 
-func TestARestoreEndsWhereShippingDid(t *testing.T) {
+func TestRestoreEndsAtLastShippedPoint(t *testing.T) {
 	l := lived(t)
 	l.requireRestored(restore.Wanted{ToTime: l.ship().Until}, l.history)
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToTime: l.now.Add(time.Hour)}), "it was shipped until")
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: topology.GTIDSpan(l.master, 1, 999)}), "does not hold")
 }
 
-func TestAReplayGoesOnAtTheSegmentThatIsNeeded(t *testing.T) {
+func TestReplayResumesAtFirstNeededSegment(t *testing.T) {
 	l := lived(t)
 	choice := l.requireRestored(restore.Wanted{}, l.history)
 	l.overwrite(0, l.segments(0)[0], "it is not read again")
@@ -248,10 +248,10 @@ func TestAReplayGoesOnAtTheSegmentThatIsNeeded(t *testing.T) {
 	assert.Equal(t, eventsOf(l.history[15:]), got)
 }
 
-func TestARetractionOfAnEarlierReleaseCounts(t *testing.T) {
+func TestRestoreOmitsTransactionsRetractedByOldRelease(t *testing.T) {
 	l := lived(t)
 	gone := setOf(l.history[10:])
-	for i, p := range l.writer.Places {
+	for i, p := range l.writer.Stores {
 		seq := uint64(len(l.segments(i)) + 1)
 		l.overwrite(i, "copies/shop/shipped/retracted/000000000001.json", `{"before":`+fmt.Sprint(seq)+`,"gtids":"`+gone.String()+`"}`)
 		_, err := binlog.PutSegment(t.Context(), p.Store, l.writer.Codec, binlog.Segment{Product: "shop",
@@ -262,14 +262,14 @@ func TestARetractionOfAnEarlierReleaseCounts(t *testing.T) {
 	l.requireRestored(restore.Wanted{}, l.history[:10])
 }
 
-func TestTwoShippersOfOneTimelineAreNoticed(t *testing.T) {
+func TestSecondShipperOnSameTimelineIsDetected(t *testing.T) {
 	l := lived(t)
-	_, err := binlog.PutSegment(t.Context(), l.writer.Places[0].Store, l.writer.Codec,
+	_, err := binlog.PutSegment(t.Context(), l.writer.Stores[0].Store, l.writer.Codec,
 		binlog.Segment{Product: "shop", SegmentID: binlog.SegmentID{Epoch: 1, Seq: 1}, Events: []byte("other")})
 	assert.ErrorContains(t, err, "another process")
 }
 
-func TestAScanFollowsTheTimeline(t *testing.T) {
+func TestBinlogScanFollowsTimeline(t *testing.T) {
 	l := lived(t)
 	l.restored(10, false)
 	l.write(3)

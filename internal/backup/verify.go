@@ -23,7 +23,7 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 				"snapshot may build on it: " + failed.Error()})
 		}
 	}()
-	m, err := snapshot.Load(ctx, p.Store, repository.Codec, repository.Product, id)
+	m, err := snapshot.LoadManifest(ctx, p.Store, repository.Codec, repository.Product, id)
 	if errors.Is(err, snapshot.ErrDamaged) {
 		return snapshot.VerifyReport{ID: id, Deep: deep, Damages: []snapshot.Damage{{What: err.Error()}}}, nil
 	}

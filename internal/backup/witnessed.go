@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// witnessedSource is a snapshot.Source that compares the server with its master, to find stale data and errant transactions.
-type witnessedSource struct {
+// checkedSource is a snapshot.Source that compares the server with its master, to find stale data and errant transactions.
+type checkedSource struct {
 	snapshot.Source
 	// log is witnessed, and before are the snapshots of the timeline, the oldest first.
 	log    binlog.Log
@@ -22,17 +22,17 @@ type witnessedSource struct {
 	seen binlog.State
 }
 
-// witnessed wraps the Runner's source so that it is compared with the master. before are the timeline's snapshots.
-func (c *Runner) witnessed(t TakeOptions, before []snapshot.Manifest) *witnessedSource {
+// newCheckedSource wraps the Runner's source so that it is compared with the master. before are the timeline's snapshots.
+func (c *Runner) newCheckedSource(t TakeOptions, before []snapshot.Manifest) *checkedSource {
 	chain := t.Latest
 	if chain == nil {
 		chain = func() binlog.Chain { return t.Chain }
 	}
-	return &witnessedSource{Source: c.Source, log: c.placing.witness.Log(c.Log, chain), before: before}
+	return &checkedSource{Source: c.Source, log: c.placing.witness.Log(c.Log, chain), before: before}
 }
 
 // Open implements snapshot.Source.
-func (s *witnessedSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
+func (s *checkedSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
 	point, err := s.Source.Open(ctx, workers)
 	if err != nil {
 		return nil, err
@@ -41,14 +41,14 @@ func (s *witnessedSource) Open(ctx context.Context, workers int) (snapshot.Point
 	if err != nil {
 		return nil, errors.Join(err, point.Close())
 	}
-	return witnessedPoint{point, stale}, nil
+	return checkedPoint{point, stale}, nil
 }
 
-// slightlyStale is the age up to which data counts as current although the server cannot prove that.
-const slightlyStale = 2 * time.Second
+// maxCurrentAge is the age up to which data counts as current although the server cannot prove that.
+const maxCurrentAge = 2 * time.Second
 
 // staleness returns how far a snapshot's data is behind the master, or nil if it is current.
-func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (*snapshot.Staleness, error) {
+func (s *checkedSource) staleness(ctx context.Context, about snapshot.PointInfo) (*snapshot.Staleness, error) {
 	server, err := s.log.State(ctx)
 	if s.seen = server; err != nil || server.Behind == "" && about.Stale == nil {
 		return nil, err
@@ -71,15 +71,15 @@ func (s *witnessedSource) staleness(ctx context.Context, about snapshot.About) (
 		return nil, err
 	case committed.IsZero() && !added.Empty(): // the Point must not be before a transaction of the snapshot
 		return cmp.Or(about.Stale, &snapshot.Staleness{Why: server.Behind}), nil
-	case about.Stale == nil && about.At.Sub(stale.Current) < slightlyStale:
+	case about.Stale == nil && about.At.Sub(stale.Current) < maxCurrentAge:
 		return nil, nil
 	}
 	return &stale, nil
 }
 
-// errantIn returns the transactions of a snapshot that no master has. For a physical base, which does not call Open, it probes the
+// errantGTIDs returns the transactions of a snapshot that no master has. For a physical base, which does not call Open, it probes the
 // server again.
-func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, physical bool) topology.GTIDSet {
+func (s *checkedSource) errantGTIDs(ctx context.Context, point snapshot.PointInfo, physical bool) topology.GTIDSet {
 	if physical {
 		server, err := s.log.State(ctx)
 		if s.seen = server; err != nil { // nobody vouches for what the server has committed since the last snapshot
@@ -94,21 +94,21 @@ func (s *witnessedSource) errantIn(ctx context.Context, point snapshot.About, ph
 
 // roleAt returns the server's replication role when the snapshot was taken. The last probe came later, so the role is "" for a replica
 // that has committed as the master since.
-func (s *witnessedSource) roleAt(point snapshot.About) snapshot.Role {
+func (s *checkedSource) roleAt(point snapshot.PointInfo) snapshot.Role {
 	if s.seen.Role == snapshot.RoleReplica && !point.GTIDs.Contains(s.seen.Executed.OfServer(point.UUID).Minus(s.seen.Local)) {
 		return ""
 	}
 	return s.seen.Role
 }
 
-// witnessedPoint is a snapshot.Point that also reports how far its data is behind the master.
-type witnessedPoint struct {
+// checkedPoint is a snapshot.Point that also reports how far its data is behind the master.
+type checkedPoint struct {
 	snapshot.Point
 	stale *snapshot.Staleness
 }
 
 // About implements snapshot.Point.
-func (p witnessedPoint) About() snapshot.About {
+func (p checkedPoint) About() snapshot.PointInfo {
 	about := p.Point.About()
 	about.Stale = p.stale
 	return about

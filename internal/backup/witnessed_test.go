@@ -47,7 +47,7 @@ func (l *life) writeAtSlave() commit {
 	return l.held[len(l.held)-1]
 }
 
-func TestRecoveryPointStandsStillWhileSlaveIsCutOff(t *testing.T) {
+func TestRecoveryPointStopsWhileDumpSlaveIsDisconnected(t *testing.T) {
 	for why, cutOff := range map[string]func(*slave){
 		"no replication link": func(s *slave) { s.change = unlinked },
 		"not connected":       func(s *slave) { s.change = func(s *binlog.State) { s.Disconnected = true } },
@@ -78,7 +78,7 @@ func TestRecoveryPointFollowsMasterThroughRelay(t *testing.T) {
 	assert.Equal(t, s.chain.Master.At, shipped.Until)
 }
 
-func TestWritesAtSlaveAreRestoredOnlyOnRequest(t *testing.T) {
+func TestErrantWritesOnSlaveAreRestoredOnlyOnRequest(t *testing.T) {
 	for name, change := range map[string]func(*binlog.State){"linked": nil, "unlinked": unlinked} {
 		s := slave{lived(t), change}
 		missed := s.tick()
@@ -87,8 +87,8 @@ func TestWritesAtSlaveAreRestoredOnlyOnRequest(t *testing.T) {
 			c, shipped := s.serve()
 			assert.True(t, shipped.Until.Before(missed), name)
 			assert.Contains(t, shipped.Behind, errant.gtid.String(), name)
-			point := snapshot.About{GTIDs: setOf(s.held), UUID: s.uuid}
-			assert.Equal(t, errant.gtid, c.witnessed(TakeOptions{}, nil).errantIn(t.Context(), point, true), name)
+			point := snapshot.PointInfo{GTIDs: setOf(s.held), UUID: s.uuid}
+			assert.Equal(t, errant.gtid, c.newCheckedSource(TakeOptions{}, nil).errantGTIDs(t.Context(), point, true), name)
 		}
 		assert.Equal(t, errant.gtid, s.requireRestored(restore.Wanted{}, s.history, name).History.LeftOut)
 		s.requireRestored(restore.Wanted{IncludeDiverged: true}, s.held, name)
@@ -122,10 +122,11 @@ func TestWatchersDecideWhetherWritableServerIsMaster(t *testing.T) {
 	s.requireRestored(restore.Wanted{}, s.history)
 }
 
-func TestSnapshotOfUnlinkedSlaveIsAsOldAsItsLastTransaction(t *testing.T) {
+func TestSnapshotOfDetachedSlaveIsDatedByLastTransaction(t *testing.T) {
 	s := slave{lived(t), unlinked}
 	c, _ := s.serve()
-	stale, err := c.witnessed(TakeOptions{}, nil).staleness(t.Context(), snapshot.About{GTIDs: setOf(s.held), At: s.now.Add(time.Hour)})
+	stale, err := c.newCheckedSource(TakeOptions{}, nil).staleness(t.Context(),
+		snapshot.PointInfo{GTIDs: setOf(s.held), At: s.now.Add(time.Hour)})
 	require.NoError(t, err)
 	require.NotNil(t, stale)
 	assert.Equal(t, s.held[len(s.held)-1].at, stale.Current)
@@ -136,6 +137,7 @@ func TestWritesAtMasterMasterPairAreRestored(t *testing.T) {
 	s.writeAtSlave()
 	c, shipped := s.serve()
 	assert.Empty(t, shipped.Behind)
-	assert.Empty(t, c.witnessed(TakeOptions{}, nil).errantIn(t.Context(), snapshot.About{GTIDs: setOf(s.held), UUID: s.uuid}, true).String())
+	assert.Empty(t, c.newCheckedSource(TakeOptions{}, nil).errantGTIDs(t.Context(), snapshot.PointInfo{GTIDs: setOf(s.held), UUID: s.uuid},
+		true).String())
 	s.requireRestored(restore.Wanted{}, s.held)
 }

@@ -15,12 +15,12 @@ import (
 // command certainly took no effect; ErrUnknownOutcome, when that is not known. A context without deadline gets
 // one of Timing.RPC.
 func (n *Node) Apply(ctx context.Context, command []byte) (any, error) {
-	if err := n.leads(ctx); err != nil {
+	if err := n.checkCanLead(ctx); err != nil {
 		return nil, err
 	}
-	future, err := await(ctx, n, func(queue time.Duration) raft.ApplyFuture { return n.raft.Apply(command, queue) })
+	future, err := awaitFuture(ctx, n, func(queue time.Duration) raft.ApplyFuture { return n.raft.Apply(command, queue) })
 	if err != nil {
-		return nil, n.explain(err)
+		return nil, n.classifyWriteError(err)
 	}
 	if refused, ok := future.Response().(error); ok {
 		return nil, refused
@@ -31,55 +31,55 @@ func (n *Node) Apply(ctx context.Context, command []byte) (any, error) {
 // Barrier waits until every command committed before the call is applied here, which also proves that this node still led after the call.
 // Its errors are ErrNotLeader, ErrNoQuorum and ErrClosed.
 func (n *Node) Barrier(ctx context.Context) error {
-	if err := n.leads(ctx); err != nil {
+	if err := n.checkCanLead(ctx); err != nil {
 		return err
 	}
-	_, err := await(ctx, n, func(queue time.Duration) raft.Future { return n.raft.Barrier(queue) })
-	return n.explainRead(err)
+	_, err := awaitFuture(ctx, n, func(queue time.Duration) raft.Future { return n.raft.Barrier(queue) })
+	return n.classifyReadError(err)
 }
 
 // VerifyLeader asks a majority whether this node still leads. Its errors are those of Barrier. Raft also counts replies that were already
 // in flight, so a node that was frozen may get an outdated yes. Use Barrier where that matters.
 func (n *Node) VerifyLeader(ctx context.Context) error {
-	if err := n.leads(ctx); err != nil {
+	if err := n.checkCanLead(ctx); err != nil {
 		return err
 	}
-	_, err := await(ctx, n, func(time.Duration) raft.Future { return n.raft.VerifyLeader() })
-	return n.explainRead(err)
+	_, err := awaitFuture(ctx, n, func(time.Duration) raft.Future { return n.raft.VerifyLeader() })
+	return n.classifyReadError(err)
 }
 
-// leads returns an error if this node is closing, not the leader or hung. Failing this early guarantees that nothing took effect.
-func (n *Node) leads(ctx context.Context) error {
+// checkCanLead returns an error if this node is closing, not the leader or hung. Failing this early guarantees that nothing took effect.
+func (n *Node) checkCanLead(ctx context.Context) error {
 	if n.closing.Load() {
 		return ErrClosed
 	}
 	if err := ctx.Err(); err != nil {
 		return context.Cause(ctx)
 	}
-	if !n.raftLeads() {
-		return n.elsewhere()
+	if !n.isRaftLeader() {
+		return n.notLeaderError()
 	}
-	if what := n.stuckAt(); what != "" {
+	if what := n.stuckOperation(); what != "" {
 		return fmt.Errorf("%w: watcher %s hangs (%s)", ErrNoQuorum, n.cfg.ID, what)
 	}
 	return nil
 }
 
-// elsewhere returns a NotLeaderError that names the leader, or ErrNoQuorum if none is known.
-func (n *Node) elsewhere() error {
+// notLeaderError returns a NotLeaderError that names the leader, or ErrNoQuorum if none is known.
+func (n *Node) notLeaderError() error {
 	if id, addr := n.Leader(); id != "" && id != n.cfg.ID {
 		return &NotLeaderError{ID: id, Addr: addr}
 	}
 	return fmt.Errorf("%w: no leader is known", ErrNoQuorum)
 }
 
-// errGaveUp means that the caller stopped waiting while Raft was still processing the request.
-var errGaveUp = errors.New("no answer in time")
+// errNoAnswer means that the caller stopped waiting while Raft was still processing the request.
+var errNoAnswer = errors.New("no answer in time")
 
-// await starts a Raft request and waits for its future until ctx ends. start gets half of the time as its queue timeout, so that a
+// awaitFuture starts a Raft request and waits for its future until ctx ends. start gets half of the time as its queue timeout, so that a
 // request that never left the queue fails for certain while the caller still waits. Raft never answers a command that awaits the state
 // machine at shutdown: its goroutine ends with the process.
-func await[F raft.Future](ctx context.Context, n *Node, start func(queue time.Duration) F) (F, error) {
+func awaitFuture[F raft.Future](ctx context.Context, n *Node, start func(queue time.Duration) F) (F, error) {
 	limit := n.timing.RPC
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = time.Until(deadline)
@@ -97,7 +97,7 @@ func await[F raft.Future](ctx context.Context, n *Node, start func(queue time.Du
 		future F
 		err    error
 	}
-	hung := n.hung()
+	hung := n.stuckSignal()
 	answered := make(chan answer, 1)
 	go func() {
 		f := start(queue)
@@ -107,20 +107,20 @@ func await[F raft.Future](ctx context.Context, n *Node, start func(queue time.Du
 	case a := <-answered:
 		return a.future, a.err
 	case <-hung:
-		return none, fmt.Errorf("%w: %w", errGaveUp, ErrStuck)
+		return none, fmt.Errorf("%w: %w", errNoAnswer, ErrStuck)
 	case <-ctx.Done():
-		return none, fmt.Errorf("%w: %w", errGaveUp, context.Cause(ctx))
+		return none, fmt.Errorf("%w: %w", errNoAnswer, context.Cause(ctx))
 	case <-n.done:
-		return none, fmt.Errorf("%w: %w", errGaveUp, ErrClosed)
+		return none, fmt.Errorf("%w: %w", errNoAnswer, ErrClosed)
 	}
 }
 
-// explain converts Raft's error for a command by whether it can have taken effect: ErrUnknownOutcome if so, else ErrNotLeader
+// classifyWriteError converts Raft's error for a command by whether it can have taken effect: ErrUnknownOutcome if so, else ErrNotLeader
 // or ErrNoQuorum.
-func (n *Node) explain(err error) error {
+func (n *Node) classifyWriteError(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):
-		return n.elsewhere() // answered from the queue: it never reached the log
+		return n.notLeaderError() // answered from the queue: it never reached the log
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
 		return fmt.Errorf("%w: leadership is being handed over", ErrNoQuorum)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
@@ -132,15 +132,15 @@ func (n *Node) explain(err error) error {
 	}
 }
 
-// explainRead converts Raft's error for a request that changes nothing to ErrClosed, ErrNotLeader or ErrNoQuorum.
-func (n *Node) explainRead(err error) error {
+// classifyReadError converts Raft's error for a request that changes nothing to ErrClosed, ErrNotLeader or ErrNoQuorum.
+func (n *Node) classifyReadError(err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, ErrClosed) || errors.Is(err, raft.ErrRaftShutdown):
 		return ErrClosed
 	case errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost):
-		return n.elsewhere()
+		return n.notLeaderError()
 	default:
 		return fmt.Errorf("%w: %w", ErrNoQuorum, err)
 	}

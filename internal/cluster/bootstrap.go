@@ -24,10 +24,10 @@ import (
 func (n *Node) bootstrap(conf *raft.Config) error {
 	s := n.store
 	var hasState bool
-	err := onCorruption(s.path, func() (err error) {
+	err := catchCorruption(s.path, func() (err error) {
 		hasState, err = raft.HasExistingState(s.logs, s.stable, s.snapshots)
 		if err != nil {
-			return fmt.Errorf("%s: %w; %s", s.path, err, remedy)
+			return fmt.Errorf("%s: %w; %s", s.path, err, damagedStateAdvice)
 		}
 		return nil
 	})
@@ -35,12 +35,12 @@ func (n *Node) bootstrap(conf *raft.Config) error {
 		return err
 	}
 	if n.cfg.Bootstrap {
-		by := n.founded()
+		by := n.findElectedPeer()
 		if by == "" {
 			if err := s.setJoining(false); err != nil {
 				return err
 			}
-			if err := raft.BootstrapCluster(conf, s.logs, s.stable, s.snapshots, n.transport, founders(n.cfg.Peers)); err != nil {
+			if err := raft.BootstrapCluster(conf, s.logs, s.stable, s.snapshots, n.transport, initialConfiguration(n.cfg.Peers)); err != nil {
 				return fmt.Errorf("found the cluster in %s: %w", n.cfg.Dir, err)
 			}
 			n.log.Info("cluster founded", "id", n.cfg.ID, "peers", len(n.cfg.Peers))
@@ -57,24 +57,24 @@ func (n *Node) Found() error {
 	if err := n.cfg.checkFounders(); err != nil {
 		return err
 	}
-	if by := n.founded(); by != "" {
+	if by := n.findElectedPeer(); by != "" {
 		return fmt.Errorf("%s knows of a cluster: this watcher waits until the leader reaches it", by)
 	}
-	err := n.raft.BootstrapCluster(founders(n.cfg.Peers)).Error()
+	err := n.raft.BootstrapCluster(initialConfiguration(n.cfg.Peers)).Error()
 	if errors.Is(err, raft.ErrCantBootstrap) { // a leader reached it first
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("found the cluster in %s: %w", n.cfg.Dir, err)
 	}
-	n.transport.vote()
+	n.transport.enableVoting()
 	n.log.Info("cluster founded", "id", n.cfg.ID, "peers", len(n.cfg.Peers))
 	return n.store.setJoining(false)
 }
 
-// founded returns the ID of a founding member that has seen an election, or "". It sends a pre-vote with term zero, which changes
+// findElectedPeer returns the ID of a founding member that has seen an election, or "". It sends a pre-vote with term zero, which changes
 // nothing and returns the peer's term. Bootstrapping sets term 1, and the first election term 2.
-func (n *Node) founded() string {
+func (n *Node) findElectedPeer() string {
 	var (
 		mu  sync.Mutex
 		by  string

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// recheckEvery is how often the certificates of open connections are checked again with Config.Check.
-const recheckEvery = time.Second
+// certRecheckInterval is how often the certificates of open connections are checked again with Config.Check.
+const certRecheckInterval = time.Second
 
 // PeerCertificates returns the certificate that each other member showed when this node last called it, by ID.
 func (n *Node) PeerCertificates() map[string]pki.Identity {
@@ -28,9 +28,9 @@ func (n *Node) PeerCertificates() map[string]pki.Identity {
 	return out
 }
 
-// accept checks the peer's certificate after the TLS handshake, and registers the connection for rechecks. dialled is the address that
+// verifyPeer checks the peer's certificate after the TLS handshake, and registers the connection for rechecks. dialled is the address that
 // this node called, or "".
-func (s *stream) accept(conn *tls.Conn, dialled string) error {
+func (s *tlsStreamLayer) verifyPeer(conn *tls.Conn, dialled string) error {
 	state := conn.ConnectionState()
 	if err := s.check(&state); err != nil {
 		return err
@@ -44,9 +44,9 @@ func (s *stream) accept(conn *tls.Conn, dialled string) error {
 	return nil
 }
 
-// recheck ends the connections whose certificates no longer pass the check, until the stream is closed.
-func (s *stream) recheck() {
-	for again := time.Tick(recheckEvery); ; {
+// recheckCertificates ends the connections whose certificates no longer pass the check, until the stream is closed.
+func (s *tlsStreamLayer) recheckCertificates() {
+	for again := time.Tick(certRecheckInterval); ; {
 		select {
 		case <-again:
 		case <-s.closed:
@@ -55,14 +55,14 @@ func (s *stream) recheck() {
 		for conn, state := range s.stillOpen() {
 			if err := s.check(state); err != nil {
 				s.log.Warn("watcher connection ended", "with", conn.RemoteAddr().String(), "error", err)
-				s.release(conn)
+				s.closeConn(conn)
 			}
 		}
 	}
 }
 
 // stillOpen returns the accepted connections that are open, and forgets the others.
-func (s *stream) stillOpen() map[net.Conn]*tls.ConnectionState {
+func (s *tlsStreamLayer) stillOpen() map[net.Conn]*tls.ConnectionState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open := map[net.Conn]*tls.ConnectionState{}

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 )
 
-// probeSize is the size of the disk probe's write: about what the database needs for one small entry.
-const probeSize = 32 << 10
+// diskProbeBytes is the size of the disk probe's write: about what the database needs for one small entry.
+const diskProbeBytes = 32 << 10
 
 // Space returns the space of the data directory's file system at the last disk probe. It is zero while it is unknown.
 func (n *Node) Space() capacity.Space {
@@ -28,7 +28,7 @@ func (n *Node) probeDisk() {
 	tick := time.NewTicker(n.timing.DiskProbe)
 	defer tick.Stop()
 	for {
-		space, err := n.touchDisk()
+		space, err := n.writeDiskProbe()
 		n.mu.Lock()
 		before := n.diskErr
 		n.space, n.diskErr = space, err
@@ -39,7 +39,7 @@ func (n *Node) probeDisk() {
 		case err == nil && before != nil:
 			n.log.Info("disk probe works again", "dir", n.cfg.Dir)
 		}
-		if err != nil && n.raftLeads() {
+		if err != nil && n.isRaftLeader() {
 			n.handOver()
 		}
 		select {
@@ -50,16 +50,16 @@ func (n *Node) probeDisk() {
 	}
 }
 
-// touchDisk writes, syncs and truncates the probe file, and returns the disk's space. Without truncation, rewrites would succeed on a
+// writeDiskProbe writes, syncs and truncates the probe file, and returns the disk's space. Without truncation, rewrites would succeed on a
 // full disk.
-func (n *Node) touchDisk() (capacity.Space, error) {
+func (n *Node) writeDiskProbe() (capacity.Space, error) {
 	defer n.stalls.Start("syncing the disk probe")()
 	space, _ := capacity.SpaceOf(n.cfg.Dir) // what is wrong with the directory, the write says
 	f, err := os.OpenFile(inDir(n.cfg.Dir, probeName), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return space, err
 	}
-	content := make([]byte, probeSize)
+	content := make([]byte, diskProbeBytes)
 	rand.Read(content) // a file system may compress zeros to nothing
 	if _, err = f.Write(content); err == nil {
 		err = f.Sync()

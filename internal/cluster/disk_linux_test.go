@@ -39,7 +39,7 @@ func fill(t *testing.T, m *member) (free func()) {
 	return func() { require.NoError(t, os.Remove(filler.Name())) }
 }
 
-func TestFollowerWithFullDiskIsKnownAndRecovers(t *testing.T) {
+func TestFollowerWithFullDiskIsDetectedAndRecovers(t *testing.T) {
 	c := trioWithSmallDisks(t)
 	leader, full := c.leader(), c.followers()[0]
 	free := fill(t, full)
@@ -48,13 +48,13 @@ func TestFollowerWithFullDiskIsKnownAndRecovers(t *testing.T) {
 
 	large := strings.Repeat("x", 256<<10)
 	c.apply(leader, large)
-	require.Eventually(t, func() bool { return leader.refusedBy(full.cfg.ID) }, timeout, 5*time.Millisecond)
-	next, _ := leader.successor()
+	require.Eventually(t, func() bool { return leader.rejectsAppends(full.cfg.ID) }, timeout, 5*time.Millisecond)
+	next, _ := leader.chooseSuccessor()
 	assert.NotEqual(t, full.cfg.ID, next.ID)
 
 	free()
 	require.Eventually(t, func() bool {
-		return full.Healthy() == nil && !leader.refusedBy(full.cfg.ID) && len(full.machine.all()) == 1
+		return full.Healthy() == nil && !leader.rejectsAppends(full.cfg.ID) && len(full.machine.all()) == 1
 	},
 		timeout, 5*time.Millisecond)
 }

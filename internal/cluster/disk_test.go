@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-func TestDiskProbeHoldsNoBlocks(t *testing.T) {
+func TestDiskProbeLeavesItsFileEmpty(t *testing.T) {
 	n := &Node{cfg: Config{Dir: t.TempDir()}, stalls: stall.New()}
-	space, err := n.touchDisk()
+	space, err := n.writeDiskProbe()
 	require.NoError(t, err)
 	assert.Positive(t, space.Size)
 	probe, err := os.Stat(inDir(n.cfg.Dir, probeName))

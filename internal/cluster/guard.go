@@ -11,13 +11,13 @@ import (
 // errNoVote is the reply to a vote request while this node has not caught up and must not vote.
 var errNoVote = errors.New("this watcher has no state of its own yet and does not vote")
 
-// guard wraps Raft's transport, and keeps a node that lost its disk from voting.
+// guardedTransport wraps Raft's transport, and keeps a node that lost its disk from voting.
 //
 // Raft relies on each voter to remember its log and its votes. A node that returns empty under its old ID has lost both.
 // With its vote, a follower that never saw a committed entry could become leader, and the entry would be lost. So a node
 // that starts without state gives no vote until it has everything that a leader had committed. It cannot become a
 // candidate itself, because a node without state knows no peers.
-type guard struct {
+type guardedTransport struct {
 	raft.Transport
 	consumer  chan raft.RPC
 	closeOnce sync.Once
@@ -26,7 +26,7 @@ type guard struct {
 	// answered holds a heartbeat that has its answer and that raft has not seen yet.
 	answered chan raft.RPC
 	raft     atomic.Pointer[raft.Raft] // nil until raft runs
-	refusals refusals
+	refusals rejectedAppends
 
 	mu     sync.Mutex
 	silent bool   // gives no votes
@@ -34,55 +34,55 @@ type guard struct {
 	yields func(*raft.RequestPreVoteRequest) bool
 }
 
-func newGuard(inner raft.Transport) *guard {
-	g := &guard{Transport: inner, consumer: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{}),
+func newGuardedTransport(inner raft.Transport) *guardedTransport {
+	g := &guardedTransport{Transport: inner, consumer: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{}),
 		silent: true}
-	g.worker.Go(g.forward)
+	g.worker.Go(g.forwardRPCs)
 	return g
 }
 
-// openTo connects the started Raft instance and enables voting, unless joining is set; then joined is called once the node has caught
+// attachRaft connects the started Raft instance and enables voting, unless joining is set; then joined is called once the node has caught
 // up. yields, if not nil, decides which pre-votes are granted although Raft still knows a leader.
-func (g *guard) openTo(r *raft.Raft, joining bool, joined func(), yields func(*raft.RequestPreVoteRequest) bool) {
+func (g *guardedTransport) attachRaft(r *raft.Raft, joining bool, joined func(), yields func(*raft.RequestPreVoteRequest) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.raft.Store(r)
 	g.silent, g.joined, g.yields = joining, joined, yields
 }
 
-// vote lets a node vote that has bootstrapped the cluster while running.
-func (g *guard) vote() {
+// enableVoting lets a node vote that has bootstrapped the cluster while running.
+func (g *guardedTransport) enableVoting() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.silent = false
 }
 
-func (g *guard) isSilent() bool {
+func (g *guardedTransport) isVotingDisabled() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.silent
 }
 
 // Consumer implements raft.Transport.
-func (g *guard) Consumer() <-chan raft.RPC { return g.consumer }
+func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.consumer }
 
-func (g *guard) forward() {
+func (g *guardedTransport) forwardRPCs() {
 	for {
 		select {
 		case rpc := <-g.Transport.Consumer():
-			if !g.answers(rpc) {
-				g.pass(rpc)
+			if !g.intercept(rpc) {
+				g.deliver(rpc)
 			}
 		case rpc := <-g.answered:
-			g.pass(rpc)
+			g.deliver(rpc)
 		case <-g.closed:
 			return
 		}
 	}
 }
 
-// pass hands an RPC to Raft's main loop, and blocks until that takes it.
-func (g *guard) pass(rpc raft.RPC) {
+// deliver hands an RPC to Raft's main loop, and blocks until that takes it.
+func (g *guardedTransport) deliver(rpc raft.RPC) {
 	select {
 	case g.consumer <- rpc:
 	case <-g.closed:
@@ -90,18 +90,18 @@ func (g *guard) pass(rpc raft.RPC) {
 	}
 }
 
-// ask blocks until Raft's main loop answers or the transport is closed. It sends a heartbeat of term zero, which Raft rejects
+// pingMainLoop blocks until Raft's main loop answers or the transport is closed. It sends a heartbeat of term zero, which Raft rejects
 // without side effects if its own term is higher.
-func (g *guard) ask() {
-	g.tell(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
+func (g *guardedTransport) pingMainLoop() {
+	g.injectRPC(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
 
-// stand makes Raft start an election at once, as in a leadership transfer to this node.
-func (g *guard) stand() {
-	g.tell(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
+// startElection makes Raft start an election at once, as in a leadership transfer to this node.
+func (g *guardedTransport) startElection() {
+	g.injectRPC(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
 
-func (g *guard) tell(command any) {
+func (g *guardedTransport) injectRPC(command any) {
 	answer := make(chan raft.RPCResponse, 1) // so that raft never waits for us
 	select {
 	case g.consumer <- raft.RPC{Command: command, RespChan: answer}:
@@ -114,12 +114,12 @@ func (g *guard) tell(command any) {
 	}
 }
 
-// answers answers the vote requests that Raft must not see, and reports whether it did. It enables voting once the node has caught up.
-func (g *guard) answers(rpc raft.RPC) bool {
+// intercept answers the vote requests that Raft must not see, and reports whether it did. It enables voting once the node has caught up.
+func (g *guardedTransport) intercept(rpc raft.RPC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.silent {
-		return g.votesEarly(rpc)
+		return g.grantEarlyPreVote(rpc)
 	}
 	switch cmd := rpc.Command.(type) {
 	case *raft.RequestVoteRequest:
@@ -139,8 +139,8 @@ func (g *guard) answers(rpc raft.RPC) bool {
 	return false
 }
 
-// votesEarly grants a pre-vote that Raft would refuse because its dead leader has not timed out yet, and reports whether it did.
-func (g *guard) votesEarly(rpc raft.RPC) bool {
+// grantEarlyPreVote grants a pre-vote that Raft would refuse because its dead leader has not timed out yet, and reports whether it did.
+func (g *guardedTransport) grantEarlyPreVote(rpc raft.RPC) bool {
 	cmd, ok := rpc.Command.(*raft.RequestPreVoteRequest)
 	if !ok || g.yields == nil || !g.yields(cmd) {
 		return false
@@ -150,7 +150,7 @@ func (g *guard) votesEarly(rpc raft.RPC) bool {
 }
 
 // RequestPreVote implements raft.WithPreVote.
-func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
+func (g *guardedTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
 	inner, ok := g.Transport.(raft.WithPreVote)
 	if !ok {
@@ -160,7 +160,7 @@ func (g *guard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args
 }
 
 // Close implements raft.WithClose.
-func (g *guard) Close() error {
+func (g *guardedTransport) Close() error {
 	var err error
 	g.closeOnce.Do(func() {
 		close(g.closed)

@@ -250,7 +250,7 @@ func (n *Node) crash() {
 	n.closeOnce.Do(func() {
 		n.closing.Store(true)
 		if n.stream != nil {
-			n.stream.cut()
+			n.stream.disconnectAll()
 		}
 		n.closeErr = n.stop()
 	})

@@ -26,10 +26,10 @@ func trioWithSlowDisks(t *testing.T) (*trio, map[string]*slowDisk) {
 }
 
 func awaitLogWrite(t *testing.T, m *member) {
-	require.Eventually(t, func() bool { what, _ := oldest(m.stalls); return what == "writing the log" }, timeout, time.Millisecond)
+	require.Eventually(t, func() bool { what, _ := oldestOperation(m.stalls); return what == "writing the log" }, timeout, time.Millisecond)
 }
 
-func TestHeartbeatChangesNoTermBesideTheMainLoop(t *testing.T) {
+func TestHeartbeatChangesTermOnlyInRaftMainLoop(t *testing.T) {
 	c, disks := trioWithSlowDisks(t)
 	old, next := c.leader(), c.followers()[0]
 	term := old.raft.CurrentTerm()

@@ -16,25 +16,25 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-func TestMainLoopThatWaitsIsNamedByWhatItWaitsFor(t *testing.T) {
+func TestStalledMainLoopIsReportedByOperationItWaitsFor(t *testing.T) {
 	s := stall.New()
 	defer s.Start(mainLoop)()
 	s.Advance(time.Second)
-	what, _ := oldest(s)
+	what, _ := oldestOperation(s)
 	assert.Equal(t, mainLoop, what)
 
 	defer s.Start("writing the log")()
-	what, _ = oldest(s)
+	what, _ = oldestOperation(s)
 	assert.Equal(t, mainLoop, what, "the write has only begun")
 	s.Advance(2 * time.Second)
-	what, age := oldest(s)
+	what, age := oldestOperation(s)
 	assert.Equal(t, "writing the log", what)
 	assert.Equal(t, 3*time.Second, age)
 }
 
-// TestTrioWithAMachineThatHangsForEver has the process of a leader end: that it lets go comes first, that there is
+// TestLeaderWithHungStateMachineStepsDownThenCallsOnStuck has the process of a leader end: that it lets go comes first, that there is
 // no hope later, and once.
-func TestTrioWithAMachineThatHangsForEver(t *testing.T) {
+func TestLeaderWithHungStateMachineStepsDownThenCallsOnStuck(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	type call struct {
 		id, what string
@@ -68,12 +68,12 @@ func TestTrioWithAMachineThatHangsForEver(t *testing.T) {
 	assert.Greater(t, got.age, 3*time.Second)
 
 	began := time.Now()
-	old.LetGo() // what the process does last
+	old.Withdraw() // what the process does last
 	assert.Less(t, time.Since(began), time.Second, "it waits for nothing")
 	assert.Empty(t, told)
 }
 
-func TestHangThatEndsInTimeIsNotHopeless(t *testing.T) {
+func TestShortHangDoesNotCallOnStuck(t *testing.T) {
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	disk := &slowDisk{}
@@ -106,7 +106,7 @@ func (u unfinished) Read([]byte) (int, error) {
 	return 0, io.ErrUnexpectedEOF
 }
 
-func TestMainLoopThatHangsIsSeen(t *testing.T) {
+func TestHangingRaftMainLoopIsDetected(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.Stuck, c.timing.Hopeless, c.timing.DiskProbe = time.Second, 2*time.Second, 100*time.Millisecond
 	told := make(chan string, 10)
@@ -119,7 +119,7 @@ func TestMainLoopThatHangsIsSeen(t *testing.T) {
 	m.transport.consumer <- raft.RPC{RespChan: answer, Reader: unfinished{end}, Command: &raft.InstallSnapshotRequest{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, SnapshotVersion: 1, Term: leader.raft.CurrentTerm(),
 		Leader: []byte(leader.cfg.Advertise), LastLogIndex: 1 << 20, LastLogTerm: 1, Size: 1 << 20,
-		Configuration: raft.EncodeConfiguration(founders(m.Peers())), ConfigurationIndex: 1}}
+		Configuration: raft.EncodeConfiguration(initialConfiguration(m.Peers())), ConfigurationIndex: 1}}
 	assert.Equal(t, m.cfg.ID+": "+mainLoop, <-told)
 	assert.ErrorContains(t, m.Healthy(), mainLoop)
 	close(end)
@@ -129,8 +129,8 @@ func TestMainLoopThatHangsIsSeen(t *testing.T) {
 	c.hold(m, "after")
 }
 
-// TestAskingTheMainLoopChangesNothing asks far more often than a node does.
-func TestAskingTheMainLoopChangesNothing(t *testing.T) {
+// TestPingingRaftMainLoopHasNoSideEffects asks far more often than a node does.
+func TestPingingRaftMainLoopHasNoSideEffects(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	c.apply(leader, "before")
@@ -141,7 +141,7 @@ func TestAskingTheMainLoopChangesNothing(t *testing.T) {
 	before := leader.Status()
 	for _, m := range c.members {
 		for range 200 {
-			m.transport.ask()
+			m.transport.pingMainLoop()
 		}
 		id, _ := m.Leader()
 		assert.Equal(t, leader.cfg.ID, id, m.cfg.ID)
@@ -151,7 +151,7 @@ func TestAskingTheMainLoopChangesNothing(t *testing.T) {
 	assert.Equal(t, before.LastIndex, leader.Status().LastIndex)
 }
 
-func TestFullDiskIsNoReasonToEnd(t *testing.T) {
+func TestFullDiskDoesNotEndProcess(t *testing.T) {
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	c.timing.Stuck, c.timing.Hopeless, c.timing.DiskProbe = time.Second, 2*time.Second, 100*time.Millisecond
@@ -159,12 +159,12 @@ func TestFullDiskIsNoReasonToEnd(t *testing.T) {
 	m := c.open("a")
 	c.leader()
 	refusals := make(chan struct{})
-	full := timedStable{waitingDisk{raft.NewInmemStore(), refusals}, m.stalls}
+	full := monitoredStableStore{waitingDisk{raft.NewInmemStore(), refusals}, m.stalls}
 	written := make(chan error, 1)
 	go func() { written <- full.SetUint64([]byte("term"), 7) }()
 	require.Eventually(t, func() bool { return m.Healthy() != nil }, timeout, 5*time.Millisecond)
 	assert.ErrorContains(t, m.Healthy(), diskFull)
-	require.Eventually(t, func() bool { _, age := oldest(m.stalls); return age > 3*m.timing.Hopeless }, timeout, 5*time.Millisecond)
+	require.Eventually(t, func() bool { _, age := oldestOperation(m.stalls); return age > 3*m.timing.Hopeless }, timeout, 5*time.Millisecond)
 	assert.Zero(t, told.Load())
 	close(refusals)
 	require.NoError(t, <-written)
@@ -187,11 +187,11 @@ func (d waitingDisk) SetUint64(key []byte, value uint64) error {
 	}
 }
 
-func TestLetGoOfAHealthyLeaderHandsOver(t *testing.T) {
+func TestWithdrawingHealthyLeaderTransfersLeadership(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, _ := old.Term()
-	old.LetGo()
+	old.Withdraw()
 	assert.ErrorIs(t, context.Cause(term), ErrStuck)
 	require.Eventually(t, func() bool {
 		for _, m := range c.members {
@@ -206,8 +206,8 @@ func TestLetGoOfAHealthyLeaderHandsOver(t *testing.T) {
 	assert.False(t, old.IsLeader())
 }
 
-// TestBusyTrioHangsNowhere writes as fast as it can, with the bounds that are in use.
-func TestBusyTrioHangsNowhere(t *testing.T) {
+// TestBusyClusterReportsNoHang writes as fast as it can, with the bounds that are in use.
+func TestBusyClusterReportsNoHang(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.DiskProbe = 20 * time.Millisecond
 	var told atomic.Int32

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// quiet lowers Raft's routine log messages to debug level. Elections, unreachable peers and refused votes repeat many times a second
+// quietLogger lowers Raft's routine log messages to debug level. Elections, unreachable peers and refused votes repeat many times a second
 // while a peer is down; the node logs each change once instead.
-type quiet struct{ hclog.Logger }
+type quietLogger struct{ hclog.Logger }
 
-func quieter(log hclog.Logger) hclog.Logger { return quiet{log.Named("raft")} }
+func newQuietLogger(log hclog.Logger) hclog.Logger { return quietLogger{log.Named("raft")} }
 
-// routine lists the messages that Raft logs as errors when a peer is only unreachable.
-var routine = map[string]bool{
+// routineErrors lists the messages that Raft logs as errors when a peer is only unreachable.
+var routineErrors = map[string]bool{
 	"failed to heartbeat to":                    true,
 	"failed to appendEntries to":                true,
 	"failed to make requestVote RPC":            true,
@@ -28,18 +28,18 @@ var routine = map[string]bool{
 	"peer has newer term, stopping replication": true,
 }
 
-func (q quiet) Info(msg string, args ...any) { q.Logger.Debug(msg, args...) }
-func (q quiet) Warn(msg string, args ...any) { q.Logger.Debug(msg, args...) }
+func (q quietLogger) Info(msg string, args ...any) { q.Logger.Debug(msg, args...) }
+func (q quietLogger) Warn(msg string, args ...any) { q.Logger.Debug(msg, args...) }
 
-func (q quiet) Error(msg string, args ...any) {
-	if routine[msg] {
+func (q quietLogger) Error(msg string, args ...any) {
+	if routineErrors[msg] {
 		q.Logger.Debug(msg, args...)
 		return
 	}
 	q.Logger.Error(msg, args...)
 }
 
-func (q quiet) Log(level hclog.Level, msg string, args ...any) {
+func (q quietLogger) Log(level hclog.Level, msg string, args ...any) {
 	switch level {
 	case hclog.Error:
 		q.Error(msg, args...)
@@ -50,12 +50,14 @@ func (q quiet) Log(level hclog.Level, msg string, args ...any) {
 	}
 }
 
-func (q quiet) With(args ...any) hclog.Logger       { return quiet{q.Logger.With(args...)} }
-func (q quiet) Named(name string) hclog.Logger      { return quiet{q.Logger.Named(name)} }
-func (q quiet) ResetNamed(name string) hclog.Logger { return quiet{q.Logger.ResetNamed(name)} }
+func (q quietLogger) With(args ...any) hclog.Logger  { return quietLogger{q.Logger.With(args...)} }
+func (q quietLogger) Named(name string) hclog.Logger { return quietLogger{q.Logger.Named(name)} }
+func (q quietLogger) ResetNamed(name string) hclog.Logger {
+	return quietLogger{q.Logger.ResetNamed(name)}
+}
 
-// observe logs the leader and the unreachable members, one line per change.
-func (n *Node) observe() {
+// logClusterChanges logs the leader and the unreachable members, one line per change.
+func (n *Node) logClusterChanges() {
 	seen := make(chan raft.Observation, 64)
 	observer := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
 		switch o.Data.(type) {

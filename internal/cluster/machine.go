@@ -9,27 +9,27 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-// machine adapts the caller's Machine to raft.FSM, and reports each call to the stall detector.
-type machine struct {
+// fsmAdapter adapts the caller's Machine to raft.FSM, and reports each call to the stall detector.
+type fsmAdapter struct {
 	inner  Machine
 	stalls *stall.Detector
 }
 
-func (m *machine) Apply(entry *raft.Log) any {
+func (m *fsmAdapter) Apply(entry *raft.Log) any {
 	defer m.stalls.Start("applying a command")()
 	return m.inner.Apply(entry.Index, entry.Data)
 }
 
-func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+func (m *fsmAdapter) Snapshot() (raft.FSMSnapshot, error) {
 	defer m.stalls.Start("taking a snapshot of the state")()
 	content, err := m.inner.Snapshot()
 	if err != nil {
 		return nil, err
 	}
-	return image(content), nil
+	return fsmSnapshot(content), nil
 }
 
-func (m *machine) Restore(r io.ReadCloser) error {
+func (m *fsmAdapter) Restore(r io.ReadCloser) error {
 	defer m.stalls.Start("restoring a snapshot")()
 	defer r.Close()
 	content, err := io.ReadAll(r)
@@ -42,19 +42,19 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// image is an encoded state that waits to be written as a Raft snapshot.
-type image []byte
+// fsmSnapshot is an encoded state that waits to be written as a Raft snapshot.
+type fsmSnapshot []byte
 
-func (i image) Persist(sink raft.SnapshotSink) error {
+func (i fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 	if _, err := sink.Write(i); err != nil {
-		return fmt.Errorf("write snapshot: %w", joinCancel(err, sink))
+		return fmt.Errorf("write snapshot: %w", cancelSink(err, sink))
 	}
 	return sink.Close()
 }
 
-func (i image) Release() {}
+func (i fsmSnapshot) Release() {}
 
-func joinCancel(err error, sink raft.SnapshotSink) error {
+func cancelSink(err error, sink raft.SnapshotSink) error {
 	if cancelErr := sink.Cancel(); cancelErr != nil {
 		return fmt.Errorf("%w (and cancel: %w)", err, cancelErr)
 	}

@@ -28,7 +28,7 @@ func (n *Node) Join(ctx context.Context, id, addr string) error {
 	if id == "" || addr == "" {
 		return errors.New("join: an id and an address are needed")
 	}
-	if err := n.leads(ctx); err != nil {
+	if err := n.checkCanLead(ctx); err != nil {
 		return err
 	}
 	for _, p := range n.Peers() {
@@ -48,11 +48,11 @@ func (n *Node) Join(ctx context.Context, id, addr string) error {
 		}
 		conn.Close()
 	}
-	_, err := await(ctx, n, func(queue time.Duration) raft.IndexFuture {
+	_, err := awaitFuture(ctx, n, func(queue time.Duration) raft.IndexFuture {
 		return n.raft.AddVoter(raft.ServerID(id), raft.ServerAddress(addr), 0, queue)
 	})
 	if err != nil {
-		return fmt.Errorf("join %s: %w", id, n.explain(err))
+		return fmt.Errorf("join %s: %w", id, n.classifyWriteError(err))
 	}
 	n.log.Info("watcher joined", "id", id, "addr", addr)
 	return nil
@@ -61,7 +61,7 @@ func (n *Node) Join(ctx context.Context, id, addr string) error {
 // Remove takes a member out of the cluster. It works only on the leader, and the leader cannot remove itself: it must
 // first give the leadership away. Errors as for Apply.
 func (n *Node) Remove(ctx context.Context, id string) error {
-	if err := n.leads(ctx); err != nil {
+	if err := n.checkCanLead(ctx); err != nil {
 		return err
 	}
 	if id == n.cfg.ID {
@@ -70,11 +70,11 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 	if _, ok := n.peer(id); !ok {
 		return fmt.Errorf("remove %s: there is no such watcher", id)
 	}
-	_, err := await(ctx, n, func(queue time.Duration) raft.IndexFuture {
+	_, err := awaitFuture(ctx, n, func(queue time.Duration) raft.IndexFuture {
 		return n.raft.RemoveServer(raft.ServerID(id), 0, queue)
 	})
 	if err != nil {
-		return fmt.Errorf("remove %s: %w", id, n.explain(err))
+		return fmt.Errorf("remove %s: %w", id, n.classifyWriteError(err))
 	}
 	n.log.Info("watcher removed", "id", id)
 	return nil
@@ -84,8 +84,8 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 // returns when this node no longer leads. It fails after Timing.Election when the other node does not take over; this
 // node then continues to lead.
 func (n *Node) Transfer(ctx context.Context, to string) error {
-	if !n.raftLeads() {
-		return n.elsewhere()
+	if !n.isRaftLeader() {
+		return n.notLeaderError()
 	}
 	if to == n.cfg.ID {
 		return nil
@@ -93,7 +93,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 	target, ok := n.peer(to)
 	if to == "" {
 		// Raft's own choice goes by log position alone and may fall on a dead peer.
-		if target, ok = n.successor(); !ok && n.voters() > 1 {
+		if target, ok = n.chooseSuccessor(); !ok && n.voterCount() > 1 {
 			return fmt.Errorf("%s keeps the leadership: no other watcher can store entries; \"failoverd watchers\" says why", n.cfg.ID)
 		}
 	}
@@ -101,7 +101,7 @@ func (n *Node) Transfer(ctx context.Context, to string) error {
 		return fmt.Errorf("%s keeps the leadership: only another watcher that is a voter can take it; \"failoverd watchers\" lists them",
 			n.cfg.ID)
 	}
-	_, err := await(ctx, n, func(time.Duration) raft.Future {
+	_, err := awaitFuture(ctx, n, func(time.Duration) raft.Future {
 		return n.raft.LeadershipTransferToServer(raft.ServerID(target.ID), raft.ServerAddress(target.Addr))
 	})
 	if err != nil {
@@ -119,10 +119,10 @@ func (n *Node) peer(id string) (Peer, bool) {
 	return Peer{}, false
 }
 
-func (n *Node) successor() (best Peer, ok bool) {
+func (n *Node) chooseSuccessor() (best Peer, ok bool) {
 	var heard time.Time
 	for _, p := range n.Peers() {
-		if p.ID == n.cfg.ID || !p.Voter || n.refusedBy(p.ID) || n.cfg.CannotStore != nil && n.cfg.CannotStore(p.ID) {
+		if p.ID == n.cfg.ID || !p.Voter || n.rejectsAppends(p.ID) || n.cfg.CannotStore != nil && n.cfg.CannotStore(p.ID) {
 			continue
 		}
 		if at := n.lastContact(p.Addr); !ok || at.After(heard) {
@@ -139,7 +139,7 @@ func (n *Node) lastContact(addr string) time.Time {
 	return n.stream.lastContact(addr)
 }
 
-func (n *Node) voters() (count int) {
+func (n *Node) voterCount() (count int) {
 	for _, p := range n.Peers() {
 		if p.Voter {
 			count++

@@ -55,7 +55,7 @@ func TestFourthWatcherJoinsAndOneLeaves(t *testing.T) {
 	require.NoError(t, gone.Close())
 }
 
-func TestTransferGoesToTheNamedOne(t *testing.T) {
+func TestLeadershipTransfersToNamedWatcher(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, _ := old.Term()
@@ -87,7 +87,7 @@ func loseDisk(t *testing.T, c *trio) (leader, lost, stale *member) {
 	return leader, lost, stale
 }
 
-func TestLostDiskGivesNoVoteUntilCaughtUp(t *testing.T) {
+func TestNodeThatLostDiskDoesNotVoteUntilCaughtUp(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader, lost, stale := loseDisk(t, c)
 	leader.stopHard()
@@ -97,7 +97,7 @@ func TestLostDiskGivesNoVoteUntilCaughtUp(t *testing.T) {
 	// entry is lost.
 	c.open(lost.cfg.ID)
 	c.open(stale.cfg.ID)
-	require.Never(t, func() bool { return stale.raftLeads() || lost.raftLeads() }, 4*time.Second, 20*time.Millisecond)
+	require.Never(t, func() bool { return stale.isRaftLeader() || lost.isRaftLeader() }, 4*time.Second, 20*time.Millisecond)
 	assert.True(t, lost.Status().Joining)
 
 	c.open(leader.cfg.ID)
@@ -105,10 +105,10 @@ func TestLostDiskGivesNoVoteUntilCaughtUp(t *testing.T) {
 	for _, m := range c.members {
 		c.hold(m, precious)
 	}
-	require.Eventually(t, func() bool { return !lost.store.joining() && !lost.Status().Joining }, timeout, 5*time.Millisecond)
+	require.Eventually(t, func() bool { return !lost.store.isJoining() && !lost.Status().Joining }, timeout, 5*time.Millisecond)
 }
 
-func TestLostDiskDoesNotFoundTheClusterAgain(t *testing.T) {
+func TestNodeThatLostDiskDoesNotBootstrapSecondCluster(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	_, lost, stale := loseDisk(t, c)
 	require.True(t, lost.cfg.Bootstrap, "somebody left the flag in the configuration")
@@ -127,25 +127,25 @@ func TestLostDiskDoesNotFoundTheClusterAgain(t *testing.T) {
 	assert.NotContains(t, log.String(), "cluster founded")
 }
 
-func TestFounderAsksWhetherTheClusterExists(t *testing.T) {
+func TestBootstrapFirstChecksForExistingCluster(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	c.open("a")
 	c.open("b")
 	c.leader()
-	assert.NotEmpty(t, (&Node{cfg: c.members["c"].cfg, log: c.members["a"].log, transport: c.members["a"].transport}).founded())
+	assert.NotEmpty(t, (&Node{cfg: c.members["c"].cfg, log: c.members["a"].log, transport: c.members["a"].transport}).findElectedPeer())
 }
 
-func TestWatcherWithoutFlagFoundsNothing(t *testing.T) {
+func TestWatcherWithoutBootstrapFlagCreatesNoCluster(t *testing.T) {
 	c := prepareTrio(t, "a")
 	c.members["a"].cfg.Bootstrap = false
 	m := c.open("a")
-	require.Never(t, func() bool { return m.raftLeads() }, 2*time.Second, 20*time.Millisecond)
+	require.Never(t, func() bool { return m.isRaftLeader() }, 2*time.Second, 20*time.Millisecond)
 	assert.Empty(t, m.Peers())
 	_, err := m.Apply(within(t, timeout), []byte("x"))
 	assert.ErrorIs(t, err, ErrNoQuorum)
 }
 
-func TestWatchersThatWaitCanFoundTheCluster(t *testing.T) {
+func TestRunningEmptyWatchersCanBootstrapCluster(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	for id, m := range c.members {
 		m.cfg.Bootstrap = false
@@ -158,5 +158,5 @@ func TestWatchersThatWaitCanFoundTheCluster(t *testing.T) {
 	for _, m := range c.members {
 		c.hold(m, precious)
 	}
-	assert.False(t, c.members["a"].store.joining())
+	assert.False(t, c.members["a"].store.isJoining())
 }

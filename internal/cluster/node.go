@@ -76,11 +76,11 @@ type Config struct {
 	// to take the leadership.
 	CannotStore func(id string) bool
 
-	testing seams
+	testing testOverrides
 }
 
-// seams lets this package's tests replace the listener, the transport and the storage.
-type seams struct {
+// testOverrides lets this package's tests replace the listener, the transport and the storage.
+type testOverrides struct {
 	listener  net.Listener
 	transport raft.Transport
 	logs      func(raft.LogStore) raft.LogStore
@@ -93,14 +93,14 @@ type Node struct {
 	timing    Timing
 	log       hclog.Logger
 	raft      *raft.Raft
-	stream    *stream // nil when a test brought its own transport
-	transport *guard
+	stream    *tlsStreamLayer // nil when a test brought its own transport
+	transport *guardedTransport
 	store     *store
 	notify    chan bool // raft tells gained and lost leadership here
 	stalls    *stall.Detector
 
 	mu        sync.Mutex
-	term      *term          // nil unless raft says that this node leads
+	term      *leaderTerm    // nil unless raft says that this node leads
 	termMoved chan struct{}  // closed and replaced whenever term changes or becomes current
 	stuck     string         // what hangs; "" when nothing does
 	stuckCh   chan struct{}  // closed while stuck is not ""
@@ -138,13 +138,13 @@ func Open(cfg Config, m Machine) (node *Node, err error) {
 	if err := n.timing.check(); err != nil {
 		return nil, err
 	}
-	n.store, err = openStore(cfg, n.stalls, quieter(n.log))
+	n.store, err = openStore(cfg, n.stalls, newQuietLogger(n.log))
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			n.abandon()
+			n.cleanUpFailedOpen()
 		}
 	}()
 	if err := n.openTransport(); err != nil {
@@ -156,12 +156,12 @@ func Open(cfg Config, m Machine) (node *Node, err error) {
 	n.workers.Go(n.watchLeadership) // raft waits with each notice until it is taken
 	n.workers.Go(n.watchStuck)
 	n.workers.Go(n.probeDisk)
-	n.workers.Go(n.probeLoop)
+	n.workers.Go(n.probeMainLoop)
 	if n.stream != nil {
-		n.workers.Go(n.watchLeader)
+		n.workers.Go(n.watchForDeadLeader)
 	}
-	n.observe()
-	n.compareAddress()
+	n.logClusterChanges()
+	n.warnIfAddressChanged()
 	return n, nil
 }
 
@@ -207,40 +207,40 @@ func (n *Node) openTransport() error {
 			Stream:  s,
 			MaxPool: 3,
 			Timeout: n.timing.RPC,
-			Logger:  quieter(n.log),
+			Logger:  newQuietLogger(n.log),
 		})
 	}
-	n.transport = newGuard(inner)
+	n.transport = newGuardedTransport(inner)
 	return nil
 }
 
 func (n *Node) startRaft(m Machine) error {
 	conf := n.timing.raftConfig()
 	conf.LocalID = raft.ServerID(n.cfg.ID)
-	conf.Logger = quieter(n.log)
+	conf.Logger = newQuietLogger(n.log)
 	conf.NotifyCh = n.notify
 	if err := n.bootstrap(conf); err != nil {
 		return err
 	}
-	machine := &machine{inner: m, stalls: n.stalls}
-	return onCorruption(n.store.path, func() error {
+	machine := &fsmAdapter{inner: m, stalls: n.stalls}
+	return catchCorruption(n.store.path, func() error {
 		r, err := raft.NewRaft(conf, machine, n.store.logs, n.store.stable, n.store.snapshots, n.transport)
 		if err != nil {
-			return fmt.Errorf("%s: %w; %s", n.cfg.Dir, err, remedy)
+			return fmt.Errorf("%s: %w; %s", n.cfg.Dir, err, damagedStateAdvice)
 		}
 		n.raft = r
-		yields := n.yields
+		yields := n.yieldsTo
 		if n.stream == nil {
 			yields = nil // nothing is proved without connections
 		}
-		n.transport.openTo(r, n.store.joining(), n.joined, yields)
+		n.transport.attachRaft(r, n.store.isJoining(), n.finishJoining, yields)
 		return nil
 	})
 }
 
-// compareAddress warns if this node's configured address differs from the one in the Raft configuration, which the other members
+// warnIfAddressChanged warns if this node's configured address differs from the one in the Raft configuration, which the other members
 // use.
-func (n *Node) compareAddress() {
+func (n *Node) warnIfAddressChanged() {
 	own := string(n.transport.LocalAddr())
 	if p, ok := n.peer(n.cfg.ID); ok && p.Addr != own {
 		n.log.Warn("the cluster knows this watcher under another address, join it again under the new one",
@@ -248,8 +248,8 @@ func (n *Node) compareAddress() {
 	}
 }
 
-// joined removes the on-disk joining mark once the node has caught up, so that it also votes after a restart.
-func (n *Node) joined() {
+// finishJoining removes the on-disk joining mark once the node has caught up, so that it also votes after a restart.
+func (n *Node) finishJoining() {
 	if err := n.store.setJoining(false); err != nil {
 		n.log.Error("mark of a joining watcher not removed", "dir", n.cfg.Dir, "error", err)
 		return
@@ -257,15 +257,15 @@ func (n *Node) joined() {
 	n.log.Info("watcher caught up and votes", "id", n.cfg.ID)
 }
 
-// raftLeads reports whether Raft considers this node the leader, even if it has not yet applied earlier leaders' entries.
-func (n *Node) raftLeads() bool { return n.raft.State() == raft.Leader }
+// isRaftLeader reports whether Raft considers this node the leader, even if it has not yet applied earlier leaders' entries.
+func (n *Node) isRaftLeader() bool { return n.raft.State() == raft.Leader }
 
 // Close stops the node. A leader first hands over to another voter, waiting for two election timeouts at most,
 // so that a planned restart costs the cluster a few round trips instead of an election.
 func (n *Node) Close() error {
 	n.closeOnce.Do(func() {
 		n.closing.Store(true)
-		if n.raftLeads() {
+		if n.isRaftLeader() {
 			n.handOver()
 		}
 		n.closeErr = n.stop()
@@ -287,15 +287,15 @@ func (n *Node) stop() error {
 	select {
 	case e := <-finished:
 		return errors.Join(err, e)
-	case <-time.After(closeLimit):
+	case <-time.After(closeTimeout):
 		// Closing the database would wait for the same write. Its lock ends with the process.
-		what, _ := oldest(n.stalls)
+		what, _ := oldestOperation(n.stalls)
 		return errors.Join(err, fmt.Errorf("close cluster node: %s hangs, giving up on it", what))
 	}
 }
 
-// abandon releases whatever a failed Open had started.
-func (n *Node) abandon() {
+// cleanUpFailedOpen releases whatever a failed Open had started.
+func (n *Node) cleanUpFailedOpen() {
 	if n.raft != nil {
 		stopped := n.raft.Shutdown()
 		close(n.done)
@@ -310,8 +310,8 @@ func (n *Node) abandon() {
 	_ = n.store.close()
 }
 
-// closeLimit bounds how long Close waits for a write to disk that hangs.
-const closeLimit = 5 * time.Second
+// closeTimeout bounds how long Close waits for a write to disk that hangs.
+const closeTimeout = 5 * time.Second
 
 const dirMode = 0o700
 
@@ -327,7 +327,7 @@ func makeDir(dir string) error {
 
 func inDir(dir, name string) string { return filepath.Join(dir, name) }
 
-func founders(peers []Peer) raft.Configuration {
+func initialConfiguration(peers []Peer) raft.Configuration {
 	// The order must be the same everywhere, for the founding entry to be the same everywhere.
 	sorted := slices.SortedFunc(slices.Values(peers), func(a, b Peer) int {
 		if a.ID < b.ID {

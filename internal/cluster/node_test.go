@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestThreeWatchersElectAndAgree(t *testing.T) {
+func TestThreeWatchersElectLeaderAndReplicateCommands(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 
@@ -53,7 +53,7 @@ func TestThreeWatchersElectAndAgree(t *testing.T) {
 	assert.NoError(t, leader.Healthy())
 }
 
-func TestNewLeaderWhenTheOldOneDies(t *testing.T) {
+func TestClusterElectsNewLeaderWhenOldOneDies(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	c.apply(old, "before")
@@ -93,7 +93,7 @@ func TestLeaderReportsNoContactFromAnEarlierTerm(t *testing.T) {
 	}
 }
 
-func TestAllRestartWithTheirState(t *testing.T) {
+func TestClusterKeepsStateAfterAllNodesRestart(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	c.apply(c.leader(), "one")
 	for _, m := range c.members {
@@ -130,7 +130,7 @@ func TestSnapshotsBoundTheLogAndRestore(t *testing.T) {
 	c.hold(c.leader(), want...)
 }
 
-func TestCloseHandsOver(t *testing.T) {
+func TestClosingLeaderTransfersLeadership(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, ok := old.Term()
@@ -139,13 +139,13 @@ func TestCloseHandsOver(t *testing.T) {
 	require.NoError(t, old.Close())
 	require.Error(t, term.Err())
 	closed := time.Now()
-	require.Eventually(t, func() bool { return others[0].raftLeads() || others[1].raftLeads() }, timeout, time.Millisecond)
+	require.Eventually(t, func() bool { return others[0].isRaftLeader() || others[1].isRaftLeader() }, timeout, time.Millisecond)
 	// One that was not handed over to would wait out a heartbeat timeout at the least.
 	assert.Less(t, time.Since(closed), DefaultTiming().Heartbeat*9/10)
 	old.Node = nil
 }
 
-func TestOnlyOneProcessOpensADirectory(t *testing.T) {
+func TestDataDirectoryIsLockedAgainstSecondProcess(t *testing.T) {
 	c := newTrio(t, "a")
 	c.leader()
 	cfg := c.members["a"].cfg
@@ -155,7 +155,7 @@ func TestOnlyOneProcessOpensADirectory(t *testing.T) {
 	require.ErrorContains(t, err, "raft.db")
 }
 
-func TestDamagedDirectoryIsNamedWithTheRemedy(t *testing.T) {
+func TestDamagedDataDirectoryErrorNamesPathAndFix(t *testing.T) {
 	newState := func(t *testing.T) (*trio, string) {
 		c := prepareTrio(t, "a")
 		c.timing = Timing{SnapshotEvery: 10 * time.Millisecond, SnapshotAfter: 20, TrailingEntries: 5}
@@ -210,7 +210,7 @@ func TestDamagedDirectoryIsNamedWithTheRemedy(t *testing.T) {
 	}
 }
 
-func TestOpenRefusesWhatCannotWork(t *testing.T) {
+func TestOpenRejectsInvalidConfig(t *testing.T) {
 	c := prepareTrio(t, "a", "b")
 	good := c.members["a"].cfg
 	for name, spoil := range map[string]func(*Config){

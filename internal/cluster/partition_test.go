@@ -41,7 +41,7 @@ func newBubble(t *testing.T) *bubble {
 	for i, p := range founders {
 		n, err := Open(Config{
 			ID: p.ID, Bootstrap: true, Peers: founders,
-			testing: seams{transport: steady{b.transports[i]}, inMemory: true},
+			testing: testOverrides{transport: steady{b.transports[i]}, inMemory: true},
 		}, &ledger{})
 		require.NoError(t, err)
 		b.nodes = append(b.nodes, n)
@@ -93,7 +93,7 @@ func (b *bubble) close() {
 
 // With the default timing a leader that is cut off notices it before another node takes over, so that at most one term
 // is valid at any moment; and the new leader is elected soon.
-func TestPartitionedLeaderIsDoneBeforeTheNextOneBegins(t *testing.T) {
+func TestPartitionedLeaderEndsTermBeforeNextLeaderStarts(t *testing.T) {
 	const rounds = 40
 	var took []time.Duration
 	synctest.Test(t, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestPartitionedLeaderIsDoneBeforeTheNextOneBegins(t *testing.T) {
 }
 
 // Web servers rely on it: they poll the store rarely while their watcher hears the leader.
-func TestPartitionedFollowerSoonHearsNoLeader(t *testing.T) {
+func TestPartitionedFollowerSoonNoticesLostLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBubble(t)
 		defer b.close()

@@ -28,17 +28,17 @@ func Recover(cfg Config, m Machine) error {
 	conf := cfg.Timing.withDefaults().raftConfig()
 	conf.LocalID = raft.ServerID(cfg.ID)
 	conf.Logger = log
-	err = onCorruption(s.path, func() error {
+	err = catchCorruption(s.path, func() error {
 		hasState, err := raft.HasExistingState(s.logs, s.stable, s.snapshots)
 		if err != nil {
-			return fmt.Errorf("%s: %w; %s", s.path, err, remedy)
+			return fmt.Errorf("%s: %w; %s", s.path, err, damagedStateAdvice)
 		}
 		if !hasState {
 			return fmt.Errorf("recover: %s has no data of a watcher: check \"data\" in the configuration", cfg.Dir)
 		}
 		_, transport := raft.NewInmemTransport(raft.ServerAddress(cfg.Advertise)) // only encodes addresses
-		err = raft.RecoverCluster(conf, &machine{inner: m, stalls: stalls}, s.logs, s.stable, s.snapshots, transport,
-			founders([]Peer{{ID: cfg.ID, Addr: cfg.Advertise}}))
+		err = raft.RecoverCluster(conf, &fsmAdapter{inner: m, stalls: stalls}, s.logs, s.stable, s.snapshots, transport,
+			initialConfiguration([]Peer{{ID: cfg.ID, Addr: cfg.Advertise}}))
 		if err != nil {
 			return fmt.Errorf("recover %s: %w", cfg.Dir, err)
 		}

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// lastAppend keeps the error of this node's latest append to its log. A leader repeats a failed append until it works.
-type lastAppend struct {
+// lastAppendError keeps the error of this node's latest append to its log. A leader repeats a failed append until it works.
+type lastAppendError struct {
 	mu  sync.Mutex
 	err error
 }
 
-// note stores err as the result of the latest log append, and returns it.
-func (a *lastAppend) note(err error) error {
+// record stores err as the result of the latest log append, and returns it.
+func (a *lastAppendError) record(err error) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.err = nil; err != nil {
@@ -23,33 +23,33 @@ func (a *lastAppend) note(err error) error {
 	return err
 }
 
-func (a *lastAppend) last() error {
+func (a *lastAppendError) last() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.err
 }
 
-// refusals tracks the log appends that followers have rejected and not yet stored. It reveals a full disk even at an older watcher
+// rejectedAppends tracks the log appends that followers have rejected and not yet stored. It reveals a full disk even at an older watcher
 // that does not report one.
-type refusals struct {
+type rejectedAppends struct {
 	mu sync.Mutex
-	by map[raft.ServerID]refusal
+	by map[raft.ServerID]rejectedAppend
 }
 
-// refusal names the first entry that a follower did not store, and the term of the leader that sent it.
-type refusal struct{ term, index uint64 }
+// rejectedAppend names the first entry that a follower did not store, and the term of the leader that sent it.
+type rejectedAppend struct{ term, index uint64 }
 
 // AppendEntries implements raft.Transport. Raft leaves its pipeline at the first refusal, and repeats the append here.
-func (g *guard) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
+func (g *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	err := g.Transport.AppendEntries(id, target, args, resp)
 	if err == nil {
-		g.refusals.note(id, args, resp)
+		g.refusals.record(id, args, resp)
 	}
 	return err
 }
 
-func (r *refusals) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
+func (r *rejectedAppends) record(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -57,14 +57,14 @@ func (r *refusals) note(id raft.ServerID, args *raft.AppendEntriesRequest, resp 
 		delete(r.by, id)
 	case !resp.Success && !resp.NoRetryBackoff && resp.Term == args.Term && len(args.Entries) > 0: // its log fits, and its term
 		if r.by == nil {
-			r.by = map[raft.ServerID]refusal{}
+			r.by = map[raft.ServerID]rejectedAppend{}
 		}
-		r.by[id] = refusal{term: args.Term, index: min(resp.LastLog+1, args.Entries[len(args.Entries)-1].Index)}
+		r.by[id] = rejectedAppend{term: args.Term, index: min(resp.LastLog+1, args.Entries[len(args.Entries)-1].Index)}
 	}
 }
 
-// refusedBy reports whether the member fails to store the entries that this node sends in its current term.
-func (n *Node) refusedBy(id string) bool {
+// rejectsAppends reports whether the member fails to store the entries that this node sends in its current term.
+func (n *Node) rejectsAppends(id string) bool {
 	r := &n.transport.refusals
 	r.mu.Lock()
 	defer r.mu.Unlock()

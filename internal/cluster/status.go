@@ -48,8 +48,8 @@ func (n *Node) Status() Status {
 		LastIndex:    n.raft.LastIndex(),
 		CommitIndex:  n.raft.CommitIndex(),
 		AppliedIndex: n.raft.AppliedIndex(),
-		Joining:      n.transport.isSilent(),
-		Stuck:        n.stuckAt(),
+		Joining:      n.transport.isVotingDisabled(),
+		Stuck:        n.stuckOperation(),
 	}
 	s.LeaderID, s.LeaderAddr = n.Leader()
 	for _, p := range n.Peers() {
@@ -57,7 +57,7 @@ func (n *Node) Status() Status {
 		switch {
 		case p.ID == n.cfg.ID:
 		case state == raft.Leader:
-			status.Refuses = n.refusedBy(p.ID)
+			status.Refuses = n.rejectsAppends(p.ID)
 			if at := n.lastContact(p.Addr); at.After(n.raft.LastContact()) { // else it is from before this node last followed a leader
 				status.LastContact = at
 			}

@@ -22,13 +22,13 @@ const (
 	joiningName   = "joining"
 	probeName     = "disk.probe"
 	keepSnapshots = 2
-	// keepEntries is how many of the newest entries the leader also has in memory. It reads each several times to send it on,
+	// logCacheSize is how many of the newest entries the leader also has in memory. It reads each several times to send it on,
 	// and one with the config of 1,000 products has 1.5 MB.
-	keepEntries = 8
+	logCacheSize = 8
 
-	// remedy is the advice for an unusable data directory. The other watchers hold the same state, so starting empty is always
+	// damagedStateAdvice is the advice for an unusable data directory. The other watchers hold the same state, so starting empty is always
 	// safe.
-	remedy = "stop this watcher, move its data directory away and start it without bootstrap: it is filled again by the others, " +
+	damagedStateAdvice = "stop this watcher, move its data directory away and start it without bootstrap: it is filled again by the others, " +
 		"as long as two of them are up"
 )
 
@@ -40,20 +40,21 @@ type store struct {
 	stable    raft.StableStore
 	snapshots raft.SnapshotStore
 	inMemory  bool
-	refused   lastAppend
+	refused   lastAppendError
 }
 
 func openStore(cfg Config, stalls *stall.Detector, log hclog.Logger) (*store, error) {
 	s := &store{dir: cfg.Dir, path: inDir(cfg.Dir, databaseName), inMemory: cfg.testing.inMemory}
 	if s.inMemory {
 		memory := raft.NewInmemStore()
-		s.logs, s.stable, s.snapshots = timedLogs{memory, stalls, &s.refused}, timedStable{memory, stalls}, raft.NewInmemSnapshotStore()
+		s.logs, s.stable, s.snapshots = monitoredLogStore{memory, stalls, &s.refused}, monitoredStableStore{memory, stalls},
+			raft.NewInmemSnapshotStore()
 		return s, nil
 	}
 	if err := makeDir(cfg.Dir); err != nil {
 		return nil, err
 	}
-	if err := onCorruption(s.path, s.openDatabase); err != nil {
+	if err := catchCorruption(s.path, s.openDatabase); err != nil {
 		return nil, err
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, keepSnapshots, log)
@@ -64,11 +65,11 @@ func openStore(cfg Config, stalls *stall.Detector, log hclog.Logger) (*store, er
 	if cfg.testing.logs != nil {
 		logs = cfg.testing.logs(logs)
 	}
-	recent, err := raft.NewLogCache(keepEntries, timedLogs{logs, stalls, &s.refused})
+	recent, err := raft.NewLogCache(logCacheSize, monitoredLogStore{logs, stalls, &s.refused})
 	if err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	s.logs, s.stable, s.snapshots = recent, timedStable{s.bolt, stalls}, snapshots
+	s.logs, s.stable, s.snapshots = recent, monitoredStableStore{s.bolt, stalls}, snapshots
 	return s, nil
 }
 
@@ -85,7 +86,7 @@ func (s *store) openDatabase() error {
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w; it must belong to the user that failoverd runs as", err)
 	case err != nil:
-		return fmt.Errorf("%s: %w; %s", s.path, err, remedy)
+		return fmt.Errorf("%s: %w; %s", s.path, err, damagedStateAdvice)
 	}
 	s.bolt = bolt
 	return nil
@@ -98,9 +99,9 @@ func (s *store) close() error {
 	return s.bolt.Close()
 }
 
-// joining reports whether this node started empty and has not caught up yet. A file records that, so that a restart does not restore its
+// isJoining reports whether this node started empty and has not caught up yet. A file records that, so that a restart does not restore its
 // vote.
-func (s *store) joining() bool {
+func (s *store) isJoining() bool {
 	if s.inMemory {
 		return false
 	}
@@ -133,63 +134,63 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// onCorruption runs do, and turns the panics and memory faults of a damaged database into an error. The file is memory-mapped, so a
+// catchCorruption runs do, and turns the panics and memory faults of a damaged database into an error. The file is memory-mapped, so a
 // truncated one faults.
-func onCorruption(path string, do func() error) (err error) {
+func catchCorruption(path string, do func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		p := recover()
 		if cause, ok := p.(error); ok && errors.Is(cause, raft.ErrLogNotFound) {
 			// Raft falls back to an older snapshot when the newest is damaged; the log may begin too late for it.
-			err = fmt.Errorf("%s: entries are missing between the newest readable snapshot and the log; %s", path, remedy)
+			err = fmt.Errorf("%s: entries are missing between the newest readable snapshot and the log; %s", path, damagedStateAdvice)
 		} else if p != nil {
-			err = fmt.Errorf("%s is damaged (%v); %s", path, p, remedy)
+			err = fmt.Errorf("%s is damaged (%v); %s", path, p, damagedStateAdvice)
 		}
 	}()
 	return do()
 }
 
-// timedLogs lets the stall detector see every write to the log.
-type timedLogs struct {
+// monitoredLogStore lets the stall detector see every write to the log.
+type monitoredLogStore struct {
 	raft.LogStore
 	stalls  *stall.Detector
-	refused *lastAppend
+	refused *lastAppendError
 }
 
-func (l timedLogs) StoreLog(entry *raft.Log) error {
+func (l monitoredLogStore) StoreLog(entry *raft.Log) error {
 	defer l.stalls.Start("writing the log")()
-	return l.refused.note(l.LogStore.StoreLog(entry))
+	return l.refused.record(l.LogStore.StoreLog(entry))
 }
 
-func (l timedLogs) StoreLogs(entries []*raft.Log) error {
+func (l monitoredLogStore) StoreLogs(entries []*raft.Log) error {
 	defer l.stalls.Start("writing the log")()
-	return l.refused.note(l.LogStore.StoreLogs(entries))
+	return l.refused.record(l.LogStore.StoreLogs(entries))
 }
 
-func (l timedLogs) DeleteRange(low, high uint64) error {
+func (l monitoredLogStore) DeleteRange(low, high uint64) error {
 	defer l.stalls.Start("shortening the log")()
 	return l.LogStore.DeleteRange(low, high)
 }
 
-// timedStable reports each write of a term or vote to the stall detector, and retries while the disk is full. Raft panics if it
+// monitoredStableStore reports each write of a term or vote to the stall detector, and retries while the disk is full. Raft panics if it
 // cannot store its term; waiting and reporting a hang is better than a restart loop. Other errors mean a broken disk, and reach Raft.
-type timedStable struct {
+type monitoredStableStore struct {
 	raft.StableStore
 	stalls *stall.Detector
 }
 
-func (s timedStable) Set(key, value []byte) error {
-	return s.whileFull("writing a vote", func() error { return s.StableStore.Set(key, value) })
+func (s monitoredStableStore) Set(key, value []byte) error {
+	return s.retryWhileDiskFull("writing a vote", func() error { return s.StableStore.Set(key, value) })
 }
 
-func (s timedStable) SetUint64(key []byte, value uint64) error {
-	return s.whileFull("writing the term", func() error { return s.StableStore.SetUint64(key, value) })
+func (s monitoredStableStore) SetUint64(key []byte, value uint64) error {
+	return s.retryWhileDiskFull("writing the term", func() error { return s.StableStore.SetUint64(key, value) })
 }
 
-// fullRetry is the pause before a write to a full disk is tried again.
-const fullRetry = 250 * time.Millisecond
+// fullDiskRetryDelay is the pause before a write to a full disk is tried again.
+const fullDiskRetryDelay = 250 * time.Millisecond
 
-func (s timedStable) whileFull(what string, write func() error) error {
+func (s monitoredStableStore) retryWhileDiskFull(what string, write func() error) error {
 	full := func(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 	done := s.stalls.Start(what)
 	err := write()
@@ -199,7 +200,7 @@ func (s timedStable) whileFull(what string, write func() error) error {
 	}
 	defer s.stalls.Start(diskFull)()
 	for full(err) {
-		time.Sleep(fullRetry)
+		time.Sleep(fullDiskRetryDelay)
 		err = write()
 	}
 	return err

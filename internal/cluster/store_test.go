@@ -20,7 +20,7 @@ func (d *countedDisk) GetLog(index uint64, entry *raft.Log) error {
 	return d.LogStore.GetLog(index, entry)
 }
 
-func TestTheLeaderSendsNewEntriesFromMemory(t *testing.T) {
+func TestLeaderSendsNewEntriesFromLogCache(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	disks := map[string]*countedDisk{"a": {}, "b": {}, "c": {}}
 	c.tune = func(cfg *Config) {

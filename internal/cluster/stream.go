@@ -16,19 +16,19 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// handshakeLimit limits the time in which a caller must show its certificate.
-const handshakeLimit = 5 * time.Second
+// handshakeTimeout limits the time in which a caller must show its certificate.
+const handshakeTimeout = 5 * time.Second
 
 var (
-	errCut    = errors.New("this watcher has disconnected itself")
-	errClosed = errors.New("the Raft listener is closed")
+	errDisconnected = errors.New("this watcher has disconnected itself")
+	errClosed       = errors.New("the Raft listener is closed")
 )
 
-// stream carries Raft's connections over mutual TLS, and tracks them so that it can cut all at once. Raft keeps sending heartbeats
+// tlsStreamLayer carries Raft's connections over mutual TLS, and tracks them so that it can cut all at once. Raft keeps sending heartbeats
 // while its main loop waits for a hanging disk, so such a leader would otherwise never be replaced.
-type stream struct {
+type tlsStreamLayer struct {
 	listener       net.Listener
-	advertise      address
+	advertise      hostPort
 	server, client *tls.Config
 	check          func(*tls.ConnectionState) error
 	log            hclog.Logger
@@ -49,13 +49,13 @@ type stream struct {
 	workers   sync.WaitGroup
 }
 
-// address is a net.Addr that may hold a host name, which peers resolve each time they dial.
-type address string
+// hostPort is a net.Addr that may hold a host name, which peers resolve each time they dial.
+type hostPort string
 
-func (address) Network() string  { return "tcp" }
-func (a address) String() string { return string(a) }
+func (hostPort) Network() string  { return "tcp" }
+func (a hostPort) String() string { return string(a) }
 
-func listen(cfg Config, log hclog.Logger) (*stream, error) {
+func listen(cfg Config, log hclog.Logger) (*tlsStreamLayer, error) {
 	l := cfg.testing.listener
 	if l == nil {
 		var err error
@@ -72,9 +72,9 @@ func listen(cfg Config, log hclog.Logger) (*stream, error) {
 				l.Close())
 		}
 	}
-	s := &stream{
+	s := &tlsStreamLayer{
 		listener:  l,
-		advertise: address(advertise),
+		advertise: hostPort(advertise),
 		server:    pki.RequireRole(cfg.ServerTLS, pki.RoleWatcher),
 		client:    pki.RequireRole(cfg.ClientTLS, pki.RoleWatcher),
 		log:       log,
@@ -93,13 +93,13 @@ func listen(cfg Config, log hclog.Logger) (*stream, error) {
 	if s.check == nil {
 		s.check = func(*tls.ConnectionState) error { return nil }
 	}
-	s.workers.Go(s.recheck)
-	s.workers.Go(s.welcome)
+	s.workers.Go(s.recheckCertificates)
+	s.workers.Go(s.acceptLoop)
 	return s, nil
 }
 
-// welcome accepts connections, and runs each TLS handshake in its own goroutine so that a silent caller blocks no other.
-func (s *stream) welcome() {
+// acceptLoop accepts connections, and runs each TLS handshake in its own goroutine so that a silent caller blocks no other.
+func (s *tlsStreamLayer) acceptLoop() {
 	for {
 		raw, err := s.listener.Accept()
 		if err != nil {
@@ -111,26 +111,26 @@ func (s *stream) welcome() {
 				continue
 			}
 		}
-		s.workers.Go(func() { s.admit(raw) })
+		s.workers.Go(func() { s.handshake(raw) })
 	}
 }
 
-func (s *stream) admit(raw net.Conn) {
+func (s *tlsStreamLayer) handshake(raw net.Conn) {
 	conn := tls.Server(raw, s.server)
 	if !s.track(conn, "") {
 		raw.Close()
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), handshakeLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	err := conn.HandshakeContext(ctx)
 	if err == nil {
-		err = s.accept(conn, "")
+		err = s.verifyPeer(conn, "")
 	}
 	if err != nil {
-		s.release(conn)
+		s.closeConn(conn)
 		// A port check that says nothing is no news, and neither is what our own cut ended.
-		if !s.down() && !errors.Is(err, io.EOF) {
+		if !s.isDisconnected() && !errors.Is(err, io.EOF) {
 			s.log.Warn("watcher connection refused", "from", raw.RemoteAddr().String(), "error", err)
 		}
 		return
@@ -143,12 +143,12 @@ func (s *stream) admit(raw net.Conn) {
 	select {
 	case s.ready <- &peerConn{Conn: conn, stream: s}:
 	case <-s.closed:
-		s.release(conn)
+		s.closeConn(conn)
 	}
 }
 
 // Accept implements net.Listener.
-func (s *stream) Accept() (net.Conn, error) {
+func (s *tlsStreamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-s.ready:
 		return conn, nil
@@ -158,15 +158,15 @@ func (s *stream) Accept() (net.Conn, error) {
 }
 
 // Dial implements raft.StreamLayer. The certificate at the other end must be a watcher's and name the host.
-func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (s *tlsStreamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return s.dial(ctx, string(to))
 }
 
-func (s *stream) dial(ctx context.Context, to string) (net.Conn, error) {
-	if s.down() {
-		return nil, errCut
+func (s *tlsStreamLayer) dial(ctx context.Context, to string) (net.Conn, error) {
+	if s.isDisconnected() {
+		return nil, errDisconnected
 	}
 	dialer := tls.Dialer{NetDialer: &net.Dialer{}, Config: s.client}
 	conn, err := dialer.DialContext(ctx, "tcp", to)
@@ -175,32 +175,32 @@ func (s *stream) dial(ctx context.Context, to string) (net.Conn, error) {
 	}
 	if !s.track(conn, "") {
 		conn.Close()
-		return nil, errCut
+		return nil, errDisconnected
 	}
-	if err := s.accept(conn.(*tls.Conn), to); err != nil {
-		s.release(conn)
+	if err := s.verifyPeer(conn.(*tls.Conn), to); err != nil {
+		s.closeConn(conn)
 		return nil, fmt.Errorf("dial watcher %s: %w", to, err)
 	}
 	return &peerConn{Conn: conn, stream: s, dialled: to}, nil
 }
 
 // Close implements net.Listener. It ends every connection as well, which raft's own transport does not.
-func (s *stream) Close() error {
+func (s *tlsStreamLayer) Close() error {
 	var err error
 	s.closeOnce.Do(func() {
 		close(s.closed)
 		err = s.listener.Close()
-		s.cut()
+		s.disconnectAll()
 		s.workers.Wait()
 	})
 	return err
 }
 
 // Addr implements net.Listener. It returns the address that is advertised to the peers.
-func (s *stream) Addr() net.Addr { return s.advertise }
+func (s *tlsStreamLayer) Addr() net.Addr { return s.advertise }
 
-// cut closes every connection, and refuses new ones until allowConnections.
-func (s *stream) cut() {
+// disconnectAll closes every connection, and refuses new ones until allowConnections.
+func (s *tlsStreamLayer) disconnectAll() {
 	s.mu.Lock()
 	s.isCut = true
 	conns := s.conns
@@ -211,13 +211,13 @@ func (s *stream) cut() {
 	}
 }
 
-func (s *stream) mend() {
+func (s *tlsStreamLayer) allowConnections() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.isCut = false
 }
 
-func (s *stream) down() bool {
+func (s *tlsStreamLayer) isDisconnected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.isCut
@@ -225,14 +225,14 @@ func (s *stream) down() bool {
 
 // lastContact returns when the peer at an address last sent us anything on a connection that we began; zero
 // when it never did.
-func (s *stream) lastContact(addr string) time.Time {
+func (s *tlsStreamLayer) lastContact(addr string) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.contact[addr]
 }
 
 // track registers a connection and, once known, the calling watcher's name. It returns false while connections are refused.
-func (s *stream) track(conn net.Conn, caller string) bool {
+func (s *tlsStreamLayer) track(conn net.Conn, caller string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isCut {
@@ -245,13 +245,13 @@ func (s *stream) track(conn net.Conn, caller string) bool {
 	return true
 }
 
-func (s *stream) release(conn net.Conn) {
+func (s *tlsStreamLayer) closeConn(conn net.Conn) {
 	s.mu.Lock()
 	caller := s.conns[conn]
 	delete(s.conns, conn)
 	s.mu.Unlock()
 	closeNow(conn)
-	if caller != "" && s.lost(caller) {
+	if caller != "" && s.hasDisconnected(caller) {
 		select {
 		case s.parted <- struct{}{}:
 		default:
@@ -259,9 +259,9 @@ func (s *stream) release(conn net.Conn) {
 	}
 }
 
-// lost reports whether a watcher had connections to this one and has none left. It is never true if its certificate's name is
+// hasDisconnected reports whether a watcher had connections to this one and has none left. It is never true if its certificate's name is
 // not its ID.
-func (s *stream) lost(id string) bool {
+func (s *tlsStreamLayer) hasDisconnected(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.callers[id] {
@@ -286,7 +286,7 @@ func closeNow(conn net.Conn) {
 // peerConn is a tracked connection to another watcher. It records when a dialled peer last sent data.
 type peerConn struct {
 	net.Conn
-	stream  *stream
+	stream  *tlsStreamLayer
 	dialled string // "" when the peer called us
 }
 
@@ -301,6 +301,6 @@ func (c *peerConn) Read(p []byte) (int, error) {
 }
 
 func (c *peerConn) Close() error {
-	c.stream.release(c.Conn)
+	c.stream.closeConn(c.Conn)
 	return nil
 }

@@ -15,7 +15,7 @@ func (n *Node) Healthy() error {
 	if n.closing.Load() {
 		return ErrClosed
 	}
-	if what := n.stuckAt(); what != "" {
+	if what := n.stuckOperation(); what != "" {
 		return fmt.Errorf("%s hangs for more than %s", what, n.timing.Stuck)
 	}
 	n.mu.Lock()
@@ -23,29 +23,29 @@ func (n *Node) Healthy() error {
 	return cmp.Or(n.diskErr, n.store.refused.last())
 }
 
-func (n *Node) stuckAt() string {
+func (n *Node) stuckOperation() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stuck
 }
 
-// hung returns a channel that is closed when this node's disk, state machine or Raft loop hangs, or already is if it hangs now.
-func (n *Node) hung() <-chan struct{} {
+// stuckSignal returns a channel that is closed when this node's disk, state machine or Raft loop hangs, or already is if it hangs now.
+func (n *Node) stuckSignal() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.stuckCh
 }
 
-// LetGo takes this node out of service before its process exits. It ends the term at once, gives another voter two election timeouts to
+// Withdraw takes this node out of service before its process exits. It ends the term at once, gives another voter two election timeouts to
 // take the leadership, and cuts all connections. It never waits for the disk.
-func (n *Node) LetGo() {
+func (n *Node) Withdraw() {
 	n.closing.Store(true)
 	n.endTerm(ErrStuck)
-	if n.raftLeads() {
+	if n.isRaftLeader() {
 		n.handOver()
 	}
 	if n.stream != nil {
-		n.stream.cut()
+		n.stream.disconnectAll()
 	}
 }
 
@@ -56,9 +56,9 @@ const (
 	diskFull = "waiting for room on the full disk"
 )
 
-// oldest returns the operation that has been running longest; "" when none is. A main loop that waits is named
+// oldestOperation returns the operation that has been running longest; "" when none is. A main loop that waits is named
 // by what it waits for, if that has been running for half as long.
-func oldest(stalls *stall.Detector) (what string, age time.Duration) {
+func oldestOperation(stalls *stall.Detector) (what string, age time.Duration) {
 	running := stalls.Running()
 	if len(running) == 0 {
 		return "", 0
@@ -95,8 +95,8 @@ func (n *Node) watchStuck() {
 		}
 		ran := clock.Tick(time.Now())
 		n.stalls.Advance(ran)
-		what, age := oldest(n.stalls)
-		hung := n.stuckAt()
+		what, age := oldestOperation(n.stalls)
+		hung := n.stuckOperation()
 		if age > n.timing.Stuck {
 			wellFor = 0
 			if hung == "" {
@@ -112,7 +112,7 @@ func (n *Node) watchStuck() {
 		}
 		hopeless = false
 		if wellFor += ran; hung != "" && wellFor > 2*n.timing.Lease {
-			n.comeBack(hung)
+			n.endIsolation(hung)
 		}
 	}
 }
@@ -124,31 +124,31 @@ func (n *Node) isolate(what string, age time.Duration) {
 	n.mu.Unlock()
 	n.endTerm(ErrStuck)
 	if n.stream != nil {
-		n.stream.cut()
+		n.stream.disconnectAll()
 	}
 	n.workers.Go(func() {
 		n.log.Error("watcher hangs", "id", n.cfg.ID, "what", what, "age", age.Round(time.Millisecond))
 	})
 }
 
-func (n *Node) comeBack(from string) {
+func (n *Node) endIsolation(from string) {
 	n.mu.Lock()
 	n.stuck = ""
 	n.stuckCh = make(chan struct{})
 	n.mu.Unlock()
 	if n.stream != nil && !n.closing.Load() {
-		n.stream.mend()
+		n.stream.allowConnections()
 	}
 	n.workers.Go(func() { n.log.Info("watcher no longer hangs", "id", n.cfg.ID, "what", from) })
-	if n.raftLeads() {
+	if n.isRaftLeader() {
 		// Alone in its cluster it never lost the lead, and no notice will come.
 		n.beginTerm()
 	}
 }
 
-// probeLoop periodically pings Raft's main loop, which can hang unseen by the stall detector, as in a snapshot that a lost peer never
+// probeMainLoop periodically pings Raft's main loop, which can hang unseen by the stall detector, as in a snapshot that a lost peer never
 // finished sending.
-func (n *Node) probeLoop() {
+func (n *Node) probeMainLoop() {
 	tick := time.NewTicker(n.timing.DiskProbe)
 	defer tick.Stop()
 	for {
@@ -159,7 +159,7 @@ func (n *Node) probeLoop() {
 		}
 		if n.raft.CurrentTerm() > 0 { // only then is the question one of an older term
 			done := n.stalls.Start(mainLoop)
-			n.transport.ask()
+			n.transport.pingMainLoop()
 			done()
 		}
 	}
@@ -167,7 +167,7 @@ func (n *Node) probeLoop() {
 
 // handOver gives the leadership to any voter that takes it, within two election timeouts.
 func (n *Node) handOver() {
-	if n.voters() < 2 {
+	if n.voterCount() < 2 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*n.timing.Election)

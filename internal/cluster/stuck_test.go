@@ -45,7 +45,7 @@ func (d *slowDisk) hang() (release func()) {
 	})
 }
 
-func TestLeaderWithAHangingDiskGivesWay(t *testing.T) {
+func TestLeaderWithHangingDiskStepsDown(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	disks := map[string]*slowDisk{"a": {}, "b": {}, "c": {}}
 	told := make(chan string, 10)
@@ -92,7 +92,7 @@ func TestLeaderWithAHangingDiskGivesWay(t *testing.T) {
 	assert.False(t, old.IsLeader())
 }
 
-func TestLeaderWithAHangingMachineGivesWayAndComesBack(t *testing.T) {
+func TestLeaderWithHangingStateMachineStepsDownAndRejoins(t *testing.T) {
 	c := prepareTrio(t, "a") // alone: no server can take over, and the lead comes back by itself
 	c.timing.Heartbeat, c.timing.Election, c.timing.Stuck = 500*time.Millisecond, 500*time.Millisecond, 500*time.Millisecond
 	m := c.open("a")
@@ -120,7 +120,7 @@ func TestLeaderWithAHangingMachineGivesWayAndComesBack(t *testing.T) {
 	assert.Equal(t, []string{"x"}, m.machine.all(), "unknown meant: done later")
 }
 
-func TestLeaderThatCannotWriteItsDiskHandsOver(t *testing.T) {
+func TestLeaderWithUnwritableDiskTransfersLeadership(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing.DiskProbe = 50 * time.Millisecond
 	c.openAll()
@@ -138,7 +138,7 @@ func TestLeaderThatCannotWriteItsDiskHandsOver(t *testing.T) {
 	require.Eventually(t, func() bool { return old.Healthy() == nil }, timeout, time.Millisecond)
 }
 
-func TestCloseDoesNotWaitForAHangingDiskForEver(t *testing.T) {
+func TestCloseTimesOutOnHangingDisk(t *testing.T) {
 	c := prepareTrio(t, "a")
 	disk := &slowDisk{}
 	c.tune = func(cfg *Config) {
@@ -155,7 +155,7 @@ func TestCloseDoesNotWaitForAHangingDiskForEver(t *testing.T) {
 	began := time.Now()
 	err = m.Close()
 	require.ErrorContains(t, err, "writing the log hangs")
-	assert.Less(t, time.Since(began), 2*closeLimit)
+	assert.Less(t, time.Since(began), 2*closeTimeout)
 	release()
 	// The goroutines end once the disk answers; TestMain sees to that.
 	m.workers.Wait()
@@ -176,13 +176,13 @@ func (d *fullDisk) SetUint64(key []byte, value uint64) error {
 	return d.StableStore.SetUint64(key, value)
 }
 
-func TestFullDiskIsWaitedOutAndABrokenOneIsNot(t *testing.T) {
-	full := timedStable{&fullDisk{raft.NewInmemStore(), 2, syscall.ENOSPC}, stall.New()}
+func TestStableStoreRetriesOnFullDiskButNotOnOtherErrors(t *testing.T) {
+	full := monitoredStableStore{&fullDisk{raft.NewInmemStore(), 2, syscall.ENOSPC}, stall.New()}
 	require.NoError(t, full.SetUint64([]byte("term"), 7))
 	got, err := full.GetUint64([]byte("term"))
 	require.NoError(t, err)
 	assert.EqualValues(t, 7, got)
 
-	broken := timedStable{&fullDisk{raft.NewInmemStore(), 2, syscall.EIO}, stall.New()}
+	broken := monitoredStableStore{&fullDisk{raft.NewInmemStore(), 2, syscall.EIO}, stall.New()}
 	assert.ErrorIs(t, broken.SetUint64([]byte("term"), 7), syscall.EIO)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// term is one uninterrupted period in which this node leads.
-type term struct {
+// leaderTerm is one uninterrupted period in which this node leads.
+type leaderTerm struct {
 	ctx     context.Context
 	end     context.CancelCauseFunc
 	current bool // a barrier has passed: the machine holds all that was committed before
@@ -95,21 +95,21 @@ func (n *Node) beginTerm() {
 	if n.term != nil || n.closing.Load() {
 		return
 	}
-	t := &term{}
+	t := &leaderTerm{}
 	t.ctx, t.end = context.WithCancelCause(context.Background())
 	n.term = t
 	n.workers.Go(func() { n.catchUp(t) })
 }
 
 // catchUp waits until a new leader has applied all earlier entries, then makes its term visible to Term and AwaitTerm.
-func (n *Node) catchUp(t *term) {
+func (n *Node) catchUp(t *leaderTerm) {
 	for t.ctx.Err() == nil {
 		err := n.Barrier(t.ctx)
 		if err == nil && n.publishTerm(t) {
 			n.log.Info("leadership gained", "id", n.cfg.ID, "term", n.raft.CurrentTerm())
 			return
 		}
-		if !n.raftLeads() {
+		if !n.isRaftLeader() {
 			// The notice of the loss may have come before this term was begun.
 			n.dropTerm(t)
 			return
@@ -124,24 +124,24 @@ func (n *Node) catchUp(t *term) {
 	}
 }
 
-func (n *Node) publishTerm(t *term) bool {
+func (n *Node) publishTerm(t *leaderTerm) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.term != t || n.stuck != "" {
 		return false
 	}
 	t.current = true
-	n.tellTerm()
+	n.wakeTermWaiters()
 	return true
 }
 
-func (n *Node) dropTerm(t *term) {
+func (n *Node) dropTerm(t *leaderTerm) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.term == t {
 		n.term = nil
 		t.end(ErrLostLeadership)
-		n.tellTerm()
+		n.wakeTermWaiters()
 	}
 }
 
@@ -151,7 +151,7 @@ func (n *Node) endTerm(cause error) {
 	n.term = nil
 	if t != nil {
 		t.end(cause)
-		n.tellTerm()
+		n.wakeTermWaiters()
 	}
 	n.mu.Unlock()
 	if t != nil && t.current {
@@ -160,8 +160,8 @@ func (n *Node) endTerm(cause error) {
 	}
 }
 
-// tellTerm wakes the callers that wait for a term. n.mu is held.
-func (n *Node) tellTerm() {
+// wakeTermWaiters wakes the callers that wait for a term. n.mu is held.
+func (n *Node) wakeTermWaiters() {
 	close(n.termMoved)
 	n.termMoved = make(chan struct{})
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTermEndsWithItsCauseWhenTheQuorumIsLost(t *testing.T) {
+func TestTermContextEndsWithCauseWhenQuorumIsLost(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	term, ok := leader.Term()
@@ -44,7 +44,7 @@ func TestTermEndsWithItsCauseWhenTheQuorumIsLost(t *testing.T) {
 	assert.ErrorIs(t, leader.VerifyLeader(within(t, timeout)), ErrNoQuorum)
 }
 
-func TestApplyKeepsTheDeadlineOfItsContext(t *testing.T) {
+func TestApplyHonorsContextDeadline(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	c.timing = Timing{Heartbeat: 5 * time.Second, Election: 5 * time.Second, Stuck: 10 * time.Second} // it leads on for long
 	c.openAll()
@@ -65,7 +65,7 @@ func TestApplyKeepsTheDeadlineOfItsContext(t *testing.T) {
 	assert.NotErrorIs(t, err, ErrUnknownOutcome, "it was never handed over")
 }
 
-func TestAwaitTermWakesAndObeysItsContext(t *testing.T) {
+func TestAwaitTermReturnsOnElectionOrContextCancellation(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	follower := c.followers()[0]

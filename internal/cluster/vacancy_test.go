@@ -27,7 +27,7 @@ func patient(t *testing.T, followers []*member) {
 	}
 }
 
-func TestADeadLeaderIsReplacedWithoutWaitingForIt(t *testing.T) {
+func TestDeadLeaderIsReplacedBeforeHeartbeatTimeout(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old, followers := c.led()
 	patient(t, followers)
@@ -35,48 +35,48 @@ func TestADeadLeaderIsReplacedWithoutWaitingForIt(t *testing.T) {
 	assert.NotEqual(t, old, c.leader())
 }
 
-func TestALeaderThatOnlyDisconnectsIsWaitedFor(t *testing.T) {
+func TestDisconnectedButRunningLeaderCausesNoEarlyElection(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader, followers := c.led()
 	patient(t, followers)
 	term := leader.Status().Term
-	leader.stream.cut() // it listens still, as one does that is frozen or hangs
+	leader.stream.disconnectAll() // it listens still, as one does that is frozen or hangs
 	for _, f := range followers {
-		require.Eventually(t, func() bool { return f.stream.lost(leader.cfg.ID) }, timeout, time.Millisecond)
-		assert.True(t, f.succeed(), "it goes on looking")
+		require.Eventually(t, func() bool { return f.stream.hasDisconnected(leader.cfg.ID) }, timeout, time.Millisecond)
+		assert.True(t, f.tryEarlyElection(), "it goes on looking")
 		assert.Empty(t, f.gone)
 	}
-	leader.stream.mend()
+	leader.stream.allowConnections()
 	c.apply(c.leader(), "after")
 	assert.Equal(t, term, leader.Status().Term)
 }
 
-func TestOneWatchersProofIsNotEnough(t *testing.T) {
+func TestEarlyElectionNeedsMajorityToSeeDeadLeader(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader, followers := c.led()
 	first, second := followers[0], followers[1]
-	first.setGone(leader.cfg.ID) // as behind a firewall that refuses in the leader's name
-	assert.False(t, first.backed(within(t, timeout), leader.cfg.ID))
+	first.setDeadLeader(leader.cfg.ID) // as behind a firewall that refuses in the leader's name
+	assert.False(t, first.winsPreVote(within(t, timeout), leader.cfg.ID))
 	assert.Empty(t, second.stands)
 	c.apply(leader, "after")
 }
 
-func TestWhoIsAheadStands(t *testing.T) {
-	inOrder := []claim{{3, 9, "c"}, {3, 8, "a"}, {3, 8, "b"}, {2, 12, "a"}}
+func TestElectionRankPrefersNewerLogThenLowerID(t *testing.T) {
+	inOrder := []electionRank{{3, 9, "c"}, {3, 8, "a"}, {3, 8, "b"}, {2, 12, "a"}}
 	for i, one := range inOrder {
 		for j, other := range inOrder {
-			assert.Equal(t, i < j, one.ahead(other), "%v ahead of %v", one, other)
+			assert.Equal(t, i < j, one.outranks(other), "%v ahead of %v", one, other)
 		}
 	}
 }
 
-func TestWhoYieldedDoesNotStand(t *testing.T) {
+func TestNodeThatGrantedPreVoteDoesNotStandForElection(t *testing.T) {
 	n := &Node{}
-	n.setGone("a")
-	assert.True(t, n.settle("a", "b"))
-	assert.True(t, n.settle("a", "b"), "its first answer may have been lost")
-	assert.False(t, n.settle("a", "c"))
-	assert.False(t, n.settle("x", "b"))
-	n.setGone("x")
-	assert.True(t, n.settle("x", "c"))
+	n.setDeadLeader("a")
+	assert.True(t, n.setCandidate("a", "b"))
+	assert.True(t, n.setCandidate("a", "b"), "its first answer may have been lost")
+	assert.False(t, n.setCandidate("a", "c"))
+	assert.False(t, n.setCandidate("x", "b"))
+	n.setDeadLeader("x")
+	assert.True(t, n.setCandidate("x", "c"))
 }

@@ -18,7 +18,7 @@ func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask 
 	state := s.watcher.State()
 	p, found := state.Products[product]
 	if !found {
-		return api.AddServerReply{}, NoProduct(product, state.Names())
+		return api.AddServerReply{}, NoProductError(product, state.Names())
 	}
 	server := topology.Server{Name: ask.Name, Host: ask.Host, Port: ask.Port, Seat: ask.Seat, Zone: ask.Zone, Promote: ask.Promote}
 	switch known, err := inInventory(p.Chain, server); {
@@ -30,12 +30,12 @@ func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask 
 	}
 	chain := p.Chain
 	chain.Servers = append(slices.Clone(chain.Servers), server)
-	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state), DryRun: ask.DryRun}
+	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryYAML(state), DryRun: ask.DryRun}
 	if ask.ReplaceData {
 		request.ReplaceData = []string{product + "/" + ask.Name}
 	}
 	change, err := s.changeInventoryWithVeto(ctx, by, request, func(findings []api.Finding) error {
-		if refusal := refuseNewServer(product, server, obstacles(findings, ask)); refusal != nil && !ask.DryRun && !ask.FromBackup {
+		if refusal := refuseNewServer(product, server, blockingFindings(findings, ask)); refusal != nil && !ask.DryRun && !ask.FromBackup {
 			return refusal
 		}
 		return nil
@@ -47,7 +47,7 @@ func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask 
 	change.Findings = slices.DeleteFunc(slices.Clone(change.Findings), func(f api.Finding) bool { return f.Server != ask.Name })
 	reply := api.AddServerReply{Change: change, LosesData: slices.ContainsFunc(change.Findings, isOwnDataError)}
 	if ask.DryRun {
-		reply.Refusal = refuseNewServer(product, server, obstacles(change.Findings, ask))
+		reply.Refusal = refuseNewServer(product, server, blockingFindings(change.Findings, ask))
 	}
 	return reply, nil
 }
@@ -83,9 +83,9 @@ func isOwnDataError(f api.Finding) bool {
 	return f.Level == api.LevelError && (f.Check == topology.ReqForeignData || f.Check == topology.ReqErrant)
 }
 
-// obstacles returns the error findings about server ask.Name, which prevent adding it.
+// blockingFindings returns the error findings about server ask.Name, which prevent adding it.
 // ask.ReplaceData omits those about data that only it has. ask.FromBackup omits the one that no server can be cloned for it.
-func obstacles(findings []api.Finding, ask api.AddServerRequest) []api.Finding {
+func blockingFindings(findings []api.Finding, ask api.AddServerRequest) []api.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(f api.Finding) bool {
 		return f.Server != ask.Name || f.Level != api.LevelError ||
 			ask.ReplaceData && isOwnDataError(f) || ask.FromBackup && f.Check == topology.ReqFirstCopy

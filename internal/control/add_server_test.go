@@ -35,7 +35,7 @@ func shopWithDB5(databases []string, failed ...string) (*apitest.Backend, *contr
 	return b, apitest.NewService(b, apitest.Options{Now: b.Now})
 }
 
-func TestWhichFindingsKeepANewServerOut(t *testing.T) {
+func TestNewServerIsRefusedOnlyForBlockingFindings(t *testing.T) {
 	for name, c := range map[string]struct {
 		failed                        string
 		replace, backup, added, loses bool
@@ -65,7 +65,7 @@ func TestWhichFindingsKeepANewServerOut(t *testing.T) {
 	}
 }
 
-func TestAnEmptyServerIsClonedOnce(t *testing.T) {
+func TestAdmitClonesEmptyServerOnce(t *testing.T) {
 	b, service := shopWithDB5(nil)
 	_, err := service.AddServer(t.Context(), alice, "shop", db5)
 	require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestAnEmptyServerIsClonedOnce(t *testing.T) {
 	assert.ErrorIs(t, err, journal.ErrStale, "the next server waits for the open plan")
 }
 
-func TestForeignDataIsOverwrittenOnlyWhenItWasGivenUp(t *testing.T) {
+func TestAdmitOverwritesForeignDataOnlyWithReplaceData(t *testing.T) {
 	b, service := shopWithDB5([]string{"crm"}, topology.ReqForeignData)
 	ask := db5
 	_, err := service.AddServer(t.Context(), alice, "shop", ask)

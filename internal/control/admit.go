@@ -29,17 +29,18 @@ type admission struct {
 	needsClone bool
 }
 
-// admission reads the product's status, and returns the result of admissionOf for server name together with that status.
+// admission reads the product's status, and returns the result of decideAdmission for server name together with that status.
 func (s *Service) admission(ctx context.Context, product, name string, replaceData bool) (admission, api.Product, error) {
 	products := s.Status(ctx, api.Filter{Products: []string{product}}).Products
 	if len(products) == 0 {
-		return admission{}, api.Product{}, NoProduct(product, s.watcher.State().Names())
+		return admission{}, api.Product{}, NoProductError(product, s.watcher.State().Names())
 	}
-	return admissionOf(products[0], name, replaceData), products[0], nil
+	return decideAdmission(products[0], name, replaceData), products[0], nil
 }
 
-// admissionOf decides whether new server name is in service, waits, is blocked or needs a clone. replaceData allows overwriting its data.
-func admissionOf(p api.Product, name string, replaceData bool) admission {
+// decideAdmission decides whether new server name is in service, waits, is blocked or needs a clone. replaceData allows overwriting its
+// data.
+func decideAdmission(p api.Product, name string, replaceData bool) admission {
 	waiting := func(text string) admission {
 		return admission{Admission: api.Admission{State: api.AdmissionWaiting, Text: text}}
 	}
@@ -61,14 +62,14 @@ func admissionOf(p api.Product, name string, replaceData bool) admission {
 	case s.Excluded && holdsForeignData(*s):
 		return clone // cloneNewServer refuses without replaceData
 	case s.Excluded:
-		return blocked(strings.Join(console.Unmet(map[string][]topology.Unmet{name: s.Unmet}), ". "), "the same command again follows it")
+		return blocked(strings.Join(console.DescribeUnmet(map[string][]topology.Unmet{name: s.Unmet}), ". "), "the same command again follows it")
 	case !s.Up || s.Facts == nil:
 		return waiting(fmt.Sprintf("%s does not answer the watchers yet (%s)", name, s.Contacts))
 	case s.Standing == topology.In:
 		switch link := s.Facts.Link; {
 		case link == nil || link.IO != topology.On || link.SQL != topology.On:
 			return waiting(name + " begins to replicate")
-		case s.Lag == nil || *s.Lag > topology.AckerBehind:
+		case s.Lag == nil || *s.Lag > topology.MaxAckerBacklog:
 			return waiting(name + " catches up with the master")
 		}
 		return admission{Admission: api.Admission{State: api.Admitted}}
@@ -100,7 +101,7 @@ func (s *Service) cloneNewServer(ctx context.Context, by Caller, status api.Prod
 	}
 	server := findServerStatus(status, func(s api.Server) bool { return s.Name == name })
 	findings, examined := s.doctor.Examine(ctx, p.Chain)
-	foreign := slices.DeleteFunc(obstacles(findings, api.AddServerRequest{Name: name, ReplaceData: ask.ReplaceData}),
+	foreign := slices.DeleteFunc(blockingFindings(findings, api.AddServerRequest{Name: name, ReplaceData: ask.ReplaceData}),
 		func(f api.Finding) bool { return f.Check != topology.ReqForeignData })
 	if refusal := refuseNewServer(status.Name, server.Server, foreign); refusal != nil {
 		return api.PlanReply{}, refusal

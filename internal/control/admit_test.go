@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestHowFarANewServerIs(t *testing.T) {
+func TestAdmissionReportsProgressOfNewServer(t *testing.T) {
 	type want struct {
 		done, clone bool
 		text, stuck string
@@ -58,7 +58,7 @@ func TestHowFarANewServerIs(t *testing.T) {
 			if c.mode != "" {
 				p.Mode = c.mode
 			}
-			is := admissionOf(p, "db5", c.replace)
+			is := decideAdmission(p, "db5", c.replace)
 			assert.Equal(t, c.want.done, is.State == api.Admitted)
 			assert.Equal(t, c.want.clone, is.needsClone)
 			assert.Equal(t, c.want.stuck != "", is.State == api.AdmissionBlocked)

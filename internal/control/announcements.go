@@ -31,22 +31,22 @@ type Announcements struct {
 	clock Clock
 
 	mu        sync.Mutex
-	number    uint64                   // of the latest announcement
-	latest    map[string]*announcement // by product
-	listeners map[FollowerID]*listener
+	number    uint64                          // of the latest announcement
+	latest    map[string]*pendingAnnouncement // by product
+	listeners map[FollowerID]*announcementPoller
 	announced chan struct{} // closed at the next announcement
 }
 
-// announcement is a wire.Announcement, with the followers that the switchover still waits for.
-type announcement struct {
+// pendingAnnouncement is a wire.Announcement, with the followers that the switchover still waits for.
+type pendingAnnouncement struct {
 	wire.Announcement
 	at       time.Time
 	awaited  map[FollowerID]string // the names for people
 	answered chan struct{}         // closed when awaited has become empty
 }
 
-// listener is a follower that polls for announcements.
-type listener struct {
+// announcementPoller is a follower that polls for announcements.
+type announcementPoller struct {
 	name  string
 	wants func(product string) bool
 	polls int       // the number of open polls
@@ -54,7 +54,7 @@ type listener struct {
 }
 
 func newAnnouncements(clock Clock) *Announcements {
-	return &Announcements{clock: clock, latest: map[string]*announcement{}, listeners: map[FollowerID]*listener{},
+	return &Announcements{clock: clock, latest: map[string]*pendingAnnouncement{}, listeners: map[FollowerID]*announcementPoller{},
 		announced: make(chan struct{})}
 }
 
@@ -80,12 +80,12 @@ func (a *Announcements) AnnounceSwitchover(ctx context.Context, product string, 
 	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return readiness(told, slices.Sorted(maps.Values(made.awaited)), a.clock.Now().Sub(made.at))
+	return describeDrain(told, slices.Sorted(maps.Values(made.awaited)), a.clock.Now().Sub(made.at))
 }
 
-// readiness returns a sentence for the history: how many of the notified web servers became idle before a switchover, and which were
+// describeDrain returns a sentence for the history: how many of the notified web servers became idle before a switchover, and which were
 // late.
-func readiness(told int, late []string, took time.Duration) string {
+func describeDrain(told int, late []string, took time.Duration) string {
 	const named = 3
 	text := fmt.Sprintf("%d of %d web servers held new connections and were idle after %s", told-len(late), told, took.Round(time.Millisecond))
 	if len(late) > named {
@@ -105,22 +105,24 @@ func (a *Announcements) WithdrawSwitchover(product string, epoch uint64) {
 }
 
 // add stores an announcement as its product's latest, and wakes the waiting long polls. The caller holds a.mu.
-func (a *Announcements) add(said wire.Announcement) *announcement {
+func (a *Announcements) add(said wire.Announcement) *pendingAnnouncement {
 	now := a.clock.Now()
-	a.forget(now)
+	a.dropExpired(now)
 	a.number = max(a.number+1, uint64(now.UnixMilli())) // also above those from before a restart
 	said.Number = a.number
-	made := &announcement{Announcement: said, at: now, awaited: map[FollowerID]string{}, answered: make(chan struct{})}
+	made := &pendingAnnouncement{Announcement: said, at: now, awaited: map[FollowerID]string{}, answered: make(chan struct{})}
 	a.latest[said.Product] = made
 	close(a.announced)
 	a.announced = make(chan struct{})
 	return made
 }
 
-// forget removes expired announcements, and web servers that no longer poll. The caller holds a.mu.
-func (a *Announcements) forget(now time.Time) {
-	maps.DeleteFunc(a.latest, func(_ string, made *announcement) bool { return now.Sub(made.at).Abs() >= wire.HoldLimit })
-	maps.DeleteFunc(a.listeners, func(_ FollowerID, l *listener) bool { return l.polls == 0 && now.Sub(l.seen).Abs() >= betweenPolls })
+// dropExpired removes expired announcements, and web servers that no longer poll. The caller holds a.mu.
+func (a *Announcements) dropExpired(now time.Time) {
+	maps.DeleteFunc(a.latest, func(_ string, made *pendingAnnouncement) bool { return now.Sub(made.at).Abs() >= wire.HoldLimit })
+	maps.DeleteFunc(a.listeners, func(_ FollowerID, l *announcementPoller) bool {
+		return l.polls == 0 && now.Sub(l.seen).Abs() >= maxPollGap
+	})
 }
 
 // poll records which switchovers a web server has drained its connections for, then waits up to wire.AnnouncementsPoll for a new
@@ -130,8 +132,8 @@ func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(str
 	a.mu.Lock()
 	l := a.listeners[who]
 	if l == nil {
-		a.forget(a.clock.Now())
-		l = &listener{}
+		a.dropExpired(a.clock.Now())
+		l = &announcementPoller{}
 		a.listeners[who] = l
 	}
 	l.name, l.wants = cmp.Or(printable.Reason(ask.Machine), who.Host), wants
@@ -147,7 +149,7 @@ func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(str
 	a.clock.Await(ctx, wire.AnnouncementsPoll, func() (bool, <-chan struct{}) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
-		reply.Announcements = a.after(ask.After, wants)
+		reply.Announcements = a.newerThan(ask.After, wants)
 		return len(reply.Announcements) > 0, a.announced
 	})
 	a.mu.Lock()
@@ -157,8 +159,8 @@ func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(str
 	return reply
 }
 
-// after returns the unexpired announcements after this number for the wanted products, oldest first. The caller holds a.mu.
-func (a *Announcements) after(number uint64, wants func(string) bool) (news []wire.Announcement) {
+// newerThan returns the unexpired announcements after this number for the wanted products, oldest first. The caller holds a.mu.
+func (a *Announcements) newerThan(number uint64, wants func(string) bool) (news []wire.Announcement) {
 	for product, made := range a.latest {
 		if age := a.clock.Now().Sub(made.at).Abs(); made.Number > number && age < wire.HoldLimit && wants(product) {
 			said := made.Announcement

@@ -35,7 +35,7 @@ func pollFor(t *testing.T, s *Service, by Caller, ask wire.AnnouncementsRequest,
 	return heard
 }
 
-func TestASwitchoverWaitsOnlyForTheFollowersOfItsProduct(t *testing.T) {
+func TestSwitchoverWaitsOnlyForWebServersOfItsProduct(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(nil, Config{Clock: WallClock(time.Now)})
 		began := time.Now()
@@ -57,7 +57,7 @@ func TestASwitchoverWaitsOnlyForTheFollowersOfItsProduct(t *testing.T) {
 	})
 }
 
-func TestASilentFollowerDelaysASwitchoverByTheLimit(t *testing.T) {
+func TestSilentWebServerDelaysSwitchoverByDrainLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(nil, Config{Clock: WallClock(time.Now)})
 		pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 0)
@@ -73,7 +73,7 @@ func TestASilentFollowerDelaysASwitchoverByTheLimit(t *testing.T) {
 	})
 }
 
-func TestAWithdrawalReplacesTheAnnouncementAndBothExpire(t *testing.T) {
+func TestSwitchoverWithdrawalReplacesAnnouncementAndBothExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(nil, Config{Clock: WallClock(time.Now)})
 		s.Announcements.AnnounceSwitchover(t.Context(), "shop", 1)
@@ -93,7 +93,7 @@ func TestAWithdrawalReplacesTheAnnouncementAndBothExpire(t *testing.T) {
 	})
 }
 
-func TestAWebServerWithManyProductsIsBehindOnTheLastOfThem(t *testing.T) {
+func TestWebServerWithManyProductsLagsWhenItsLastProductChanges(t *testing.T) {
 	products := make([]string, 200)
 	for i := range products {
 		products[i] = "product-" + strconv.Itoa(i)

@@ -34,11 +34,11 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	if err != nil {
 		return wire.Orders{}, err
 	}
-	s.noteEncryption(ctx, p, report)
+	s.recordEncryption(ctx, p, report)
 	orders := instructionsFor(*p, server, ordered)
-	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterFor(ctx, p, server)
+	orders.Refill, orders.Master = s.restoreRequest(ctx, p), s.masterForBackupCheck(ctx, p, server)
 	orders.Policy, orders.Password = new(p.Chain.Policy), s.dumpPassword(product, report)
-	orders.Doubt, orders.DoubtMs = s.doubtAbout(ctx, product, server)
+	orders.Doubt, orders.DoubtMs = s.backupDoubt(ctx, product, server)
 	for _, cut := range p.Cuts {
 		if last := p.Chain.Last; last != nil && last.Epoch == cut.Epoch {
 			old, _ := p.Chain.Server(last.From)
@@ -51,9 +51,9 @@ func (s *Service) ReportBackups(ctx context.Context, product string, report wire
 	return orders, nil
 }
 
-// masterFor returns the master's UUID and GTIDs, against which the dump service checks server's backups. It returns nil during
+// masterForBackupCheck returns the master's UUID and GTIDs, against which the dump service checks server's backups. It returns nil during
 // a promotion, or if the master does not answer.
-func (s *Service) masterFor(ctx context.Context, p *journal.Product, server topology.Server) *wire.Master {
+func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, server topology.Server) *wire.Master {
 	master, is := p.Chain.At(topology.Master)
 	if !is || p.Open != nil && p.Open.Plan.Kind.Promotes() {
 		return nil
@@ -74,9 +74,9 @@ func (s *Service) masterFor(ctx context.Context, p *journal.Product, server topo
 	return m
 }
 
-// doubtAbout returns why backups of the server may lack rows, and for how many milliseconds that has been known. why is "" if they do
+// backupDoubt returns why backups of the server may lack rows, and for how many milliseconds that has been known. why is "" if they do
 // not.
-func (s *Service) doubtAbout(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
+func (s *Service) backupDoubt(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
 	switch doubt := server.Suspect; {
 	case doubt != nil && !doubt.Since.IsZero():
 		return cmp.Or(doubt.Why, "its data is doubted"), max(0, s.clock.Now().Sub(doubt.Since).Milliseconds())
@@ -98,10 +98,10 @@ func instructionsFor(p journal.Product, server topology.Server, ordered uint64) 
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
 		Quarantined:    server.Standing == topology.Quarantined,
 		DisabledEvents: append([]string{}, p.Chain.DisabledEvents...),
-		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.Doubt).Minus(server.Real)}
+		Empty:          p.Chain.Burned.Union(p.Chain.Burning).Union(server.Harmless).Minus(server.ReusedGTIDs).Minus(server.Real)}
 	switch {
 	case p.Open != nil && (p.Open.Plan.Kind.Promotes() || p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == server.Name):
-		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, planText(p.Open.Plan))
+		o.Wait = fmt.Sprintf("plan %d is open: %s", p.Open.Plan.ID, describePlan(p.Open.Plan))
 	case server.Standing == topology.Quarantined:
 		o.Wait = server.Name + " is quarantined: its data is not the chain's"
 	case p.Rolling != nil && p.Rolling.Out == server.Name:
@@ -127,12 +127,12 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 	case strings.TrimSpace(e.Outcome) == "":
 		return api.BadRequestf("outcome is missing")
 	}
-	return s.commit(ctx, by, journal.Command{Copies: &journal.Copies{Product: product, Server: e.Server, What: e.What,
+	return s.commit(ctx, by, journal.Command{BackupEvent: &journal.Copies{Product: product, Server: e.Server, What: e.What,
 		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
-// dumpServiceStarts is how long a newly started dump service may take to send its first report.
-const dumpServiceStarts = 4 * time.Second
+// dumpStartTimeout is how long a newly started dump service may take to send its first report.
+const dumpStartTimeout = 4 * time.Second
 
 // RequestSnapshot asks the product's dump service for a backup now, without waiting for it. It refuses if no dump service is reporting.
 func (s *Service) RequestSnapshot(ctx context.Context, product string) (api.SnapshotReply, error) {
@@ -140,7 +140,7 @@ func (s *Service) RequestSnapshot(ctx context.Context, product string) (api.Snap
 	if err != nil {
 		return api.SnapshotReply{}, err
 	}
-	s.pollUntil(ctx, dumpServiceStarts, func() bool {
+	s.pollUntil(ctx, dumpStartTimeout, func() bool {
 		known := s.DumpServices.BackupStatus(product, s.clock.Now())
 		return known != nil && !known.Leaving
 	})

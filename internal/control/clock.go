@@ -15,13 +15,13 @@ type Clock interface {
 // Condition reports whether a wait is over. It also returns a channel that is closed when the answer may have changed.
 type Condition func() (holds bool, changed <-chan struct{})
 
-// pollEvery is the time between two checks in pollUntil.
-const pollEvery = 100 * time.Millisecond
+// pollInterval is the time between two checks in pollUntil.
+const pollInterval = 100 * time.Millisecond
 
-// pollUntil calls holds every pollEvery until it returns true, the timeout passes or ctx ends.
+// pollUntil calls holds every pollInterval until it returns true, the timeout passes or ctx ends.
 func (s *Service) pollUntil(ctx context.Context, timeout time.Duration, holds func() bool) {
-	for ; timeout > 0 && ctx.Err() == nil && !holds(); timeout -= pollEvery {
-		s.clock.Await(ctx, pollEvery, func() (bool, <-chan struct{}) { return false, nil })
+	for ; timeout > 0 && ctx.Err() == nil && !holds(); timeout -= pollInterval {
+		s.clock.Await(ctx, pollInterval, func() (bool, <-chan struct{}) { return false, nil })
 	}
 }
 

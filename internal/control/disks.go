@@ -11,18 +11,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// disksTooOld is how long the free disk space that a guard has reported stays valid.
-const disksTooOld = 5 * GuardPoll
+// maxDiskReportAge is how long the free disk space that a guard has reported stays valid.
+const maxDiskReportAge = 5 * GuardPoll
 
-// addDisks adds the free disk space that the guards report to a product's status, with a warning for each server that is low.
-func (g *Guards) addDisks(p *api.Product, now time.Time) {
+// addDiskSpace adds the free disk space that the guards report to a product's status, with a warning for each server that is low.
+func (g *Guards) addDiskSpace(p *api.Product, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range p.Servers {
 		server := &p.Servers[i]
-		server.Disks = g.disksAt(server.Addr(), now)
+		server.Disks = g.reportedDisks(server.Addr(), now)
 		if low := server.Disks.Low(); len(low) > 0 {
-			p.Warnings = append(p.Warnings, diskWarning(server.Name, low))
+			p.Warnings = append(p.Warnings, lowDiskWarning(server.Name, low))
 		}
 	}
 }
@@ -35,23 +35,23 @@ func (g *Guards) RelayLogFull(chain topology.Chain) (names []string) {
 		return nil
 	}
 	for _, s := range chain.Servers {
-		if slices.ContainsFunc(g.disksAt(s.Addr(), g.clock.Now()), func(d api.Disk) bool { return d.Holds == api.RelayLog && d.Full() }) {
+		if slices.ContainsFunc(g.reportedDisks(s.Addr(), g.clock.Now()), func(d api.Disk) bool { return d.Holds == api.RelayLog && d.Full() }) {
 			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-// disksAt returns the free disk space that the guard at addr has recently reported, or nil. The caller holds g.mu.
-func (g *Guards) disksAt(addr string, now time.Time) api.Disks {
-	if guard := g.byAddr[addr]; guard != nil && now.Sub(guard.seen) <= disksTooOld {
+// reportedDisks returns the free disk space that the guard at addr has recently reported, or nil. The caller holds g.mu.
+func (g *Guards) reportedDisks(addr string, now time.Time) api.Disks {
+	if guard := g.byAddr[addr]; guard != nil && now.Sub(guard.seen) <= maxDiskReportAge {
 		return guard.disks
 	}
 	return nil
 }
 
-func diskWarning(server string, low api.Disks) topology.Warning {
-	words := map[api.Files]string{api.DataFiles: "data", api.BinaryLog: "binary log", api.RelayLog: "relay log"}
+func lowDiskWarning(server string, low api.Disks) topology.Warning {
+	words := map[api.FileKind]string{api.DataFiles: "data", api.BinaryLog: "binary log", api.RelayLog: "relay log"}
 	var parts []string
 	for len(low) > 0 { // kinds of files on one file system are named together
 		first := low[0].Space

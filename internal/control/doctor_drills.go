@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// drillOverdue is how old the last test restore may be, if the dump service does not report its schedule, before Doctor warns.
-const drillOverdue = 10 * 24 * time.Hour
+// maxDrillAge is how old the last test restore may be, if the dump service does not report its schedule, before Doctor warns.
+const maxDrillAge = 10 * 24 * time.Hour
 
 // drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled.
 func drillFinding(product string, r wire.Report) api.Finding {
@@ -20,8 +20,8 @@ func drillFinding(product string, r wire.Report) api.Finding {
 		f.Found, f.Fix = "the last restore drill failed: "+last.Why, "mend the cause, then failoverd backup drill "+product
 	case r.Schedule != nil && r.Schedule.DrillEveryMs == 0:
 		f.Found, f.Fix = "no restore drill is scheduled", schedule
-	case r.Schedule == nil && (last == nil || last.AgeMs > drillOverdue.Milliseconds()):
-		f.Found, f.Fix = fmt.Sprintf("no restore drill has run in the last %d days", drillOverdue/(24*time.Hour)), schedule
+	case r.Schedule == nil && (last == nil || last.AgeMs > maxDrillAge.Milliseconds()):
+		f.Found, f.Fix = fmt.Sprintf("no restore drill has run in the last %d days", maxDrillAge/(24*time.Hour)), schedule
 	case last == nil:
 		f.Found, f.Level = "restore drills are scheduled; the first one has not ended yet", api.LevelOK
 	case r.Schedule != nil && last.AgeMs > 2*r.Schedule.DrillEveryMs && !r.Drilling:

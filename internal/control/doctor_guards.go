@@ -14,8 +14,8 @@ import (
 const (
 	// guardSilentAfter is the silence after which a guard counts as disconnected. It exceeds a guard's pause between two polls.
 	guardSilentAfter = 1500 * time.Millisecond
-	// guardsArrive is how long guards may take to find a new leader: a poll at the old one has to end first.
-	guardsArrive = GuardPoll + guardSilentAfter
+	// guardDiscoveryTimeout is how long guards may take to find a new leader: a poll at the old one has to end first.
+	guardDiscoveryTimeout = GuardPoll + guardSilentAfter
 )
 
 // guardFindings returns a finding for each reachable server: whether its guard is connected. Only the leader knows; others return nil.
@@ -27,16 +27,16 @@ func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reach
 		_, ok := reachable[server.Name]
 		return !ok
 	})
-	s.pollUntil(ctx, guardsArrive-s.term.age(s.cluster.Term(), s.clock.Now()), func() bool {
+	s.pollUntil(ctx, guardDiscoveryTimeout-s.term.age(s.cluster.Term(), s.clock.Now()), func() bool {
 		return !slices.ContainsFunc(servers, func(server topology.Server) bool {
-			silence, known := s.Guards.silence(server)
+			silence, known := s.Guards.timeSincePoll(server)
 			return !known || silence >= guardSilentAfter
 		})
 	})
 	r := topology.RequirementNamed("guard")
 	for _, server := range servers {
 		f := api.Finding{Product: chain.Product, Server: server.Name, Check: r.Name, Level: api.LevelWarn, Fix: r.Mend}
-		switch silence, known := s.Guards.silence(server); {
+		switch silence, known := s.Guards.timeSincePoll(server); {
 		case !known:
 			f.Found = "no guard has reported to the leader"
 		case silence >= guardSilentAfter:
@@ -52,8 +52,8 @@ func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reach
 	return found
 }
 
-// silence returns how long ago the server's guard polled last, and false if it never did.
-func (g *Guards) silence(server topology.Server) (time.Duration, bool) {
+// timeSincePoll returns how long ago the server's guard polled last, and false if it never did.
+func (g *Guards) timeSincePoll(server topology.Server) (time.Duration, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	guard := g.byAddr[server.Addr()]
@@ -63,15 +63,15 @@ func (g *Guards) silence(server topology.Server) (time.Duration, bool) {
 	return g.clock.Now().Sub(guard.seen), true
 }
 
-// termAge measures how long the current Raft term has lasted, from when it was first seen.
-type termAge struct {
+// termTimer measures how long the current Raft term has lasted, from when it was first seen.
+type termTimer struct {
 	mu    sync.Mutex
 	term  uint64
 	since time.Time
 }
 
 // age returns the time since the first call with this term.
-func (t *termAge) age(term uint64, now time.Time) time.Duration {
+func (t *termTimer) age(term uint64, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.term != term || t.since.IsZero() {

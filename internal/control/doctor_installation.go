@@ -32,13 +32,14 @@ func (s *Service) installationFindings(chain topology.Chain) (found []api.Findin
 	for _, server := range chain.Servers {
 		disks.Servers = append(disks.Servers, api.Server{Server: server})
 	}
-	s.Guards.addDisks(&disks, now)
+	s.Guards.addDiskSpace(&disks, now)
 	for _, w := range disks.Warnings {
 		found = append(found, api.Finding{Product: product, Server: w.Server, Level: api.LevelWarn, Check: w.Check, Found: w.Text, Text: w.Text,
 			Fix: "free some space"})
 	}
 	const lost = "the data may not survive the loss of all servers, or a wrong statement"
-	switch backups := s.newSummarizer(s.watcher.State(), watchers, now).backups(s.DumpServices.BackupStatus(product, now)); backups.State {
+	switch backups := s.newSummarizer(s.watcher.State(), watchers,
+		now).backupHealth(s.DumpServices.BackupStatus(product, now)); backups.State {
 	case summary.BackupsNoService:
 		warn("backups", "no dump service reports, so no backups are taken", lost, "set one up beside a replica: failoverd backup run --help")
 	case summary.BackupsNoSnapshot:

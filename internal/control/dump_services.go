@@ -75,8 +75,8 @@ func (d *DumpServices) requestSnapshot(product string, now time.Time) uint64 {
 	return s.pendingSnapshot
 }
 
-// taking returns the name of the server that the product's dump service is backing up now, or "".
-func (d *DumpServices) taking(product string, now time.Time) string {
+// serverInBackup returns the name of the server that the product's dump service is backing up now, or "".
+func (d *DumpServices) serverInBackup(product string, now time.Time) string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if s := d.products[product]; s != nil && !s.isDown(now) && s.report.Running != nil {

@@ -8,17 +8,17 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// noteEncryption stores the encryption recipients of a product's backups in the journal, so that every leader knows them.
-func (s *Service) noteEncryption(ctx context.Context, p *journal.Product, report wire.Report) {
-	if now, changed := encryptionAfter(p.Encryption, report); changed {
+// recordEncryption stores the encryption recipients of a product's backups in the journal, so that every leader knows them.
+func (s *Service) recordEncryption(ctx context.Context, p *journal.Product, report wire.Report) {
+	if now, changed := mergeEncryption(p.Encryption, report); changed {
 		// After an error the next report tries again. The dump service needs its instructions in any case.
 		_, _ = s.watcher.Propose(ctx, journal.Command{At: s.clock.Now(), Actor: "failoverd",
 			Encryption: &journal.SetEncryption{Product: p.Chain.Product, Encryption: now}})
 	}
 }
 
-// encryptionAfter returns the encryption setting to store after a dump service's report. A report without one never removes recipients.
-func encryptionAfter(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
+// mergeEncryption returns the encryption setting to store after a dump service's report. A report without one never removes recipients.
+func mergeEncryption(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
 	switch {
 	case report.Encryption != nil:
 		now.Recipients = report.Encryption.Recipients

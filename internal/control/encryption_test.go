@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestJournalFollowsTheReportedEncryption(t *testing.T) {
+func TestJournalRecordsReportedBackupEncryption(t *testing.T) {
 	keys, plain, unknown := &journal.Encryption{Recipients: []string{"age1a"}}, &journal.Encryption{}, &journal.Encryption{Unknown: true}
 	saying := func(recipients ...string) wire.Report {
 		return wire.Report{Encryption: &wire.Encryption{Recipients: recipients}}
@@ -31,7 +31,7 @@ func TestJournalFollowsTheReportedEncryption(t *testing.T) {
 		"downgrade keeps recipients":         {keys, silent, nil},
 		"downgrade may begin the encryption": {plain, silent, unknown},
 	} {
-		now, changed := encryptionAfter(c.was, c.report)
+		now, changed := mergeEncryption(c.was, c.report)
 		if assert.Equal(t, c.want != nil, changed, name) && changed {
 			assert.Equal(t, *c.want, now, name)
 		}

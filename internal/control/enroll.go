@@ -57,7 +57,7 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	if s.installation == nil {
 		return api.Grant{}, errNoIssuer
 	}
-	host, keys, err := hostOf(ask)
+	host, keys, err := parseEnrollRequest(ask)
 	if err != nil {
 		return api.Grant{}, err
 	}
@@ -75,7 +75,7 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	}
 	if token, _ := s.watcher.State().Token(hash); token.Host == nil && !ask.DryRun {
 		by.Actor = host.Name
-		if err := s.foundPasswords(ctx, by, token.Product, host); err != nil {
+		if err := s.createPasswords(ctx, by, token.Product, host); err != nil {
 			return api.Grant{}, err
 		}
 		if err := s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: hash, Use: &host}}); err != nil {
@@ -83,8 +83,8 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 		}
 	}
 	token, _ := s.watcher.State().Token(hash)
-	grant := grantFor(s.watcher.State(), token, host)
-	grant.Watchers, grant.Settings = s.cluster.Watchers(), settingsFor(s.installation.Settings(), host.Roles, ask.DryRun)
+	grant := newGrant(s.watcher.State(), token, host)
+	grant.Watchers, grant.Settings = s.cluster.Watchers(), settingsForRoles(s.installation.Settings(), host.Roles, ask.DryRun)
 	if ask.DryRun {
 		return grant, nil
 	}
@@ -102,14 +102,14 @@ func (s *Service) Enroll(ctx context.Context, by Caller, ask api.EnrollRequest) 
 	return grant, nil
 }
 
-// hostOf validates an enrollment request. It returns the host that it describes, and the host's public keys by certificate
+// parseEnrollRequest validates an enrollment request. It returns the host that it describes, and the host's public keys by certificate
 // role.
-func hostOf(ask api.EnrollRequest) (journal.Host, map[string]crypto.PublicKey, error) {
+func parseEnrollRequest(ask api.EnrollRequest) (journal.EnrolledHost, map[string]crypto.PublicKey, error) {
 	roles, err := api.ParseHostRoles(ask.Roles)
 	if err != nil {
-		return journal.Host{}, nil, api.BadRequestf("%v", err)
+		return journal.EnrolledHost{}, nil, api.BadRequestf("%v", err)
 	}
-	host := journal.Host{Name: ask.Name, Address: ask.Address, Zone: ask.Zone, Roles: roles, Keys: map[string]string{}}
+	host := journal.EnrolledHost{Name: ask.Name, Address: ask.Address, Zone: ask.Zone, Roles: roles, Keys: map[string]string{}}
 	if err := topology.CheckHost(host.Name, host.Address, host.Zone); err != nil {
 		return host, nil, api.BadRequestf("%s", printable.Reason(err.Error()))
 	}
@@ -132,7 +132,7 @@ func hostOf(ask api.EnrollRequest) (journal.Host, map[string]crypto.PublicKey, e
 }
 
 // whyNotEnroll returns why the host may not use the token with this hash for the product, or nil if it may.
-func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Error {
+func (s *Service) whyNotEnroll(hash, product string, host journal.EnrolledHost) *api.Error {
 	state, now := s.watcher.State(), s.clock.Now()
 	token, known := state.Token(hash)
 	if !known {
@@ -149,21 +149,21 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	case stands == api.TokenRevoked:
 		return refuse("ended when the certificate of %s, who created it, was revoked", token.By)
 	case stands == api.TokenExpired:
-		return refuse("expired at %s", topology.Clock(token.Until))
+		return refuse("expired at %s", topology.FormatTime(token.Until))
 	case foreignRole >= 0:
 		return refuse("is for the role %s, not for %s", journal.JoinRoles(token.Roles, " and "), host.Roles[foreignRole])
 	case product != token.Product:
 		return refuse("is for the product %q, not for another", token.Product)
 	case token.Replaces != nil && host.Name != token.Replaces.Name:
 		return refuse("is for the name %s, not for %s", token.Replaces.Name, host.Name)
-	case token.Host != nil && (!token.Host.Same(host) || now.After(token.Until.Add(journal.TokenKept))):
-		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, topology.Clock(token.Host.At))
-	case token.Host != nil && isRevoked(state, product, *token.Host):
+	case token.Host != nil && (!token.Host.Same(host) || now.After(token.Until.Add(journal.TokenRetention))):
+		return refuse("was used by %s (%s) at %s, and works once", token.Host.Name, token.Host.Address, topology.FormatTime(token.Host.At))
+	case token.Host != nil && isHostRevoked(state, product, *token.Host):
 		return refuse("was used by %s, whose certificate is revoked", token.Host.Name)
-	case token.Host == nil && isRevoked(state, product, journal.Host{Keys: host.Keys}):
+	case token.Host == nil && isHostRevoked(state, product, journal.EnrolledHost{Keys: host.Keys}):
 		return refuse("cannot give a revoked key a new certificate")
 	}
-	if other, taken := nameTaken(state, s.cluster.Watchers(), token, host); taken != "" {
+	if other, taken := findNameConflict(state, s.cluster.Watchers(), token, host); taken != "" {
 		return api.Errorf(api.Refused, "token %s: %s", token.ID(), taken).
 			WithHelp("if this host replaces %s, or is %[1]s with a new address, take a token of \"failoverd token create --replace %[1]s\". "+
 				"Else give that --name and --address if it is this host, or other ones. This token stays valid", other)
@@ -171,8 +171,8 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.Host) *api.Err
 	return nil
 }
 
-// isRevoked reports whether one of the certificates that the host has got for the product is revoked.
-func isRevoked(state *journal.State, product string, host journal.Host) bool {
+// isHostRevoked reports whether one of the certificates that the host has got for the product is revoked.
+func isHostRevoked(state *journal.State, product string, host journal.EnrolledHost) bool {
 	for role, key := range host.Keys {
 		products := api.CertificateFor(role, product, host.Name, host.Address).Products
 		if state.IsRevoked(journal.Credential{Role: role, Name: host.Name, Products: products, Key: key, Since: host.At}) {
@@ -182,9 +182,9 @@ func isRevoked(state *journal.State, product string, host journal.Host) bool {
 	return false
 }
 
-// nameTaken finds a watcher or server that has the host's name at another address, or its address under another name. It returns
+// findNameConflict finds a watcher or server that has the host's name at another address, or its address under another name. It returns
 // that one's name and a description, or "". The same name at the same address is no conflict: it is a replacement.
-func nameTaken(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.Host) (other, text string) {
+func findNameConflict(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.EnrolledHost) (other, text string) {
 	product := token.Product
 	if slices.Contains(host.Roles, journal.WatcherHost) {
 		for _, w := range watchers {
@@ -200,32 +200,32 @@ func nameTaken(state *journal.State, watchers []api.Watcher, token journal.Token
 	if p := state.Products[product]; p != nil {
 		servers = p.Chain.Servers
 	} else if first, waits := state.FirstServer(product); waits {
-		servers = []topology.Server{entryOf(*first.Host)}
+		servers = []topology.Server{inventoryEntryOf(*first.Host)}
 	}
-	if slices.ContainsFunc(servers, isOn(host)) {
+	if slices.ContainsFunc(servers, matchesHost(host)) {
 		return "", ""
 	}
 	for _, s := range servers {
-		if (s.Name == host.Name || s.Host == host.Address) && !inherits(token, s) {
+		if (s.Name == host.Name || s.Host == host.Address) && !tokenReplaces(token, s) {
 			return s.Name, fmt.Sprintf("%s has a server %s at %s", product, s.Name, s.Host)
 		}
 	}
 	return "", ""
 }
 
-// isOn returns a predicate that is true for the inventory entry with the host's name and address.
-func isOn(host journal.Host) func(topology.Server) bool {
+// matchesHost returns a predicate that is true for the inventory entry with the host's name and address.
+func matchesHost(host journal.EnrolledHost) func(topology.Server) bool {
 	return func(s topology.Server) bool { return s.Name == host.Name && s.Host == host.Address }
 }
 
-// grantFor starts the reply to an enrollment: the product's master, and whether the host's MySQL server is known, the first or a
+// newGrant starts the reply to an enrollment: the product's master, and whether the host's MySQL server is known, the first or a
 // replacement.
-func grantFor(state *journal.State, token journal.Token, host journal.Host) (grant api.Grant) {
+func newGrant(state *journal.State, token journal.Token, host journal.EnrolledHost) (grant api.Grant) {
 	if token.Replaces != nil {
 		grant.Replaces, grant.FormerUUID = token.Replaces.Name, token.Replaces.UUID
 	}
 	if p := state.Products[token.Product]; p != nil {
-		grant.Master, grant.Known = p.Chain.Master(), slices.ContainsFunc(p.Chain.Servers, isOn(host))
+		grant.Master, grant.Known = p.Chain.Master(), slices.ContainsFunc(p.Chain.Servers, matchesHost(host))
 		return grant
 	}
 	if first, waits := state.FirstServer(token.Product); waits {
@@ -235,8 +235,8 @@ func grantFor(state *journal.State, token journal.Token, host journal.Host) (gra
 	return grant
 }
 
-// settingsFor returns only the settings that a host with these roles needs. A dry run gets no secrets.
-func settingsFor(all api.Settings, roles []journal.HostRole, dryRun bool) api.Settings {
+// settingsForRoles returns only the settings that a host with these roles needs. A dry run gets no secrets.
+func settingsForRoles(all api.Settings, roles []journal.HostRole, dryRun bool) api.Settings {
 	out := api.Settings{Store: all.Store, StoreHasKeys: all.StoreHasKeys, PublicKeys: all.PublicKeys}
 	watcher := slices.Contains(roles, journal.WatcherHost)
 	if watcher {
@@ -260,15 +260,15 @@ func settingsFor(all api.Settings, roles []journal.HostRole, dryRun bool) api.Se
 
 // refuseEnrollment writes a refusal into the history and returns it.
 func (s *Service) refuseEnrollment(ctx context.Context, by Caller, refusal *api.Error) error {
-	if !s.refusedEnrollments.isNews(refusal.Message, s.clock.Now()) {
+	if !s.refusedEnrollments.allow(refusal.Message, s.clock.Now()) {
 		return refusal
 	}
 	by.Actor = "a host at " + by.From
 	return errors.Join(refusal, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Refusal: refusal.Message}}))
 }
 
-// refusalLimit limits how many refused enrollments are recorded, so that anonymous callers cannot fill the journal. The log has all.
-type refusalLimit struct {
+// refusalLimiter limits how many refused enrollments are recorded, so that anonymous callers cannot fill the journal. The log has all.
+type refusalLimiter struct {
 	mu     sync.Mutex
 	recent map[string]time.Time
 }
@@ -279,8 +279,8 @@ const (
 	maxRefusals   = 20
 )
 
-// isNews reports whether a refusal with this reason may be recorded now, and counts it if so.
-func (l *refusalLimit) isNews(reason string, now time.Time) bool {
+// allow reports whether a refusal with this reason may be recorded now, and counts it if so.
+func (l *refusalLimiter) allow(reason string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for known, at := range l.recent {

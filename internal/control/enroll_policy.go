@@ -17,17 +17,17 @@ func withRestoredPolicy(state *journal.State, before *topology.Chain, chain topo
 		if t.Product != chain.Product || t.Host == nil || t.Host.Policy == nil || before == nil && !t.Host.First {
 			continue
 		}
-		if before == nil || reflect.DeepEqual(before.Policy, before.Fit(*t.Host.Policy)) {
-			chain.Policy = chain.Fit(*t.Host.Policy)
+		if before == nil || reflect.DeepEqual(before.Policy, before.ClampPolicy(*t.Host.Policy)) {
+			chain.Policy = chain.ClampPolicy(*t.Host.Policy)
 		}
 		break
 	}
 	return chain
 }
 
-// possibleWriteProbe returns the write probe interval for a new product. It is 0 if the master has no heartbeat table, as when an earlier
+// initialWriteProbe returns the write probe interval for a new product. It is 0 if the master has no heartbeat table, as when an earlier
 // release has prepared it.
-func (s *Service) possibleWriteProbe(ctx context.Context, chain topology.Chain) topology.Duration {
+func (s *Service) initialWriteProbe(ctx context.Context, chain topology.Chain) topology.Duration {
 	findings, _ := s.doctor.Examine(ctx, chain)
 	if slices.ContainsFunc(findings, func(f api.Finding) bool {
 		return f.Server == chain.Master() && f.Check == "heartbeat-table" && f.Level == api.LevelError

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestProductGetsThePolicyOfItsBackup(t *testing.T) {
+func TestRestoredProductGetsPolicyFromItsBackup(t *testing.T) {
 	policy := topology.DefaultPolicy()
 	policy.Ackers, policy.Acks, policy.Rebuild = []topology.Seat{topology.Candidate, topology.Slave}, 2, topology.RebuildNever
 	policy.DeadAfter, policy.WriteProbe = topology.Duration(7*time.Second), topology.Duration(time.Second)

@@ -25,15 +25,15 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	if ask.Port < 1 || ask.Port > 65535 {
 		return api.Admission{}, api.BadRequestf("port %d is not between 1 and 65535", ask.Port)
 	}
-	server := entryOf(*token.Host)
+	server := inventoryEntryOf(*token.Host)
 	server.Port = ask.Port
 	if token.Host.First {
-		return s.holdFirstServer(ctx, by, token, ask)
+		return s.recordFirstServer(ctx, by, token, ask)
 	}
-	if done, err := s.takeOver(ctx, by, token, server); done != "" {
-		return s.waitsOrFails(token.Product, done, err)
+	if done, err := s.replaceEntry(ctx, by, token, server); done != "" {
+		return s.enrollStepReply(token.Product, done, err)
 	}
-	chain, waits := chainWith(state, token.Product, server, ask.Empty)
+	chain, waits := chainWithServer(state, token.Product, server, ask.Empty)
 	if waits != "" {
 		return api.Admission{State: api.AdmissionWaiting, Text: waits}, nil
 	}
@@ -41,21 +41,23 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 		return s.admitEnrolled(ctx, by, token.Product, server)
 	}
 	if first, founds := state.FirstServer(token.Product); founds && state.Products[token.Product] == nil && first.Host.Policy == nil {
-		chain.Policy.WriteProbe = s.possibleWriteProbe(ctx, chain)
+		chain.Policy.WriteProbe = s.initialWriteProbe(ctx, chain)
 	}
-	err = s.enter(ctx, by, state, chain, func(findings []api.Finding) error { return refuseEnrolled(findings, chain, server.Name) })
-	return s.waitsOrFails(token.Product, server.Name+" is in the inventory", err)
+	err = s.addToInventory(ctx, by, state, chain,
+		func(findings []api.Finding) error { return checkEnrollFindings(findings, chain, server.Name) })
+	return s.enrollStepReply(token.Product, server.Name+" is in the inventory", err)
 }
 
-// enter stores the chain in the inventory. It fails if the inventory has changed since state, or veto rejects Doctor's findings.
-func (s *Service) enter(ctx context.Context, by Caller, state *journal.State, chain topology.Chain, veto func([]api.Finding) error) error {
-	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryOf(state)}
+// addToInventory stores the chain in the inventory. It fails if the inventory has changed since state, or veto rejects Doctor's findings.
+func (s *Service) addToInventory(ctx context.Context, by Caller, state *journal.State, chain topology.Chain,
+	veto func([]api.Finding) error) error {
+	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryYAML(state)}
 	_, err := s.changeChains(ctx, by, []topology.Chain{chain}, request, veto)
 	return err
 }
 
-// waitsOrFails converts the result of one step of EnrollServer to a reply: "waiting" after success or a stale error, otherwise err.
-func (s *Service) waitsOrFails(product, done string, err error) (api.Admission, error) {
+// enrollStepReply converts the result of one step of EnrollServer to a reply: "waiting" after success or a stale error, otherwise err.
+func (s *Service) enrollStepReply(product, done string, err error) (api.Admission, error) {
 	if err == nil {
 		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
 	}
@@ -76,8 +78,8 @@ func tokenOfGuard(state *journal.State, by Caller) (journal.Token, error) {
 	return state.Tokens[at], nil
 }
 
-// entryOf returns the inventory's entry for an enrolled host.
-func entryOf(host journal.Host) topology.Server {
+// inventoryEntryOf returns the inventory's entry for an enrolled host.
+func inventoryEntryOf(host journal.EnrolledHost) topology.Server {
 	server := topology.Server{Name: host.Name, Host: host.Address, Port: host.Port, Zone: host.Zone, Seat: topology.Slave}
 	switch {
 	case host.First:
@@ -88,8 +90,9 @@ func entryOf(host journal.Host) topology.Server {
 	return server
 }
 
-// holdFirstServer records that a new product's first server is ready. It joins the inventory when a second server enrolls.
-func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.Token, ask api.EnrollServerRequest) (api.Admission, error) {
+// recordFirstServer records that a new product's first server is ready. It joins the inventory when a second server enrolls.
+func (s *Service) recordFirstServer(ctx context.Context, by Caller, token journal.Token, ask api.EnrollServerRequest) (api.Admission,
+	error) {
 	if ask.Policy != nil {
 		if err := ask.Policy.Validate(); err != nil {
 			return api.Admission{}, api.BadRequestf("policy: %v", err)
@@ -104,9 +107,9 @@ func (s *Service) holdFirstServer(ctx context.Context, by Caller, token journal.
 	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port, Policy: ask.Policy}})
 }
 
-// chainWith returns the product's chain with the server added. The second server creates the product, as its candidate. If another
+// chainWithServer returns the product's chain with the server added. The second server creates the product, as its candidate. If another
 // server must enroll first, waits says which.
-func chainWith(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
+func chainWithServer(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
 	if p := state.Products[product]; p != nil {
 		chain = p.Chain
 		if _, known := chain.Server(server.Name); !known {
@@ -129,20 +132,20 @@ func chainWith(state *journal.State, product string, server topology.Server, emp
 		server.Standing = topology.Out
 	}
 	chain = topology.Chain{Product: product, Policy: topology.DefaultPolicy().Recommended(),
-		Servers: []topology.Server{entryOf(*first.Host), server}}
+		Servers: []topology.Server{inventoryEntryOf(*first.Host), server}}
 	return withRestoredPolicy(state, nil, chain), ""
 }
 
-// unusable lists the Doctor checks that an enrolling server must pass, or the watchers could not manage it or would overwrite its
+// fatalEnrollChecks lists the Doctor checks that an enrolling server must pass, or the watchers could not manage it or would overwrite its
 // data. Other failed checks only limit its roles.
-var unusable = []string{"reachable", "version", "accounts", "probe-account", "control-account", "replication-account", "gtid-mode",
+var fatalEnrollChecks = []string{"reachable", "version", "accounts", "probe-account", "control-account", "replication-account", "gtid-mode",
 	topology.ReqForeignData, topology.ReqErrant}
 
-// refuseEnrolled returns an error if the named server or the chain's master fails a check that enrollment requires.
-func refuseEnrolled(findings []api.Finding, chain topology.Chain, name string) error {
+// checkEnrollFindings returns an error if the named server or the chain's master fails a check that enrollment requires.
+func checkEnrollFindings(findings []api.Finding, chain topology.Chain, name string) error {
 	var reasons []string
 	for _, f := range findings {
-		if f.Level == api.LevelError && (f.Server == name || f.Server == chain.Master()) && slices.Contains(unusable, f.Check) {
+		if f.Level == api.LevelError && (f.Server == name || f.Server == chain.Master()) && slices.Contains(fatalEnrollChecks, f.Check) {
 			reasons = append(reasons, fmt.Sprintf("%s: %s: %s", f.Server, f.Check, f.Text))
 		}
 	}
@@ -179,7 +182,7 @@ func (s *Service) admitEnrolled(ctx context.Context, by Caller, product string, 
 			return api.Admission{}, err
 		}
 		now.Admission = api.Admission{State: api.Admitted, Text: fmt.Sprintf("%s is in the inventory of %s, and comes into rotation "+
-			"in mode auto: %s", server.Name, product, s.advice(ctx, known, promote.Request{Verb: promote.VerbModeAuto}))}
+			"in mode auto: %s", server.Name, product, s.requestAdvice(ctx, known, promote.Request{Verb: promote.VerbModeAuto}))}
 	}
 	return now.Admission, nil
 }

@@ -120,7 +120,7 @@ func leafOf(t *testing.T, chain string) *x509.Certificate {
 	return leaf
 }
 
-func TestARefusedEnrollmentSaysWhyIsRecordedAndChangesNothing(t *testing.T) {
+func TestRefusedEnrollmentIsExplainedRecordedAndChangesNothing(t *testing.T) {
 	for why, spoil := range map[string]func(e enrolling, ask *api.EnrollRequest){
 		"was used by db5": func(e enrolling, ask *api.EnrollRequest) {
 			e.mustEnroll(*ask)
@@ -129,7 +129,7 @@ func TestARefusedEnrollmentSaysWhyIsRecordedAndChangesNothing(t *testing.T) {
 		"expired at": func(e enrolling, _ *api.EnrollRequest) { e.Clock = e.Clock.Add(time.Hour) },
 		"works once": func(e enrolling, ask *api.EnrollRequest) {
 			e.mustEnroll(*ask)
-			e.Clock = e.Clock.Add(journal.TokenKept + 2*time.Hour)
+			e.Clock = e.Clock.Add(journal.TokenRetention + 2*time.Hour)
 		},
 		"do not know this token": func(e enrolling, ask *api.EnrollRequest) {
 			ask.Secret = rand.Text()
@@ -174,7 +174,7 @@ func TestARefusedEnrollmentSaysWhyIsRecordedAndChangesNothing(t *testing.T) {
 	}
 }
 
-func TestATokenOfAnotherInstallationGetsNoCA(t *testing.T) {
+func TestTokenOfAnotherInstallationGetsNoCACertificate(t *testing.T) {
 	e := newEnrolling(t)
 	_, err := e.service.CA(t.Context(), control.Caller{}, api.CARequest{Pin: api.Pin([]byte("another"))})
 	require.ErrorContains(t, err, "another installation")
@@ -182,7 +182,7 @@ func TestATokenOfAnotherInstallationGetsNoCA(t *testing.T) {
 	assert.Equal(t, "enrollment refused", history[len(history)-1].What)
 }
 
-func TestARequestMustBeSignedForItsToken(t *testing.T) {
+func TestEnrollRequiresCertificateRequestSignedForItsToken(t *testing.T) {
 	e := newEnrolling(t)
 	ask := e.request("web1", "shop", journal.WebHost)
 	ask.Requests = e.request("web1", "shop", journal.WebHost).Requests
@@ -190,7 +190,7 @@ func TestARequestMustBeSignedForItsToken(t *testing.T) {
 	assert.ErrorContains(t, err, "is not signed for this token")
 }
 
-func TestTheSameHostRepeatsItsEnrollmentAfterTheTokenHasExpired(t *testing.T) {
+func TestEnrolledHostCanRepeatEnrollmentWithExpiredToken(t *testing.T) {
 	e := newEnrolling(t)
 	ask := e.request("db5", "shop", journal.DatabaseHost)
 	ask.DryRun = true
@@ -203,7 +203,7 @@ func TestTheSameHostRepeatsItsEnrollmentAfterTheTokenHasExpired(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(leafOf(t, first.Certificates[pki.RoleGuard]).URIs), "product:shop")
 }
 
-func TestAHostGetsOnlyTheSecretsOfItsRole(t *testing.T) {
+func TestEnrolledHostGetsOnlySecretsOfItsRole(t *testing.T) {
 	for role, secrets := range map[journal.HostRole][3]bool{ // MySQL, store, signing
 		journal.WatcherHost: {true, true, true}, journal.DumpHost: {true, true, false}, journal.DatabaseHost: {true, false, false},
 		journal.WebHost: {},
@@ -224,7 +224,7 @@ func TestAHostGetsOnlyTheSecretsOfItsRole(t *testing.T) {
 	}
 }
 
-func TestTheSecondServerFoundsTheProduct(t *testing.T) {
+func TestSecondEnrolledServerCreatesProduct(t *testing.T) {
 	e := newEnrolling(t)
 	dump := e.mustEnroll(e.request("d", "wiki", journal.DumpHost))
 	first := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
@@ -259,7 +259,7 @@ func TestTheSecondServerFoundsTheProduct(t *testing.T) {
 	assert.False(t, waits)
 }
 
-func TestTheFirstServerKeepsItsPlaceUntilItsTokenIsRevoked(t *testing.T) {
+func TestFirstEnrolledServerStaysFirstUntilItsTokenIsRevoked(t *testing.T) {
 	e := newEnrolling(t)
 	assert.True(t, e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).First)
 	again := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))
@@ -276,7 +276,7 @@ func TestTheFirstServerKeepsItsPlaceUntilItsTokenIsRevoked(t *testing.T) {
 	assert.ErrorContains(t, err, "no valid token")
 }
 
-func TestTheIssuerRenewsItsOwnCertificatesAtHalfTheirLife(t *testing.T) {
+func TestIssuerRenewsItsOwnCertificatesAtHalfLifetime(t *testing.T) {
 	e := newEnrolling(t)
 	for name, c := range map[string]struct {
 		signer        installation

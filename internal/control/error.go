@@ -20,7 +20,7 @@ func AsError(err error) *api.Error {
 	case errors.As(err, &wire):
 		return wire
 	case errors.As(err, &refusal):
-		return refuse(refusal.Reasons)
+		return refusedError(refusal.Reasons)
 	case errors.Is(err, api.ErrUnknownOutcome):
 		return &api.Error{Code: api.UnknownOutcome, Message: err.Error(), Help: api.HelpUnknown}
 	case errors.Is(err, api.ErrNoQuorum), errors.Is(err, api.ErrNotLeader):
@@ -44,8 +44,8 @@ func InternalError(err error) error {
 	return &api.Error{Code: api.Internal, Message: cause.Plain(err).Error()}
 }
 
-// NoProduct returns the NotFound error for an unknown product. The error's help text lists the known products.
-func NoProduct(name string, known []string) error {
+// NoProductError returns the NotFound error for an unknown product. The error's help text lists the known products.
+func NoProductError(name string, known []string) error {
 	has := "there are none yet: \"failoverd apply -f products.yaml\" adds them"
 	if len(known) > 0 {
 		has = "there is " + strings.Join(known, ", ")
@@ -53,7 +53,7 @@ func NoProduct(name string, known []string) error {
 	return &api.Error{Code: api.NotFound, Message: fmt.Sprintf("there is no product %q", name), Help: has}
 }
 
-// refuse returns the error for a request that was refused before anything changed.
-func refuse(reasons []string) *api.Error {
+// refusedError returns the error for a request that was refused before anything changed.
+func refusedError(reasons []string) *api.Error {
 	return &api.Error{Code: api.Refused, Message: "refused, nothing was changed", Reasons: reasons}
 }

@@ -26,20 +26,20 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	e.MayAct, e.Why = live.Case.Chain.MayAct(live.Case.Now, e.Verdict.Action)
 	e.Plan = promote.For(live.Case, e.Verdict)
 	if e.MayAct && e.Plan != nil && p.Open == nil {
-		if err := s.watcher.State().Braked(*e.Plan, s.clock.Now()); err != nil {
+		if err := s.watcher.State().CheckBrake(*e.Plan, s.clock.Now()); err != nil {
 			e.MayAct, e.Why = false, err.Error()
 		}
 	}
 	e.Stake = dataAtRisk(live.Case)
 	if s.cluster.IsLeader() {
-		e.Refill = s.DumpServices.RestoreStatus(live, s.clock.Now())
+		e.Restore = s.DumpServices.RestoreStatus(live, s.clock.Now())
 	}
 	if needsManualFailover(e) {
 		e.Override, e.Loss = manualFailover(live.Case, p.Open)
 	}
 	assessment := live.Case.Digest()
 	e.Fitness, e.Verdict = fitnessOf(assessment), assessment.Headline(e.Verdict, e.Waiting)
-	status := s.statusWith(live, assessment, p.Open)
+	status := s.statusFromProbes(live, assessment, p.Open)
 	e.Summary, e.Level, e.Readiness, e.NoFailover = status.Summary, status.Level(), status.Readiness, status.NoFailover
 	if e.Views == nil {
 		e.Views = []topology.View{}
@@ -50,17 +50,17 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	return e, nil
 }
 
-// statusWith builds a product's status from the given probe results.
-func (s *Service) statusWith(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
-	now, p := s.clock.Now(), productOf(live, assessment, open)
+// statusFromProbes builds a product's status from the given probe results.
+func (s *Service) statusFromProbes(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+	now, p := s.clock.Now(), productStatus(live, assessment, open)
 	watchers := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Watchers: s.cluster.Watchers()}
 	if watchers.Leads {
-		s.Guards.addDisks(&p, now)
-		p.Copies = s.DumpServices.BackupStatus(p.Name, now)
+		s.Guards.addDiskSpace(&p, now)
+		p.Backups = s.DumpServices.BackupStatus(p.Name, now)
 	}
 	summaries := s.newSummarizer(s.watcher.State(), watchers, now)
-	summaries.rehearse(&p, assessment)
-	p.Summary = summaries.of(p, assessment)
+	summaries.setReadiness(&p, assessment)
+	p.Summary = summaries.summarize(p, assessment)
 	return p
 }
 

@@ -32,11 +32,12 @@ func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 	case !promote.Request{Verb: promote.VerbFailover}.Replaces(open):
 		return &api.Error{Code: api.Refused,
 			Message: fmt.Sprintf("plan %d (%s) is past its point of no return, %s may be writable: nothing was changed",
-				plan.ID, planText(plan), plan.Target),
+				plan.ID, describePlan(plan), plan.Target),
 			Plan: plan.ID, Help: fmt.Sprintf("\"failoverd wait %d\" follows it to its end, then see \"failoverd status %s\"",
 				plan.ID, plan.Product)}
 	case plan.Rule == topology.RuleOperator && plan.ID != seen && !dryRun:
-		return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) of %s is open", plan.ID, planText(plan), plan.Actor), Plan: plan.ID,
+		return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) of %s is open", plan.ID, describePlan(plan), plan.Actor),
+			Plan: plan.ID,
 			Help: fmt.Sprintf("another request was accepted first: \"failoverd wait %d\" follows it; ask again to override it", plan.ID)}
 	}
 	return nil
@@ -45,7 +46,7 @@ func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 // manualFailover returns the CLI command for a manual failover, and what that failover may lose, or nil. command is "" if the failover
 // would be refused even with --accept-data-loss.
 func manualFailover(live topology.Case, open *promote.Progress) (command string, loss *promote.Loss) {
-	r := promote.Accepted(live, open, promote.Request{Verb: promote.VerbFailover, AcceptLoss: true})
+	r := promote.FirstAccepted(live, open, promote.Request{Verb: promote.VerbFailover, AcceptLoss: true})
 	if r == nil {
 		return "", nil
 	}
@@ -80,7 +81,7 @@ func (s *Service) Dead(ctx context.Context, by Caller, product string, ask api.D
 		mayOverride: func(open promote.Progress) error { return checkOverride(open, 0, ask.DryRun) },
 		because:     fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
 		plan: func(live topology.Case) (*promote.Plan, error) {
-			return promote.ForDead(live, ask.Server, by.Actor, ask.Reason)
+			return promote.ForMarkDead(live, ask.Server, by.Actor, ask.Reason)
 		}})
 }
 

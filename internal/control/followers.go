@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// behindAfter is how long a web server may take to load a new config before it counts as behind.
-const behindAfter = time.Minute
+// followerLagLimit is how long a web server may take to load a new config before it counts as behind.
+const followerLagLimit = time.Minute
 
 // follows reports whether product is in a web server's list of products. An empty list means all.
 func follows(products []string, product string) bool {
@@ -22,20 +22,20 @@ func follows(products []string, product string) bool {
 func (w *WebServers) followers(now time.Time) api.Followers {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteNewVersion(now)
+	w.recordNewVersion(now)
 	w.dropSilent(now)
 	out := api.Followers{Version: w.newest().number, Followers: []api.Follower{}}
 	for who, r := range w.states {
 		if r.report != nil || r.unconfirmed.isRejected(now) {
-			out.Followers = append(out.Followers, followerOf(who, *r, w.versions, now))
+			out.Followers = append(out.Followers, followerStatus(who, *r, w.versions, now))
 		}
 	}
-	slices.SortFunc(out.Followers, worstFirst)
+	slices.SortFunc(out.Followers, compareByLag)
 	return out
 }
 
-// followerOf builds a web server's API status from r, its polls and latest report. The published versions show since when it is behind.
-func followerOf(who FollowerID, r followerState, versions []configVersion, now time.Time) api.Follower {
+// followerStatus builds a web server's API status from r, its polls and latest report. The published versions show since when it is behind.
+func followerStatus(who FollowerID, r followerState, versions []configVersion, now time.Time) api.Follower {
 	f := api.Follower{Name: who.Name, Host: who.Host, ID: who.ID, Targets: []string{}, Epochs: map[string]uint64{},
 		Refusing: r.unconfirmed.isRejected(now)}
 	if f.Refusing {
@@ -67,8 +67,8 @@ func followerOf(who FollowerID, r followerState, versions []configVersion, now t
 // msBefore returns the time ms milliseconds before at.
 func msBefore(at time.Time, ms int64) time.Time { return at.Add(-time.Duration(ms) * time.Millisecond) }
 
-// worstFirst orders web servers by how long they have been behind, longest first. On a tie, silent ones come first.
-func worstFirst(a, b api.Follower) int {
+// compareByLag orders web servers by how long they have been behind, longest first. On a tie, silent ones come first.
+func compareByLag(a, b api.Follower) int {
 	since := func(f api.Follower) int64 {
 		if f.BehindSince.IsZero() {
 			return 1 << 62
@@ -93,7 +93,7 @@ func (w *WebServers) Count(now time.Time) *api.FollowersCount {
 	}
 	out := &api.FollowersCount{Known: len(f.Followers)}
 	for _, one := range f.Followers {
-		if !one.BehindSince.IsZero() && now.Sub(one.BehindSince) > behindAfter {
+		if !one.BehindSince.IsZero() && now.Sub(one.BehindSince) > followerLagLimit {
 			out.Behind++
 		}
 		if one.Away {

@@ -14,8 +14,8 @@ import (
 const (
 	// GuardPoll is the longest time that a guard's poll stays open. It is short, so that a guard reconnects soon after a network fault.
 	GuardPoll = 3 * time.Second
-	// betweenPolls is how long a guard may take from an answer to its next request.
-	betweenPolls = 200 * time.Millisecond
+	// maxPollGap is how long a guard may take from an answer to its next request.
+	maxPollGap = 200 * time.Millisecond
 	// killTimeout is how long a guard may take to kill mysqld.
 	killTimeout = time.Second
 	// reconnectTimeout is how long to wait for a guard to reconnect, as after a partition, if it polled within
@@ -42,7 +42,7 @@ func (s *Service) PollGuard(ctx context.Context, by Caller, ask api.GuardRequest
 	now := s.watcher.State().Products[p.Chain.Product] // the poll may have taken seconds
 	reply.NoAcker = now != nil && !now.Chain.IsAcker(server.Name)
 	if now != nil {
-		s.aboutMaster(ctx, now.Chain, server.Name, ask, &reply)
+		s.completeMasterReply(ctx, now.Chain, server.Name, ask, &reply)
 	}
 	return reply, nil
 }
@@ -102,7 +102,7 @@ func (s *guardState) timeout(server topology.Server, now time.Time) time.Duratio
 		return 0
 	case server.Seat != topology.Master && s.semiSync && now.Sub(s.seen) < guardRemembered: // no failover waits for this one
 		return reconnectTimeout
-	case s.polls > 0 || now.Sub(s.seen) < betweenPolls:
+	case s.polls > 0 || now.Sub(s.seen) < maxPollGap:
 		return killTimeout
 	}
 	return 0

@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// aboutMaster adds the commit delay to the reply if the guard is the master's, and cancels a kill if the master answers again.
+// completeMasterReply adds the commit delay to the reply if the guard is the master's, and cancels a kill if the master answers again.
 // That check is needed at confirmation: the request may have waited out the network fault that caused it.
-func (s *Service) aboutMaster(ctx context.Context, chain topology.Chain, name string, ask api.GuardRequest, reply *api.GuardReply) {
+func (s *Service) completeMasterReply(ctx context.Context, chain topology.Chain, name string, ask api.GuardRequest, reply *api.GuardReply) {
 	master, _ := chain.At(topology.Master)
 	if master.Name != name {
 		return
@@ -27,12 +27,12 @@ func (s *Service) aboutMaster(ctx context.Context, chain topology.Chain, name st
 	reply.IfFrozen = seen.MayBeBack()
 	if sign := seen.SignOfLife(); sign != "" {
 		reply.End = false
-		s.Guards.withdraw(master, sign)
+		s.Guards.cancelKill(master, sign)
 	}
 }
 
-// withdraw cancels the pending request to kill a server. The waiting call of Kill fails with why.
-func (g *Guards) withdraw(s topology.Server, why string) {
+// cancelKill cancels the pending request to kill a server. The waiting call of Kill fails with why.
+func (g *Guards) cancelKill(s topology.Server, why string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if guard := g.byAddr[s.Addr()]; guard.pending != nil {

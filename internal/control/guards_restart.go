@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// restartReportLasts is how long a guard's restart report stays valid. Guards report every three seconds.
-	restartReportLasts = 8 * time.Second
+	// restartReportTTL is how long a guard's restart report stays valid. Guards report every three seconds.
+	restartReportTTL = 8 * time.Second
 	// firstReportTimeout is how long a request waits for guards that have not reported, as to a new leader.
 	firstReportTimeout = 4 * time.Second
 )
@@ -37,7 +37,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	if p == nil {
 		return api.RestartOrder{}, api.Errorf(api.Refused, "no product has a server with the UUID %q", report.UUID)
 	}
-	s.Guards.noteReport(server, printable.Reason(report.Unable))
+	s.Guards.recordRestartReport(server, printable.Reason(report.Unable))
 	r, product := p.Rolling, p.Chain.Product
 	reply := api.RestartOrder{Soon: r != nil && r.State == promote.RollingRunning}
 	order := r.OrderFor(p.Chain, server.Name)
@@ -46,7 +46,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	case order == 0 || report.Last == order && report.Failed == "":
 		return reply, nil
 	case report.Last == order:
-		next = r.At(promote.RestartPending).Stop(fmt.Sprintf("the guard of %s could not restart mysqld: %s", server.Name,
+		next = r.WithStage(promote.RestartPending).Stop(fmt.Sprintf("the guard of %s could not restart mysqld: %s", server.Name,
 			printable.Reason(report.Failed)))
 	case report.Confirm != order:
 		reply.Order = order
@@ -60,7 +60,8 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 			return reply, nil
 		}
 	}
-	switch err := s.commit(ctx, Caller{Actor: "failoverd"}, journal.Command{Roll: &journal.Roll{Product: product, Next: *next}}); {
+	switch err := s.commit(ctx, Caller{Actor: "failoverd"},
+		journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: *next}}); {
 	case errors.Is(err, journal.ErrStale): // the guard reports again
 	case err != nil:
 		return api.RestartOrder{}, err
@@ -70,7 +71,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	return reply, nil
 }
 
-func (g *Guards) noteReport(server topology.Server, unable string) {
+func (g *Guards) recordRestartReport(server topology.Server, unable string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
@@ -83,11 +84,11 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	faults, now := promote.GuardFaults{}, g.clock.Now()
 	for _, s := range chain.Servers {
 		report, polls := g.restarts[s.Addr()], g.byAddr[s.Addr()]
-		switch reports := now.Sub(report.at) < restartReportLasts; {
+		switch reports := now.Sub(report.at) < restartReportTTL; {
 		case reports && report.unable == "":
 		case reports:
 			faults[s.Name] = fmt.Sprintf("the guard of %s cannot restart mysqld: %s", s.Name, report.unable)
-		case polls != nil && (polls.polls > 0 || now.Sub(polls.seen) < betweenPolls):
+		case polls != nil && (polls.polls > 0 || now.Sub(polls.seen) < maxPollGap):
 			faults[s.Name] = fmt.Sprintf("the guard of %s is of a release that cannot restart mysqld: upgrade failoverd there, "+
 				"then run \"systemctl restart failoverd-guard\"", s.Name)
 		default:
@@ -97,13 +98,13 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return faults
 }
 
-// awaitReports waits up to firstReportTimeout until every server's guard has sent a recent restart report.
-func (g *Guards) awaitReports(ctx context.Context, chain topology.Chain) {
+// awaitRestartReports waits up to firstReportTimeout until every server's guard has sent a recent restart report.
+func (g *Guards) awaitRestartReports(ctx context.Context, chain topology.Chain) {
 	const every = 100 * time.Millisecond
 	silent := func(s topology.Server) bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		return g.clock.Now().Sub(g.restarts[s.Addr()].at) >= restartReportLasts
+		return g.clock.Now().Sub(g.restarts[s.Addr()].at) >= restartReportTTL
 	}
 	for waited := time.Duration(0); waited < firstReportTimeout && slices.ContainsFunc(chain.Servers, silent); waited += every {
 		g.clock.Await(ctx, every, func() (bool, <-chan struct{}) { return false, nil })

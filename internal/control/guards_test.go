@@ -41,7 +41,7 @@ func withGuard(t *testing.T, test func(*testing.T, *guarded)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &guarded{leader: newLeader(), t: t}
 		g.service = control.New(g, control.Config{Clock: control.WallClock(time.Now)})
-		g.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{"db1": guardedUUID}}})
+		g.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: map[string]string{"db1": guardedUUID}}})
 		g.master, _ = g.State().Products["shop"].Chain.Server("db1")
 		require.False(t, g.poll(api.GuardRequest{}))
 		test(t, g)
@@ -63,7 +63,7 @@ func (g *guarded) kill() <-chan error {
 	return result
 }
 
-func TestAGuardThatDoesNotKillSaysSoAtOnce(t *testing.T) {
+func TestKillFailsAtOnceWhenGuardReportsFailure(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		began, result := time.Now(), g.kill()
 		require.True(t, g.poll(api.GuardRequest{}))
@@ -74,7 +74,7 @@ func TestAGuardThatDoesNotKillSaysSoAtOnce(t *testing.T) {
 	})
 }
 
-func TestAReportOfAnEarlierKillProvesNothing(t *testing.T) {
+func TestKillIgnoresGuardReportOfEarlierKill(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		result := g.kill()
 		assert.True(t, g.poll(api.GuardRequest{Ended: true}), "the order stands")
@@ -83,7 +83,7 @@ func TestAReportOfAnEarlierKillProvesNothing(t *testing.T) {
 	})
 }
 
-func TestADeposedLeaderConfirmsNoKill(t *testing.T) {
+func TestDeposedLeaderDoesNotConfirmKill(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		result := g.kill()
 		require.True(t, g.poll(api.GuardRequest{}))
@@ -93,7 +93,7 @@ func TestADeposedLeaderConfirmsNoKill(t *testing.T) {
 	})
 }
 
-func TestOnlyAFenceWaitsForAGuardThatIsAway(t *testing.T) {
+func TestKillWaitsForDisconnectedGuardOnlyToFenceReplica(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		chain := g.State().Products["shop"].Chain
 		assert.Equal(t, []string{"db1"}, g.service.Guards.Guarded(chain))

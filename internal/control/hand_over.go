@@ -43,7 +43,7 @@ func (s *Service) HandOver(ctx context.Context, by Caller, ask api.HandOverReque
 		return reply, err
 	}
 	reply.Why = refusal.Error()
-	return reply, s.commit(ctx, by, journal.Command{Skipped: &journal.Skipped{Product: h.product, Action: journal.HandOver,
+	return reply, s.commit(ctx, by, journal.Command{Skipped: &journal.SkippedRecovery{Product: h.product, Action: journal.ActionHandOver,
 		Rule: topology.RuleOperator, Why: h.server + " is being stopped", Because: printable.Reason(reply.Why)}})
 }
 
@@ -57,11 +57,11 @@ type handOver struct {
 	retries         int
 }
 
-func (h *handOver) left() time.Duration { return h.deadline.Sub(h.clock.Now()) }
+func (h *handOver) timeLeft() time.Duration { return h.deadline.Sub(h.clock.Now()) }
 
 // run runs plans until the stopping server is neither master nor semi-sync replica. It returns a promote.Refusal if that fails.
 func (h *handOver) run(ctx context.Context) error {
-	live, err := h.look(ctx)
+	live, err := h.probe(ctx)
 	if err != nil {
 		return err
 	}
@@ -69,8 +69,8 @@ func (h *handOver) run(ctx context.Context) error {
 	if facts, _ := live.Facts(h.server); facts != nil {
 		process = facts.Process
 	}
-	if server, _ := live.Chain.Server(h.server); server.Standing == topology.In || hasDuty(live.Chain, h.server) {
-		patience = h.left() // another server's hand-over may give it a duty
+	if server, _ := live.Chain.Server(h.server); server.Standing == topology.In || isMasterOrAcker(live.Chain, h.server) {
+		patience = h.timeLeft() // another server's hand-over may give it a duty
 	}
 	alone, answered := h.Stops.announce(ctx, h.product, h.server, process, patience)
 	defer answered()
@@ -79,42 +79,42 @@ func (h *handOver) run(ctx context.Context) error {
 		switch {
 		case err != nil:
 			return err
-		case !hasDuty(p.Chain, h.server) && (p.Open == nil || !givesDuty(p.Open.Plan, h.server)):
+		case !isMasterOrAcker(p.Chain, h.server) && (p.Open == nil || !mayMakeMasterOrAcker(p.Open.Plan, h.server)):
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case p.Open != nil && p.Open.Plan.Kind != promote.Rebuild: // a rebuild gives way
-			if !h.awaitPlan(ctx, h.product, p.Open.Plan.ID, h.left()) {
-				return h.unfinished(p.Open.Plan)
+			if !h.awaitPlan(ctx, h.product, p.Open.Plan.ID, h.timeLeft()) {
+				return h.timeoutError(p.Open.Plan)
 			}
-		case !alone || h.left() <= 0 || len(h.done) == maxHandOverPlans:
+		case !alone || h.timeLeft() <= 0 || len(h.done) == maxHandOverPlans:
 			return refusef("the chain did not come to rest within %s: see \"failoverd history %s\"", HandOverTimeout, h.product)
 		default:
-			if err := h.next(ctx); err != nil {
+			if err := h.runNextPlan(ctx); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// next starts the next plan of the hand-over and waits for it. nil may also mean that the caller must probe and try again.
-func (h *handOver) next(ctx context.Context) error {
-	live, err := h.look(ctx)
+// runNextPlan starts the next plan of the hand-over and waits for it. nil may also mean that the caller must probe and try again.
+func (h *handOver) runNextPlan(ctx context.Context) error {
+	live, err := h.probe(ctx)
 	if err != nil {
 		return err
 	}
-	if h.Stops.lingers(live, h.server) {
-		h.pollUntil(ctx, pollEvery, func() bool { return false })
+	if h.Stops.anyStillStopping(live, h.server) {
+		h.pollUntil(ctx, pollInterval, func() bool { return false })
 		return nil
 	}
-	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.plan})
+	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.makePlan})
 	switch {
 	case errors.Is(err, journal.ErrStale):
 		return nil
 	case err != nil:
 		return err
-	case !h.awaitPlan(ctx, h.product, reply.Plan.ID, h.left()):
-		return h.unfinished(reply.Plan)
+	case !h.awaitPlan(ctx, h.product, reply.Plan.ID, h.timeLeft()):
+		return h.timeoutError(reply.Plan)
 	}
 	for _, e := range h.watcher.State().History {
 		if e.Plan != reply.Plan.ID || e.Result == "" || e.Result == journal.ResultDone {
@@ -122,20 +122,20 @@ func (h *handOver) next(ctx context.Context) error {
 		}
 		// A replica whose source has just shut down takes seconds to let go of it, so a plan may fail at first.
 		// A switchover gets no second try, because each one holds up the writes.
-		if h.retries < maxHandOverRetries && !reply.Plan.Kind.Promotes() && h.left() > handOverRetryPause {
+		if h.retries < maxHandOverRetries && !reply.Plan.Kind.Promotes() && h.timeLeft() > handOverRetryPause {
 			h.retries++
 			h.pollUntil(ctx, handOverRetryPause, func() bool { return false })
 			return nil
 		}
-		return refusef("plan %d (%s) ended as: %s", e.Plan, planText(reply.Plan), e.Outcome)
+		return refusef("plan %d (%s) ended as: %s", e.Plan, describePlan(reply.Plan), e.Outcome)
 	}
-	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, planText(reply.Plan), reply.Plan.Why))
+	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, describePlan(reply.Plan), reply.Plan.Why))
 	return nil
 }
 
-// plan returns the next plan that moves a role away from the stopping server. A global brake set by an operator blocks a switchover.
+// makePlan returns the next plan that moves a role away from the stopping server. A global brake set by an operator blocks a switchover.
 // An automatic one does not: it distrusts the watchers' failure detection, and here the server itself reports its stop.
-func (h *handOver) plan(live topology.Case) (*promote.Plan, error) {
+func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
 	}
@@ -147,8 +147,8 @@ func (h *handOver) plan(live topology.Case) (*promote.Plan, error) {
 	return plan, err
 }
 
-// look has all watchers probe the product's servers.
-func (h *handOver) look(ctx context.Context) (*topology.Assessment, error) {
+// probe has all watchers probe the product's servers.
+func (h *handOver) probe(ctx context.Context) (*topology.Assessment, error) {
 	live, err := h.watcher.Live(ctx, h.product, true)
 	if err != nil {
 		return nil, InternalError(err)
@@ -157,18 +157,18 @@ func (h *handOver) look(ctx context.Context) (*topology.Assessment, error) {
 	return live.Case.Digest(), nil
 }
 
-func (h *handOver) unfinished(plan promote.Plan) error {
-	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, planText(plan),
+func (h *handOver) timeoutError(plan promote.Plan) error {
+	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, describePlan(plan),
 		HandOverTimeout, h.product)
 }
 
-// hasDuty reports whether writes depend on the server: it is the master, or a semi-sync replica that commits may wait for.
-func hasDuty(chain topology.Chain, server string) bool {
+// isMasterOrAcker reports whether writes depend on the server: it is the master, or a semi-sync replica that commits may wait for.
+func isMasterOrAcker(chain topology.Chain, server string) bool {
 	return chain.Master() == server || chain.Policy.Durability == topology.SemiSync && chain.IsAcker(server)
 }
 
-// givesDuty reports whether the plan may make the server the master or a semi-sync replica. It is true for every promotion.
-func givesDuty(plan promote.Plan, server string) bool {
+// mayMakeMasterOrAcker reports whether the plan may make the server the master or a semi-sync replica. It is true for every promotion.
+func mayMakeMasterOrAcker(plan promote.Plan, server string) bool {
 	return plan.Kind.Promotes() ||
 		slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Armed && s.Server == server })
 }

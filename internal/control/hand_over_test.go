@@ -35,7 +35,7 @@ func withStops(t *testing.T, test func(*testing.T, *stopping)) {
 		for name, facts := range apitest.Facts() {
 			uuids[name] = facts.UUID
 		}
-		s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: uuids}})
+		s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: uuids}})
 		s.service = control.New(s, control.Config{Clock: control.WallClock(time.Now), Cluster: s, Doctor: s})
 		test(t, s)
 	})
@@ -62,7 +62,7 @@ func (s *stopping) handOver(server string) api.HandOverReply {
 	return reply
 }
 
-func TestAStoppingMasterHandsOver(t *testing.T) {
+func TestStoppingMasterTriggersSwitchover(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		require.True(t, s.handOver("db1").Free)
 		assert.Equal(t, "db2", s.chain().Master())
@@ -72,7 +72,7 @@ func TestAStoppingMasterHandsOver(t *testing.T) {
 	})
 }
 
-func TestAMasterHandsOverToASlaveWhenTheCandidateIsDown(t *testing.T) {
+func TestStoppingMasterSwitchesToSlaveIfCandidateIsDown(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.down = []string{"db2"}
 		reply := s.handOver("db1")
@@ -81,7 +81,7 @@ func TestAMasterHandsOverToASlaveWhenTheCandidateIsDown(t *testing.T) {
 	})
 }
 
-func TestAStoppingAckerIsReplacedAndNotArmedAgain(t *testing.T) {
+func TestStoppingSemiSyncReplicaIsReplacedAndNotReenabled(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		require.True(t, s.handOver("db2").Free)
 		assert.Len(t, s.chain().Ackers, 1)
@@ -98,7 +98,7 @@ func TestAStoppingAckerIsReplacedAndNotArmedAgain(t *testing.T) {
 	})
 }
 
-func TestAServerWithoutADutyStopsAtOnce(t *testing.T) {
+func TestHandOverReturnsAtOnceIfNoWritesDependOnServer(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		before, began := s.latest(), time.Now()
 		assert.Equal(t, api.HandOverReply{Product: "shop", Server: "db4", Free: true}, s.handOver("db4"))
@@ -107,7 +107,7 @@ func TestAServerWithoutADutyStopsAtOnce(t *testing.T) {
 	})
 }
 
-func TestWhatKeepsAServerFromHandingOverIsInTheHistory(t *testing.T) {
+func TestFailedHandOverRecordsReasonInHistory(t *testing.T) {
 	observe := func(s *stopping) {
 		s.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 	}
@@ -149,14 +149,14 @@ func TestWhatKeepsAServerFromHandingOverIsInTheHistory(t *testing.T) {
 	}
 }
 
-func TestASwitchoverThatIsTakenBackIsNoHandOver(t *testing.T) {
+func TestHandOverFailsIfSwitchoverIsRolledBack(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.Runs = false
 		replied := make(chan api.HandOverReply)
 		go func() { replied <- s.handOver("db1") }()
 		synctest.Wait()
 		plan := s.State().Products["shop"].Open.Plan
-		s.Must(journal.Command{Abort: &journal.End{Product: "shop", Plan: plan.ID, Why: "a long statement"}})
+		s.Must(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: plan.ID, Why: "a long statement"}})
 		s.Finish("shop")
 		reply := <-replied
 		assert.False(t, reply.Free)
@@ -164,8 +164,8 @@ func TestASwitchoverThatIsTakenBackIsNoHandOver(t *testing.T) {
 	})
 }
 
-// TestAServerThatStopsTooIsNotPromoted: the candidate announces its stop while the master waits for an open plan.
-func TestAServerThatStopsTooIsNotPromoted(t *testing.T) {
+// TestHandOverDoesNotPromoteServerThatIsAlsoStopping: the candidate announces its stop while the master waits for an open plan.
+func TestHandOverDoesNotPromoteServerThatIsAlsoStopping(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.Must(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Publish, Epoch: s.chain().Epoch,
 			Steps: []promote.Step{{Goal: promote.Published}}, Commit: 1}})
@@ -184,7 +184,7 @@ func TestAServerThatStopsTooIsNotPromoted(t *testing.T) {
 	})
 }
 
-func TestAGuardHandsOverOnlyForItsOwnServer(t *testing.T) {
+func TestGuardMayRequestHandOverOnlyForItsOwnServer(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		_, err := s.service.HandOver(t.Context(), control.Caller{Actor: "db3", Guard: true},
 			api.HandOverRequest{UUID: apitest.Facts()["db1"].UUID})
@@ -215,7 +215,7 @@ func TestDoctorNamesGuardsThatAreMissingOrSilent(t *testing.T) {
 	})
 }
 
-func TestASnapshotWaitsForADumpServiceThatStarts(t *testing.T) {
+func TestBackupRequestWaitsForStartingDumpService(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		go func() {
 			time.Sleep(2 * time.Second)

@@ -61,7 +61,7 @@ func (s *Service) CheckReader(ctx context.Context, product, name string, limits 
 		return api.InRole{}, api.Errorf(api.NotInRole, "%s is in zone %q", server.Name, server.Zone)
 	}
 	if limits.MaxLag != nil {
-		if why := whyBehind(assessment, server.Name, *limits.MaxLag); why != "" {
+		if why := whyLagging(assessment, server.Name, *limits.MaxLag); why != "" {
 			return api.InRole{}, &api.Error{Code: api.NotInRole, Message: why}
 		}
 	}
@@ -155,8 +155,8 @@ func whyNotReader(p *journal.Product, assessment *topology.Assessment, s topolog
 	return ""
 }
 
-// whyBehind returns why the server's lag is not known to be at most maxLag, or "" if it is.
-func whyBehind(assessment *topology.Assessment, name string, maxLag time.Duration) string {
+// whyLagging returns why the server's lag is not known to be at most maxLag, or "" if it is.
+func whyLagging(assessment *topology.Assessment, name string, maxLag time.Duration) string {
 	age, known := assessment.DataAge(name)
 	switch {
 	case !known:
@@ -183,7 +183,7 @@ func whyThrottled(p *journal.Product, assessment *topology.Assessment, maxLag ti
 		case s.Standing != topology.In: // nobody reads there
 		case facts != nil && facts.Link != nil && facts.Link.Delay > 0: // it is behind on purpose
 		default:
-			why = whyBehind(assessment, s.Name, maxLag)
+			why = whyLagging(assessment, s.Name, maxLag)
 		}
 		if why != "" {
 			return why

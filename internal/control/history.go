@@ -24,7 +24,7 @@ func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, er
 	}
 	// A product that was removed still has a history.
 	if _, ok := state.Products[product]; product != "" && !ok && own == 0 {
-		return nil, NoProduct(product, state.Names())
+		return nil, NoProductError(product, state.Names())
 	}
 	return entries[max(0, len(entries)-n):], nil
 }
@@ -36,7 +36,7 @@ func (s *Service) Plan(ctx context.Context, by Caller, id uint64, wait time.Dura
 		found, err = planState(s.stateFor(by), id)
 		return err != nil || found.Finished(), changed
 	})
-	if err != nil && by.isBound() {
+	if err != nil && by.isProductScoped() {
 		return found, api.Errorf(api.NotFound, "the products of your certificate have no plan %d", id)
 	}
 	if ended {

@@ -33,11 +33,11 @@ type hostRemoval struct {
 // request.
 type removalStep func(context.Context) (waits string, err error)
 
-func (r *hostRemoval) add(text string, do removalStep) {
+func (r *hostRemoval) addStep(text string, do removalStep) {
 	r.steps, r.reply.Steps = append(r.steps, do), append(r.reply.Steps, text)
 }
 
-func (r *hostRemoval) note(format string, args ...any) {
+func (r *hostRemoval) addNote(format string, args ...any) {
 	r.reply.Notes = append(r.reply.Notes, fmt.Sprintf(format, args...))
 }
 
@@ -47,17 +47,18 @@ func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostR
 		return api.HostRemoval{}, api.Errorf(api.Refused, "the hosts of this installation were set up with files, and have not enrolled").
 			WithHelp("use \"failoverd apply\", \"failoverd watchers remove\" and \"failoverd tls revoke\": see docs/manual-setup.md")
 	}
-	if err := s.checkMembers(journal.Revocation{}); err != nil {
+	if err := s.checkRevocationSafe(journal.Revocation{}); err != nil {
 		return api.HostRemoval{}, err
 	}
 	state := s.watcher.State()
-	hosts := hostsOf(state, s.cluster.Watchers())
+	hosts := allHosts(state, s.cluster.Watchers())
 	host, err := hosts.find(ask.Name)
 	if err != nil {
 		return api.HostRemoval{}, err
 	}
-	r := &hostRemoval{Service: s, by: by, ask: ask, reply: api.HostRemoval{Host: host, Steps: []string{}, Secrets: secretsOf(state, host)}}
-	if err := r.plan(ctx, state, hosts); err != nil || ask.DryRun {
+	r := &hostRemoval{Service: s, by: by, ask: ask,
+		reply: api.HostRemoval{Host: host, Steps: []string{}, Secrets: secretsKnownTo(state, host)}}
+	if err := r.planSteps(ctx, state, hosts); err != nil || ask.DryRun {
 		return r.reply, err
 	}
 	if err := s.recordHost(ctx, by, host); err != nil { // the steps take away what a host without a record is known by
@@ -72,38 +73,38 @@ func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostR
 	return r.reply, nil
 }
 
-// plan builds the steps that remove the host, or returns why it cannot be removed.
-func (r *hostRemoval) plan(ctx context.Context, state *journal.State, hosts hostList) error {
+// planSteps builds the steps that remove the host, or returns why it cannot be removed.
+func (r *hostRemoval) planSteps(ctx context.Context, state *journal.State, hosts hostList) error {
 	host := r.reply.Host
 	var token *api.TokenRequest
 	if r.ask.Replace {
-		request, err := r.replacement(state)
+		request, err := r.replacementRequest(state)
 		if err != nil {
 			return err
 		}
 		token = &request
 	}
-	member, err := r.planHandOver()
+	member, err := r.planWatcherRemoval()
 	if err != nil {
 		return err
 	}
 	for _, product := range productsServedBy(state, host) {
-		if err := r.planServer(ctx, product); err != nil {
+		if err := r.planServerRemoval(ctx, product); err != nil {
 			return err
 		}
 	}
 	if member {
-		r.add("take the watcher "+host.Name+" out of the cluster", func(ctx context.Context) (string, error) {
+		r.addStep("take the watcher "+host.Name+" out of the cluster", func(ctx context.Context) (string, error) {
 			return "", r.voters.Remove(ctx, host.Name)
 		})
 	}
-	r.planLockOut(hosts, token)
+	r.planRevocation(hosts, token)
 	return nil
 }
 
-// planHandOver checks that the Raft cluster keeps a majority without the host's watcher, and adds a leadership transfer if that
+// planWatcherRemoval checks that the Raft cluster keeps a majority without the host's watcher, and adds a leadership transfer if that
 // watcher leads. member is false if the host has no watcher.
-func (r *hostRemoval) planHandOver() (member bool, err error) {
+func (r *hostRemoval) planWatcherRemoval() (member bool, err error) {
 	host, all := r.reply.Host, r.cluster.Watchers()
 	others := slices.DeleteFunc(slices.Clone(all), func(w api.Watcher) bool { return w.ID == host.Name && host.Has(journal.WatcherHost) })
 	left := api.Status{Watcher: r.cluster.ID(), Leads: true, Watchers: others}.Answering()
@@ -117,26 +118,26 @@ func (r *hostRemoval) planHandOver() (member bool, err error) {
 		return false, api.Errorf(api.Stale, "without %s the watchers would have no majority: %s", host.Name, left.Missing()).
 			WithHelp("bring those back first, or remove them: \"failoverd host remove NAME\"")
 	case left.Voters() < 3:
-		r.note("Until there are three watchers again, a failover needs all that are left.")
+		r.addNote("Until there are three watchers again, a failover needs all that are left.")
 	}
 	if host.Name == r.cluster.ID() {
-		r.add("hand the leadership to another watcher", func(ctx context.Context) (string, error) {
+		r.addStep("hand the leadership to another watcher", func(ctx context.Context) (string, error) {
 			return "another watcher takes the leadership", r.voters.Transfer(ctx, "")
 		})
 	}
 	return true, nil
 }
 
-// lockOutTimeout limits the last step of a host's removal, which continues even after it has revoked the caller's certificate.
-const lockOutTimeout = 10 * time.Second
+// revokeTimeout limits the last step of a host's removal, which continues even after it has revoked the caller's certificate.
+const revokeTimeout = 10 * time.Second
 
-// planLockOut adds the last step: revoke the host's certificates and, if token is not nil, create a token for its replacement.
-func (r *hostRemoval) planLockOut(hosts hostList, token *api.TokenRequest) {
+// planRevocation adds the last step: revoke the host's certificates and, if token is not nil, create a token for its replacement.
+func (r *hostRemoval) planRevocation(hosts hostList, token *api.TokenRequest) {
 	host := r.reply.Host
 	var revocations []journal.Revocation
 	var texts []string
 	if host.Removed.IsZero() {
-		revocations = revocationsOf(host, hosts, r.clock.Now())
+		revocations = hostRevocations(host, hosts, r.clock.Now())
 		var owners []string
 		for _, one := range revocations {
 			owners = append(owners, one.Owner())
@@ -147,32 +148,32 @@ func (r *hostRemoval) planLockOut(hosts hostList, token *api.TokenRequest) {
 		texts = append(texts, "create a token for the next "+host.Name+", as "+journal.JoinRoles(token.Roles, " and "))
 	}
 	if own := r.by.Credential(); own != nil && slices.ContainsFunc(revocations, func(v journal.Revocation) bool { return v.Covers(*own) }) {
-		r.note("This revokes the certificate that you use now. Commands go on working on the other watchers.")
+		r.addNote("This revokes the certificate that you use now. Commands go on working on the other watchers.")
 	}
 	r.reply.Steps = append(r.reply.Steps, texts...)
 	r.steps = append(r.steps, func(ctx context.Context) (string, error) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockOutTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), revokeTimeout)
 		defer cancel()
-		if err := r.lockOut(ctx, revocations); err != nil || token == nil {
+		if err := r.revokeAccess(ctx, revocations); err != nil || token == nil {
 			return "", err
 		}
 		by := r.by
-		if !r.isValid(by.Credential()) { // a token ends with the certificate of its creator
+		if !r.isTrusted(by.Credential()) { // a token ends with the certificate of its creator
 			by.Identity = pki.Identity{}
 		}
-		info, err := r.createToken(ctx, by, *token, replacedIn(r.watcher.State(), token.Product, host.Name))
+		info, err := r.createToken(ctx, by, *token, replacedHost(r.watcher.State(), token.Product, host.Name))
 		r.reply.Token = &info
 		return "", err
 	})
 }
 
-// lockOut revokes the host's certificates and tokens, and records the host as removed.
-func (r *hostRemoval) lockOut(ctx context.Context, revocations []journal.Revocation) error {
+// revokeAccess revokes the host's certificates and tokens, and records the host as removed.
+func (r *hostRemoval) revokeAccess(ctx context.Context, revocations []journal.Revocation) error {
 	r.hostsMu.Lock()
 	defer r.hostsMu.Unlock()
 	host := r.reply.Host
 	for _, one := range revocations {
-		if err := r.checkMembers(one); err != nil {
+		if err := r.checkRevocationSafe(one); err != nil {
 			return err
 		}
 		if err := r.commit(ctx, r.by, journal.Command{Revoke: &one}); err != nil {
@@ -182,7 +183,7 @@ func (r *hostRemoval) lockOut(ctx context.Context, revocations []journal.Revocat
 	for _, token := range r.watcher.State().Tokens {
 		replaces := token.Host == nil && token.Replaces != nil && token.Replaces.Name == host.Name &&
 			(token.Product == "" || slices.Contains(host.Products, token.Product))
-		if replaces || token.Host != nil && host.Is(enrolledBy(token)) {
+		if replaces || token.Host != nil && host.SameMachine(hostOfToken(token)) {
 			if err := r.RevokeToken(ctx, r.by, token.ID()); err != nil {
 				return err
 			}

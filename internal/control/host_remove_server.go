@@ -18,10 +18,10 @@ import (
 // releaseTimeout is how long one request waits for the plan that ends a server's replication.
 const releaseTimeout = 10 * time.Second
 
-// planServer adds the steps that take the host's MySQL server out of a product.
-func (r *hostRemoval) planServer(ctx context.Context, product string) error {
+// planServerRemoval adds the steps that take the host's MySQL server out of a product.
+func (r *hostRemoval) planServerRemoval(ctx context.Context, product string) error {
 	if open := r.watcher.State().Products[product].Open; open != nil && !r.ask.DryRun {
-		r.add("wait for the open plan of "+product, func(context.Context) (string, error) { return console.Progress(*open), nil })
+		r.addStep("wait for the open plan of "+product, func(context.Context) (string, error) { return console.Progress(*open), nil })
 		return nil
 	}
 	live, err := r.watcher.Live(ctx, product, true)
@@ -30,43 +30,44 @@ func (r *hostRemoval) planServer(ctx context.Context, product string) error {
 	}
 	c, name := live.Case, r.reply.Host.Name
 	removal, p := promote.Removal{Server: name, Replaced: r.ask.Replace}, c.Digest()
-	if err := checkRemoval(c, removal); err != nil {
+	if err := checkServerRemovable(c, removal); err != nil {
 		return err
 	}
 	if _, semiSync := removal.Sessions(c); semiSync && !p.Alive(name) {
-		r.add(fmt.Sprintf("end the session of %s at its source, and see that it stays away", name), func(ctx context.Context) (string, error) {
-			return r.release(ctx, product, removal, removal.ForDismissal)
-		})
+		r.addStep(fmt.Sprintf("end the session of %s at its source, and see that it stays away", name),
+			func(ctx context.Context) (string, error) {
+				return r.stopReplication(ctx, product, removal, removal.ForDismissal)
+			})
 	}
 	for _, request := range removal.Requests(c) {
-		r.planRequest(request)
+		r.addRequestStep(request)
 	}
 	if !p.Alive(name) {
-		r.note("%s does not answer. By going on you say that its mysqld has stopped, or has restarted since.", name)
+		r.addNote("%s does not answer. By going on you say that its mysqld has stopped, or has restarted since.", name)
 	}
-	r.add("end the replication of "+name, func(ctx context.Context) (string, error) {
-		return r.release(ctx, product, removal, removal.ForRelease)
+	r.addStep("end the replication of "+name, func(ctx context.Context) (string, error) {
+		return r.stopReplication(ctx, product, removal, removal.ForRelease)
 	})
 	if r.ask.Replace {
 		return nil
 	}
-	r.add(fmt.Sprintf("take %s out of the inventory of %s", name, product), func(ctx context.Context) (string, error) {
+	r.addStep(fmt.Sprintf("take %s out of the inventory of %s", name, product), func(ctx context.Context) (string, error) {
 		r.inventoryMu.Lock()
 		defer r.inventoryMu.Unlock()
 		now, err := r.Product(product)
 		if err != nil {
 			return "", err
 		}
-		return "", r.commitInventory(ctx, r.by, journal.Inventory{Chains: []topology.Chain{chainWithout(now.Chain, name)}})
+		return "", r.commitInventory(ctx, r.by, journal.SetInventory{Chains: []topology.Chain{chainWithout(now.Chain, name)}})
 	})
 	if server, _ := c.Chain.Server(name); server.Seat == topology.Dump {
-		r.note("%s gets no backups until another dump server enrolls.", product)
+		r.addNote("%s gets no backups until another dump server enrolls.", product)
 	}
 	return nil
 }
 
-// checkRemoval returns why the chain cannot do without the server now, or nil.
-func checkRemoval(c topology.Case, removal promote.Removal) error {
+// checkServerRemovable returns why the chain cannot do without the server now, or nil.
+func checkServerRemovable(c topology.Case, removal promote.Removal) error {
 	p, chain, name := c.Digest(), c.Chain, removal.Server
 	switch master := chain.Master(); {
 	case !p.Up(master):
@@ -80,7 +81,7 @@ func checkRemoval(c topology.Case, removal promote.Removal) error {
 	if !removal.Replaced {
 		after := chainWithout(chain, name)
 		if len(requests) > 0 && requests[0].Verb == promote.VerbMakeCandidate {
-			after.Servers[placeIn(after, topology.Server{Name: requests[0].Server})].Seat = topology.Candidate
+			after.Servers[serverIndex(after, topology.Server{Name: requests[0].Server})].Seat = topology.Candidate
 		}
 		if err := after.Validate(); err != nil {
 			return api.Errorf(api.Refused, "%s cannot do without %s: %v", chain.Product, name, err).
@@ -91,13 +92,13 @@ func checkRemoval(c topology.Case, removal promote.Removal) error {
 		return nil
 	}
 	if _, err := requests[0].Plan(c, "", ""); err != nil {
-		return mayPass(AsError(err).WithHelp("%s", requests[0].Instead(c, nil)))
+		return asRetryable(AsError(err).WithHelp("%s", requests[0].Alternative(c, nil)))
 	}
 	return nil
 }
 
-// mayPass converts a Refused error to a retryable Stale error, because a planner's refusal depends on the servers' momentary state.
-func mayPass(err error) error {
+// asRetryable converts a Refused error to a retryable Stale error, because a planner's refusal depends on the servers' momentary state.
+func asRetryable(err error) error {
 	refusal, is := errors.AsType[*api.Error](err)
 	if !is || refusal.Code != api.Refused {
 		return err
@@ -110,32 +111,32 @@ func chainWithout(chain topology.Chain, name string) topology.Chain {
 	return chain
 }
 
-// planRequest adds a removal step that runs an operator request, such as taking the server out of rotation.
-func (r *hostRemoval) planRequest(request promote.Request) {
+// addRequestStep adds a removal step that runs an operator request, such as taking the server out of rotation.
+func (r *hostRemoval) addRequestStep(request promote.Request) {
 	text := fmt.Sprintf(map[promote.Verb]string{
 		promote.VerbMakeCandidate: "make %s the candidate of %s",
 		promote.VerbMaintenance:   "take %s out of rotation in %s",
 		promote.VerbMarkDead:      "declare %s dead, so that no failover of %s waits for it",
 	}[request.Verb], request.Server, request.Product)
-	r.add(text, func(ctx context.Context) (string, error) {
+	r.addStep(text, func(ctx context.Context) (string, error) {
 		_, err := r.runRequest(ctx, r.by, request.Product, planRequest{asks: request, plan: func(c topology.Case) (*promote.Plan, error) {
 			return request.Plan(c, r.by.Actor, "the host "+r.reply.Host.Name+" is removed")
 		}})
-		return text, mayPass(err)
+		return text, asRetryable(err)
 	})
 }
 
-// release runs a plan that stops the removed server's replication, then checks that it no longer acknowledges commits.
-func (r *hostRemoval) release(ctx context.Context, product string, removal promote.Removal,
+// stopReplication runs a plan that stops the removed server's replication, then checks that it no longer acknowledges commits.
+func (r *hostRemoval) stopReplication(ctx context.Context, product string, removal promote.Removal,
 	plan func(topology.Case, string) (*promote.Plan, error)) (waits string, err error) {
 	started, err := r.runRequest(ctx, r.by, product,
 		planRequest{plan: func(c topology.Case) (*promote.Plan, error) { return plan(c, r.by.Actor) }})
 	if err != nil {
-		return "", mayPass(AsError(err))
+		return "", asRetryable(AsError(err))
 	}
 	waiting, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	end, err := r.awaitEnd(waiting, started.Plan.ID)
+	end, err := r.awaitPlanResult(waiting, started.Plan.ID)
 	if err != nil || end.Result != journal.ResultDone {
 		return "the replication of " + removal.Server + " ends", nil
 	}
@@ -149,11 +150,11 @@ func (r *hostRemoval) release(ctx context.Context, product string, removal promo
 			WithHelp("stop or restart MySQL there, and give the same command again")
 	}
 	if len(sources) > 0 {
-		r.note("%s still replicates from %s, and the watchers cannot stop it.", removal.Server, strings.Join(sources, ", "))
+		r.addNote("%s still replicates from %s, and the watchers cannot stop it.", removal.Server, strings.Join(sources, ", "))
 	}
 	for _, phase := range end.Phases {
 		if phase.Failed {
-			r.note("The step %q has failed: %s.", phase.Step, phase.Text)
+			r.addNote("The step %q has failed: %s.", phase.Step, phase.Text)
 		}
 	}
 	return "", nil

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// replacement returns the request for an enrollment token that gives the removed host's roles to a new host.
-func (r *hostRemoval) replacement(state *journal.State) (api.TokenRequest, error) {
+// replacementRequest returns the request for an enrollment token that gives the removed host's roles to a new host.
+func (r *hostRemoval) replacementRequest(state *journal.State) (api.TokenRequest, error) {
 	host := r.reply.Host
 	products := productsServedBy(state, host)
 	if len(products) == 0 {
@@ -28,15 +28,15 @@ func (r *hostRemoval) replacement(state *journal.State) (api.TokenRequest, error
 		return c.Role == pki.RoleFollower && !slices.Equal(c.Products, products)
 	}) {
 		ask.Roles = slices.DeleteFunc(slices.Clone(ask.Roles), func(role journal.HostRole) bool { return role == journal.WebHost })
-		r.note("The web server of %s follows other products, and needs a token of its own: \"failoverd token create --role web\".", host.Name)
+		r.addNote("The web server of %s follows other products, and needs a token of its own: \"failoverd token create --role web\".", host.Name)
 	}
-	_, _, err := checkTokenRequest(ask)
+	_, _, err := parseTokenRequest(ask)
 	return ask, err
 }
 
-// replacedIn returns the name and MySQL server UUID of a removed host, to store in the token for its replacement.
-func replacedIn(state *journal.State, product, name string) *journal.Replaced {
-	replaced := &journal.Replaced{Name: name}
+// replacedHost returns the name and MySQL server UUID of a removed host, to store in the token for its replacement.
+func replacedHost(state *journal.State, product, name string) *journal.ReplacedHost {
+	replaced := &journal.ReplacedHost{Name: name}
 	if p := state.Products[product]; p != nil {
 		server, _ := p.Chain.Server(name)
 		replaced.UUID = server.UUID
@@ -44,14 +44,14 @@ func replacedIn(state *journal.State, product, name string) *journal.Replaced {
 	return replaced
 }
 
-// inherits reports whether the token is for replacing this server. It is false if the server is the master or back in rotation.
-func inherits(token journal.Token, server topology.Server) bool {
+// tokenReplaces reports whether the token is for replacing this server. It is false if the server is the master or back in rotation.
+func tokenReplaces(token journal.Token, server topology.Server) bool {
 	return token.Replaces != nil && token.Replaces.Name == server.Name && server.Standing != topology.In && server.Seat != topology.Master
 }
 
-// takeOver runs the next step of giving a replaced server's inventory entry to the newly enrolled one: update the address, then end
+// replaceEntry runs the next step of giving a replaced server's inventory entry to the newly enrolled one: update the address, then end
 // the maintenance. It returns what it did, or "" if nothing is left.
-func (s *Service) takeOver(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
+func (s *Service) replaceEntry(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
 	state := s.watcher.State()
 	p := state.Products[token.Product]
 	if p == nil {
@@ -60,17 +60,17 @@ func (s *Service) takeOver(ctx context.Context, by Caller, token journal.Token, 
 	entry, known := p.Chain.Server(server.Name)
 	zone := cmp.Or(server.Zone, entry.Zone)
 	switch {
-	case !known || !inherits(token, entry):
+	case !known || !tokenReplaces(token, entry):
 		return "", nil
 	case entry.Addr() != server.Addr() || entry.Zone != zone:
 		chain := p.Chain
 		entry.Host, entry.Port, entry.Zone = server.Host, server.Port, zone
 		chain.Servers = slices.Clone(chain.Servers)
-		chain.Servers[placeIn(chain, entry)] = entry
-		return server.Name + " has its new address in the inventory", s.enter(ctx, by, state, chain, func(findings []api.Finding) error {
+		chain.Servers[serverIndex(chain, entry)] = entry
+		return server.Name + " has its new address in the inventory", s.addToInventory(ctx, by, state, chain, func(findings []api.Finding) error {
 			// A former master may have commits that nobody acknowledged. The rules save them, as after any return.
 			findings = slices.DeleteFunc(slices.Clone(findings), func(f api.Finding) bool { return f.Check == topology.ReqErrant })
-			return refuseEnrolled(findings, chain, server.Name)
+			return checkEnrollFindings(findings, chain, server.Name)
 		})
 	case entry.Standing == topology.Maintenance:
 		_, err := s.Maintenance(ctx, by, token.Product, api.MaintenanceRequest{Server: server.Name, End: true, Reason: "it has enrolled"})

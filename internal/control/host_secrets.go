@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// revocationsOf returns the revocations that cover all certificates of a host, also those that the journal has never seen.
+// hostRevocations returns the revocations that cover all certificates of a host, also those that the journal has never seen.
 // They spare the other hosts of the same name, and a person's other keys.
-func revocationsOf(host journal.HostRecord, hosts hostList, now time.Time) (all []journal.Revocation) {
+func hostRevocations(host journal.HostRecord, hosts hostList, now time.Time) (all []journal.Revocation) {
 	roles := api.CertificateRoles(host.Roles)
 	if len(host.Certificates) == 0 && !host.Has(journal.WebHost) { // only its calls would have shown that role
 		roles = append(roles, pki.RoleFollower)
 	}
-	shared := slices.ContainsFunc(hosts, func(h journal.HostRecord) bool { return h.Name == host.Name && !h.Is(host) })
+	shared := slices.ContainsFunc(hosts, func(h journal.HostRecord) bool { return h.Name == host.Name && !h.SameMachine(host) })
 	reason := "the host " + host.Name + " was removed"
 	for _, role := range roles {
 		r := journal.Revocation{Role: role, Name: host.Name, Before: now, Reason: reason}
@@ -38,15 +38,15 @@ func revocationsOf(host journal.HostRecord, hosts hostList, now time.Time) (all 
 		}
 	}
 	for _, c := range host.Certificates {
-		if pki.IsPerson(c.Role) {
+		if pki.IsPersonRole(c.Role) {
 			all = append(all, journal.Revocation{Role: c.Role, Name: c.Name, Keys: []string{c.Key}, Reason: reason})
 		}
 	}
 	return all
 }
 
-// secretsOf lists the secrets that a host was given and still knows after its removal, and how to change each.
-func secretsOf(state *journal.State, host journal.HostRecord) (secrets []api.KnownSecret) {
+// secretsKnownTo lists the secrets that a host was given and still knows after its removal, and how to change each.
+func secretsKnownTo(state *journal.State, host journal.HostRecord) (secrets []api.KnownSecret) {
 	knew := func(what, change string) { secrets = append(secrets, api.KnownSecret{What: what, Change: change}) }
 	watcher := host.Has(journal.WatcherHost)
 	for _, product := range state.Names() {

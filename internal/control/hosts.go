@@ -20,30 +20,30 @@ import (
 // hostList is a list of hosts with one record for each machine.
 type hostList []journal.HostRecord
 
-// hostsOf returns all known hosts: the journal's records, plus those known only from tokens, the Raft cluster or the inventory. So it
+// allHosts returns all known hosts: the journal's records, plus those known only from tokens, the Raft cluster or the inventory. So it
 // includes hosts that have not refreshed since an upgrade, and hosts that were set up by hand.
-func hostsOf(state *journal.State, watchers []api.Watcher) hostList {
+func allHosts(state *journal.State, watchers []api.Watcher) hostList {
 	hosts := hostList(slices.Clone(state.Hosts))
 	for _, token := range state.Tokens {
 		if token.Host != nil && !token.Revoked {
-			hosts.addLiving(enrolledBy(token))
+			hosts.mergeActive(hostOfToken(token))
 		}
 	}
 	for _, w := range watchers {
 		address, _, _ := net.SplitHostPort(w.Raft) // Raft has accepted it
-		hosts.addLiving(journal.HostRecord{Name: w.ID, Address: address, Roles: []journal.HostRole{journal.WatcherHost}})
+		hosts.mergeActive(journal.HostRecord{Name: w.ID, Address: address, Roles: []journal.HostRole{journal.WatcherHost}})
 	}
 	for _, product := range state.Names() {
 		for _, server := range state.Products[product].Chain.Servers {
-			hosts.add(hostOfServer(product, server)) // the entry of a removed host waits for its replacement
+			hosts.merge(hostOfServer(product, server)) // the entry of a removed host waits for its replacement
 		}
 	}
 	return hosts
 }
 
-// add merges part into the record of the same machine, or appends it. It returns the resulting record.
-func (l *hostList) add(part journal.HostRecord) *journal.HostRecord {
-	at := slices.IndexFunc(*l, part.Is)
+// merge merges part into the record of the same machine, or appends it. It returns the resulting record.
+func (l *hostList) merge(part journal.HostRecord) *journal.HostRecord {
+	at := slices.IndexFunc(*l, part.SameMachine)
 	if at < 0 {
 		at, *l = len(*l), append(*l, journal.HostRecord{})
 	}
@@ -51,10 +51,10 @@ func (l *hostList) add(part journal.HostRecord) *journal.HostRecord {
 	return &(*l)[at]
 }
 
-// addLiving merges part into the list as a host in use: it first drops any record of the same machine that is marked as removed.
-func (l *hostList) addLiving(part journal.HostRecord) *journal.HostRecord {
-	*l = slices.DeleteFunc(*l, func(h journal.HostRecord) bool { return !h.Removed.IsZero() && h.Is(part) })
-	return l.add(part)
+// mergeActive merges part into the list as a host in use: it first drops any record of the same machine that is marked as removed.
+func (l *hostList) mergeActive(part journal.HostRecord) *journal.HostRecord {
+	*l = slices.DeleteFunc(*l, func(h journal.HostRecord) bool { return !h.Removed.IsZero() && h.SameMachine(part) })
+	return l.merge(part)
 }
 
 // find returns the host that a person means by NAME or NAME@ADDRESS.
@@ -78,8 +78,8 @@ func (l hostList) find(name string) (journal.HostRecord, error) {
 		WithHelp("give one of %s", strings.Join(names, ", "))
 }
 
-// enrolledBy returns the record of the host that has enrolled with the token.
-func enrolledBy(token journal.Token) journal.HostRecord {
+// hostOfToken returns the record of the host that has enrolled with the token.
+func hostOfToken(token journal.Token) journal.HostRecord {
 	used := token.Host
 	host := journal.HostRecord{Name: used.Name, Address: used.Address, Roles: used.Roles}
 	for _, role := range slices.Sorted(maps.Keys(used.Keys)) {
@@ -118,15 +118,15 @@ func (s *Service) NoteHost(ctx context.Context, by Caller, report api.HostReport
 	if state.IsRevoked(CredentialOf(by.Identity)) { // its host was removed while the request was on its way
 		return nil
 	}
-	hosts, part := hostsOf(state, s.cluster.Watchers()), hostOfCertificate(by.Identity)
-	if !slices.ContainsFunc(hosts, part.Is) {
+	hosts, part := allHosts(state, s.cluster.Watchers()), hostOfCertificate(by.Identity)
+	if !slices.ContainsFunc(hosts, part.SameMachine) {
 		part.Address = by.From
 	}
 	isWatcher := by.Identity.Role == pki.RoleWatcher
-	if o := report.Operator; isWatcher && o != nil && o.Role == pki.RoleOperator && isName(o.Name) && !state.IsRevoked(*o) {
+	if o := report.Operator; isWatcher && o != nil && o.Role == pki.RoleOperator && isValidName(o.Name) && !state.IsRevoked(*o) {
 		part.Certificates = append(part.Certificates, *o)
 	}
-	host := hosts.addLiving(part)
+	host := hosts.mergeActive(part)
 	host.Address, host.Version = cmp.Or(host.Address, by.From), printable.Name(report.Version)
 	if isWatcher {
 		host.HasCAKey = report.HasCAKey
@@ -149,17 +149,17 @@ func (s *Service) recordHost(ctx context.Context, by Caller, host journal.HostRe
 	return s.commit(ctx, by, entry)
 }
 
-// Contact records when a client last presented a certificate to this watcher.
-type Contact struct {
+// CertificateUse records when a client last presented a certificate to this watcher.
+type CertificateUse struct {
 	pki.Identity
 	At time.Time
 }
 
 // Hosts lists the hosts by name, with the certificates that are not revoked. A removed one is listed while it waits for its replacement.
-func (s *Service) Hosts(contacts []Contact) []api.HostInfo {
+func (s *Service) Hosts(contacts []CertificateUse) []api.HostInfo {
 	state, watchers, now := s.watcher.State(), s.cluster.Watchers(), s.clock.Now()
 	out := []api.HostInfo{}
-	for _, host := range hostsOf(state, watchers) {
+	for _, host := range allHosts(state, watchers) {
 		if !host.Removed.IsZero() && len(productsServedBy(state, host)) == 0 {
 			continue
 		}
@@ -171,7 +171,7 @@ func (s *Service) Hosts(contacts []Contact) []api.HostInfo {
 			}
 		}
 		for _, c := range contacts {
-			if c.Name == host.Name && !pki.IsPerson(c.Role) && host.Is(hostOfCertificate(c.Identity)) {
+			if c.Name == host.Name && !pki.IsPersonRole(c.Role) && host.SameMachine(hostOfCertificate(c.Identity)) {
 				heard(max(0, now.Sub(c.At).Milliseconds()))
 			}
 		}
@@ -194,6 +194,6 @@ func (s *Service) Hosts(contacts []Contact) []api.HostInfo {
 func productsServedBy(state *journal.State, host journal.HostRecord) []string {
 	return slices.DeleteFunc(slices.Clone(host.Products), func(product string) bool {
 		p := state.Products[product]
-		return p == nil || placeIn(p.Chain, topology.Server{Name: host.Name}) < 0
+		return p == nil || serverIndex(p.Chain, topology.Server{Name: host.Name}) < 0
 	})
 }

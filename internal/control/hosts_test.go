@@ -42,7 +42,7 @@ func newUpgraded(t *testing.T) enrolling {
 	for name, facts := range apitest.Facts() {
 		uuids[name] = facts.UUID
 	}
-	e.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: uuids}})
+	e.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: uuids}})
 	e.service = control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Doctor: e.Backend,
 		Installation: e.issuer, Voters: voters{e.Backend}})
 	return e
@@ -77,7 +77,7 @@ func (e enrolling) chain() topology.Chain { return e.State().Products["shop"].Ch
 
 func (e enrolling) revoked(by control.Caller) bool { return e.State().IsRevoked(*by.Credential()) }
 
-func TestHostsWithoutARecordAreKnownByTheInventoryTheClusterAndTheirCalls(t *testing.T) {
+func TestHostListAddsUnrecordedHostsFromInventoryClusterAndCalls(t *testing.T) {
 	e := newUpgraded(t)
 	e.calls(pki.RoleFollower, "db4", "192.0.2.1", api.HostReport{}, "shop")
 	e.calls(pki.RoleFollower, "web1", "10.0.0.9", api.HostReport{Version: "0.4.0"})
@@ -90,7 +90,7 @@ func TestHostsWithoutARecordAreKnownByTheInventoryTheClusterAndTheirCalls(t *tes
 	assert.Equal(t, changed, e.Changed(), "the same report again is no entry")
 }
 
-func TestALivingCandidateThatLeadsIsRemovedWithAllItsCertificates(t *testing.T) {
+func TestRemoveHostRemovesRunningLeaderAndRevokesItsCertificates(t *testing.T) {
 	e := newUpgraded(t)
 	operator := control.Caller{Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "at db2"}}
 	own := e.calls(pki.RoleWatcher, "db2", "10.0.0.2", api.HostReport{Operator: operator.Credential()})
@@ -121,7 +121,7 @@ func TestALivingCandidateThatLeadsIsRemovedWithAllItsCertificates(t *testing.T) 
 		[]bool{e.revoked(own), e.revoked(operator), e.revoked(unseen), e.revoked(namesake), e.revoked(ada)})
 }
 
-func TestARemovalThatEndangersWritesOrTheQuorumIsRefused(t *testing.T) {
+func TestRemoveHostRefusesToEndangerWritesOrQuorum(t *testing.T) {
 	see := func(e enrolling, views []topology.View) {
 		e.Settles = false
 		e.See("shop", views...)
@@ -163,7 +163,7 @@ func TestARemovalThatEndangersWritesOrTheQuorumIsRefused(t *testing.T) {
 	}
 }
 
-func TestAReplacementGetsTheNameTheRolesAndTheEntry(t *testing.T) {
+func TestReplacementHostInheritsNameRolesAndInventoryEntry(t *testing.T) {
 	e := newUpgraded(t)
 	own := e.calls(pki.RoleWatcher, "db3", "10.0.0.3", api.HostReport{})
 	requestOf := func(by control.Caller) api.EnrollRequest {
@@ -198,11 +198,11 @@ func TestAReplacementGetsTheNameTheRolesAndTheEntry(t *testing.T) {
 	assert.Contains(t, e.listed(), "db3@10.0.0.33 watcher,database")
 }
 
-func TestTheLostCandidateOfTwoServersIsReplacedAndStaysTheAcker(t *testing.T) {
+func TestReplacedCandidateOfTwoServerChainStaysSemiSyncReplica(t *testing.T) {
 	e := newUpgraded(t)
 	chain := apitest.Shop("shop")
 	chain.Servers = chain.Servers[:2]
-	e.Must(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
+	e.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 	e.Settles = false
 	e.See("shop", apitest.LostViews("shop", "db2")...)
 	done, err := e.remove(ada, api.RemoveHostRequest{Name: "db2", Replace: true})
@@ -211,7 +211,7 @@ func TestTheLostCandidateOfTwoServersIsReplacedAndStaysTheAcker(t *testing.T) {
 	assert.Equal(t, []string{"db2"}, e.chain().Ackers)
 }
 
-func TestAWebServerIsListedOnceAfterItsAddressChanged(t *testing.T) {
+func TestWebServerIsListedOnceAfterAddressChange(t *testing.T) {
 	e := newUpgraded(t)
 	report := func(by control.Caller, id string) {
 		require.NoError(t, e.service.ReportFollower(by, control.FollowerID{Name: by.Actor, Host: by.From, ID: id}, wire.Report{ID: id}))

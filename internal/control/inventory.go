@@ -24,13 +24,13 @@ type inventoryEdit struct {
 	// ReplaceData lists the servers, as PRODUCT/SERVER, whose data may be overwritten.
 	ReplaceData []string
 
-	wanted journal.Inventory
+	wanted journal.SetInventory
 	// published are the products in the published config. A product stays there once it was in mode auto.
 	published []string
 }
 
 // newInventoryEdit computes the chains that would result from wanted, and changes nothing. It fails if the journal would refuse a chain.
-func (s *Service) newInventoryEdit(state *journal.State, wanted journal.Inventory) (c inventoryEdit, err error) {
+func (s *Service) newInventoryEdit(state *journal.State, wanted journal.SetInventory) (c inventoryEdit, err error) {
 	c = inventoryEdit{Before: state, After: map[string]topology.Chain{}, wanted: wanted}
 	if feed := s.WebServers.feed; feed != nil && feed.Head() != nil {
 		c.published = slices.Collect(maps.Keys(feed.Head().Document.Products))
@@ -153,7 +153,7 @@ func (c inventoryEdit) isManaged(product string) bool {
 	if chain.Mode == topology.Auto || chain.Epoch > 1 || chain.Acks > 0 || slices.Contains(c.published, product) {
 		return true
 	}
-	return c.Before.Planned(product)
+	return c.Before.HasRunPlan(product)
 }
 
 // serverOwner identifies an entry of the inventory by product and server name.

@@ -15,24 +15,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// departure lists the servers that an inventory change removes from one product.
-type departure struct {
+// serverRemoval lists the servers that an inventory change removes from one product.
+type serverRemoval struct {
 	product string
 	whole   bool // the product itself leaves
 	servers []string
 }
 
-// departureConcurrency limits for how many products semi-sync is switched off in parallel when servers are removed.
-const departureConcurrency = 32
+// removalConcurrency limits for how many products semi-sync is switched off in parallel when servers are removed.
+const removalConcurrency = 32
 
-// departures returns, by product, the removed servers at which semi-sync must be switched off.
+// removals returns, by product, the removed servers at which semi-sync must be switched off.
 // It leaves out products that failoverd only observed, and servers that another entry of the inventory still uses.
-func (c inventoryEdit) departures() []departure {
+func (c inventoryEdit) removals() []serverRemoval {
 	staying := c.owners(func(product string, s topology.Server) bool { return !c.isNewOrMoved(product, s) })
-	var out []departure
+	var out []serverRemoval
 	for _, product := range c.Before.Names() {
 		after, stays := c.After[product]
-		d := departure{product: product, whole: !stays}
+		d := serverRemoval{product: product, whole: !stays}
 		for _, s := range c.Before.Products[product].Chain.Servers {
 			_, kept := after.Server(s.Name)
 			if _, shared := staying.other(serverOwner{product, s.Name}, canonicalAddr(s), s.UUID); !kept && !shared {
@@ -46,10 +46,10 @@ func (c inventoryEdit) departures() []departure {
 	return out
 }
 
-// departureNotes returns a note for each product, naming the removed servers at which semi-sync will be switched off.
-func (c inventoryEdit) departureNotes() []string {
+// removalNotes returns a note for each product, naming the removed servers at which semi-sync will be switched off.
+func (c inventoryEdit) removalNotes() []string {
 	var notes []string
-	for _, d := range c.departures() {
+	for _, d := range c.removals() {
 		note := fmt.Sprintf("failoverd first switches semi-sync off at %s of %s", strings.Join(d.servers, ", "), d.product)
 		if d.whole {
 			note += ": writes go on, unprotected"
@@ -63,7 +63,7 @@ func (c inventoryEdit) departureNotes() []string {
 
 // plan returns the plan that switches semi-sync off at d's servers, or nil if none is needed. It also returns the names of those servers.
 // Both results leave out servers whose data is unrelated to the chain, because failoverd never changed them.
-func (d departure) plan(c topology.Case, actor string) (*promote.Plan, []string) {
+func (d serverRemoval) plan(c topology.Case, actor string) (*promote.Plan, []string) {
 	servers := slices.DeleteFunc(slices.Clone(d.servers), c.Digest().Foreign)
 	if d.whole {
 		return promote.ForProductRelease(c, servers, actor), servers
@@ -73,7 +73,7 @@ func (d departure) plan(c topology.Case, actor string) (*promote.Plan, []string)
 
 // previewManualSteps returns what an operator would still have to do at the servers that the change removes. It changes nothing.
 func (s *Service) previewManualSteps(ctx context.Context, by Caller, change inventoryEdit) (left []string, err error) {
-	return eachDeparture(change.departures(), func(d departure) ([]string, error) {
+	return forEachRemoval(change.removals(), func(d serverRemoval) ([]string, error) {
 		live, err := s.watcher.Live(ctx, d.product, true)
 		if err != nil {
 			return nil, err
@@ -94,7 +94,7 @@ const helpHalfRemoved = `apply the same inventory again to finish it. To keep a 
 // applyInventory switches semi-sync off at the removed servers, then commits the inventory. left is the manual work at those servers.
 // If a removal fails, the error is UnknownOutcome. Applying the same change again finishes it.
 func (s *Service) applyInventory(ctx context.Context, by Caller, change inventoryEdit) (left []string, err error) {
-	departures, wanted := change.departures(), change.wanted
+	departures, wanted := change.removals(), change.wanted
 	if len(departures) == 0 {
 		return nil, s.commit(ctx, by, journal.Command{Inventory: &wanted})
 	}
@@ -103,7 +103,7 @@ func (s *Service) applyInventory(ctx context.Context, by Caller, change inventor
 		ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline)
 		defer cancel()
 	}
-	left, err = eachDeparture(departures, func(d departure) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) })
+	left, err = forEachRemoval(departures, func(d serverRemoval) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) })
 	if err == nil {
 		err = s.commitInventory(ctx, by, wanted)
 	}
@@ -113,11 +113,11 @@ func (s *Service) applyInventory(ctx context.Context, by Caller, change inventor
 	return left, nil
 }
 
-// eachDeparture calls do for each product's removed servers, in parallel, and concatenates the results.
-func eachDeparture(departures []departure, do func(departure) ([]string, error)) ([]string, error) {
+// forEachRemoval calls do for each product's removed servers, in parallel, and concatenates the results.
+func forEachRemoval(departures []serverRemoval, do func(serverRemoval) ([]string, error)) ([]string, error) {
 	left := make([][]string, len(departures))
 	var all errgroup.Group
-	all.SetLimit(departureConcurrency)
+	all.SetLimit(removalConcurrency)
 	for i, d := range departures {
 		all.Go(func() (err error) {
 			left[i], err = do(d)
@@ -130,7 +130,7 @@ func eachDeparture(departures []departure, do func(departure) ([]string, error))
 
 // switchSemiSyncOff runs the plan that switches semi-sync off at d's servers, and waits for it. left is the manual work that remains.
 // If the whole product is removed, it first sets mode observe, so that the repair rules do not switch semi-sync on again.
-func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d departure) (left []string, err error) {
+func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemoval) (left []string, err error) {
 	if d.whole { // or the rules would switch semi-sync on again
 		if err := s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: d.product, Mode: topology.Observe}}); err != nil {
 			return nil, err
@@ -159,7 +159,7 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d departure)
 		if err != nil {
 			return nil, err
 		}
-		end, err := s.awaitEnd(ctx, id)
+		end, err := s.awaitPlanResult(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -172,7 +172,7 @@ func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d departure)
 }
 
 // checkStillRemovable returns an error if a server to be removed has become the master or a semi-sync replica of a product that stays.
-func (s *Service) checkStillRemovable(d departure) error {
+func (s *Service) checkStillRemovable(d serverRemoval) error {
 	p, known := s.watcher.State().Products[d.product]
 	for _, name := range d.servers {
 		if known && !d.whole && (p.Chain.IsAcker(name) || p.Chain.Master() == name) {
@@ -183,7 +183,7 @@ func (s *Service) checkStillRemovable(d departure) error {
 }
 
 // commitInventory waits until the affected products have no open plan, then commits the inventory to the journal.
-func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal.Inventory) error {
+func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal.SetInventory) error {
 	products := slices.Clone(wanted.Remove)
 	for _, chain := range wanted.Chains {
 		products = append(products, chain.Product)
@@ -217,8 +217,8 @@ func (s *Service) awaitIdle(ctx context.Context, products ...string) (*journal.S
 	}
 }
 
-// awaitEnd waits until a plan has ended, and returns its history entry.
-func (s *Service) awaitEnd(ctx context.Context, plan uint64) (journal.Entry, error) {
+// awaitPlanResult waits until a plan has ended, and returns its history entry.
+func (s *Service) awaitPlanResult(ctx context.Context, plan uint64) (journal.Entry, error) {
 	for {
 		changed := s.watcher.Changed()
 		for _, entry := range slices.Backward(s.watcher.State().History) {

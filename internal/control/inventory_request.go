@@ -21,11 +21,11 @@ func (s *Service) Inventory(by Caller) api.InventoryReply {
 	if names == nil {
 		names = []string{}
 	}
-	return api.InventoryReply{Inventory: inventoryOf(state), Products: names}
+	return api.InventoryReply{Inventory: inventoryYAML(state), Products: names}
 }
 
-// inventoryOf returns the inventory in the journal as YAML.
-func inventoryOf(state *journal.State) string {
+// inventoryYAML returns the inventory in the journal as YAML.
+func inventoryYAML(state *journal.State) string {
 	var chains []topology.Chain
 	for _, name := range state.Names() {
 		chains = append(chains, state.Products[name].Chain)
@@ -35,7 +35,7 @@ func inventoryOf(state *journal.State) string {
 
 // checkInventoryUnchanged returns a Stale error if the inventory has changed since the caller read it.
 func checkInventoryUnchanged(r api.InventoryRequest, state *journal.State) error {
-	if r.Was == "" || r.Was == inventoryOf(state) {
+	if r.Was == "" || r.Was == inventoryYAML(state) {
 		return nil
 	}
 	return api.Errorf(api.Stale, "the inventory was changed meanwhile").WithHelp("read it again, and make the change in that")
@@ -63,12 +63,12 @@ func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology
 	if err := checkInventoryUnchanged(ask, state); err != nil {
 		return api.InventoryChange{}, err
 	}
-	wanted = inPresentOrder(state, wanted)
+	wanted = keepServerOrder(state, wanted)
 	change, err := s.diffInventory(ctx, state, wanted, ask.Remove)
 	if err != nil || !change.Changed {
 		return change, err
 	}
-	edit, err := s.editOf(state, wanted, ask)
+	edit, err := s.buildInventoryEdit(state, wanted, ask)
 	if err != nil {
 		return api.InventoryChange{}, err
 	}
@@ -79,7 +79,7 @@ func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology
 	if !ask.DryRun {
 		s.inventoryMu.Lock()
 		defer s.inventoryMu.Unlock()
-		if edit, err = s.editOf(s.watcher.State(), wanted, ask); err != nil { // examining the servers takes a while
+		if edit, err = s.buildInventoryEdit(s.watcher.State(), wanted, ask); err != nil { // examining the servers takes a while
 			return api.InventoryChange{}, err
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology
 	if err := veto(found.problems); err != nil {
 		return api.InventoryChange{}, err
 	}
-	change.Notes = append(change.Notes, edit.departureNotes()...)
+	change.Notes = append(change.Notes, edit.removalNotes()...)
 	if ask.DryRun {
 		s.dryRun.put(ask.Inventory, s.clock.Now(), found)
 		change.Left, err = s.previewManualSteps(ctx, by, edit)
@@ -101,13 +101,14 @@ func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology
 	return change, err
 }
 
-// editOf builds the inventoryEdit for ask, whose parsed chains are wanted.
+// buildInventoryEdit builds the inventoryEdit for ask, whose parsed chains are wanted.
 // It fails if the inventory changed since the caller read it, a chain is refused, or the published config would be too large.
-func (s *Service) editOf(state *journal.State, wanted []topology.Chain, ask api.InventoryRequest) (edit inventoryEdit, err error) {
+func (s *Service) buildInventoryEdit(state *journal.State, wanted []topology.Chain, ask api.InventoryRequest) (edit inventoryEdit,
+	err error) {
 	if err := checkInventoryUnchanged(ask, state); err != nil {
 		return edit, err
 	}
-	if edit, err = s.newInventoryEdit(state, journal.Inventory{Chains: wanted, Remove: ask.Remove}); err != nil {
+	if edit, err = s.newInventoryEdit(state, journal.SetInventory{Chains: wanted, Remove: ask.Remove}); err != nil {
 		return edit, err
 	}
 	if s.publishable != nil && len(wanted) > 0 {
@@ -129,7 +130,7 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 		if slices.Contains(remove, want.Product) {
 			return change, api.BadRequestf("product %s is in the inventory and in remove", want.Product)
 		}
-		advise := func(r promote.Request) string { return s.advice(ctx, state.Products[want.Product], r) }
+		advise := func(r promote.Request) string { return s.requestAdvice(ctx, state.Products[want.Product], r) }
 		merged, err := state.Merge(want)
 		if used, is := errors.AsType[journal.InUseError](err); is && used.Server.Seat == topology.Master {
 			return change, AsError(err).WithHelp("hand over first: %s", advise(promote.Request{Verb: promote.VerbSwitchover}))
@@ -146,12 +147,12 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 			continue
 		}
 		before = append(before, known.Chain)
-		noteSurprises(say, advise, known.Chain, want, merged)
+		warnOfSideEffects(say, advise, known.Chain, want, merged)
 	}
 	for _, name := range remove {
 		p, ok := state.Products[name]
 		if !ok {
-			return change, NoProduct(name, state.Names())
+			return change, NoProductError(name, state.Names())
 		}
 		if p.Open != nil {
 			return change, &api.Error{Code: api.Stale, Message: fmt.Sprintf("product %s: plan %d (%s) is open", name, p.Open.Plan.ID,
@@ -166,9 +167,9 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 	return change, nil
 }
 
-// noteSurprises calls say with a warning for each new server, changed address, ignored change of role, and switch to async replication.
+// warnOfSideEffects calls say with a warning for each new server, changed address, ignored change of role, and switch to async replication.
 // known is the current chain, want is the requested one, and merged is the result of applying the request.
-func noteSurprises(say func(string, ...any), advise func(promote.Request) string, known, want, merged topology.Chain) {
+func warnOfSideEffects(say func(string, ...any), advise func(promote.Request) string, known, want, merged topology.Chain) {
 	for _, server := range want.Servers {
 		was, ok := known.Server(server.Name)
 		now, _ := merged.Server(server.Name)

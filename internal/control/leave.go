@@ -17,19 +17,19 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
 		return api.LeaveReply{}, InternalError(err)
 	}
-	reply, products, err := s.dependOn(ctx, by, ask.UUID)
+	reply, products, err := s.dependentProducts(ctx, by, ask.UUID)
 	if err != nil {
 		return reply, err
 	}
-	var departures []departure
+	var departures []serverRemoval
 	for _, p := range products {
 		if needsRelease(s.watcher.State(), p) {
-			departures, reply.Released = append(departures, wholeDeparture(p)), append(reply.Released, p.Chain.Product)
+			departures, reply.Released = append(departures, removalOfAllServers(p)), append(reply.Released, p.Chain.Product)
 		}
 	}
 	if !ask.DryRun {
 		// What a release leaves undone at a server, that server's own leave does.
-		if _, err := eachDeparture(departures, func(d departure) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) }); err != nil {
+		if _, err := forEachRemoval(departures, func(d serverRemoval) ([]string, error) { return s.switchSemiSyncOff(ctx, by, d) }); err != nil {
 			return reply, InternalError(err)
 		}
 	}
@@ -43,8 +43,9 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	return reply, nil
 }
 
-// dependOn returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher.
-func (s *Service) dependOn(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product, err error) {
+// dependentProducts returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher.
+func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product,
+	err error) {
 	if uuid != "" {
 		p, server, err := s.callingServer(by, uuid)
 		if p == nil {
@@ -69,12 +70,12 @@ func (s *Service) dependOn(ctx context.Context, by Caller, uuid string) (reply a
 
 // needsRelease reports whether failoverd acts on the product, or has left its master waiting for acknowledgements.
 func needsRelease(state *journal.State, p *journal.Product) bool {
-	waits := p.Chain.Policy.Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.Planned(p.Chain.Product))
+	waits := p.Chain.Policy.Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.HasRunPlan(p.Chain.Product))
 	return waits || p.Chain.Mode == topology.Auto || p.Open != nil
 }
 
-func wholeDeparture(p *journal.Product) departure {
-	d := departure{product: p.Chain.Product, whole: true}
+func removalOfAllServers(p *journal.Product) serverRemoval {
+	d := serverRemoval{product: p.Chain.Product, whole: true}
 	for _, server := range p.Chain.Servers {
 		d.servers = append(d.servers, server.Name)
 	}

@@ -24,7 +24,7 @@ func (s *Service) Maintenance(ctx context.Context, by Caller, product string, as
 		reason := by.reason(ask.Reason)
 		return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: maintenanceEndNotes,
 			plan: func(live topology.Case) (*promote.Plan, error) {
-				return promote.ForReturn(live, ask.Server, by.Actor, reason)
+				return promote.ForEndMaintenance(live, ask.Server, by.Actor, reason)
 			}})
 	case !ask.DryRun && strings.TrimSpace(ask.Reason) == "":
 		return api.PlanReply{}, api.BadRequestf("reason is missing: others must see why %s is out of rotation", ask.Server)
@@ -41,7 +41,7 @@ func maintenanceNotes(live topology.Case, plan promote.Plan) []string {
 	p := live.Digest()
 	var notes []string
 	if live.Chain.IsAcker(plan.Target) && live.Chain.Policy.Durability == topology.SemiSync {
-		change, _ := p.Without(plan.Target)
+		change, _ := p.DropAcker(plan.Target)
 		switch {
 		case len(change.Grow) > 0:
 			notes = append(notes, fmt.Sprintf("%s acknowledges for %s: %s takes over first",

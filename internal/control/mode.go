@@ -37,7 +37,7 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 		return InternalError(err)
 	}
 	if why := live.Case.Digest().NotManageable(); why != "" {
-		return refuse([]string{why}).
+		return refusedError([]string{why}).
 			WithHelp("\"failoverd doctor %s\" shows what each server lacks and how to repair it", product)
 	}
 	return nil

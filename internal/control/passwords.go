@@ -29,8 +29,8 @@ func newPasswordSet() journal.PasswordSet {
 	return set
 }
 
-// foundPasswords generates a new product's own MySQL passwords when its first server enrolls, unless a watcher is too old to use them.
-func (s *Service) foundPasswords(ctx context.Context, by Caller, product string, host journal.Host) error {
+// createPasswords generates a new product's own MySQL passwords when its first server enrolls, unless a watcher is too old to use them.
+func (s *Service) createPasswords(ctx context.Context, by Caller, product string, host journal.EnrolledHost) error {
 	state := s.watcher.State()
 	if _, begun := state.FirstServer(product); begun || state.Products[product] != nil || state.Passwords[product].ID != 0 {
 		return nil

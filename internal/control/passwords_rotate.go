@@ -31,8 +31,8 @@ type Accounts interface {
 	EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error
 }
 
-// relinkTimeout is how long one step waits for the replicas of a server to reconnect.
-const relinkTimeout = 15 * time.Second
+// replicaLoginTimeout is how long one step waits for the replicas of a server to reconnect.
+const replicaLoginTimeout = 15 * time.Second
 
 // RotatePasswords takes the next step of a rotation of the product's passwords. Each step first asks the servers what holds already.
 //
@@ -53,9 +53,9 @@ func (s *Service) RotatePasswords(ctx context.Context, by Caller, product string
 		return api.Rotation{ID: sofar.ID, Cleared: sofar.Cleared, Waiting: "another command takes a step of this rotation"}, nil
 	}
 	defer s.rotating.Delete(product)
-	r := &rotation{Service: s, by: by, product: product, settings: s.installation.Settings(),
+	r := &passwordRotation{Service: s, by: by, product: product, settings: s.installation.Settings(),
 		Rotation: api.Rotation{ID: sofar.ID, Cleared: sofar.Cleared}}
-	err := r.step(ctx)
+	err := r.runNextStep(ctx)
 	if wait, waits := errors.AsType[waitError](err); waits {
 		r.Waiting, err = string(wait), nil
 	}
@@ -69,8 +69,8 @@ func (w waitError) Error() string { return string(w) }
 
 func waitf(format string, args ...any) error { return waitError(fmt.Sprintf(format, args...)) }
 
-// rotation is the state of one call of RotatePasswords.
-type rotation struct {
+// passwordRotation is the state of one call of RotatePasswords.
+type passwordRotation struct {
 	*Service
 	api.Rotation
 	by       Caller
@@ -83,7 +83,7 @@ type rotation struct {
 	present []journal.Account
 }
 
-func (r *rotation) step(ctx context.Context) error {
+func (r *passwordRotation) runNextStep(ctx context.Context) error {
 	state := r.watcher.State()
 	if r.own = state.Passwords[r.product]; r.ID > r.own.ID {
 		return api.BadRequestf("id: %s has had no rotation %d", r.product, r.ID)
@@ -91,19 +91,19 @@ func (r *rotation) step(ctx context.Context) error {
 	if r.Done = r.ID != 0 && !r.own.Rotating; r.Done {
 		return nil
 	}
-	master, err := r.look(ctx)
+	master, err := r.probe(ctx)
 	if err != nil {
 		return err
 	}
 	if !r.own.Rotating || state.RevokedSince(r.own.ID) { // a host that was removed meanwhile may know the new passwords
-		if err := r.begin(ctx, master); err != nil {
+		if err := r.storeNewPasswords(ctx, master); err != nil {
 			return err
 		}
 	}
 	if r.ID != r.own.ID {
 		r.ID, r.Cleared = r.own.ID, nil
 	}
-	if err := r.changeAt(ctx, master); err != nil {
+	if err := r.changeMasterPasswords(ctx, master); err != nil {
 		return err
 	}
 	var waits []string
@@ -111,7 +111,7 @@ func (r *rotation) step(ctx context.Context) error {
 		if slices.Contains(r.Cleared, server.Name) {
 			continue
 		}
-		err := r.clear(ctx, server)
+		err := r.endOldSessions(ctx, server)
 		wait, waiting := errors.AsType[waitError](err)
 		if !waiting {
 			return err
@@ -124,14 +124,14 @@ func (r *rotation) step(ctx context.Context) error {
 	return r.finish(ctx)
 }
 
-// look probes the servers, finds which of failoverd's accounts the master has, and returns the master.
-func (r *rotation) look(ctx context.Context) (master topology.Server, err error) {
+// probe probes the servers, finds which of failoverd's accounts the master has, and returns the master.
+func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, err error) {
 	p, err := r.Product(r.product)
 	if err != nil {
 		return master, err
 	}
 	if p.Open != nil {
-		return master, waitf("plan %d (%s) is open", p.Open.Plan.ID, planText(p.Open.Plan))
+		return master, waitf("plan %d (%s) is open", p.Open.Plan.ID, describePlan(p.Open.Plan))
 	}
 	live, err := r.watcher.Live(ctx, r.product, true)
 	if err != nil {
@@ -156,8 +156,8 @@ func (r *rotation) look(ctx context.Context) (master topology.Server, err error)
 	return master, nil
 }
 
-// begin generates passwords and commits them to the journal. It fails if a watcher or the dump service could not use them.
-func (r *rotation) begin(ctx context.Context, master topology.Server) error {
+// storeNewPasswords generates passwords and commits them to the journal. It fails if a watcher or the dump service could not use them.
+func (r *passwordRotation) storeNewPasswords(ctx context.Context, master topology.Server) error {
 	switch outdated, unheard := r.accounts.UnawareWatchers(); {
 	case len(outdated) > 0:
 		return api.Errorf(api.Refused, "a watcher up to 0.3.0 knows no passwords but those of its files").
@@ -178,7 +178,7 @@ func (r *rotation) begin(ctx context.Context, master topology.Server) error {
 		r.own.Sets = []journal.PasswordSet{change.Files}
 	}
 	for _, account := range r.present {
-		if _, err := r.accepted(ctx, master, account); err != nil {
+		if _, err := r.findWorkingLogin(ctx, master, account); err != nil {
 			return err
 		}
 	}
@@ -189,17 +189,17 @@ func (r *rotation) begin(ctx context.Context, master topology.Server) error {
 	return nil
 }
 
-func (r *rotation) as(account journal.Account, password string) api.Account {
+func (r *passwordRotation) credentials(account journal.Account, password string) api.Account {
 	return api.Account{User: r.settings.Account(account).User, Password: password}
 }
 
-// accepted tries the account's known passwords at the master, and returns the credentials that log in.
-func (r *rotation) accepted(ctx context.Context, master topology.Server, account journal.Account) (api.Account, error) {
+// findWorkingLogin tries the account's known passwords at the master, and returns the credentials that log in.
+func (r *passwordRotation) findWorkingLogin(ctx context.Context, master topology.Server, account journal.Account) (api.Account, error) {
 	for _, password := range r.own.Of(account) {
-		if in, err := r.accounts.LogsIn(ctx, master, r.as(account, password)); err != nil {
+		if in, err := r.accounts.LogsIn(ctx, master, r.credentials(account, password)); err != nil {
 			return api.Account{}, waitf("%s: %v", master.Name, err)
 		} else if in {
-			return r.as(account, password), nil
+			return r.credentials(account, password), nil
 		}
 	}
 	user := r.settings.Account(account).User
@@ -208,10 +208,10 @@ func (r *rotation) accepted(ctx context.Context, master topology.Server, account
 			user, r.product)
 }
 
-// changeAt sets the new password at the master for each account that does not have it yet.
-func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
+// changeMasterPasswords sets the new password at the master for each account that does not have it yet.
+func (r *passwordRotation) changeMasterPasswords(ctx context.Context, master topology.Server) error {
 	for _, account := range r.present {
-		now, err := r.accepted(ctx, master, account)
+		now, err := r.findWorkingLogin(ctx, master, account)
 		if err != nil {
 			return err
 		}
@@ -219,7 +219,7 @@ func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
 		if now.Password == password {
 			continue
 		}
-		if why := cmp.Or(r.dumpServiceLacks(), whyNotChangeAccounts(r.seen)); why != "" {
+		if why := cmp.Or(r.whyDumpNotReady(), whyAlterUserBlocks(r.seen)); why != "" {
 			return waitError(why)
 		}
 		switch err := r.accounts.Change(ctx, master, now, password); {
@@ -232,9 +232,9 @@ func (r *rotation) changeAt(ctx context.Context, master topology.Server) error {
 	return nil
 }
 
-// clear ends a server's sessions that logged in with an old password. Its replicas reconnect first, so replication is not cut.
-func (r *rotation) clear(ctx context.Context, server topology.Server) error {
-	if why := cmp.Or(r.awaitsReplacement(server), whyNotClear(r.seen, server), r.backupsNeed(server)); why != "" {
+// endOldSessions ends a server's sessions that logged in with an old password. Its replicas reconnect first, so replication is not cut.
+func (r *passwordRotation) endOldSessions(ctx context.Context, server topology.Server) error {
+	if why := cmp.Or(r.pendingReplacement(server), whyNotEndSessions(r.seen, server), r.whyBackupsBlock(server)); why != "" {
 		return waitError(why)
 	}
 	if err := r.checkLogins(ctx, server); err != nil {
@@ -244,7 +244,7 @@ func (r *rotation) clear(ctx context.Context, server topology.Server) error {
 	if err != nil {
 		return waitf("%s: %v", server.Name, err)
 	}
-	if err := r.relink(ctx, server); err != nil {
+	if err := r.reconnectReplicas(ctx, server); err != nil {
 		return err
 	}
 	var users []string
@@ -259,10 +259,10 @@ func (r *rotation) clear(ctx context.Context, server topology.Server) error {
 }
 
 // checkLogins returns nil if the new passwords log in at the server, and no former one does.
-func (r *rotation) checkLogins(ctx context.Context, server topology.Server) error {
+func (r *passwordRotation) checkLogins(ctx context.Context, server topology.Server) error {
 	for _, account := range r.present {
 		for i, password := range r.own.Of(account) {
-			as := r.as(account, password)
+			as := r.credentials(account, password)
 			switch in, err := r.accounts.LogsIn(ctx, server, as); {
 			case err != nil:
 				return waitf("%s: %v", server.Name, err)
@@ -277,8 +277,8 @@ func (r *rotation) checkLogins(ctx context.Context, server topology.Server) erro
 	return nil
 }
 
-// relink runs a plan that reconnects the replicas of source with the new replication password.
-func (r *rotation) relink(ctx context.Context, source topology.Server) error {
+// reconnectReplicas runs a plan that reconnects the replicas of source with the new replication password.
+func (r *passwordRotation) reconnectReplicas(ctx context.Context, source topology.Server) error {
 	plan := promote.ForNewPassword(r.seen, source, r.by.Actor)
 	if plan == nil {
 		return nil
@@ -289,7 +289,7 @@ func (r *rotation) relink(ctx context.Context, source topology.Server) error {
 	} else if err != nil {
 		return err
 	}
-	r.awaitPlan(ctx, r.product, id, relinkTimeout)
+	r.awaitPlan(ctx, r.product, id, replicaLoginTimeout)
 	history := r.watcher.State().History
 	at := slices.IndexFunc(history, func(e journal.Entry) bool { return e.Plan == id && e.Result != "" })
 	switch {
@@ -298,7 +298,7 @@ func (r *rotation) relink(ctx context.Context, source topology.Server) error {
 	case history[at].Result == journal.ResultDone:
 		return nil
 	}
-	if live, err := r.watcher.Live(ctx, r.product, true); err == nil && whyNotClear(live.Case.Digest(), source) != "" {
+	if live, err := r.watcher.Live(ctx, r.product, true); err == nil && whyNotEndSessions(live.Case.Digest(), source) != "" {
 		return waitf("the replicas of %s did not reconnect: %s", source.Name, history[at].Outcome)
 	}
 	return api.Errorf(api.Refused, "the replicas of %s did not reconnect: %s", source.Name, history[at].Outcome).
@@ -306,7 +306,7 @@ func (r *rotation) relink(ctx context.Context, source topology.Server) error {
 }
 
 // finish checks the logins at all servers again and ends the rotation. A session that was killed may have set another password.
-func (r *rotation) finish(ctx context.Context) error {
+func (r *passwordRotation) finish(ctx context.Context) error {
 	servers := r.seen.Chain.Servers
 	failures := make([]error, len(servers))
 	var checks sync.WaitGroup
@@ -319,7 +319,7 @@ func (r *rotation) finish(ctx context.Context) error {
 			r.Cleared = slices.DeleteFunc(r.Cleared, func(name string) bool { return name == server.Name })
 			return failures[i]
 		}
-		if why := whyNotLinked(r.seen, server); why != "" {
+		if why := whyNotConnected(r.seen, server); why != "" {
 			return waitError(why)
 		}
 	}

@@ -41,7 +41,7 @@ func withAccounts(t *testing.T, accounts control.Accounts) enrolling {
 	return e
 }
 
-func TestAHostOfANewProductGetsOnlyThatProductsPasswords(t *testing.T) {
+func TestHostOfNewProductGetsOnlyThatProductsPasswords(t *testing.T) {
 	e := withAccounts(t, unchanging{})
 	dump := e.mustEnroll(e.request("d", "wiki", journal.DumpHost))
 	first := e.mustEnroll(e.request("a", "wiki", journal.WatcherHost, journal.DatabaseHost))
@@ -61,7 +61,7 @@ func TestAHostOfANewProductGetsOnlyThatProductsPasswords(t *testing.T) {
 	}
 }
 
-func TestNoProductGetsOwnPasswordsBesideAnOlderWatcher(t *testing.T) {
+func TestProductGetsNoOwnPasswordsWhileWatcherIsOutdated(t *testing.T) {
 	e := withAccounts(t, unchanging{outdated: []string{"w2"}})
 	assert.Equal(t, "secret-mysql", e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).Control.Password)
 	_, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
@@ -69,7 +69,7 @@ func TestNoProductGetsOwnPasswordsBesideAnOlderWatcher(t *testing.T) {
 	assert.Empty(t, e.State().Passwords)
 }
 
-func TestARotationIsResumedUnlessACertificateWasRevokedMeanwhile(t *testing.T) {
+func TestPasswordRotationResumesUnlessCertificateWasRevoked(t *testing.T) {
 	e := withAccounts(t, unchanging{})
 	step := func(sofar api.Rotation) api.Rotation {
 		now, err := e.service.RotatePasswords(t.Context(), ada, "shop", sofar)
@@ -96,7 +96,7 @@ func (changed) LogsIn(_ context.Context, _ topology.Server, as api.Account) (boo
 	return as.Password != "secret-mysql", nil
 }
 
-func TestARotationAdvisesNoRemovalOfAReplacedHost(t *testing.T) {
+func TestPasswordRotationDoesNotAdviseRemovingReplacedHost(t *testing.T) {
 	e := newUpgraded(t)
 	service := control.New(e.Backend, control.Config{Clock: control.WallClock(e.Now), Cluster: e.Backend, Installation: e.issuer,
 		Accounts: changed{}})

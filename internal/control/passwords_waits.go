@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// whyNotChangeAccounts returns why an ALTER USER would not commit at once at the master, or "". While one waits, nobody can log in.
-func whyNotChangeAccounts(seen *topology.Assessment) string {
+// whyAlterUserBlocks returns why an ALTER USER would not commit at once at the master, or "". While one waits, nobody can log in.
+func whyAlterUserBlocks(seen *topology.Assessment) string {
 	master := seen.Chain.Master()
 	switch facts, _ := seen.Facts(master); {
 	case facts == nil || !facts.Open():
@@ -24,8 +24,8 @@ func whyNotChangeAccounts(seen *topology.Assessment) string {
 	return seen.CommitsHang()
 }
 
-// whyNotClear returns why the server's sessions cannot be ended now, or why one of its replicas could not log in again, or "".
-func whyNotClear(seen *topology.Assessment, server topology.Server) string {
+// whyNotEndSessions returns why the server's sessions cannot be ended now, or why one of its replicas could not log in again, or "".
+func whyNotEndSessions(seen *topology.Assessment, server topology.Server) string {
 	if facts, _ := seen.Facts(server.Name); facts == nil || !seen.Up(server.Name) {
 		return fmt.Sprintf("%s does not answer (%s): start it, replace it, or remove it with \"failoverd host remove %[1]s\"", server.Name,
 			seen.Contacts(server.Name))
@@ -46,18 +46,18 @@ func whyNotClear(seen *topology.Assessment, server topology.Server) string {
 	return ""
 }
 
-// awaitsReplacement returns a message if the server is down and waits to be replaced by another host, or "".
-func (r *rotation) awaitsReplacement(server topology.Server) string {
+// pendingReplacement returns a message if the server is down and waits to be replaced by another host, or "".
+func (r *passwordRotation) pendingReplacement(server topology.Server) string {
 	if r.seen.Up(server.Name) {
 		return ""
 	}
 	state, entry := r.watcher.State(), hostOfServer(r.product, server)
-	if slices.ContainsFunc(hostsOf(state, nil), func(h journal.HostRecord) bool { return h.Is(entry) && !h.Removed.IsZero() }) {
+	if slices.ContainsFunc(allHosts(state, nil), func(h journal.HostRecord) bool { return h.SameMachine(entry) && !h.Removed.IsZero() }) {
 		return fmt.Sprintf("%s waits for its replacement: run \"failoverd enroll\" on the new host, with the token of "+
 			"\"failoverd token create --replace %[1]s\"", server.Name)
 	}
 	for _, t := range state.Tokens {
-		if t.Host != nil && t.Product == r.product && !t.Revoked && inherits(t, server) && r.clock.Now().Before(t.Until) {
+		if t.Host != nil && t.Product == r.product && !t.Revoked && tokenReplaces(t, server) && r.clock.Now().Before(t.Until) {
 			return fmt.Sprintf("the new %s at %s is not in rotation yet: let \"failoverd enroll\" finish there, or run it again", server.Name,
 				t.Host.Address)
 		}
@@ -65,8 +65,8 @@ func (r *rotation) awaitsReplacement(server topology.Server) string {
 	return ""
 }
 
-// whyNotLinked returns why the replica's I/O thread is still connecting to its source, or "" if it is not.
-func whyNotLinked(seen *topology.Assessment, server topology.Server) string {
+// whyNotConnected returns why the replica's I/O thread is still connecting to its source, or "" if it is not.
+func whyNotConnected(seen *topology.Assessment, server topology.Server) string {
 	facts, _ := seen.Facts(server.Name)
 	if facts == nil || facts.Link == nil || facts.Link.IO != topology.Connecting {
 		return ""
@@ -86,7 +86,7 @@ func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 	case facts.Link == nil || facts.Link.IO == topology.Off || facts.Link.SQL != topology.On:
 		return ": it does not replicate"
 	case facts.Link.IO == topology.Connecting:
-		return ": " + whyNotLinked(seen, server)
+		return ": " + whyNotConnected(seen, server)
 	case server.Delay > 0:
 		return fmt.Sprintf(": it is delayed by %s", server.Delay)
 	}
@@ -94,15 +94,15 @@ func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 }
 
 // dumpService returns the latest report of the product's dump service, or nil if none runs.
-func (r *rotation) dumpService() *api.Copies {
+func (r *passwordRotation) dumpService() *api.Copies {
 	if copies := r.DumpServices.BackupStatus(r.product, r.clock.Now()); copies != nil && !copies.Away {
 		return copies
 	}
 	return nil
 }
 
-// dumpServiceLacks returns a message if a running dump service has not stored the new password yet, or "".
-func (r *rotation) dumpServiceLacks() string {
+// whyDumpNotReady returns a message if a running dump service has not stored the new password yet, or "".
+func (r *passwordRotation) whyDumpNotReady() string {
 	dump := r.dumpService()
 	if dump == nil || dump.Password != nil && *dump.Password == wire.PasswordID(r.ID) {
 		return ""
@@ -111,8 +111,8 @@ func (r *rotation) dumpServiceLacks() string {
 		dump.Server)
 }
 
-// backupsNeed returns why ending the server's sessions now would disturb the backups, or "".
-func (r *rotation) backupsNeed(server topology.Server) string {
+// whyBackupsBlock returns why ending the server's sessions now would disturb the backups, or "".
+func (r *passwordRotation) whyBackupsBlock(server topology.Server) string {
 	p, dump := r.watcher.State().Products[r.product], r.dumpService()
 	switch {
 	case dump == nil && server.Seat == topology.Dump && p != nil && p.Encryption != nil: // it has had one
@@ -122,5 +122,5 @@ func (r *rotation) backupsNeed(server topology.Server) string {
 	case dump.Running != nil:
 		return "a snapshot of " + server.Name + " is being taken"
 	}
-	return r.dumpServiceLacks()
+	return r.whyDumpNotReady()
 }

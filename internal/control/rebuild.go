@@ -42,7 +42,7 @@ func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.
 		plan: func(live topology.Case) (*promote.Plan, error) {
 			live = withForeignTables(live, examined)
 			made, err := promote.ForRebuild(live, ask.Server, ask.From, by.Actor, by.reason(ask.Reason), ask.AcceptDataLoss)
-			return made, refusedRebuild(live, ask, err)
+			return made, withRebuildAdvice(live, ask, err)
 		}})
 }
 
@@ -62,8 +62,8 @@ func withForeignTables(live topology.Case, examined map[string]topology.Facts) t
 	return live
 }
 
-// refusedRebuild adds advice to err if it is a refusal: accept data loss, or restore a backup. Other errors and nil are returned as is.
-func refusedRebuild(live topology.Case, ask api.RebuildRequest, err error) error {
+// withRebuildAdvice adds advice to err if it is a refusal: accept data loss, or restore a backup. Other errors and nil are returned as is.
+func withRebuildAdvice(live topology.Case, ask api.RebuildRequest, err error) error {
 	var refusal promote.Refusal
 	if !errors.As(err, &refusal) {
 		return err
@@ -77,11 +77,11 @@ func refusedRebuild(live topology.Case, ask api.RebuildRequest, err error) error
 	if ask.From != "" {
 		command += " --from " + ask.From
 	}
-	refused := refuse(refusal.Reasons).
+	refused := refusedError(refusal.Reasons).
 		WithHelp("\"%s --accept-data-loss\" goes on anyway; with --dry-run it only shows what would be lost", command)
 	server, _ := live.Chain.Server(ask.Server)
 	if plan.Loss.Store && (server.Standing == topology.Quarantined || server.Standing == topology.Maintenance) {
-		refused.Copy = &api.CopyInstead{Server: server.Name, Addr: server.Addr(), UUID: server.UUID, Choice: true}
+		refused.Backup = &api.CopyInstead{Server: server.Name, Addr: server.Addr(), UUID: server.UUID, Choice: true}
 		refused.Help += fmt.Sprintf("; \"%s --snapshot newest\" restores a backup instead", rebuild)
 	}
 	return refused
@@ -97,12 +97,12 @@ func suggestRestore(live topology.Case, name string, err error) error {
 	if !errors.As(err, &refusal) || !known || donor != "" || other != "" || server.Standing == topology.In || name == live.Refilling {
 		return err
 	}
-	refused := refuse(refusal.Reasons).
+	refused := refusedError(refusal.Reasons).
 		WithHelp("a backup can be restored instead of a clone: start %s on an empty data directory, "+
 			"then run \"failoverd server rebuild %s %s --snapshot newest\" where dump.yaml is",
 			name, live.Chain.Product, name)
 	if server.Standing == topology.Out {
-		first := promote.Accepted(live, nil, promote.Request{Verb: promote.VerbMaintenance, Server: name})
+		first := promote.FirstAccepted(live, nil, promote.Request{Verb: promote.VerbMaintenance, Server: name})
 		if first == nil {
 			return err
 		}
@@ -110,7 +110,7 @@ func suggestRestore(live topology.Case, name string, err error) error {
 			"then \"failoverd server rebuild %s %s --snapshot newest\"", first.Command(), live.Chain.Product, name)
 		return refused
 	}
-	refused.Copy = &api.CopyInstead{Server: name, Addr: server.Addr(), UUID: server.UUID}
+	refused.Backup = &api.CopyInstead{Server: name, Addr: server.Addr(), UUID: server.UUID}
 	return refused
 }
 

@@ -36,7 +36,7 @@ func (w *WebServers) RecordPoll(who FollowerID, products []string, has uint64, n
 	who.ID = printable.Reason(who.ID)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteNewVersion(now)
+	w.recordNewVersion(now)
 	was := w.states[who]
 	switch {
 	case was != nil && has < was.unconfirmed.version && now.Sub(was.unconfirmed.at) <= rejectingAfter: // it asks again for the same version

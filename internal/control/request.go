@@ -39,7 +39,7 @@ const (
 // runRequest probes the servers, makes the plan and starts it, except in a dry run. It plans again if the chain changes meanwhile.
 func (s *Service) runRequest(ctx context.Context, by Caller, product string, o planRequest) (api.PlanReply, error) {
 	if o.mayOverride == nil {
-		o.mayOverride, o.givesWay, o.because = overrideOnlyRebuild, true, promote.GivesWay+"to "+by.Actor
+		o.mayOverride, o.givesWay, o.because = overrideOnlyRebuild, true, promote.GivesWayPrefix+"to "+by.Actor
 	}
 	deadline := s.clock.Now().Add(repairTimeout)
 	for try := 1; ; try++ {
@@ -67,7 +67,7 @@ func (s *Service) runRequest(ctx context.Context, by Caller, product string, o p
 		}
 		made, err := o.plan(live.Case)
 		if refusal, refused := errors.AsType[promote.Refusal](err); refused && o.asks.Verb != "" {
-			return api.PlanReply{}, refuse(refusal.Reasons).WithHelp("%s", o.asks.Instead(live.Case, p.Open))
+			return api.PlanReply{}, refusedError(refusal.Reasons).WithHelp("%s", o.asks.Alternative(live.Case, p.Open))
 		} else if err != nil {
 			return api.PlanReply{}, err
 		}
@@ -93,8 +93,8 @@ func (s *Service) runRequest(ctx context.Context, by Caller, product string, o p
 	}
 }
 
-// advice returns help text that says how to make request r in the product's current state, or why it is not possible now.
-func (s *Service) advice(ctx context.Context, p *journal.Product, r promote.Request) string {
+// requestAdvice returns help text that says how to make request r in the product's current state, or why it is not possible now.
+func (s *Service) requestAdvice(ctx context.Context, p *journal.Product, r promote.Request) string {
 	live, err := s.watcher.Live(ctx, p.Chain.Product, false)
 	if err != nil {
 		return "whether that is possible now is unknown: " + err.Error()
@@ -133,7 +133,7 @@ func (s *Service) commitPlan(ctx context.Context, by Caller, o planRequest, plan
 		return 0, err
 	}
 	if over != nil {
-		end := journal.End{Product: planned.Product, Plan: over.Plan.ID, Why: o.because, Outright: true, GivesWay: o.givesWay}
+		end := journal.EndPlan{Product: planned.Product, Plan: over.Plan.ID, Why: o.because, Outright: true, GivesWay: o.givesWay}
 		if err := s.commit(ctx, by, journal.Command{Abort: &end}); err != nil {
 			return 0, err
 		}
@@ -156,14 +156,15 @@ func (s *Service) checkChainUnchanged(planned topology.Chain, open *promote.Prog
 	}
 	now := p.Chain
 	now.HighWater, now.Mode, now.Pause = planned.HighWater, planned.Mode, planned.Pause // no plan depends on these
-	if !reflect.DeepEqual(normalized(now), normalized(planned)) {
+	if !reflect.DeepEqual(normalizeChain(now), normalizeChain(planned)) {
 		return fmt.Errorf("the chain of %s changed while this was planned: %w", planned.Product, journal.ErrStale)
 	}
 	return nil
 }
 
-// normalized returns c without the differences that do not affect a plan: empty acker lists become nil, and the last promotion is dropped.
-func normalized(c topology.Chain) topology.Chain {
+// normalizeChain returns c without the differences that do not affect a plan: empty acker lists become nil, and the last promotion is
+// dropped.
+func normalizeChain(c topology.Chain) topology.Chain {
 	if len(c.Ackers) == 0 {
 		c.Ackers = nil
 	}
@@ -176,7 +177,7 @@ func normalized(c topology.Chain) topology.Chain {
 
 // planOpenError returns the Stale error for a request that has to wait for an open plan.
 func planOpenError(open promote.Progress) error {
-	return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) is open", open.Plan.ID, planText(open.Plan)), Plan: open.Plan.ID,
+	return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) is open", open.Plan.ID, describePlan(open.Plan)), Plan: open.Plan.ID,
 		Help: fmt.Sprintf("wait for its end: \"failoverd wait %d\"", open.Plan.ID)}
 }
 
@@ -188,8 +189,8 @@ func overrideOnlyRebuild(open promote.Progress) error {
 	return planOpenError(open)
 }
 
-// planText describes a plan in a few words, such as "switchover db1 → db2".
-func planText(plan promote.Plan) string {
+// describePlan describes a plan in a few words, such as "switchover db1 → db2".
+func describePlan(plan promote.Plan) string {
 	if plan.From != "" {
 		return fmt.Sprintf("%s %s → %s", plan.Kind, plan.From, plan.Target)
 	}

@@ -24,12 +24,12 @@ type restoreState struct {
 // restoreRequest returns the automatic restore that a product's dump service must run, or nil. It also records that answer in DumpServices.
 func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.Refill {
 	var order *wire.Refill
-	if p.Chain.OrdersRestore() { // rare, so most reports skip the call of Live
+	if p.Chain.RequestsRestore() { // rare, so most reports skip the call of Live
 		if live, err := s.watcher.Live(ctx, p.Chain.Product, false); err == nil {
 			order = dueRestore(live, p.Open)
 		}
 	}
-	s.DumpServices.noteRestoreRequest(p.Chain.Product, order != nil, s.clock.Now())
+	s.DumpServices.recordRestoreRequest(p.Chain.Product, order != nil, s.clock.Now())
 	return order
 }
 
@@ -38,16 +38,16 @@ func dueRestore(live Live, open *promote.Progress) *wire.Refill {
 	if open != nil && (open.Plan.Kind == promote.Rebuild || open.Plan.Kind.Promotes() && live.Waiting == "") {
 		return nil // a clone goes first, and so does a promotion that advances
 	}
-	due, stage := live.Case.Digest().RefillStage()
-	if stage != topology.RefillOrdered {
+	due, stage := live.Case.Digest().RestoreStage()
+	if stage != topology.RestoreRequested {
 		return nil
 	}
 	server, _ := live.Case.Chain.Server(due.Server)
 	return &wire.Refill{Server: server.Name, Addr: server.Addr(), UUID: server.Restoring, Resume: due.Resumes}
 }
 
-// noteRestoreRequest records when a product's dump service was asked to restore. given is false if the latest reply to it had no restore.
-func (d *DumpServices) noteRestoreRequest(product string, given bool, now time.Time) {
+// recordRestoreRequest records when a product's dump service was asked to restore. given is false if the latest reply to it had no restore.
+func (d *DumpServices) recordRestoreRequest(product string, given bool, now time.Time) {
 	d.changeRestore(product, func(r *restoreState) {
 		if given {
 			r.requestedSince, r.requestedAt = cmp.Or(r.requestedSince, now), now
@@ -97,8 +97,8 @@ func (d *DumpServices) restoreOf(product string, now time.Time) (r restoreState,
 // Backups returns what the failover rules need to know of a product's backups: whether a restore is possible, and its progress.
 func (d *DumpServices) Backups(product string, now time.Time) topology.Backups {
 	r, ready := d.restoreOf(product, now)
-	return topology.Backups{Ready: ready, Taking: d.taking(product, now),
-		MayHaveOrder: now.Sub(r.requestedAt) < topology.RestoreOrderLasts.Std(),
+	return topology.Backups{Ready: ready, Taking: d.serverInBackup(product, now),
+		MayHaveOrder: now.Sub(r.requestedAt) < topology.RestoreRequestTTL.Std(),
 		Server:       r.progress.Server, UUID: r.progress.UUID, Running: r.progress.Phase != "", Restored: r.progress.Restored}
 }
 
@@ -107,7 +107,7 @@ func (d *DumpServices) RestoreStatus(live Live, now time.Time) *api.Refill {
 	if live.Verdict.Action == topology.None {
 		return nil
 	}
-	due, found := live.Case.Digest().Refill()
+	due, found := live.Case.Digest().AutoRestore()
 	if !found {
 		return nil
 	}

@@ -54,12 +54,13 @@ func (l *leader) Live(ctx context.Context, product string, look bool) (control.L
 	return live, err
 }
 
-// TestADumpServiceFillsTheOnlyServerThatIsLeft plays the dump service of a product whose servers are dead but for one on
+// TestDumpServiceRestoresBackupToOnlySurvivingServer plays the dump service of a product whose servers are dead but for one on
 // a new disk.
-func TestADumpServiceFillsTheOnlyServerThatIsLeft(t *testing.T) {
+func TestDumpServiceRestoresBackupToOnlySurvivingServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLeader()
-		b.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{"db3": "33333333-0000-4000-8000-000000000000"}}})
+		b.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop",
+			UUIDs: map[string]string{"db3": "33333333-0000-4000-8000-000000000000"}}})
 		report := wire.Report{Instance: "one", Server: "db4"}
 		order := func() *wire.Refill {
 			orders, err := b.service.ReportBackups(t.Context(), "shop", report)
@@ -118,7 +119,7 @@ func TestADumpServiceFillsTheOnlyServerThatIsLeft(t *testing.T) {
 		assert.True(t, order().Resume, "the binary log is still replayed")
 		tell(wire.Refilling{Restored: "20261122T204500Z-e1-aabbcc"})
 		assert.Equal(t, topology.Out, runPlan(), "it comes back by proof")
-		assert.False(t, live().Case.Chain.OrdersRestore())
+		assert.False(t, live().Case.Chain.RequestsRestore())
 		assert.Nil(t, said())
 	})
 }

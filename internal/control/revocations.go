@@ -34,8 +34,8 @@ func (c Caller) Credential() *journal.Credential {
 	return new(CredentialOf(c.Identity))
 }
 
-// isValid reports whether a certificate is unrevoked and from a CA that this watcher trusts. It is true for nil.
-func (s *Service) isValid(c *journal.Credential) bool {
+// isTrusted reports whether a certificate is unrevoked and from a CA that this watcher trusts. It is true for nil.
+func (s *Service) isTrusted(c *journal.Credential) bool {
 	return c == nil || (s.authorities == nil || slices.Contains(s.authorities, c.Authority)) && !s.watcher.State().IsRevoked(*c)
 }
 
@@ -46,7 +46,7 @@ func (s *Service) Revocations() []journal.Revocation {
 
 // Revoke revokes certificates, and ends the panel sessions and login links that they issued. seen lists the certificates that clients have
 // presented to this watcher.
-func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []Contact) (api.RevokeReply, error) {
+func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []CertificateUse) (api.RevokeReply, error) {
 	if err := checkRevokeRequest(ask); err != nil {
 		return api.RevokeReply{}, err
 	}
@@ -67,7 +67,7 @@ func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, 
 	if reply.Already = ask.Key != "" && state.IsRevoked(journal.Credential{Key: r.Keys[0]}); reply.Already {
 		return reply, nil
 	}
-	if err := s.checkMembers(r); err != nil {
+	if err := s.checkRevocationSafe(r); err != nil {
 		return api.RevokeReply{}, err
 	}
 	if own := by.Credential(); own != nil && r.Covers(*own) && !ask.Own {
@@ -85,9 +85,9 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 	switch {
 	case !slices.Contains(pki.Roles, ask.Role):
 		return api.BadRequestf("role %q is not one of %s", ask.Role, strings.Join(pki.Roles, ", "))
-	case !isName(ask.Name):
+	case !isValidName(ask.Name):
 		return api.BadRequestf("name: %q is not the name of a certificate", printable.Reason(ask.Name))
-	case ask.Product != "" && !isName(ask.Product):
+	case ask.Product != "" && !isValidName(ask.Product):
 		return api.BadRequestf("product: %q is not the name of a product", printable.Reason(ask.Product))
 	case printable.Line(ask.Reason) != ask.Reason:
 		return api.BadRequestf("reason: it must be one line of text")
@@ -99,11 +99,11 @@ func checkRevokeRequest(ask api.RevokeRequest) error {
 	return nil
 }
 
-// isName reports whether text is a printable, one-line name that can appear in the history.
-func isName(text string) bool { return printable.CheckName(text) == nil }
+// isValidName reports whether text is a printable, one-line name that can appear in the history.
+func isValidName(text string) bool { return printable.CheckName(text) == nil }
 
 // knownCredentials returns the certificates that clients have presented, and those that issued a panel session or a login link.
-func knownCredentials(state *journal.State, seen []Contact) []journal.Credential {
+func knownCredentials(state *journal.State, seen []CertificateUse) []journal.Credential {
 	var known []journal.Credential
 	for _, contact := range seen {
 		known = append(known, CredentialOf(contact.Identity))
@@ -136,8 +136,8 @@ func revokeReply(r journal.Revocation, known []journal.Credential, sessions []jo
 	return reply
 }
 
-// checkMembers refuses a revocation that would lock a watcher out of the Raft cluster, or that an old watcher would not enforce.
-func (s *Service) checkMembers(r journal.Revocation) error {
+// checkRevocationSafe refuses a revocation that would lock a watcher out of the Raft cluster, or that an old watcher would not enforce.
+func (s *Service) checkRevocationSafe(r journal.Revocation) error {
 	var shown map[string]pki.Identity
 	if s.members != nil {
 		if old := s.members.Outdated(); len(old) > 0 {

@@ -12,9 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// KeepLogFunc saves log, a binary log file with the transactions (set) that the stopped server s will discard, and returns its location.
+// SaveBinlogFunc saves log, a binary log file with the transactions (set) that the stopped server s will discard, and returns its location.
 // version is the MySQL version of s. The function must time out early, so that s still has time to save the file itself.
-type KeepLogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
+type SaveBinlogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
 	version string, log []byte) (where string, err error)
 
 // rewindTimeout is how long Rewind waits for the journal to record the GTIDs that a server will remove from its binary log.

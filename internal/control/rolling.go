@@ -34,7 +34,7 @@ func (s *Service) RollingRestart(ctx context.Context, by Caller, product string,
 		running, err := s.LastRollingRestart(ctx, product)
 		return api.RollingReply{Rolling: running, Joined: true}, err
 	}
-	s.Guards.awaitReports(ctx, p.Chain)
+	s.Guards.awaitRestartReports(ctx, p.Chain)
 	if p.Open != nil {
 		s.awaitRepair(ctx, product, *p.Open, repairTimeout)
 	}
@@ -55,7 +55,7 @@ func (s *Service) RollingRestart(ctx context.Context, by Caller, product string,
 	if ask.DryRun {
 		return api.RollingReply{Rolling: api.Rolling{Rolling: next}, Notes: notes}, nil
 	}
-	if err := s.commit(ctx, by, journal.Command{Roll: &journal.Roll{Product: product, Next: next}}); err != nil {
+	if err := s.commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}}); err != nil {
 		return api.RollingReply{}, err
 	}
 	if p, err = s.Product(product); err != nil {
@@ -81,7 +81,7 @@ func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.R
 	refusal, _ := errors.AsType[promote.Refusal](err)
 	if open := p.Open; open != nil {
 		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("plan %d (%s) is open: \"failoverd wait %[1]d\" waits for its end", open.Plan.ID,
-			planText(open.Plan)))
+			describePlan(open.Plan)))
 	}
 	if p.Scheduled != nil {
 		refusal.Reasons = append(refusal.Reasons, fmt.Sprintf("%s has scheduled a switchover: \"failoverd switchover %s --cancel\" cancels it",
@@ -92,7 +92,7 @@ func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.R
 	}
 	if last := p.Rolling; last != nil && last.State == promote.RollingDone {
 		notes = append(notes, fmt.Sprintf("the rolling restart that began at %s is done: this one restarts every server again",
-			topology.Clock(last.Began)))
+			topology.FormatTime(last.Began)))
 	}
 	return next, notes, err
 }
@@ -111,16 +111,16 @@ func (s *Service) LastRollingRestart(ctx context.Context, product string) (api.R
 	if err != nil {
 		return api.Rolling{}, InternalError(err)
 	}
-	return s.rollingOf(p, live), nil
+	return s.rollingStatus(p, live), nil
 }
 
-// rollingOf returns the status of a product's rolling restart, with what it is waiting for.
-func (s *Service) rollingOf(p *journal.Product, live Live) api.Rolling {
+// rollingStatus returns the status of a product's rolling restart, with what it is waiting for.
+func (s *Service) rollingStatus(p *journal.Product, live Live) api.Rolling {
 	r := api.Rolling{Rolling: *p.Rolling}
 	switch {
 	case r.State != promote.RollingRunning && r.Out == "" || live.At.IsZero(): // only the leader hears the guards
 	case p.Open != nil:
-		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, planText(p.Open.Plan))
+		r.Waiting = fmt.Sprintf("plan %d (%s) is open", p.Open.Plan.ID, describePlan(p.Open.Plan))
 	default:
 		r.Waiting = r.Move(live.Case.Digest(), s.Guards.GuardFaults(p.Chain), 0).Waits
 	}
@@ -132,7 +132,7 @@ func (s *Service) unfinishedRolling(p *journal.Product, live Live) *api.Rolling 
 	if !p.Rolling.Unfinished() {
 		return nil
 	}
-	return new(s.rollingOf(p, live))
+	return new(s.rollingStatus(p, live))
 }
 
 // CancelRollingRestart cancels a rolling restart. The controller returns the server that was taken out of rotation for it.
@@ -148,7 +148,7 @@ func (s *Service) CancelRollingRestart(ctx context.Context, by Caller, product s
 		}
 		next := *p.Rolling
 		next.State, next.Problem = promote.RollingCancelled, ""
-		err = s.commit(ctx, by, journal.Command{Roll: &journal.Roll{Product: product, Next: next}})
+		err = s.commit(ctx, by, journal.Command{Roll: &journal.SetRollingRestart{Product: product, Next: next}})
 		if !errors.Is(err, journal.ErrStale) || try == maxPlanAttempts {
 			return err
 		}

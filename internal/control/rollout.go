@@ -22,7 +22,7 @@ const (
 	// rolloutTimeout is how long the web servers have to switch to a new master before the history names those that did not.
 	rolloutTimeout = time.Minute
 	// allReportedAfter is how long a new leader waits until every web server has reported to it.
-	allReportedAfter = 2 * wire.Every
+	allReportedAfter = 2 * wire.ReportInterval
 	// rolloutCheckInterval is how often the leader checks whether all web servers have switched.
 	rolloutCheckInterval = time.Second
 )
@@ -48,7 +48,7 @@ func (p promotion) rollout(switches []webServerSwitch, now time.Time) (rollout j
 	slices.Sort(took)
 	slices.Sort(rollout.Missing)
 	rollout.Moved = len(took)
-	rollout.Missing = rollout.Missing[:min(len(rollout.Missing), journal.MissingNamed)]
+	rollout.Missing = rollout.Missing[:min(len(rollout.Missing), journal.MaxMissingNames)]
 	within := func(percent int) int64 {
 		n := (len(switches)*percent + 99) / 100
 		if n == 0 || n > len(took) {
@@ -67,7 +67,7 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 		if r.report == nil || p.at.Sub(r.reportedAt) > followerSilenceTimeout || !follows(r.report.Products, p.product) {
 			continue
 		}
-		one := webServerSwitch{label: followerOf(who, *r, nil, r.reportedAt).Label(), moved: r.report.Epochs[p.product] >= p.epoch}
+		one := webServerSwitch{label: followerStatus(who, *r, nil, r.reportedAt).Label(), moved: r.report.Epochs[p.product] >= p.epoch}
 		if ms, known := r.report.MovedMs[p.product]; known {
 			one.after = max(0, msBefore(r.reportedAt, ms).Sub(p.at))
 		} else if one.moved {
@@ -82,7 +82,7 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteNewVersion(now)
+	w.recordNewVersion(now)
 	w.forgetPromotions(now)
 	var out []journal.Moved
 	for _, p := range w.promotions {

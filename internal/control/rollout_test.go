@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestWhenAllWebServersHaveMoved(t *testing.T) {
+func TestRolloutSummarizesHowFastWebServersSwitched(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	p := promotion{"shop", 2, at}
 	var switches []webServerSwitch
@@ -29,13 +29,13 @@ func TestWhenAllWebServersHaveMoved(t *testing.T) {
 	assert.False(t, final, "they have a minute")
 	got, final = p.rollout(switches, at.Add(time.Minute))
 	assert.True(t, final)
-	assert.Len(t, got.Missing, journal.MissingNamed)
+	assert.Len(t, got.Missing, journal.MaxMissingNames)
 	assert.Equal(t, "web00", got.Missing[0])
 	assert.Equal(t, 10, got.Moved)
 	assert.Zero(t, got.HalfMs)
 }
 
-func TestWhichWebServersCountForAPromotion(t *testing.T) {
+func TestRolloutCountsOnlyWebServersAffectedByPromotion(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	w := newWebServers(nil)
 	tell := func(id string, epoch uint64, after time.Duration, movedMs int64) {

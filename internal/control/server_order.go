@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// inPresentOrder returns the wanted chains with known servers in their current order. A promotion moves the old master to the end, and an
+// keepServerOrder returns the wanted chains with known servers in their current order. A promotion moves the old master to the end, and an
 // inventory file from before must not move it back. A file with the current seats may still reorder the slaves.
-func inPresentOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
+func keepServerOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
 	wanted = slices.Clone(wanted)
 	for i, want := range wanted {
 		if known, ok := state.Products[want.Product]; ok && !reordersSlaves(known.Chain, want) {
@@ -23,7 +23,7 @@ func inPresentOrder(state *journal.State, wanted []topology.Chain) []topology.Ch
 func reordersSlaves(known, want topology.Chain) bool {
 	var places []int
 	for _, s := range want.Servers {
-		switch at := placeIn(known, s); {
+		switch at := serverIndex(known, s); {
 		case at < 0:
 		case known.Servers[at].Seat != s.Seat:
 			return false
@@ -37,17 +37,17 @@ func reordersSlaves(known, want topology.Chain) bool {
 // orderedLike returns the servers of want in the order of known. A new server keeps its place.
 func orderedLike(known, want topology.Chain) []topology.Server {
 	servers := slices.Clone(want.Servers)
-	old := slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool { return placeIn(known, s) < 0 })
-	slices.SortStableFunc(old, func(a, b topology.Server) int { return placeIn(known, a) - placeIn(known, b) })
+	old := slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool { return serverIndex(known, s) < 0 })
+	slices.SortStableFunc(old, func(a, b topology.Server) int { return serverIndex(known, a) - serverIndex(known, b) })
 	for i, s := range servers {
-		if placeIn(known, s) >= 0 {
+		if serverIndex(known, s) >= 0 {
 			servers[i], old = old[0], old[1:]
 		}
 	}
 	return servers
 }
 
-// placeIn returns the index of the server with the name of s, or -1.
-func placeIn(chain topology.Chain, s topology.Server) int {
+// serverIndex returns the index of the server with the name of s, or -1.
+func serverIndex(chain topology.Chain, s topology.Server) int {
 	return slices.IndexFunc(chain.Servers, func(other topology.Server) bool { return other.Name == s.Name })
 }

@@ -24,7 +24,7 @@ type Service struct {
 
 	watcher     Watcher
 	clock       Clock
-	keepLog     KeepLogFunc
+	keepLog     SaveBinlogFunc
 	cluster     Cluster
 	doctor      Doctor
 	verifier    *verify.Service
@@ -32,7 +32,7 @@ type Service struct {
 	members     Members
 	authorities []string
 
-	trends       trends
+	trends       trendStore
 	activity     *memo.Cache[topology.Activity]
 	readActivity ActivityFunc
 	readClients  ClientsFunc
@@ -40,12 +40,12 @@ type Service struct {
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
 	dryRun      dryRunCache
-	term        termAge
+	term        termTimer
 
 	installation Installation
 	// enrollMu is held from the check of a token until its use is in the journal.
 	enrollMu           sync.Mutex
-	refusedEnrollments refusalLimit
+	refusedEnrollments refusalLimiter
 	// hostsMu is held from the read of a host's record until its change is in the journal.
 	hostsMu sync.Mutex
 	voters  Voters
@@ -61,7 +61,7 @@ type Config struct {
 	// Feed has the published config; nil when none is served.
 	Feed Feed
 	// KeepLog saves transactions that a server cuts off its binary log. Without it the server keeps them itself.
-	KeepLog KeepLogFunc
+	KeepLog SaveBinlogFunc
 	// Cluster is needed for the status, explanations, health checks and panel links.
 	Cluster Cluster
 	// Doctor is needed for changes of the inventory and for rebuilds.
@@ -153,7 +153,7 @@ func (s *Service) Product(name string) (*journal.Product, error) {
 	state := s.watcher.State()
 	p, ok := state.Products[name]
 	if !ok {
-		return nil, NoProduct(name, state.Names())
+		return nil, NoProductError(name, state.Names())
 	}
 	return p, nil
 }

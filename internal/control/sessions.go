@@ -24,7 +24,7 @@ const (
 
 // CreateLink returns a link that logs one person in to the panel, once.
 func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest) (api.LinkReply, error) {
-	session, lasts, err := Grant(by, ask, s.watcher.State().Names())
+	session, lasts, err := SessionForLink(by, ask, s.watcher.State().Names())
 	if err != nil {
 		return api.LinkReply{}, err
 	}
@@ -38,9 +38,9 @@ func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest
 	return api.LinkReply{URL: strings.TrimSuffix(own, "/") + path, Path: path, Until: until}, nil
 }
 
-// Grant returns the panel session that a login link from this caller would open, and its duration. It refuses more rights than
+// SessionForLink returns the panel session that a login link from this caller would open, and its duration. It refuses more rights than
 // the caller's certificate has, and a product that is not in products.
-func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
+func SessionForLink(by Caller, ask api.LinkRequest, products []string) (session journal.Session, lasts time.Duration, err error) {
 	most := journal.Admin
 	if by.Identity.Role == pki.RoleViewer {
 		most = journal.Viewer
@@ -54,7 +54,7 @@ func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.S
 	switch {
 	case err != nil || lasts <= 0 || lasts > maxSessionLength:
 		return session, 0, api.BadRequestf("for: %q is not a duration such as 8h, of at most %d days", ask.For, maxSessionLength/(24*time.Hour))
-	case ask.Name != "" && !isName(session.Name):
+	case ask.Name != "" && !isValidName(session.Name):
 		return session, 0, api.BadRequestf("name: %q is not a name of one line and at most 255 bytes", printable.Reason(ask.Name))
 	case !slices.Contains(journal.Roles, session.Role):
 		return session, 0, api.BadRequestf("role %q is not viewer, operator or admin", session.Role)
@@ -67,7 +67,7 @@ func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.S
 			return session, 0, api.Errorf(api.Forbidden, "the certificate of %q is not for %q", by.Actor, product).WithHelp("leave --product out")
 		}
 		if !slices.Contains(products, product) {
-			return session, 0, NoProduct(product, by.seen(products))
+			return session, 0, NoProductError(product, by.visibleProducts(products))
 		}
 	}
 	return session, lasts, nil
@@ -76,7 +76,7 @@ func Grant(by Caller, ask api.LinkRequest, products []string) (session journal.S
 // LiveSessions returns the panel sessions that have not expired, and whose issuers are still trusted.
 func (s *Service) LiveSessions() []journal.Session {
 	return slices.DeleteFunc(slices.Clone(s.watcher.State().Sessions), func(session journal.Session) bool {
-		return !s.clock.Now().Before(session.Until) || !s.isValid(session.Issuer)
+		return !s.clock.Now().Before(session.Until) || !s.isTrusted(session.Issuer)
 	})
 }
 
@@ -84,16 +84,16 @@ func (s *Service) LiveSessions() []journal.Session {
 func (s *Service) Sessions(by Caller) []api.PanelSession {
 	out := []api.PanelSession{}
 	for _, session := range s.LiveSessions() {
-		if by.manages(session) {
+		if by.canManageSession(session) {
 			out = append(out, api.SessionOf(session))
 		}
 	}
 	return out
 }
 
-// manages reports whether the caller may list and end a session. Viewers and bound operators manage only those that they issued.
-func (c Caller) manages(session journal.Session) bool {
-	return c.Identity.Role != pki.RoleViewer && !c.isBound() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
+// canManageSession reports whether the caller may list and end a session. Viewers and bound operators manage only those that they issued.
+func (c Caller) canManageSession(session journal.Session) bool {
+	return c.Identity.Role != pki.RoleViewer && !c.isProductScoped() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
 }
 
 // OpenSession records a logged-in browser's panel session in the journal. If ask.Used names a one-time login link, it uses the link up.
@@ -102,7 +102,7 @@ func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionReq
 		return api.PanelSession{}, api.BadRequestf("session: the hash is missing")
 	}
 	for _, link := range s.watcher.State().Links {
-		if link.Hash == ask.Used && !s.isValid(link.Session.Issuer) {
+		if link.Hash == ask.Used && !s.isTrusted(link.Session.Issuer) {
 			return api.PanelSession{}, api.Errorf(api.Stale, "the certificate that issued the link is no longer trusted")
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Service) OpenSession(ctx context.Context, by Caller, ask api.SessionReq
 
 // EndSession logs a panel session out at every watcher.
 func (s *Service) EndSession(ctx context.Context, by Caller, id string) error {
-	if !slices.ContainsFunc(s.watcher.State().Sessions, func(one journal.Session) bool { return one.ID() == id && by.manages(one) }) {
+	if !slices.ContainsFunc(s.watcher.State().Sessions, func(one journal.Session) bool { return one.ID() == id && by.canManageSession(one) }) {
 		return api.Errorf(api.NotFound, "there is no session %s", id).WithHelp("\"failoverd panel --sessions\" lists them")
 	}
 	return s.commit(ctx, by, journal.Command{SessionChange: &journal.SessionChange{End: id}})

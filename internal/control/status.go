@@ -36,7 +36,7 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 	state, now := s.watcher.State(), s.clock.Now()
 	out := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Term: s.cluster.Term(), Entries: s.cluster.Entries(),
 		Watchers: s.cluster.Watchers(), Products: []api.Product{},
-		Brake: brakeOf(state, now), Refusing: s.WebServers.Refusing(now)}
+		Brake: brakeStatus(state, now), Refusing: s.WebServers.Refusing(now)}
 	if out.Leads {
 		out.Followers = s.WebServers.Count(now)
 	}
@@ -61,17 +61,17 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
 		assessment := live.Case.Digest()
-		p := productOf(live, assessment, state.Products[name].Open)
-		p.Scheduled, p.Verification = state.Products[name].Scheduled, comparisonOf(state.Products[name].Verification)
+		p := productStatus(live, assessment, state.Products[name].Open)
+		p.Scheduled, p.Verification = state.Products[name].Scheduled, verifySummary(state.Products[name].Verification)
 		p.Rolling = s.unfinishedRolling(state.Products[name], live)
 		s.trends.addLags(name, live.Case.Chain, p.Servers, now)
 		if out.Leads { // a watcher that led before has old reports
-			s.Guards.addDisks(&p, now)
-			p.Copies = s.DumpServices.BackupStatus(name, now)
-			p.Refill = s.DumpServices.RestoreStatus(live, now)
+			s.Guards.addDiskSpace(&p, now)
+			p.Backups = s.DumpServices.BackupStatus(name, now)
+			p.Restore = s.DumpServices.RestoreStatus(live, now)
 		}
-		summaries.rehearse(&p, assessment)
-		p.Summary = summaries.of(p, assessment)
+		summaries.setReadiness(&p, assessment)
+		p.Summary = summaries.summarize(p, assessment)
 		if !wanted.MatchesState(p) {
 			continue
 		}
@@ -84,8 +84,8 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 	return out
 }
 
-// productOf builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.
-func productOf(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
+// productStatus builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.
+func productStatus(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
 	chain := live.Case.Chain
 	p := api.Product{Name: chain.Product, Mode: chain.Mode, Epoch: chain.Epoch, Policy: chain.Policy, Ackers: chain.Ackers,
 		Acks:    chain.AcksAtMaster(),
@@ -112,24 +112,24 @@ func productOf(live Live, assessment *topology.Assessment, open *promote.Progres
 		p.ThrottleMicros = master.CommitDelay.Throttle().Microseconds()
 	}
 	for _, server := range chain.Servers {
-		p.Servers = append(p.Servers, serverOf(chain, assessment, server))
+		p.Servers = append(p.Servers, serverStatus(chain, assessment, server))
 	}
 	return p
 }
 
-// serverOf builds the status of one server.
-func serverOf(chain topology.Chain, assessment *topology.Assessment, server topology.Server) api.Server {
+// serverStatus builds the status of one server.
+func serverStatus(chain topology.Chain, assessment *topology.Assessment, server topology.Server) api.Server {
 	s := api.Server{Server: server, Contacts: assessment.Contacts(server.Name), Up: assessment.Up(server.Name),
 		Source: assessment.SourceFor(server.Name).Name, Acker: chain.IsAcker(server.Name)}
 	s.Unmet, s.Excluded = assessment.Unmet(server.Name), isExcluded(assessment, server.Name)
-	s.Up, s.Stuck = s.Up || s.Excluded, assessment.Jammed(server.Name)
+	s.Up, s.Stuck = s.Up || s.Excluded, assessment.ReceiverStuck(server.Name)
 	facts, age := assessment.Facts(server.Name)
 	if facts == nil {
 		return s
 	}
 	s.Facts = &api.Facts{AgeMs: age.Std().Milliseconds(), Version: facts.Version, ReadOnly: !facts.Open(), Executed: facts.Executed.String()}
 	if link := facts.Link; link != nil {
-		s.Facts.Link = linkOf(link)
+		s.Facts.Link = toAPILink(link)
 	}
 	if server.Seat == topology.Master {
 		return s
@@ -163,18 +163,18 @@ func otherAlerts(a *topology.Assessment, shown topology.Verdict) []topology.Verd
 	})
 }
 
-// comparisonOf summarizes a run of "failoverd verify", which compares the replicas' data with the master's. It returns nil if v is nil.
-func comparisonOf(v *journal.Verification) *api.Comparison {
+// verifySummary summarizes a run of "failoverd verify", which compares the replicas' data with the master's. It returns nil if v is nil.
+func verifySummary(v *journal.Verification) *api.Comparison {
 	if v == nil {
 		return nil
 	}
 	return &api.Comparison{Result: v.Reported().Result(), Ended: v.Ended, Summary: v.Summary()}
 }
 
-// brakeOf computes the state of the global brake from the journal.
-func brakeOf(state *journal.State, now time.Time) api.Brake {
+// brakeStatus computes the state of the global brake from the journal.
+func brakeStatus(state *journal.State, now time.Time) api.Brake {
 	b := api.Brake{Mode: state.BrakeAt(now), Products: len(state.Products)}
-	b.Failed, b.Most = state.FailedLately(now)
+	b.Failed, b.Most = state.RecentFailovers(now)
 	if b.Failed == nil {
 		b.Failed = []string{}
 	}
@@ -191,4 +191,4 @@ func brakeOf(state *journal.State, now time.Time) api.Brake {
 }
 
 // Brake returns the state of the global brake. While the brake holds, no product fails over automatically.
-func (s *Service) Brake() api.Brake { return brakeOf(s.watcher.State(), s.clock.Now()) }
+func (s *Service) Brake() api.Brake { return brakeStatus(s.watcher.State(), s.clock.Now()) }

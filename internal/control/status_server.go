@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/trend"
 )
 
-// probeTooOld is the age at which a status probe's result is out of date. Servers are probed every second.
-const probeTooOld = 5 * time.Second
+// maxProbeAge is the age at which a status probe's result is out of date. Servers are probed every second.
+const maxProbeAge = 5 * time.Second
 
 // ServerDetails returns a server's replication state, settings, long statements and last hour. Only the statements are read from
 // the server for it.
@@ -29,22 +29,22 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	chain, now := live.Case.Chain, s.clock.Now()
 	at := slices.IndexFunc(chain.Servers, func(member topology.Server) bool { return member.Name == name })
 	if at < 0 {
-		return api.ServerDetails{}, noServer(chain, name)
+		return api.ServerDetails{}, noServerError(chain, name)
 	}
-	servers := productOf(live, live.Case.Digest(), p.Open).Servers
+	servers := productStatus(live, live.Case.Digest(), p.Open).Servers
 	s.trends.addLags(product, chain, servers, now)
-	out := api.ServerDetails{Product: product, Server: servers[at], Unmet: unmetAt(live.Case, name)}
+	out := api.ServerDetails{Product: product, Server: servers[at], Unmet: unmetRequirements(live.Case, name)}
 	facts, age := lastFacts(live.Case, name)
 	if facts != nil {
-		out.Probe = probeOf(facts, age)
-		out.Probe.Current = out.Server.Up && age <= probeTooOld
+		out.Probe = toAPIProbe(facts, age)
+		out.Probe.Current = out.Server.Up && age <= maxProbeAge
 	}
-	s.trends.with(product, func(c *trend.Chain) { out.Trends = trendsOf(c.Server(name), now) })
-	out.Activity = s.activityAt(ctx, out.Server.Server, whyNotReadActivity(out, facts, p.Open))
+	s.trends.withProduct(product, func(c *trend.Chain) { out.Trends = toAPITrends(c.Server(name), now) })
+	out.Activity = s.longSessions(ctx, out.Server.Server, whyNotReadActivity(out, facts, p.Open))
 	return out, nil
 }
 
-func noServer(chain topology.Chain, name string) error {
+func noServerError(chain topology.Chain, name string) error {
 	var names []string
 	for _, member := range chain.Servers {
 		names = append(names, member.Name)
@@ -64,7 +64,7 @@ func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Du
 	return facts, age
 }
 
-func probeOf(f *topology.Facts, age time.Duration) *api.Probe {
+func toAPIProbe(f *topology.Facts, age time.Duration) *api.Probe {
 	p := &api.Probe{AgeMs: age.Milliseconds(), Version: f.Version, UUID: f.UUID, ServerID: f.ServerID,
 		UptimeMs: f.Uptime.Std().Milliseconds(), Executed: f.Executed.String(), Purged: f.Purged.String(),
 		Unapplied: f.Held().Minus(f.Executed).String(), SemiSyncSource: f.Source, SemiSyncReplica: f.ReplicaSemiSync,
@@ -72,12 +72,12 @@ func probeOf(f *topology.Facts, age time.Duration) *api.Probe {
 			"offline_mode": onOrOff(f.Offline)}}
 	maps.Copy(p.Settings, f.Settings)
 	if f.Link != nil {
-		p.Link, p.DelayMs = linkOf(f.Link), f.Link.Delay.Std().Milliseconds()
+		p.Link, p.DelayMs = toAPILink(f.Link), f.Link.Delay.Std().Milliseconds()
 	}
 	return p
 }
 
-func linkOf(link *topology.Link) *api.Link {
+func toAPILink(link *topology.Link) *api.Link {
 	return &api.Link{SourceAddr: link.SourceAddr, IO: link.IO, SQL: link.SQL, SilenceMs: link.Silence.Std().Milliseconds(),
 		IOError: link.IOError, SQLError: link.SQLError}
 }
@@ -89,8 +89,8 @@ func onOrOff(on bool) string {
 	return "OFF"
 }
 
-// unmetAt returns the requirements that a server failed at its last probe: first those that limit its roles, then advisory ones.
-func unmetAt(c topology.Case, name string) []api.UnmetRequirement {
+// unmetRequirements returns the requirements that a server failed at its last probe: first those that limit its roles, then advisory ones.
+func unmetRequirements(c topology.Case, name string) []api.UnmetRequirement {
 	known := map[string]topology.Facts{}
 	for _, member := range c.Chain.Servers {
 		if facts, _ := lastFacts(c, member.Name); facts != nil {

@@ -13,8 +13,8 @@ import (
 // ActivityFunc reads the statements and transactions that have lasted for at least long at a server.
 type ActivityFunc func(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error)
 
-// longFrom is how long a statement or transaction must have run to be listed in a server's details.
-const longFrom = 2 * time.Second
+// longSessionThreshold is how long a statement or transaction must have run to be listed in a server's details.
+const longSessionThreshold = 2 * time.Second
 
 // newActivityCache returns the cache of servers' long-running sessions, shared by all viewers. It waits long after a timeout, because that
 // read may have left its connection open at the server.
@@ -39,8 +39,8 @@ func whyNotReadActivity(d api.ServerDetails, facts *topology.Facts, open *promot
 	return ""
 }
 
-// activityAt returns a server's long-running statements and transactions. If whyNot is set, it returns the cached ones without a query.
-func (s *Service) activityAt(ctx context.Context, server topology.Server, whyNot string) api.ActivityReading {
+// longSessions returns a server's long-running statements and transactions. If whyNot is set, it returns the cached ones without a query.
+func (s *Service) longSessions(ctx context.Context, server topology.Server, whyNot string) api.ActivityReading {
 	if s.readActivity == nil {
 		whyNot = "this watcher has no connection for that"
 	}
@@ -49,10 +49,10 @@ func (s *Service) activityAt(ctx context.Context, server topology.Server, whyNot
 		reading = s.activity.Last(server.Addr())
 	} else {
 		reading = s.activity.Get(ctx, server.Addr(), func(ctx context.Context) (topology.Activity, error) {
-			return s.readActivity(ctx, server, longFrom)
+			return s.readActivity(ctx, server, longSessionThreshold)
 		})
 	}
-	out := api.ActivityReading{Activity: reading.Value, LongMs: longFrom.Milliseconds(), Problem: whyNot}
+	out := api.ActivityReading{Activity: reading.Value, LongMs: longSessionThreshold.Milliseconds(), Problem: whyNot}
 	if out.Sessions == nil {
 		out.Sessions = []topology.LongSession{}
 	}

@@ -16,8 +16,8 @@ import (
 // ViewFunc returns this watcher's latest probe results for a product, without probing.
 type ViewFunc func(product string) topology.View
 
-// trends keeps the last hour of every product's replication lag and commit rate, in memory only.
-type trends struct {
+// trendStore keeps the last hour of every product's replication lag and commit rate, in memory only.
+type trendStore struct {
 	mu     sync.Mutex
 	chains map[string]*trend.Chain
 }
@@ -34,15 +34,15 @@ func (s *Service) RecordTrends(view ViewFunc) {
 	products := s.watcher.State().Products
 	for name, p := range products {
 		seen, now := view(name), s.clock.Now()
-		s.trends.with(name, func(c *trend.Chain) { c.Record(p.Chain, seen, now) })
+		s.trends.withProduct(name, func(c *trend.Chain) { c.Record(p.Chain, seen, now) })
 	}
 	s.trends.mu.Lock()
 	defer s.trends.mu.Unlock()
 	maps.DeleteFunc(s.trends.chains, func(name string, _ *trend.Chain) bool { return products[name] == nil })
 }
 
-// with calls use with a product's trend data, under the lock. use must not keep the pointer.
-func (t *trends) with(product string, use func(*trend.Chain)) {
+// withProduct calls use with a product's trend data, under the lock. use must not keep the pointer.
+func (t *trendStore) withProduct(product string, use func(*trend.Chain)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.chains == nil {
@@ -60,18 +60,18 @@ func (s *Service) Trends(product string) (out api.Trends, err error) {
 		return out, err
 	}
 	now := s.clock.Now()
-	s.trends.with(product, func(c *trend.Chain) { out = trendsOf(c.Product(), now) })
+	s.trends.withProduct(product, func(c *trend.Chain) { out = toAPITrends(c.Product(), now) })
 	return out, nil
 }
 
 // addLags sets Behind for the servers of a product. The lag of a server is unknown as soon as it or the master does not answer.
-func (t *trends) addLags(product string, chain topology.Chain, servers []api.Server, now time.Time) {
+func (t *trendStore) addLags(product string, chain topology.Chain, servers []api.Server, now time.Time) {
 	for _, s := range servers {
 		if s.Name == chain.Master() && !s.Up {
 			return
 		}
 	}
-	t.with(product, func(c *trend.Chain) {
+	t.withProduct(product, func(c *trend.Chain) {
 		for i, s := range servers {
 			if lag := c.Lag(s.Name, now); lag != nil && s.Up && s.Seat != topology.Master {
 				servers[i].Behind = &api.Lag{Ms: lag.Age.Milliseconds(), AtLeast: lag.AtLeast}
@@ -80,12 +80,12 @@ func (t *trends) addLags(product string, chain topology.Chain, servers []api.Ser
 	})
 }
 
-func trendsOf(t trend.Trend, now time.Time) api.Trends {
-	return api.Trends{LagSeconds: seriesOf(&t.Lag, now), CommitsPerSecond: seriesOf(&t.Commits, now)}
+func toAPITrends(t trend.Trend, now time.Time) api.Trends {
+	return api.Trends{LagSeconds: toAPISeries(&t.Lag, now), CommitsPerSecond: toAPISeries(&t.Commits, now)}
 }
 
-// seriesOf converts a time series for the API. It rounds to tenths: probes one second apart are no more exact.
-func seriesOf(s *trend.Series, now time.Time) api.Series {
+// toAPISeries converts a time series for the API. It rounds to tenths: probes one second apart are no more exact.
+func toAPISeries(s *trend.Series, now time.Time) api.Series {
 	out := api.Series{Current: s.Current(now), Peaks: s.Peaks(now), StepMs: trend.Step.Milliseconds()}
 	for _, value := range append([]*float64{out.Current}, out.Peaks...) {
 		if value != nil {

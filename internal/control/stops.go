@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// stopRemembered is how long a server that was allowed to stop gets no new role, in case it keeps running.
-	stopRemembered = 10 * time.Second
-	// stopBegins is how long such a server may take to stop answering.
-	stopBegins = 2 * time.Second
+	// stopNoticeTTL is how long a server that was allowed to stop gets no new role, in case it keeps running.
+	stopNoticeTTL = 10 * time.Second
+	// stopGracePeriod is how long such a server may take to stop answering.
+	stopGracePeriod = 2 * time.Second
 )
 
 // Stops tracks the servers that have announced a shutdown of mysqld, and lets those of one product hand over their roles one at a time.
@@ -26,11 +26,11 @@ type Stops struct {
 
 type productStops struct {
 	busy     bool // a hand-over is under way
-	byServer map[string]stop
+	byServer map[string]stopNotice
 }
 
-// stop records that one mysqld process has announced its shutdown.
-type stop struct {
+// stopNotice records that one mysqld process has announced its shutdown.
+type stopNotice struct {
 	process  string
 	answered time.Time // zero while the server waits for the answer
 }
@@ -46,7 +46,7 @@ func (s *Stops) Stopping(product string) map[string]string {
 	var processes map[string]string
 	if of := s.byProduct[product]; of != nil {
 		for name, stop := range of.byServer {
-			if !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) >= stopRemembered {
+			if !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) >= stopNoticeTTL {
 				delete(of.byServer, name)
 				continue
 			}
@@ -65,10 +65,10 @@ func (s *Stops) announce(ctx context.Context, product, server, process string, t
 	s.mu.Lock()
 	of := s.byProduct[product]
 	if of == nil {
-		of = &productStops{byServer: map[string]stop{}}
+		of = &productStops{byServer: map[string]stopNotice{}}
 		s.byProduct[product] = of
 	}
-	of.byServer[server] = stop{process: process}
+	of.byServer[server] = stopNotice{process: process}
 	s.mu.Unlock()
 	s.clock.Await(ctx, timeout, func() (bool, <-chan struct{}) {
 		s.mu.Lock()
@@ -81,20 +81,20 @@ func (s *Stops) announce(ctx context.Context, product, server, process string, t
 	return alone, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		of.byServer[server] = stop{process: process, answered: s.clock.Now()}
+		of.byServer[server] = stopNotice{process: process, answered: s.clock.Now()}
 		of.busy = of.busy && !alone
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}
 }
 
-// lingers reports whether a server other than except was just allowed to stop and still answers. A plan that relied on it would
+// anyStillStopping reports whether a server other than except was just allowed to stop and still answers. A plan that relied on it would
 // fail.
-func (s *Stops) lingers(p *topology.Assessment, except string) bool {
+func (s *Stops) anyStillStopping(p *topology.Assessment, except string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, stop := range s.byProduct[p.Chain.Product].byServer {
-		if name != except && !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) < stopBegins && p.IsStopping(name) && p.Up(name) {
+		if name != except && !stop.answered.IsZero() && s.clock.Now().Sub(stop.answered) < stopGracePeriod && p.IsStopping(name) && p.Up(name) {
 			return true
 		}
 	}

@@ -27,7 +27,7 @@ type summarizer struct {
 
 // newSummarizer returns a summarizer for the journal's state. It uses only the watchers of status, not its products.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
-	out := summarizer{state: state, pasts: state.Pasts(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
+	out := summarizer{state: state, pasts: state.HistoryByProduct(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
 		heardDumps: status.Leads && s.WebServers.setLeading(true, now) > dumpSilenceTimeout}
 	if state.BrakeAt(now) == journal.BrakeOn {
@@ -36,8 +36,8 @@ func (s *Service) newSummarizer(state *journal.State, status api.Status, now tim
 	return out
 }
 
-// rehearse sets p.Readiness, which says what would happen if each server failed now, and the older API fields derived from it.
-func (s summarizer) rehearse(p *api.Product, seen *topology.Assessment) {
+// setReadiness sets p.Readiness, which says what would happen if each server failed now, and the older API fields derived from it.
+func (s summarizer) setReadiness(p *api.Product, seen *topology.Assessment) {
 	p.Readiness = promote.Rehearse(seen, promote.Conditions{Watchers: s.voters, Open: p.Open, Braked: s.braked(p.Name)})
 	for i, r := range p.Readiness {
 		if r.Answer == topology.Yes && !s.leads {
@@ -50,15 +50,15 @@ func (s summarizer) rehearse(p *api.Product, seen *topology.Assessment) {
 	}
 }
 
-// of returns the summary of a product whose status is otherwise complete. It is nil for one that the journal does not have.
-func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
+// summarize returns the summary of a product whose status is otherwise complete. It is nil for one that the journal does not have.
+func (s summarizer) summarize(p api.Product, seen *topology.Assessment) *api.Summary {
 	product := s.state.Products[p.Name]
 	if product == nil {
 		return nil
 	}
 	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Also: p.Also, Product: product, Past: s.pasts[p.Name],
 		Readiness: p.Readiness, Braked: s.braked(p.Name), BrakedBy: s.brakedBy, SilentWatchers: s.silentWatchers, Voters: len(s.voters),
-		Backups: s.backups(p.Copies)}
+		Backups: s.backupHealth(p.Backups)}
 	for _, server := range p.Servers {
 		if len(server.Disks.Low()) > 0 {
 			situation.LowDisks = append(situation.LowDisks, server.Name)
@@ -70,8 +70,8 @@ func (s summarizer) of(p api.Product, seen *topology.Assessment) *api.Summary {
 	return new(summary.Of(situation))
 }
 
-// backups classifies a product's backups as working, missing or failing. c is nil if no dump service has reported to this watcher.
-func (s summarizer) backups(c *api.Copies) summary.Backups {
+// backupHealth classifies a product's backups as working, missing or failing. c is nil if no dump service has reported to this watcher.
+func (s summarizer) backupHealth(c *api.Copies) summary.Backups {
 	if c == nil && s.heardDumps {
 		return summary.Backups{State: summary.BackupsNoService}
 	} else if c == nil {

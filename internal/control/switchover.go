@@ -37,11 +37,11 @@ func (s *Service) scheduleSwitchover(ctx context.Context, by Caller, product str
 		return api.PlanReply{}, err
 	}
 	if !ask.At.After(s.clock.Now()) {
-		return api.PlanReply{}, api.BadRequestf("at: %s has passed", topology.Clock(ask.At))
+		return api.PlanReply{}, api.BadRequestf("at: %s has passed", topology.FormatTime(ask.At))
 	}
 	if other := p.Scheduled; other != nil {
 		return api.PlanReply{}, api.Errorf(api.Stale, "%s has scheduled a switchover of %s for %s already: %s",
-			other.Actor, product, topology.Clock(other.At), other.Why).
+			other.Actor, product, topology.FormatTime(other.At), other.Why).
 			WithHelp("\"failoverd switchover %s --cancel\" cancels that one", product)
 	}
 	reason := by.reason(ask.Reason)
@@ -93,6 +93,6 @@ func (s *Service) Raise(ctx context.Context, by Caller, product string, ask api.
 	return s.runRequest(ctx, by, product,
 		planRequest{asks: promote.Request{Verb: promote.VerbMakeCandidate, Server: ask.Server}, epoch: ask.Epoch, dryRun: ask.DryRun,
 			plan: func(live topology.Case) (*promote.Plan, error) {
-				return promote.ForRaise(live, ask.Server, by.Actor, reason)
+				return promote.ForMakeCandidate(live, ask.Server, by.Actor, reason)
 			}})
 }

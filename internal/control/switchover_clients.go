@@ -36,12 +36,12 @@ func (s *Service) clientNotes(ctx context.Context, product string) []string {
 	if err != nil {
 		return []string{fmt.Sprintf("it is unknown which clients would be left behind at %s: %v", master.Name, err)}
 	}
-	return judgeClients(master.Name, clients, s.WebServers.List(product, true, s.clock.Now()))
+	return classifyClients(master.Name, clients, s.WebServers.List(product, true, s.clock.Now()))
 }
 
-// judgeClients returns notes that group the master's clients by whether their host runs a follower, which would move them at a
+// classifyClients returns notes that group the master's clients by whether their host runs a follower, which would move them at a
 // switchover. MySQL cannot tell a follower's proxy from an application on the same host.
-func judgeClients(master string, clients []topology.Clients, followers api.Followers) (notes []string) {
+func classifyClients(master string, clients []topology.Clients, followers api.Followers) (notes []string) {
 	var behind, unknown, beside []string
 	for _, c := range clients {
 		text := fmt.Sprintf("%s@%s (%d)", printable.Name(c.User), printable.Name(c.Host), c.Sessions)

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestWhichClientsASwitchoverLeavesBehind(t *testing.T) {
+func TestSwitchoverNamesClientsThatWouldNotFollow(t *testing.T) {
 	followers := api.Followers{Followers: []api.Follower{{Host: "10.0.0.4"}, {Host: "10.0.0.5", Away: true}}}
 	const behind, unknown, moves = "left behind", "unknown", "move if"
 	for name, c := range map[string]struct {
@@ -26,13 +26,13 @@ func TestWhichClientsASwitchoverLeavesBehind(t *testing.T) {
 		"the socket":                {host: "localhost", newLeader: true, want: behind},
 	} {
 		followers.Complete = !c.newLeader
-		notes := judgeClients("db1", []topology.Clients{{User: "shop", Host: c.host, Sessions: 3}}, followers)
+		notes := classifyClients("db1", []topology.Clients{{User: "shop", Host: c.host, Sessions: 3}}, followers)
 		if assert.Len(t, notes, 1, name) {
 			assert.Contains(t, notes[0], c.want, name)
 			assert.Contains(t, notes[0], "shop@"+c.host+" (3)", name)
 		}
 	}
-	assert.Empty(t, judgeClients("db1", nil, followers))
+	assert.Empty(t, classifyClients("db1", nil, followers))
 	many := slices.Repeat([]topology.Clients{{Host: "localhost"}}, maxNamedClients+2)
-	assert.Contains(t, judgeClients("db1", many, followers)[0], "and 2 more")
+	assert.Contains(t, classifyClients("db1", many, followers)[0], "and 2 more")
 }

@@ -30,8 +30,8 @@ func (s *Service) CreateToken(ctx context.Context, by Caller, ask api.TokenReque
 	return s.createToken(ctx, by, ask, nil)
 }
 
-// checkTokenRequest validates a request for an enrollment token, and returns the token's roles and lifetime.
-func checkTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life time.Duration, err error) {
+// parseTokenRequest validates a request for an enrollment token, and returns the token's roles and lifetime.
+func parseTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life time.Duration, err error) {
 	roles, err = api.ParseHostRoles(ask.Roles)
 	if err != nil {
 		return nil, 0, api.BadRequestf("%v", err)
@@ -52,8 +52,8 @@ func checkTokenRequest(ask api.TokenRequest) (roles []journal.HostRole, life tim
 }
 
 // createToken commits a new enrollment token to the journal. replaces is the host that it replaces, or nil for a new host.
-func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenRequest, replaces *journal.Replaced) (api.TokenInfo, error) {
-	roles, life, err := checkTokenRequest(ask)
+func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenRequest, replaces *journal.ReplacedHost) (api.TokenInfo, error) {
+	roles, life, err := parseTokenRequest(ask)
 	if err != nil {
 		return api.TokenInfo{}, err
 	}
@@ -105,7 +105,7 @@ func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
 
 func (s *Service) tokenState(t journal.Token) api.TokenState {
 	switch {
-	case t.Revoked, t.Host == nil && !s.isValid(t.Creator):
+	case t.Revoked, t.Host == nil && !s.isTrusted(t.Creator):
 		return api.TokenRevoked
 	case t.Host != nil && t.Host.First:
 		return api.TokenWaiting

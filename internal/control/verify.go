@@ -33,7 +33,7 @@ func (s *Service) StartVerify(ctx context.Context, by Caller, product string, as
 	case timeout != 0 && timeout < time.Second:
 		return api.VerifyState{}, api.BadRequestf("timeout: %s is less than 1s", timeout)
 	}
-	running, started, err := s.verifier.Start(ctx, p, verify.Order{Actor: by.Actor, Via: by.Via, Load: ask.Load, Timeout: timeout})
+	running, started, err := s.verifier.Start(ctx, p, verify.Request{Actor: by.Actor, Via: by.Via, Load: ask.Load, Timeout: timeout})
 	var denied *verify.DeniedError
 	switch {
 	case errors.Is(err, verify.ErrNotLeading):

@@ -60,7 +60,7 @@ const (
 	// maxVersions limits the remembered versions. A web server that lacks them all counts as behind since the oldest.
 	maxVersions = 100
 	// followerSilenceTimeout is the silence after which a follower counts as away: three of its reports are missing.
-	followerSilenceTimeout = 3 * wire.Every
+	followerSilenceTimeout = 3 * wire.ReportInterval
 	// forgetFollowerAfter is the silence after which a web server is dropped. One that is stopped normally says so in its last
 	// report.
 	forgetFollowerAfter = time.Hour
@@ -70,8 +70,8 @@ func newWebServers(feed Feed) *WebServers {
 	return &WebServers{feed: feed, states: map[FollowerID]*followerState{}}
 }
 
-// noteNewVersion records the feed's newest config version if it is new, and queues its promotions so that their rollout is tracked.
-func (w *WebServers) noteNewVersion(now time.Time) {
+// recordNewVersion records the feed's newest config version if it is new, and queues its promotions so that their rollout is tracked.
+func (w *WebServers) recordNewVersion(now time.Time) {
 	if w.feed == nil {
 		return
 	}
@@ -165,7 +165,7 @@ func (w *WebServers) dropSilent(now time.Time) {
 func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.noteNewVersion(now)
+	w.recordNewVersion(now)
 	if report.Leaving {
 		delete(w.states, who)
 		return
@@ -177,9 +177,9 @@ func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
 	r.report, r.reportedAt = &report, now
 }
 
-// noteCertificate records the certificate of a web server that has reported. At its first report it forgets those of the same name
+// recordCertificate records the certificate of a web server that has reported. At its first report it forgets those of the same name
 // whose certificate is no longer valid: the host has enrolled anew, with another address or on another machine.
-func (w *WebServers) noteCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
+func (w *WebServers) recordCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.states[who]

@@ -19,10 +19,10 @@ import (
 const (
 	// quickDrain is how long the next poll waits for clients to drain. Interrupting a poll to report "ready" costs a new connection.
 	quickDrain = 50 * time.Millisecond
-	// unknownRouteRest is the backoff for a watcher that serves no announcements, such as one of an older release.
-	unknownRouteRest = 30 * time.Second
-	// maxAnnouncements limits the size of a watcher's response.
-	maxAnnouncements = 1 << 20
+	// unsupportedBackoff is the backoff for a watcher that serves no announcements, such as one of an older release.
+	unsupportedBackoff = 30 * time.Second
+	// maxAnnouncementsBytes limits the size of a watcher's response.
+	maxAnnouncementsBytes = 1 << 20
 )
 
 // errNoAnnouncements means that a watcher refused the request for switchover announcements, or does not support it.
@@ -30,22 +30,22 @@ var errNoAnnouncements = errors.New("the watcher makes no announcements to this 
 
 // listenForSwitchovers polls all watchers for announced switchovers and holds clients for them, until ctx ends. It returns when all holds
 // are released.
-func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Source, h *holds) {
+func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Source, h *holdSet) {
 	defer h.wait()
-	id, machine := identity(cfg)
+	id, machine := followerID(cfg)
 	configs.ForEachEndpoint(ctx, func(ctx context.Context, endpoint string) {
-		l := &listener{client: configs.Client(), url: strings.TrimSuffix(endpoint, "/") + wire.AnnouncementsPath, holds: h,
+		l := &announcementPoller{client: configs.Client(), url: strings.TrimSuffix(endpoint, "/") + wire.AnnouncementsPath, holds: h,
 			ask: wire.AnnouncementsRequest{ID: id, Machine: machine, Products: cfg.Products}, ready: map[string]uint64{},
 			becameReady: make(chan wire.Announcement)}
 		l.run(ctx)
 	})
 }
 
-// listener polls one watcher for announced switchovers, and reports for which of them this web server has drained its clients.
-type listener struct {
+// announcementPoller polls one watcher for announced switchovers, and reports for which of them this web server has drained its clients.
+type announcementPoller struct {
 	client      *http.Client
 	url         string
-	holds       *holds
+	holds       *holdSet
 	ask         wire.AnnouncementsRequest
 	ready       map[string]uint64 // by product: the number of the latest announcement for which it is ready
 	becameReady chan wire.Announcement
@@ -53,7 +53,7 @@ type listener struct {
 }
 
 // run polls until ctx ends. A hold continues if the watcher fails, because the next leader continues the switchover.
-func (l *listener) run(ctx context.Context) {
+func (l *announcementPoller) run(ctx context.Context) {
 	var backoff time.Duration
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -61,8 +61,8 @@ func (l *listener) run(ctx context.Context) {
 		switch {
 		case interrupted:
 		case errors.Is(err, errNoAnnouncements):
-			l.holds.logger.Debug("switchovers are not announced", "endpoint", l.url, "error", err, "again", unknownRouteRest)
-			retry.Sleep(ctx, retry.Jitter(unknownRouteRest))
+			l.holds.logger.Debug("switchovers are not announced", "endpoint", l.url, "error", err, "again", unsupportedBackoff)
+			retry.Sleep(ctx, retry.Jitter(unsupportedBackoff))
 		case err != nil || len(news) == 0 && time.Since(began) < wire.AnnouncementsPoll/2: // the source of configs logs a failing watcher
 			if time.Since(l.heard) > wire.HoldLimit { // it may have restarted, with a clock that was set back
 				l.ask.After = 0
@@ -71,16 +71,16 @@ func (l *listener) run(ctx context.Context) {
 			retry.Sleep(ctx, retry.Jitter(backoff))
 		default:
 			backoff = 0
-			l.obey(ctx, news)
+			l.startHolds(ctx, news)
 		}
 	}
 }
 
-// obey starts a hold for each announced switchover, and waits up to quickDrain for the clients to drain.
-func (l *listener) obey(ctx context.Context, news []wire.Announcement) {
+// startHolds starts a hold for each announced switchover, and waits up to quickDrain for the clients to drain.
+func (l *announcementPoller) startHolds(ctx context.Context, news []wire.Announcement) {
 	for _, a := range news {
 		l.ask.After, l.heard = max(l.ask.After, a.Number), time.Now()
-		ready := l.holds.obey(ctx, a)
+		ready := l.holds.apply(ctx, a)
 		go func() {
 			<-ready
 			select {
@@ -101,13 +101,13 @@ func (l *listener) obey(ctx context.Context, news []wire.Announcement) {
 }
 
 // noteReady records that the clients are drained for this switchover. The next poll reports it.
-func (l *listener) noteReady(a wire.Announcement) {
+func (l *announcementPoller) noteReady(a wire.Announcement) {
 	l.ready[a.Product] = max(l.ready[a.Product], a.Number)
 }
 
 // poll long-polls the watcher for new announcements. It is interrupted when a hold becomes ready, so that this can be reported.
-func (l *listener) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+tellTimeout)
+func (l *announcementPoller) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+reportTimeout)
 	defer cancel()
 	ask := l.ask
 	ask.Ready = slices.Sorted(maps.Values(l.ready))
@@ -127,8 +127,8 @@ func (l *listener) poll(ctx context.Context) (news []wire.Announcement, interrup
 	}
 }
 
-func (l *listener) post(ctx context.Context, ask wire.AnnouncementsRequest) ([]wire.Announcement, error) {
-	response, body, err := postJSON(ctx, l.client, l.url, ask, maxAnnouncements)
+func (l *announcementPoller) post(ctx context.Context, ask wire.AnnouncementsRequest) ([]wire.Announcement, error) {
+	response, body, err := postJSON(ctx, l.client, l.url, ask, maxAnnouncementsBytes)
 	if err != nil {
 		return nil, err
 	}

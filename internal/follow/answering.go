@@ -14,11 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// answers returns the target name under which reports list the local HTTP API (Config.Listen).
-func (c *Config) answers() string { return "listen " + strings.Join(c.Listen, ", ") }
+// listenTargetName returns the target name under which reports list the local HTTP API (Config.Listen).
+func (c *Config) listenTargetName() string { return "listen " + strings.Join(c.Listen, ", ") }
 
-// answerPrograms serves the newest config to local programs over HTTP until ctx ends.
-func answerPrograms(ctx context.Context, name string, configs *source.Source, listeners []net.Listener, known *running,
+// serveLocalAPI serves the newest config to local programs over HTTP until ctx ends.
+func serveLocalAPI(ctx context.Context, name string, configs *source.Source, listeners []net.Listener, known *appliedConfigs,
 	logger hclog.Logger) {
 	feed := publish.NewFeed()
 	var wg sync.WaitGroup
@@ -27,7 +27,7 @@ func answerPrograms(ctx context.Context, name string, configs *source.Source, li
 		head, err := configs.Next(ctx, nil)
 		for err == nil {
 			feed.Set(head)
-			known.note(name, head, 0, false, nil, time.Now())
+			known.recordResult(name, head, 0, false, nil, time.Now())
 			head, err = configs.Next(ctx, head)
 		}
 	})

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/follow"
 )
 
-// TestProgramsOfTheMachineAreAnswered needs neither targets nor a cache directory.
-func TestProgramsOfTheMachineAreAnswered(t *testing.T) {
+// TestFollowerServesWriterToLocalPrograms needs neither targets nor a cache directory.
+func TestFollowerServesWriterToLocalPrograms(t *testing.T) {
 	w := newWorld(t)
 	dir, err := os.MkdirTemp("", "answer") // t.TempDir may be too long for a socket
 	require.NoError(t, err)

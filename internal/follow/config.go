@@ -262,8 +262,8 @@ func (t Target) mode() (fs.FileMode, error) {
 	return fs.FileMode(mode), nil
 }
 
-// trust returns the keys that may sign a config: those in Trust and those in the PublicKeys files.
-func (c *Config) trust() (publish.Trust, error) {
+// loadPublicKeys returns the keys that may sign a config: those in Trust and those in the PublicKeys files.
+func (c *Config) loadPublicKeys() (publish.Trust, error) {
 	trust := c.Trust
 	for _, path := range c.PublicKeys {
 		source, err := textfile.Read(path)

@@ -41,7 +41,7 @@ func load(t *testing.T, source string) (follow.Config, error) {
 	return follow.Load(path)
 }
 
-func TestLoad(t *testing.T) {
+func TestLoadReadsValidConfigFile(t *testing.T) {
 	cfg, err := load(t, goodConfig)
 	require.NoError(t, err)
 	assert.Equal(t, follow.Config{
@@ -58,7 +58,7 @@ func TestLoad(t *testing.T) {
 	}, cfg)
 }
 
-func TestLoadShowsTheLine(t *testing.T) {
+func TestLoadErrorNamesTheLine(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, want string }{
 		"an unknown field":    {"cacheDir:", "cachedir:", `follow.yaml:9: unknown field "cachedir"`},
 		"an unknown subfield": {"    check:", "    chekc:", `follow.yaml:15: unknown field "chekc"`},

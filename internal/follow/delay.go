@@ -15,9 +15,9 @@ func movesWriter(last, next *publish.Document) bool {
 	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }
 
-// settled waits until no new config has arrived for the target's delay, and returns the newest. One reload then covers all reader changes
+// debounce waits until no new config has arrived for the target's delay, and returns the newest. One reload then covers all reader changes
 // of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than maxDelay.
-func (t *target) settled(ctx context.Context, configs feed, head *publish.Head) (*publish.Head, error) {
+func (t *target) debounce(ctx context.Context, configs configSource, head *publish.Head) (*publish.Head, error) {
 	end := time.Now().Add(maxDelay)
 	for t.applied != nil && t.applied != head && !movesWriter(t.applied.Document, head.Document) {
 		next, err := nextWithin(ctx, configs, head, min(t.delay, time.Until(end)))
@@ -31,7 +31,7 @@ func (t *target) settled(ctx context.Context, configs feed, head *publish.Head) 
 
 // nextWithin waits up to pause for a config other than after, and returns after on timeout. A pause of 0 means no timeout. It fails only
 // when ctx ends.
-func nextWithin(ctx context.Context, configs feed, after *publish.Head, pause time.Duration) (*publish.Head, error) {
+func nextWithin(ctx context.Context, configs configSource, after *publish.Head, pause time.Duration) (*publish.Head, error) {
 	wait, cancel := ctx, context.CancelFunc(func() {})
 	if pause != 0 {
 		wait, cancel = context.WithTimeout(ctx, pause)
@@ -44,14 +44,14 @@ func nextWithin(ctx context.Context, configs feed, after *publish.Head, pause ti
 	return head, nil
 }
 
-// delay returns the quiet time plus this web server's share of the splay. The share is constant, so that web servers never reload
+// debounceDelay returns the quiet time plus this web server's share of the splay. The share is constant, so that web servers never reload
 // together.
-func delay(cfg Config, t Target) time.Duration {
+func debounceDelay(cfg Config, t Target) time.Duration {
 	quiet := cmp.Or(cfg.Quiet, defaultQuiet)
 	if t.Splay == 0 {
 		return quiet
 	}
-	id, machine := identity(cfg)
+	id, machine := followerID(cfg)
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(machine + id)) // never fails
 	return quiet + time.Duration(rand.New(rand.NewPCG(hash.Sum64(), 0)).Int64N(int64(t.Splay)+1))

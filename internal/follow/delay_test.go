@@ -29,7 +29,7 @@ func (w *world) readers(hosts ...string) *publish.Head {
 	return head
 }
 
-func TestOnlyAWriterThatMovesIsUrgent(t *testing.T) {
+func TestOnlyWriterChangeSkipsTheDebounceDelay(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Template = w.write("web.tmpl", `{{with product "shop"}}{{.Writer.Host}}{{range .Readers}} {{.Host}}{{end}}{{end}}`+"\n")
@@ -48,7 +48,7 @@ func TestOnlyAWriterThatMovesIsUrgent(t *testing.T) {
 	assert.Less(t, time.Since(start), 10*time.Second)
 }
 
-func TestAConfigThatLostEverythingIsRefused(t *testing.T) {
+func TestFollowerRefusesConfigWithoutProducts(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Template = w.write("web.tmpl", "{{range $name, $p := .Products}}{{$name}} {{end}}")
@@ -69,7 +69,7 @@ func TestAConfigThatLostEverythingIsRefused(t *testing.T) {
 	w.eventually(func() bool { return w.read("web.conf") == "" }, "it was meant")
 }
 
-func TestAnEmptyFileDoesNotReplaceAFullOne(t *testing.T) {
+func TestEmptyRenderedFileDoesNotReplaceNonEmptyFile(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.put(w.render(1, "db1"))
@@ -80,7 +80,7 @@ func TestAnEmptyFileDoesNotReplaceAFullOne(t *testing.T) {
 	assert.Equal(t, "writer=db1:3306\n", w.read("web.conf"))
 }
 
-func TestSeveralStores(t *testing.T) {
+func TestFollowerTakesNewestConfigFromAnyStore(t *testing.T) {
 	w := newWorld(t)
 	other := objecttest.NewMemory()
 	cfg := w.config(w.target())

@@ -19,7 +19,7 @@ func TestEqualContentsHaveNoDiff(t *testing.T) {
 }
 
 // patch(1) knows what a unified diff means.
-func TestPatchTakesTheDiff(t *testing.T) {
+func TestUnifiedDiffCanBeAppliedByPatch(t *testing.T) {
 	if _, err := exec.LookPath("patch"); err != nil {
 		t.Skip("patch is not installed")
 	}

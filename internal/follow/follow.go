@@ -48,40 +48,40 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	}
 	st := openState(cfg.CacheDir, logger)
 	st.unsaved = make(chan struct{}, 1)
-	known := newRunning(cfg.names())
+	known := newAppliedConfigs(cfg.targetNames())
 	keeping, stop := context.WithCancel(context.WithoutCancel(ctx))
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	supervising, stopCommands := context.WithCancel(context.WithoutCancel(ctx))
 	var wg, served, kept sync.WaitGroup
-	kept.Go(func() { st.keep(keeping) })
+	kept.Go(func() { st.saveLoop(keeping) })
 	if len(listeners) > 0 {
-		served.Go(func() { answerPrograms(serving, cfg.answers(), configs, listeners, known, logger) })
+		served.Go(func() { serveLocalAPI(serving, cfg.listenTargetName(), configs, listeners, known, logger) })
 	}
 	served.Go(func() { configs.Run(serving) })
 	if len(cfg.Endpoints) > 0 {
 		served.Go(func() { newReporter(cfg, configs, known, logger).run(serving) })
 	}
-	holders, proxies := map[string]Holder{}, newProxies(cfg, logger)
+	holders, proxies := map[string]Holder{}, newProxySet(cfg, logger)
 	for _, t := range cfg.Targets {
 		if _, sink := t.sink(); sink != nil {
 			if holder, can := sink.(Holder); can {
 				holders[t.name()] = holder
 			}
 		}
-		one, logger := &target{Target: t, cfg: &cfg, state: st, running: known, delay: delay(cfg, t)}, logger.With("target", t.name())
+		one, logger := &target{Target: t, cfg: &cfg, state: st, running: known, delay: debounceDelay(cfg, t)}, logger.With("target", t.name())
 		if one.service = one.newService(logger); one.service != nil {
 			wg.Go(func() { one.service.Run(supervising) })
-			wg.Go(func() { follow(supervising, configs, one, logger) })
+			wg.Go(func() { followTarget(supervising, configs, one, logger) })
 		} else {
-			served.Go(func() { follow(serving, configs, one, logger) })
+			served.Go(func() { followTarget(serving, configs, one, logger) })
 		}
 	}
 	for i, c := range cfg.Proxies {
 		holders[c.Name()] = proxies.all[i]
-		served.Go(func() { forward(serving, configs, c, proxies.all[i], known, logger) })
+		served.Go(func() { runProxy(serving, configs, c, proxies.all[i], known, logger) })
 	}
 	if len(holders) > 0 && len(cfg.Endpoints) > 0 {
-		h := &holds{holders: holders, running: known, logger: logger, latest: map[string]*hold{}}
+		h := &holdSet{holders: holders, running: known, logger: logger, latest: map[string]*hold{}}
 		served.Go(func() { listenForSwitchovers(serving, cfg, configs, h) })
 	}
 	if cfg.OnChange != nil {
@@ -144,16 +144,16 @@ func RunOnce(ctx context.Context, cfg Config, logger hclog.Logger) error {
 	return errors.Join(errs...)
 }
 
-// follow applies each new config to one target until ctx ends. Targets are independent, so a hanging reload delays only its own.
-func follow(ctx context.Context, configs *source.Source, t *target, logger hclog.Logger) {
+// followTarget applies each new config to one target until ctx ends. Targets are independent, so a hanging reload delays only its own.
+func followTarget(ctx context.Context, configs *source.Source, t *target, logger hclog.Logger) {
 	if _, sink := t.sink(); sink != nil {
-		(&tender{target: t, sink: sink, configs: configs, logger: logger}).run(ctx)
+		(&sinkUpdater{target: t, sink: sink, configs: configs, logger: logger}).run(ctx)
 		return
 	}
 	backoff := retryMin
 	head, err := configs.Next(ctx, nil)
 	for err == nil {
-		if head, err = t.settled(ctx, configs, head); err != nil {
+		if head, err = t.debounce(ctx, configs, head); err != nil {
 			return
 		}
 		var pause time.Duration // a file is not looked at again
@@ -174,16 +174,16 @@ func follow(ctx context.Context, configs *source.Source, t *target, logger hclog
 func applyAndRecord(ctx context.Context, t *target, head *publish.Head, logger hclog.Logger) error {
 	start := time.Now()
 	changes, err := t.apply(ctx, head)
-	return t.record(head, time.Since(start), changes, err, logger)
+	return t.recordResult(head, time.Since(start), changes, err, logger)
 }
 
-// record writes the result of applying head to the status report, the state file and the log. It returns err with the target's name.
-func (t *target) record(head *publish.Head, took time.Duration, changes []string, err error, logger hclog.Logger) error {
+// recordResult writes the result of applying head to the status report, the state file and the log. It returns err with the target's name.
+func (t *target) recordResult(head *publish.Head, took time.Duration, changes []string, err error, logger hclog.Logger) error {
 	if err == nil && t.applied == head && len(changes) == 0 {
 		return nil // it was only looked at again
 	}
 	if t.running != nil {
-		t.running.note(t.name(), head, took, len(changes) > 0, err, time.Now())
+		t.running.recordResult(t.name(), head, took, len(changes) > 0, err, time.Now())
 	}
 	t.state.record(t.name(), head, err)
 	if err != nil {

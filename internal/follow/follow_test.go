@@ -28,7 +28,7 @@ func (w *world) state(path string) follow.TargetState {
 	return state.Targets[path]
 }
 
-func TestRenderCheckSwapReload(t *testing.T) {
+func TestTargetFileIsRenderedCheckedReplacedAndReloaded(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Check = `grep -q writer= {} && test "$FAILOVERD_FILE" = {} && test {} != ` + target.Path
@@ -54,7 +54,7 @@ func TestRenderCheckSwapReload(t *testing.T) {
 	assert.Empty(t, leftovers)
 }
 
-func TestModeOwnerAndSymlinkAreKept(t *testing.T) {
+func TestReplacedFileKeepsModeOwnerAndSymlink(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	real := w.write("real.conf", "old\n")
@@ -77,7 +77,7 @@ func TestModeOwnerAndSymlinkAreKept(t *testing.T) {
 	assert.Equal(t, os.FileMode(0o600), info.Mode(), "a mode that is asked for is set")
 }
 
-func TestACheckThatFailsKeepsTheOldFile(t *testing.T) {
+func TestFailedCheckCommandKeepsOldFile(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.write("web.conf", "old\n")
@@ -93,7 +93,7 @@ func TestACheckThatFailsKeepsTheOldFile(t *testing.T) {
 	assert.Empty(t, leftovers)
 }
 
-func TestAReloadThatFailsIsRolledBackAndRetried(t *testing.T) {
+func TestFailedReloadIsRolledBackAndRetried(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	bad := filepath.Join(w.dir, "bad")
@@ -116,7 +116,7 @@ func TestAReloadThatFailsIsRolledBackAndRetried(t *testing.T) {
 	assert.Empty(t, w.state(target.Path).Error)
 }
 
-func TestAFileThatWasNotThereIsRemovedAgain(t *testing.T) {
+func TestRollbackRemovesNewlyCreatedFile(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Reload = "test ! -e {}"
@@ -125,7 +125,7 @@ func TestAFileThatWasNotThereIsRemovedAgain(t *testing.T) {
 	assert.NoFileExists(t, target.Path)
 }
 
-func TestAHangingReloadIsKilledWithItsChildren(t *testing.T) {
+func TestHangingReloadIsKilledWithItsChildren(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.write("web.conf", "old\n")
@@ -146,7 +146,7 @@ func TestAHangingReloadIsKilledWithItsChildren(t *testing.T) {
 	}, "the child is gone")
 }
 
-func TestOneTargetHoldsUpNoOther(t *testing.T) {
+func TestStuckTargetDoesNotDelayOtherTargets(t *testing.T) {
 	w := newWorld(t)
 	slow, quick := w.target(), w.target()
 	slow.Path = filepath.Join(w.dir, "slow.conf")
@@ -163,7 +163,7 @@ func TestOneTargetHoldsUpNoOther(t *testing.T) {
 	w.eventuallyReads("slow.conf", "writer=db2:3306\n")
 }
 
-func TestAReloadMissedByACrashIsMadeUpFor(t *testing.T) {
+func TestReloadMissedInCrashRunsAtNextStart(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.put(w.render(1, "db1"))
@@ -177,7 +177,7 @@ func TestAReloadMissedByACrashIsMadeUpFor(t *testing.T) {
 	}
 }
 
-func TestStoreAwayAtTheStart(t *testing.T) {
+func TestFollowerUsesCacheWhenStoreIsDownAtStart(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	cfg := w.config(target)
@@ -202,7 +202,7 @@ func TestStoreAwayAtTheStart(t *testing.T) {
 	require.ErrorContains(t, follow.RunOnce(t.Context(), cfg, w.logger()), "no published config available")
 }
 
-func TestNoopPrintsADiffAndChangesNothing(t *testing.T) {
+func TestDryRunPrintsDiffAndChangesNothing(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.write("web.tmpl", "# head\n{{range .Products}}writer={{addr .Writer}}\n{{end}}# tail\n")
@@ -219,7 +219,7 @@ func TestNoopPrintsADiffAndChangesNothing(t *testing.T) {
 	assert.Empty(t, w.read("cache/state.json"))
 }
 
-func TestNoopFailsWhereTheServiceWould(t *testing.T) {
+func TestDryRunFailsWhereRealRunWouldFail(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Path = filepath.Join(t.TempDir(), "missing", "web.conf")
@@ -230,7 +230,7 @@ func TestNoopFailsWhereTheServiceWould(t *testing.T) {
 	assert.ErrorContains(t, follow.Run(t.Context(), cfg, w.logger()), "make the directory "+filepath.Dir(target.Path))
 }
 
-func TestOnChange(t *testing.T) {
+func TestOnChangeCallbackGetsNewConfigs(t *testing.T) {
 	w := newWorld(t)
 	cfg := w.config()
 	cfg.CacheDir = "" // not needed without targets
@@ -255,7 +255,7 @@ func TestOnChange(t *testing.T) {
 // From a watcher's push to the reload's end only a few milliseconds may pass
 // beyond the commands themselves. The bound is loose for a busy machine; the
 // figure itself is logged.
-func TestFromPushToReload(t *testing.T) {
+func TestPublishedConfigIsReloadedPromptly(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	target.Reload = ":"

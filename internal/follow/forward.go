@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// forward runs one proxy until ctx ends: it applies each config at once and reports the result, as for any target. It retries a port that
+// runProxy runs one proxy until ctx ends: it applies each config at once and reports the result, as for any target. It retries a port that
 // cannot be opened, with backoff.
-func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, p *proxy.Proxy, known *running, logger hclog.Logger) {
+func runProxy(ctx context.Context, configs *source.Source, cfg proxy.Config, p *proxy.Proxy, known *appliedConfigs, logger hclog.Logger) {
 	backoff := retryMin
 	var head *publish.Head
 	for ctx.Err() == nil {
@@ -27,7 +27,7 @@ func forward(ctx context.Context, configs *source.Source, cfg proxy.Config, p *p
 			var followErr error
 			changed, followErr = p.Follow(head.Document)
 			err = errors.Join(err, followErr)
-			known.note(cfg.Name(), head, time.Since(start), changed, err, time.Now())
+			known.recordResult(cfg.Name(), head, time.Since(start), changed, err, time.Now())
 		}
 		pause := time.Duration(0)
 		if err != nil {

@@ -33,8 +33,8 @@ func greeter(t *testing.T, name string) publish.Server {
 	return publish.Server{Host: "127.0.0.1", Port: l.Addr().(*net.TCPAddr).Port}
 }
 
-// TestProxyFollowsTheConfig begins with a port that another program has.
-func TestProxyFollowsTheConfig(t *testing.T) {
+// TestProxyRetriesBusyPortAndFollowsConfig begins with a port that another program has.
+func TestProxyRetriesBusyPortAndFollowsConfig(t *testing.T) {
 	w := newWorld(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

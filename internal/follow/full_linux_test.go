@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestAFullDiskKeepsTheOldFile: the config is there in the end, without a person.
-func TestAFullDiskKeepsTheOldFile(t *testing.T) {
+// TestFullDiskKeepsOldTargetFile: the config is there in the end, without a person.
+func TestFullDiskKeepsOldTargetFile(t *testing.T) {
 	w := newWorld(t)
 	disk := filepath.Join(w.dir, "disk")
 	require.NoError(t, os.Mkdir(disk, 0o755))

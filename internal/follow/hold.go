@@ -22,10 +22,10 @@ type Holder interface {
 // releaseTimeout limits one call of a Holder's release.
 const releaseTimeout = 2 * time.Second
 
-// holds starts and releases the switchover holds of all Holders. A product has one hold at a time.
-type holds struct {
+// holdSet starts and releases the switchover holds of all Holders. A product has one hold at a time.
+type holdSet struct {
 	holders map[string]Holder // by the target's name
-	running *running
+	running *appliedConfigs
 	logger  hclog.Logger
 
 	mu     sync.Mutex
@@ -39,9 +39,9 @@ type hold struct {
 	over  chan struct{} // closed when all Holders have released
 }
 
-// obey ends the product's current hold and, unless the announcement is withdrawn, starts a new one. It does not block. The returned
+// apply ends the product's current hold and, unless the announcement is withdrawn, starts a new one. It does not block. The returned
 // channel is closed when the switchover no longer needs to wait for this web server.
-func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
+func (h *holdSet) apply(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.latest[a.Product]
@@ -60,9 +60,9 @@ func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan str
 		}
 		var draining, holding sync.WaitGroup
 		for target, holder := range h.holders {
-			if head := h.running.headOf(target); !a.Withdrawn && head != nil && concerns(a, head.Document) {
+			if head := h.running.headOf(target); !a.Withdrawn && head != nil && predatesSwitchover(a, head.Document) {
 				draining.Add(1)
-				holding.Go(func() { h.hold(ctx, target, holder, head.Document, a, drainEnds, draining.Done) })
+				holding.Go(func() { h.runHolder(ctx, target, holder, head.Document, a, drainEnds, draining.Done) })
 			}
 		}
 		draining.Wait()
@@ -72,20 +72,21 @@ func (h *holds) obey(ctx context.Context, a wire.Announcement) (ready <-chan str
 	return next.ready
 }
 
-// concerns reports whether d is from before the announced switchover: its writer is the outgoing master or an earlier one.
-func concerns(a wire.Announcement, d *publish.Document) bool {
+// predatesSwitchover reports whether d is from before the announced switchover: its writer is the outgoing master or an earlier one.
+func predatesSwitchover(a wire.Announcement, d *publish.Document) bool {
 	p, published := d.Products[a.Product]
 	return published && p.Epoch <= a.Epoch
 }
 
-// hold holds one target's clients until the target has a later epoch or ctx ends. It calls drained when the drain has ended.
-func (h *holds) hold(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement, drainEnds time.Time,
+// runHolder holds one target's clients until the target has a later epoch or ctx ends. It calls drained when the drain has ended.
+func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement,
+	drainEnds time.Time,
 	drained func()) {
 	logger, began := h.logger.With("target", target, "product", a.Product), time.Now()
 	held, moved := context.WithCancel(ctx)
 	defer moved()
 	go func() {
-		h.running.await(held, target, func(d *publish.Document) bool { return !concerns(a, d) })
+		h.running.await(held, target, func(d *publish.Document) bool { return !predatesSwitchover(a, d) })
 		moved()
 	}()
 	draining, cancel := context.WithDeadline(held, drainEnds)
@@ -107,11 +108,11 @@ func (h *holds) hold(ctx context.Context, target string, holder Holder, d *publi
 		return
 	}
 	logger.Info("connections held for a switchover", "drained", idleAfter.Round(time.Millisecond), "held",
-		time.Since(began).Round(time.Millisecond), "moved", !concerns(a, h.running.headOf(target).Document))
+		time.Since(began).Round(time.Millisecond), "moved", !predatesSwitchover(a, h.running.headOf(target).Document))
 }
 
 // wait blocks until all holds are released. A hold ends at the latest with the context that started it.
-func (h *holds) wait() {
+func (h *holdSet) wait() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, one := range h.latest {

@@ -41,12 +41,12 @@ func (f *fakeHolder) holds() int32 {
 }
 
 // holdsOf returns the holds of one target that runs on epoch 1 of shop, and a function that moves it to another epoch.
-func holdsOf(f *fakeHolder) (*holds, func(epoch uint64)) {
-	h := &holds{holders: map[string]Holder{"proxy": f}, running: newRunning([]string{"proxy"}), logger: hclog.NewNullLogger(),
+func holdsOf(f *fakeHolder) (*holdSet, func(epoch uint64)) {
+	h := &holdSet{holders: map[string]Holder{"proxy": f}, running: newAppliedConfigs([]string{"proxy"}), logger: hclog.NewNullLogger(),
 		latest: map[string]*hold{}}
 	runOn := func(epoch uint64) {
 		head := &publish.Head{Document: &publish.Document{Version: epoch, Products: map[string]publish.Product{"shop": {Epoch: epoch}}}}
-		h.running.note("proxy", head, 0, true, nil, time.Now())
+		h.running.recordResult("proxy", head, 0, true, nil, time.Now())
 	}
 	runOn(1)
 	return h, runOn
@@ -54,14 +54,14 @@ func holdsOf(f *fakeHolder) (*holds, func(epoch uint64)) {
 
 var announced = wire.Announcement{Number: 5, Product: "shop", Epoch: 1, DrainMs: 1000, HoldMs: 3_600_000}
 
-func TestWhatEndsAHold(t *testing.T) {
-	for name, end := range map[string]func(h *holds, runOn func(uint64), stop func()){
-		"the new master": func(_ *holds, runOn func(uint64), _ func()) { runOn(2) },
-		"a withdrawal": func(h *holds, _ func(uint64), _ func()) {
-			h.obey(context.Background(), wire.Announcement{Product: "shop", Epoch: 1, Withdrawn: true})
+func TestHoldEndsOnNewEpochWithdrawalOrTimeout(t *testing.T) {
+	for name, end := range map[string]func(h *holdSet, runOn func(uint64), stop func()){
+		"the new master": func(_ *holdSet, runOn func(uint64), _ func()) { runOn(2) },
+		"a withdrawal": func(h *holdSet, _ func(uint64), _ func()) {
+			h.apply(context.Background(), wire.Announcement{Product: "shop", Epoch: 1, Withdrawn: true})
 		},
-		"the follower's own limit": func(*holds, func(uint64), func()) { time.Sleep(wire.HoldLimit) },
-		"the follower's end":       func(h *holds, _ func(uint64), stop func()) { stop(); h.wait() },
+		"the follower's own limit": func(*holdSet, func(uint64), func()) { time.Sleep(wire.HoldLimit) },
+		"the follower's end":       func(h *holdSet, _ func(uint64), stop func()) { stop(); h.wait() },
 	} {
 		for _, busy := range []time.Duration{0, time.Hour} {
 			t.Run(name+", busy for "+busy.String(), func(t *testing.T) {
@@ -70,7 +70,7 @@ func TestWhatEndsAHold(t *testing.T) {
 					h, runOn := holdsOf(f)
 					ctx, stop := context.WithCancel(t.Context())
 					defer stop()
-					h.obey(ctx, announced)
+					h.apply(ctx, announced)
 					runOn(1) // a config that moves no writer
 					assert.EqualValues(t, 1, f.holds())
 					end(h, runOn, stop)
@@ -81,13 +81,13 @@ func TestWhatEndsAHold(t *testing.T) {
 	}
 }
 
-func TestNothingIsHeldForAMasterThatIsReplacedAlready(t *testing.T) {
+func TestFollowerHoldsNoClientsForAlreadyReplacedMaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeHolder{}
 		h, runOn := holdsOf(f)
 		runOn(2)
-		<-h.obey(t.Context(), announced)
-		<-h.obey(t.Context(), wire.Announcement{Product: "wiki", Epoch: 9, HoldMs: 1000})
+		<-h.apply(t.Context(), announced)
+		<-h.apply(t.Context(), wire.Announcement{Product: "wiki", Epoch: 9, HoldMs: 1000})
 		assert.Zero(t, f.holds())
 	})
 }
@@ -96,7 +96,7 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-func TestAFollowerSaysReadyAsSoonAsItsWorkHasEnded(t *testing.T) {
+func TestFollowerReportsReadyAsSoonAsItHasDrained(t *testing.T) {
 	for busy, want := range map[time.Duration]time.Duration{0: 0, 300 * time.Millisecond: 300 * time.Millisecond, time.Hour: time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			h, _ := holdsOf(&fakeHolder{busy: busy})
@@ -115,7 +115,7 @@ func TestAFollowerSaysReadyAsSoonAsItsWorkHasEnded(t *testing.T) {
 				return nil, r.Context().Err()
 			})
 			began := time.Now()
-			go (&listener{client: &http.Client{Transport: watcher}, url: "http://w1", holds: h, ready: map[string]uint64{},
+			go (&announcementPoller{client: &http.Client{Transport: watcher}, url: "http://w1", holds: h, ready: map[string]uint64{},
 				becameReady: make(chan wire.Announcement)}).run(t.Context())
 			<-ready
 			assert.Equal(t, want, time.Since(began))
@@ -123,7 +123,7 @@ func TestAFollowerSaysReadyAsSoonAsItsWorkHasEnded(t *testing.T) {
 	}
 }
 
-func TestAWatcherOfAnOlderReleaseIsSeldomAsked(t *testing.T) {
+func TestFollowerBacksOffFromWatcherWithoutAnnouncements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := holdsOf(&fakeHolder{})
 		asked := 0
@@ -133,7 +133,7 @@ func TestAWatcherOfAnOlderReleaseIsSeldomAsked(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		(&listener{client: &http.Client{Transport: watcher}, url: "http://w1", holds: h}).run(ctx)
+		(&announcementPoller{client: &http.Client{Transport: watcher}, url: "http://w1", holds: h}).run(ctx)
 		assert.InDelta(t, 5, asked, 3)
 	})
 }

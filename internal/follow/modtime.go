@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// dateAfter sets the staged file's mtime to a later second than that of the file it replaces. Python's bytecode cache and PHP's OPcache
+// bumpModTime sets the staged file's mtime to a later second than that of the file it replaces. Python's bytecode cache and PHP's OPcache
 // compare whole seconds, and would miss the second of two quick changes.
-func dateAfter(staged, replaced string) error {
+func bumpModTime(staged, replaced string) error {
 	before, err := os.Stat(replaced)
 	if err != nil {
 		return nil // there is nothing to be taken for

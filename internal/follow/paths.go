@@ -8,14 +8,14 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 )
 
-// use says whether the follower reads or writes a configured path.
-type use int
+// fileAccess says whether the follower reads or writes a configured path.
+type fileAccess int
 
 const (
-	read use = iota
+	read fileAccess = iota
 	written
-	// perhapsRead is for the file of a systemd credential, which is read only in a manual run.
-	perhapsRead
+	// readIfManual is for the file of a systemd credential, which is read only in a manual run.
+	readIfManual
 )
 
 // relativePath is a relative path in follow.yaml. Its base is the directory of that file. Earlier releases used the working directory, so
@@ -23,7 +23,7 @@ const (
 type relativePath struct {
 	place string
 	value *string
-	use   use
+	use   fileAccess
 	// here and beside say that it exists in the working directory, and in the directory of follow.yaml.
 	here, beside bool
 	// parentOnlyHere says that only the working directory has the directory that it would be written to.
@@ -36,14 +36,14 @@ func (c *Config) resolvePaths(dir string) (warnings []validationError) {
 		return nil
 	}
 	paths := c.relativePaths()
-	var found evidence
+	var found baseDirHints
 	for i := range paths {
-		paths[i].look(dir)
+		paths[i].checkExistence(dir)
 		found.add(paths[i])
 	}
 	for _, p := range paths {
 		beside := filepath.Join(dir, *p.value)
-		if !p.startsHere(found) {
+		if !p.usesWorkingDir(found) {
 			*p.value = beside
 		} else if here, err := filepath.Abs(*p.value); err == nil && !sameFile(here, beside) {
 			warnings = append(warnings, validationError{p.place, fmt.Sprintf("%q is taken from the working directory, as in earlier releases, "+
@@ -54,25 +54,25 @@ func (c *Config) resolvePaths(dir string) (warnings []validationError) {
 	return warnings
 }
 
-// look records whether the path exists in the working directory, and in dir, the directory of follow.yaml.
-func (p *relativePath) look(dir string) {
+// checkExistence records whether the path exists in the working directory, and in dir, the directory of follow.yaml.
+func (p *relativePath) checkExistence(dir string) {
 	p.here, p.beside = exists(*p.value), exists(filepath.Join(dir, *p.value))
 	parent := filepath.Dir(*p.value)
 	p.parentOnlyHere = p.use == written && exists(parent) && !exists(filepath.Join(dir, parent))
 }
 
-// evidence shows whether the paths of follow.yaml were written relative to the working directory or to that file, by which of them
+// baseDirHints shows whether the paths of follow.yaml were written relative to the working directory or to that file, by which of them
 // exist.
-type evidence struct{ inputOnlyBeside, inputHere, outputHere bool }
+type baseDirHints struct{ inputOnlyBeside, inputHere, outputHere bool }
 
-func (e *evidence) add(p relativePath) {
+func (e *baseDirHints) add(p relativePath) {
 	e.inputOnlyBeside = e.inputOnlyBeside || p.use == read && p.beside && !p.here
 	e.inputHere = e.inputHere || p.use == read && p.here
 	e.outputHere = e.outputHere || p.use == written && (p.here || p.parentOnlyHere)
 }
 
-// startsHere reports whether the path is to be resolved against the working directory, as in earlier releases.
-func (p relativePath) startsHere(found evidence) bool {
+// usesWorkingDir reports whether the path is to be resolved against the working directory, as in earlier releases.
+func (p relativePath) usesWorkingDir(found baseDirHints) bool {
 	switch {
 	case p.use != written && !(p.here && p.beside):
 		return p.here
@@ -87,7 +87,7 @@ func (p relativePath) startsHere(found evidence) bool {
 // relativePaths returns the paths that earlier releases resolved against the working directory. It saves the original text of those that
 // are also names: the state file and the watchers identify the follower and its targets by them.
 func (c *Config) relativePaths() (paths []relativePath) {
-	add := func(place string, value *string, use use) (relative bool) {
+	add := func(place string, value *string, use fileAccess) (relative bool) {
 		if relative = *value != "" && !filepath.IsAbs(*value); relative {
 			paths = append(paths, relativePath{place: place, value: value, use: use})
 		}
@@ -98,7 +98,7 @@ func (c *Config) relativePaths() (paths []relativePath) {
 			if path == &s.File {
 				add(place, path, read)
 			} else {
-				add(place, path, perhapsRead)
+				add(place, path, readIfManual)
 			}
 		}
 	}

@@ -25,7 +25,7 @@ func loadAmong(t *testing.T, text string, files ...string) (Config, string) {
 	return cfg, root
 }
 
-func TestRelativePathsStartAtTheFileUnlessItReliedOnTheWorkingDirectory(t *testing.T) {
+func TestRelativePathsUseConfigDirOrLegacyWorkingDir(t *testing.T) {
 	const text = "store: file:///s\npublicKeys: [key]\ncacheDir: cache\ntargets: [{template: tmpl, path: out/db}]\n"
 	for fact, c := range map[string]struct{ files, want string }{
 		"inputs beside the file":      {"etc/key etc/tmpl", "etc etc etc etc"},
@@ -50,15 +50,15 @@ func TestRelativePathsStartAtTheFileUnlessItReliedOnTheWorkingDirectory(t *testi
 				assert.Regexp(t, `follow.yaml:[234]: \S+: "\S+" is taken from the working directory`, warning.Error())
 			}
 
-			released, _ := identity(Config{CacheDir: "cache", Targets: []Target{{Path: "out/db"}}})
-			id, _ := identity(cfg)
+			released, _ := followerID(Config{CacheDir: "cache", Targets: []Target{{Path: "out/db"}}})
+			id, _ := followerID(cfg)
 			assert.Equal(t, released, id, "the watchers would see a second web server, and the first one silent")
-			assert.Equal(t, []string{"out/db"}, cfg.names(), "the state file has the target under this name")
+			assert.Equal(t, []string{"out/db"}, cfg.targetNames(), "the state file has the target under this name")
 		})
 	}
 }
 
-func TestSecretsSocketsAndEndpointFilesStartAtTheFile(t *testing.T) {
+func TestSecretSocketAndEndpointPathsAreRelativeToConfigFile(t *testing.T) {
 	cfg, root := loadAmong(t, `endpoints: [./watchers, https://w2:7480]
 publicKeys: [/key]
 cacheDir: /cache

@@ -29,8 +29,8 @@ func (w *world) blog(epoch uint64) *publish.Head {
 	return head
 }
 
-// TestAWebServerOfOneProduct hears of no other, from the watchers and from the store.
-func TestAWebServerOfOneProduct(t *testing.T) {
+// TestFollowerOfOneProductReceivesNoOtherProducts hears of no other, from the watchers and from the store.
+func TestFollowerOfOneProductReceivesNoOtherProducts(t *testing.T) {
 	for _, from := range []string{"watcher", "store", "store without documents of products"} {
 		t.Run(from, func(t *testing.T) {
 			w := newWorld(t)
@@ -70,8 +70,8 @@ func TestAWebServerOfOneProduct(t *testing.T) {
 	}
 }
 
-// TestAProductThatNobodyPublishes: the name may be wrong, and a person is to hear of it.
-func TestAProductThatNobodyPublishes(t *testing.T) {
+// TestFollowerLogsUnpublishedProduct: the name may be wrong, and a person is to hear of it.
+func TestFollowerLogsUnpublishedProduct(t *testing.T) {
 	w := newWorld(t)
 	w.put(w.render(1, "db1"))
 	cfg := w.config(w.target())
@@ -84,8 +84,8 @@ func TestAProductThatNobodyPublishes(t *testing.T) {
 	assert.ErrorContains(t, err, "products[1]: is empty, or there twice")
 }
 
-// TestALongConfigComesAsChanges: what the watcher sends is a fraction of it, and the copy on the disk is the whole.
-func TestALongConfigComesAsChanges(t *testing.T) {
+// TestLargeConfigArrivesAsDelta: what the watcher sends is a fraction of it, and the copy on the disk is the whole.
+func TestLargeConfigArrivesAsDelta(t *testing.T) {
 	w := newWorld(t)
 	many := publish.Input{Products: map[string]publish.Product{}}
 	for i := range 500 {
@@ -98,7 +98,7 @@ func TestALongConfigComesAsChanges(t *testing.T) {
 	var changes atomic.Int32 // answers that had no more
 	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		w.feed.ServeHTTP(rw, r)
-		if rw.Header().Get("Content-Encoding") == publish.ChangesEncoding {
+		if rw.Header().Get("Content-Encoding") == publish.DeltaEncoding {
 			changes.Add(1)
 		}
 	}))

@@ -21,37 +21,37 @@ import (
 )
 
 const (
-	// tellTimeout limits one report to one watcher.
-	tellTimeout = 5 * time.Second
-	// leaveTimeout limits how long the last report may delay shutdown.
-	leaveTimeout = time.Second
-	// refusedRest is the backoff for a watcher that rejects reports, such as one of an older release.
-	refusedRest = time.Hour
+	// reportTimeout limits one report to one watcher.
+	reportTimeout = 5 * time.Second
+	// lastReportTimeout limits how long the last report may delay shutdown.
+	lastReportTimeout = time.Second
+	// refusedBackoff is the backoff for a watcher that rejects reports, such as one of an older release.
+	refusedBackoff = time.Hour
 )
 
 // reporter tells the watchers which config this web server has applied. It has its own goroutine, and blocks nothing else.
 type reporter struct {
-	running   *running
-	logger    hclog.Logger
-	client    *http.Client
-	refused   func() string // why the latest document was refused
-	id        string
-	machine   string
-	products  []string
-	every     time.Duration
-	present   func() []string
-	endpoints []string    // as present returned them last
-	restUntil []time.Time // by endpoint
-	leader    int         // the endpoint that took the last report
-	told      bool        // some watcher knows of this follower
+	running      *appliedConfigs
+	logger       hclog.Logger
+	client       *http.Client
+	refused      func() string // why the latest document was refused
+	id           string
+	machine      string
+	products     []string
+	every        time.Duration
+	present      func() []string
+	endpoints    []string    // as present returned them last
+	backoffUntil []time.Time // by endpoint
+	leader       int         // the endpoint that took the last report
+	reported     bool        // some watcher knows of this follower
 }
 
-func newReporter(cfg Config, configs *source.Source, running *running, logger hclog.Logger) *reporter {
+func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, logger hclog.Logger) *reporter {
 	r := &reporter{running: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
 		present: configs.Endpoints}
-	r.id, r.machine = identity(cfg)
+	r.id, r.machine = followerID(cfg)
 	r.products = cfg.Products
-	r.every = cmp.Or(r.every, wire.Every)
+	r.every = cmp.Or(r.every, wire.ReportInterval)
 	return r
 }
 
@@ -67,30 +67,30 @@ func (r *reporter) run(ctx context.Context) {
 	for {
 		retry.Sleep(ctx, rand.N(r.every/10+1))
 		if ctx.Err() == nil {
-			r.tell(ctx, r.running.report)
+			r.send(ctx, r.running.report)
 		}
 		select {
 		case <-r.running.news:
 		case <-time.After(retry.Jitter(r.every)):
 		case <-ctx.Done():
-			if r.told {
-				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+			if r.reported {
+				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastReportTimeout)
 				defer cancel()
-				r.tell(last, func(time.Time) wire.Report { return wire.Report{Leaving: true} })
+				r.send(last, func(time.Time) wire.Report { return wire.Report{Leaving: true} })
 			}
 			return
 		}
 	}
 }
 
-// tell delivers a report to the leading watcher. It tries each endpoint at most once.
-func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report) {
+// send delivers a report to the leading watcher. It tries each endpoint at most once.
+func (r *reporter) send(ctx context.Context, report func(time.Time) wire.Report) {
 	if now := r.present(); !slices.Equal(now, r.endpoints) {
-		r.endpoints, r.restUntil, r.leader = now, make([]time.Time, len(now)), 0
+		r.endpoints, r.backoffUntil, r.leader = now, make([]time.Time, len(now)), 0
 	}
 	var left []int // the one that took the last report first
 	for i := range r.endpoints {
-		if at := (r.leader + i) % len(r.endpoints); time.Now().After(r.restUntil[at]) {
+		if at := (r.leader + i) % len(r.endpoints); time.Now().After(r.backoffUntil[at]) {
 			left = append(left, at)
 		}
 	}
@@ -108,15 +108,15 @@ func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report)
 		case err != nil || status >= http.StatusInternalServerError:
 			r.logger.Debug("report not taken", "endpoint", r.endpoints[at], "status", status, "error", err)
 		case status == http.StatusOK:
-			r.leader, r.told = at, true
+			r.leader, r.reported = at, true
 			return
 		case status == http.StatusTemporaryRedirect: // never to a server that the config does not name
 			if known := slices.IndexFunc(left, func(i int) bool { return sameServer(r.endpoints[i], location) }); known > 0 {
 				left[0], left[known] = left[known], left[0]
 			}
 		default:
-			r.logger.Debug("watcher takes no reports", "endpoint", r.endpoints[at], "status", status, "again", refusedRest)
-			r.restUntil[at] = time.Now().Add(refusedRest)
+			r.logger.Debug("watcher takes no reports", "endpoint", r.endpoints[at], "status", status, "again", refusedBackoff)
+			r.backoffUntil[at] = time.Now().Add(refusedBackoff)
 		}
 	}
 }
@@ -124,9 +124,9 @@ func (r *reporter) tell(ctx context.Context, report func(time.Time) wire.Report)
 // post sends a report to one watcher, and returns the HTTP status and the Location header.
 func (r *reporter) post(ctx context.Context, endpoint string, report wire.Report) (status int, location string, err error) {
 	report.ID, report.Machine, report.Products, report.Refused = r.id, r.machine, r.products, r.refused()
-	ctx, cancel := context.WithTimeout(ctx, tellTimeout)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	response, _, err := postJSON(ctx, r.client, strings.TrimSuffix(endpoint, "/")+wire.Path, report, 64<<10)
+	response, _, err := postJSON(ctx, r.client, strings.TrimSuffix(endpoint, "/")+wire.ReportPath, report, 64<<10)
 	if err != nil {
 		return 0, "", err
 	}

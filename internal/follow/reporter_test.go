@@ -37,7 +37,7 @@ func (w *world) desk(answer func(http.ResponseWriter)) *desk {
 			return
 		}
 		var report wire.Report
-		if err := json.NewDecoder(r.Body).Decode(&report); err != nil || r.Method != http.MethodPost || r.URL.Path != wire.Path {
+		if err := json.NewDecoder(r.Body).Decode(&report); err != nil || r.Method != http.MethodPost || r.URL.Path != wire.ReportPath {
 			w.t.Errorf("%s %s: %v", r.Method, r.URL.Path, err)
 		}
 		d.mu.Lock()
@@ -67,7 +67,7 @@ func answers(status int) func(http.ResponseWriter) {
 	return func(rw http.ResponseWriter) { rw.WriteHeader(status) }
 }
 
-func TestAFollowerSaysWhatItRunsOn(t *testing.T) {
+func TestFollowerReportsItsAppliedConfig(t *testing.T) {
 	w := newWorld(t)
 	d := w.desk(answers(http.StatusOK))
 	target := w.target()
@@ -107,12 +107,12 @@ func TestAFollowerSaysWhatItRunsOn(t *testing.T) {
 	assert.Equal(t, r.ID, d.last().ID)
 }
 
-func TestReportsGoToConfiguredWatchersAlone(t *testing.T) {
+func TestReportsGoOnlyToConfiguredWatchers(t *testing.T) {
 	w := newWorld(t)
 	leader, stranger := w.desk(answers(http.StatusOK)), w.desk(answers(http.StatusOK))
 	sentOn := func(to string) func(http.ResponseWriter) {
 		return func(rw http.ResponseWriter) {
-			rw.Header().Set("Location", to+wire.Path)
+			rw.Header().Set("Location", to+wire.ReportPath)
 			rw.WriteHeader(http.StatusTemporaryRedirect)
 		}
 	}
@@ -127,7 +127,7 @@ func TestReportsGoToConfiguredWatchersAlone(t *testing.T) {
 	assert.Len(t, toLeader.heard(), 1)
 }
 
-func TestAWatcherThatTakesNoReportsIsLeftAlone(t *testing.T) {
+func TestReporterBacksOffFromWatcherThatRefusesReports(t *testing.T) {
 	w := newWorld(t)
 	old, busy := w.desk(answers(http.StatusNotFound)), w.desk(answers(http.StatusServiceUnavailable))
 	cfg := w.config(w.target())
@@ -139,7 +139,7 @@ func TestAWatcherThatTakesNoReportsIsLeftAlone(t *testing.T) {
 }
 
 // A watcher that hangs holds up neither the config nor the end of the process.
-func TestReportingHoldsUpNothing(t *testing.T) {
+func TestHangingReportDelaysNeitherConfigNorShutdown(t *testing.T) {
 	w := newWorld(t)
 	gate := make(chan struct{})
 	d := w.desk(func(http.ResponseWriter) { <-gate })

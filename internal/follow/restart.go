@@ -9,16 +9,16 @@ import (
 	"github.com/failoverd/failoverd/internal/host/systemd"
 )
 
-// proxies is all MySQL proxies of this process. With systemd's file descriptor store, their ports and sessions survive a restart.
-type proxies struct {
+// proxySet is all MySQL proxies of this process. With systemd's file descriptor store, their ports and sessions survive a restart.
+type proxySet struct {
 	all    []*proxy.Proxy
 	store  *systemd.FileStore // nil without systemd
 	logger hclog.Logger
 }
 
-// newProxies creates the configured proxies. They take over the previous process's connections; those that none takes are closed.
-func newProxies(cfg Config, logger hclog.Logger) *proxies {
-	ps := &proxies{store: cfg.FileStore, logger: logger}
+// newProxySet creates the configured proxies. They take over the previous process's connections; those that none takes are closed.
+func newProxySet(cfg Config, logger hclog.Logger) *proxySet {
+	ps := &proxySet{store: cfg.FileStore, logger: logger}
 	left := proxy.NewHandover()
 	if ps.store != nil {
 		var err error
@@ -36,7 +36,7 @@ func newProxies(cfg Config, logger hclog.Logger) *proxies {
 }
 
 // finish drains the sessions that cannot be handed over to the next process. New configs are still applied meanwhile.
-func (ps *proxies) finish() {
+func (ps *proxySet) finish() {
 	var all sync.WaitGroup
 	for _, p := range ps.all {
 		all.Go(func() { ps.warn("not idle before the stop: clients may see errors", p.Finish(ps.store != nil)) })
@@ -45,7 +45,7 @@ func (ps *proxies) finish() {
 }
 
 // stop hands the ports and sessions over to the next process, or closes them.
-func (ps *proxies) stop() {
+func (ps *proxySet) stop() {
 	if ps.store == nil || len(ps.all) == 0 {
 		for _, p := range ps.all {
 			p.Close()
@@ -64,7 +64,7 @@ func (ps *proxies) stop() {
 	ps.warn("connections are closed, and not handed over", err)
 }
 
-func (ps *proxies) warn(text string, err error) {
+func (ps *proxySet) warn(text string, err error) {
 	if err != nil {
 		ps.logger.Warn(text, "error", err)
 	}

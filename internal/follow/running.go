@@ -14,11 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// movedLately is how long after a product's epoch change the reports include the time of that change.
-const movedLately = 2 * time.Minute
+// epochReportWindow is how long after a product's epoch change the reports include the time of that change.
+const epochReportWindow = 2 * time.Minute
 
-// running tracks which config each target has applied, for the reports to the watchers and for holds.
-type running struct {
+// appliedConfigs tracks which config each target has applied, for the reports to the watchers and for holds.
+type appliedConfigs struct {
 	targets []string
 	news    chan struct{} // something is to be reported
 
@@ -32,13 +32,13 @@ type running struct {
 	changed  chan struct{} // closed when a target runs on another document
 }
 
-func newRunning(targets []string) *running {
-	return &running{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
+func newAppliedConfigs(targets []string) *appliedConfigs {
+	return &appliedConfigs{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
 		serves: map[string]*publish.Head{}, changed: make(chan struct{})}
 }
 
-// note records the result of applying head to a target, and triggers a report.
-func (r *running) note(target string, head *publish.Head, took time.Duration, changed bool, err error, now time.Time) {
+// recordResult records the result of applying head to a target, and triggers a report.
+func (r *appliedConfigs) recordResult(target string, head *publish.Head, took time.Duration, changed bool, err error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
@@ -51,8 +51,8 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	}
 	if err == nil {
 		r.on[target] = head
-		r.move(now)
-		r.serve(target, head)
+		r.updateOldest(now)
+		r.setServed(target, head)
 	}
 	select {
 	case r.news <- struct{}{}:
@@ -60,29 +60,29 @@ func (r *running) note(target string, head *publish.Head, took time.Duration, ch
 	}
 }
 
-// reached records that a sink was given the writers of head. Holds end on this, so one failing product keeps no other held.
-func (r *running) reached(target string, head *publish.Head) {
+// recordWriters records that a sink was given the writers of head. Holds end on this, so one failing product keeps no other held.
+func (r *appliedConfigs) recordWriters(target string, head *publish.Head) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.serve(target, head)
+	r.setServed(target, head)
 }
 
-// serve records that the target uses the writers of head, and wakes the callers of await. The caller holds r.mu.
-func (r *running) serve(target string, head *publish.Head) {
+// setServed records that the target uses the writers of head, and wakes the callers of await. The caller holds r.mu.
+func (r *appliedConfigs) setServed(target string, head *publish.Head) {
 	r.serves[target] = head
 	close(r.changed)
 	r.changed = make(chan struct{})
 }
 
 // headOf returns the config whose writers a target uses, or nil if it has none yet.
-func (r *running) headOf(target string) *publish.Head {
+func (r *appliedConfigs) headOf(target string) *publish.Head {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.serves[target]
 }
 
 // await blocks until the target uses a config for which fits returns true, or until ctx ends.
-func (r *running) await(ctx context.Context, target string, fits func(*publish.Document) bool) {
+func (r *appliedConfigs) await(ctx context.Context, target string, fits func(*publish.Document) bool) {
 	for {
 		r.mu.Lock()
 		head, changed := r.serves[target], r.changed
@@ -98,8 +98,8 @@ func (r *running) await(ctx context.Context, target string, fits func(*publish.D
 	}
 }
 
-// move recomputes the oldest config that any target has applied, and records the time of epoch changes in it.
-func (r *running) move(now time.Time) {
+// updateOldest recomputes the oldest config that any target has applied, and records the time of epoch changes in it.
+func (r *appliedConfigs) updateOldest(now time.Time) {
 	var oldest *publish.Head
 	for _, target := range r.targets {
 		head := r.on[target]
@@ -121,7 +121,7 @@ func (r *running) move(now time.Time) {
 }
 
 // report builds the status report for the watchers.
-func (r *running) report(now time.Time) wire.Report {
+func (r *appliedConfigs) report(now time.Time) wire.Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := wire.Report{Targets: r.targets, Epochs: map[string]uint64{}, MovedMs: map[string]int64{}}
@@ -132,7 +132,7 @@ func (r *running) report(now time.Time) wire.Report {
 		}
 	}
 	for name, since := range r.moved {
-		if now.Sub(since) > movedLately {
+		if now.Sub(since) > epochReportWindow {
 			delete(r.moved, name)
 			continue
 		}
@@ -146,14 +146,14 @@ func (r *running) report(now time.Time) wire.Report {
 	return out
 }
 
-// names returns the names of all targets, the local HTTP API and the proxies, as reports list them.
-func (c *Config) names() []string {
+// targetNames returns the names of all targets, the local HTTP API and the proxies, as reports list them.
+func (c *Config) targetNames() []string {
 	names := []string{}
 	for _, t := range c.Targets {
 		names = append(names, t.name())
 	}
 	if len(c.Listen) > 0 {
-		names = append(names, c.answers())
+		names = append(names, c.listenTargetName())
 	}
 	for _, p := range c.Proxies {
 		names = append(names, p.Name())
@@ -161,10 +161,10 @@ func (c *Config) names() []string {
 	return names
 }
 
-// identity returns the host name, and an ID that distinguishes this follower from others with the same certificate and address.
-func identity(cfg Config) (id, machine string) {
+// followerID returns the host name, and an ID that distinguishes this follower from others with the same certificate and address.
+func followerID(cfg Config) (id, machine string) {
 	machine, _ = os.Hostname() // without a name it is told apart by the rest
-	parts := append([]string{machine, cmp.Or(cfg.cacheDirName, cfg.CacheDir)}, cfg.names()...)
+	parts := append([]string{machine, cmp.Or(cfg.cacheDirName, cfg.CacheDir)}, cfg.targetNames()...)
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return hex.EncodeToString(sum[:6]), machine
 }

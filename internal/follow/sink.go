@@ -32,15 +32,15 @@ type Mover interface {
 	Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error)
 }
 
-// lookAgain is how often a sink is synced without a new config: its program may have been restarted or changed by hand.
-const lookAgain = 10 * time.Second
+// resyncInterval is how often a sink is synced without a new config: its program may have been restarted or changed by hand.
+const resyncInterval = 10 * time.Second
 
-// forgetful is a Sink with its own resync interval: shorter if its program starts without a writer, longer if its service limits
+// customResync is a Sink with its own resync interval: shorter if its program starts without a writer, longer if its service limits
 // requests.
-type forgetful interface{ LookAgain() time.Duration }
+type customResync interface{ LookAgain() time.Duration }
 
-// sections returns the sinks that are set in the target, by YAML key. A valid target has at most one.
-func (t Target) sections() map[string]Sink {
+// configuredSinks returns the sinks that are set in the target, by YAML key. A valid target has at most one.
+func (t Target) configuredSinks() map[string]Sink {
 	out := map[string]Sink{}
 	if t.Consul != nil {
 		out["consul"] = t.Consul
@@ -62,14 +62,14 @@ func (t Target) sections() map[string]Sink {
 
 // sink returns the target's sink and its YAML key. The sink is nil for a file target.
 func (t Target) sink() (section string, sink Sink) {
-	for section, sink := range t.sections() {
+	for section, sink := range t.configuredSinks() {
 		return section, sink
 	}
 	return "", nil
 }
 
 func (t Target) checkSink(section string, sink Sink) (field, why string) {
-	if len(t.sections()) > 1 || t.Template != "" || t.Path != "" {
+	if len(t.configuredSinks()) > 1 || t.Template != "" || t.Path != "" {
 		return section, "is one target, and what else is named beside it is another: give each an item of its own under targets"
 	}
 	if t.Mode != "" || t.Check != "" || t.Reload != "" || len(t.Run) > 0 || t.Signal != "" {

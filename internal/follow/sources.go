@@ -39,13 +39,13 @@ func NewSource(cfg Config, logger hclog.Logger) (*source.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	watchers, err := endpoints.Follow(cfg.Endpoints, watcherURLs)
+	watchers, err := endpoints.Reloading(cfg.Endpoints, watcherURLs)
 	if err != nil {
 		return nil, err
 	}
-	id, _ := identity(cfg)
+	id, _ := followerID(cfg)
 	return source.New(source.Config{Stores: stores, Poll: cmp.Or(cfg.Poll, defaultPoll), Endpoints: watchers, Client: client, ID: id,
-		Trust: cfg.trust, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir}, logger)
+		Trust: cfg.loadPublicKeys, Products: cfg.Products, AllowEmpty: cfg.AllowEmpty, CacheDir: cfg.CacheDir}, logger)
 }
 
 // watcherURLs expands the entries of Config.Endpoints, which may be files, to validated base URLs.

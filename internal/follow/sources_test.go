@@ -39,7 +39,7 @@ func next(t *testing.T, watcher *source.Source, after *publish.Head) *publish.He
 	return head
 }
 
-func TestEitherSourceIsEnough(t *testing.T) {
+func TestFollowerNeedsOnlyStoreOrWatcher(t *testing.T) {
 	w := newWorld(t)
 	first, second, third := w.render(1, "db1"), w.render(2, "db2"), w.render(3, "db3")
 	w.put(first)
@@ -56,7 +56,7 @@ func TestEitherSourceIsEnough(t *testing.T) {
 	assert.NotContains(t, w.log.String(), "WARN")
 }
 
-func TestWhatMustBeRefused(t *testing.T) {
+func TestFollowerRefusesUntrustedAlteredOrStaleConfig(t *testing.T) {
 	w := newWorld(t)
 	good := w.render(5, "db1")
 	stranger, err := publish.GenerateKey()
@@ -101,7 +101,7 @@ func TestWhatMustBeRefused(t *testing.T) {
 	}
 }
 
-func TestRotationAtTheFollower(t *testing.T) {
+func TestFollowerSupportsSigningKeyRotation(t *testing.T) {
 	w := newWorld(t)
 	newer, err := publish.GenerateKey()
 	require.NoError(t, err)
@@ -116,7 +116,7 @@ func TestRotationAtTheFollower(t *testing.T) {
 }
 
 // A changed key file counts without a restart, also for what was refused before.
-func TestKeyFilesAreReadAnew(t *testing.T) {
+func TestPublicKeyFilesAreRereadWithoutRestart(t *testing.T) {
 	w := newWorld(t)
 	newer, err := publish.GenerateKey()
 	require.NoError(t, err)
@@ -147,7 +147,7 @@ func TestKeyFilesAreReadAnew(t *testing.T) {
 	assert.Same(t, at, watcher.Head())
 }
 
-func TestAStuckOrUselessEndpointHoldsNothingUp(t *testing.T) {
+func TestStuckOrBrokenWatcherDoesNotDelayConfig(t *testing.T) {
 	w := newWorld(t)
 	release := make(chan struct{})
 	frozen := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -180,7 +180,7 @@ func TestAStuckOrUselessEndpointHoldsNothingUp(t *testing.T) {
 	assert.Less(t, asked.Load(), int32(50), "no busy loop")
 }
 
-func TestARunningFollowerFindsAWatcherThatItsFileNamesLater(t *testing.T) {
+func TestFollowerFindsWatcherAddedToEndpointsFile(t *testing.T) {
 	w := newWorld(t)
 	dead := httptest.NewServer(http.NotFoundHandler())
 	dead.Close()
@@ -193,7 +193,7 @@ func TestARunningFollowerFindsAWatcherThatItsFileNamesLater(t *testing.T) {
 	next(t, watcher, nil)
 }
 
-func TestStartsFromTheLastGoodCopy(t *testing.T) {
+func TestFollowerStartsFromCachedConfig(t *testing.T) {
 	w := newWorld(t)
 	w.feed.Set(w.render(1, "db1"))
 	next(t, w.watch(w.config()), nil)

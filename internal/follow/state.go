@@ -40,8 +40,8 @@ type TargetState struct {
 	Failed uint64 `json:"failed"`
 }
 
-// state holds the State in memory and saves it after each change. All targets share it.
-type state struct {
+// stateStore holds the State in memory and saves it after each change. All targets share it.
+type stateStore struct {
 	path   string // empty: not saved
 	logger hclog.Logger
 
@@ -50,8 +50,8 @@ type state struct {
 	unsaved chan struct{} // holds one when a save is due; nil when each change is saved at once
 }
 
-func openState(cacheDir string, logger hclog.Logger) *state {
-	s := &state{logger: logger}
+func openState(cacheDir string, logger hclog.Logger) *stateStore {
+	s := &stateStore{logger: logger}
 	if cacheDir != "" {
 		s.path = filepath.Join(cacheDir, StateFile)
 		source, err := os.ReadFile(s.path)
@@ -69,16 +69,16 @@ func openState(cacheDir string, logger hclog.Logger) *state {
 	return s
 }
 
-// running returns the hash of the file content at the target's last successful reload, or "" if it is unknown.
-func (s *state) running(path string) string {
+// loadedHash returns the hash of the file content at the target's last successful reload, or "" if it is unknown.
+func (s *stateStore) loadedHash(path string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.Targets[path].Running
 }
 
-// setRunning sets the hash of the content that the target's server has loaded. Only record saves it: after a crash before that, the
+// setLoadedHash sets the hash of the content that the target's server has loaded. Only record saves it: after a crash before that, the
 // state file has an older hash and the next start reloads once more.
-func (s *state) setRunning(path, content string) {
+func (s *stateStore) setLoadedHash(path, content string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.Targets[path]
@@ -87,7 +87,7 @@ func (s *state) setRunning(path, content string) {
 }
 
 // record stores the result of applying head to a target, and has the state file saved.
-func (s *state) record(path string, head *publish.Head, applyErr error) {
+func (s *stateStore) record(path string, head *publish.Head, applyErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t := s.Targets[path]
@@ -107,9 +107,9 @@ func (s *state) record(path string, head *publish.Head, applyErr error) {
 	}
 }
 
-// keep saves the state file after each change until ctx ends. It waits a moment each time, so that the targets' files are written
+// saveLoop saves the state file after each change until ctx ends. It waits a moment each time, so that the targets' files are written
 // first.
-func (s *state) keep(ctx context.Context) {
+func (s *stateStore) saveLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-s.unsaved:
@@ -123,7 +123,7 @@ func (s *state) keep(ctx context.Context) {
 }
 
 // save writes the state file atomically. The caller holds s.mu.
-func (s *state) save() {
+func (s *stateStore) save() {
 	if s.path == "" {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // Whatever one store holds, the last good config stays, and the other store's next one is taken.
-func TestABadObjectInOneOfTwoStores(t *testing.T) {
+func TestFollowerIgnoresBadConfigInOneOfTwoStores(t *testing.T) {
 	for name, tt := range map[string]struct {
 		object func(old, now []byte) []byte
 		silent bool

@@ -13,9 +13,9 @@ import (
 	"github.com/failoverd/failoverd/internal/host/process"
 )
 
-// settle is how long a supervised command must keep running to have accepted a new file. One that rejects a file usually exits at
+// settleTime is how long a supervised command must keep running to have accepted a new file. One that rejects a file usually exits at
 // once.
-const settle = time.Second
+const settleTime = time.Second
 
 // signal returns the signal that reloads the supervised command, or 0 if none is set or its name is unknown.
 func (t Target) signal() syscall.Signal {
@@ -48,7 +48,7 @@ func (t *target) newService(logger hclog.Logger) *process.Service {
 	}
 	return process.NewService(process.Service{
 		Args: args, Env: append(os.Environ(), "FAILOVERD_FILE="+t.Path), Stdout: os.Stdout, Stderr: os.Stderr,
-		Signal: t.signal(), Settle: settle, Grace: t.timeout(),
+		Signal: t.signal(), Settle: settleTime, Grace: t.timeout(),
 		Ended: func(err error, pause time.Duration) {
 			logger.Warn("command ended, it is started again", "command", args[0], "pause", pause, "error", err)
 		},

@@ -23,7 +23,7 @@ func (w *world) supervised(told string) follow.Target {
 	return t
 }
 
-func TestACommandRunsWithTheFile(t *testing.T) {
+func TestSupervisedCommandRunsWithRenderedFile(t *testing.T) {
 	signal.Ignore(syscall.SIGHUP) // as nohup does
 	w := newWorld(t)
 	target := w.supervised("HUP")
@@ -40,7 +40,7 @@ func TestACommandRunsWithTheFile(t *testing.T) {
 	w.eventuallyReads("log", "start writer=db1:3306\nhup writer=db2:3306\nterm\nstart writer=db2:3306\n")
 }
 
-func TestACommandThatEndsWithANewFileGetsTheOldOneBack(t *testing.T) {
+func TestFileIsRolledBackWhenSupervisedCommandExits(t *testing.T) {
 	w := newWorld(t)
 	target := w.supervised("")
 	w.run(w.config(target))

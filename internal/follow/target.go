@@ -23,10 +23,10 @@ import (
 type target struct {
 	Target
 	cfg     *Config
-	state   *state
-	running *running      // for the reports, nil when none are made
-	delay   time.Duration // of a config that moves no writer
-	applied *publish.Head // what it was brought to, nil after a failure
+	state   *stateStore
+	running *appliedConfigs // for the reports, nil when none are made
+	delay   time.Duration   // of a config that moves no writer
+	applied *publish.Head   // what it was brought to, nil after a failure
 
 	service *process.Service // the command of Run; nil without one, and when everything is done only once
 	started bool             // the service took the file
@@ -40,13 +40,13 @@ func (t *target) timeout() time.Duration {
 	return t.Timeout
 }
 
-// again returns how often the target's sink is synced without a new config.
-func (t *target) again() time.Duration {
+// resyncInterval returns how often the target's sink is synced without a new config.
+func (t *target) resyncInterval() time.Duration {
 	_, sink := t.sink()
-	if f, ok := sink.(forgetful); ok {
+	if f, ok := sink.(customResync); ok {
 		return f.LookAgain()
 	}
-	return lookAgain
+	return resyncInterval
 }
 
 // apply updates the target's file or sink to head and describes the changes. Only timeouts interrupt it, not ctx.
@@ -61,8 +61,8 @@ func (t *target) apply(ctx context.Context, head *publish.Head) (changes []strin
 	return changes, err
 }
 
-// file is the content of a target's file, with the mode and owner that a replacement must keep.
-type file struct {
+// targetFile is the content of a target's file, with the mode and owner that a replacement must keep.
+type targetFile struct {
 	exists   bool
 	path     string // where it really is: symlinks are followed, not replaced
 	content  []byte
@@ -81,11 +81,11 @@ func (t *target) write(ctx context.Context, head *publish.Head) (changed bool, e
 	}
 	hash := contentHash(next.content)
 	same := old.same(next)
-	if same && t.state.running(t.name()) == hash && (t.service == nil || t.started) {
+	if same && t.state.loadedHash(t.name()) == hash && (t.service == nil || t.started) {
 		return false, nil
 	}
 	if !same {
-		if err := t.swap(ctx, next, version); err != nil {
+		if err := t.checkAndReplace(ctx, next, version); err != nil {
 			return false, err
 		}
 	}
@@ -95,7 +95,7 @@ func (t *target) write(ctx context.Context, head *publish.Head) (changed bool, e
 		}
 		return false, t.rollBack(ctx, old, version, err)
 	}
-	t.state.setRunning(t.name(), hash)
+	t.state.setLoadedHash(t.name(), hash)
 	return true, nil
 }
 
@@ -114,14 +114,14 @@ func (t *target) preview(ctx context.Context, head *publish.Head, out io.Writer)
 	const write = 2 // W_OK of access(2)
 	dir := filepath.Dir(next.path)
 	if err := syscall.Access(dir, write); errors.Is(err, fs.ErrNotExist) || err != nil && t.cfg.MustWrite {
-		return fmt.Errorf("target %s: %w", t.Path, explainDirectory(dir, err))
+		return fmt.Errorf("target %s: %w", t.Path, withDirectoryHint(dir, err))
 	}
 	return nil
 }
 
-// explainDirectory adds advice to the error of a write in dir. The systemd unit can write only to the directories that it lists and that
+// withDirectoryHint adds advice to the error of a write in dir. The systemd unit can write only to the directories that it lists and that
 // exist when it starts.
-func explainDirectory(dir string, err error) error {
+func withDirectoryHint(dir string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: make the directory %s, then restart failoverd-follow", err, dir)
@@ -133,23 +133,23 @@ func explainDirectory(dir string, err error) error {
 }
 
 // plan returns the target's current file and the one rendered from head.
-func (t *target) plan(head *publish.Head) (old, next file, err error) {
+func (t *target) plan(head *publish.Head) (old, next targetFile, err error) {
 	content, err := render(t.Template, head.Document)
 	if err != nil {
-		return file{}, file{}, err
+		return targetFile{}, targetFile{}, err
 	}
 	if old, err = readFile(t.Path); err != nil {
-		return file{}, file{}, err
+		return targetFile{}, targetFile{}, err
 	}
-	if blank(content) && !blank(old.content) && !t.cfg.AllowEmpty {
-		return file{}, file{}, fmt.Errorf("%s makes an empty file of a config that is not empty: the old file stays; if this is meant, "+
-			"set allowEmpty: true", t.Template)
+	if isBlank(content) && !isBlank(old.content) && !t.cfg.AllowEmpty {
+		return targetFile{}, targetFile{}, fmt.Errorf("%s makes an empty file of a config that is not empty: the old file stays; if "+
+			"this is meant, set allowEmpty: true", t.Template)
 	}
 	next = old
 	next.exists, next.content = true, content
 	mode, err := t.mode()
 	if err != nil {
-		return file{}, file{}, err
+		return targetFile{}, targetFile{}, err
 	}
 	if mode != 0 {
 		next.mode = mode
@@ -157,7 +157,7 @@ func (t *target) plan(head *publish.Head) (old, next file, err error) {
 	return old, next, nil
 }
 
-func (t *target) swap(ctx context.Context, next file, version uint64) error {
+func (t *target) checkAndReplace(ctx context.Context, next targetFile, version uint64) error {
 	staged, err := next.stage()
 	if err != nil {
 		return err
@@ -187,61 +187,61 @@ func (t *target) reload(ctx context.Context, version uint64) error {
 }
 
 // rollBack restores and reloads the old file after a failed reload. It returns reloadErr with the outcome of the rollback.
-func (t *target) rollBack(ctx context.Context, old file, version uint64, reloadErr error) error {
+func (t *target) rollBack(ctx context.Context, old targetFile, version uint64, reloadErr error) error {
 	if err := old.restore(); err != nil {
-		t.state.setRunning(t.name(), "")
+		t.state.setLoadedHash(t.name(), "")
 		return fmt.Errorf("%w; putting the old file back failed too: %w", reloadErr, err)
 	}
 	if !old.exists && t.service != nil {
-		t.state.setRunning(t.name(), "")
+		t.state.setLoadedHash(t.name(), "")
 		return fmt.Errorf("%w; there is no older file to run it with", reloadErr)
 	}
 	if err := t.reload(ctx, version); err != nil {
-		t.state.setRunning(t.name(), "") // the old file must be reloaded when it is wanted again
+		t.state.setLoadedHash(t.name(), "") // the old file must be reloaded when it is wanted again
 		return fmt.Errorf("%w; the old file is back, but the reload with it failed too: %w", reloadErr, err)
 	}
-	t.state.setRunning(t.name(), contentHash(old.content))
+	t.state.setLoadedHash(t.name(), contentHash(old.content))
 	return fmt.Errorf("%w; the old file is back and reloaded", reloadErr)
 }
 
-func blank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
+func isBlank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
 
-func readFile(path string) (file, error) {
+func readFile(path string) (targetFile, error) {
 	resolved, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return file{path: path, mode: defaultMode, uid: -1, gid: -1}, nil
+		return targetFile{path: path, mode: defaultMode, uid: -1, gid: -1}, nil
 	}
 	if err != nil {
-		return file{}, err
+		return targetFile{}, err
 	}
 	info, err := os.Stat(resolved)
 	if err != nil {
-		return file{}, err
+		return targetFile{}, err
 	}
 	if !info.Mode().IsRegular() {
-		return file{}, fmt.Errorf("%s is not a regular file", resolved)
+		return targetFile{}, fmt.Errorf("%s is not a regular file", resolved)
 	}
 	content, err := os.ReadFile(resolved)
 	if err != nil {
-		return file{}, err
+		return targetFile{}, err
 	}
-	f := file{exists: true, path: resolved, content: content, mode: info.Mode().Perm(), uid: -1, gid: -1}
+	f := targetFile{exists: true, path: resolved, content: content, mode: info.Mode().Perm(), uid: -1, gid: -1}
 	if owner, known := info.Sys().(*syscall.Stat_t); known {
 		f.uid, f.gid = int(owner.Uid), int(owner.Gid)
 	}
 	return f, nil
 }
 
-func (f file) same(next file) bool {
+func (f targetFile) same(next targetFile) bool {
 	return f.exists && f.mode == next.mode && bytes.Equal(f.content, next.content)
 }
 
 // stage writes a temporary file in the target's directory. Its name starts with a dot, so no include pattern of a server matches it.
-func (f file) stage() (*renameio.PendingFile, error) {
+func (f targetFile) stage() (*renameio.PendingFile, error) {
 	staged, err := renameio.NewPendingFile(f.path,
 		renameio.WithTempDir(filepath.Dir(f.path)), renameio.WithStaticPermissions(f.mode))
 	if err != nil {
-		return nil, explainDirectory(filepath.Dir(f.path), err)
+		return nil, withDirectoryHint(filepath.Dir(f.path), err)
 	}
 	_, err = staged.Write(f.content)
 	if err == nil && f.uid >= 0 && (f.uid != os.Geteuid() || f.gid != os.Getegid()) {
@@ -249,7 +249,7 @@ func (f file) stage() (*renameio.PendingFile, error) {
 		err = errors.Join(staged.Chown(f.uid, f.gid), staged.Chmod(f.mode))
 	}
 	if err == nil {
-		err = dateAfter(staged.Name(), f.path)
+		err = bumpModTime(staged.Name(), f.path)
 	}
 	if err != nil {
 		return nil, errors.Join(err, staged.Cleanup())
@@ -257,7 +257,7 @@ func (f file) stage() (*renameio.PendingFile, error) {
 	return staged, nil
 }
 
-func (f file) restore() error {
+func (f targetFile) restore() error {
 	if !f.exists {
 		return os.Remove(f.path)
 	}

@@ -32,7 +32,7 @@ func render(path string, d *publish.Document) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := template.New(path).Option("missingkey=error").Funcs(functions(d)).Parse(string(source))
+	t, err := template.New(path).Option("missingkey=error").Funcs(templateFuncs(d)).Parse(string(source))
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func render(path string, d *publish.Document) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-func functions(d *publish.Document) template.FuncMap {
+func templateFuncs(d *publish.Document) template.FuncMap {
 	return template.FuncMap{
 		"product": func(name string) (publish.Product, error) {
 			p, published := d.Products[name]

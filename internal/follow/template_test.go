@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow"
 )
 
-func TestTemplates(t *testing.T) {
+func TestTemplateFunctionsRenderConfigValues(t *testing.T) {
 	for source, want := range map[string]string{
 		`{{(product "shop").Writer.Host}} {{.Version}}`:                       "db1 1",
 		`{{join "," (addrs (product "shop").Readers)}}`:                       "db1:3306,db2:3306",

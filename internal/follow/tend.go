@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// feed waits for the next published config. *source.Source implements it.
-type feed interface {
+// configSource waits for the next published config. *source.Source implements it.
+type configSource interface {
 	Next(ctx context.Context, after *publish.Head) (*publish.Head, error)
 }
 
-// tender applies each new config to one sink, and resyncs the sink periodically.
-type tender struct {
+// sinkUpdater applies each new config to one sink, and resyncs the sink periodically.
+type sinkUpdater struct {
 	*target
 	sink    Sink
-	configs feed
+	configs configSource
 	logger  hclog.Logger
 
 	visited *publish.Head // the config of the last sync, successful or not
@@ -28,28 +28,28 @@ type tender struct {
 }
 
 // run syncs the sink for each new config, and periodically without one, until ctx ends. A sync in progress is completed first.
-func (t *tender) run(ctx context.Context) {
+func (t *sinkUpdater) run(ctx context.Context) {
 	var backoff time.Duration
 	var failed *publish.Head // the config of the last failure that was told, nil after a success
 	var told time.Time
 	head, err := t.configs.Next(ctx, nil)
 	for err == nil {
-		if head, err = t.settled(ctx, t.configs, head); err != nil {
+		if head, err = t.debounce(ctx, t.configs, head); err != nil {
 			return
 		}
-		began, pause := time.Now(), t.again()
-		changes, failure := t.visit(ctx, head)
+		began, pause := time.Now(), t.resyncInterval()
+		changes, failure := t.update(ctx, head)
 		head = t.visited
 		if failure == nil || failed != head {
 			backoff, failed = 0, nil
 		}
 		if failure != nil {
 			// The other products are compared as often as ever, and a program that was away is told soon after it is back.
-			backoff = retry.Backoff{First: retryMin, Max: min(lookAgain, pause)}.Next(backoff)
+			backoff = retry.Backoff{First: retryMin, Max: min(resyncInterval, pause)}.Next(backoff)
 			pause = backoff
 		}
-		if failed == nil || len(changes) > 0 || time.Since(told) >= lookAgain {
-			if failure = t.record(head, time.Since(began), changes, failure, t.logger); failure != nil {
+		if failed == nil || len(changes) > 0 || time.Since(told) >= resyncInterval {
+			if failure = t.recordResult(head, time.Since(began), changes, failure, t.logger); failure != nil {
 				t.logger.Warn("config not applied", "version", head.Document.Version, "retry", pause, "error", failure)
 				failed, told = head, time.Now()
 			}
@@ -58,29 +58,29 @@ func (t *tender) run(ctx context.Context) {
 	}
 }
 
-// visit syncs the sink to head, or to a later config that changes a writer meanwhile. t.visited is the config that the result is for.
-func (t *tender) visit(ctx context.Context, head *publish.Head) (changes []string, err error) {
+// update syncs the sink to head, or to a later config that changes a writer meanwhile. t.visited is the config that the result is for.
+func (t *sinkUpdater) update(ctx context.Context, head *publish.Head) (changes []string, err error) {
 	mover, can := t.sink.(Mover)
 	if !can {
 		t.visited = head
-		defer t.running.reached(t.name(), head)
+		defer t.running.recordWriters(t.name(), head)
 		return t.sync(ctx, t.sink, head)
 	}
 	for {
-		changes = append(changes, t.move(ctx, mover, head)...)
-		more, newer, err := t.compare(ctx, head)
+		changes = append(changes, t.moveWriters(ctx, mover, head)...)
+		more, newer, err := t.syncAll(ctx, head)
 		changes = append(changes, more...)
 		if newer == nil {
 			t.urgent = nil
-			t.running.reached(t.name(), head)
+			t.running.recordWriters(t.name(), head)
 			return changes, err
 		}
 		head = newer
 	}
 }
 
-// move applies only the writers that changed since the last sync. Failures are left to the full sync that follows.
-func (t *tender) move(ctx context.Context, mover Mover, head *publish.Head) (changes []string) {
+// moveWriters applies only the writers that changed since the last sync. Failures are left to the full sync that follows.
+func (t *sinkUpdater) moveWriters(ctx context.Context, mover Mover, head *publish.Head) (changes []string) {
 	if t.visited != nil {
 		moved := movedWriters(t.visited.Document, head.Document)
 		t.urgent = append(moved, slices.DeleteFunc(t.urgent, func(name string) bool { return slices.Contains(moved, name) })...)
@@ -97,12 +97,12 @@ func (t *tender) move(ctx context.Context, mover Mover, head *publish.Head) (cha
 		return changes
 	}
 	t.urgent = nil
-	t.running.reached(t.name(), head)
+	t.running.recordWriters(t.name(), head)
 	return changes
 }
 
-// compare syncs all products to head. A config that changes a writer interrupts it, and is returned as newer.
-func (t *tender) compare(ctx context.Context, head *publish.Head) (changes []string, newer *publish.Head, err error) {
+// syncAll syncs all products to head. A config that changes a writer interrupts it, and is returned as newer.
+func (t *sinkUpdater) syncAll(ctx context.Context, head *publish.Head) (changes []string, newer *publish.Head, err error) {
 	comparing, giveWay := context.WithTimeout(context.WithoutCancel(ctx), t.timeout())
 	watching, stop := context.WithCancel(ctx)
 	found := make(chan *publish.Head, 1)

@@ -23,7 +23,7 @@ type slowSink struct {
 	takes   time.Duration
 	failure error
 	heads   chan *publish.Head
-	running *running
+	running *appliedConfigs
 
 	mu    sync.Mutex
 	calls []string
@@ -70,17 +70,17 @@ func (s *slowSink) publish(version, epoch uint64) {
 // tend runs a tender with HAProxy's pace until stop is called.
 func (s *slowSink) tend(t *testing.T) (name string, stop func()) {
 	one := &target{Target: Target{HAProxy: &haproxy.Config{}}, state: openState(t.TempDir(), hclog.NewNullLogger())}
-	s.heads, s.running = make(chan *publish.Head), newRunning([]string{one.name()})
+	s.heads, s.running = make(chan *publish.Head), newAppliedConfigs([]string{one.name()})
 	one.running = s.running
 	ctx, cancel := context.WithCancel(t.Context())
 	var tending sync.WaitGroup
 	tending.Go(func() {
-		(&tender{target: one, sink: s, configs: s, logger: hclog.New(&hclog.LoggerOptions{Output: &s.log})}).run(ctx)
+		(&sinkUpdater{target: one, sink: s, configs: s, logger: hclog.New(&hclog.LoggerOptions{Output: &s.log})}).run(ctx)
 	})
 	return one.name(), func() { cancel(); tending.Wait() }
 }
 
-func TestAComparisonGivesWayOnlyToAMovedWriter(t *testing.T) {
+func TestOnlyWriterChangeInterruptsSinkSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowSink{takes: 5 * time.Second}
 		name, stop := s.tend(t)
@@ -96,7 +96,7 @@ func TestAComparisonGivesWayOnlyToAMovedWriter(t *testing.T) {
 	})
 }
 
-func TestAProductThatFailsDelaysNoOther(t *testing.T) {
+func TestFailingProductDoesNotDelayOthersInSink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowSink{failure: errors.New("blog has no backend")}
 		name, stop := s.tend(t)

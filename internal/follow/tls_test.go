@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-func TestEndpointsOverTLS(t *testing.T) {
+func TestFollowerConnectsToWatchersOverTLS(t *testing.T) {
 	w := newWorld(t)
 	w.feed.Set(w.render(1, "db1"))
 	server := httptest.NewUnstartedServer(w.feed)
@@ -52,7 +52,7 @@ func TestEndpointsOverTLS(t *testing.T) {
 }
 
 // A new pair is copied file by file, and a connection may be made between the two.
-func TestARenewedCertificateIsShownOnceItIsWhole(t *testing.T) {
+func TestRenewedCertificateIsUsedOnceItsKeyMatches(t *testing.T) {
 	w := newWorld(t)
 	w.feed.Set(w.render(1, "db1"))
 	path := func(name string) string { return filepath.Join(w.dir, name) }

@@ -80,8 +80,8 @@ type server struct {
 	Delay   string              `yaml:"delay"`
 }
 
-// entry converts the YAML entry to a topology.Server, with the defaults filled in.
-func (s server) entry() (topology.Server, error) {
+// toServer converts the YAML entry to a topology.Server, with the defaults filled in.
+func (s server) toServer() (topology.Server, error) {
 	delay, err := duration.Parse(cmp.Or(s.Delay, "0s"))
 	switch {
 	case err != nil:
@@ -97,8 +97,8 @@ func (s server) entry() (topology.Server, error) {
 
 const defaultPort = 3306
 
-// chain converts the YAML entry to a validated chain, with the defaults filled in.
-func (p product) chain(name string) (topology.Chain, *misfit) {
+// toChain converts the YAML entry to a validated chain, with the defaults filled in.
+func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	chain := topology.Chain{Product: name, Policy: topology.DefaultPolicy(), Mode: topology.Observe}
 	if p.Durability != "" {
 		chain.Policy.Durability = p.Durability
@@ -134,33 +134,33 @@ func (p product) chain(name string) (topology.Chain, *misfit) {
 		}
 		length, err := duration.Parse(field.text)
 		if err != nil {
-			return chain, &misfit{placeOfProduct(name) + "." + field.name,
+			return chain, &fieldError{productPath(name) + "." + field.name,
 				fmt.Sprintf("product %s: %s: %q is %v", name, field.name, field.text, err)}
 		}
 		*field.value = topology.Duration(length)
 	}
 	// A timeout that a person wrote wins over the early kill. The policy alone cannot tell one that equals its default.
-	if (p.DeadAfter != "" || p.LinkDeadAfter != "") && chain.Policy.KillAfter == 0 && usualTimeouts(chain.Policy) {
+	if (p.DeadAfter != "" || p.LinkDeadAfter != "") && chain.Policy.KillAfter == 0 && hasDefaultTimeouts(chain.Policy) {
 		chain.Policy.KillAfter = chain.Policy.DeadAfter
 	}
 	chain.Servers = slices.Grow(chain.Servers, len(p.Servers))
 	for i, s := range p.Servers {
-		entry, err := s.entry()
+		entry, err := s.toServer()
 		if err != nil {
-			return chain, &misfit{fmt.Sprintf("%s.servers[%d]", placeOfProduct(name), i),
+			return chain, &fieldError{fmt.Sprintf("%s.servers[%d]", productPath(name), i),
 				fmt.Sprintf("product %s: server %s: %v", name, s.Name, err)}
 		}
 		chain.Servers = append(chain.Servers, entry)
 	}
-	return chain, check(chain)
+	return chain, validate(chain)
 }
 
-func usualTimeouts(p topology.Policy) bool {
+func hasDefaultTimeouts(p topology.Policy) bool {
 	usual := topology.DefaultPolicy()
 	return p.DeadAfter == usual.DeadAfter && p.LinkDeadAfter == usual.LinkDeadAfter
 }
 
-func placeOfProduct(name string) string { return fmt.Sprintf("$.products.'%s'", name) }
+func productPath(name string) string { return fmt.Sprintf("$.products.'%s'", name) }
 
 // Parse reads an inventory, products sorted by name. Everything in it is strict:
 // an error is about the first thing that is wrong and starts with "NAME:LINE: ".
@@ -181,7 +181,7 @@ func Parse(name string, source []byte) ([]topology.Chain, error) {
 	}
 	var chains []topology.Chain
 	for _, productName := range slices.Sorted(maps.Keys(f.Products)) {
-		chain, wrong := f.Products[productName].chain(productName)
+		chain, wrong := f.Products[productName].toChain(productName)
 		if wrong != nil {
 			return nil, text.ErrorAt(wrong.place, wrong.why)
 		}
@@ -190,8 +190,8 @@ func Parse(name string, source []byte) ([]topology.Chain, error) {
 	return chains, nil
 }
 
-// SaysNone reports whether the inventory says "products: {}", as opposed to being a blank file.
-func SaysNone(source []byte) bool {
+// IsExplicitlyEmpty reports whether the inventory says "products: {}", as opposed to being a blank file.
+func IsExplicitlyEmpty(source []byte) bool {
 	text, err := yamlfile.Parse("", source)
 	if err != nil {
 		return false
@@ -201,8 +201,8 @@ func SaysNone(source []byte) bool {
 	return err == nil && f.Products != nil && len(f.Products) == 0
 }
 
-// misfit is an invalid value, with its YAML path.
-type misfit struct {
+// fieldError is an invalid value, with its YAML path.
+type fieldError struct {
 	place string
 	why   string
 }
@@ -215,21 +215,22 @@ var (
 
 const nameRule = "is not a name: up to 63 letters, digits, '.', '_' or '-', the first a letter or digit"
 
-func check(chain topology.Chain) *misfit {
-	at := placeOfProduct(chain.Product)
+func validate(chain topology.Chain) *fieldError {
+	at := productPath(chain.Product)
 	if !namePattern.MatchString(chain.Product) {
-		return &misfit{at, fmt.Sprintf("product %q %s", chain.Product, nameRule)}
+		return &fieldError{at, fmt.Sprintf("product %q %s", chain.Product, nameRule)}
 	}
 	for i, s := range chain.Servers {
 		place := fmt.Sprintf("%s.servers[%d]", at, i)
 		_, err := netip.ParseAddr(s.Host)
 		switch {
 		case s.Name != "" && !namePattern.MatchString(s.Name):
-			return &misfit{place, fmt.Sprintf("product %s: server %q %s", chain.Product, s.Name, nameRule)}
+			return &fieldError{place, fmt.Sprintf("product %s: server %q %s", chain.Product, s.Name, nameRule)}
 		case s.Host != "" && err != nil && (len(s.Host) > 253 || !hostPattern.MatchString(s.Host)):
-			return &misfit{place, fmt.Sprintf("product %s: server %s: host %q is neither a host name nor an address", chain.Product, s.Name, s.Host)}
+			return &fieldError{place, fmt.Sprintf("product %s: server %s: host %q is neither a host name nor an address", chain.Product, s.Name,
+				s.Host)}
 		case s.Zone != "" && !namePattern.MatchString(s.Zone):
-			return &misfit{place, fmt.Sprintf("product %s: server %s: zone %q %s", chain.Product, s.Name, s.Zone, nameRule)}
+			return &fieldError{place, fmt.Sprintf("product %s: server %s: zone %q %s", chain.Product, s.Name, s.Zone, nameRule)}
 		}
 	}
 	var wrong *topology.ValidationError
@@ -242,5 +243,5 @@ func check(chain topology.Chain) *misfit {
 	case wrong.Field != "":
 		at += "." + wrong.Field
 	}
-	return &misfit{at, wrong.Why}
+	return &fieldError{at, wrong.Why}
 }

@@ -31,7 +31,7 @@ func TestParseFillsInTheDefaults(t *testing.T) {
 	assert.Equal(t, "2001:db8::4", chains[0].Servers[3].Host)
 }
 
-func TestWhatIsPrintedIsWhatWasRead(t *testing.T) {
+func TestPrintAndParseRoundTrip(t *testing.T) {
 	for _, text := range []string{shop, `products:
   "007":
     durability: async
@@ -79,7 +79,7 @@ products:
 	assert.Equal(t, 3306, chains[0].Servers[0].Port)
 }
 
-func TestErrorsNameTheLine(t *testing.T) {
+func TestParseErrorsNameTheLine(t *testing.T) {
 	servers := `    servers:
       - {name: db1, host: a, port: 3306, seat: master}
       - {name: db2, host: b, port: 3306, seat: candidate}
@@ -128,10 +128,10 @@ func TestErrorsNameTheLine(t *testing.T) {
 	}
 }
 
-func TestEveryPolicyFieldHasItsPlace(t *testing.T) {
+func TestPolicyErrorsPointToTheirField(t *testing.T) {
 	good := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 		{Name: "db1", Host: "a", Port: 3306, Seat: topology.Master}, {Name: "db2", Host: "b", Port: 3306, Seat: topology.Candidate}}}
-	require.Nil(t, check(good))
+	require.Nil(t, validate(good))
 	for field, spoil := range map[string]func(*topology.Policy){
 		"durability":    func(p *topology.Policy) { p.Durability = "sync" },
 		"ackers":        func(p *topology.Policy) { p.Ackers = []topology.Seat{topology.Candidate, topology.Candidate} },
@@ -148,19 +148,19 @@ func TestEveryPolicyFieldHasItsPlace(t *testing.T) {
 	} {
 		chain := good
 		spoil(&chain.Policy)
-		wrong := check(chain)
+		wrong := validate(chain)
 		require.NotNil(t, wrong, field)
 		assert.Equal(t, "$.products.'shop'."+field, wrong.place)
 	}
 }
 
-func TestAnExplicitNothingIsNotTheDefault(t *testing.T) {
+func TestExplicitZeroIsNotReplacedByTheDefault(t *testing.T) {
 	var p product
 	text, err := yamlfile.Parse("x", []byte("{acks: 0, ackers: []}"))
 	require.NoError(t, err)
 	_, err = text.Decode(&p)
 	require.NoError(t, err)
-	chain, _ := p.chain("shop")
+	chain, _ := p.toChain("shop")
 	assert.Zero(t, chain.Policy.Acks)
 	assert.Empty(t, chain.Policy.Ackers)
 }
@@ -194,7 +194,7 @@ func TestDiffShowsWholeProductsThatDiffer(t *testing.T) {
 	assert.Equal(t, strings.ReplaceAll(added, "+ ", "- "), Diff(before, nil))
 }
 
-func TestAWrittenDeadAfterWinsOverTheEarlyKill(t *testing.T) {
+func TestExplicitDeadAfterOverridesTheDefaultKillAfter(t *testing.T) {
 	for keys, killAfter := range map[string]time.Duration{
 		"":                                   0,
 		"deadAfter: 2.5s":                    2500 * time.Millisecond,
@@ -213,7 +213,7 @@ func TestAWrittenDeadAfterWinsOverTheEarlyKill(t *testing.T) {
 	}
 }
 
-func TestPromoteIsOneOfThreeWords(t *testing.T) {
+func TestPromoteAcceptsOnlyPreferNeutralOrNever(t *testing.T) {
 	chains, err := Parse("x", []byte(strings.Replace(shop, "slave}", "slave, promote: neutral}", 1)))
 	require.NoError(t, err)
 	assert.Equal(t, shop, Print(chains))
@@ -221,7 +221,7 @@ func TestPromoteIsOneOfThreeWords(t *testing.T) {
 	assert.ErrorContains(t, err, `x:6: product shop: server db3: promote "no" is not prefer, neutral or never`)
 }
 
-func TestDocumentsMergesAndNumberLikeNamesSurviveTheRoundTrip(t *testing.T) {
+func TestYAMLMergesAndNumericNamesSurviveTheRoundTrip(t *testing.T) {
 	chains, err := Parse("x", []byte(`products:
   010: &usual
     holdDown: 1m

@@ -22,29 +22,29 @@ func Print(chains []topology.Chain) string {
 	}
 	var b strings.Builder
 	b.WriteString("products:\n")
-	for _, chain := range sorted(chains) {
+	for _, chain := range sortedByProduct(chains) {
 		printChain(&b, chain)
 	}
 	return b.String()
 }
 
-func sorted(chains []topology.Chain) []topology.Chain {
+func sortedByProduct(chains []topology.Chain) []topology.Chain {
 	out := slices.Clone(chains)
 	slices.SortFunc(out, func(a, b topology.Chain) int { return strings.Compare(a.Product, b.Product) })
 	return out
 }
 
 func printChain(b *strings.Builder, chain topology.Chain) {
-	fmt.Fprintf(b, "  %s:\n", scalar(chain.Product))
+	fmt.Fprintf(b, "  %s:\n", yamlScalar(chain.Product))
 	p, d := chain.Policy, topology.DefaultPolicy()
 	if p.Durability != d.Durability {
-		fmt.Fprintf(b, "    durability: %s\n", scalar(string(p.Durability)))
+		fmt.Fprintf(b, "    durability: %s\n", yamlScalar(string(p.Durability)))
 	}
 	// A journal of before these were known has none of them.
 	if len(p.Ackers) > 0 && !slices.Equal(p.Ackers, d.Ackers) {
 		var seats []string
 		for _, seat := range p.Ackers {
-			seats = append(seats, scalar(string(seat)))
+			seats = append(seats, yamlScalar(string(seat)))
 		}
 		fmt.Fprintf(b, "    ackers: [%s]\n", strings.Join(seats, ", "))
 	}
@@ -55,9 +55,9 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 		b.WriteString("    syncRelayLog: true\n")
 	}
 	if p.Rebuild != "" && p.Rebuild != d.Rebuild {
-		fmt.Fprintf(b, "    rebuild: %s\n", scalar(string(p.Rebuild)))
+		fmt.Fprintf(b, "    rebuild: %s\n", yamlScalar(string(p.Rebuild)))
 	}
-	if usualTimeouts(p) && p.KillAfter == p.DeadAfter { // Parse makes this of a written deadAfter: print that, and no killAfter
+	if hasDefaultTimeouts(p) && p.KillAfter == p.DeadAfter { // Parse makes this of a written deadAfter: print that, and no killAfter
 		d.DeadAfter, d.KillAfter = 0, p.KillAfter
 	}
 	for _, field := range []struct {
@@ -84,16 +84,16 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 	for _, s := range chain.Servers {
 		zone := ""
 		if s.Zone != "" {
-			zone = ", zone: " + scalar(s.Zone)
+			zone = ", zone: " + yamlScalar(s.Zone)
 		}
 		choice := ""
 		if s.Delay != 0 { // it implies promote: never
 			choice = ", delay: " + s.Delay.String()
 		} else if s.Promote != "" {
-			choice = ", promote: " + scalar(string(s.Promote))
+			choice = ", promote: " + yamlScalar(string(s.Promote))
 		}
 		fmt.Fprintf(b, "      - {name: %s, host: %s, port: %d%s, seat: %s%s}\n",
-			scalar(s.Name), scalar(s.Host), s.Port, zone, scalar(string(s.Seat)), choice)
+			yamlScalar(s.Name), yamlScalar(s.Host), s.Port, zone, yamlScalar(string(s.Seat)), choice)
 	}
 }
 
@@ -103,7 +103,7 @@ var (
 	reserved = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|y|n|null|nan|inf)$`)
 )
 
-func scalar(s string) string {
+func yamlScalar(s string) string {
 	if plainPattern.MatchString(s) && !reserved.MatchString(s) {
 		return s
 	}

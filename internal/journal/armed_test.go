@@ -9,18 +9,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestWhoMayBeArmedIsRemembered: a cancelled promotion may have armed the next acker, and a server that left rotation
-// without having been disarmed may still be armed.
-func TestWhoMayBeArmedIsRemembered(t *testing.T) {
+// TestJournalTracksServersThatMayStillSendSemiSyncAcks: a cancelled promotion may have armed the next acker, and a server that left
+// rotation without having been disarmed may still be armed.
+func TestJournalTracksServersThatMayStillSendSemiSyncAcks(t *testing.T) {
 	l := newLog(t)
 	plan := switchover(l.chain())
 	plan.Steps = append([]promote.Step{{Goal: promote.Following, Server: "d"}, {Goal: promote.Armed, Server: "d", Source: "b"}}, plan.Steps...)
 	plan.Commit += 2
 	l.do(Command{Accept: plan})
 	l.do(l.done(1, 0, noteless))
-	l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "b cannot catch up"}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "b cannot catch up"}})
 	assert.Equal(t, []string{"d"}, l.chain().Armed, "the order may have been given, done or not")
-	l.do(Command{Done: &Done{Product: "shop", Plan: 1, Undoing: true}})
+	l.do(Command{Done: &StepDone{Product: "shop", Plan: 1, Undoing: true}})
 
 	id := l.repair(promote.Quarantine, promote.Step{Goal: promote.Standing, Server: "c", Standing: topology.Quarantined},
 		promote.Step{Goal: promote.Disarmed, Server: "c"})
@@ -43,8 +43,8 @@ func TestWhoMayBeArmedIsRemembered(t *testing.T) {
 	assert.Empty(t, l.chain().Armed, "it was disarmed first")
 }
 
-// TestAnAckerThatAPromotionLeavesMayBeArmed: silent at that moment, it follows the old master still.
-func TestAnAckerThatAPromotionLeavesMayBeArmed(t *testing.T) {
+// TestPromotionMarksDroppedAckerAsPossiblyStillAcking: silent at that moment, it follows the old master still.
+func TestPromotionMarksDroppedAckerAsPossiblyStillAcking(t *testing.T) {
 	l := newLog(t)
 	id := l.repair(promote.Reform, promote.Step{Goal: promote.Ackers, Others: []string{"b", "d"}, Need: 1})
 	l.do(l.done(id, 0, noteless))

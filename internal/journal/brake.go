@@ -43,14 +43,14 @@ func (s *State) BrakeAt(now time.Time) BrakeMode {
 	return s.Brake.Mode
 }
 
-// brakeMost caps how many products may fail over within brakeWindow, in any fleet. So many masters do not fail independently.
-const brakeMost = 50
+// maxRecentFailovers caps how many products may fail over within brakeWindow, in any fleet. So many masters do not fail independently.
+const maxRecentFailovers = 50
 
-// fifth returns how many of the products may fail over within brakeWindow: a fifth, but at least two (docs/design.md, rule 11).
-func fifth(products int) int { return max(2, products/5) }
+// failoverLimit returns how many of the products may fail over within brakeWindow: a fifth, but at least two (docs/design.md, rule 11).
+func failoverLimit(products int) int { return max(2, products/5) }
 
-// FailedLately returns the products that are failing over or did so within brakeWindow, and the number at which the brake engages.
-func (s *State) FailedLately(now time.Time) (failed []string, most int) {
+// RecentFailovers returns the products that are failing over or did so within brakeWindow, and the number at which the brake engages.
+func (s *State) RecentFailovers(now time.Time) (failed []string, most int) {
 	for _, name := range s.Names() {
 		p := s.Products[name]
 		last := p.Chain.Last
@@ -61,35 +61,35 @@ func (s *State) FailedLately(now time.Time) (failed []string, most int) {
 			failed = append(failed, name)
 		}
 	}
-	return failed, min(fifth(len(s.Products)), brakeMost)
+	return failed, min(failoverLimit(len(s.Products)), maxRecentFailovers)
 }
 
-// Braked returns ErrBraked if the global brake blocks this automatic failover. Many failovers at once more likely mean a fault of the
+// CheckBrake returns ErrBraked if the global brake blocks this automatic failover. Many failovers at once more likely mean a fault of the
 // watchers than of the masters. The leader calls it before it proposes a failover.
-func (s *State) Braked(plan promote.Plan, now time.Time) error {
-	failed, most := s.FailedLately(now)
-	return s.brakedAfter(failed, plan, now, most)
+func (s *State) CheckBrake(plan promote.Plan, now time.Time) error {
+	failed, most := s.RecentFailovers(now)
+	return s.checkBrakeGivenFailed(failed, plan, now, most)
 }
 
 // BrakedProducts returns a function that reports whether the global brake would block a product's failover. It scans the products once.
 func (s *State) BrakedProducts(now time.Time) func(product string) bool {
-	failed, most := s.FailedLately(now)
+	failed, most := s.RecentFailovers(now)
 	return func(product string) bool {
-		return s.brakedAfter(failed, promote.Plan{Product: product, Kind: promote.Failover}, now, most) != nil
+		return s.checkBrakeGivenFailed(failed, promote.Plan{Product: product, Kind: promote.Failover}, now, most) != nil
 	}
 }
 
-// braked returns ErrBraked if the global brake blocks the plan, given a limit of most recent failovers. Applying the log must
-// not use brakeMost: the first releases lack it, and all watchers must reach the same state.
-func (s *State) braked(plan promote.Plan, now time.Time, most int) error {
+// checkBrakeWithLimit returns ErrBraked if the global brake blocks the plan, given a limit of most recent failovers. Applying the log must
+// not use maxRecentFailovers: the first releases lack it, and all watchers must reach the same state.
+func (s *State) checkBrakeWithLimit(plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover {
 		return nil
 	}
-	failed, _ := s.FailedLately(now)
-	return s.brakedAfter(failed, plan, now, most)
+	failed, _ := s.RecentFailovers(now)
+	return s.checkBrakeGivenFailed(failed, plan, now, most)
 }
 
-func (s *State) brakedAfter(failed []string, plan promote.Plan, now time.Time, most int) error {
+func (s *State) checkBrakeGivenFailed(failed []string, plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover || plan.Rule == topology.RuleOperator {
 		return nil
 	}
@@ -114,8 +114,8 @@ func (s *State) brakedAfter(failed []string, plan promote.Plan, now time.Time, m
 		plan.Product, ErrBraked, others, len(s.Products), brakeWindow, plan.Product)
 }
 
-// brake stores an operator's setting of the global brake, and records it in the history.
-func (s *State) brake(index uint64, c Command) error {
+// applyBrake stores an operator's setting of the global brake, and records it in the history.
+func (s *State) applyBrake(index uint64, c Command) error {
 	b := *c.Brake
 	if b.Mode != BrakeOn && b.Mode != BrakeOff && b.Mode != BrakeWatch {
 		return fmt.Errorf("brake %q is not on, off or watch", b.Mode)
@@ -125,22 +125,22 @@ func (s *State) brake(index uint64, c Command) error {
 	if b.Mode == BrakeWatch {
 		s.Brake = nil
 	}
-	s.record(Entry{ID: index, At: c.At, What: "brake " + string(b.Mode), Actor: c.Actor, Via: c.Via, Why: b.Reason, Until: b.Until})
+	s.appendHistory(Entry{ID: index, At: c.At, What: "brake " + string(b.Mode), Actor: c.Actor, Via: c.Via, Why: b.Reason, Until: b.Until})
 	return nil
 }
 
-// skipped records in the history that a due recovery was not run, and why.
-func (s *State) skipped(p *Product, index uint64, c Command) error {
-	s.record(Entry{ID: index, At: c.At, Product: c.Skipped.Product, What: string(c.Skipped.Action), Result: ResultSkipped,
+// applySkipped records in the history that a due recovery was not run, and why.
+func (s *State) applySkipped(p *Product, index uint64, c Command) error {
+	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Skipped.Product, What: string(c.Skipped.Action), Result: ResultSkipped,
 		Rule: c.Skipped.Rule, Outcome: "skipped: " + c.Skipped.Because, Actor: c.Actor, Via: c.Via, Why: c.Skipped.Why, Epoch: p.Chain.Epoch})
 	return nil
 }
 
-// HandOver is the Skipped.Action for a master or semi-sync replica that stopped before its role could be moved to another server.
-const HandOver topology.Action = "hand-over"
+// ActionHandOver is the Skipped.Action for a master or semi-sync replica that stopped before its role could be moved to another server.
+const ActionHandOver topology.Action = "hand-over"
 
-// Skipped is the command that records a recovery, such as a failover, that was due but not run.
-type Skipped struct {
+// SkippedRecovery is the command that records a recovery, such as a failover, that was due but not run.
+type SkippedRecovery struct {
 	Product string            `json:"product"`
 	Action  topology.Action   `json:"action"`
 	Rule    topology.RuleName `json:"rule"`

@@ -24,7 +24,7 @@ func newFleet(t *testing.T, products int) *fleet {
 	for i := range products {
 		c := inventory()
 		c.Product = fleetName(i)
-		require.NoError(t, f.command(Command{Actor: "ann", Inventory: &Inventory{Chains: []topology.Chain{c}}}))
+		require.NoError(t, f.command(Command{Actor: "ann", Inventory: &SetInventory{Chains: []topology.Chain{c}}}))
 	}
 	return f
 }
@@ -51,11 +51,11 @@ func (f *fleet) finish(i int) {
 	f.Helper()
 	for f.Products[fleetName(i)].Open != nil {
 		open := f.Products[fleetName(i)].Open
-		require.NoError(f, f.command(Command{Done: &Done{Product: fleetName(i), Plan: open.Plan.ID, Index: open.Next}}))
+		require.NoError(f, f.command(Command{Done: &StepDone{Product: fleetName(i), Plan: open.Plan.ID, Index: open.Next}}))
 	}
 }
 
-func TestAtMostAFifthFailsOverAtOnceAndTwoAtLeast(t *testing.T) {
+func TestBrakeLimitsFailoversToFifthOfProductsButAllowsTwo(t *testing.T) {
 	for products, most := range map[int]int{1: 1, 2: 2, 3: 2, 9: 2, 14: 2, 15: 3, 50: 10} {
 		t.Run(fmt.Sprintf("%d of %d", most, products), func(t *testing.T) {
 			f := newFleet(t, products)
@@ -78,8 +78,8 @@ func TestAtMostAFifthFailsOverAtOnceAndTwoAtLeast(t *testing.T) {
 	}
 }
 
-// TestTheBrakeHoldsAHundredOfAThousand: a fifth of so many would be two hundred.
-func TestTheBrakeHoldsAHundredOfAThousand(t *testing.T) {
+// TestBrakeCapsFailoversBelowOneFifthInLargeFleet: a fifth of so many would be two hundred.
+func TestBrakeCapsFailoversBelowOneFifthInLargeFleet(t *testing.T) {
 	s := New()
 	for i := range 1000 {
 		c := inventory()
@@ -88,8 +88,8 @@ func TestTheBrakeHoldsAHundredOfAThousand(t *testing.T) {
 	}
 	for i := range 100 {
 		plan := promote.Plan{Product: fleetName(i), Kind: promote.Failover}
-		err := s.Braked(plan, noon)
-		if i < brakeMost {
+		err := s.CheckBrake(plan, noon)
+		if i < maxRecentFailovers {
 			require.NoError(t, err)
 			s.Products[plan.Product].Open = &promote.Progress{Plan: plan}
 			continue
@@ -99,24 +99,24 @@ func TestTheBrakeHoldsAHundredOfAThousand(t *testing.T) {
 	}
 }
 
-func TestAFailoverCountsForTenMinutes(t *testing.T) {
+func TestBrakeCountsFailoverForTenMinutes(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
-		failed, _ := f.FailedLately(f.now)
+		failed, _ := f.RecentFailovers(f.now)
 		assert.Len(t, failed, i+1, "an open failover counts")
 		f.finish(i)
 	}
 	f.now = noon.Add(brakeWindow - time.Second)
 	require.ErrorIs(t, f.fail(2, "master-dead"), ErrBraked, "one that is finished counts too")
 	f.now = noon.Add(brakeWindow)
-	failed, most := f.FailedLately(f.now)
+	failed, most := f.RecentFailovers(f.now)
 	assert.Empty(t, failed)
 	assert.Equal(t, 2, most)
 	assert.NoError(t, f.fail(2, "master-dead"))
 }
 
-func TestAClockThatWentBackDoesNotReleaseTheBrake(t *testing.T) {
+func TestBrakeStaysEngagedWhenClockGoesBack(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
@@ -126,7 +126,7 @@ func TestAClockThatWentBackDoesNotReleaseTheBrake(t *testing.T) {
 	assert.ErrorIs(t, f.fail(2, "master-dead"), ErrBraked)
 }
 
-func TestAProductDoesNotBrakeItself(t *testing.T) {
+func TestBrakeIgnoresProductsOwnEarlierFailover(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
@@ -134,11 +134,11 @@ func TestAProductDoesNotBrakeItself(t *testing.T) {
 	}
 	assert.NoError(t, f.fail(1, "master-dead"), "its new master died: one other product failed, not two")
 	f.finish(1)
-	failed, _ := f.FailedLately(f.now)
+	failed, _ := f.RecentFailovers(f.now)
 	assert.Equal(t, []string{"p00", "p01"}, failed, "and it counts once")
 }
 
-func TestTheBrakeIsForAutomaticFailoversOnly(t *testing.T) {
+func TestBrakeBlocksOnlyAutomaticFailovers(t *testing.T) {
 	f := newFleet(t, 5)
 	require.NoError(t, f.command(Command{Actor: "ann", Brake: &Brake{Mode: BrakeOn, Reason: "core switch"}}))
 	err := f.fail(0, "master-dead")
@@ -153,7 +153,7 @@ func TestTheBrakeIsForAutomaticFailoversOnly(t *testing.T) {
 	assert.NoError(t, f.command(Command{Accept: repair}), "nor is a repair")
 }
 
-func TestSwitchoversDoNotBrake(t *testing.T) {
+func TestBrakeDoesNotCountSwitchovers(t *testing.T) {
 	f := newFleet(t, 4)
 	for i := range 3 {
 		plan := switchover(f.Products[fleetName(i)].Chain)
@@ -162,12 +162,12 @@ func TestSwitchoversDoNotBrake(t *testing.T) {
 		require.NoError(t, f.command(Command{Accept: plan}))
 		f.finish(i)
 	}
-	failed, _ := f.FailedLately(f.now)
+	failed, _ := f.RecentFailovers(f.now)
 	assert.Empty(t, failed)
 	assert.NoError(t, f.fail(3, "master-dead"))
 }
 
-func TestABrakeThatIsOffHoldsNothingUntilItsTimeIsOver(t *testing.T) {
+func TestBrakeOffAllowsAllFailoversUntilItExpires(t *testing.T) {
 	f := newFleet(t, 6)
 	until := noon.Add(10 * time.Minute)
 	require.NoError(t, f.command(Command{Actor: "ann", Brake: &Brake{Mode: BrakeOff, Reason: "power is back", Until: until}}))
@@ -188,7 +188,7 @@ func TestABrakeThatIsOffHoldsNothingUntilItsTimeIsOver(t *testing.T) {
 	assert.Empty(t, last.Product)
 }
 
-func TestTheBrakeIsSetByItsThreeNamesOnly(t *testing.T) {
+func TestBrakeAcceptsOnlyOnOffAndWatch(t *testing.T) {
 	f := newFleet(t, 1)
 	entries := len(f.History)
 	require.Error(t, f.command(Command{Brake: &Brake{Mode: "maybe"}}))
@@ -201,9 +201,10 @@ func TestTheBrakeIsSetByItsThreeNamesOnly(t *testing.T) {
 	assert.Equal(t, "brake watch", f.History[len(f.History)-1].What)
 }
 
-func TestASkippedFailoverIsInTheHistory(t *testing.T) {
+func TestHistoryRecordsSkippedFailover(t *testing.T) {
 	f := newFleet(t, 1)
-	skip := Skipped{Product: "p00", Action: topology.Failover, Rule: "master-dead", Why: "a is dead", Because: "the global brake holds"}
+	skip := SkippedRecovery{Product: "p00", Action: topology.Failover, Rule: "master-dead", Why: "a is dead",
+		Because: "the global brake holds"}
 	require.NoError(t, f.command(Command{Actor: "failoverd", Skipped: &skip}))
 	last := f.History[len(f.History)-1]
 	assert.Equal(t, "failover", last.What)
@@ -214,7 +215,7 @@ func TestASkippedFailoverIsInTheHistory(t *testing.T) {
 	require.Error(t, f.command(Command{Skipped: &skip}))
 }
 
-func TestTheBrakeIsInSnapshots(t *testing.T) {
+func TestBrakeSettingSurvivesRaftSnapshot(t *testing.T) {
 	f := newFleet(t, 1)
 	require.NoError(t, f.command(Command{Actor: "ann", Brake: &Brake{Mode: BrakeOn, Reason: "x"}}))
 	data, err := f.Encode()
@@ -222,5 +223,5 @@ func TestTheBrakeIsInSnapshots(t *testing.T) {
 	restored, err := Decode(data)
 	require.NoError(t, err)
 	assert.Equal(t, BrakeOn, restored.BrakeAt(noon))
-	assert.True(t, errors.Is(restored.Braked(promote.Plan{Product: "p00", Kind: promote.Failover}, noon), ErrBraked))
+	assert.True(t, errors.Is(restored.CheckBrake(promote.Plan{Product: "p00", Kind: promote.Failover}, noon), ErrBraked))
 }

@@ -23,39 +23,39 @@ type Command struct {
 	// IssuedBy is as in Entry.
 	IssuedBy string `json:"issuedBy,omitempty"`
 
-	Inventory     *Inventory      `json:"inventory,omitempty"`
-	Mode          *SetMode        `json:"mode,omitempty"`
-	Pause         *SetPause       `json:"pause,omitempty"`
-	Accept        *promote.Plan   `json:"accept,omitempty"`
-	Done          *Done           `json:"done,omitempty"`
-	Abort         *End            `json:"abort,omitempty"`
-	Supersede     *End            `json:"supersede,omitempty"`
-	HighWater     *HighWater      `json:"highWater,omitempty"`
-	Publish       *Head           `json:"publish,omitempty"`
-	UUIDs         *UUIDs          `json:"uuids,omitempty"`
-	Events        *Events         `json:"events,omitempty"`
-	Brake         *Brake          `json:"brake,omitempty"`
-	Skipped       *Skipped        `json:"skipped,omitempty"`
-	Copies        *Copies         `json:"copies,omitempty"`
-	Stale         *Stale          `json:"stale,omitempty"`
-	SessionChange *SessionChange  `json:"visit,omitempty"`
-	Revoke        *Revocation     `json:"revoke,omitempty"`
-	Refusal       *Refusal        `json:"refusal,omitempty"`
-	TokenChange   *TokenChange    `json:"token,omitempty"`
-	Hooked        *Hooked         `json:"hooked,omitempty"`
-	News          *News           `json:"news,omitempty"`
-	Moved         *Moved          `json:"moved,omitempty"`
-	Schedule      *Schedule       `json:"schedule,omitempty"`
-	Roll          *Roll           `json:"roll,omitempty"`
-	Found         *Found          `json:"found,omitempty"`
-	Verified      *Verified       `json:"verified,omitempty"`
-	Encryption    *SetEncryption  `json:"encryption,omitempty"`
-	Host          *HostRecord     `json:"host,omitempty"`
-	Passwords     *PasswordChange `json:"passwords,omitempty"`
+	Inventory     *SetInventory      `json:"inventory,omitempty"`
+	Mode          *SetMode           `json:"mode,omitempty"`
+	Pause         *SetPause          `json:"pause,omitempty"`
+	Accept        *promote.Plan      `json:"accept,omitempty"`
+	Done          *StepDone          `json:"done,omitempty"`
+	Abort         *EndPlan           `json:"abort,omitempty"`
+	Supersede     *EndPlan           `json:"supersede,omitempty"`
+	HighWater     *RaiseHighWater    `json:"highWater,omitempty"`
+	Publish       *Head              `json:"publish,omitempty"`
+	UUIDs         *SetUUIDs          `json:"uuids,omitempty"`
+	Events        *SetDisabledEvents `json:"events,omitempty"`
+	Brake         *Brake             `json:"brake,omitempty"`
+	Skipped       *SkippedRecovery   `json:"skipped,omitempty"`
+	BackupEvent   *Copies            `json:"copies,omitempty"`
+	Stale         *SetStaleReplicas  `json:"stale,omitempty"`
+	SessionChange *SessionChange     `json:"visit,omitempty"`
+	Revoke        *Revocation        `json:"revoke,omitempty"`
+	Refusal       *Refusal           `json:"refusal,omitempty"`
+	TokenChange   *TokenChange       `json:"token,omitempty"`
+	Hooked        *HooksDone         `json:"hooked,omitempty"`
+	News          *IncidentChange    `json:"news,omitempty"`
+	Moved         *Moved             `json:"moved,omitempty"`
+	Schedule      *Schedule          `json:"schedule,omitempty"`
+	Roll          *SetRollingRestart `json:"roll,omitempty"`
+	Found         *SetFindings       `json:"found,omitempty"`
+	Verified      *SetVerification   `json:"verified,omitempty"`
+	Encryption    *SetEncryption     `json:"encryption,omitempty"`
+	Host          *HostRecord        `json:"host,omitempty"`
+	Passwords     *PasswordChange    `json:"passwords,omitempty"`
 }
 
-// Inventory is the command that adds or updates the products in Chains, and deletes those in Remove.
-type Inventory struct {
+// SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
+type SetInventory struct {
 	Chains []topology.Chain `json:"chains"`
 	Remove []string         `json:"remove,omitempty"`
 }
@@ -72,8 +72,8 @@ type SetPause struct {
 	Pause   *topology.Pause `json:"pause,omitempty"`
 }
 
-// Done is the command that records a finished step of an open plan.
-type Done struct {
+// StepDone is the command that records a finished step of an open plan.
+type StepDone struct {
 	Product string       `json:"product"`
 	Plan    uint64       `json:"plan"`
 	Index   int          `json:"index"`
@@ -81,8 +81,8 @@ type Done struct {
 	Note    promote.Note `json:"note"`
 }
 
-// End is the command that aborts or supersedes an open plan before its last step.
-type End struct {
+// EndPlan is the command that aborts or supersedes an open plan before its last step.
+type EndPlan struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
 	Why     string `json:"why"`
@@ -94,31 +94,31 @@ type End struct {
 	GivesWay bool `json:"givesWay,omitempty"`
 }
 
-// HighWater is the command that raises a chain's high-water mark: the GTIDs that its master is known to have committed.
-type HighWater struct {
+// RaiseHighWater is the command that raises a chain's high-water mark: the GTIDs that its master is known to have committed.
+type RaiseHighWater struct {
 	Product string           `json:"product"`
 	Epoch   uint64           `json:"epoch"`
 	Set     topology.GTIDSet `json:"set"`
 	// More are the marks of other chains. Watchers of earlier releases pass over them.
-	More []HighWater `json:"more,omitempty"`
+	More []RaiseHighWater `json:"more,omitempty"`
 }
 
-// UUIDs is the command that stores the server_uuid of a product's servers, by server name.
-type UUIDs struct {
+// SetUUIDs is the command that stores the server_uuid of a product's servers, by server name.
+type SetUUIDs struct {
 	Product string            `json:"product"`
 	UUIDs   map[string]string `json:"uuids"`
 }
 
-// Events is the command that stores which MySQL scheduled events an operator has disabled at the master.
-type Events struct {
+// SetDisabledEvents is the command that stores which MySQL scheduled events an operator has disabled at the master.
+type SetDisabledEvents struct {
 	Product  string   `json:"product"`
 	Epoch    uint64   `json:"epoch"`
 	Disabled []string `json:"disabled"`
 }
 
-// Stale is the command that stores which replicas lag too much for reads. Watchers of the first release ignore it, and go on
+// SetStaleReplicas is the command that stores which replicas lag too much for reads. Watchers of the first release ignore it, and go on
 // publishing them.
-type Stale struct {
+type SetStaleReplicas struct {
 	Product string   `json:"product"`
 	Servers []string `json:"servers"`
 }
@@ -142,7 +142,7 @@ func (s *State) Apply(index uint64, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return s.Do(index, c)
+	return s.ApplyCommand(index, c)
 }
 
 // Parse reads a command from the log at the given index.
@@ -163,8 +163,8 @@ func Parse(index uint64, data []byte) (Command, error) {
 	return c, nil
 }
 
-// About returns the product that the command affects, or "" if it may affect several.
-func (c Command) About() string {
+// ProductName returns the product that the command affects, or "" if it may affect several.
+func (c Command) ProductName() string {
 	switch {
 	case c.Mode != nil:
 		return c.Mode.Product
@@ -186,8 +186,8 @@ func (c Command) About() string {
 		return c.Events.Product
 	case c.Skipped != nil:
 		return c.Skipped.Product
-	case c.Copies != nil:
-		return c.Copies.Product
+	case c.BackupEvent != nil:
+		return c.BackupEvent.Product
 	case c.Stale != nil:
 		return c.Stale.Product
 	case c.Hooked != nil:
@@ -208,91 +208,91 @@ func (c Command) About() string {
 	return ""
 }
 
-// Notes reports whether the command only records information, and implies no change at any MySQL server since the previous
+// IsBookkeeping reports whether the command only records information, and implies no change at any MySQL server since the previous
 // command.
-func (c Command) Notes() bool {
-	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.Copies != nil ||
+func (c Command) IsBookkeeping() bool {
+	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
 		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
 
-// Do changes the state by one decoded command from the Raft log. An error means that nothing changed.
-func (s *State) Do(index uint64, c Command) error {
-	if err := s.do(index, c); err != nil {
+// ApplyCommand changes the state by one decoded command from the Raft log. An error means that nothing changed.
+func (s *State) ApplyCommand(index uint64, c Command) error {
+	if err := s.dispatch(index, c); err != nil {
 		return err
 	}
-	s.noteIssuer(index, c)
+	s.setIssuedBy(index, c)
 	return nil
 }
 
-func (s *State) do(index uint64, c Command) error {
+func (s *State) dispatch(index uint64, c Command) error {
 	switch {
 	case c.Inventory != nil:
-		return s.inventory(index, c)
+		return s.applyInventory(index, c)
 	case c.Mode != nil:
-		return s.atProduct(index, c, s.mode)
+		return s.applyToProduct(index, c, s.applyMode)
 	case c.Pause != nil:
-		return s.atProduct(index, c, s.pause)
+		return s.applyToProduct(index, c, s.applyPause)
 	case c.Accept != nil:
-		return s.atProduct(index, c, s.accept)
+		return s.applyToProduct(index, c, s.applyAccept)
 	case c.Done != nil:
-		return s.done(index, c)
+		return s.applyStepDone(index, c)
 	case c.Abort != nil:
-		return s.abort(index, c)
+		return s.applyAbort(index, c)
 	case c.Supersede != nil:
-		return s.supersede(index, c)
+		return s.applySupersede(index, c)
 	case c.HighWater != nil:
-		return s.highWater(*c.HighWater)
+		return s.applyHighWater(*c.HighWater)
 	case c.Publish != nil:
-		return s.publish(*c.Publish)
+		return s.applyPublish(*c.Publish)
 	case c.UUIDs != nil:
-		return s.atProduct(index, c, s.uuids)
+		return s.applyToProduct(index, c, s.applyUUIDs)
 	case c.Events != nil:
-		return s.atProduct(index, c, s.events)
+		return s.applyToProduct(index, c, s.applyDisabledEvents)
 	case c.Brake != nil:
-		return s.brake(index, c)
+		return s.applyBrake(index, c)
 	case c.Skipped != nil:
-		return s.atProduct(index, c, s.skipped)
-	case c.Copies != nil:
-		return s.atProduct(index, c, s.copies)
+		return s.applyToProduct(index, c, s.applySkipped)
+	case c.BackupEvent != nil:
+		return s.applyToProduct(index, c, s.applyBackupEvent)
 	case c.Stale != nil:
-		return s.atProduct(index, c, s.stale)
+		return s.applyToProduct(index, c, s.applyStaleReplicas)
 	case c.SessionChange != nil:
-		return s.visit(index, c)
+		return s.applySessionChange(index, c)
 	case c.Revoke != nil:
-		return s.revoke(index, c)
+		return s.applyRevoke(index, c)
 	case c.Refusal != nil:
-		return s.refusal(index, c)
+		return s.applyRefusal(index, c)
 	case c.TokenChange != nil:
-		return s.tokens(index, c)
+		return s.applyTokenChange(index, c)
 	case c.Host != nil:
-		return s.host(index, c)
+		return s.applyHost(index, c)
 	case c.Passwords != nil:
-		return s.passwords(index, c)
+		return s.applyPasswords(index, c)
 	case c.Hooked != nil:
-		return s.atProduct(index, c, s.hooked)
+		return s.applyToProduct(index, c, s.applyHooksDone)
 	case c.News != nil:
-		return s.news(index, *c.News)
+		return s.applyIncidentChange(index, *c.News)
 	case c.Moved != nil:
-		return s.atProduct(index, c, s.moved)
+		return s.applyToProduct(index, c, s.applyRollout)
 	case c.Schedule != nil:
-		return s.atProduct(index, c, s.schedule)
+		return s.applyToProduct(index, c, s.applySchedule)
 	case c.Roll != nil:
-		return s.atProduct(index, c, s.roll)
+		return s.applyToProduct(index, c, s.applyRollingRestart)
 	case c.Found != nil:
-		return s.atProduct(index, c, s.found)
+		return s.applyToProduct(index, c, s.applyFindings)
 	case c.Verified != nil:
-		return s.atProduct(index, c, s.verified)
+		return s.applyToProduct(index, c, s.applyVerification)
 	case c.Encryption != nil:
-		return s.atProduct(index, c, s.encryption)
+		return s.applyToProduct(index, c, s.applyEncryption)
 	}
 	return fmt.Errorf("journal entry %d is of a kind that this version of failoverd does not know: upgrade this watcher", index)
 }
 
-// atProduct looks up the command's product and calls apply with it. It fails if there is no such product.
-func (s *State) atProduct(index uint64, c Command, apply func(*Product, uint64, Command) error) error {
-	p, err := s.product(c.About())
+// applyToProduct looks up the command's product and calls apply with it. It fails if there is no such product.
+func (s *State) applyToProduct(index uint64, c Command, apply func(*Product, uint64, Command) error) error {
+	p, err := s.product(c.ProductName())
 	if err != nil {
 		return err
 	}
@@ -307,7 +307,7 @@ func (s *State) product(name string) (*Product, error) {
 	return p, nil
 }
 
-func (s *State) mode(p *Product, index uint64, c Command) error {
+func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	if c.Mode.Mode != topology.Observe && c.Mode.Mode != topology.Auto {
 		return fmt.Errorf("mode %q is not observe or auto", c.Mode.Mode)
 	}
@@ -315,33 +315,33 @@ func (s *State) mode(p *Product, index uint64, c Command) error {
 		return nil
 	}
 	p.Chain.Mode = c.Mode.Mode
-	s.record(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: "mode " + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
+	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: "mode " + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
 		Epoch: p.Chain.Epoch})
 	return nil
 }
 
-func (s *State) pause(p *Product, index uint64, c Command) error {
+func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	p.Chain.Pause = c.Pause.Pause
 	entry := Entry{ID: index, At: c.At, Product: c.Pause.Product, What: "resume", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	if c.Pause.Pause != nil {
 		entry.What, entry.Why, entry.Until = "pause", c.Pause.Pause.Reason, c.Pause.Pause.Until
 	}
-	s.record(entry)
+	s.appendHistory(entry)
 	return nil
 }
 
-// highWater raises the high-water mark of each chain in h whose epoch is current. It fails only if it raises none.
-func (s *State) highWater(h HighWater) error {
-	err := s.raise(h)
+// applyHighWater raises the high-water mark of each chain in h whose epoch is current. It fails only if it raises none.
+func (s *State) applyHighWater(h RaiseHighWater) error {
+	err := s.raiseHighWater(h)
 	for _, more := range h.More {
-		if s.raise(more) == nil {
+		if s.raiseHighWater(more) == nil {
 			err = nil
 		}
 	}
 	return err
 }
 
-func (s *State) raise(h HighWater) error {
+func (s *State) raiseHighWater(h RaiseHighWater) error {
 	p, err := s.product(h.Product)
 	if err != nil {
 		return err
@@ -353,7 +353,7 @@ func (s *State) raise(h HighWater) error {
 	return nil
 }
 
-func (s *State) publish(h Head) error {
+func (s *State) applyPublish(h Head) error {
 	if h.Version <= s.Head.Version {
 		return fmt.Errorf("document version %d is not above %d: %w", h.Version, s.Head.Version, ErrStale)
 	}
@@ -361,7 +361,7 @@ func (s *State) publish(h Head) error {
 	return nil
 }
 
-func (s *State) events(p *Product, _ uint64, c Command) error {
+func (s *State) applyDisabledEvents(p *Product, _ uint64, c Command) error {
 	e := c.Events
 	if p.Chain.Epoch != e.Epoch || p.Open != nil {
 		return fmt.Errorf("events of epoch %d, the chain is at %d or on its way to the next: %w", e.Epoch, p.Chain.Epoch, ErrStale)
@@ -370,12 +370,12 @@ func (s *State) events(p *Product, _ uint64, c Command) error {
 	return nil
 }
 
-func (s *State) stale(p *Product, _ uint64, c Command) error {
+func (s *State) applyStaleReplicas(p *Product, _ uint64, c Command) error {
 	p.Chain.Stale = c.Stale.Servers
 	return nil
 }
 
-func (s *State) uuids(p *Product, _ uint64, c Command) error {
+func (s *State) applyUUIDs(p *Product, _ uint64, c Command) error {
 	servers := append([]topology.Server(nil), p.Chain.Servers...)
 	for i, server := range servers {
 		if uuid, ok := c.UUIDs.UUIDs[server.Name]; ok {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestInventory(t *testing.T) {
+func TestNewProductStartsAtEpochOneWithCandidateAsAcker(t *testing.T) {
 	l := newLog(t)
 	assert.Equal(t, uint64(1), l.chain().Epoch)
 	assert.Equal(t, []string{"b"}, l.chain().Ackers)
@@ -19,23 +19,23 @@ func TestInventory(t *testing.T) {
 	assert.Equal(t, []string{"shop"}, l.Names())
 }
 
-func TestNewProductOnlyWatches(t *testing.T) {
+func TestNewProductStartsInObserveMode(t *testing.T) {
 	s := New()
-	require.NoError(t, s.Do(1, Command{Inventory: &Inventory{Chains: []topology.Chain{inventory()}}}))
+	require.NoError(t, s.ApplyCommand(1, Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}}))
 	assert.Equal(t, topology.Observe, s.Products["shop"].Chain.Mode)
 }
 
-func TestInventoryKeepsWhatFailoverdMoved(t *testing.T) {
+func TestInventoryUpdateKeepsSeatsChangedByPromotion(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
-	require.Error(t, l.try(Command{Inventory: &Inventory{Chains: []topology.Chain{inventory()}}}), "a plan is open")
+	require.Error(t, l.try(Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}}), "a plan is open")
 	for i := range 4 {
 		l.do(l.done(1, i, noteless))
 	}
 	again := inventory()
 	again.Servers[0].Host = "10.9.9.9"
 	again.Servers = append(again.Servers, topology.Server{Name: "e", Host: "10.0.0.5", Port: 3306, Seat: topology.Slave})
-	l.do(Command{Inventory: &Inventory{Chains: []topology.Chain{again}}})
+	l.do(Command{Inventory: &SetInventory{Chains: []topology.Chain{again}}})
 	a, _ := l.chain().Server("a")
 	assert.Equal(t, "10.9.9.9", a.Host)
 	assert.Equal(t, topology.Slave, a.Seat, "seats are failoverd's")
@@ -46,25 +46,25 @@ func TestInventoryKeepsWhatFailoverdMoved(t *testing.T) {
 
 	without := inventory()
 	without.Servers = without.Servers[:3] // d goes, which nothing depends on
-	l.do(Command{Inventory: &Inventory{Chains: []topology.Chain{without}}})
+	l.do(Command{Inventory: &SetInventory{Chains: []topology.Chain{without}}})
 	_, there := l.chain().Server("d")
 	assert.False(t, there)
 	acker := inventory()
 	acker.Servers = append(acker.Servers[:2:2], acker.Servers[3])
-	require.Error(t, l.try(Command{Inventory: &Inventory{Chains: []topology.Chain{acker}}}), "c acknowledges")
+	require.Error(t, l.try(Command{Inventory: &SetInventory{Chains: []topology.Chain{acker}}}), "c acknowledges")
 }
 
-func TestRemove(t *testing.T) {
+func TestInventoryRemovesKnownProductAndRejectsUnknownOne(t *testing.T) {
 	l := newLog(t)
-	require.Error(t, l.try(Command{Inventory: &Inventory{Remove: []string{"x"}}}))
-	l.do(Command{Inventory: &Inventory{Remove: []string{"shop"}}})
+	require.Error(t, l.try(Command{Inventory: &SetInventory{Remove: []string{"x"}}}))
+	l.do(Command{Inventory: &SetInventory{Remove: []string{"shop"}}})
 	assert.Empty(t, l.Names())
 }
 
-func TestHighWaterOnlyGrows(t *testing.T) {
+func TestHighWaterMarkOnlyGrows(t *testing.T) {
 	l := newLog(t)
 	raise := func(epoch uint64, set string) Command {
-		return Command{HighWater: &HighWater{Product: "shop", Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set)}}
+		return Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set)}}
 	}
 	l.do(raise(1, "1-9"))
 	l.do(raise(1, "1-5"))
@@ -72,17 +72,17 @@ func TestHighWaterOnlyGrows(t *testing.T) {
 	l.stale(raise(2, "1-20"))
 }
 
-func TestMarksThatShareAnEntryCountEachByItself(t *testing.T) {
+func TestBatchedHighWaterMarksApplyIndependently(t *testing.T) {
 	l := newLog(t)
-	mark := func(product string, epoch uint64, set string, more ...HighWater) HighWater {
-		return HighWater{Product: product, Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set), More: more}
+	mark := func(product string, epoch uint64, set string, more ...RaiseHighWater) RaiseHighWater {
+		return RaiseHighWater{Product: product, Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set), More: more}
 	}
 	l.do(Command{HighWater: new(mark("shop", 2, "1-30", mark("gone", 1, "1-40"), mark("shop", 1, "1-9"), mark("shop", 3, "1-50")))})
 	assert.Equal(t, uuidA+":1-9", l.chain().HighWater.String())
 	l.stale(Command{HighWater: new(mark("shop", 2, "1-30", mark("shop", 3, "1-50")))})
 }
 
-func TestPublishedVersionOnlyGrows(t *testing.T) {
+func TestPublishedConfigVersionOnlyGrows(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Publish: &Head{Version: 3, Body: []byte("three")}})
 	l.stale(Command{Publish: &Head{Version: 3, Body: []byte("another three")}})
@@ -90,7 +90,7 @@ func TestPublishedVersionOnlyGrows(t *testing.T) {
 	assert.Equal(t, "three", string(l.Head.Body))
 }
 
-func TestModeAndPause(t *testing.T) {
+func TestModeAndPauseCommandsUpdateChain(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Actor: "ann", Pause: &SetPause{Product: "shop", Pause: &topology.Pause{Actor: "ann", Reason: "kernel"}}})
 	assert.True(t, l.chain().Paused(noon))
@@ -107,9 +107,9 @@ func TestUnknownCommandIsRefused(t *testing.T) {
 	assert.Error(t, New().Apply(7, []byte(`{`)))
 }
 
-// TestSnapshot: a watcher that restores a snapshot has the same state as one that
+// TestRaftSnapshotRestoresSameStateAsLogReplay: a watcher that restores a snapshot has the same state as one that
 // applied the log, with a plan open in the middle.
-func TestSnapshot(t *testing.T) {
+func TestRaftSnapshotRestoresSameStateAsLogReplay(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	l.do(l.done(1, 0, noteless))
@@ -118,8 +118,8 @@ func TestSnapshot(t *testing.T) {
 	restored, err := Decode(data)
 	require.NoError(t, err)
 	next := l.done(1, 1, noteless)
-	require.NoError(t, l.Do(100, next))
-	require.NoError(t, restored.Do(100, next))
+	require.NoError(t, l.ApplyCommand(100, next))
+	require.NoError(t, restored.ApplyCommand(100, next))
 	a, err := l.Encode()
 	require.NoError(t, err)
 	b, err := restored.Encode()
@@ -127,7 +127,7 @@ func TestSnapshot(t *testing.T) {
 	assert.Equal(t, string(a), string(b))
 }
 
-func TestCloneSharesNothing(t *testing.T) {
+func TestStateCloneIsDeepCopy(t *testing.T) {
 	l := newLog(t)
 	clone := l.Clone()
 	l.do(Command{Accept: failover(l.chain())})
@@ -136,17 +136,17 @@ func TestCloneSharesNothing(t *testing.T) {
 
 func TestHistoryIsBounded(t *testing.T) {
 	l := newLog(t)
-	for range HistoryKept + 10 {
+	for range MaxHistory + 10 {
 		l.do(Command{Pause: &SetPause{Product: "shop"}})
 	}
-	assert.Len(t, l.History, HistoryKept)
-	assert.Equal(t, l.index, l.History[HistoryKept-1].ID)
+	assert.Len(t, l.History, MaxHistory)
+	assert.Equal(t, l.index, l.History[MaxHistory-1].ID)
 }
 
-func TestStaleServersAreNoted(t *testing.T) {
+func TestJournalRecordsLaggingReplicas(t *testing.T) {
 	l := newLog(t)
-	l.do(Command{Stale: &Stale{Product: "shop", Servers: []string{"db3"}}})
+	l.do(Command{Stale: &SetStaleReplicas{Product: "shop", Servers: []string{"db3"}}})
 	assert.Equal(t, []string{"db3"}, l.chain().Stale)
-	l.do(Command{Stale: &Stale{Product: "shop"}})
+	l.do(Command{Stale: &SetStaleReplicas{Product: "shop"}})
 	assert.Empty(t, l.chain().Stale)
 }

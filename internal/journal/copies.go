@@ -13,17 +13,17 @@ type Copies struct {
 	Ms      int64  `json:"ms,omitempty"` // how long it took, milliseconds
 }
 
-// sameAsOf is how many history entries are searched for a duplicate backup event. A dump service repeats an event after a lost
+// duplicateWindow is how many history entries are searched for a duplicate backup event. A dump service repeats an event after a lost
 // reply.
-const sameAsOf = 20
+const duplicateWindow = 20
 
-// copies records a backup event in the history, unless it is a duplicate. Nothing else changes.
-func (s *State) copies(p *Product, index uint64, c Command) error {
-	e := *c.Copies
+// applyBackupEvent records a backup event in the history, unless it is a duplicate. Nothing else changes.
+func (s *State) applyBackupEvent(p *Product, index uint64, c Command) error {
+	e := *c.BackupEvent
 	if e.What == "" || e.Outcome == "" {
 		return fmt.Errorf("product %s: a backup event without a name or an outcome", e.Product)
 	}
-	for _, old := range s.History[max(0, len(s.History)-sameAsOf):] {
+	for _, old := range s.History[max(0, len(s.History)-duplicateWindow):] {
 		if old.Product == e.Product && old.What == e.What && old.Outcome == e.Outcome && old.Why == e.Why && old.Ms == e.Ms &&
 			old.To == e.Server {
 			return nil
@@ -33,7 +33,7 @@ func (s *State) copies(p *Product, index uint64, c Command) error {
 	if e.Outcome == string(ResultDone) {
 		result = ResultDone
 	}
-	s.record(Entry{ID: index, At: c.At, Product: e.Product, What: e.What, Result: result, Outcome: e.Outcome, Actor: c.Actor,
+	s.appendHistory(Entry{ID: index, At: c.At, Product: e.Product, What: e.What, Result: result, Outcome: e.Outcome, Actor: c.Actor,
 		Via: c.Via, Why: e.Why, Epoch: p.Chain.Epoch, To: e.Server, Ms: e.Ms})
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAPromotionNotesWhereHistoryEnds(t *testing.T) {
+func TestPromotionRecordsGTIDsAtWhichOldEpochEnds(t *testing.T) {
 	l := newLog(t)
-	l.do(Command{UUIDs: &UUIDs{Product: "shop", UUIDs: map[string]string{"b": uuidA}}})
+	l.do(Command{UUIDs: &SetUUIDs{Product: "shop", UUIDs: map[string]string{"b": uuidA}}})
 	l.do(Command{Actor: "failoverd", Accept: failover(l.chain())})
 	l.do(l.done(1, 0, noteless))
 	l.do(l.done(1, 1, noteless))
@@ -25,14 +25,14 @@ func TestAPromotionNotesWhereHistoryEnds(t *testing.T) {
 	assert.True(t, l.History[len(l.History)-1].Phases[2].Cut.Empty(), "the history is for people")
 }
 
-func TestTheLatestCutsAreKept(t *testing.T) {
+func TestJournalKeepsOnlyLatestPromotionPoints(t *testing.T) {
 	p := &Product{Chain: topology.Chain{Epoch: 1}, Open: &promote.Progress{Plan: promote.Plan{Target: "b"}}}
-	for range cutsKept + 3 {
+	for range maxCuts + 3 {
 		p.Chain.Epoch++
-		p.cut(topology.MustGTIDSet(uuidA+":1-9"), noon)
+		p.recordCut(topology.MustGTIDSet(uuidA+":1-9"), noon)
 	}
-	require.Len(t, p.Cuts, cutsKept)
+	require.Len(t, p.Cuts, maxCuts)
 	assert.Equal(t, uint64(5), p.Cuts[0].Epoch)
-	p.cut(topology.GTIDSet{}, noon)
-	assert.Len(t, p.Cuts, cutsKept, "a watcher of an older version did not say")
+	p.recordCut(topology.GTIDSet{}, noon)
+	assert.Len(t, p.Cuts, maxCuts, "a watcher of an older version did not say")
 }

@@ -15,7 +15,7 @@ type SetEncryption struct {
 	Encryption
 }
 
-func (s *State) encryption(p *Product, _ uint64, c Command) error {
+func (s *State) applyEncryption(p *Product, _ uint64, c Command) error {
 	p.Encryption = new(c.Encryption.Encryption)
 	return nil
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Found is the command that stores what the leader's probes found at a chain's servers, such as restarts or possibly wrong data.
-type Found struct {
+// SetFindings is the command that stores what the leader's probes found at a chain's servers, such as restarts or possibly wrong data.
+type SetFindings struct {
 	Product string `json:"product"`
 	Epoch   uint64 `json:"epoch"`
 	topology.Findings
 }
 
-// found stores the leader's findings about a chain's servers. It may mark a server's data as doubted, but never clears that mark.
-func (s *State) found(p *Product, index uint64, c Command) error {
+// applyFindings stores the leader's findings about a chain's servers. It may mark a server's data as doubted, but never clears that mark.
+func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	f := c.Found
 	if p.Chain.Epoch != f.Epoch {
 		return fmt.Errorf("findings of epoch %d, the chain is at %d: %w", f.Epoch, p.Chain.Epoch, ErrStale)
@@ -25,13 +25,13 @@ func (s *State) found(p *Product, index uint64, c Command) error {
 	if f.Channels != nil {
 		p.Chain.Channels = f.Channels
 	}
-	p.each(func(server *topology.Server) {
+	p.updateServers(func(server *topology.Server) {
 		now, news := f.Servers[server.Name]
 		if !news {
 			return
 		}
 		if server.Unsynced && server.Process != "" && now.Process != server.Process && p.Chain.IsAcker(server.Name) {
-			s.record(Entry{ID: index, At: c.At, Product: f.Product, What: "acker caught up", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
+			s.appendHistory(Entry{ID: index, At: c.At, Product: f.Product, What: "acker caught up", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
 				Why: "it restarted, and has received again what it may have lost of its relay log"})
 		}
 		server.Barred, server.LinkTLS = now.Barred, now.LinkTLS
@@ -39,15 +39,15 @@ func (s *State) found(p *Product, index uint64, c Command) error {
 		if server.Suspect == nil && now.Suspect != nil {
 			doubt := *now.Suspect
 			doubt.Since, server.Suspect = c.At, &doubt
-			s.record(Entry{ID: index, At: c.At, Product: f.Product, What: "data doubted", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
+			s.appendHistory(Entry{ID: index, At: c.At, Product: f.Product, What: "data doubted", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
 				Why: doubt.Why})
 		}
 	})
 	return nil
 }
 
-// cloned records that server name was cloned: it inherits any doubt about the data of the donor (an address), and loses its own.
-func (p *Product) cloned(name, donor string, at time.Time) {
+// recordClone records that server name was cloned: it inherits any doubt about the data of the donor (an address), and loses its own.
+func (p *Product) recordClone(name, donor string, at time.Time) {
 	var doubt *topology.Suspicion
 	for _, s := range p.Chain.Servers {
 		if s.Addr() == donor && s.Suspect != nil {
@@ -55,21 +55,21 @@ func (p *Product) cloned(name, donor string, at time.Time) {
 			doubt.Since = at
 		}
 	}
-	p.each(func(s *topology.Server) {
+	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
 			s.Suspect, s.Relaxed = doubt, ""
 		}
 	})
 }
 
-// relaxing records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a restart since
+// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a restart since
 // then makes the data doubtful.
-func (p *Product) relaxing(plan promote.Plan) {
+func (p *Product) recordRelaxedSync(plan promote.Plan) {
 	for _, step := range plan.Steps {
 		if step.Goal != promote.Relaxed {
 			continue
 		}
-		p.each(func(s *topology.Server) {
+		p.updateServers(func(s *topology.Server) {
 			if s.Name == step.Server && s.Relaxed == "" {
 				s.Relaxed = step.Process
 			}
@@ -77,10 +77,10 @@ func (p *Product) relaxing(plan promote.Plan) {
 	}
 }
 
-// durable records that a server syncs each commit again. If mysqld (process) has restarted meanwhile, its data is marked as
+// recordDurableSync records that a server syncs each commit again. If mysqld (process) has restarted meanwhile, its data is marked as
 // doubted.
-func (p *Product) durable(name, process string, at time.Time) {
-	p.each(func(s *topology.Server) {
+func (p *Product) recordDurableSync(name, process string, at time.Time) {
+	p.updateServers(func(s *topology.Server) {
 		if s.Name != name {
 			return
 		}
@@ -91,16 +91,16 @@ func (p *Product) durable(name, process string, at time.Time) {
 	})
 }
 
-// doubtBesideMaster runs after a promotion. If an operator has promoted a server with doubted data, that data is now the reference: the
+// moveDoubtToReplicas runs after a promotion. If an operator has promoted a server with doubted data, that data is now the reference: the
 // doubt moves from the new master to all other servers.
-func (p *Product) doubtBesideMaster(at time.Time) {
+func (p *Product) moveDoubtToReplicas(at time.Time) {
 	master, _ := p.Chain.At(topology.Master)
 	if master.Suspect == nil {
 		return
 	}
 	doubt := master.Suspect.Inherited("it was not compared with the new master " + master.Name)
 	doubt.Since = at
-	p.each(func(s *topology.Server) {
+	p.updateServers(func(s *topology.Server) {
 		if s.Suspect = doubt; s.Name == master.Name {
 			s.Suspect = nil
 		}

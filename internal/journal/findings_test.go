@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDoubtLastsUntilTheDataIsReplaced(t *testing.T) {
+func TestServerDataStaysDoubtedUntilReplaced(t *testing.T) {
 	l := newLog(t)
 	servers := l.chain().Servers
 	clean, doubted, other := servers[0], servers[1], servers[2]
 	note := func(doubt *topology.Suspicion) {
 		findings := topology.Findings{Servers: map[string]topology.ServerFindings{doubted.Name: {Suspect: doubt}}}
-		l.do(Command{Found: &Found{Product: "shop", Epoch: 1, Findings: findings}})
+		l.do(Command{Found: &SetFindings{Product: "shop", Epoch: 1, Findings: findings}})
 	}
 	clone := func(name string, donor topology.Server) {
 		plan := l.repair(promote.Rebuild, promote.Step{Goal: promote.Cloned, Server: name})
@@ -24,17 +24,17 @@ func TestDoubtLastsUntilTheDataIsReplaced(t *testing.T) {
 	}
 	note(&topology.Suspicion{Why: "it had a filter"})
 	note(nil)
-	l.do(Command{Inventory: &Inventory{Chains: []topology.Chain{inventory()}}})
+	l.do(Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}})
 	require.NotNil(t, l.server(doubted.Name).Suspect)
 
 	clone(other.Name, doubted)
 	assert.NotNil(t, l.server(other.Name).Suspect)
 	clone(doubted.Name, clean)
 	assert.Nil(t, l.server(doubted.Name).Suspect)
-	l.stale(Command{Found: &Found{Product: "shop", Epoch: 2}})
+	l.stale(Command{Found: &SetFindings{Product: "shop", Epoch: 2}})
 }
 
-func TestARelaxedServerIsNotedUntilItIsDurable(t *testing.T) {
+func TestJournalTracksRelaxedSyncUntilDurabilityIsRestored(t *testing.T) {
 	for found, doubted := range map[string]bool{"first": false, "second": true} {
 		l := newLog(t)
 		name := l.chain().Servers[1].Name

@@ -8,22 +8,22 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Moment is the point in a promotion at which hooks (operators' commands) run. Its values are stored: append, never rename.
-type Moment string
+// HookPoint is the point in a promotion at which hooks (operators' commands) run. Its values are stored: append, never rename.
+type HookPoint string
 
 // The points in a promotion at which hooks run.
 const (
 	// Before: the plan is accepted, and nothing changed yet.
-	Before Moment = "before"
+	Before HookPoint = "before"
 	// After: the new master is open and published.
-	After Moment = "after"
+	After HookPoint = "after"
 	// Failed: the plan was given up or taken back.
-	Failed Moment = "failed"
+	Failed HookPoint = "failed"
 )
 
-// Hooked is the command that records that the hooks of one point in a promotion have finished, so that a new leader does not repeat
+// HooksDone is the command that records that the hooks of one point in a promotion have finished, so that a new leader does not repeat
 // them.
-type Hooked struct {
+type HooksDone struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
 	Hooks
@@ -31,7 +31,7 @@ type Hooked struct {
 
 // Hooks holds the results of the hooks that ran at one point in a promotion. Runs may be empty.
 type Hooks struct {
-	Moment Moment    `json:"moment"`
+	Moment HookPoint `json:"moment"`
 	Runs   []HookRun `json:"runs,omitempty"`
 }
 
@@ -45,8 +45,8 @@ type HookRun struct {
 	Stops bool `json:"stops,omitempty"`
 }
 
-// Ran returns the hook results for one point in a promotion, and false if those hooks are not recorded as finished.
-func Ran(all []Hooks, moment Moment) (Hooks, bool) {
+// FindHooks returns the hook results for one point in a promotion, and false if those hooks are not recorded as finished.
+func FindHooks(all []Hooks, moment HookPoint) (Hooks, bool) {
 	i := slices.IndexFunc(all, func(h Hooks) bool { return h.Moment == moment })
 	if i < 0 {
 		return Hooks{}, false
@@ -54,11 +54,11 @@ func Ran(all []Hooks, moment Moment) (Hooks, bool) {
 	return all[i], true
 }
 
-// hooked adds hook results to the open plan, or to its history entry if it has ended. It copies on write, for concurrent readers.
-func (s *State) hooked(p *Product, _ uint64, c Command) error {
+// applyHooksDone adds hook results to the open plan, or to its history entry if it has ended. It copies on write, for concurrent readers.
+func (s *State) applyHooksDone(p *Product, _ uint64, c Command) error {
 	h := *c.Hooked
 	add := func(all []Hooks) ([]Hooks, error) {
-		if _, known := Ran(all, h.Moment); known {
+		if _, known := FindHooks(all, h.Moment); known {
 			return nil, fmt.Errorf("product %s: the hooks %s plan %d ran already: %w", h.Product, h.Moment, h.Plan, ErrStale)
 		}
 		return append(slices.Clone(all), h.Hooks), nil

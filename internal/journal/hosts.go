@@ -19,15 +19,15 @@ type HostRecord struct {
 	// Version is that of its failoverd, empty up to 0.3.0. HasCAKey says that ca.key lies there.
 	Version  string `json:"version,omitempty"`
 	HasCAKey bool   `json:"hasCAKey,omitempty"`
-	// Removed is when the host was taken out. The record then stays for TokenKept, so that another host can get its roles.
+	// Removed is when the host was taken out. The record then stays for TokenRetention, so that another host can get its roles.
 	Removed time.Time `json:"removed,omitzero"`
 }
 
 // maxHosts limits the host records, because the whole state must fit in one Raft snapshot.
 const maxHosts = 10_000
 
-// Is reports whether both records describe one machine. Equal names are not enough: two products may each have a db1.
-func (h HostRecord) Is(other HostRecord) bool {
+// SameMachine reports whether both records describe one machine. Equal names are not enough: two products may each have a db1.
+func (h HostRecord) SameMachine(other HostRecord) bool {
 	return h.Name == other.Name && (h.Address == other.Address || h.Has(WatcherHost) && other.Has(WatcherHost) ||
 		slices.ContainsFunc(h.Products, func(product string) bool { return slices.Contains(other.Products, product) }) ||
 		slices.ContainsFunc(h.Certificates, func(c Credential) bool { return other.HasKey(c.Key) }))
@@ -60,25 +60,25 @@ func (h HostRecord) With(part HostRecord) HostRecord {
 	return h
 }
 
-// isOver reports whether the record is of no more use: the host was removed long ago, or all of its certificates have expired.
-func (h HostRecord) isOver(now time.Time) bool {
+// isExpired reports whether the record is of no more use: the host was removed long ago, or all of its certificates have expired.
+func (h HostRecord) isExpired(now time.Time) bool {
 	if !h.Removed.IsZero() {
-		return now.After(h.Removed.Add(TokenKept))
+		return now.After(h.Removed.Add(TokenRetention))
 	}
 	return len(h.Certificates) > 0 &&
 		!slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Expires.IsZero() || c.Expires.After(now) })
 }
 
-// host stores a host record, replacing earlier records of the same machine and dropping expired ones.
-func (s *State) host(index uint64, c Command) error {
+// applyHost stores a host record, replacing earlier records of the same machine and dropping expired ones.
+func (s *State) applyHost(index uint64, c Command) error {
 	record := *c.Host
-	kept := slices.DeleteFunc(slices.Clone(s.Hosts), func(h HostRecord) bool { return h.Is(record) || h.isOver(c.At) })
+	kept := slices.DeleteFunc(slices.Clone(s.Hosts), func(h HostRecord) bool { return h.SameMachine(record) || h.isExpired(c.At) })
 	if len(kept) >= maxHosts {
 		return errors.New("there are too many hosts: \"failoverd host remove\" forgets those that are gone")
 	}
 	s.Hosts = append(kept, record)
 	if !record.Removed.IsZero() {
-		s.record(Entry{ID: index, At: c.At, What: "removed " + record.Name, Actor: c.Actor, Via: c.Via,
+		s.appendHistory(Entry{ID: index, At: c.At, What: "removed " + record.Name, Actor: c.Actor, Via: c.Via,
 			Why: record.Address + " as " + JoinRoles(record.Roles, " and ")})
 	}
 	return nil

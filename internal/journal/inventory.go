@@ -10,8 +10,8 @@ import (
 // productAdded is the Entry.What of a product's first history entry.
 const productAdded = "product added"
 
-// Planned reports whether the history shows a plan for the product since it was added.
-func (s *State) Planned(product string) bool {
+// HasRunPlan reports whether the history shows a plan for the product since it was added.
+func (s *State) HasRunPlan(product string) bool {
 	for _, e := range slices.Backward(s.History) {
 		if e.Product == product && (e.Plan != 0 || e.What == productAdded) {
 			return e.Plan != 0
@@ -20,8 +20,8 @@ func (s *State) Planned(product string) bool {
 	return false
 }
 
-// inventory adds, updates and removes products. Known servers keep what failoverd manages itself: seats, standing, epoch and ackers.
-func (s *State) inventory(index uint64, c Command) error {
+// applyInventory adds, updates and removes products. Known servers keep what failoverd manages itself: seats, standing, epoch and ackers.
+func (s *State) applyInventory(index uint64, c Command) error {
 	merged := map[string]topology.Chain{}
 	for _, wanted := range c.Inventory.Chains {
 		chain, err := s.Merge(wanted)
@@ -48,13 +48,13 @@ func (s *State) inventory(index uint64, c Command) error {
 		} else {
 			what = productAdded
 			s.Products[wanted.Product] = &Product{Chain: chain}
-			s.endWait(wanted.Product)
+			s.clearFirstServer(wanted.Product)
 		}
-		s.record(Entry{ID: index, At: c.At, Product: wanted.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: chain.Epoch})
+		s.appendHistory(Entry{ID: index, At: c.At, Product: wanted.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: chain.Epoch})
 	}
 	for _, name := range c.Inventory.Remove {
 		delete(s.Products, name)
-		s.record(Entry{ID: index, At: c.At, Product: name, What: "product removed", Actor: c.Actor, Via: c.Via})
+		s.appendHistory(Entry{ID: index, At: c.At, Product: name, What: "product removed", Actor: c.Actor, Via: c.Via})
 	}
 	return nil
 }
@@ -87,7 +87,7 @@ func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 		return topology.Chain{}, fmt.Errorf("product %s: plan %d (%s) is open: apply again when it is finished", wanted.Product,
 			p.Open.Plan.ID, p.Open.Plan.Kind)
 	}
-	return merge(p.Chain, wanted)
+	return mergeChain(p.Chain, wanted)
 }
 
 // InUseError means that a server cannot be removed because it is the master or a semi-sync replica.
@@ -100,7 +100,7 @@ func (e InUseError) Error() string {
 	return fmt.Sprintf("product %s: %s cannot be removed, it is the %s and writes depend on it", e.Product, e.Server.Name, e.Server.Seat)
 }
 
-func merge(chain, wanted topology.Chain) (topology.Chain, error) {
+func mergeChain(chain, wanted topology.Chain) (topology.Chain, error) {
 	out := chain
 	out.Policy = wanted.Policy
 	out.Servers = nil

@@ -18,12 +18,12 @@ type Moved struct {
 	HalfMs int64 `json:"halfMs,omitempty"`
 	MostMs int64 `json:"mostMs,omitempty"`
 	AllMs  int64 `json:"allMs,omitempty"`
-	// Missing names up to MissingNamed of those that did not move.
+	// Missing names up to MaxMissingNames of those that did not move.
 	Missing []string `json:"missing,omitempty"`
 }
 
-// MissingNamed limits how many of the web servers that did not switch to a new master are named in the history.
-const MissingNamed = 20
+// MaxMissingNames limits how many of the web servers that did not switch to a new master are named in the history.
+const MaxMissingNames = 20
 
 // String summarizes in one line how many web servers switched, and how fast.
 func (m Moved) String() string {
@@ -41,8 +41,8 @@ func (m Moved) String() string {
 	return b.String()
 }
 
-// moved records in the history how fast the web servers switched, once for each promotion: a new leader may report it again.
-func (s *State) moved(_ *Product, index uint64, c Command) error {
+// applyRollout records in the history how fast the web servers switched, once for each promotion: a new leader may report it again.
+func (s *State) applyRollout(_ *Product, index uint64, c Command) error {
 	m := *c.Moved
 	for _, e := range s.History {
 		if e.Moved != nil && e.Product == m.Product && e.Epoch == m.Epoch {
@@ -58,6 +58,6 @@ func (s *State) moved(_ *Product, index uint64, c Command) error {
 			entry.Outcome += fmt.Sprintf(" and %d more", left-len(m.Missing))
 		}
 	}
-	s.record(entry)
+	s.appendHistory(entry)
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatBecameOfTheWebServersIsInTheHistoryOnce(t *testing.T) {
+func TestHistoryRecordsWebServerRolloutOnce(t *testing.T) {
 	l := newLog(t)
 	before := len(l.History)
 	m := Moved{Product: "shop", Epoch: 2, Known: 40, Moved: 38, HalfMs: 120, MostMs: 1400, Missing: []string{"web7", "web9"}}

@@ -25,7 +25,7 @@ type Incident struct {
 	Began Message  `json:"began"`
 	Ended *Message `json:"ended,omitempty"`
 	// Targets are those that are to hear of it.
-	Targets []Target `json:"targets"`
+	Targets []NotifyTarget `json:"targets"`
 }
 
 // Key returns a deduplication key that the incident's two messages share, and no other message has.
@@ -65,38 +65,38 @@ func (m Message) Lines() []string {
 	return slices.DeleteFunc(append(lines, m.Does), func(line string) bool { return line == "" })
 }
 
-// Target is a receiver of notifications, with the number of an incident's messages that were delivered to it or dropped as too old.
-type Target struct {
+// NotifyTarget is a receiver of notifications, with the number of an incident's messages that were delivered to it or dropped as too old.
+type NotifyTarget struct {
 	Name string `json:"name"`
 	Got  int    `json:"got"`
 }
 
-// News is the command that opens or closes an incident, or records a delivery. At most one of Begin, End and Got is set.
-type News struct {
+// IncidentChange is the command that opens or closes an incident, or records a delivery. At most one of Begin, End and Got is set.
+type IncidentChange struct {
 	// Begin is a new incident without an ID. It may be over already.
-	Begin *Incident `json:"begin,omitempty"`
-	End   *Over     `json:"end,omitempty"`
-	Got   *Got      `json:"got,omitempty"`
+	Begin *Incident         `json:"begin,omitempty"`
+	End   *IncidentEnd      `json:"end,omitempty"`
+	Got   *IncidentDelivery `json:"got,omitempty"`
 	// Told is the ID of the latest entry of the history that needs no incident any more.
 	Told uint64 `json:"told,omitempty"`
 }
 
-// Over closes an incident, with its final message.
-type Over struct {
+// IncidentEnd closes an incident, with its final message.
+type IncidentEnd struct {
 	ID      uint64  `json:"id"`
 	Message Message `json:"message"`
 }
 
-// Got records how many of an incident's messages a notification target has received.
-type Got struct {
+// IncidentDelivery records how many of an incident's messages a notification target has received.
+type IncidentDelivery struct {
 	ID uint64 `json:"id"`
-	Target
+	NotifyTarget
 }
 
-// incidentsKept limits the stored incidents. The oldest are dropped first.
-const incidentsKept = 1000
+// maxIncidents limits the stored incidents. The oldest are dropped first.
+const maxIncidents = 1000
 
-func (s *State) news(index uint64, n News) error {
+func (s *State) applyIncidentChange(index uint64, n IncidentChange) error {
 	incidents := slices.Clone(s.Incidents)
 	at := func(id uint64) (*Incident, error) {
 		i := slices.IndexFunc(incidents, func(i Incident) bool { return i.ID == id })
@@ -127,17 +127,17 @@ func (s *State) news(index uint64, n News) error {
 		if err != nil {
 			return err
 		}
-		t := slices.IndexFunc(i.Targets, func(t Target) bool { return t.Name == n.Got.Name })
+		t := slices.IndexFunc(i.Targets, func(t NotifyTarget) bool { return t.Name == n.Got.Name })
 		if t < 0 || i.Targets[t].Got >= n.Got.Got {
 			return fmt.Errorf("incident %d: %s has that: %w", i.ID, n.Got.Name, ErrStale)
 		}
 		i.Targets = slices.Clone(i.Targets)
-		i.Targets[t] = n.Got.Target
+		i.Targets[t] = n.Got.NotifyTarget
 	}
 	incidents = slices.DeleteFunc(incidents, func(i Incident) bool {
-		return i.Ended != nil && !slices.ContainsFunc(i.Targets, func(t Target) bool { return t.Got < 2 })
+		return i.Ended != nil && !slices.ContainsFunc(i.Targets, func(t NotifyTarget) bool { return t.Got < 2 })
 	})
-	s.Incidents = incidents[max(0, len(incidents)-incidentsKept):]
+	s.Incidents = incidents[max(0, len(incidents)-maxIncidents):]
 	s.Told = max(s.Told, n.Told)
 	return nil
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnIncidentStaysUntilEverybodyHeardOfIt(t *testing.T) {
+func TestIncidentIsKeptUntilAllTargetsAreNotified(t *testing.T) {
 	l := newLog(t)
-	begin := Command{News: &News{Told: 7, Begin: &Incident{About: "shop/failover", Kind: "failover", Product: "shop",
+	begin := Command{News: &IncidentChange{Told: 7, Begin: &Incident{About: "shop/failover", Kind: "failover", Product: "shop",
 		Began:   Message{At: noon, Subject: "it began"},
-		Targets: []Target{{Name: "chat"}, {Name: "pager"}}}}}
+		Targets: []NotifyTarget{{Name: "chat"}, {Name: "pager"}}}}}
 	l.do(begin)
 	l.stale(begin)
 	require.Len(t, l.Incidents, 1)
@@ -20,14 +20,14 @@ func TestAnIncidentStaysUntilEverybodyHeardOfIt(t *testing.T) {
 	assert.Equal(t, uint64(7), l.Told)
 
 	got := func(target string, n int) Command {
-		return Command{News: &News{Got: &Got{ID: id, Target: Target{Name: target, Got: n}}}}
+		return Command{News: &IncidentChange{Got: &IncidentDelivery{ID: id, NotifyTarget: NotifyTarget{Name: target, Got: n}}}}
 	}
 	reader := l.Incidents[0]
 	l.do(got("chat", 1))
 	l.stale(got("chat", 1))
 	l.stale(got("nobody", 1))
 	assert.Zero(t, reader.Targets[0].Got, "what readers have stays as it is")
-	end := Command{News: &News{End: &Over{ID: id, Message: Message{At: noon, Subject: "it is over"}}}}
+	end := Command{News: &IncidentChange{End: &IncidentEnd{ID: id, Message: Message{At: noon, Subject: "it is over"}}}}
 	l.do(end)
 	l.stale(end)
 	assert.Equal(t, key, l.Incidents[0].Key())
@@ -42,7 +42,7 @@ func TestAnIncidentStaysUntilEverybodyHeardOfIt(t *testing.T) {
 
 	over := *begin.News.Begin
 	over.About, over.Ended = "shop/switchover", &Message{At: noon, Subject: "done"}
-	l.do(Command{News: &News{Begin: &over, Told: 3}})
+	l.do(Command{News: &IncidentChange{Begin: &over, Told: 3}})
 	assert.Len(t, l.Incidents, 2, "it was over before anybody heard of it")
 	assert.Equal(t, uint64(7), l.Told, "it only grows")
 }

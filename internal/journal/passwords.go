@@ -37,8 +37,8 @@ type Passwords struct {
 	Rotating bool `json:"rotating,omitempty"`
 }
 
-// PasswordsKept limits a product's stored password sets. Each costs one login attempt at a server that accepts none.
-const PasswordsKept = 8
+// MaxPasswordSets limits a product's stored password sets. Each costs one login attempt at a server that accepts none.
+const MaxPasswordSets = 8
 
 // Of returns the passwords of one account, the newest first.
 func (p Passwords) Of(account Account) (all []string) {
@@ -58,7 +58,7 @@ type PasswordChange struct {
 	Files PasswordSet `json:"files,omitempty"`
 }
 
-func (s *State) passwords(index uint64, c Command) error {
+func (s *State) applyPasswords(index uint64, c Command) error {
 	change := c.Passwords
 	now := s.Passwords[change.Product]
 	if now.ID != change.After || change.New == nil && !now.Rotating {
@@ -70,13 +70,13 @@ func (s *State) passwords(index uint64, c Command) error {
 		if change.Files != nil {
 			sets = append(sets, change.Files)
 		}
-		now, what = Passwords{ID: index, Sets: sets[:min(len(sets), PasswordsKept)], Rotating: len(sets) > 1}, "password rotation begun"
+		now, what = Passwords{ID: index, Sets: sets[:min(len(sets), MaxPasswordSets)], Rotating: len(sets) > 1}, "password rotation begun"
 	}
 	all := map[string]Passwords{} // readers of the state keep their own map
 	maps.Copy(all, s.Passwords)
 	all[change.Product], s.Passwords = now, all
 	if p := s.Products[change.Product]; p != nil {
-		s.record(Entry{ID: index, At: c.At, Product: change.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch})
+		s.appendHistory(Entry{ID: index, At: c.At, Product: change.Product, What: what, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch})
 	}
 	return nil
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Pasts returns each product's history entries since it was added, oldest first, from Earlier and History. They are read-only.
-func (s *State) Pasts() map[string][]*Entry {
+// HistoryByProduct returns each product's history entries since it was added, oldest first, from Earlier and History. They are read-only.
+func (s *State) HistoryByProduct() map[string][]*Entry {
 	out := make(map[string][]*Entry, len(s.Products))
 	for _, entries := range [][]Entry{s.Earlier, s.History} {
 		for i := range entries {
@@ -28,7 +28,7 @@ func (e Entry) AddsProduct() bool { return e.What == productAdded }
 
 // Promoted reports whether the entry's plan made another server the master.
 func (e Entry) Promoted() bool {
-	return promote.Kind(e.What).Promotes() && (e.Result == ResultDone || e.Result == ResultOvertaken)
+	return promote.Kind(e.What).Promotes() && (e.Result == ResultDone || e.Result == ResultSuperseded)
 }
 
 // FailedOver reports whether the entry records a failover that made another server the master.
@@ -84,15 +84,15 @@ func (p *Product) OpenEntry() *Entry {
 	return e
 }
 
-// earlierFor is how long State.Earlier keeps an entry that has left the history. A failed master may be down for weeks.
-const earlierFor = 30 * 24 * time.Hour
+// earlierRetention is how long State.Earlier keeps an entry that has left the history. A failed master may be down for weeks.
+const earlierRetention = 30 * 24 * time.Hour
 
-// keepEarlier moves an entry that drops out of History to Earlier, if it concerns a failover or lost, saved or restored writes. In a
+// archiveEntry moves an entry that drops out of History to Earlier, if it concerns a failover or lost, saved or restored writes. In a
 // large fleet, History may cover less than a day.
-func (s *State) keepEarlier(e Entry, now time.Time) {
+func (s *State) archiveEntry(e Entry, now time.Time) {
 	keep := e.FailedOver() || e.Saved() != nil || e.Loss != nil || e.Purpose == promote.TakesInRestored || s.endsEarlierFailover(e)
 	over := func(old Entry) bool {
-		return now.Sub(old.At) > earlierFor || e.AddsProduct() && old.Product == e.Product
+		return now.Sub(old.At) > earlierRetention || e.AddsProduct() && old.Product == e.Product
 	}
 	if !keep && !slices.ContainsFunc(s.Earlier, over) {
 		return
@@ -101,7 +101,7 @@ func (s *State) keepEarlier(e Entry, now time.Time) {
 	if keep {
 		earlier = append(earlier, e)
 	}
-	s.Earlier = earlier[max(0, len(earlier)-HistoryKept):]
+	s.Earlier = earlier[max(0, len(earlier)-MaxHistory):]
 }
 
 // endsEarlierFailover reports whether e records the first return of the failed master of a failover in State.Earlier.

@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// accept opens a plan. It fails if another is open or the epoch is wrong. No server is changed before this commit.
-func (s *State) accept(p *Product, _ uint64, c Command) error {
+// applyAccept opens a plan. It fails if another is open or the epoch is wrong. No server is changed before this commit.
+func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	plan := *c.Accept
 	if p.Open != nil {
 		return fmt.Errorf("product %s: plan %d (%s) is open: %w", plan.Product, p.Open.Plan.ID, p.Open.Plan.Kind, ErrStale)
 	}
-	if err := s.braked(plan, c.At, fifth(len(s.Products))); err != nil {
+	if err := s.checkBrakeWithLimit(plan, c.At, failoverLimit(len(s.Products))); err != nil {
 		return err
 	}
 	want := p.Chain.Epoch
@@ -43,11 +43,11 @@ func (s *State) accept(p *Product, _ uint64, c Command) error {
 	plan.ID = s.Plans
 	p.Open = &promote.Progress{Plan: plan}
 	p.OpenedAt = c.At
-	p.relaxing(plan)
+	p.recordRelaxedSync(plan)
 	return nil
 }
 
-func (s *State) open(product string, id uint64) (*Product, error) {
+func (s *State) productWithOpenPlan(product string, id uint64) (*Product, error) {
 	p, err := s.product(product)
 	if err != nil {
 		return nil, err
@@ -58,10 +58,10 @@ func (s *State) open(product string, id uint64) (*Product, error) {
 	return p, nil
 }
 
-// done records a finished step of the open plan, and closes the plan after its last step. A repeat changes nothing.
-func (s *State) done(index uint64, c Command) error {
+// applyStepDone records a finished step of the open plan, and closes the plan after its last step. A repeat changes nothing.
+func (s *State) applyStepDone(index uint64, c Command) error {
 	d := *c.Done
-	p, err := s.open(d.Product, d.Plan)
+	p, err := s.productWithOpenPlan(d.Product, d.Plan)
 	if err != nil {
 		return err
 	}
@@ -74,61 +74,61 @@ func (s *State) done(index uint64, c Command) error {
 	open.Next++
 	p.Open = &open
 	if !d.Note.Failed {
-		p.effect(step, d.Note, c.At)
-		s.rollingStep(index, p, step)
+		p.applyStepEffect(step, d.Note, c.At)
+		s.trackRollingStep(index, p, step)
 	}
 	if open.Finished() {
 		end := Entry{Result: ResultDone, Outcome: "done"}
 		if open.Undoing {
-			end = Entry{Result: ResultTakenBack, Outcome: "taken back: " + open.AbortWhy}
+			end = Entry{Result: ResultRolledBack, Outcome: "taken back: " + open.AbortWhy}
 		}
-		s.close(index, p, c.At, end)
+		s.closePlan(index, p, c.At, end)
 	}
 	return nil
 }
 
-// effect updates the stored chain for a finished plan step, such as a new master, seat or set of semi-sync replicas.
-func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
+// applyStepEffect updates the stored chain for a finished plan step, such as a new master, seat or set of semi-sync replicas.
+func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	switch step.Goal {
 	case promote.Saved:
 		// What was shown to be harmless is taken out of use anyway: other servers hold it as well.
 		p.Chain.Retired = p.Chain.Retired.Union(note.Errant.Minus(p.Chain.Harmless()))
-		p.each(func(s *topology.Server) {
+		p.updateServers(func(s *topology.Server) {
 			if s.Name == step.Server && note.Clone != "" {
 				s.CloneMark = note.Clone
 			}
 		})
 	case promote.Cloned:
-		p.cloned(step.Server, note.Donor, at)
+		p.recordClone(step.Server, note.Donor, at)
 	case promote.Durable:
-		p.durable(step.Server, note.Process, at)
+		p.recordDurableSync(step.Server, note.Process, at)
 	case promote.Detached:
 		if step.Server == p.Chain.Attached {
 			p.Chain.Attached = ""
 		}
-		p.disarmed(step.Server)
+		p.clearArmed(step.Server)
 	case promote.Following, promote.Disarmed: // from here on it offers what it should
-		p.disarmed(step.Server)
+		p.clearArmed(step.Server)
 	case promote.Burned:
 		p.Chain.Retired, p.Chain.Burning = p.Chain.Retired.Minus(note.Burned), p.Chain.Burning.Minus(note.Burned)
 		p.Chain.Burned = p.Chain.Burned.Union(note.Burned)
-		p.each(func(s *topology.Server) { s.Harmless = s.Harmless.Minus(note.Burned) })
+		p.updateServers(func(s *topology.Server) { s.Harmless = s.Harmless.Minus(note.Burned) })
 	case promote.Harmless: // a retired GTID that is given again is the server's own again
 		p.Chain.Retired, p.Chain.Burning = p.Chain.Retired.Minus(note.Burned), p.Chain.Burning.Union(note.Burned)
-		p.each(func(s *topology.Server) {
+		p.updateServers(func(s *topology.Server) {
 			switch {
 			case s.Name == step.Server:
-				s.Harmless, s.Real, s.Doubt = s.Harmless.Union(note.Burned), note.Errant, s.Doubt.Minus(note.Burned)
+				s.Harmless, s.Real, s.ReusedGTIDs = s.Harmless.Union(note.Burned), note.Errant, s.ReusedGTIDs.Minus(note.Burned)
 			case slices.Contains(note.Absent, s.Name):
-				s.Doubt = s.Doubt.Union(note.Burned)
+				s.ReusedGTIDs = s.ReusedGTIDs.Union(note.Burned)
 			}
 		})
 	case promote.NotHeldElsewhere:
 		p.Chain.Burning = p.Chain.Burning.Union(note.Burned)
-		p.each(func(s *topology.Server) {
+		p.updateServers(func(s *topology.Server) {
 			if slices.Contains(note.Absent, s.Name) {
-				s.Doubt = s.Doubt.Union(note.Burned)
+				s.ReusedGTIDs = s.ReusedGTIDs.Union(note.Burned)
 				s.CloneMark = "" // a copy from before says nothing of what came after it
 			}
 		})
@@ -138,19 +138,19 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 			p.Chain.Acks = step.Need
 		}
 	case promote.Seats:
-		p.seat(step.Servers)
+		p.assignSeats(step.Servers)
 	case promote.Standing:
 		if step.Standing != topology.In && !plan.Disarms(step.Server) {
-			p.mayBeArmed(step.Server)
+			p.markArmed(step.Server)
 		}
-		p.each(func(s *topology.Server) {
+		p.updateServers(func(s *topology.Server) {
 			if s.Name != step.Server {
 				return
 			}
 			s.Standing, s.Why, s.Until, s.Restoring = step.Standing, step.Why, step.Until, step.Restoring
 			switch step.Standing {
 			case topology.In:
-				s.CloneMark, s.Doubt, s.Harmless, s.Real = "", topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
+				s.CloneMark, s.ReusedGTIDs, s.Harmless, s.Real = "", topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
 			case topology.Quarantined:
 				s.CloneMark = ""
 			}
@@ -160,15 +160,15 @@ func (p *Product) effect(step promote.Step, note promote.Note, at time.Time) {
 	case promote.Writable:
 		p.Chain.Fencing = ""
 		if plan.After != nil && !p.Open.Undoing {
-			p.promoted(*plan.After, at)
-			p.cut(note.Cut, at)
+			p.recordPromotion(*plan.After, at)
+			p.recordCut(note.Cut, at)
 		}
 	}
 }
 
-// cut records the GTID set at which the new master took over, where earlier epochs end. An older leader sends an empty set: no
+// recordCut records the GTID set at which the new master took over, where earlier epochs end. An older leader sends an empty set: no
 // record.
-func (p *Product) cut(set topology.GTIDSet, at time.Time) {
+func (p *Product) recordCut(set topology.GTIDSet, at time.Time) {
 	if set.Empty() {
 		return
 	}
@@ -180,31 +180,31 @@ func (p *Product) cut(set topology.GTIDSet, at time.Time) {
 		}
 	}
 	p.Cuts = append(append([]topology.Cut(nil), p.Cuts...), c)
-	p.Cuts = p.Cuts[max(0, len(p.Cuts)-cutsKept):]
+	p.Cuts = p.Cuts[max(0, len(p.Cuts)-maxCuts):]
 }
 
-// mayBeArmed records that a server may still have semi-sync acknowledgements enabled, although it should not.
-func (p *Product) mayBeArmed(name string) {
+// markArmed records that a server may still have semi-sync acknowledgements enabled, although it should not.
+func (p *Product) markArmed(name string) {
 	if !slices.Contains(p.Chain.Armed, name) {
 		p.Chain.Armed = append(slices.Clone(p.Chain.Armed), name)
 	}
 }
 
-// disarmed records that a server no longer sends semi-sync acknowledgements that it should not.
-func (p *Product) disarmed(name string) {
+// clearArmed records that a server no longer sends semi-sync acknowledgements that it should not.
+func (p *Product) clearArmed(name string) {
 	p.Chain.Armed = slices.DeleteFunc(slices.Clone(p.Chain.Armed), func(other string) bool { return other == name })
 }
 
-// each calls change for each server of the chain. It copies the slice first, so concurrent readers are not affected.
-func (p *Product) each(change func(*topology.Server)) {
+// updateServers calls change for each server of the chain. It copies the slice first, so concurrent readers are not affected.
+func (p *Product) updateServers(change func(*topology.Server)) {
 	p.Chain.Servers = append([]topology.Server(nil), p.Chain.Servers...)
 	for i := range p.Chain.Servers {
 		change(&p.Chain.Servers[i])
 	}
 }
 
-// seat replaces the chain's servers with a plan's list and its seats, but keeps the newer findings about each server.
-func (p *Product) seat(servers []topology.Server) {
+// assignSeats replaces the chain's servers with a plan's list and its seats, but keeps the newer findings about each server.
+func (p *Product) assignSeats(servers []topology.Server) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
 		if now, known := p.Chain.Server(s.Name); known {
@@ -215,22 +215,22 @@ func (p *Product) seat(servers []topology.Server) {
 	p.Chain.Servers = servers
 }
 
-// promoted updates the chain to the new master, seats, ackers and epoch in after. It keeps what operators have changed meanwhile.
-func (p *Product) promoted(after topology.Chain, at time.Time) {
+// recordPromotion updates the chain to the new master, seats, ackers and epoch in after. It keeps what operators have changed meanwhile.
+func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)
 		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined
 	})
-	p.seat(after.Servers)
+	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
-	p.doubtBesideMaster(at)
+	p.moveDoubtToReplicas(at)
 	if pardon { // the chain now has the rows that were errant: the others are examined again
-		p.each(func(s *topology.Server) { s.Real = topology.GTIDSet{} })
+		p.updateServers(func(s *topology.Server) { s.Real = topology.GTIDSet{} })
 	}
 	// a silent acker still follows the old master, and may acknowledge for it when that is promoted again
 	for _, acker := range p.Chain.Ackers {
 		if !slices.Contains(after.Ackers, acker) && acker != after.Master() {
-			p.mayBeArmed(acker)
+			p.markArmed(acker)
 		}
 	}
 	p.Chain.Ackers, p.Chain.Acks, p.Chain.Epoch = after.Ackers, after.Acks, after.Epoch
@@ -251,19 +251,19 @@ func (p *Product) promoted(after topology.Chain, at time.Time) {
 	}
 }
 
-// close ends the open plan and writes its history entry. end supplies only the result.
-func (s *State) close(index uint64, p *Product, at time.Time, end Entry) {
+// closePlan ends the open plan and writes its history entry. end supplies only the result.
+func (s *State) closePlan(index uint64, p *Product, at time.Time, end Entry) {
 	e := p.OpenEntry()
 	e.ID, e.At, e.Result, e.Outcome, e.GaveWay = index, at, end.Result, end.Outcome, end.GaveWay
 	e.Ms = max(0, at.Sub(p.OpenedAt).Milliseconds())
-	s.record(*e)
+	s.appendHistory(*e)
 	s.rollingPlanEnded(index, p, at, end)
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }
 
-// abort aborts the open plan, or starts its undo steps. It is refused once the new master may be writable.
-func (s *State) abort(index uint64, c Command) error {
-	p, err := s.open(c.Abort.Product, c.Abort.Plan)
+// applyAbort aborts the open plan, or starts its undo steps. It is refused once the new master may be writable.
+func (s *State) applyAbort(index uint64, c Command) error {
+	p, err := s.productWithOpenPlan(c.Abort.Product, c.Abort.Plan)
 	if err != nil {
 		return err
 	}
@@ -277,7 +277,7 @@ func (s *State) abort(index uint64, c Command) error {
 	if p.Open.Plan.Kind.Promotes() {
 		for _, step := range p.Open.Plan.Steps[:p.Open.Plan.Commit] {
 			if step.Goal == promote.Armed { // for the target; nobody may know whether it was done
-				p.mayBeArmed(step.Server)
+				p.markArmed(step.Server)
 			}
 		}
 	}
@@ -285,8 +285,8 @@ func (s *State) abort(index uint64, c Command) error {
 		p.Chain.Fencing = next.Server
 	}
 	if len(p.Open.Plan.Undo) == 0 || c.Abort.Outright {
-		s.close(index, p, c.At, Entry{Result: ResultGivenUp, Outcome: "given up: " + c.Abort.Why, GaveWay: c.Abort.GivesWay ||
-			strings.HasPrefix(c.Abort.Why, promote.GivesWay)})
+		s.closePlan(index, p, c.At, Entry{Result: ResultAborted, Outcome: "given up: " + c.Abort.Why, GaveWay: c.Abort.GivesWay ||
+			strings.HasPrefix(c.Abort.Why, promote.GivesWayPrefix)})
 		return nil
 	}
 	open := *p.Open
@@ -295,9 +295,9 @@ func (s *State) abort(index uint64, c Command) error {
 	return nil
 }
 
-// supersede closes an unfinished promotion whose new master may be writable, and treats that server as the master.
-func (s *State) supersede(index uint64, c Command) error {
-	p, err := s.open(c.Supersede.Product, c.Supersede.Plan)
+// applySupersede closes an unfinished promotion whose new master may be writable, and treats that server as the master.
+func (s *State) applySupersede(index uint64, c Command) error {
+	p, err := s.productWithOpenPlan(c.Supersede.Product, c.Supersede.Plan)
 	if err != nil {
 		return err
 	}
@@ -305,8 +305,8 @@ func (s *State) supersede(index uint64, c Command) error {
 		return fmt.Errorf("product %s: plan %d has opened nothing: %w", c.Supersede.Product, c.Supersede.Plan, ErrStale)
 	}
 	if p.Chain.Epoch < p.Open.Plan.Epoch {
-		p.promoted(*p.Open.Plan.After, c.At)
+		p.recordPromotion(*p.Open.Plan.After, c.At)
 	}
-	s.close(index, p, c.At, Entry{Result: ResultOvertaken, Outcome: "overtaken: " + c.Supersede.Why})
+	s.closePlan(index, p, c.At, Entry{Result: ResultSuperseded, Outcome: "overtaken: " + c.Supersede.Why})
 	return nil
 }

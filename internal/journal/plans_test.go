@@ -27,7 +27,7 @@ type log struct {
 
 func newLog(t *testing.T) *log {
 	l := &log{T: t, State: New()}
-	l.do(Command{Actor: "ann", Inventory: &Inventory{Chains: []topology.Chain{inventory()}}})
+	l.do(Command{Actor: "ann", Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}})
 	l.do(Command{Actor: "ann", Mode: &SetMode{Product: "shop", Mode: topology.Auto}})
 	return l
 }
@@ -65,7 +65,7 @@ func (l *log) stale(c Command) {
 func (l *log) chain() topology.Chain { return l.Products["shop"].Chain }
 
 func (l *log) done(plan uint64, index int, note promote.Note) Command {
-	return Command{Done: &Done{Product: "shop", Plan: plan, Index: index, Note: note}}
+	return Command{Done: &StepDone{Product: "shop", Plan: plan, Index: index, Note: note}}
 }
 
 // failover is a short plan with all that matters to the journal.
@@ -85,7 +85,7 @@ func switchover(c topology.Chain) *promote.Plan {
 	return p
 }
 
-func TestPromotion(t *testing.T) {
+func TestPromotionPlanChangesMasterAndEpoch(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Actor: "failoverd", Accept: failover(l.chain())})
 	l.stale(Command{Accept: failover(l.chain())})
@@ -98,7 +98,7 @@ func TestPromotion(t *testing.T) {
 	assert.Equal(t, uint64(1), l.chain().Epoch)
 	assert.True(t, l.chain().HighWater.Empty(), "only a promotion raises it to what the target was proved to hold")
 
-	l.stale(Command{Abort: &End{Product: "shop", Plan: 1}})
+	l.stale(Command{Abort: &EndPlan{Product: "shop", Plan: 1}})
 	l.do(l.done(1, 2, promote.Note{}))
 	assert.Equal(t, uint64(2), l.chain().Epoch)
 	assert.Equal(t, "b", l.chain().Master())
@@ -145,35 +145,35 @@ func TestMalformedPlanIsRefused(t *testing.T) {
 	}
 }
 
-func TestAbortTakesASwitchoverBack(t *testing.T) {
+func TestAbortRollsBackSwitchover(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: switchover(l.chain())})
 	l.do(l.done(1, 0, promote.Note{HighWater: topology.MustGTIDSet(uuidA + ":1-9")}))
-	l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "b is slow"}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "b is slow"}})
 	open := l.Products["shop"].Open
 	require.NotNil(t, open)
 	assert.True(t, open.Undoing)
 	assert.False(t, open.MayHaveOpened())
-	l.stale(Command{Abort: &End{Product: "shop", Plan: 1}})
+	l.stale(Command{Abort: &EndPlan{Product: "shop", Plan: 1}})
 	l.stale(l.done(1, 1, promote.Note{}))
-	l.do(Command{Done: &Done{Product: "shop", Plan: 1, Index: 0, Undoing: true}})
+	l.do(Command{Done: &StepDone{Product: "shop", Plan: 1, Index: 0, Undoing: true}})
 	assert.Nil(t, l.Products["shop"].Open)
 	assert.Equal(t, uint64(1), l.chain().Epoch, "opening the old master again promotes nobody")
 	assert.Equal(t, "a", l.chain().Master())
 	assert.True(t, l.chain().HighWater.Empty())
 }
 
-// TestAbortOutright: a person's failover, or the old master's death, ends a
+// TestOutrightAbortEndsSwitchoverWithoutUndo: a person's failover, or the old master's death, ends a
 // switchover wherever it is before its point of no return.
-func TestAbortOutright(t *testing.T) {
+func TestOutrightAbortEndsSwitchoverWithoutUndo(t *testing.T) {
 	for _, undoing := range []bool{false, true} {
 		l := newLog(t)
 		l.do(Command{Accept: switchover(l.chain())})
 		l.do(l.done(1, 0, noteless))
 		if undoing {
-			l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "b is slow"}})
+			l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "b is slow"}})
 		}
-		l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "overridden by ann", Outright: true}})
+		l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "overridden by ann", Outright: true}})
 		assert.Nil(t, l.Products["shop"].Open)
 		assert.Equal(t, "given up: overridden by ann", l.History[len(l.History)-1].Outcome)
 		assert.Equal(t, uint64(1), l.chain().Epoch)
@@ -184,10 +184,10 @@ func TestAbortOutright(t *testing.T) {
 	for i := range p.Commit {
 		l.do(l.done(1, i, noteless))
 	}
-	l.stale(Command{Abort: &End{Product: "shop", Plan: 1, Outright: true}})
+	l.stale(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Outright: true}})
 }
 
-func TestTheHistoryHasWhatAPersonAnsweredFor(t *testing.T) {
+func TestHistoryRecordsDataLossThatOperatorAccepted(t *testing.T) {
 	l := newLog(t)
 	until := noon.Add(time.Hour)
 	l.do(Command{Actor: "ann", Pause: &SetPause{Product: "shop", Pause: &topology.Pause{Actor: "ann", Reason: "kernel", Until: until}}})
@@ -206,53 +206,53 @@ func TestTheHistoryHasWhatAPersonAnsweredFor(t *testing.T) {
 func TestAbortWithoutUndoEndsThePlan(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
-	l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "a is back"}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "a is back"}})
 	assert.Nil(t, l.Products["shop"].Open)
 	assert.Equal(t, "given up: a is back", l.History[len(l.History)-1].Outcome)
 }
 
-// TestHalfAFenceIsRemembered: offline mode stays on at a master whose fence was given up.
-func TestHalfAFenceIsRemembered(t *testing.T) {
+// TestAbortRemembersUnfinishedFencingOfMaster: offline mode stays on at a master whose fence was given up.
+func TestAbortRemembersUnfinishedFencingOfMaster(t *testing.T) {
 	l := newLog(t)
 	fence := promote.Step{Goal: promote.Fenced, Server: "a"}
 	plan := failover(l.chain())
 	plan.Steps, plan.Commit, plan.Undo = append([]promote.Step{fence}, plan.Steps...), plan.Commit+1, []promote.Step{fence}
 	l.do(Command{Accept: plan})
-	l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "a does not answer"}})
-	l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "a is out of reach", Outright: true}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "a does not answer"}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "a is out of reach", Outright: true}})
 	assert.Equal(t, "a", l.chain().Fencing)
 	l.do(Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Fence, Epoch: 1, Commit: 1, Steps: []promote.Step{fence}}})
 	l.do(l.done(2, 0, promote.Note{}))
 	assert.Empty(t, l.chain().Fencing)
 }
 
-func TestSupersede(t *testing.T) {
+func TestSupersedeTreatsUnfinishedPromotionAsDone(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
-	l.stale(Command{Supersede: &End{Product: "shop", Plan: 1}})
+	l.stale(Command{Supersede: &EndPlan{Product: "shop", Plan: 1}})
 	held := topology.MustGTIDSet(uuidA + ":1-9")
 	l.do(l.done(1, 0, promote.Note{}))
 	l.do(l.done(1, 1, promote.Note{HighWater: held}))
-	l.do(Command{Supersede: &End{Product: "shop", Plan: 1, Why: "b died"}})
+	l.do(Command{Supersede: &EndPlan{Product: "shop", Plan: 1, Why: "b died"}})
 	assert.Equal(t, uint64(2), l.chain().Epoch, "it may have happened, so it has")
 	assert.Equal(t, "b", l.chain().Master())
 	assert.Equal(t, held.String(), l.chain().HighWater.String())
 	assert.Nil(t, l.Products["shop"].Open)
 }
 
-// TestSupersedeKeepsWhatThePlanKnew: the new master had it, and may have died before any step noted it.
-func TestSupersedeKeepsWhatThePlanKnew(t *testing.T) {
+// TestSupersedeKeepsHighWaterMarkOfPlan: the new master had it, and may have died before any step noted it.
+func TestSupersedeKeepsHighWaterMarkOfPlan(t *testing.T) {
 	l := newLog(t)
 	plan := failover(l.chain())
 	plan.After.HighWater = topology.MustGTIDSet(uuidA + ":1-40")
 	l.do(Command{Accept: plan})
 	l.do(l.done(1, 0, promote.Note{}))
 	l.do(l.done(1, 1, promote.Note{}))
-	l.do(Command{Supersede: &End{Product: "shop", Plan: 1, Why: "b died"}})
+	l.do(Command{Supersede: &EndPlan{Product: "shop", Plan: 1, Why: "b died"}})
 	assert.Equal(t, uuidA+":1-40", l.chain().HighWater.String())
 }
 
-func TestStepsThatAreOnlyRecorded(t *testing.T) {
+func TestJournalOnlyStepsUpdateChain(t *testing.T) {
 	l := newLog(t)
 	plan := &promote.Plan{Product: "shop", Kind: promote.Quarantine, Epoch: 1, Commit: 3, Steps: []promote.Step{
 		{Goal: promote.Ackers, Others: []string{"b", "d"}},

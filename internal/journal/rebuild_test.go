@@ -22,9 +22,9 @@ func (l *log) server(name string) topology.Server {
 	return s
 }
 
-// TestRebuildKeepsWhatMustNotBeGivenAgain: the GTIDs that a server loses are remembered from before its data is dropped
+// TestRebuildRemembersGTIDsThatMustNotBeReused: the GTIDs that a server loses are remembered from before its data is dropped
 // until the master has taken them. A server that could not be asked in between is doubted.
-func TestRebuildKeepsWhatMustNotBeGivenAgain(t *testing.T) {
+func TestRebuildRemembersGTIDsThatMustNotBeReused(t *testing.T) {
 	errant := topology.MustGTIDSet(uuidA + ":7-9")
 	l := newLog(t)
 	plan := l.repair(promote.Quarantine, promote.Step{Goal: promote.Standing, Server: "d", Standing: topology.Quarantined, Why: "errant"})
@@ -42,25 +42,25 @@ func TestRebuildKeepsWhatMustNotBeGivenAgain(t *testing.T) {
 		promote.Step{Goal: promote.Burned, Server: "a", Source: "d"})
 	l.do(l.done(plan, 0, promote.Note{Burned: errant, Absent: []string{"c"}}))
 	assert.Equal(t, errant.String(), l.chain().Burning.String())
-	assert.Equal(t, errant.String(), l.server("c").Doubt.String())
-	assert.True(t, l.server("b").Doubt.Empty())
+	assert.Equal(t, errant.String(), l.server("c").ReusedGTIDs.String())
+	assert.True(t, l.server("b").ReusedGTIDs.Empty())
 	l.do(l.done(plan, 1, promote.Note{Burned: errant}))
 	assert.True(t, l.chain().Retired.Empty())
 	assert.True(t, l.chain().Burning.Empty())
 
 	plan = l.repair(promote.Rejoin, promote.Step{Goal: promote.Standing, Server: "c", Standing: topology.In})
 	l.do(l.done(plan, 0, noteless))
-	assert.True(t, l.server("c").Doubt.Empty(), "it was proved")
+	assert.True(t, l.server("c").ReusedGTIDs.Empty(), "it was proved")
 }
 
-// TestACopyFromBeforeADoubtDoesNotEndIt: after its copy the server may have received
+// TestEarlierCloneDoesNotClearLaterDoubt: after its copy the server may have received
 // what is doubted, so it is to be copied again.
-func TestACopyFromBeforeADoubtDoesNotEndIt(t *testing.T) {
+func TestEarlierCloneDoesNotClearLaterDoubt(t *testing.T) {
 	errant := topology.MustGTIDSet(uuidA + ":7-9")
 	l := newLog(t)
 	plan := l.repair(promote.Rebuild, promote.Step{Goal: promote.Saved, Server: "d"}, promote.Step{Goal: promote.Cloned, Server: "d"})
 	l.do(l.done(plan, 0, promote.Note{Clone: "first"}))
-	l.do(Command{Abort: &End{Product: "shop", Plan: plan, Why: "gives way"}})
+	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: plan, Why: "gives way"}})
 	copied := topology.Facts{Executed: errant, Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "second"}}
 	assert.True(t, l.server("d").Replaced(copied))
 	plan = l.repair(promote.Mend, promote.Step{Goal: promote.NotHeldElsewhere, Server: "c"},
@@ -70,9 +70,9 @@ func TestACopyFromBeforeADoubtDoesNotEndIt(t *testing.T) {
 	assert.Equal(t, errant.String(), l.chain().Errant(l.server("d"), copied, topology.Facts{Executed: errant}).String())
 }
 
-// TestAPromotionKeepsItsOwnDoubts: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
+// TestPromotionKeepsDoubtsRaisedByItsOwnSteps: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
 // its plan was made before any server could be asked.
-func TestAPromotionKeepsItsOwnDoubts(t *testing.T) {
+func TestPromotionKeepsDoubtsRaisedByItsOwnSteps(t *testing.T) {
 	errant := topology.MustGTIDSet(uuidA + ":7-9")
 	l := newLog(t)
 	plan := failover(l.chain())
@@ -84,10 +84,10 @@ func TestAPromotionKeepsItsOwnDoubts(t *testing.T) {
 		l.do(l.done(1, i+1, noteless))
 	}
 	assert.Equal(t, "b", l.chain().Master())
-	assert.Equal(t, errant.String(), l.server("c").Doubt.String())
+	assert.Equal(t, errant.String(), l.server("c").ReusedGTIDs.String())
 }
 
-func TestAckersAndHowManyOfThem(t *testing.T) {
+func TestAckersStepSetsSemiSyncReplicasAndAckCount(t *testing.T) {
 	l := newLog(t)
 	plan := l.repair(promote.Reform, promote.Step{Goal: promote.Ackers, Others: []string{"b", "d"}, Need: 2},
 		promote.Step{Goal: promote.Ackers, Others: []string{"d"}})
@@ -99,7 +99,7 @@ func TestAckersAndHowManyOfThem(t *testing.T) {
 	assert.Equal(t, 2, l.chain().AcksNeeded(), "a step of an older plan says nothing of W")
 }
 
-func TestAMasterIsAttachedUntilItIsDetached(t *testing.T) {
+func TestNewMasterCountsAsAttachedUntilDetachStep(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	for i := range 4 {
@@ -113,10 +113,10 @@ func TestAMasterIsAttachedUntilItIsDetached(t *testing.T) {
 	assert.Empty(t, l.chain().Attached)
 }
 
-// TestAcceptedLossEndsTheMark: what is lost is no measure for the next master.
-func TestAcceptedLossEndsTheMark(t *testing.T) {
+// TestAcceptedDataLossResetsHighWaterMark: what is lost is no measure for the next master.
+func TestAcceptedDataLossResetsHighWaterMark(t *testing.T) {
 	l := newLog(t)
-	l.do(Command{HighWater: &HighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(uuidA + ":1-9")}})
+	l.do(Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(uuidA + ":1-9")}})
 	plan := failover(l.chain())
 	plan.Loss = &promote.Loss{Known: topology.MustGTIDSet(uuidA + ":8-9")}
 	l.do(Command{Actor: "ann", Accept: plan})
@@ -127,16 +127,16 @@ func TestAcceptedLossEndsTheMark(t *testing.T) {
 	assert.Equal(t, held.String(), l.chain().HighWater.String())
 }
 
-func TestDisabledEventsAreThoseOfThePresentMaster(t *testing.T) {
+func TestDisabledEventsAreStoredOnlyForCurrentMaster(t *testing.T) {
 	l := newLog(t)
-	l.do(Command{Events: &Events{Product: "shop", Epoch: 1, Disabled: []string{"shop.nightly"}}})
+	l.do(Command{Events: &SetDisabledEvents{Product: "shop", Epoch: 1, Disabled: []string{"shop.nightly"}}})
 	assert.Equal(t, []string{"shop.nightly"}, l.chain().DisabledEvents)
-	l.stale(Command{Events: &Events{Product: "shop", Epoch: 2}})
+	l.stale(Command{Events: &SetDisabledEvents{Product: "shop", Epoch: 2}})
 	l.do(Command{Accept: failover(l.chain())})
-	l.stale(Command{Events: &Events{Product: "shop", Epoch: 1}})
+	l.stale(Command{Events: &SetDisabledEvents{Product: "shop", Epoch: 1}})
 }
 
-func TestWhatChangedNothingIsTakenOutOfUseAlthoughItsServerIsRebuilt(t *testing.T) {
+func TestHarmlessErrantGTIDsAreBurnedEvenIfServerIsRebuilt(t *testing.T) {
 	flushed, written := topology.MustGTIDSet(uuidA+":7"), topology.MustGTIDSet(uuidA+":8")
 	l := newLog(t)
 	plan := l.repair(promote.Mend, promote.Step{Goal: promote.Harmless, Server: "c"})

@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
-// TestReleasedJournalIsReadAsItWas applies the log that released watchers wrote, and reads the snapshot that they would
+// TestJournalOfEarlierReleaseIsReadUnchanged applies the log that released watchers wrote, and reads the snapshot that they would
 // have made of it. Everything that they knew is there, under its name. Newer data may be there in addition.
-func TestReleasedJournalIsReadAsItWas(t *testing.T) {
+func TestJournalOfEarlierReleaseIsReadUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.First.Unpack(dir))
 	snapshot, err := os.ReadFile(filepath.Join(dir, "journal.json"))

@@ -13,12 +13,12 @@ type Result string
 const (
 	// ResultDone means that a plan finished, or that backups work.
 	ResultDone Result = "done"
-	// ResultTakenBack means that a plan was aborted and its undo steps ran.
-	ResultTakenBack Result = "taken-back"
-	// ResultGivenUp means that a plan was aborted without undo steps.
-	ResultGivenUp Result = "given-up"
-	// ResultOvertaken means that a promotion took effect, or may have, although its plan did not finish.
-	ResultOvertaken Result = "overtaken"
+	// ResultRolledBack means that a plan was aborted and its undo steps ran.
+	ResultRolledBack Result = "taken-back"
+	// ResultAborted means that a plan was aborted without undo steps.
+	ResultAborted Result = "given-up"
+	// ResultSuperseded means that a promotion took effect, or may have, although its plan did not finish.
+	ResultSuperseded Result = "overtaken"
 	// ResultSkipped means that a recovery was due but was not run.
 	ResultSkipped Result = "skipped"
 	// ResultFailed means that a backup, a test restore or a check failed.
@@ -32,24 +32,24 @@ func (e *Entry) UnmarshalJSON(data []byte) error {
 		return err
 	}
 	if e.Result == "" {
-		e.Result, e.GaveWay = resultIn(e.Outcome), strings.HasPrefix(e.Outcome, "given up: "+promote.GivesWay)
+		e.Result, e.GaveWay = parseLegacyOutcome(e.Outcome), strings.HasPrefix(e.Outcome, "given up: "+promote.GivesWayPrefix)
 	}
 	return nil
 }
 
-// resultIn derives the Result from the Outcome text of a history entry that the first release wrote.
-func resultIn(outcome string) Result {
+// parseLegacyOutcome derives the Result from the Outcome text of a history entry that the first release wrote.
+func parseLegacyOutcome(outcome string) Result {
 	switch {
 	case outcome == "":
 		return ""
 	case outcome == "done":
 		return ResultDone
 	case strings.HasPrefix(outcome, "taken back: "):
-		return ResultTakenBack
+		return ResultRolledBack
 	case strings.HasPrefix(outcome, "given up: "):
-		return ResultGivenUp
+		return ResultAborted
 	case strings.HasPrefix(outcome, "overtaken: "):
-		return ResultOvertaken
+		return ResultSuperseded
 	case strings.HasPrefix(outcome, "skipped: "):
 		return ResultSkipped
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// TestEveryEndHasItsResult also reads each entry as a watcher of the first release wrote it, in words alone.
-func TestEveryEndHasItsResult(t *testing.T) {
+// TestHistoryEntryHasResultForEveryWayPlanEnds also reads each entry as a watcher of the first release wrote it, in words alone.
+func TestHistoryEntryHasResultForEveryWayPlanEnds(t *testing.T) {
 	rebuild := &promote.Plan{Product: "shop", Kind: promote.Rebuild, Epoch: 1, Target: "c", Commit: 1,
 		Steps: []promote.Step{{Goal: promote.Saved, Server: "c"}}}
 	for name, tt := range map[string]struct {
@@ -25,33 +25,33 @@ func TestEveryEndHasItsResult(t *testing.T) {
 		}, ResultDone, false},
 		"a plan that was undone": {func(l *log) {
 			l.do(Command{Accept: switchover(l.chain())})
-			l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "a hangs"}})
-			l.do(Command{Done: &Done{Product: "shop", Plan: 1, Undoing: true}})
-		}, ResultTakenBack, false},
+			l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "a hangs"}})
+			l.do(Command{Done: &StepDone{Product: "shop", Plan: 1, Undoing: true}})
+		}, ResultRolledBack, false},
 		"a plan that failed": {func(l *log) {
 			l.do(Command{Accept: rebuild})
-			l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: "c is gone"}})
-		}, ResultGivenUp, false},
+			l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "c is gone"}})
+		}, ResultAborted, false},
 		"a plan that made room": {func(l *log) {
 			l.do(Command{Accept: rebuild})
-			l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: promote.GivesWay + "b is astray", GivesWay: true}})
-		}, ResultGivenUp, true},
+			l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: promote.GivesWayPrefix + "b is astray", GivesWay: true}})
+		}, ResultAborted, true},
 		"the same under a leader of the first release": {func(l *log) {
 			l.do(Command{Accept: rebuild})
-			l.do(Command{Abort: &End{Product: "shop", Plan: 1, Why: promote.GivesWay + "b is astray"}})
-		}, ResultGivenUp, true},
+			l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: promote.GivesWayPrefix + "b is astray"}})
+		}, ResultAborted, true},
 		"a promotion whose master died": {func(l *log) {
 			l.do(Command{Accept: failover(l.chain())})
 			l.do(l.done(1, 0, noteless))
 			l.do(l.done(1, 1, noteless))
-			l.do(Command{Supersede: &End{Product: "shop", Plan: 1, Why: "b is dead"}})
-		}, ResultOvertaken, false},
+			l.do(Command{Supersede: &EndPlan{Product: "shop", Plan: 1, Why: "b is dead"}})
+		}, ResultSuperseded, false},
 		"a failover that was not done": {func(l *log) {
-			l.do(Command{Skipped: &Skipped{Product: "shop", Action: "failover", Because: "the hold-down is not over"}})
+			l.do(Command{Skipped: &SkippedRecovery{Product: "shop", Action: "failover", Because: "the hold-down is not over"}})
 		}, ResultSkipped, false},
-		"a drill": {func(l *log) { l.do(Command{Copies: &Copies{Product: "shop", What: "drill", Outcome: "done"}}) }, ResultDone, false},
+		"a drill": {func(l *log) { l.do(Command{BackupEvent: &Copies{Product: "shop", What: "drill", Outcome: "done"}}) }, ResultDone, false},
 		"a snapshot that failed": {func(l *log) {
-			l.do(Command{Copies: &Copies{Product: "shop", What: "snapshot", Outcome: "no store takes it"}})
+			l.do(Command{BackupEvent: &Copies{Product: "shop", What: "snapshot", Outcome: "no store takes it"}})
 		}, ResultFailed, false},
 		"a pause": {func(l *log) { l.do(Command{Pause: &SetPause{Product: "shop"}}) }, "", false},
 	} {

@@ -57,12 +57,12 @@ const (
 )
 
 const (
-	// revocationsKept limits the revocations. None is ever dropped; further ones are refused.
-	revocationsKept = 2000
-	// refusalEvery is the minimum time between two history entries about refused callers of one revocation.
-	refusalEvery = time.Hour
-	// boundedKept is how many entries of one kind recordBounded keeps.
-	boundedKept = 50
+	// maxRevocations limits the revocations. None is ever dropped; further ones are refused.
+	maxRevocations = 2000
+	// refusalRecordInterval is the minimum time between two history entries about refused callers of one revocation.
+	refusalRecordInterval = time.Hour
+	// maxEntriesPerKind is how many entries of one kind recordBounded keeps.
+	maxEntriesPerKind = 50
 )
 
 // Covers reports whether the revocation applies to the certificate.
@@ -85,7 +85,7 @@ func (r Revocation) Owner() string {
 
 // RefusalIsDue reports whether enough time has passed to record another refused use of the revoked certificate in the history.
 func (r Revocation) RefusalIsDue(now time.Time) bool {
-	return now.Sub(r.RefusedAt).Abs() >= refusalEvery
+	return now.Sub(r.RefusedAt).Abs() >= refusalRecordInterval
 }
 
 // Ends reports whether the revocation ends a panel session. A session from before 0.3.0 has no issuer, and is matched by name.
@@ -112,23 +112,23 @@ func (s *State) IsRevoked(c Credential) bool {
 	return revoked
 }
 
-func (s *State) revoke(index uint64, c Command) error {
+func (s *State) applyRevoke(index uint64, c Command) error {
 	r := *c.Revoke
 	if len(r.Keys) == 0 && r.Before.IsZero() {
 		return errors.New("a revocation without a key and without a time")
 	}
-	if len(s.Revocations) >= revocationsKept {
-		return fmt.Errorf("the journal holds %d revocations and takes no more: replace the CA instead", revocationsKept)
+	if len(s.Revocations) >= maxRevocations {
+		return fmt.Errorf("the journal holds %d revocations and takes no more: replace the CA instead", maxRevocations)
 	}
 	r.ID, r.At, r.Actor = index, c.At, c.Actor
 	s.Revocations = append(slices.Clip(s.Revocations), r)
 	s.Sessions = slices.DeleteFunc(slices.Clone(s.Sessions), r.Ends)
 	s.Links = slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return r.Ends(l.Session) })
-	s.record(Entry{ID: index, At: c.At, What: WhatRevoke, To: r.Owner(), Actor: c.Actor, Via: c.Via, Why: r.Reason})
+	s.appendHistory(Entry{ID: index, At: c.At, What: WhatRevoke, To: r.Owner(), Actor: c.Actor, Via: c.Via, Why: r.Reason})
 	return nil
 }
 
-func (s *State) refusal(index uint64, c Command) error {
+func (s *State) applyRefusal(index uint64, c Command) error {
 	at := slices.IndexFunc(s.Revocations, func(r Revocation) bool { return r.ID == c.Refusal.Revocation })
 	if at < 0 {
 		return fmt.Errorf("there is no revocation %d", c.Refusal.Revocation)
@@ -144,18 +144,18 @@ func (s *State) refusal(index uint64, c Command) error {
 	return nil
 }
 
-// recordBounded adds a history entry that unprivileged callers can cause. It keeps only boundedKept of each kind, so they cannot push out
-// failovers.
+// recordBounded adds a history entry that unprivileged callers can cause. It keeps only maxEntriesPerKind of each kind, so they cannot push
+// out failovers.
 func (s *State) recordBounded(e Entry) {
 	count := 0
 	for i, old := range slices.Backward(s.History) {
 		if old.What != e.What {
 			continue
 		}
-		if count++; count == boundedKept {
+		if count++; count == maxEntriesPerKind {
 			s.History = slices.Concat(s.History[:i], s.History[i+1:])
 			break
 		}
 	}
-	s.record(e)
+	s.appendHistory(e)
 }

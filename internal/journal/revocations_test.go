@@ -13,7 +13,7 @@ import (
 
 var revokedAt = time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 
-func TestWhatARevocationCovers(t *testing.T) {
+func TestRevocationMatchesByKeyOrByOwnerAndTime(t *testing.T) {
 	byName := journal.Revocation{Role: "guard", Name: "db1", Before: revokedAt, Product: "shop"}
 	byKey := journal.Revocation{Role: "guard", Name: "db1", Keys: []string{"k"}}
 	for name, c := range map[string]struct {
@@ -33,7 +33,7 @@ func TestWhatARevocationCovers(t *testing.T) {
 	}
 }
 
-func TestSessionsAndLinksEndWithTheirIssuer(t *testing.T) {
+func TestRevocationEndsSessionsAndLinksOfIssuer(t *testing.T) {
 	s := journal.New()
 	bob := &journal.Credential{Role: "operator", Name: "bob", Key: "b", Expires: revokedAt.Add(time.Hour)}
 	ada := &journal.Credential{Role: "operator", Name: "ada", Key: "a", Expires: revokedAt.Add(100 * time.Hour)}
@@ -64,18 +64,19 @@ func TestSessionsAndLinksEndWithTheirIssuer(t *testing.T) {
 	assert.ErrorIs(t, link("late", "ada", bob), journal.ErrStale)
 }
 
-func TestRefusalsDoNotFloodTheHistory(t *testing.T) {
+func TestRefusedCertificatesDoNotFloodHistory(t *testing.T) {
 	s := journal.New()
-	require.NoError(t, s.Do(1, journal.Command{At: revokedAt, Revoke: &journal.Revocation{Role: "follower", Name: "web1", Before: revokedAt}}))
+	require.NoError(t, s.ApplyCommand(1, journal.Command{At: revokedAt,
+		Revoke: &journal.Revocation{Role: "follower", Name: "web1", Before: revokedAt}}))
 	refuse := func(index uint64, after time.Duration) {
-		require.NoError(t, s.Do(index, journal.Command{At: revokedAt.Add(after),
+		require.NoError(t, s.ApplyCommand(index, journal.Command{At: revokedAt.Add(after),
 			Refusal: &journal.Refusal{Revocation: 1, From: fmt.Sprint(index)}}))
 	}
 	for i := range 59 {
 		refuse(uint64(2+i), time.Duration(i)*time.Minute)
 	}
 	assert.Len(t, s.History, 2, "one an hour")
-	for i := range 2 * journal.HistoryKept {
+	for i := range 2 * journal.MaxHistory {
 		refuse(uint64(100+i), time.Duration(1+i)*time.Hour)
 	}
 	assert.Len(t, s.History, 51)

@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Roll is the command that updates a product's rolling restart. Next.Version is the version it was based on; Next.ID is 0 if
+// SetRollingRestart is the command that updates a product's rolling restart. Next.Version is the version it was based on; Next.ID is 0 if
 // new.
-type Roll struct {
+type SetRollingRestart struct {
 	Product string          `json:"product"`
 	Next    promote.Rolling `json:"next"`
 }
 
-func (s *State) roll(p *Product, index uint64, c Command) error {
+func (s *State) applyRollingRestart(p *Product, index uint64, c Command) error {
 	next, was := c.Roll.Next, promote.Rolling{}
 	if p.Rolling != nil {
 		was = *p.Rolling
@@ -61,7 +61,7 @@ func (s *State) setRolling(index uint64, p *Product, next promote.Rolling, by En
 		default:
 			e.What, e.Actor, e.Via, e.Why = "restarted", "failoverd", "", "it was started by other means, and is not restarted again"
 		}
-		s.record(e)
+		s.appendHistory(e)
 	}
 	if next.State == was.State {
 		return
@@ -72,16 +72,16 @@ func (s *State) setRolling(index uint64, p *Product, next promote.Rolling, by En
 			by.What = "rolling restart resumed"
 		}
 	case promote.RollingStopped:
-		by.Result, by.Outcome = ResultGivenUp, "given up: "+next.Problem
+		by.Result, by.Outcome = ResultAborted, "given up: "+next.Problem
 	case promote.RollingDone:
 		by.Result, by.Outcome, by.Ms = ResultDone, "done", max(0, by.At.Sub(next.Began).Milliseconds())
 	}
-	s.record(by)
+	s.appendHistory(by)
 }
 
-// rollingStep records which server a rolling restart has put into maintenance. Any other change of that server's standing clears the
+// trackRollingStep records which server a rolling restart has put into maintenance. Any other change of that server's standing clears the
 // record.
-func (s *State) rollingStep(index uint64, p *Product, step promote.Step) {
+func (s *State) trackRollingStep(index uint64, p *Product, step promote.Step) {
 	if p.Rolling == nil || step.Goal != promote.Standing {
 		return
 	}

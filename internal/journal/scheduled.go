@@ -48,20 +48,20 @@ type Schedule struct {
 	Ordered time.Time `json:"ordered,omitzero"`
 }
 
-func (s *State) schedule(p *Product, index uint64, c Command) error {
+func (s *State) applySchedule(p *Product, index uint64, c Command) error {
 	entry := Entry{ID: index, At: c.At, Product: c.Schedule.Product, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	was := p.Scheduled
 	if next := c.Schedule.Switchover; next != nil {
 		switch {
 		case was != nil:
 			return fmt.Errorf("product %s: %s scheduled a switchover for %s already: %w", c.Schedule.Product, was.Actor,
-				topology.Clock(was.At), ErrStale)
+				topology.FormatTime(was.At), ErrStale)
 		case next.Epoch != p.Chain.Epoch:
 			return fmt.Errorf("product %s: the chain is at epoch %d, not %d: %w", c.Schedule.Product, p.Chain.Epoch, next.Epoch, ErrStale)
 		}
 		p.Scheduled = next
 		entry.What, entry.Why, entry.To, entry.Due = "switchover scheduled", next.Why, next.To, next.At
-		s.record(entry)
+		s.appendHistory(entry)
 		return nil
 	}
 	if was == nil || !c.Schedule.Ordered.Equal(was.Ordered) {
@@ -74,6 +74,6 @@ func (s *State) schedule(p *Product, index uint64, c Command) error {
 		entry.Actor, entry.Via, entry.Why = was.Actor, was.Via, was.Why
 		entry.From, entry.To = p.Chain.Master(), was.To
 	}
-	s.record(entry)
+	s.appendHistory(entry)
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAScheduledSwitchoverIsDoneOnceOrTheHistorySaysWhy(t *testing.T) {
+func TestScheduledSwitchoverRunsOnceOrHistorySaysWhyNot(t *testing.T) {
 	l := newLog(t)
 	ordered := Scheduled{At: noon.Add(time.Hour), To: "b", Epoch: 1, Actor: "ann", Via: "cli", Why: "kernel", Ordered: noon}
 	l.do(Command{Actor: "ann", Via: "cli", Schedule: &Schedule{Product: "shop", Switchover: &ordered}})
@@ -48,7 +48,7 @@ func must(data []byte, err error) []byte {
 	return data
 }
 
-func TestWhenAScheduledSwitchoverIsDue(t *testing.T) {
+func TestScheduledSwitchoverIsDueOnlyInItsWindowAndEpoch(t *testing.T) {
 	s := Scheduled{At: noon, Epoch: 3}
 	for _, c := range []struct {
 		fact   string

@@ -79,10 +79,10 @@ type SessionChange struct {
 	End string `json:"end,omitempty"`
 }
 
-// visitsKept limits the login links, and the panel sessions. The oldest are dropped first.
-const visitsKept = 1000
+// maxSessions limits the login links, and the panel sessions. The oldest are dropped first.
+const maxSessions = 1000
 
-func (s *State) visit(index uint64, c Command) error {
+func (s *State) applySessionChange(index uint64, c Command) error {
 	over := func(until time.Time) bool { return !c.At.Before(until) }
 	links := slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return over(l.Until) })
 	sessions := slices.DeleteFunc(slices.Clone(s.Sessions), func(one Session) bool { return over(one.Until) })
@@ -123,13 +123,13 @@ func (s *State) visit(index uint64, c Command) error {
 	default:
 		return fmt.Errorf("a visit without a link, a session or an end")
 	}
-	s.Links, s.Sessions = links[max(0, len(links)-visitsKept):], sessions[max(0, len(sessions)-visitsKept):]
+	s.Links, s.Sessions = links[max(0, len(links)-maxSessions):], sessions[max(0, len(sessions)-maxSessions):]
 	return nil
 }
 
-// noteIssuer records, in the history entries that c has just made, who issued the actor's panel session. A plan's entry gets it when the
+// setIssuedBy records, in the history entries that c has just made, who issued the actor's panel session. A plan's entry gets it when the
 // plan ends.
-func (s *State) noteIssuer(index uint64, c Command) {
+func (s *State) setIssuedBy(index uint64, c Command) {
 	if c.Accept != nil {
 		s.Products[c.Accept.Product].IssuedBy = c.IssuedBy
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestALinkOpensOneSession(t *testing.T) {
+func TestLoginLinkOpensOnlyOneSession(t *testing.T) {
 	l := New()
-	do := func(c Command) error { return l.Do(1, c) }
+	do := func(c Command) error { return l.ApplyCommand(1, c) }
 	link := Link{Hash: "h1", Until: noon.Add(time.Minute), For: time.Hour,
 		Session: Session{Name: "ann", Role: Operator, Products: []string{"shop"}, Way: "link"}}
 	require.NoError(t, do(Command{At: noon, SessionChange: &SessionChange{Link: &link}}))
@@ -33,17 +33,17 @@ func TestALinkOpensOneSession(t *testing.T) {
 	assert.ErrorContains(t, do(Command{At: noon, SessionChange: &SessionChange{End: "0123456789ab"}}), "ended already")
 }
 
-func TestSessionsEndByThemselves(t *testing.T) {
+func TestPanelSessionsExpire(t *testing.T) {
 	l := New()
 	for i := range 3 {
-		require.NoError(t, l.Do(1, Command{At: noon,
+		require.NoError(t, l.ApplyCommand(1, Command{At: noon,
 			SessionChange: &SessionChange{Session: &Session{Hash: string(rune('a' + i)), Until: noon.Add(time.Duration(i+1) * time.Hour)}}}))
 	}
-	require.NoError(t, l.Do(2, Command{At: noon.Add(2 * time.Hour), SessionChange: &SessionChange{End: "c"}}))
+	require.NoError(t, l.ApplyCommand(2, Command{At: noon.Add(2 * time.Hour), SessionChange: &SessionChange{End: "c"}}))
 	assert.Empty(t, l.Sessions)
 }
 
-func TestRolesIncludeEachOther(t *testing.T) {
+func TestHigherPanelRoleIncludesLowerOnes(t *testing.T) {
 	assert.True(t, Admin.Includes(Viewer))
 	assert.True(t, Operator.Includes(Operator))
 	assert.False(t, Viewer.Includes(Operator))

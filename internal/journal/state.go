@@ -52,7 +52,7 @@ type Product struct {
 	OpenedAt time.Time `json:"openedAt,omitzero"`
 	// IssuedBy is Entry.IssuedBy for the latest plan.
 	IssuedBy string `json:"issuedBy,omitempty"`
-	// Cuts say where each epoch's history ends, oldest first: the latest cutsKept promotions. One
+	// Cuts say where each epoch's history ends, oldest first: the latest maxCuts promotions. One
 	// that was overtaken before it said so has none.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
 	// Hooks are those of the open plan that are over.
@@ -123,11 +123,11 @@ type Entry struct {
 	Hooks []Hooks `json:"hooks,omitempty"`
 }
 
-// HistoryKept limits the history's entries, because the whole state must fit in one Raft snapshot.
-const HistoryKept = 500
+// MaxHistory limits the history's entries, because the whole state must fit in one Raft snapshot.
+const MaxHistory = 500
 
-// cutsKept limits the stored promotion points (Product.Cuts). The dump services have recorded older ones by then.
-const cutsKept = 50
+// maxCuts limits the stored promotion points (Product.Cuts). The dump services have recorded older ones by then.
+const maxCuts = 50
 
 // New returns an empty state.
 func New() *State { return &State{Products: map[string]*Product{}} }
@@ -165,10 +165,10 @@ func (s *State) Clone() *State {
 	return out
 }
 
-func (s *State) record(e Entry) {
+func (s *State) appendHistory(e Entry) {
 	s.History = append(s.History, e) // copies those that stay now and then
-	for len(s.History) > HistoryKept {
-		s.keepEarlier(s.History[0], e.At)
+	for len(s.History) > MaxHistory {
+		s.archiveEntry(s.History[0], e.At)
 		s.History = s.History[1:]
 	}
 }

@@ -46,13 +46,13 @@ type Token struct {
 	// Revoked says that a person took the token back.
 	Revoked bool `json:"revoked,omitempty"`
 	// Host is the host that used the token, nil before.
-	Host *Host `json:"host,omitempty"`
+	Host *EnrolledHost `json:"host,omitempty"`
 	// Replaces is the removed host whose place the token gives, nil for a new host.
-	Replaces *Replaced `json:"replaces,omitempty"`
+	Replaces *ReplacedHost `json:"replaces,omitempty"`
 }
 
-// Replaced identifies the removed host that an enrollment token replaces. It may be the same machine at a new address.
-type Replaced struct {
+// ReplacedHost identifies the removed host that an enrollment token replaces. It may be the same machine at a new address.
+type ReplacedHost struct {
 	Name string `json:"name"`
 	// UUID is that of its MySQL server, if it had one.
 	UUID string `json:"uuid,omitempty"`
@@ -61,8 +61,8 @@ type Replaced struct {
 // ID names the token without its secret.
 func (t Token) ID() string { return t.Hash[:min(12, len(t.Hash))] }
 
-// Host is the machine that has enrolled with a token.
-type Host struct {
+// EnrolledHost is the machine that has enrolled with a token.
+type EnrolledHost struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"`
 	Zone    string     `json:"zone,omitempty"`
@@ -79,7 +79,7 @@ type Host struct {
 }
 
 // Same reports whether both describe one enrollment: the same name, address and keys.
-func (h Host) Same(other Host) bool {
+func (h EnrolledHost) Same(other EnrolledHost) bool {
 	return h.Name == other.Name && h.Address == other.Address && maps.Equal(h.Keys, other.Keys)
 }
 
@@ -87,8 +87,8 @@ func (h Host) Same(other Host) bool {
 type TokenChange struct {
 	Create *Token `json:"create,omitempty"`
 	// Hash is the token that the other changes are about.
-	Hash string `json:"hash,omitempty"`
-	Use  *Host  `json:"use,omitempty"`
+	Hash string        `json:"hash,omitempty"`
+	Use  *EnrolledHost `json:"use,omitempty"`
 	// Port says that the first server of a new product is prepared. Policy may go with it.
 	Port   int              `json:"port,omitempty"`
 	Policy *topology.Policy `json:"policy,omitempty"`
@@ -98,8 +98,8 @@ type TokenChange struct {
 }
 
 const (
-	// TokenKept is how long a token is remembered after it has expired. A host that used it can repeat its enrollment for so long.
-	TokenKept = 7 * 24 * time.Hour
+	// TokenRetention is how long a token is remembered after it has expired. A host that used it can repeat its enrollment for so long.
+	TokenRetention = 7 * 24 * time.Hour
 	// maxTokens bounds the tokens, for the whole state is one Raft snapshot.
 	maxTokens = 10_000
 )
@@ -115,18 +115,18 @@ func (s *State) Token(hash string) (Token, bool) {
 
 // FirstServer returns the token of the server that waits to become the master of a product that does not exist yet.
 func (s *State) FirstServer(product string) (Token, bool) {
-	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Product == product && t.waits() })
+	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Product == product && t.awaitsSecondServer() })
 	if at < 0 {
 		return Token{}, false
 	}
 	return s.Tokens[at], true
 }
 
-// waits reports whether the token's host has a new product's first MySQL server, which waits for a second one.
-func (t Token) waits() bool { return t.Host != nil && t.Host.First && !t.Revoked }
+// awaitsSecondServer reports whether the token's host has a new product's first MySQL server, which waits for a second one.
+func (t Token) awaitsSecondServer() bool { return t.Host != nil && t.Host.First && !t.Revoked }
 
-// tokens creates, uses or revokes an enrollment token, or records a refused enrollment.
-func (s *State) tokens(index uint64, c Command) error {
+// applyTokenChange creates, uses or revokes an enrollment token, or records a refused enrollment.
+func (s *State) applyTokenChange(index uint64, c Command) error {
 	change := c.TokenChange
 	entry := Entry{ID: index, At: c.At, Actor: c.Actor, Via: c.Via}
 	if change.Refusal != "" {
@@ -151,11 +151,11 @@ func (s *State) tokens(index uint64, c Command) error {
 		return fmt.Errorf("token %s was used by %s: %w", token.ID(), token.Host.Name, ErrStale)
 	case change.Use != nil:
 		host := *change.Use
-		host.At, host.First = c.At, s.takeFirstPlace(token.Product, host)
+		host.At, host.First = c.At, s.claimFirstServer(token.Product, host)
 		token.Host = &host
 		entry.What = "enrolled " + host.Name
 		entry.Why = fmt.Sprintf("%s as %s, with token %s of %s", host.Address, JoinRoles(host.Roles, " and "), token.ID(), token.By)
-	case change.Port != 0 && token.waits():
+	case change.Port != 0 && token.awaitsSecondServer():
 		host := *token.Host
 		host.Port, host.Policy = change.Port, change.Policy
 		token.Host = &host
@@ -165,13 +165,14 @@ func (s *State) tokens(index uint64, c Command) error {
 	s.replaceToken(token)
 	if entry.What != "" {
 		entry.Product = token.Product
-		s.record(entry)
+		s.appendHistory(entry)
 	}
 	return nil
 }
 
 func (s *State) createToken(entry Entry, token Token) error {
-	kept := slices.DeleteFunc(slices.Clone(s.Tokens), func(t Token) bool { return !t.waits() && entry.At.After(t.Until.Add(TokenKept)) })
+	kept := slices.DeleteFunc(slices.Clone(s.Tokens),
+		func(t Token) bool { return !t.awaitsSecondServer() && entry.At.After(t.Until.Add(TokenRetention)) })
 	if len(kept) >= maxTokens {
 		return errors.New("there are too many tokens: they are forgotten a week after they expire")
 	}
@@ -184,7 +185,7 @@ func (s *State) createToken(entry Entry, token Token) error {
 
 // WouldBeFirst reports whether the host's MySQL server would be the first of a new product.
 // A host that enrolls again under its name and address keeps that place.
-func (s *State) WouldBeFirst(product string, host Host) bool {
+func (s *State) WouldBeFirst(product string, host EnrolledHost) bool {
 	if s.Products[product] != nil || !slices.Contains(host.Roles, DatabaseHost) {
 		return false
 	}
@@ -192,18 +193,18 @@ func (s *State) WouldBeFirst(product string, host Host) bool {
 	return !taken || first.Host.Name == host.Name && first.Host.Address == host.Address
 }
 
-// takeFirstPlace reports whether the host has a new product's first MySQL server. If so, it clears that mark on the host's earlier
+// claimFirstServer reports whether the host has a new product's first MySQL server. If so, it clears that mark on the host's earlier
 // token.
-func (s *State) takeFirstPlace(product string, host Host) bool {
+func (s *State) claimFirstServer(product string, host EnrolledHost) bool {
 	first := s.WouldBeFirst(product, host)
 	if first {
-		s.endWait(product)
+		s.clearFirstServer(product)
 	}
 	return first
 }
 
-// endWait clears the mark of the enrolled server that waits to become a new product's master.
-func (s *State) endWait(product string) {
+// clearFirstServer clears the mark of the enrolled server that waits to become a new product's master.
+func (s *State) clearFirstServer(product string) {
 	if token, waits := s.FirstServer(product); waits {
 		host := *token.Host
 		host.First, host.Port = false, 0

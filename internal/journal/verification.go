@@ -150,7 +150,7 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 			continue
 		}
 		if d == nil {
-			d = &topology.Difference{Where: r.where()}
+			d = &topology.Difference{Where: r.differingTables()}
 		}
 		d.Replicas = append(d.Replicas, r.Server)
 	}
@@ -164,7 +164,7 @@ func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference)
 func (v Verification) Summary() string {
 	var parts []string
 	for _, r := range v.Replicas {
-		parts = append(parts, r.Server+" "+string(r.Result)+r.where())
+		parts = append(parts, r.Server+" "+string(r.Result)+r.differingTables())
 	}
 	if v.Stopped != "" {
 		parts = append(parts, "stopped early: "+v.Stopped)
@@ -172,8 +172,8 @@ func (v Verification) Summary() string {
 	return strings.Join(parts, "; ")
 }
 
-// where returns " in " and the first tables that differ, for use in a sentence, or "" if none does.
-func (r ComparedReplica) where() string {
+// differingTables returns " in " and the first tables that differ, for use in a sentence, or "" if none does.
+func (r ComparedReplica) differingTables() string {
 	const named = 3
 	var tables []string
 	for _, f := range r.Findings {

@@ -2,17 +2,17 @@ package journal
 
 import "github.com/failoverd/failoverd/internal/topology"
 
-// Verified is the command that stores the result of comparing the replicas' data with the master's.
-type Verified struct {
+// SetVerification is the command that stores the result of comparing the replicas' data with the master's.
+type SetVerification struct {
 	Product      string       `json:"product"`
 	Verification Verification `json:"verification"`
 	// Doubts are those that the servers had before it began, by name. No other doubt is settled by it.
 	Doubts map[string]topology.Suspicion `json:"doubts,omitempty"`
 }
 
-// verified stores a data comparison, and sets or clears the doubt about each server's data. One from an earlier epoch changes no
+// applyVerification stores a data comparison, and sets or clears the doubt about each server's data. One from an earlier epoch changes no
 // server.
-func (s *State) verified(p *Product, index uint64, c Command) error {
+func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	v := c.Verified.Verification
 	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer
 		return nil
@@ -23,7 +23,7 @@ func (s *State) verified(p *Product, index uint64, c Command) error {
 	if v.Result() != DataEqual {
 		entry.Result, entry.Outcome = ResultFailed, "data "+string(v.Result())
 	}
-	s.record(entry)
+	s.appendHistory(entry)
 	if v.Epoch != p.Chain.Epoch {
 		return nil
 	}
@@ -31,13 +31,13 @@ func (s *State) verified(p *Product, index uint64, c Command) error {
 	for _, r := range v.Replicas {
 		results[r.Server] = r
 	}
-	p.each(func(server *topology.Server) {
+	p.updateServers(func(server *topology.Server) {
 		r := results[server.Name]
 		equal := r.Result == DataEqual || server.Name == v.Master && v.Result() == DataEqual
 		before, doubted := c.Verified.Doubts[server.Name]
 		switch {
 		case r.Result == DataDiffers:
-			server.Suspect = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.where(), Since: c.At, Differs: true}
+			server.Suspect = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.differingTables(), Since: c.At, Differs: true}
 		case equal && doubted && sameDoubt(server.Suspect, before):
 			server.Suspect = nil
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAComparisonSettlesOnlyTheDoubtThatItBeganWith(t *testing.T) {
+func TestDataComparisonClearsOnlyDoubtsFromBeforeItBegan(t *testing.T) {
 	old := &topology.Suspicion{Why: "a filter", Since: time.Unix(1, 0).UTC()}
 	newer := &topology.Suspicion{Why: "a filter", Since: time.Unix(2, 0).UTC()}
 	for name, c := range map[string]struct {
@@ -30,7 +30,7 @@ func TestAComparisonSettlesOnlyTheDoubtThatItBeganWith(t *testing.T) {
 			l := newLog(t)
 			server := &l.chain().Servers[1]
 			server.Suspect = c.now
-			v := &Verified{Product: "shop", Verification: Verification{Epoch: c.epoch, Master: l.chain().Master(),
+			v := &SetVerification{Product: "shop", Verification: Verification{Epoch: c.epoch, Master: l.chain().Master(),
 				Replicas: []ComparedReplica{{Server: server.Name, Result: c.result}}}}
 			if c.before != nil {
 				v.Doubts = map[string]topology.Suspicion{server.Name: *c.before}

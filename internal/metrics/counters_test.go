@@ -50,7 +50,7 @@ func matches(t *testing.T, files, expression string) (found []string) {
 }
 
 // Prometheus sees no increase in a series that begins with 1.
-func TestEveryCounterOfTheRulesAndTheDashboardBeginsAtZero(t *testing.T) {
+func TestCountersUsedByAlertsAndDashboardStartAtZero(t *testing.T) {
 	scrape := firstScrape()
 	counters := matches(t, "../../deploy/*.[jy][sa][om][nl]", `(?:increase|rate)\((failoverd_\w+)`)
 	require.NotEmpty(t, counters)
@@ -67,7 +67,7 @@ func TestEveryCounterOfTheRulesAndTheDashboardBeginsAtZero(t *testing.T) {
 }
 
 // Every watcher counts the plans of the one journal, so a sum shows one failover as three.
-func TestTheDashboardAddsNoCountersOfSeveralWatchers(t *testing.T) {
+func TestDashboardDoesNotSumCountersAcrossWatchers(t *testing.T) {
 	aggregations := matches(t, "../../deploy/grafana.json", `(\w+) by \([^)]*\) \(increase\(failoverd_(?:promotions|plans|failovers)`)
 	require.NotEmpty(t, aggregations)
 	assert.NotContains(t, aggregations, "sum")

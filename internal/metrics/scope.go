@@ -7,8 +7,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// only returns a gatherer without the samples of other products, and without those that name the owners of certificates.
-func only(products []string, all prometheus.Gatherer) prometheus.Gatherer {
+// filterByProducts returns a gatherer without the samples of other products, and without those that name the owners of certificates.
+func filterByProducts(products []string, all prometheus.Gatherer) prometheus.Gatherer {
 	hidden := func(label *dto.LabelPair) bool {
 		return label.GetName() == "role" || label.GetName() == "product" && !slices.Contains(products, label.GetValue())
 	}

@@ -22,8 +22,8 @@ const (
 )
 
 // readLogins records which accounts can log in. Without the privilege that is unknown.
-func (s *surveyed) readLogins(ctx context.Context, cn *sql.Conn) {
-	switch logins, err := loginsOf(ctx, cn); {
+func (s *surveyResult) readLogins(ctx context.Context, cn *sql.Conn) {
+	switch logins, err := queryLogins(ctx, cn); {
 	case err == nil:
 		s.logins = logins.After(s.logins)
 	case conn.Denied(err):
@@ -31,8 +31,8 @@ func (s *surveyed) readLogins(ctx context.Context, cn *sql.Conn) {
 	}
 }
 
-// loginsOf lists the server's accounts by state: usable, locked, or without an active authentication plugin.
-func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) {
+// queryLogins lists the server's accounts by state: usable, locked, or without an active authentication plugin.
+func queryLogins(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) {
 	var name string
 	var locked, active, native bool
 	err = conn.EachRow(ctx, cn, accountsSQL, []any{&name, &locked, &active, &native}, func() {
@@ -51,7 +51,7 @@ func loginsOf(ctx context.Context, cn *sql.Conn) (l topology.Logins, err error) 
 		return l, err
 	}
 	for _, list := range []*[]string{&l.Open, &l.Locked, &l.NoPlugin, &l.Native} {
-		*list = slices.Sorted(slices.Values((*list)[:min(len(*list), topology.MostAccounts)]))
+		*list = slices.Sorted(slices.Values((*list)[:min(len(*list), topology.MaxAccounts)]))
 	}
 	var executed string
 	if err := cn.QueryRowContext(ctx, accountsAtSQL).Scan(&executed); err != nil {

@@ -28,11 +28,11 @@ func ReadActivity(ctx context.Context, login conn.Login, long time.Duration) (to
 		err = conn.EachRow(ctx, cn, fmt.Sprintf(longSessionsSQL, maxStatement+1, long.Milliseconds(), maxSessions+1),
 			[]any{&one.ID, &one.Applier, &one.User, &one.Host, &one.Database, &one.State, &one.StatementMs, &one.TransactionMs, &one.Statement},
 			func() {
-				one.Statement = cutStatement(one.Statement)
+				one.Statement = truncateStatement(one.Statement)
 				a.Sessions = append(a.Sessions, one)
 			})
 		if err == nil {
-			a.Missing, err = unrecorded(ctx, cn)
+			a.Missing, err = missingInstruments(ctx, cn)
 		}
 		return err
 	})
@@ -46,16 +46,16 @@ func ReadActivity(ctx context.Context, login conn.Login, long time.Duration) (to
 	return a, err
 }
 
-func cutStatement(text string) string {
+func truncateStatement(text string) string {
 	if runes := []rune(strings.TrimSpace(text)); len(runes) > maxStatement {
 		return string(runes[:maxStatement-1]) + "…"
 	}
 	return strings.TrimSpace(text)
 }
 
-// unrecorded lists what performance_schema does not record, each with the setting that enables it. MySQL records all of it by
+// missingInstruments lists what performance_schema does not record, each with the setting that enables it. MySQL records all of it by
 // default.
-func unrecorded(ctx context.Context, cn *sql.Conn) (missing []string, err error) {
+func missingInstruments(ctx context.Context, cn *sql.Conn) (missing []string, err error) {
 	var on, timed, digests bool
 	var consumers string
 	if err := cn.QueryRowContext(ctx, recordedSQL).Scan(&on, &consumers, &timed, &digests); err != nil {

@@ -16,7 +16,7 @@ func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
 		return err
 	}
-	if err := endApplier(ctx, cn, coordinatorSQL); err != nil {
+	if err := killApplier(ctx, cn, coordinatorSQL); err != nil {
 		return err
 	}
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
@@ -30,11 +30,11 @@ func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 // transactions have been executed or are still in the relay log. The applier shows error 1756 until it is started again.
 // START REPLICA repairs what that error warns of, because with GTIDs it knows what is executed.
 func killPartialTransaction(ctx context.Context, cn *sql.Conn) error {
-	return endApplier(ctx, cn, halfSQL)
+	return killApplier(ctx, cn, partialApplierSQL)
 }
 
-// endApplier kills the applier session whose ID the query returns, if any, and waits until the query returns no row.
-func endApplier(ctx context.Context, cn *sql.Conn, query string) error {
+// killApplier kills the applier session whose ID the query returns, if any, and waits until the query returns no row.
+func killApplier(ctx context.Context, cn *sql.Conn, query string) error {
 	var coordinator uint64
 	err := cn.QueryRowContext(ctx, query).Scan(&coordinator)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -43,7 +43,7 @@ func endApplier(ctx context.Context, cn *sql.Conn, query string) error {
 	if err != nil {
 		return err
 	}
-	if err := killIfThere(ctx, cn, killSQL, coordinator); err != nil {
+	if err := killIfExists(ctx, cn, killSQL, coordinator); err != nil {
 		return err
 	}
 	for {

@@ -70,7 +70,7 @@ func halved(t *testing.T, w servertest.World) {
 	}, 3*time.Minute, time.Millisecond, "no receiver was stopped in the middle of a transaction")
 }
 
-func TestAnApplierWithHalfATransactionHoldsNothingUp(t *testing.T) {
+func TestApplierWithPartialTransactionDoesNotBlockOperations(t *testing.T) {
 	t.Run("a new source", func(t *testing.T) {
 		w, ctx := world(t), t.Context()
 		halved(t, w)

@@ -28,8 +28,8 @@ var _ errant.Source = (*Server)(nil)
 const (
 	// binlogHeartbeat is how often the server says that it has nothing more to send.
 	binlogHeartbeat = 250 * time.Millisecond
-	// binlogSilence bounds the wait for any sign of the server, heartbeats included.
-	binlogSilence = 10 * time.Second
+	// binlogReadTimeout bounds the wait for any sign of the server, heartbeats included.
+	binlogReadTimeout = 10 * time.Second
 )
 
 // ReadBinlog implements errant.Source. It reads as a replica does, with the replication account. That works on a read-only server, but not
@@ -76,9 +76,9 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 			_, err := cn.Execute(ownReaderSQL)
 			return err
 		},
-		Dialer:          dialerOf(ctx),
+		Dialer:          contextDialer(ctx),
 		RawModeEnabled:  true, // the reader parses it
-		HeartbeatPeriod: binlogHeartbeat, ReadTimeout: binlogSilence, DisableRetrySync: true,
+		HeartbeatPeriod: binlogHeartbeat, ReadTimeout: binlogReadTimeout, DisableRetrySync: true,
 		EventCacheCount: 1, // events may be large
 		Logger:          slog.New(slog.DiscardHandler),
 	}
@@ -93,14 +93,14 @@ func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield 
 		return err
 	})
 	if err != nil {
-		return conn.WrapError(op, binlogError(ctx, err), account.Password)
+		return conn.WrapError(op, translateBinlogError(ctx, err), account.Password)
 	}
 	defer syncer.Close()
 	last := ""
 	for {
 		e, err := stream.GetEvent(ctx)
 		if err != nil {
-			return conn.WrapError(op, binlogError(ctx, err), account.Password)
+			return conn.WrapError(op, translateBinlogError(ctx, err), account.Password)
 		}
 		if t := e.Header.EventType; t == replication.HEARTBEAT_EVENT || t == replication.HEARTBEAT_LOG_EVENT_V2 {
 			// One position twice: it waits for what is yet to be written.
@@ -130,8 +130,8 @@ func IsPurged(err error) bool {
 // be read at the moment, or by this reader.
 type purgedError struct{ error }
 
-// dialerOf returns a dial function whose connections close when ctx ends. The go-mysql library takes no context itself.
-func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
+// contextDialer returns a dial function whose connections close when ctx ends. The go-mysql library takes no context itself.
+func contextDialer(ctx context.Context) func(context.Context, string, string) (net.Conn, error) {
 	return func(dialing context.Context, network, addr string) (net.Conn, error) {
 		dialer := net.Dialer{Timeout: conn.ConnectTimeout}
 		cn, err := dialer.DialContext(dialing, network, addr)
@@ -142,9 +142,9 @@ func dialerOf(ctx context.Context) func(context.Context, string, string) (net.Co
 	}
 }
 
-// binlogError converts an error of the go-mysql library into a purgedError, or into promote.ErrUnreachable if the server did
+// translateBinlogError converts an error of the go-mysql library into a purgedError, or into promote.ErrUnreachable if the server did
 // not send it.
-func binlogError(ctx context.Context, err error) error {
+func translateBinlogError(ctx context.Context, err error) error {
 	var refusal *gomysql.MyError
 	switch {
 	case ctx.Err() != nil:
@@ -159,27 +159,27 @@ func binlogError(ctx context.Context, err error) error {
 
 // Columns returns the current columns of a table, in order. It implements errant.Source.
 func (s *Server) Columns(ctx context.Context, schema, table string) (columns []errant.Column, err error) {
-	err = s.read(ctx, "columns", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "columns", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var c errant.Column
 		return conn.EachRow(ctx, cn, columnsSQL, []any{&c.Name, &c.Key, &c.Generated}, func() { columns = append(columns, c) }, schema, table)
 	})
 	return columns, err
 }
 
-// changeAtMost bounds the reading of a binary log for Change.
-const changeAtMost = 10 * time.Second
+// errantScanTimeout bounds the reading of a binary log for Change.
+const errantScanTimeout = 10 * time.Second
 
 // Change describes the first transaction in set that may have changed data or schema, or returns "". It implements promote.Server.
 func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, changeAtMost)
+	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout)
 	defer cancel()
-	what, err = errant.Change(ctx, s, set)
+	what, err = errant.FindDataChange(ctx, s, set)
 	return what, conn.WrapError("read errant transactions", err)
 }
 
 // Engine returns the storage engine of a table, or "" if the table does not exist. It implements errant.Engines.
 func (s *Server) Engine(ctx context.Context, schema, table string) (engine string, err error) {
-	err = s.read(ctx, "engine", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "engine", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		err := cn.QueryRowContext(ctx, engineSQL, schema, table).Scan(&engine)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil

@@ -203,7 +203,7 @@ func fetch(t *testing.T, store object.Store, where string) (errant.Manifest, map
 	return m, joined
 }
 
-func TestPurgedErrantTransactionsAreNamedAsMissing(t *testing.T) {
+func TestPurgedErrantTransactionsAreReportedAsMissing(t *testing.T) {
 	s, ctx := mysqltest.Chain(t).Server("b"), t.Context()
 	source := control(t, s)
 	for _, statement := range []string{"SET GLOBAL super_read_only = OFF", "INSERT INTO shop.facts VALUES ('purged')", "FLUSH BINARY LOGS",
@@ -221,7 +221,7 @@ func TestPurgedErrantTransactionsAreNamedAsMissing(t *testing.T) {
 	store := objecttest.NewMemory()
 	began := time.Now()
 	where, err := errant.Save(ctx, source, store, errant.Request{Product: "shop", Server: "b", Set: set("%s:1-2:9")})
-	var unsaved *topology.Unsaved
+	var unsaved *topology.UnsavedError
 	require.ErrorAs(t, err, &unsaved)
 	assert.Less(t, time.Since(began), 5*time.Second)
 	assert.Contains(t, where, "without 2 of 3")
@@ -232,7 +232,7 @@ func TestPurgedErrantTransactionsAreNamedAsMissing(t *testing.T) {
 	assert.NotContains(t, joined["sql"], "not asked for")
 }
 
-func TestTheBinaryLogEndsInBoundedTime(t *testing.T) {
+func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 	s, ctx := mysqltest.Chain(t).Server("b"), t.Context()
 	source := control(t, s)
 	require.NoError(t, s.Exec(ctx, "SET GLOBAL super_read_only = OFF"))
@@ -260,10 +260,10 @@ func TestTheBinaryLogEndsInBoundedTime(t *testing.T) {
 	assert.NotContains(t, err.Error(), "secret")
 }
 
-func TestNotEveryUnreadableLogIsPurged(t *testing.T) {
+func TestIsPurgedIgnoresOtherBinlogReadErrors(t *testing.T) {
 	says := func(message string) error {
 		refusal := &gomysql.MyError{Code: gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, Message: message}
-		return conn.WrapError("read", binlogError(t.Context(), refusal), "d") // a password that is part of "purged"
+		return conn.WrapError("read", translateBinlogError(t.Context(), refusal), "d") // a password that is part of "purged"
 	}
 	assert.True(t, IsPurged(says("Cannot replicate because the source purged required binary logs.")))
 	assert.True(t, IsPurged(says("The replica is connecting using CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, "+

@@ -18,7 +18,7 @@ type BootValue struct {
 	Persisted string // empty when it is not persisted
 }
 
-func bootValuesOf(ctx context.Context, cn *sql.Conn) (BootValues, error) {
+func queryBootValues(ctx context.Context, cn *sql.Conn) (BootValues, error) {
 	out := BootValues{}
 	var name string
 	var b BootValue
@@ -44,6 +44,7 @@ func (v BootValues) Next(name string) string {
 	}
 }
 
-func (v BootValues) open() bool  { return v.Next("super_read_only") == "OFF" }
-// armed reports whether the server will have replica semi-sync on after its next restart.
-func (v BootValues) armed() bool { return v.Next("rpl_semi_sync_replica_enabled") == "ON" }
+func (v BootValues) startsWritable() bool { return v.Next("super_read_only") == "OFF" }
+
+// startsAsAcker reports whether the server will have replica semi-sync on after its next restart.
+func (v BootValues) startsAsAcker() bool { return v.Next("rpl_semi_sync_replica_enabled") == "ON" }

@@ -18,10 +18,10 @@ import (
 func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
-	behind.Go(func() { s.commitBehind(ending) })
+	behind.Go(func() { s.nudgeWhileWaiting(ending) })
 	defer behind.Wait()
 	defer end()
-	return s.change(ctx, "burn", 5*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
+	return s.withWriteSession(ctx, "burn", 5*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 		var text string
 		if err := conn.QueryRowContext(ctx, allExecutedSQL).Scan(&text); err != nil {
 			return err
@@ -50,10 +50,10 @@ func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	})
 }
 
-// commitBehind calls Nudge while an empty transaction of Burn waits for its acknowledgement. An acker that already has a GTID is never
+// nudgeWhileWaiting calls Nudge while an empty transaction of Burn waits for its acknowledgement. An acker that already has a GTID is never
 // sent it, and acknowledges it together with the next transaction that it is sent. A nudge without an acknowledgement continues to wait,
 // and is sufficient until something was burned.
-func (s *Server) commitBehind(ctx context.Context) {
+func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 	wait := time.NewTicker(20 * time.Millisecond)
 	defer wait.Stop()
 	for {

@@ -15,7 +15,7 @@ var gtidOwner = regexp.MustCompile(`#\d+`)
 // Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements promote.Server. A GTID goes from
 // owned to executed at once, so they are read in that order.
 func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
-	err = s.read(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
+	err = s.withReadSession(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
 		var owned, executed string
 		if err := conn.QueryRowContext(ctx, ownedSQL).Scan(&owned); err != nil {
 			return err
@@ -38,7 +38,7 @@ func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDS
 // master that may just have frozen, so it waits only briefly, and its session is not killed afterwards: a setting that arrives late is seen
 // and corrected.
 func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
-	return s.read(ctx, "set commit delay", s.cfg.Timeout/8, func(ctx context.Context, conn *sql.Conn) error {
+	return s.withReadSession(ctx, "set commit delay", s.cfg.Timeout/8, func(ctx context.Context, conn *sql.Conn) error {
 		return exec(ctx, conn, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))
 	})
 }
@@ -48,7 +48,7 @@ func (s *Server) SetSyncs(ctx context.Context, on bool) error {
 	if !on {
 		return s.exec(ctx, "relax syncs", relaxSyncsSQL)
 	}
-	return s.change(ctx, "sync each commit", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
+	return s.withWriteSession(ctx, "sync each commit", 2*s.cfg.Timeout, func(ctx context.Context, conn *sql.Conn) error {
 		if err := exec(ctx, conn, strictSyncsSQL); err != nil {
 			return err
 		}

@@ -53,24 +53,24 @@ type channelRow struct {
 	Filters       map[string]string    `json:"filters"`
 }
 
-// lookAtChannels fills in Facts.Sources with the replication channels. They stay unknown if the server refuses the query.
-func lookAtChannels(ctx context.Context, cn querier, f *topology.Facts) error {
+// readChannels fills in Facts.Sources with the replication channels. They stay unknown if the server refuses the query.
+func readChannels(ctx context.Context, cn querier, f *topology.Facts) error {
 	var rows []channelRow
-	err := readRow(ctx, cn, channelsSQL, func(r *row) error { return nameValues(r.bytes(), &rows) })
+	err := readRow(ctx, cn, channelsSQL, func(r *rowScanner) error { return unmarshalAggregate(r.bytes(), &rows) })
 	if conn.ErrorNumber(err) != 0 {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("channels: %w", err)
 	}
 	for _, r := range rows {
-		channel := topology.Channel{Name: r.Name, SourceAddr: net.JoinHostPort(r.Host, strconv.Itoa(r.Port)), Setup: r.setup()}
+		channel := topology.Channel{Name: r.Name, SourceAddr: net.JoinHostPort(r.Host, strconv.Itoa(r.Port)), Setup: r.setupSQL()}
 		f.Sources = append(f.Sources, topology.ChannelState{Channel: channel, Receives: r.Receiver == topology.On})
 	}
 	return nil
 }
 
-// setup returns the statements that create the channel at another server.
-func (r channelRow) setup() string {
+// setupSQL returns the statements that create the channel at another server.
+func (r channelRow) setupSQL() string {
 	options := []string{"SOURCE_HOST = " + sqltext.String(r.Host), "SOURCE_PORT = " + strconv.Itoa(r.Port),
 		"SOURCE_USER = " + sqltext.String(r.User), "SOURCE_PASSWORD = '<password>'"}
 	add := func(needed bool, option string) {
@@ -100,7 +100,7 @@ func (r channelRow) setup() string {
 	statements := "CHANGE REPLICATION SOURCE TO " + strings.Join(options, ", ") + forChannel
 	var filters []string
 	for _, name := range slices.Sorted(maps.Keys(r.Filters)) {
-		filters = append(filters, fmt.Sprintf("%s = (%s)", name, quotedRule(name, r.Filters[name])))
+		filters = append(filters, fmt.Sprintf("%s = (%s)", name, quoteFilterRule(name, r.Filters[name])))
 	}
 	if len(filters) > 0 {
 		statements += "; CHANGE REPLICATION FILTER " + strings.Join(filters, ", ") + forChannel
@@ -111,8 +111,8 @@ func (r channelRow) setup() string {
 // ruleItem is a database, a table or a pattern in a FILTER_RULE, which has them without quotes: "a.t,b.t", or "(from,to)".
 var ruleItem = regexp.MustCompile(`[^,()]+`)
 
-// quotedRule quotes the names in a FILTER_RULE as CHANGE REPLICATION FILTER needs them.
-func quotedRule(filter, rule string) string {
+// quoteFilterRule quotes the names in a FILTER_RULE as CHANGE REPLICATION FILTER needs them.
+func quoteFilterRule(filter, rule string) string {
 	return ruleItem.ReplaceAllStringFunc(rule, func(item string) string {
 		switch filter {
 		case "REPLICATE_WILD_DO_TABLE", "REPLICATE_WILD_IGNORE_TABLE":

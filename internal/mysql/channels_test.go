@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestChannelIsRecreatedByItsSetup(t *testing.T) {
+func TestChannelSetupSQLRecreatesTheReplicationChannel(t *testing.T) {
 	master := world(t).A.(*realNode).mysqld
 	probe := watcherProbe(t, master, credentials)
 	look := func() topology.Channel {
@@ -35,7 +35,7 @@ func TestChannelIsRecreatedByItsSetup(t *testing.T) {
 		filled := strings.NewReplacer("<password>", "secret", "<file>", "binlog.000007", "<position>", "4").Replace(setup)
 		mysqltest.AsRoot(t, master, strings.Split(filled, "; ")...)
 		channel := look()
-		mysqltest.AsRoot(t, master, strings.Split(channel.Remove(), "; ")...)
+		mysqltest.AsRoot(t, master, strings.Split(channel.RemoveSQL(), "; ")...)
 		assert.Equal(t, setup, channel.Setup)
 	}
 }

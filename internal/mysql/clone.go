@@ -47,8 +47,8 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 		return err
 	}
 	touched := false
-	err = s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		facts, err := LookAt(ctx, cn)
+	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		facts, err := ReadFacts(ctx, cn)
 		switch {
 		case err != nil:
 			return err
@@ -77,7 +77,7 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 	case err != nil:
 		return errors.Join(err, s.undoClone(ctx, applies))
 	}
-	return s.cloneFrom(ctx, op, donor, applies)
+	return s.startClone(ctx, op, donor, applies)
 }
 
 // stopApplier stops the SQL thread before a clone, and reports whether it was running.
@@ -86,7 +86,7 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 	if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || facts.Open() {
 		return false, err
 	}
-	err = s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withWriteSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := killPartialTransaction(ctx, cn); err != nil {
 			return err
 		}
@@ -102,15 +102,15 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 }
 
 // undoClone makes the server read-only again after a failed clone, and restarts its applier if applies is set. If the old data is
-// already gone, it calls sealEmptied instead.
+// already gone, it calls fenceEmptiedServer instead.
 func (s *Server) undoClone(ctx context.Context, applies bool) error {
-	return s.change(ctx, "undo clone", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		facts, err := LookAt(ctx, cn)
+	return s.withWriteSession(ctx, "undo clone", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		facts, err := ReadFacts(ctx, cn)
 		switch {
 		case err != nil:
 			return err
 		case facts.Clone != nil && facts.Clone.Emptied:
-			return sealEmptied(ctx, cn)
+			return fenceEmptiedServer(ctx, cn)
 		}
 		if err := exec(ctx, cn, closeSQL); err != nil || !applies {
 			return err
@@ -125,16 +125,16 @@ func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.
 		return err
 	}
 	if _, installed := facts.Settings["clone_valid_donor_list"]; !installed {
-		if err := exec(ctx, cn, mendClonePlugin); err != nil {
-			return fmt.Errorf("%w: the plugin is missing; as root, while super_read_only is off: %s", err, mendClonePlugin)
+		if err := exec(ctx, cn, installClonePluginSQL); err != nil {
+			return fmt.Errorf("%w: the plugin is missing; as root, while super_read_only is off: %s", err, installClonePluginSQL)
 		}
 	}
 	_, err := cn.ExecContext(ctx, cloneSettingsSQL, donor.Addr(), s.cfg.CloneDataRate, s.cfg.CloneNetworkRate, s.cfg.Replication.CA)
 	return err
 }
 
-// cloneFrom starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes.
-func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server, applies bool) error {
+// startClone starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes.
+func (s *Server) startClone(ctx context.Context, op string, donor topology.Server, applies bool) error {
 	db := sql.OpenDB(s.sessions) // of the pool's connections none is held for hours
 	db.SetMaxOpenConns(1)
 	connecting, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
@@ -162,7 +162,7 @@ func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server
 	})
 	s.clones.Go(func() {
 		defer stop()
-		begun <- s.tendClone(running, ended, applies)
+		begun <- s.monitorClone(running, ended, applies)
 	})
 	bound := time.NewTimer(2 * s.cfg.Timeout)
 	defer bound.Stop()
@@ -179,9 +179,9 @@ func (s *Server) cloneFrom(ctx context.Context, op string, donor topology.Server
 	}
 }
 
-// tendClone polls a running clone until the old data is dropped and the server is read-only again. It returns the error of a clone that
+// monitorClone polls a running clone until the old data is dropped and the server is read-only again. It returns the error of a clone that
 // was refused before that.
-func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool) error {
+func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies bool) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -199,8 +199,8 @@ func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool
 		case <-tick.C:
 		}
 		sealed := false
-		err := s.change(ctx, "seal", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-			facts, err := LookAt(ctx, cn)
+		err := s.withWriteSession(ctx, "seal", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+			facts, err := ReadFacts(ctx, cn)
 			if err == nil {
 				sealed, err = advanceClone(ctx, cn, facts.Clone) // an earlier one until the statement runs
 			}
@@ -212,14 +212,14 @@ func (s *Server) tendClone(ctx context.Context, ended <-chan error, applies bool
 	}
 }
 
-// advanceClone rolls back prepared XA transactions while a clone drops the old data, and afterwards calls sealEmptied. That must not
+// advanceClone rolls back prepared XA transactions while a clone drops the old data, and afterwards calls fenceEmptiedServer. That must not
 // happen earlier, because super_read_only would abort DROP DATA halfway.
 func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
 	switch {
 	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
 		return false, nil
 	case c.Stage != cloneDropStage:
-		return true, sealEmptied(ctx, cn)
+		return true, fenceEmptiedServer(ctx, cn)
 	}
 	if err := rollBackXA(ctx, cn); conn.ErrorNumber(err) == 0 {
 		return false, err
@@ -227,8 +227,8 @@ func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed 
 	return false, nil // the account may not list them, or another call was first; CLONE reports a lock that stays
 }
 
-// sealEmptied sets super_read_only and removes the replication link of a server whose data a clone has dropped.
-func sealEmptied(ctx context.Context, cn *sql.Conn) error {
+// fenceEmptiedServer sets super_read_only and removes the replication link of a server whose data a clone has dropped.
+func fenceEmptiedServer(ctx context.Context, cn *sql.Conn) error {
 	for _, statement := range []string{closeSQL, resetReplicaSQL} {
 		if err := exec(ctx, cn, statement); err != nil && conn.ErrorNumber(err) != conn.CodeReplicaNotConfigured {
 			return err
@@ -247,8 +247,8 @@ type cloneStage struct {
 	percent     *int64
 }
 
-// cloneOf parses the result of latestCloneSQL. It returns nil if the server has received no clone.
-func cloneOf(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
+// parseCloneStatus parses the result of latestCloneSQL. It returns nil if the server has received no clone.
+func parseCloneStatus(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
 	var rows []json.RawMessage
 	if len(text) == 0 {
 		return nil, nil
@@ -272,16 +272,16 @@ func cloneOf(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
 	slices.SortStableFunc(stages, func(a, b cloneStage) int {
 		return slices.Index(cloneStages, a.name) - slices.Index(cloneStages, b.name)
 	})
-	c.Error = replicationError(number, c.Error)
-	judgeClone(&c, number, stages, executed)
+	c.Error = formatReplicaError(number, c.Error)
+	deriveCloneState(&c, number, stages, executed)
 	return &c, nil
 }
 
-// judgeClone sets the real state and stage of c, and whether the old data is gone. number is the clone's MySQL error number. A
+// deriveCloneState sets the real state and stage of c, and whether the old data is gone. number is the clone's MySQL error number. A
 // server that crashed during a clone shows "In Progress" indefinitely, with an error and a failed stage. One that was refused for
 // super_read_only shows a failed DROP DATA and has its data. An attempt that does not reach its donor has no stages and hides an
 // earlier one that emptied the server; an empty GTID set reveals that.
-func judgeClone(c *topology.Clone, number int64, stages []cloneStage, executed topology.GTIDSet) {
+func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, executed topology.GTIDSet) {
 	const notStarted = "Not Started"
 	dropping := false
 	for _, stage := range stages {

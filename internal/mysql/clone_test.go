@@ -139,7 +139,7 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	require.NoError(t, c.mysqld.AwaitReplicating(ctx))
 }
 
-func TestCloneThatIsRefusedLeavesEverythingAsItWas(t *testing.T) {
+func TestRefusedCloneLeavesServerUnchanged(t *testing.T) {
 	a, b := errantReplica(t)
 	ctx := t.Context()
 	refused := func(donor topology.Server, why string) {
@@ -185,7 +185,7 @@ func TestCloneThatIsRefusedLeavesEverythingAsItWas(t *testing.T) {
 }
 
 // A server whose clone failed holds nothing, whatever its GTID set says.
-func TestCloneThatBreaksOffEmptiesTheServer(t *testing.T) {
+func TestInterruptedCloneLeavesServerEmpty(t *testing.T) {
 	for _, blow := range []string{"donor killed", "recipient killed"} {
 		t.Run(blow, func(t *testing.T) {
 			a, b := errantReplica(t)
@@ -246,7 +246,7 @@ func TestCloneThatBreaksOffEmptiesTheServer(t *testing.T) {
 	}
 }
 
-func TestCloneStatesAreReadAsTheyAre(t *testing.T) {
+func TestCloneStatusIsParsedInEveryState(t *testing.T) {
 	some := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-5")
 	third := int64(34)
 	for _, c := range []struct {
@@ -273,12 +273,12 @@ func TestCloneStatesAreReadAsTheyAre(t *testing.T) {
 			topology.Clone{State: "Completed"}},
 	} {
 		got := topology.Clone{State: c.state}
-		judgeClone(&got, c.number, c.stages, c.executed)
+		deriveCloneState(&got, c.number, c.stages, c.executed)
 		assert.Equal(t, c.want, got, c.name)
 	}
 }
 
-func TestCloneFromAnIPv6AddressIsRefusedBeforeAnythingIsTouched(t *testing.T) {
+func TestCloneRejectsIPv6DonorBeforeAnyChange(t *testing.T) {
 	s, err := Open(Config{Addr: "127.0.0.1:1", Account: Account{User: "c"}, Replication: Replication{Account: Account{User: "r"}}})
 	require.NoError(t, err)
 	defer s.Close()

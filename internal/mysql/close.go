@@ -13,15 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// holdUpTimeout is how long statements that block super_read_only get to finish by themselves. After that, failoverd looks for their
+// blockerGracePeriod is how long statements that block super_read_only get to finish by themselves. After that, failoverd looks for their
 // sessions.
-const holdUpTimeout = 100 * time.Millisecond
+const blockerGracePeriod = 100 * time.Millisecond
 
-// closeForWrites sets super_read_only, which waits for running statements and lets no other begin. This can cause a deadlock that
+// makeReadOnly sets super_read_only, which waits for running statements and lets no other begin. This can cause a deadlock that
 // MySQL does not see: a session holds a row lock and cannot begin its next statement, while another session's statement waits for that
 // row. Such a wait is killed, but only if nothing else blocks the change. The client gets error 1317, and could not have committed
 // anyway.
-func (s *Server) closeForWrites(ctx context.Context) error {
+func (s *Server) makeReadOnly(ctx context.Context) error {
 	const op = "set read-only"
 	closed := make(chan error, 1)
 	go func() { closed <- s.exec(ctx, op, closeSQL) }()
@@ -29,20 +29,20 @@ func (s *Server) closeForWrites(ctx context.Context) error {
 		select {
 		case err := <-closed:
 			if conn.ErrorNumber(err) == conn.CodeLockWait {
-				err = fmt.Errorf("%w: %s", err, s.whoHoldsUp(ctx))
+				err = fmt.Errorf("%w: %s", err, s.describeBlockers(ctx))
 			}
 			return err
-		case <-time.After(holdUpTimeout):
-			s.endRowWaits(ctx)
+		case <-time.After(blockerGracePeriod):
+			s.killRowLockWaiters(ctx)
 		}
 	}
 }
 
-// endRowWaits kills the statements that block super_read_only, if all of them wait for row locks. It ignores errors:
-// closeForWrites reports what still blocks it.
-func (s *Server) endRowWaits(ctx context.Context) {
-	_ = s.read(ctx, "end row waits", s.cfg.Timeout/4, func(ctx context.Context, cn *sql.Conn) error {
-		rows, err := cn.QueryContext(ctx, holdUpsSQL)
+// killRowLockWaiters kills the statements that block super_read_only, if all of them wait for row locks. It ignores errors:
+// makeReadOnly reports what still blocks it.
+func (s *Server) killRowLockWaiters(ctx context.Context) {
+	_ = s.withReadSession(ctx, "end row waits", s.cfg.Timeout/4, func(ctx context.Context, cn *sql.Conn) error {
+		rows, err := cn.QueryContext(ctx, readOnlyBlockersSQL)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (s *Server) endRowWaits(ctx context.Context) {
 			return err
 		}
 		for _, id := range slices.Compact(ids) {
-			if err := killIfThere(ctx, cn, killQuerySQL, id); err != nil {
+			if err := killIfExists(ctx, cn, killQuerySQL, id); err != nil {
 				return err
 			}
 		}
@@ -72,7 +72,7 @@ func (s *Server) endRowWaits(ctx context.Context) {
 const statementsTimeout = 5 * time.Second
 
 // AwaitStatements waits for long statements that would block super_read_only. It implements promote.Server. It ignores sessions that
-// wait for a row lock, because closeForWrites kills those waits.
+// wait for a row lock, because makeReadOnly kills those waits.
 func (s *Server) AwaitStatements(ctx context.Context) error {
 	for began := time.Now(); ; {
 		who, err := s.longStatements(ctx, " AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
@@ -85,14 +85,14 @@ func (s *Server) AwaitStatements(ctx context.Context) error {
 			return fmt.Errorf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
 				"If commits hang there, \"failoverd status\" says what to do: %w", strings.Join(who, ", "), promote.ErrNotYet)
 		}
-		if !retry.Sleep(ctx, holdUpTimeout) {
+		if !retry.Sleep(ctx, blockerGracePeriod) {
 			return ctx.Err()
 		}
 	}
 }
 
-// whoHoldsUp names the sessions that made SET super_read_only time out, for an error message.
-func (s *Server) whoHoldsUp(ctx context.Context) string {
+// describeBlockers names the sessions that made SET super_read_only time out, for an error message.
+func (s *Server) describeBlockers(ctx context.Context) string {
 	who, err := s.longStatements(ctx, "")
 	switch {
 	case err != nil:
@@ -105,10 +105,10 @@ func (s *Server) whoHoldsUp(ctx context.Context) string {
 
 // longStatements describes the sessions that would block super_read_only and have run for a second or more. but is a further SQL condition.
 func (s *Server) longStatements(ctx context.Context, but string) (who []string, err error) {
-	err = s.read(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64
 		var whose, statement, state string
-		return conn.EachRow(ctx, cn, fmt.Sprintf(longHoldUpsSQL, but), []any{&id, &whose, &seconds, &statement, &state}, func() {
+		return conn.EachRow(ctx, cn, fmt.Sprintf(longBlockersSQL, but), []any{&id, &whose, &seconds, &statement, &state}, func() {
 			who = append(who, fmt.Sprintf("session %d of %s (%s, %d s, %s)", id, whose, statement, seconds, state))
 		})
 	})

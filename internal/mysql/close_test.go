@@ -60,22 +60,22 @@ func contend(t *testing.T, n *realNode) contended {
 	return contended{tx, waiter}
 }
 
-// TestClosingEndsWaitsForRows: the holder of a row lock waits for the closing, the closing for the session that waits
+// TestSetReadOnlyKillsRowLockWaits: the holder of a row lock waits for the closing, the closing for the session that waits
 // for the row, and that session for the holder.
-func TestClosingEndsWaitsForRows(t *testing.T) {
+func TestSetReadOnlyKillsRowLockWaits(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	c := contend(t, a)
 	began := time.Now()
 	require.NoError(t, a.server.SetSuperReadOnly(ctx, true))
-	assert.GreaterOrEqual(t, time.Since(began), holdUpTimeout, "it had time to end by itself")
+	assert.GreaterOrEqual(t, time.Since(began), blockerGracePeriod, "it had time to end by itself")
 	assert.EqualValues(t, 1317, conn.ErrorNumber(<-c.waiter), "interrupted")
 	_, err := c.holder.ExecContext(ctx, "UPDATE shop.contended SET v = v + 1 WHERE id = 2")
 	assert.EqualValues(t, conn.CodeReadOnly, conn.ErrorNumber(err))
 }
 
-// TestClosingNamesWhatItWaitedFor: and interrupts nothing that would be interrupted for nothing.
-func TestClosingNamesWhatItWaitedFor(t *testing.T) {
+// TestSetReadOnlyErrorNamesBlockingSessions: and interrupts nothing that would be interrupted for nothing.
+func TestSetReadOnlyErrorNamesBlockingSessions(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	c := contend(t, a)
@@ -121,9 +121,9 @@ func TestClosingNamesWhatItWaitedFor(t *testing.T) {
 	require.NoError(t, a.server.SetSuperReadOnly(ctx, true))
 }
 
-// TestClosingLeavesTheApplierAlone: a server that a person opened is fenced, and its SQL thread waits for a row that a
+// TestSetReadOnlyDoesNotKillTheApplier: a server that a person opened is fenced, and its SQL thread waits for a row that a
 // client has locked.
-func TestClosingLeavesTheApplierAlone(t *testing.T) {
+func TestSetReadOnlyDoesNotKillTheApplier(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	makeRows(t, a)

@@ -71,8 +71,8 @@ type Config struct {
 	CloneNetworkRate int
 }
 
-// triesLogins reports whether surveys also test the logins of the control and replication accounts.
-func (c *Config) triesLogins() bool { return c.Control.User != "" }
+// checksLogins reports whether surveys also test the logins of the control and replication accounts.
+func (c *Config) checksLogins() bool { return c.Control.User != "" }
 
 // Login is the part of c that a session needs.
 func (c Config) Login() conn.Login {

@@ -9,33 +9,33 @@ import (
 	"time"
 )
 
-// parking is added to SOURCE_DELAY while a stopped applier has to run: it then executes nothing for 34 years. MySQL keeps a relay log
+// parkingDelay is added to SOURCE_DELAY while a stopped applier has to run: it then executes nothing for 34 years. MySQL keeps a relay log
 // over a change of source only while the applier runs. If that change is interrupted, a parked applier counts as stopped, and
 // StartApplier ends the parking.
-const parking = (1 << 30) * time.Second
+const parkingDelay = (1 << 30) * time.Second
 
-// applierSetup is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
-type applierSetup struct {
+// readApplierConfig is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
+type applierConfig struct {
 	delay        time.Duration // without parking
 	parked       bool
 	autoPosition bool
 	failure      int64 // the error that stopped it, 0 for none
 }
 
-// unparked splits a SOURCE_DELAY into the delay that the operator set, and whether failoverd added parkingDelay to pause the
+// splitSourceDelay splits a SOURCE_DELAY into the delay that the operator set, and whether failoverd added parkingDelay to pause the
 // applier.
-func unparked(delay time.Duration) (own time.Duration, parked bool) {
-	return delay % parking, delay >= parking
+func splitSourceDelay(delay time.Duration) (own time.Duration, parked bool) {
+	return delay % parkingDelay, delay >= parkingDelay
 }
 
-func (s *Server) applierSetup(ctx context.Context, op string) (setup applierSetup, err error) {
-	err = s.read(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+func (s *Server) readApplierConfig(ctx context.Context, op string) (setup applierConfig, err error) {
+	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var seconds int64
 		err := cn.QueryRowContext(ctx, applierSetupSQL).Scan(&seconds, &setup.autoPosition, &setup.failure)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}
-		setup.delay, setup.parked = unparked(time.Duration(seconds) * time.Second)
+		setup.delay, setup.parked = splitSourceDelay(time.Duration(seconds) * time.Second)
 		return err
 	})
 	return setup, err
@@ -54,21 +54,21 @@ func (s *Server) SetDelay(ctx context.Context, delay time.Duration) error {
 // the only copy of acknowledged writes. So a receiver that is stopped runs meanwhile with an account that no source lets in: it
 // receives nothing and acknowledges nothing.
 func (s *Server) stopWithDelay(ctx context.Context, op string, delay time.Duration) error {
-	if err := s.haltApplier(ctx, op); err != nil {
+	if err := s.forceStopApplier(ctx, op); err != nil {
 		return err
 	}
-	return s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		return whileReceiverRuns(ctx, cn, fmt.Sprintf(delaySQL, delay/time.Second))
+	return s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		return execWithReceiverRunning(ctx, cn, fmt.Sprintf(delaySQL, delay/time.Second))
 	})
 }
 
-// whileReceiverRuns runs the statement while the receiver (I/O thread) is started, and then restores the receiver's state.
-func whileReceiverRuns(ctx context.Context, cn *sql.Conn, statement string) error {
-	link, err := linkOf(ctx, cn)
+// execWithReceiverRunning runs the statement while the receiver (I/O thread) is started, and then restores the receiver's state.
+func execWithReceiverRunning(ctx context.Context, cn *sql.Conn, statement string) error {
+	link, err := queryLinkState(ctx, cn)
 	if err != nil {
 		return err
 	}
-	if link.receives() {
+	if link.receiverRuns() {
 		return exec(ctx, cn, statement)
 	}
 	if _, err := cn.ExecContext(ctx, startReceiverAsSQL, "nobody-"+rand.Text()[:12], rand.Text()); err != nil {

@@ -23,13 +23,13 @@ import (
 // transaction), opening the server starts it again since 8.0.26, if event_scheduler is ON.
 func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err error) {
 	const op = "wake events"
-	err = s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		events, err := asleep(ctx, cn)
+	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		events, err := replicaDisabledEvents(ctx, cn)
 		if err != nil {
 			return err
 		}
-		left := func(e event) bool { return slices.Contains(leave, e.schema+"."+e.name) }
-		slices.SortStableFunc(events, func(a, b event) int {
+		left := func(e scheduledEvent) bool { return slices.Contains(leave, e.schema+"."+e.name) }
+		slices.SortStableFunc(events, func(a, b scheduledEvent) int {
 			switch {
 			case left(a) && !left(b):
 				return -1
@@ -44,7 +44,7 @@ func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err
 			if left(e) {
 				status = "DISABLE"
 			}
-			statement := fmt.Sprintf(alterEventSQL, definer(e.definer), sqltext.Identifier(e.schema, e.name), status)
+			statement := fmt.Sprintf(alterEventSQL, quoteDefiner(e.definer), sqltext.Identifier(e.schema, e.name), status)
 			err := exec(ctx, cn, statement)
 			switch {
 			case err != nil && ctx.Err() != nil:
@@ -62,17 +62,17 @@ func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err
 	return woken, err
 }
 
-type event struct{ schema, name, definer string }
+type scheduledEvent struct{ schema, name, definer string }
 
-// asleep lists the scheduled events that have the status REPLICA_SIDE_DISABLED and came from another server.
-func asleep(ctx context.Context, cn *sql.Conn) (events []event, err error) {
-	var e event
-	err = conn.EachRow(ctx, cn, asleepSQL, []any{&e.schema, &e.name, &e.definer}, func() { events = append(events, e) })
+// replicaDisabledEvents lists the scheduled events that have the status REPLICA_SIDE_DISABLED and came from another server.
+func replicaDisabledEvents(ctx context.Context, cn *sql.Conn) (events []scheduledEvent, err error) {
+	var e scheduledEvent
+	err = conn.EachRow(ctx, cn, replicaDisabledSQL, []any{&e.schema, &e.name, &e.definer}, func() { events = append(events, e) })
 	return events, err
 }
 
-// definer quotes an account as information_schema prints it, user@host.
-func definer(account string) string {
+// quoteDefiner quotes an account as information_schema prints it, user@host.
+func quoteDefiner(account string) string {
 	i := strings.LastIndexByte(account, '@')
 	if i < 0 {
 		return sqltext.String(account) // a role

@@ -40,7 +40,7 @@ func runs(t *testing.T, s *testenv.Server) (n int) {
 }
 
 // Scheduled events run on the master alone, before and after it changes.
-func TestEventsMoveWithTheMaster(t *testing.T) {
+func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	servers := mysqltest.Servers.Started().Servers
 	a, b := servers[0], servers[1]
@@ -144,7 +144,7 @@ func TestEventsMoveWithTheMaster(t *testing.T) {
 	require.Eventually(t, func() bool { return runs(t, b) > 0 }, time.Minute, 50*time.Millisecond)
 }
 
-func TestAProbeWithoutThePrivilegeKnowsNothingOfEvents(t *testing.T) {
+func TestProbeWithoutEventPrivilegeReportsEventsAsUnknown(t *testing.T) {
 	a := mysqltest.Chain(t).Server("a")
 	ctx := t.Context()
 	probe, err := NewProbe(Config{Addr: a.Addr(), Account: credentials.Probe})
@@ -168,12 +168,12 @@ func TestAProbeWithoutThePrivilegeKnowsNothingOfEvents(t *testing.T) {
 	assert.Nil(t, facts.DisabledEvents, "unknown is not none")
 }
 
-func TestDefinersAreQuoted(t *testing.T) {
+func TestEventDefinersAreQuoted(t *testing.T) {
 	for account, want := range map[string]string{
 		"app@%": "'app'@'%'", "a@b@c": "'a@b'@'c'", `o'hara\@localhost`: `'o''hara\\'@'localhost'`,
 	} {
-		assert.Equal(t, want, definer(account))
+		assert.Equal(t, want, quoteDefiner(account))
 	}
 	assert.Equal(t, "ALTER DEFINER = 'app'@'%' EVENT `s`.`e` ENABLE",
-		fmt.Sprintf(alterEventSQL, definer("app@%"), sqltext.Identifier("s", "e"), "ENABLE"))
+		fmt.Sprintf(alterEventSQL, quoteDefiner("app@%"), sqltext.Identifier("s", "e"), "ENABLE"))
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// variables lists the global variables that each status probe reads into Facts.Settings.
-var variables = []variable{
+// probedVariables lists the global variables that each status probe reads into Facts.Settings.
+var probedVariables = []variable{
 	{name: "binlog_group_commit_sync_no_delay_count"}, {name: "binlog_group_commit_sync_delay"}, // in this order: see commitDelaySQL
 	{name: "binlog_error_action"}, {name: "binlog_format"}, {name: "binlog_row_metadata"}, {name: "clone_valid_donor_list"},
 	{name: "enforce_gtid_consistency"},
@@ -49,7 +49,7 @@ var settingsByName, settingsByTable = settingsExpressions()
 // settingsExpressions returns two SQL expressions that read the probed variables as JSON: through @@GLOBAL, and from performance_schema.
 func settingsExpressions() (byName, byTable string) {
 	var values, names []string
-	for _, v := range variables {
+	for _, v := range probedVariables {
 		names = append(names, "'"+v.name+"'")
 		if old := conn.OldSemiSyncNames(v.name); old != v.name {
 			names = append(names, "'"+old+"'")
@@ -63,14 +63,14 @@ func settingsExpressions() (byName, byTable string) {
 	return "JSON_OBJECT(" + strings.Join(values, ", ") + ")", fmt.Sprintf(settingsSQL, strings.Join(names, ","))
 }
 
-// idleEvent is a scheduled event that is not enabled.
-type idleEvent struct {
+// disabledEvent is a scheduled event that is not enabled.
+type disabledEvent struct {
 	name, status string
 	ours         bool // it came about on this server, and not by replication
 }
 
 // UnmarshalJSON parses an array of name, status and origin, as disabledEventsSQL returns it.
-func (e *idleEvent) UnmarshalJSON(text []byte) error {
+func (e *disabledEvent) UnmarshalJSON(text []byte) error {
 	var ours int
 	if err := json.Unmarshal(text, &[]any{&e.name, &e.status, &ours}); err != nil {
 		return err
@@ -79,21 +79,21 @@ func (e *idleEvent) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// lookAtEvents records in f the scheduled events that are not enabled.
-func lookAtEvents(ctx context.Context, cn querier, f *topology.Facts) error {
-	return readRow(ctx, cn, disabledEventsSQL, func(r *row) error { return readEvents(f, r.bytes(), r.flag()) })
+// queryDisabledEvents records in f the scheduled events that are not enabled.
+func queryDisabledEvents(ctx context.Context, cn querier, f *topology.Facts) error {
+	return readRow(ctx, cn, disabledEventsSQL, func(r *rowScanner) error { return parseDisabledEvents(f, r.bytes(), r.flag()) })
 }
 
-// readEvents counts in f the scheduled events that replication has disabled. If they are visible to the account, it also lists
+// parseDisabledEvents counts in f the scheduled events that replication has disabled. If they are visible to the account, it also lists
 // those that an operator disabled.
-func readEvents(f *topology.Facts, text []byte, visible bool) error {
+func parseDisabledEvents(f *topology.Facts, text []byte, visible bool) error {
 	if visible {
 		f.DisabledEvents = []string{}
 	}
 	if len(text) == 0 {
 		return nil
 	}
-	var events []idleEvent
+	var events []disabledEvent
 	if err := json.Unmarshal(text, &events); err != nil {
 		return fmt.Errorf("events: %w", err)
 	}
@@ -109,11 +109,11 @@ func readEvents(f *topology.Facts, text []byte, visible bool) error {
 	return nil
 }
 
-// never is the silence reported for a link that is not connected and has never heard from its source. It exceeds every policy limit.
-const never = 24 * time.Hour
+// neverHeard is the silence reported for a link that is not connected and has never heard from its source. It exceeds every policy limit.
+const neverHeard = 24 * time.Hour
 
-// counters are the status variables of factsSQL. Those of a plugin that is not installed are missing.
-type counters struct {
+// statusVariables are the status variables of factsSQL. Those of a plugin that is not installed are missing.
+type statusVariables struct {
 	Uptime      string `json:"uptime"`
 	Connections string `json:"threads_connected"`
 	On          string `json:"rpl_semi_sync_source_status"`
@@ -121,8 +121,8 @@ type counters struct {
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"`
 }
 
-// take parses a row of factsSQL into f. It leaves the last column to the caller.
-func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
+// scanFacts parses a row of factsSQL into f. It leaves the last column to the caller.
+func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
 	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
 	if f.Executed, err = topology.ParseGTIDSet(r.text()); err != nil {
@@ -131,11 +131,11 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	if f.Purged, err = topology.ParseGTIDSet(r.text()); err != nil {
 		return fmt.Errorf("gtid_purged: %w", err)
 	}
-	if err := g.takeSettings(r.bytes(), f); err != nil {
+	if err := g.scanSettings(r.bytes(), f); err != nil {
 		return fmt.Errorf("settings: %w", err)
 	}
-	var status counters
-	if err := nameValues(r.bytes(), &status); err != nil {
+	var status statusVariables
+	if err := unmarshalAggregate(r.bytes(), &status); err != nil {
 		return fmt.Errorf("status: %w", err)
 	}
 	uptime, _ := strconv.Atoi(status.Uptime)
@@ -148,34 +148,34 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 
 	host, port := r.text(), r.integer()
 	link := &topology.Link{SourceUUID: r.text(), IO: topology.ThreadState(r.text()), SQL: topology.ThreadState(r.text())}
-	link.Silence, link.Signs = topology.Duration(silence(link.IO, r.number(), r.number())), r.text()
+	link.Silence, link.Signs = topology.Duration(sourceSilence(link.IO, r.number(), r.number())), r.text()
 	received := r.text()
 	link.AutoPosition, link.Heartbeat = r.flag(), topology.Duration(r.number().Float64*float64(time.Second))
 	link.TLS = topology.LinkTLS{On: r.flag(), Verify: r.flag(), CA: r.text(), Cert: r.text(), Key: r.text(), Optional: r.flag()}
 	link.UntriedTLS = !link.TLS.On && !link.TLS.Optional && link.IO == topology.On && link.SQL == topology.On
 	receiverError := r.integer()
-	link.IOError, link.Drift = replicationError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
+	link.IOError, link.Drift = formatReplicaError(receiverError, r.text()), g.replication.Drift(link.TLS, receiverError)
 	applierError := r.integer()
-	link.SQLError, link.Torn = replicationError(applierError, r.text()), slices.Contains(unreadable, applierError)
+	link.SQLError, link.Torn = formatReplicaError(applierError, r.text()), slices.Contains(relayLogReadErrors, applierError)
 	link.NoPlugin = applierError == conn.CodePluginNotLoaded
 	f.HangingCommits, f.LoginsHeldBy, f.WritesHeldBy = int(r.integer()), r.text(), r.text()
-	delay, parked := unparked(time.Duration(r.integer()) * time.Second)
+	delay, parked := splitSourceDelay(time.Duration(r.integer()) * time.Second)
 	if link.Delay = topology.Duration(delay); parked {
 		link.SQL, link.UntriedTLS = topology.Off, false
 	}
 	behind := r.number() // NULL while no transaction is being applied
 	link.Behind, link.Idle = topology.Duration(time.Duration(max(behind.Float64, 0))*time.Microsecond),
 		link.IO == topology.Off && !behind.Valid
-	if f.Clone, err = cloneOf(r.bytes(), f.Executed); err != nil {
+	if f.Clone, err = parseCloneStatus(r.bytes(), f.Executed); err != nil {
 		return err
 	}
-	if f.Replicas, err = g.replicas.of(r.bytes(), replicasOf); err != nil {
+	if f.Replicas, err = g.replicas.get(r.bytes(), parseReplicas); err != nil {
 		return err
 	}
-	if err := takeFilters(r, f); err != nil {
+	if err := scanFilters(r, f); err != nil {
 		return err
 	}
-	f.Process = processOf(r.integer(), r.integer(), status.Uptime)
+	f.Process = processIdentity(r.integer(), r.integer(), status.Uptime)
 	if host == "" {
 		return nil
 	}
@@ -189,9 +189,9 @@ func (g *factsQuery) take(r *row, f *topology.Facts) (err error) {
 	return nil
 }
 
-// processOf identifies one run of mysqld by its process ID and start time. The server calculates Uptime as the time of the statement
+// processIdentity identifies one run of mysqld by its process ID and start time. The server calculates Uptime as the time of the statement
 // less that moment, so the difference stays the same whatever becomes of its clock, also below zero.
-func processOf(pid, now int64, uptime string) string {
+func processIdentity(pid, now int64, uptime string) string {
 	seconds, err := strconv.ParseUint(uptime, 10, 64)
 	if negative, wrong := strconv.ParseInt(uptime, 10, 64); err != nil && wrong == nil {
 		seconds = uint64(negative)
@@ -199,9 +199,9 @@ func processOf(pid, now int64, uptime string) string {
 	return strconv.FormatInt(pid, 10) + "@" + strconv.FormatInt(now-int64(seconds), 10)
 }
 
-// silence returns the time since the last heartbeat or transaction from the source. The arguments are their ages in microseconds. A
+// sourceSilence returns the time since the last heartbeat or transaction from the source. The arguments are their ages in microseconds. A
 // connected link that has not had its first heartbeat yet counts as just heard.
-func silence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Duration {
+func sourceSilence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Duration {
 	age := math.Inf(1)
 	for _, a := range []sql.NullFloat64{heartbeat, queued} {
 		if a.Valid {
@@ -212,26 +212,26 @@ func silence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Du
 		if io == topology.On {
 			return 0
 		}
-		return never
+		return neverHeard
 	}
 	return time.Duration(age * float64(time.Microsecond))
 }
 
-// unreadable are the errors of an applier that cannot read its relay log. After a power loss that may end in half an
+// relayLogReadErrors are the errors of an applier that cannot read its relay log. After a power loss that may end in half an
 // event (ER_REPLICA_RELAY_LOG_READ_FAILURE), or before the applier's position (ER_REPLICA_FATAL_ERROR). Each has a second
 // number in the error log.
-var unreadable = []int64{1594, 13121, 1593, 13117}
+var relayLogReadErrors = []int64{1594, 13121, 1593, 13117}
 
-// replicationError formats the error of a replication thread without passwords or row values. It returns "" for number 0.
-func replicationError(number int64, message string) string {
+// formatReplicaError formats the error of a replication thread without passwords or row values. It returns "" for number 0.
+func formatReplicaError(number int64, message string) string {
 	if number == 0 {
 		return ""
 	}
 	return fmt.Sprintf("error %d: %s", number, sqltext.ApplierErrorWithoutSecrets(int(number), message))
 }
 
-// nameValues parses the result of JSON_OBJECTAGG or JSON_ARRAYAGG. NULL, which means no rows, changes nothing.
-func nameValues(text []byte, into any) error {
+// unmarshalAggregate parses the result of JSON_OBJECTAGG or JSON_ARRAYAGG. NULL, which means no rows, changes nothing.
+func unmarshalAggregate(text []byte, into any) error {
 	if len(text) == 0 {
 		return nil
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// singleLook is the connection for status probes. It allows one query at a time. A replica that cannot write its relay log blocks every
+// statusConn is the connection for status probes. It allows one query at a time. A replica that cannot write its relay log blocks every
 // query about replication, and such a query survives KILL, max_execution_time and its client. If each probe left one behind, they would use
 // up max_connections.
-type singleLook struct {
+type statusConn struct {
 	turn    *semaphore.Weighted
 	session *session // nil until connected; guarded by turn
 
@@ -25,16 +25,16 @@ type singleLook struct {
 	hangUp   func() // ends the connection, or the try to get one
 }
 
-func newLooks() *singleLook {
-	return &singleLook{turn: semaphore.NewWeighted(1), hangUp: func() {}}
+func newStatusConn() *statusConn {
+	return &statusConn{turn: semaphore.NewWeighted(1), hangUp: func() {}}
 }
 
 // Look reads the server's status in one round trip, within LookTimeout. After a timeout the query continues in the background, and the
 // next call waits for it.
 func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
 	facts := new(topology.Facts)
-	err := p.read(ctx, func(ctx context.Context, cn querier) (err error) {
-		*facts, err = p.query.at(ctx, cn)
+	err := p.withStatusConn(ctx, func(ctx context.Context, cn querier) (err error) {
+		*facts, err = p.query.collect(ctx, cn)
 		return err
 	})
 	if err != nil {
@@ -43,9 +43,9 @@ func (p *Probe) Look(ctx context.Context) (*topology.Facts, error) {
 	return facts, nil
 }
 
-// read runs f on the connection for status probes. After an error, f may still be running. Its context is never canceled, which
+// withStatusConn runs f on the connection for status probes. After an error, f may still be running. Its context is never canceled, which
 // saves the driver from watching it: closing the connection stops f.
-func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error) error {
+func (p *Probe) withStatusConn(ctx context.Context, f func(context.Context, querier) error) error {
 	if ends, bounded := ctx.Deadline(); !bounded || time.Until(ends) > p.cfg.LookTimeout {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, p.cfg.LookTimeout)
@@ -56,14 +56,14 @@ func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error
 		return fmt.Errorf("an earlier one is still waiting: %w", err)
 	}
 	done := make(chan error, 1)
-	l.setUnderway(true)
-	beside(func() {
+	l.setRunning(true)
+	runPooled(func() {
 		old := l.session != nil
-		err := l.try(p.cfg, f)
+		err := l.run(p.cfg, f)
 		if old && l.session == nil { // it may have ended long ago: only a new one tells
-			err = l.try(p.cfg, f)
+			err = l.run(p.cfg, f)
 		}
-		l.setUnderway(false)
+		l.setRunning(false)
 		l.turn.Release(1)
 		done <- err
 	})
@@ -75,8 +75,8 @@ func (p *Probe) read(ctx context.Context, f func(context.Context, querier) error
 	}
 }
 
-// try runs f on the open session or a new one, and closes the session if it is broken.
-func (l *singleLook) try(cfg Config, f func(context.Context, querier) error) error {
+// run runs f on the open session or a new one, and closes the session if it is broken.
+func (l *statusConn) run(cfg Config, f func(context.Context, querier) error) error {
 	if l.session == nil {
 		if err := l.connect(cfg); err != nil {
 			return err
@@ -84,45 +84,45 @@ func (l *singleLook) try(cfg Config, f func(context.Context, querier) error) err
 	}
 	err := f(context.Background(), l.session)
 	if err != nil && (conn.NoAnswer(err) || !l.session.IsValid()) {
-		l.drop()
+		l.disconnect()
 	}
 	return err
 }
 
-func (l *singleLook) connect(cfg Config) error {
+func (l *statusConn) connect(cfg Config) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	l.endsBy(cancel)
-	cfg.Timeout = greetingTimeout
+	l.setAbortFunc(cancel)
+	cfg.Timeout = handshakeTimeout
 	g := conn.Open(ctx, cfg.Login(), conn.ForAnything)
 	if g.Err != nil {
 		return g.Err
 	}
 	cn, tcp := g.Raw()
-	if err := g.RunWithTimeout(ctx, "log in", func(ctx context.Context) error { return goHome(ctx, cn) }); err != nil {
+	if err := g.RunWithTimeout(ctx, "log in", func(ctx context.Context) error { return usePerformanceSchema(ctx, cn) }); err != nil {
 		g.Close()
 		return err
 	}
 	l.session = &session{Wire: cn, forget: func() {}}
-	l.endsBy(func() { tcp.Close() })
+	l.setAbortFunc(func() { tcp.Close() })
 	return nil
 }
 
-func (l *singleLook) drop() {
+func (l *statusConn) disconnect() {
 	if l.session != nil {
 		l.session.Close()
 		l.session = nil
 	}
 }
 
-func (l *singleLook) setUnderway(underway bool) {
+func (l *statusConn) setRunning(underway bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.underway, l.givenUp = underway, false
 }
 
-// endsBy sets the function that aborts the running query. It calls it at once if an abort was already requested.
-func (l *singleLook) endsBy(hangUp func()) {
+// setAbortFunc sets the function that aborts the running query. It calls it at once if an abort was already requested.
+func (l *statusConn) setAbortFunc(hangUp func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.hangUp = hangUp; l.givenUp {
@@ -130,8 +130,8 @@ func (l *singleLook) endsBy(hangUp func()) {
 	}
 }
 
-// giveUp closes the connection if a query is running.
-func (l *singleLook) giveUp() {
+// abort closes the connection if a query is running.
+func (l *statusConn) abort() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.underway {
@@ -140,22 +140,22 @@ func (l *singleLook) giveUp() {
 	}
 }
 
-// end aborts the running query, waits for it to return, and closes the session.
-func (l *singleLook) end() {
-	l.giveUp()
+// shutdown aborts the running query, waits for it to return, and closes the session.
+func (l *statusConn) shutdown() {
+	l.abort()
 	_ = l.turn.Acquire(context.Background(), 1)
 	defer l.turn.Release(1)
-	l.drop()
+	l.disconnect()
 }
 
-// helpers passes functions to goroutines that wait for reuse.
-var helpers = make(chan func())
+// idleWorkers passes functions to goroutines that wait for reuse.
+var idleWorkers = make(chan func())
 
-// beside runs f on another goroutine, and reuses an idle one if possible. Hundreds of chains make thousands of probes a second, and a
+// runPooled runs f on another goroutine, and reuses an idle one if possible. Hundreds of chains make thousands of probes a second, and a
 // new goroutine would grow its stack several times for each.
-func beside(f func()) {
+func runPooled(f func()) {
 	select {
-	case helpers <- f:
+	case idleWorkers <- f:
 		return
 	default:
 	}
@@ -166,7 +166,7 @@ func beside(f func()) {
 		defer idle.Stop()
 		for {
 			select {
-			case next := <-helpers:
+			case next := <-idleWorkers:
 				next()
 				idle.Reset(moment)
 			case <-idle.C:

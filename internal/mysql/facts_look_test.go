@@ -13,26 +13,26 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestTheSessionOfTheLooksStaysUntilItIsOfNoUse(t *testing.T) {
+func TestProbeReusesStatusConnectionUntilItBreaks(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	p := newProbe(t, a.Addr(), credentials.Probe)
 	p.cfg.LookTimeout = 20 * time.Second
 	session := func() (id uint64) {
 		t.Helper()
-		require.NoError(t, p.read(ctx, func(ctx context.Context, cn querier) (err error) {
+		require.NoError(t, p.withStatusConn(ctx, func(ctx context.Context, cn querier) (err error) {
 			id, err = sessionID(ctx, cn.(conn.Wire))
 			return err
 		}))
 		return id
 	}
 	ask := func(ctx context.Context, query string) error {
-		return p.read(ctx, func(ctx context.Context, cn querier) error {
-			return readRow(ctx, cn, query, func(r *row) error { r.text(); return nil })
+		return p.withStatusConn(ctx, func(ctx context.Context, cn querier) error {
+			return readRow(ctx, cn, query, func(r *rowScanner) error { r.text(); return nil })
 		})
 	}
 	first := session()
 	require.EqualValues(t, conn.CodeTableDenied, conn.ErrorNumber(ask(ctx, "SELECT 1 FROM mysql.db")))
-	p.looks.giveUp()
+	p.looks.abort()
 	assert.Equal(t, first, session(), "neither a refusal nor a lost ping ends it: another login may be impossible")
 
 	require.NoError(t, a.Exec(ctx, fmt.Sprintf(killSQL, first)))
@@ -43,7 +43,7 @@ func TestTheSessionOfTheLooksStaysUntilItIsOfNoUse(t *testing.T) {
 	defer cancel()
 	require.ErrorIs(t, ask(soon, "SELECT /*+ MAX_EXECUTION_TIME(60000) */ SLEEP(60)"), context.DeadlineExceeded)
 	assert.ErrorContains(t, ask(soon, "SELECT 1"), "an earlier one is still waiting")
-	p.looks.giveUp()
+	p.looks.abort()
 	assert.NotEqual(t, second, session(), "one that hangs is given up, and its query is not sent again")
 	_ = a.Exec(ctx, fmt.Sprintf(killSQL, second)) // it may have ended
 }

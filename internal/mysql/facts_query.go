@@ -23,36 +23,36 @@ type factsQuery struct {
 	byTable     atomic.Bool // some variable does not exist, or the clones may not be seen
 	oldPlugins  atomic.Bool // the semi-sync variables had their old names at the latest probe by table
 	replication Replication // what links are compared with
-	settings    parsed[*settings]
-	replicas    parsed[[]topology.Replica]
-	survey      survey
+	settings    parseCache[*parsedSettings]
+	replicas    parseCache[[]topology.Replica]
+	survey      surveyor
 }
 
-// parsed caches the parsed value of a column for as long as the server returns the same text. Callers must not modify the value.
-type parsed[T any] struct{ latest atomic.Pointer[hashed[T]] }
+// parseCache caches the parsed value of a column for as long as the server returns the same text. Callers must not modify the value.
+type parseCache[T any] struct{ latest atomic.Pointer[cacheEntry[T]] }
 
-type hashed[T any] struct {
+type cacheEntry[T any] struct {
 	hash  uint64
 	value T
 }
 
 var textSeed = maphash.MakeSeed()
 
-// of returns the cached value if text is unchanged, and otherwise parses text.
-func (p *parsed[T]) of(text []byte, parse func([]byte) (T, error)) (T, error) {
+// get returns the cached value if text is unchanged, and otherwise parses text.
+func (p *parseCache[T]) get(text []byte, parse func([]byte) (T, error)) (T, error) {
 	hash := maphash.Bytes(textSeed, text)
 	if known := p.latest.Load(); known != nil && known.hash == hash {
 		return known.value, nil
 	}
 	value, err := parse(text)
 	if err == nil {
-		p.latest.Store(&hashed[T]{hash, value})
+		p.latest.Store(&cacheEntry[T]{hash, value})
 	}
 	return value, err
 }
 
-// settings holds a server's probed global variables, and the semi-sync state and commit delay derived from them.
-type settings struct {
+// parsedSettings holds a server's probed global variables, and the semi-sync state and commit delay derived from them.
+type parsedSettings struct {
 	partial []string
 	values  map[string]string
 	aliases map[string]string
@@ -62,12 +62,12 @@ type settings struct {
 	delay  topology.CommitDelay
 }
 
-// commonValues lets all servers share one copy of frequent variable values.
-var commonValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
+// internedValues lets all servers share one copy of frequent variable values.
+var internedValues = map[string]string{"ON": "ON", "OFF": "OFF", "1": "1", "STRICT": "STRICT", "ABORT_SERVER": "ABORT_SERVER"}
 
-// takeSettings parses the JSON column of global variables into f.
-func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
-	known, err := g.settings.of(text, settingsOf)
+// scanSettings parses the JSON column of global variables into f.
+func (g *factsQuery) scanSettings(text []byte, f *topology.Facts) error {
+	known, err := g.settings.get(text, parseSettings)
 	if err != nil {
 		return err
 	}
@@ -77,16 +77,16 @@ func (g *factsQuery) takeSettings(text []byte, f *topology.Facts) error {
 	return nil
 }
 
-// settingsOf parses a JSON object of global variables.
-func settingsOf(text []byte) (*settings, error) {
-	read := make(map[string]string, len(variables))
-	if err := nameValues(text, &read); err != nil {
+// parseSettings parses a JSON object of global variables.
+func parseSettings(text []byte) (*parsedSettings, error) {
+	read := make(map[string]string, len(probedVariables))
+	if err := unmarshalAggregate(text, &read); err != nil {
 		return nil, err
 	}
-	s := &settings{values: make(map[string]string, len(read)), aliases: renameOld(read)}
-	for _, v := range variables {
+	s := &parsedSettings{values: make(map[string]string, len(read)), aliases: aliasOldSemiSyncVars(read)}
+	for _, v := range probedVariables {
 		if value, there := read[v.name]; there {
-			s.values[v.name] = cmp.Or(commonValues[value], value) // both are kept once for all servers
+			s.values[v.name] = cmp.Or(internedValues[value], value) // both are kept once for all servers
 		}
 	}
 	enabled, installed := read["rpl_semi_sync_source_enabled"]
@@ -99,9 +99,9 @@ func settingsOf(text []byte) (*settings, error) {
 	return s, nil
 }
 
-// renameOld gives the variables of the old semi-sync plugins their new names too, and returns the old name of each.
-func renameOld(read map[string]string) (aliases map[string]string) {
-	for _, v := range variables {
+// aliasOldSemiSyncVars gives the variables of the old semi-sync plugins their new names too, and returns the old name of each.
+func aliasOldSemiSyncVars(read map[string]string) (aliases map[string]string) {
+	for _, v := range probedVariables {
 		old := conn.OldSemiSyncNames(v.name)
 		if value, there := read[old]; there && old != v.name {
 			if aliases == nil {
@@ -113,10 +113,10 @@ func renameOld(read map[string]string) (aliases map[string]string) {
 	return aliases
 }
 
-// at reads the server's status and adds the results of the latest survey. It takes one round trip, and one more for scheduled events.
-func (g *factsQuery) at(ctx context.Context, cn querier) (topology.Facts, error) {
+// collect reads the server's status and adds the results of the latest survey. It takes one round trip, and one more for scheduled events.
+func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, error) {
 	sent := time.Now()
-	f, err := g.look(ctx, cn)
+	f, err := g.queryWithFallback(ctx, cn)
 	if err != nil {
 		return f, err
 	}
@@ -124,38 +124,38 @@ func (g *factsQuery) at(ctx context.Context, cn querier) (topology.Facts, error)
 	if !g.often && f.Link != nil { // a step needs fresh databases only of a server that may be somebody else's
 		every = surveyRarely
 	}
-	g.survey.complete(ctx, &f, sent, every)
+	g.survey.addResults(ctx, &f, sent, every)
 	return f, nil
 }
 
-// look reads the server's status with the cheap variant of factsSQL. It falls back to performance_schema if a variable or
+// queryWithFallback reads the server's status with the cheap variant of factsSQL. It falls back to performance_schema if a variable or
 // the clone tables are missing.
-func (g *factsQuery) look(ctx context.Context, cn querier) (topology.Facts, error) {
+func (g *factsQuery) queryWithFallback(ctx context.Context, cn querier) (topology.Facts, error) {
 	if !g.byTable.Load() {
 		statement := factsByName
 		if g.oldPlugins.Load() {
 			statement = factsByOldName
 		}
-		f, err := g.read(ctx, cn, statement)
-		if number := conn.ErrorNumber(err); number != conn.CodeUnknownVariable && !noClones(number) {
+		f, err := g.runVariant(ctx, cn, statement)
+		if number := conn.ErrorNumber(err); number != conn.CodeUnknownVariable && !isCloneTableError(number) {
 			return f, err
 		}
 	}
-	f, err := g.read(ctx, cn, factsByTable)
+	f, err := g.runVariant(ctx, cn, factsByTable)
 	if err != nil {
 		return f, err
 	}
 	old := len(f.Aliases) > 0
-	lacks := slices.ContainsFunc(variables, func(v variable) bool {
+	lacks := slices.ContainsFunc(probedVariables, func(v variable) bool {
 		_, there := f.Settings[v.name]
 		return !there || old && f.Spell(v.name) != conn.OldSemiSyncNames(v.name) // a plugin of each kind
 	})
 	if _, installed := f.Settings["clone_valid_donor_list"]; installed {
-		err = readRow(ctx, cn, "SELECT "+latestCloneSQL, func(r *row) (err error) {
-			f.Clone, err = cloneOf(r.bytes(), f.Executed)
+		err = readRow(ctx, cn, "SELECT "+latestCloneSQL, func(r *rowScanner) (err error) {
+			f.Clone, err = parseCloneStatus(r.bytes(), f.Executed)
 			return err
 		})
-		if noClones(conn.ErrorNumber(err)) {
+		if isCloneTableError(conn.ErrorNumber(err)) {
 			lacks, err = true, nil
 		}
 	}
@@ -164,9 +164,9 @@ func (g *factsQuery) look(ctx context.Context, cn querier) (topology.Facts, erro
 	return f, err
 }
 
-// noClones reports whether an error number means that the clone tables cannot be read. They exist only while the plugin is
+// isCloneTableError reports whether an error number means that the clone tables cannot be read. They exist only while the plugin is
 // installed, and an older account may lack the privilege.
-func noClones(number uint16) bool {
+func isCloneTableError(number uint16) bool {
 	return number == conn.CodeNoSuchTable || number == conn.CodeTableDenied
 }
 
@@ -177,49 +177,49 @@ var (
 	factsByTable   = fmt.Sprintf(factsSQL, settingsByTable, "NULL")
 )
 
-// isUsual reports whether query is a variant of factsSQL. Sessions keep that statement prepared.
-func isUsual(query string) bool {
+// isFactsQuery reports whether query is a variant of factsSQL. Sessions keep that statement prepared.
+func isFactsQuery(query string) bool {
 	return query == factsByName || query == factsByOldName || query == factsByTable
 }
 
-// read runs statement, a variant of factsSQL, and then the follow-up queries that its result calls for.
-func (g *factsQuery) read(ctx context.Context, cn querier, statement string) (f topology.Facts, err error) {
+// runVariant runs statement, a variant of factsSQL, and then the follow-up queries that its result calls for.
+func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement string) (f topology.Facts, err error) {
 	queueing := false
-	err = readRow(ctx, cn, statement, func(r *row) error {
-		if err := g.take(r, &f); err != nil {
+	err = readRow(ctx, cn, statement, func(r *rowScanner) error {
+		if err := g.scanFacts(r, &f); err != nil {
 			return err
 		}
 		queueing = r.flag()
 		return nil
 	})
 	if err == nil && f.Link != nil {
-		err = lookAtReceiver(ctx, cn, f.Link, queueing)
+		err = readReceiverState(ctx, cn, f.Link, queueing)
 	}
 	if err == nil && g.often && f.Open() && (f.Link != nil || len(f.Channels) > 0) {
-		err = lookAtChannels(ctx, cn, &f)
+		err = readChannels(ctx, cn, &f)
 	}
 	if err != nil {
 		return f, err
 	}
 	switch {
 	case f.LoginsHeldBy == "" && (f.Open() || !g.often):
-		err = lookAtEvents(ctx, cn, &f)
+		err = queryDisabledEvents(ctx, cn, &f)
 	case f.Source.Waiting == 0:
 		f.LoginsHeldBy = "" // it is at work, and ends by itself
 	}
 	return f, err
 }
 
-// on reads the server's status over a database/sql connection.
-func (g *factsQuery) on(ctx context.Context, cn *sql.Conn) (f topology.Facts, err error) {
-	err = direct(cn, func(cn querier) error {
-		f, err = g.at(ctx, cn)
+// collectOnConn reads the server's status over a database/sql connection.
+func (g *factsQuery) collectOnConn(ctx context.Context, cn *sql.Conn) (f topology.Facts, err error) {
+	err = withDriverConn(cn, func(cn querier) error {
+		f, err = g.collect(ctx, cn)
 		return err
 	})
 	return f, err
 }
 
-// LookAt reads a server's status once, without the slow checks of a survey.
-func LookAt(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
-	return new(factsQuery).on(ctx, cn)
+// ReadFacts reads a server's status once, without the slow checks of a survey.
+func ReadFacts(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
+	return new(factsQuery).collectOnConn(ctx, cn)
 }

@@ -18,9 +18,9 @@ var writingStates = []string{
 	"Flushing relay log and source info repository.", "Flushing relay log and master info repository.",
 }
 
-// lookAtReceiver records in link what the I/O thread is doing, if the source has been silent for too long. queueing means that the
+// readReceiverState records in link what the I/O thread is doing, if the source has been silent for too long. queueing means that the
 // thread is in the middle of a transaction.
-func lookAtReceiver(ctx context.Context, cn querier, link *topology.Link, queueing bool) error {
+func readReceiverState(ctx context.Context, cn querier, link *topology.Link, queueing bool) error {
 	quiet := link.Heartbeat.Std() + time.Second
 	if queueing {
 		quiet = longTransfer
@@ -28,7 +28,7 @@ func lookAtReceiver(ctx context.Context, cn querier, link *topology.Link, queuei
 	if link.IO != topology.On || link.Silence.Std() < quiet {
 		return nil
 	}
-	err := readRow(ctx, cn, receiverSQL, func(r *row) error {
+	err := readRow(ctx, cn, receiverSQL, func(r *rowScanner) error {
 		link.Writing = slices.Contains(writingStates, r.text())
 		if bytes := r.integer(); queueing {
 			link.Bytes = bytes

@@ -10,24 +10,24 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-// TestFactsByNameAndByTableAreTheSame: the variables' values are shown in two ways.
-func TestFactsByNameAndByTableAreTheSame(t *testing.T) {
+// TestStatusQueryVariantsReturnTheSameFacts: the variables' values are shown in two ways.
+func TestStatusQueryVariantsReturnTheSameFacts(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	for _, node := range []*realNode{w.A.(*realNode), w.B.(*realNode)} {
 		conn, err := node.server.sessions.Connect(ctx)
 		require.NoError(t, err)
 		defer conn.Close()
-		byName, err := new(factsQuery).read(ctx, conn.(querier), factsByName)
+		byName, err := new(factsQuery).runVariant(ctx, conn.(querier), factsByName)
 		require.NoError(t, err)
-		byTable, err := new(factsQuery).read(ctx, conn.(querier), factsByTable)
+		byTable, err := new(factsQuery).runVariant(ctx, conn.(querier), factsByTable)
 		require.NoError(t, err)
 		assert.Equal(t, byTable.Settings, byName.Settings)
 		assert.NotEmpty(t, byName.Settings)
 	}
 }
 
-// TestLookWithoutAPlugin: its variables do not exist, and do again when it is back.
-func TestLookWithoutAPlugin(t *testing.T) {
+// TestStatusQuerySurvivesPluginUninstallAndReinstall: its variables do not exist, and do again when it is back.
+func TestStatusQuerySurvivesPluginUninstallAndReinstall(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	node := w.A.(*realNode)
 	server := node.server
@@ -46,9 +46,9 @@ func TestLookWithoutAPlugin(t *testing.T) {
 	}
 }
 
-// TestTheStatementOfTheLooksIsReadOnce: and each look shows what is true at that moment. A server that takes no prepared
+// TestStatusQueryIsPreparedOnce: and each look shows what is true at that moment. A server that takes no prepared
 // statements, as those of an application that forgets its own soon does, is looked at all the same.
-func TestTheStatementOfTheLooksIsReadOnce(t *testing.T) {
+func TestStatusQueryIsPreparedOnce(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	look := func(p *Probe) *topology.Facts {
 		facts, err := p.Look(ctx)
@@ -81,7 +81,7 @@ func TestTheStatementOfTheLooksIsReadOnce(t *testing.T) {
 	assert.Equal(t, second.Settings, look(p).Settings)
 }
 
-func TestEventsThatAreNotEnabled(t *testing.T) {
+func TestDisabledEventsAreClassifiedByStatusAndOrigin(t *testing.T) {
 	const three = `[["shop.a", "DISABLED", 1], ["shop.b", "REPLICA_SIDE_DISABLED", 0], ["shop.c", "SLAVESIDE_DISABLED", 1]]`
 	for _, c := range []struct {
 		name, text string
@@ -95,10 +95,10 @@ func TestEventsThatAreNotEnabled(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var f topology.Facts
-			require.NoError(t, readEvents(&f, []byte(c.text), c.visible))
+			require.NoError(t, parseDisabledEvents(&f, []byte(c.text), c.visible))
 			assert.Equal(t, c.asleep, f.AsleepEvents)
 			assert.Equal(t, c.disabled, f.DisabledEvents)
 		})
 	}
-	assert.ErrorContains(t, readEvents(&topology.Facts{}, []byte(`[["shop.a"`), true), "events")
+	assert.ErrorContains(t, parseDisabledEvents(&topology.Facts{}, []byte(`[["shop.a"`), true), "events")
 }

@@ -11,12 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// takeFilters parses into f the columns of filtersSQL: replication filters and named channels. They are NULL at nearly every server.
-func takeFilters(r *row, f *topology.Facts) error {
+// scanFilters parses into f the columns of filtersSQL: replication filters and named channels. They are NULL at nearly every server.
+func scanFilters(r *rowScanner, f *topology.Facts) error {
 	for range 2 {
 		if text := r.bytes(); len(text) > 0 {
 			var filters []string
-			if err := nameValues(text, &filters); err != nil {
+			if err := unmarshalAggregate(text, &filters); err != nil {
 				return fmt.Errorf("filters: %w", err)
 			}
 			addPartial(f, filters)
@@ -27,7 +27,7 @@ func takeFilters(r *row, f *topology.Facts) error {
 		return nil
 	}
 	var received map[string]string
-	if err := nameValues(text, &received); err != nil {
+	if err := unmarshalAggregate(text, &received); err != nil {
 		return fmt.Errorf("channels: %w", err)
 	}
 	f.Channels = slices.Sorted(maps.Keys(received))
@@ -62,8 +62,8 @@ func partialSettings(values map[string]string) (out []string) {
 	return out
 }
 
-// unloggedOf returns the server's binlog_do_db and binlog_ignore_db settings.
-func unloggedOf(ctx context.Context, cn *sql.Conn) (out []string, err error) {
+// queryBinlogFilters returns the server's binlog_do_db and binlog_ignore_db settings.
+func queryBinlogFilters(ctx context.Context, cn *sql.Conn) (out []string, err error) {
 	var unused, only, without string
 	into := []any{&unused, &unused, &only, &without, &unused}
 	take := func() {

@@ -20,7 +20,7 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	}
 	// connect changes the source with these options, and starts replication with the statement start.
 	connect := func(ctx context.Context, cn *sql.Conn, before linkState, options, start string) error {
-		required := raised(raised(s.cfg.Replication.linkTLS(), before.tls.Required()), tls)
+		required := raiseTLS(raiseTLS(s.cfg.Replication.minLinkTLS(), before.tls.Required()), tls)
 		// A link that could not verify does not try again when it moves: that would delay a failover.
 		choices := tlsChoices(required, before.tls.CA == topology.OwnCA || s.cfg.Replication.OwnCA && before.receiver == "")
 		security, values := tlsOptions(before.tls, choices[0])
@@ -31,13 +31,13 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 		if err := exec(ctx, cn, start); err != nil {
 			return err
 		}
-		return s.keepReceiving(ctx, cn, choices[1:])
+		return s.fallBackOnTLSError(ctx, cn, choices[1:])
 	}
-	setup, err := s.applierSetup(ctx, op)
+	setup, err := s.readApplierConfig(ctx, op)
 	if err != nil {
 		return err
 	}
-	if setup.autoPosition && !slices.Contains(unreadable, setup.failure) {
+	if setup.autoPosition && !slices.Contains(relayLogReadErrors, setup.failure) {
 		return s.moveLink(ctx, op, setup, func(ctx context.Context, cn *sql.Conn, before linkState) error {
 			return connect(ctx, cn, before, "", StartReceiverSQL)
 		})
@@ -50,25 +50,25 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 // moveLink changes the source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log. Lag, locks
 // and delays do not block that. Nor does a failing statement, because a parked applier never reaches it. The applier rolls back a partial
 // transaction when it reaches the first event of the new source.
-func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
+func (s *Server) moveLink(ctx context.Context, op string, setup applierConfig,
 	connect func(context.Context, *sql.Conn, linkState) error) error {
-	before, err := s.link(ctx, op)
+	before, err := s.readLinkState(ctx, op)
 	if err != nil {
 		return err
 	}
 	if !before.applies {
-		if err := s.stopWithDelay(ctx, op, setup.delay+parking); err != nil {
+		if err := s.stopWithDelay(ctx, op, setup.delay+parkingDelay); err != nil {
 			return err
 		}
 		if err := s.exec(ctx, op, StartApplierSQL); err != nil {
 			return err
 		}
 	}
-	err = s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 			return err
 		}
-		switch now, err := linkOf(ctx, cn); {
+		switch now, err := queryLinkState(ctx, cn); {
 		case err != nil:
 			return err
 		case !now.applies:
@@ -76,7 +76,7 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 		}
 		return connect(ctx, cn, before)
 	})
-	err = s.resume(ctx, linkState{receiver: before.receiver}, err)
+	err = s.restartThreadsOnError(ctx, linkState{receiver: before.receiver}, err)
 	switch {
 	case setup.failure != 0: // without its error it would look stopped by a person
 		return errors.Join(err, s.SetDelay(ctx, setup.delay))
@@ -89,14 +89,14 @@ func (s *Server) moveLink(ctx context.Context, op string, setup applierSetup,
 // EmptyRelayLog discards the relay log by changing the link while both threads are stopped. It implements promote.Server.
 func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	const op = "empty relay log"
-	before, err := s.link(ctx, op)
+	before, err := s.readLinkState(ctx, op)
 	if err != nil {
 		return err
 	}
-	if err := s.haltApplier(ctx, op); err != nil {
+	if err := s.forceStopApplier(ctx, op); err != nil {
 		return err
 	}
-	return s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	return s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 			return err
 		}
@@ -107,9 +107,9 @@ func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	})
 }
 
-func (s *Server) link(ctx context.Context, op string) (link linkState, err error) {
-	err = s.read(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
-		link, err = linkOf(ctx, cn)
+func (s *Server) readLinkState(ctx context.Context, op string) (link linkState, err error) {
+	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
+		link, err = queryLinkState(ctx, cn)
 		return err
 	})
 	return link, err

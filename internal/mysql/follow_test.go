@@ -34,7 +34,7 @@ func backup(t *testing.T, n *realNode, statements ...string) *sql.Conn {
 	return session
 }
 
-func TestReplicaMovesDuringBackup(t *testing.T) {
+func TestReplicaChangesSourceDuringBackup(t *testing.T) {
 	for name, c := range map[string]struct {
 		locks   []string
 		stopped bool
@@ -74,7 +74,7 @@ func TestReplicaMovesDuringBackup(t *testing.T) {
 	}
 }
 
-func TestReplicaWithAFailedApplierMovesWithItsRelayLog(t *testing.T) {
+func TestReplicaWithFailedApplierKeepsRelayLogOnSourceChange(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, slave := w.A.(*realNode), w.C.(*realNode)
 	unlogged := func(statement string) {
@@ -102,10 +102,10 @@ func TestReplicaWithAFailedApplierMovesWithItsRelayLog(t *testing.T) {
 }
 
 // A leader died while it moved a replica whose applier was stopped.
-func TestParkedApplierCountsAsStopped(t *testing.T) {
+func TestApplierPausedByHugeDelayIsReportedAsStopped(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
-	require.NoError(t, b.server.SetDelay(ctx, parking+time.Second))
+	require.NoError(t, b.server.SetDelay(ctx, parkingDelay+time.Second))
 	require.Equal(t, servertest.Acked, <-w.A.Write("v"))
 	facts, err := b.server.Look(ctx)
 	require.NoError(t, err)
@@ -115,7 +115,7 @@ func TestParkedApplierCountsAsStopped(t *testing.T) {
 	require.NoError(t, b.server.WaitExecuted(ctx, facts.Held(), time.Minute))
 }
 
-func TestDelayIsLiftedUnderBackupLock(t *testing.T) {
+func TestReplicationDelayIsRemovedUnderBackupLock(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
 	require.NoError(t, b.server.SetDelay(ctx, time.Hour))
@@ -130,7 +130,7 @@ func TestDelayIsLiftedUnderBackupLock(t *testing.T) {
 }
 
 // The query keeps its table from being opened, also when the session that flushes is ended.
-func TestUnblockEndsQueryThatFlushWaitsFor(t *testing.T) {
+func TestUnblockKillsQueryThatBlocksFlushTables(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	require.Equal(t, servertest.Acked, <-a.Write("before"))
@@ -152,7 +152,7 @@ func TestUnblockEndsQueryThatFlushWaitsFor(t *testing.T) {
 	assert.NoError(t, b.server.WaitExecuted(ctx, executedBy(t, a), 20*time.Second))
 }
 
-func TestTableLockAtReplicaHoldsWrites(t *testing.T) {
+func TestTableLockOnReplicaIsReportedAsBlockingWrites(t *testing.T) {
 	b, ctx := world(t).B.(*realNode), t.Context()
 	backup(t, b, "LOCK TABLES shop.facts READ")
 	facts, err := b.server.Look(ctx)

@@ -24,29 +24,29 @@ import (
 // acknowledgements again.
 func (s *Server) FreeLogins(ctx context.Context) error {
 	const op = "free logins"
-	cn, closer, err := s.twoSessions(ctx)
+	cn, closer, err := s.acquireTwoSessions(ctx)
 	if err != nil {
 		return conn.WrapError(op, fmt.Errorf("two sessions are needed, and the server accepts no new one: %w", err))
 	}
 	var closed error
-	id, over := idOf(closer), make(chan struct{})
+	id, over := connectionID(closer), make(chan struct{})
 	pending, giveUp := context.WithCancel(context.WithoutCancel(ctx))
 	defer giveUp()
 	go func() {
 		defer close(over)
-		pending, cancel := context.WithTimeout(pending, closingTimeout)
+		pending, cancel := context.WithTimeout(pending, freeLoginsTimeout)
 		defer cancel()
-		closed = s.changeOn(pending, closer, op, func(ctx context.Context, cn *sql.Conn) error {
+		closed = s.runOnWriteSession(pending, closer, op, func(ctx context.Context, cn *sql.Conn) error {
 			return exec(ctx, cn, closePatientlySQL)
 		})
 	}()
 	// Thousands of clients take longer than the timeout: it bounds each statement.
-	cutting, cancel := context.WithTimeout(ctx, closingTimeout/2)
+	cutting, cancel := context.WithTimeout(ctx, freeLoginsTimeout/2)
 	defer cancel()
 	silence := time.AfterFunc(s.cfg.Timeout, cancel)
 	defer silence.Stop()
-	err = s.changeOn(cutting, cn, op, func(ctx context.Context, cn *sql.Conn) error {
-		return letGo(ctx, cn, id, over, func() { silence.Reset(s.cfg.Timeout) })
+	err = s.runOnWriteSession(cutting, cn, op, func(ctx context.Context, cn *sql.Conn) error {
+		return releaseWaitingCommits(ctx, cn, id, over, func() { silence.Reset(s.cfg.Timeout) })
 	})
 	if err == nil {
 		select {
@@ -59,14 +59,14 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 			err = fmt.Errorf("%s: the server is not read-only yet: %w", op, promote.ErrNotYet)
 		}
 	}
-	return errors.Join(err, s.waitAgain(context.WithoutCancel(ctx), op))
+	return errors.Join(err, s.reenableSemiSync(context.WithoutCancel(ctx), op))
 }
 
-// twoSessions returns two sessions: the spare ones if possible, and otherwise any that it can open.
-func (s *Server) twoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
+// acquireTwoSessions returns two sessions: the spare ones if possible, and otherwise any that it can open.
+func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	if first, err = sessionOf(ctx, s.standing.db, s.pool); err != nil {
+	if first, err = acquireSession(ctx, s.standing.db, s.pool); err != nil {
 		return nil, nil, err
 	}
 	if second, err = s.secondSession(ctx, first); err != nil {
@@ -76,30 +76,33 @@ func (s *Server) twoSessions(ctx context.Context) (first, second *sql.Conn, err 
 	return first, second, nil
 }
 
-// waitAgain switches source semi-sync back on at a server that stays writable.
-func (s *Server) waitAgain(ctx context.Context, op string) error {
+// reenableSemiSync switches source semi-sync back on at a server that stays writable.
+func (s *Server) reenableSemiSync(ctx context.Context, op string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	cn, err := sessionOf(ctx, s.standing.db, s.pool)
+	cn, err := acquireSession(ctx, s.standing.db, s.pool)
 	if err != nil {
 		return conn.WrapError(op, err)
 	}
-	return s.changeOn(ctx, cn, op, func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, sourceSemiSyncAgainSQL) })
+	return s.runOnWriteSession(ctx, cn, op, func(ctx context.Context,
+		cn *sql.Conn) error {
+		return execSemiSync(ctx, cn, sourceSemiSyncAgainSQL)
+	})
 }
 
-// closingTimeout limits the SET super_read_only that FreeLogins starts. It is longer than FreeLogins takes.
-const closingTimeout = time.Minute
+// freeLoginsTimeout limits the SET super_read_only that FreeLogins starts. It is longer than FreeLogins takes.
+const freeLoginsTimeout = time.Minute
 
-// letGo disconnects the clients and switches semi-sync off, once the SET super_read_only of session closing is pending and
+// releaseWaitingCommits disconnects the clients and switches semi-sync off, once the SET super_read_only of session closing is pending and
 // so blocks all other writes. It does nothing if that statement finishes first, which over signals.
-func letGo(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
+func releaseWaitingCommits(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
 	for {
 		var pending bool // super_read_only itself shows as on by now
 		if err := cn.QueryRowContext(ctx, fmt.Sprintf(closingPendingSQL, closing)).Scan(&pending); err != nil {
 			return err
 		}
 		if pending {
-			if err := cutClients(ctx, cn, progress); err != nil {
+			if err := disconnectClients(ctx, cn, progress); err != nil {
 				return err
 			}
 			return execSemiSync(ctx, cn, fmt.Sprintf(sourceSemiSyncOffBehindSQL, closing))
@@ -114,14 +117,14 @@ func letGo(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct
 	}
 }
 
-// cutClients kills all sessions except those of failoverd, replicas and clone recipients.
-func cutClients(ctx context.Context, cn *sql.Conn, progress func()) error {
+// disconnectClients kills all sessions except those of failoverd, replicas and clone recipients.
+func disconnectClients(ctx context.Context, cn *sql.Conn, progress func()) error {
 	ids, err := conn.Column[uint64](ctx, cn, clientsSQL)
 	if err != nil {
 		return err
 	}
 	for _, id := range ids {
-		if err := killIfThere(ctx, cn, killSQL, id); err != nil {
+		if err := killIfExists(ctx, cn, killSQL, id); err != nil {
 			return err
 		}
 		progress()

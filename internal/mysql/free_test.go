@@ -26,8 +26,8 @@ func TestFreeLoginsWaitsForSessionsInUse(t *testing.T) {
 	}, 10*time.Second, 10*time.Millisecond)
 
 	// A look that began just before the statement fails, and keeps its session.
-	require.NoError(t, a.server.read(ctx, "events", 5*time.Second, func(ctx context.Context, cn *sql.Conn) error {
-		err := direct(cn, func(cn querier) error { return lookAtEvents(ctx, cn, new(topology.Facts)) })
+	require.NoError(t, a.server.withReadSession(ctx, "events", 5*time.Second, func(ctx context.Context, cn *sql.Conn) error {
+		err := withDriverConn(cn, func(cn querier) error { return queryDisabledEvents(ctx, cn, new(topology.Facts)) })
 		require.NotZero(t, conn.ErrorNumber(err), "the server ended the query")
 		return cn.PingContext(ctx)
 	}))

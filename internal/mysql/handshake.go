@@ -12,27 +12,27 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// greetingTimeout is how long one handshake may take. A frozen server completes TCP connects and sends no greeting. If
+// handshakeTimeout is how long one handshake may take. A frozen server completes TCP connects and sends no greeting. If
 // each ping ended its own handshake, the server would find hundreds of broken ones when it continues, and block our host
 // (max_connect_errors, 100 by default). So a handshake outlives the ping that began it, and the next ping waits for the
 // same one.
-const greetingTimeout = 3 * time.Second
+const handshakeTimeout = 3 * time.Second
 
-// greeting is a connection attempt that runs in the background.
-type greeting struct {
+// pendingHandshake is a connection attempt that runs in the background.
+type pendingHandshake struct {
 	connected chan struct{} // closed when TCP is connected
 	done      chan struct{} // closed when conn and err are set
 	abandon   func()        // gives up, and closes the connection if it came after all
 	cn        driver.Conn
-	socket    *socket // below conn
+	socket    *gatedConn // below conn
 	err       error
 }
 
-// greet starts a connection attempt in the background. ctx limits the TCP connect, so that each ping sends a packet of its
+// startHandshake starts a connection attempt in the background. ctx limits the TCP connect, so that each ping sends a packet of its
 // own, but not the MySQL handshake.
-func (p *Probe) greet(ctx context.Context) *greeting {
-	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), greetingTimeout)
-	g := &greeting{connected: make(chan struct{}), done: make(chan struct{})}
+func (p *Probe) startHandshake(ctx context.Context) *pendingHandshake {
+	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), handshakeTimeout)
+	g := &pendingHandshake{connected: make(chan struct{}), done: make(chan struct{})}
 	var once sync.Once
 	g.abandon = func() {
 		once.Do(func() {
@@ -66,7 +66,7 @@ func (p *Probe) greet(ctx context.Context) *greeting {
 		if g.socket == nil {
 			close(g.connected)
 		}
-		g.socket = &socket{TCPConn: tcp}
+		g.socket = &gatedConn{TCPConn: tcp}
 		return g.socket, nil
 	}
 	go func() {

@@ -16,9 +16,9 @@ import (
 // HeartbeatDatabase holds the table of the write probes.
 const HeartbeatDatabase = "failoverd"
 
-// HeartbeatTable returns the statements that create the table for write probes and let the probe account write to it. Run them as root
+// HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it. Run them as root
 // on the master, from which they replicate. They are idempotent.
-func HeartbeatTable(c Credentials) []string {
+func HeartbeatTableSQL(c Credentials) []string {
 	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe))
 }
 
@@ -31,7 +31,7 @@ type heartbeatSession struct {
 	doubtful bool
 }
 
-func newHeart() heartbeatSession { return heartbeatSession{turn: semaphore.NewWeighted(1)} }
+func newHeartbeatSession() heartbeatSession { return heartbeatSession{turn: semaphore.NewWeighted(1)} }
 
 // Beat commits this watcher's row in the heartbeat table. It waits as long as ctx allows, also for an earlier Beat. answered is true if the
 // server committed or refused the write (read-only, table missing or locked), which a dead or hung server never does. It is false if ctx
@@ -43,7 +43,7 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 	defer p.heart.turn.Release(1)
 	// A session that was ended meanwhile says nothing of the server: a new one does.
 	for try := 0; try < 2; try++ {
-		if err = p.beat(ctx, watcher); err == nil || conn.ErrorNumber(err) != 0 || ctx.Err() != nil {
+		if err = p.writeHeartbeat(ctx, watcher); err == nil || conn.ErrorNumber(err) != 0 || ctx.Err() != nil {
 			break
 		}
 	}
@@ -59,11 +59,11 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 	return conn.ErrorNumber(err) != 0 && !hangs, fmt.Errorf("heartbeat: %w", err)
 }
 
-// beat sends one heartbeat write, on the open session or a new one.
-func (p *Probe) beat(ctx context.Context, watcher string) error {
+// writeHeartbeat sends one heartbeat write, on the open session or a new one.
+func (p *Probe) writeHeartbeat(ctx context.Context, watcher string) error {
 	h := &p.heart
 	if h.cn == nil {
-		cn, err := p.heartSession(ctx)
+		cn, err := p.connectForHeartbeats(ctx)
 		if err != nil {
 			return err
 		}
@@ -71,19 +71,19 @@ func (p *Probe) beat(ctx context.Context, watcher string) error {
 	}
 	// A write to a frozen or cut-off server would wait on its way. It would be errant when it arrives after a failover.
 	if err := h.cn.Ping(ctx); err != nil {
-		h.hangUp()
+		h.disconnect()
 		return err
 	}
 	_, err := h.cn.ExecContext(ctx, beatSQL, []driver.NamedValue{{Ordinal: 1, Value: watcher}})
 	if err != nil && conn.ErrorNumber(err) == 0 {
 		h.doubtful = h.doubtful || !errors.Is(err, driver.ErrBadConn) // which says that nothing was sent
-		h.hangUp()
+		h.disconnect()
 	}
 	return err
 }
 
-func (p *Probe) heartSession(ctx context.Context) (conn.Wire, error) {
-	ctx, cancel := context.WithTimeout(ctx, greetingTimeout)
+func (p *Probe) connectForHeartbeats(ctx context.Context) (conn.Wire, error) {
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	cfg := p.cfg.Login().DriverConfig()
 	cfg.Params = conn.Params("1")
@@ -99,7 +99,7 @@ func (p *Probe) heartSession(ctx context.Context) (conn.Wire, error) {
 	return full, nil
 }
 
-func (h *heartbeatSession) hangUp() {
+func (h *heartbeatSession) disconnect() {
 	if h.cn != nil {
 		h.cn.Close()
 		h.cn = nil
@@ -110,8 +110,8 @@ func (h *heartbeatSession) hangUp() {
 // only. Any error, such as a missing heartbeat, means that the lag is unknown.
 func (p *Probe) Lag(ctx context.Context) (time.Duration, error) {
 	var age int64
-	err := p.read(ctx, func(ctx context.Context, cn querier) error {
-		return readRow(ctx, cn, lagSQL, func(r *row) error {
+	err := p.withStatusConn(ctx, func(ctx context.Context, cn querier) error {
+		return readRow(ctx, cn, lagSQL, func(r *rowScanner) error {
 			newest := r.number()
 			if age = int64(newest.Float64); !newest.Valid {
 				return errors.New("no heartbeat has arrived")

@@ -26,7 +26,7 @@ func beat(t *testing.T, p *Probe, atMost time.Duration) (bool, error) {
 // withHeartbeatTable makes the table at the master of the world, for the time of the test.
 func withHeartbeatTable(t *testing.T, a *testenv.Server) {
 	t.Helper()
-	for _, statement := range HeartbeatTable(credentials) {
+	for _, statement := range HeartbeatTableSQL(credentials) {
 		require.NoError(t, a.Exec(t.Context(), statement))
 	}
 	t.Cleanup(func() { dropHeartbeatTable(t) })
@@ -35,7 +35,7 @@ func withHeartbeatTable(t *testing.T, a *testenv.Server) {
 // dropHeartbeatTable takes it from every server, also from replicas that are cut off by now.
 func dropHeartbeatTable(t *testing.T) { mysqltest.Everywhere(t, "DROP DATABASE IF EXISTS failoverd") }
 
-func TestHeartbeatsTellAHangingMasterFromARefusingOne(t *testing.T) {
+func TestWriteProbeDistinguishesHungMasterFromRefusedWrite(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := mysqltest.Servers.Started().Server("a"), mysqltest.Servers.Started().Server("b")
 	p := newProbe(t, a.Addr(), credentials.Probe)

@@ -22,10 +22,10 @@ type Inspection struct {
 // Inspect reads a server's status, and its variables after the next restart. The queries in next are prefetched in the same round trip.
 func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string) (i Inspection, err error) {
 	s.Expect(append([]string{factsByName, bootSQL}, next...)...)
-	if i.Facts, err = LookAt(ctx, cn); err != nil {
+	if i.Facts, err = ReadFacts(ctx, cn); err != nil {
 		return i, err
 	}
-	i.Boot, err = bootValuesOf(ctx, cn)
+	i.Boot, err = queryBootValues(ctx, cn)
 	return i, err
 }
 
@@ -33,21 +33,21 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 // cannot read stays unknown.
 func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) {
 	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsAtSQL)
-	var found surveyed
-	if found.readContents(ctx, cn) == nil {
-		i.TablesKnown = found.readTables(ctx, cn) == nil
+	var found surveyResult
+	if found.readDatabases(ctx, cn) == nil {
+		i.TablesKnown = found.readNonInnoDBTables(ctx, cn) == nil
 	}
 	prepared, err := preparedXA(ctx, cn)
 	i.PreparedXA, i.PreparedXAKnown = prepared, err == nil
 	found.readLogins(ctx, cn)
 	found.addTo(&i.Facts)
-	i.FiltersKnown, i.Facts.BootsOpen, i.Facts.BootsArmed = found.unloggedKnown, i.Boot.open(), i.Boot.armed()
+	i.FiltersKnown, i.Facts.BootsOpen, i.Facts.BootsArmed = found.unloggedKnown, i.Boot.startsWritable(), i.Boot.startsAsAcker()
 }
 
-// TryHeartbeat returns an error if the account could not write to the heartbeat table. It writes nothing.
-func TryHeartbeat(ctx context.Context, login conn.Login) error {
-	return conn.With(ctx, login, "heartbeat", func(ctx context.Context, cn *sql.Conn) error {
-		_, err := cn.ExecContext(ctx, mayBeatSQL, "doctor")
+// CheckHeartbeatAccess returns an error if the account could not write to the heartbeat table. It writes nothing.
+func CheckHeartbeatAccess(ctx context.Context, login conn.Login) error {
+	return conn.WithSession(ctx, login, "heartbeat", func(ctx context.Context, cn *sql.Conn) error {
+		_, err := cn.ExecContext(ctx, explainBeatSQL, "doctor")
 		if conn.ErrorNumber(err) == conn.CodeReadOnly { // which says nothing of the table
 			var rows int
 			return cn.QueryRowContext(ctx, heartbeatsSQL).Scan(&rows)

@@ -11,13 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// linkTLS returns the weakest TLS settings that the configuration allows on a replication link.
-func (r Replication) linkTLS() topology.LinkTLS {
+// minLinkTLS returns the weakest TLS settings that the configuration allows on a replication link.
+func (r Replication) minLinkTLS() topology.LinkTLS {
 	return topology.LinkTLS{On: r.TLS || r.CA != "", CA: r.CA, Verify: r.CA != "" && !r.AnyHost}
 }
 
-// raised returns the TLS settings has, strengthened to at least those of least. File paths that are set in has are kept.
-func raised(has, least topology.LinkTLS) topology.LinkTLS {
+// raiseTLS returns the TLS settings has, strengthened to at least those of least. File paths that are set in has are kept.
+func raiseTLS(has, least topology.LinkTLS) topology.LinkTLS {
 	has.On, has.Verify, has.CA = has.On || least.On, has.Verify || least.Verify, cmp.Or(has.CA, least.CA)
 	if has.Cert == "" && least.Cert != "" {
 		has.Cert, has.Key = least.Cert, least.Key
@@ -51,12 +51,12 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 	return options, args
 }
 
-// keepReceiving watches a receiver that was just started, and applies the next of the fallbacks each time that its TLS fails. Else an
+// fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks each time that its TLS fails. Else an
 // expired certificate, a missing file or one wrong line in the configuration would stop every acker.
-func (s *Server) keepReceiving(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
+func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)
-		link, err := linkOf(ctx, cn)
+		link, err := queryLinkState(ctx, cn)
 		if err == nil && link.receiver == topology.Connecting && link.errorNumber == 0 {
 			continue
 		}
@@ -66,8 +66,8 @@ func (s *Server) keepReceiving(ctx context.Context, cn *sql.Conn, fallbacks []to
 		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 			return err
 		}
-		if link, err = linkOf(ctx, cn); err == nil && link.applies {
-			err = s.correct(ctx, cn, link, fallbacks[0])
+		if link, err = queryLinkState(ctx, cn); err == nil && link.applies {
+			err = s.correctLink(ctx, cn, link, fallbacks[0])
 		}
 		if err := errors.Join(err, exec(ctx, cn, StartReceiverSQL)); err != nil {
 			return err

@@ -20,7 +20,7 @@ const (
 
 // CommitDelay reads the server's current group commit delay.
 func (r LocalRoot) CommitDelay(ctx context.Context, socket string) (d topology.CommitDelay, err error) {
-	err = r.session(ctx, socket, func(ctx context.Context, db *sql.DB) error {
+	err = r.withSession(ctx, socket, func(ctx context.Context, db *sql.DB) error {
 		return db.QueryRowContext(ctx, readCommitDelaySQL).Scan(&d.Micros, &d.Count)
 	})
 	return d, err
@@ -28,13 +28,13 @@ func (r LocalRoot) CommitDelay(ctx context.Context, socket string) (d topology.C
 
 // SetCommitDelay sets the group commit delay until the server restarts.
 func (r LocalRoot) SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error {
-	return r.session(ctx, socket, func(ctx context.Context, db *sql.DB) error {
+	return r.withSession(ctx, socket, func(ctx context.Context, db *sql.DB) error {
 		_, err := db.ExecContext(ctx, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))
 		return err
 	})
 }
 
-func (LocalRoot) session(ctx context.Context, socket string, do func(context.Context, *sql.DB) error) error {
+func (LocalRoot) withSession(ctx context.Context, socket string, do func(context.Context, *sql.DB) error) error {
 	ctx, cancel := context.WithTimeout(ctx, localRootTimeout)
 	defer cancel()
 	cfg := conn.Login{Addr: socket, Account: Account{User: "root"}}.DriverConfig()

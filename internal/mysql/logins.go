@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// noteDenial stores a denied login's error in *why, and clears *why after a success. A server that is busy, offline or silent says
+// recordDenial stores a denied login's error in *why, and clears *why after a success. A server that is busy, offline or silent says
 // nothing about the account.
-func noteDenial(why *string, err error) {
+func recordDenial(why *string, err error) {
 	switch {
 	case err == nil:
 		*why = ""
@@ -18,26 +18,26 @@ func noteDenial(why *string, err error) {
 	}
 }
 
-// tryControl stores in *why the reason why the control account could not run a failover, or "" if it could.
-func tryControl(ctx context.Context, control *conn.Session, why *string) {
+// checkControlAccount stores in *why the reason why the control account could not run a failover, or "" if it could.
+func checkControlAccount(ctx context.Context, control *conn.Session, why *string) {
 	control.Expect(conn.GrantsSQL, receiverStateSQL)
 	grants, err := control.Grants(ctx)
 	if err == nil {
 		_, err = control.Lines(ctx, "read performance_schema", receiverStateSQL)
 	}
-	if noteDenial(why, err); err == nil {
-		*why = lacking(control, conn.MissingFailoverPrivileges(grants))
+	if recordDenial(why, err); err == nil {
+		*why = describeMissingGrants(control, conn.MissingFailoverPrivileges(grants))
 	}
 }
 
-// tryReplication stores in *why the reason why a replica could not log in at the control session's server, or "" if it could.
-func tryReplication(ctx context.Context, control *conn.Session, account Account, why *string) {
+// checkReplicaAccount stores in *why the reason why a replica could not log in at the control session's server, or "" if it could.
+func checkReplicaAccount(ctx context.Context, control *conn.Session, account Account, why *string) {
 	g := conn.OpenAsReplica(ctx, control.Login, account)
 	defer g.Close()
 	grants, err := g.Grants(ctx)
 	switch {
 	case err == nil:
-		*why = lacking(g, conn.NotGranted(grants, []string{"REPLICATION SLAVE"}, nil))
+		*why = describeMissingGrants(g, conn.NotGranted(grants, []string{"REPLICATION SLAVE"}, nil))
 	case conn.Denied(err):
 		if too, unknown := conn.DeniesReplicasToo(ctx, control, account); too {
 			*why = err.Error()
@@ -47,7 +47,7 @@ func tryReplication(ctx context.Context, control *conn.Session, account Account,
 	}
 }
 
-func lacking(g *conn.Session, missing []string) string {
+func describeMissingGrants(g *conn.Session, missing []string) string {
 	if len(missing) == 0 {
 		return ""
 	}

@@ -41,7 +41,7 @@ func LogsIn(ctx context.Context, login conn.Login) (bool, error) {
 // it changes nothing and returns promote.ErrNotYet, because the transaction would be errant.
 func ChangeOwnPassword(ctx context.Context, login conn.Login, password string) error {
 	op, present := "change the password of "+login.Account.User, login.Account.Password
-	return conn.With(ctx, login, op, func(ctx context.Context, cn *sql.Conn) error {
+	return conn.WithSession(ctx, login, op, func(ctx context.Context, cn *sql.Conn) error {
 		var closed bool
 		if err := cn.QueryRowContext(ctx, closedSQL).Scan(&closed); err != nil {
 			return err
@@ -58,7 +58,7 @@ func ChangeOwnPassword(ctx context.Context, login conn.Login, password string) e
 
 // CountAccounts returns how many accounts have the user name. control is the control account's login.
 func CountAccounts(ctx context.Context, control conn.Login, user string) (n int, err error) {
-	err = conn.With(ctx, control, "look up the account "+user, func(ctx context.Context, cn *sql.Conn) error {
+	err = conn.WithSession(ctx, control, "look up the account "+user, func(ctx context.Context, cn *sql.Conn) error {
 		return cn.QueryRowContext(ctx, accountsNamedSQL, user).Scan(&n)
 	})
 	return n, err
@@ -66,7 +66,7 @@ func CountAccounts(ctx context.Context, control conn.Login, user string) (n int,
 
 // NewConnectionID returns the ID of a new connection. Every connection that was made before has a lower one.
 func NewConnectionID(ctx context.Context, control conn.Login) (id uint64, err error) {
-	err = conn.With(ctx, control, "connect", func(ctx context.Context, cn *sql.Conn) error {
+	err = conn.WithSession(ctx, control, "connect", func(ctx context.Context, cn *sql.Conn) error {
 		return cn.QueryRowContext(ctx, sessionIDSQL).Scan(&id)
 	})
 	return id, err
@@ -74,7 +74,7 @@ func NewConnectionID(ctx context.Context, control conn.Login) (id uint64, err er
 
 // EndSessions kills the sessions of the users whose connection IDs are below before, and returns when they are gone.
 func EndSessions(ctx context.Context, control conn.Login, users []string, before uint64) error {
-	return conn.With(ctx, control, "end the older sessions", func(ctx context.Context, cn *sql.Conn) error {
+	return conn.WithSession(ctx, control, "end the older sessions", func(ctx context.Context, cn *sql.Conn) error {
 		for {
 			var older []uint64
 			for _, user := range users {
@@ -88,7 +88,7 @@ func EndSessions(ctx context.Context, control conn.Login, users []string, before
 				return nil
 			}
 			for _, id := range older {
-				if err := killIfThere(ctx, cn, killSQL, id); err != nil {
+				if err := killIfExists(ctx, cn, killSQL, id); err != nil {
 					return err
 				}
 			}
@@ -109,7 +109,7 @@ func (s *Server) linkLogin(ctx context.Context, cn *sql.Conn) (account Account, 
 	var source string
 	err = cn.QueryRowContext(ctx, sourceAddrSQL).Scan(&source)
 	account = s.replicaLogin(ctx, source)
-	link, lookErr := linkOf(ctx, cn)
+	link, lookErr := queryLinkState(ctx, cn)
 	return account, link.applies, errors.Join(err, lookErr)
 }
 

@@ -12,27 +12,27 @@ import (
 // the driver reads. So one read detects both the answer and a closed connection. A server that dies closes its connections, and is probed
 // again at once. A frozen or unreachable one closes none, and is detected by the pings.
 type pingConn struct {
-	socket *socket
+	socket *gatedConn
 	answer chan error // to the ping that was sent
 	ended  chan struct{}
 }
 
 // newPingConn takes over a connection. It calls lost when the server ends it while no ping is under way.
-func newPingConn(conn driver.Conn, socket *socket, lost func()) *pingConn {
+func newPingConn(conn driver.Conn, socket *gatedConn, lost func()) *pingConn {
 	l := &pingConn{socket: socket, answer: make(chan error, 1), ended: make(chan struct{})}
-	socket.hold()
+	socket.holdWrites()
 	go func() {
 		defer close(l.answer)
 		defer close(l.ended)
 		defer conn.Close() // says goodbye to a server that still listens
 		for {
 			err := conn.(driver.Pinger).Ping(context.Background())
-			if asked := socket.hold(); asked {
+			if asked := socket.holdWrites(); asked {
 				l.answer <- err
-			} else if err != nil && !socket.closing() {
+			} else if err != nil && !socket.isClosing() {
 				lost()
 			}
-			if err != nil || socket.closing() {
+			if err != nil || socket.isClosing() {
 				return
 			}
 		}
@@ -42,7 +42,7 @@ func newPingConn(conn driver.Conn, socket *socket, lost func()) *pingConn {
 
 // ping sends the buffered ping and waits for the answer.
 func (l *pingConn) ping(ctx context.Context) error {
-	if err := l.socket.send(); err != nil {
+	if err := l.socket.releaseWrites(); err != nil {
 		return driver.ErrBadConn
 	}
 	select {
@@ -56,8 +56,8 @@ func (l *pingConn) ping(ctx context.Context) error {
 	}
 }
 
-// over reports whether the connection has ended.
-func (l *pingConn) over() bool {
+// isClosed reports whether the connection has ended.
+func (l *pingConn) isClosed() bool {
 	select {
 	case <-l.ended:
 		return true
@@ -66,22 +66,22 @@ func (l *pingConn) over() bool {
 	}
 }
 
-// hangUp drops the connection at once, for a server that does not answer.
-func (l *pingConn) hangUp() { l.socket.end() }
+// abort drops the connection at once, for a server that does not answer.
+func (l *pingConn) abort() { l.socket.abort() }
 
-// farewell is how long a server may take to answer the last ping before a clean disconnect.
-const farewell = 200 * time.Millisecond
+// lastPingTimeout is how long a server may take to answer the last ping before a clean disconnect.
+const lastPingTimeout = 200 * time.Millisecond
 
 // close disconnects cleanly, so that the server does not count an aborted connection.
 func (l *pingConn) close() {
-	_ = l.socket.SetReadDeadline(time.Now().Add(farewell)) // fails for a closed connection, which has ended
-	l.socket.leave()
+	_ = l.socket.SetReadDeadline(time.Now().Add(lastPingTimeout)) // fails for a closed connection, which has ended
+	l.socket.beginClose()
 	<-l.ended
 }
 
-// socket is a TCP connection that can buffer writes until they are released. It remembers the network's own error, which the driver
+// gatedConn is a TCP connection that can buffer writes until they are released. It remembers the network's own error, which the driver
 // replaces with its "invalid connection".
-type socket struct {
+type gatedConn struct {
 	*net.TCPConn
 	failure error
 
@@ -93,7 +93,7 @@ type socket struct {
 }
 
 // Read implements net.Conn.
-func (s *socket) Read(b []byte) (int, error) {
+func (s *gatedConn) Read(b []byte) (int, error) {
 	n, err := s.TCPConn.Read(b)
 	if err != nil && s.failure == nil {
 		s.failure = err
@@ -102,7 +102,7 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (s *socket) Write(b []byte) (int, error) {
+func (s *gatedConn) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.holds {
@@ -112,23 +112,23 @@ func (s *socket) Write(b []byte) (int, error) {
 	return s.TCPConn.Write(b)
 }
 
-// hold buffers the next ping until it is released. It reports whether a caller was waiting for the previous one.
-func (s *socket) hold() (asked bool) {
+// holdWrites buffers the next ping until it is released. It reports whether a caller was waiting for the previous one.
+func (s *gatedConn) holdWrites() (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	asked, s.asked, s.holds, s.held = s.asked, false, !s.over, s.held[:0]
 	return asked
 }
 
-// send sends the buffered ping, or lets the next write through if none is buffered yet.
-func (s *socket) send() error {
+// releaseWrites sends the buffered ping, or lets the next write through if none is buffered yet.
+func (s *gatedConn) releaseWrites() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked, s.holds = true, false
 	return s.flush()
 }
 
-func (s *socket) flush() error {
+func (s *gatedConn) flush() error {
 	if len(s.held) == 0 {
 		return nil
 	}
@@ -136,24 +136,24 @@ func (s *socket) flush() error {
 	return err
 }
 
-// leave sends the last ping and stops buffering, so that the driver can disconnect cleanly.
-func (s *socket) leave() {
+// beginClose sends the last ping and stops buffering, so that the driver can disconnect cleanly.
+func (s *gatedConn) beginClose() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.holds, s.over = false, true
 	_ = s.flush() // else the reading ends
 }
 
-// end closes the connection at once.
-func (s *socket) end() {
+// abort closes the connection at once.
+func (s *gatedConn) abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.over = true
 	s.TCPConn.Close()
 }
 
-// closing reports whether this side has begun to close the connection.
-func (s *socket) closing() bool {
+// isClosing reports whether this side has begun to close the connection.
+func (s *gatedConn) isClosing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.over

@@ -28,7 +28,7 @@ func connected(t *testing.T) (ours, theirs *net.TCPConn) {
 // pinger is a driver's connection: a ping is "?", its answer "!", and a farewell ".".
 type pinger struct {
 	driver.Conn
-	socket *socket
+	socket *gatedConn
 }
 
 func (p pinger) Ping(context.Context) error {
@@ -47,7 +47,7 @@ func (p pinger) Close() error {
 // pingConnTo returns a pingConn, the server's end of it, and what tells of its loss.
 func pingConnTo(t *testing.T) (l *pingConn, server *net.TCPConn, lost chan struct{}) {
 	ours, server := connected(t)
-	s := &socket{TCPConn: ours}
+	s := &gatedConn{TCPConn: ours}
 	lost = make(chan struct{}, 1)
 	return newPingConn(pinger{socket: s}, s, func() { lost <- struct{}{} }), server, lost
 }
@@ -61,7 +61,7 @@ func heard(t *testing.T, server *net.TCPConn) byte {
 	return b[0]
 }
 
-func TestAPingIsSentWhenItIsAskedFor(t *testing.T) {
+func TestPingConnSendsPingOnlyOnRequest(t *testing.T) {
 	l, server, lost := pingConnTo(t)
 	assert.Zero(t, heard(t, server))
 	for range 3 {
@@ -82,7 +82,7 @@ func TestAPingIsSentWhenItIsAskedFor(t *testing.T) {
 	assert.Empty(t, lost, "it was ended from here")
 }
 
-func TestTheEndOfAConnectionIsToldBetweenTwoPings(t *testing.T) {
+func TestPingConnSignalsDisconnectBetweenPings(t *testing.T) {
 	l, server, lost := pingConnTo(t)
 	require.NoError(t, server.Close())
 	select {
@@ -93,12 +93,12 @@ func TestTheEndOfAConnectionIsToldBetweenTwoPings(t *testing.T) {
 	require.ErrorIs(t, l.ping(t.Context()), driver.ErrBadConn)
 }
 
-func TestAServerThatDoesNotAnswerHoldsUpNobody(t *testing.T) {
+func TestPingConnDoesNotBlockOnSilentServer(t *testing.T) {
 	l, _, lost := pingConnTo(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	require.ErrorIs(t, l.ping(ctx), context.DeadlineExceeded)
-	l.hangUp()
+	l.abort()
 	<-l.ended
 	assert.Empty(t, lost, "who asked was told")
 

@@ -20,10 +20,10 @@ type Probe struct {
 	cfg      Config
 	pingConn *pingConn // nil until connected; guarded by turn
 	lost     chan struct{}
-	greeting *greeting // a handshake that outlived the Ping that began it; guarded by turn
+	greeting *pendingHandshake // a handshake that outlived the Ping that began it; guarded by turn
 	turn     *semaphore.Weighted
 	heart    heartbeatSession
-	looks    *singleLook
+	looks    *statusConn
 	query    factsQuery
 }
 
@@ -33,7 +33,7 @@ func NewProbe(cfg Config) (*Probe, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeart(), looks: newLooks(),
+	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeartbeatSession(), looks: newStatusConn(),
 		query: factsQuery{often: true}}
 	p.query.survey.cfg, p.query.replication = &p.cfg, cfg.Replication
 	return p, nil
@@ -42,10 +42,10 @@ func NewProbe(cfg Config) (*Probe, error) {
 // Close ends the probe's connections, once no call uses them any more.
 func (p *Probe) Close() error {
 	_ = p.heart.turn.Acquire(context.Background(), 1)
-	p.heart.hangUp()
+	p.heart.disconnect()
 	p.heart.turn.Release(1)
-	p.looks.end()
-	p.query.survey.end()
+	p.looks.shutdown()
+	p.query.survey.stop()
 	_ = p.turn.Acquire(context.Background(), 1)
 	defer p.turn.Release(1)
 	if p.pingConn != nil {
@@ -73,7 +73,7 @@ func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 	defer p.turn.Release(1)
 	var err error
 	for try := 0; try < 3; try++ {
-		if err = p.ask(ctx); err == nil || !conn.Broken(err) {
+		if err = p.pingOnce(ctx); err == nil || !conn.Broken(err) {
 			break
 		}
 	}
@@ -86,17 +86,17 @@ func (p *Probe) Ping(ctx context.Context) (topology.Contact, error) {
 // Lost returns a channel that signals when the server closes the ping connection between two pings.
 func (p *Probe) Lost() <-chan struct{} { return p.lost }
 
-// tellLost signals on the Lost channel without blocking.
-func (p *Probe) tellLost() {
+// signalLost signals on the Lost channel without blocking.
+func (p *Probe) signalLost() {
 	select {
 	case p.lost <- struct{}{}:
 	default:
 	}
 }
 
-// ask sends one ping, on the open connection or a new one.
-func (p *Probe) ask(ctx context.Context) error {
-	if p.pingConn == nil || p.pingConn.over() {
+// pingOnce sends one ping, on the open connection or a new one.
+func (p *Probe) pingOnce(ctx context.Context) error {
+	if p.pingConn == nil || p.pingConn.isClosed() {
 		pingConn, err := p.connect(ctx)
 		if err != nil {
 			return err
@@ -107,9 +107,9 @@ func (p *Probe) ask(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	p.pingConn.hangUp()
+	p.pingConn.abort()
 	p.pingConn = nil
-	p.looks.giveUp() // what it waits for will not come either
+	p.looks.abort() // what it waits for will not come either
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -123,7 +123,7 @@ func (p *Probe) ask(ctx context.Context) error {
 // earlier Ping began.
 func (p *Probe) connect(ctx context.Context) (*pingConn, error) {
 	if p.greeting == nil {
-		p.greeting = p.greet(ctx)
+		p.greeting = p.startHandshake(ctx)
 	}
 	g := p.greeting
 	select {
@@ -132,7 +132,7 @@ func (p *Probe) connect(ctx context.Context) (*pingConn, error) {
 		if g.err != nil {
 			return nil, g.err
 		}
-		return newPingConn(g.cn, g.socket, p.tellLost), nil
+		return newPingConn(g.cn, g.socket, p.signalLost), nil
 	case <-ctx.Done():
 	}
 	select {

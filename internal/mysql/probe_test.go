@@ -47,7 +47,7 @@ func pingedWithin(t *testing.T, p *Probe, atMost time.Duration) (topology.Contac
 	return contact, err
 }
 
-func TestProbeTellsARealServersStates(t *testing.T) {
+func TestProbeClassifiesStatesOfRealServer(t *testing.T) {
 	c := mysqltest.Chain(t)
 	s, ctx := c.Server("a"), t.Context()
 	p := newProbe(t, s.Addr(), credentials.Probe)
@@ -153,7 +153,7 @@ func listen(t *testing.T, f func(net.Conn)) string {
 	return l.Addr().String()
 }
 
-func TestProbeTellsStrangersFromServers(t *testing.T) {
+func TestProbeDistinguishesOtherListenersFromMySQL(t *testing.T) {
 	account := Account{User: "probe", Password: "probe-secret"}
 	hold := make(chan struct{})
 	t.Cleanup(func() { close(hold) })
@@ -185,7 +185,7 @@ func TestProbeTellsStrangersFromServers(t *testing.T) {
 	assert.Equal(t, topology.Refused, contact)
 }
 
-func TestProbeHandshakesAreFewWhileAServerIsFrozen(t *testing.T) {
+func TestProbeLimitsHandshakesWithFrozenServer(t *testing.T) {
 	accepted := make(chan struct{}, 100)
 	hold := make(chan struct{})
 	t.Cleanup(func() { close(hold) })

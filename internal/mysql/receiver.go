@@ -21,12 +21,12 @@ type linkState struct {
 	tls           topology.LinkTLS
 }
 
-// receives reports whether the I/O thread is running or connecting.
-func (l linkState) receives() bool {
+// receiverRuns reports whether the I/O thread is running or connecting.
+func (l linkState) receiverRuns() bool {
 	return l.receiver == topology.On || l.receiver == topology.Connecting
 }
 
-func linkOf(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
+func queryLinkState(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	err = cn.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applies, &l.slowHeartbeat, &l.errorNumber,
 		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key, &l.tls.Optional)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -35,8 +35,8 @@ func linkOf(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	return l, err
 }
 
-// refusedLogin reports whether a receiver's error is a failed login that the configured account may fix.
-func (r Replication) refusedLogin(errorNumber int64) bool {
+// isLoginError reports whether a receiver's error is a failed login that the configured account may fix.
+func (r Replication) isLoginError(errorNumber int64) bool {
 	return r.Account.User != "" && slices.Contains(loginErrors, errorNumber)
 }
 
@@ -48,8 +48,8 @@ var loginErrors = []int64{conn.CodeAccessDenied, conn.CodeAccountLocked, conn.Co
 // Drift describes how a link's login or TLS differs from the configuration, or returns "". errorNumber is the receiver's last error.
 func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 	required := tls.Required()
-	switch want := raised(required, r.linkTLS()); {
-	case r.refusedLogin(errorNumber):
+	switch want := raiseTLS(required, r.minLinkTLS()); {
+	case r.isLoginError(errorNumber):
 		return "its password is refused"
 	case !tls.On && (want.On || errorNumber == conn.CodeSecureTransport):
 		return "it does not use TLS"
@@ -66,16 +66,16 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 // StartReceiver starts the I/O thread. It implements promote.Server. Heartbeat, password and TLS are corrected only while the receiver is
 // stopped and the applier is not: else the relay log would go. The receiver is started also when a correction is refused.
 func (s *Server) StartReceiver(ctx context.Context) error {
-	return s.change(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		link, err := linkOf(ctx, cn)
+	return s.withWriteSession(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		link, err := queryLinkState(ctx, cn)
 		var fallbacks []topology.LinkTLS
-		if err == nil && !link.receives() && link.applies {
+		if err == nil && !link.receiverRuns() && link.applies {
 			required := link.tls.Required()
-			choices := tlsChoices(raised(required, s.cfg.Replication.linkTLS()), link.tls.CA == topology.OwnCA)
+			choices := tlsChoices(raiseTLS(required, s.cfg.Replication.minLinkTLS()), link.tls.CA == topology.OwnCA)
 			if choices[0].Required() != required { // what is configured may not work. Link.Drift then goes on to show it
 				choices = append(choices, tlsChoices(required, false)...)
 			}
-			err, fallbacks = s.correct(ctx, cn, link, choices[0]), choices[1:]
+			err, fallbacks = s.correctLink(ctx, cn, link, choices[0]), choices[1:]
 		}
 		if err != nil && conn.ErrorNumber(err) == 0 {
 			return err
@@ -83,15 +83,15 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 		if err := exec(ctx, cn, StartReceiverSQL); err != nil {
 			return err
 		}
-		return s.keepReceiving(ctx, cn, fallbacks)
+		return s.fallBackOnTLSError(ctx, cn, fallbacks)
 	})
 }
 
-// correct updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was
+// correctLink updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was
 // seen running.
-func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls topology.LinkTLS) error {
+func (s *Server) correctLink(ctx context.Context, cn *sql.Conn, link linkState, tls topology.LinkTLS) error {
 	options, args := "", []any(nil)
-	if s.cfg.Replication.refusedLogin(link.errorNumber) {
+	if s.cfg.Replication.isLoginError(link.errorNumber) {
 		account, applies, err := s.linkLogin(ctx, cn)
 		if err != nil || !applies {
 			return err
@@ -109,16 +109,16 @@ func (s *Server) correct(ctx context.Context, cn *sql.Conn, link linkState, tls 
 	return err
 }
 
-// resume restarts the replication threads that ran before an operation which the server refused with err. After
+// restartThreadsOnError restarts the replication threads that ran before an operation which the server refused with err. After
 // ErrNotYet the receiver has to stay stopped, and after ErrUnreachable the statement may still run.
-func (s *Server) resume(ctx context.Context, before linkState, err error) error {
+func (s *Server) restartThreadsOnError(ctx context.Context, before linkState, err error) error {
 	if err == nil || errors.Is(err, promote.ErrNotYet) || errors.Is(err, promote.ErrUnreachable) {
 		return err
 	}
 	if before.applies {
 		err = errors.Join(err, s.StartApplier(ctx))
 	}
-	if before.receives() {
+	if before.receiverRuns() {
 		err = errors.Join(err, s.exec(ctx, "start receiver", StartReceiverSQL))
 	}
 	return err

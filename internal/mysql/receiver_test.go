@@ -16,7 +16,7 @@ import (
 
 func receiving(f topology.Facts) bool { return f.Link.IO == topology.On && f.Link.SQL == topology.On }
 
-func TestLinkWithoutTheSourcesKeyGetsTheConfiguredLogin(t *testing.T) {
+func TestReplicaWithoutSourcePublicKeyGetsConfiguredLogin(t *testing.T) {
 	w := world(t)
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 0, SOURCE_SSL = 0")
@@ -31,7 +31,7 @@ func TestLinkWithoutTheSourcesKeyGetsTheConfiguredLogin(t *testing.T) {
 	assert.Empty(t, mysqltest.AwaitFacts(t, b.server, "it logs in", receiving).Link.Drift)
 }
 
-func TestARefusedPasswordIsReplacedAndTheRelayLogStays(t *testing.T) {
+func TestReplicaPasswordIsReplacedWithoutLosingRelayLog(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
 	mysqltest.AsRoot(t, b.mysqld, StopApplierSQL, "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600", StartApplierSQL)
@@ -64,7 +64,7 @@ func TestStartReceiverChangesNoLinkWhileTheApplierIsStopped(t *testing.T) {
 	assert.EqualValues(t, 30, seconds)
 }
 
-func TestLinksGainTLSAndNeverLoseIt(t *testing.T) {
+func TestReplicationTLSIsUpgradedAndNeverDowngraded(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	var data string
@@ -95,7 +95,7 @@ func TestLinksGainTLSAndNeverLoseIt(t *testing.T) {
 	assert.Equal(t, verified, mysqltest.AwaitFacts(t, b.server, "what it is given", receiving).Link.TLS)
 }
 
-func TestALinkUsesAsMuchTLSAsItsSourceOffers(t *testing.T) {
+func TestReplicaUsesStrongestTLSThatSourceOffers(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	open := func(required bool) *Server {
@@ -146,7 +146,7 @@ func TestALinkUsesAsMuchTLSAsItsSourceOffers(t *testing.T) {
 	assert.Equal(t, topology.LinkTLS{On: true}, refused.Link.TLS, "TLS that was asked for stays")
 }
 
-func TestARefusedFollowLeavesTheThreadsAsTheyWere(t *testing.T) {
+func TestRefusedSourceChangeRestoresReplicationThreads(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
 	nowhere := w.A.Place()

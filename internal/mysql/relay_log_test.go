@@ -76,7 +76,7 @@ func TestRelayLogRecoveryLosesAcknowledgedWrites(t *testing.T) {
 // An acker is killed in the midst of receiving large transactions, with the master.
 // With relay_log_recovery OFF it comes back with every one that it acknowledged, and
 // with none in part.
-func TestAKilledAckerKeepsWholeTransactionsAlone(t *testing.T) {
+func TestKilledSemiSyncReplicaKeepsOnlyCompleteTransactions(t *testing.T) {
 	for round := range 3 {
 		w, ctx := world(t), t.Context()
 		app, err := mysqltest.Servers.Started().Open(testenv.Clients, "a", testenv.Accounts.App, testenv.Database)
@@ -133,7 +133,7 @@ func TestAKilledAckerKeepsWholeTransactionsAlone(t *testing.T) {
 
 // MySQL 8.0 leaves half an event at the end of a relay log after a power cut. Later ones
 // cut it off at the start, so here one is spoilt while the server runs.
-func TestARelayLogThatCannotBeReadIsFetchedAgain(t *testing.T) {
+func TestUnreadableRelayLogIsFetchedAgain(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	w.B.StopApplier()
 	const writes = 20

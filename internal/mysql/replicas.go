@@ -27,11 +27,11 @@ type dumpThread struct {
 	} `json:"set"`
 }
 
-// replicasOf parses the Binlog Dump threads into replicas, without failoverd's own log readers and test restores. A semi-sync client is
+// parseReplicas parses the Binlog Dump threads into replicas, without failoverd's own log readers and test restores. A semi-sync client is
 // never left out.
-func replicasOf(text []byte) ([]topology.Replica, error) {
+func parseReplicas(text []byte) ([]topology.Replica, error) {
 	var threads []*dumpThread
-	if err := nameValues(text, &threads); err != nil {
+	if err := unmarshalAggregate(text, &threads); err != nil {
 		return nil, fmt.Errorf("dump threads: %w", err)
 	}
 	var out []topology.Replica

@@ -27,7 +27,7 @@ func commitUntilFull(t *testing.T, s *testenv.Server) (commits []chan error) {
 	t.Cleanup(func() { db.Close() })
 	for {
 		conn, err := db.Conn(t.Context())
-		if connectionsUsedUp(err) {
+		if isTooManyConnections(err) {
 			return commits
 		}
 		require.NoError(t, err)
@@ -42,7 +42,7 @@ func commitUntilFull(t *testing.T, s *testenv.Server) (commits []chan error) {
 	}
 }
 
-func TestFreeLoginsWhenWaitingCommitsHoldAllConnections(t *testing.T) {
+func TestFreeLoginsWorksWhenWaitingCommitsUseAllConnections(t *testing.T) {
 	for name, early := range map[string]bool{"by the leader that was there": true, "by a leader elected meanwhile": false} {
 		t.Run(name, func(t *testing.T) {
 			a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
@@ -58,7 +58,7 @@ func TestFreeLoginsWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 				conn, err := leader.pool().Conn(ctx)
 				require.NoError(t, err)
 				defer conn.Close()
-				person, err := sessionOf(ctx, control(t, a).pool)
+				person, err := acquireSession(ctx, control(t, a).pool)
 				require.NoError(t, err)
 				defer person.Close()
 			} else {
@@ -79,7 +79,7 @@ func TestFreeLoginsWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 	}
 }
 
-func TestACloneGetsPastPreparedXAAndTheWaitingCommitsOfItsDonor(t *testing.T) {
+func TestCloneSucceedsDespitePreparedXAAndWaitingDonorCommits(t *testing.T) {
 	c, ctx := mysqltest.Chain(t), t.Context()
 	a := &realNode{t: t, mysqld: c.Server("a"), server: control(t, c.Server("a"))}
 	b := &realNode{t: t, mysqld: c.Server("b"), server: control(t, c.Server("b"))}
@@ -95,7 +95,7 @@ func TestACloneGetsPastPreparedXAAndTheWaitingCommitsOfItsDonor(t *testing.T) {
 	refused.cfg.Timeout, refused.cfg.Replication.Account.Password = time.Minute, "wrong"
 	require.Error(t, refused.Clone(ctx, a.Place()))
 	prepared := func() (xids []string) {
-		require.NoError(t, b.server.read(ctx, "XA", time.Minute, func(ctx context.Context, conn *sql.Conn) (err error) {
+		require.NoError(t, b.server.withReadSession(ctx, "XA", time.Minute, func(ctx context.Context, conn *sql.Conn) (err error) {
 			xids, err = preparedXA(ctx, conn)
 			return err
 		}))

@@ -14,17 +14,19 @@ import (
 // reserveRetry is the time between two logins at a server whose connections are used up.
 const reserveRetry = 10 * time.Millisecond
 
-func connectionsUsedUp(err error) bool { return conn.ErrorNumber(err) == conn.CodeTooManyConnections }
+func isTooManyConnections(err error) bool {
+	return conn.ErrorNumber(err) == conn.CodeTooManyConnections
+}
 
-// sessionOf returns a session from the first pool that can provide one. MySQL reserves one connection beyond max_connections for
+// acquireSession returns a session from the first pool that can provide one. MySQL reserves one connection beyond max_connections for
 // administrators, but every client occupies it while it is being refused. So the login is repeated until ctx ends.
-func sessionOf(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) {
+func acquireSession(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) {
 	var full error
 	for {
 		for _, pool := range pools {
 			cn, err := pool().Conn(ctx)
 			switch {
-			case connectionsUsedUp(err):
+			case isTooManyConnections(err):
 				full = err
 			case full != nil && conn.ContactOf(err) == topology.Silent:
 				return nil, full // time ran out during a repetition: the server did answer
@@ -41,7 +43,7 @@ func sessionOf(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, error) 
 // secondSession gets one more session, also when the first has the reserved connection. For that login it raises max_connections
 // to the number of connections in use: that moves the reserved connection up, and gives clients no room.
 func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sql.Conn, err error) {
-	if second, err = s.standing.db().Conn(ctx); !connectionsUsedUp(err) {
+	if second, err = s.standing.db().Conn(ctx); !isTooManyConnections(err) {
 		return second, err
 	}
 	// The end of ctx must not break the session that has to restore the limit.
@@ -51,7 +53,7 @@ func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sq
 	if err := first.QueryRowContext(lasting, maxConnectionsSQL).Scan(&limit); err != nil {
 		return nil, err
 	}
-	for connectionsUsedUp(err) {
+	for isTooManyConnections(err) {
 		if err = exec(lasting, first, moveReserveSQL); err == nil {
 			time.Sleep(reserveRetry)
 			second, err = s.standing.db().Conn(ctx)

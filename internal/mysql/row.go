@@ -17,21 +17,21 @@ import (
 // watcher makes thousands of probes a second.
 type querier = driver.QueryerContext
 
-// direct calls f with the driver-level connection under conn.
-func direct(conn *sql.Conn, f func(querier) error) error {
+// withDriverConn calls f with the driver-level connection under conn.
+func withDriverConn(conn *sql.Conn, f func(querier) error) error {
 	return conn.Raw(func(c any) error { return f(c.(querier)) })
 }
 
 // readRow runs a query that returns one row, and calls read, which must consume every column.
-func readRow(ctx context.Context, conn querier, query string, read func(*row) error) error {
+func readRow(ctx context.Context, conn querier, query string, read func(*rowScanner) error) error {
 	rows, err := conn.QueryContext(ctx, query, nil)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
-	r, n := spareRows.Get().(*row), len(rows.Columns())
-	defer spareRows.Put(r)
-	*r = row{values: slices.Grow(r.values[:0], n)[:n]}
+	r, n := rowPool.Get().(*rowScanner), len(rows.Columns())
+	defer rowPool.Put(r)
+	*r = rowScanner{values: slices.Grow(r.values[:0], n)[:n]}
 	if err := rows.Next(r.values); errors.Is(err, io.EOF) {
 		return sql.ErrNoRows
 	} else if err != nil {
@@ -47,16 +47,16 @@ func readRow(ctx context.Context, conn querier, query string, read func(*row) er
 	return cmp.Or(r.err, err)
 }
 
-var spareRows = sync.Pool{New: func() any { return new(row) }}
+var rowPool = sync.Pool{New: func() any { return new(rowScanner) }}
 
-// row returns the columns of one result row in order. NULL becomes "" or 0. The first conversion error becomes readRow's error.
-type row struct {
+// rowScanner returns the columns of one result row in order. NULL becomes "" or 0. The first conversion error becomes readRow's error.
+type rowScanner struct {
 	values []driver.Value
 	taken  int
 	err    error
 }
 
-func (r *row) next() driver.Value {
+func (r *rowScanner) next() driver.Value {
 	if r.taken++; r.taken > len(r.values) {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (r *row) next() driver.Value {
 }
 
 // bytes returns the next column. The slice belongs to the driver, and is valid only while the row is being read.
-func (r *row) bytes() []byte {
+func (r *rowScanner) bytes() []byte {
 	switch v := r.next().(type) {
 	case nil:
 		return nil
@@ -76,11 +76,11 @@ func (r *row) bytes() []byte {
 }
 
 // text returns the next column as a string.
-func (r *row) text() string { return string(r.bytes()) }
+func (r *rowScanner) text() string { return string(r.bytes()) }
 
 // number returns the next column as a float, which is exact up to 2^53. Which type a number comes in depends on the server's version, and
 // on whether the statement was prepared.
-func (r *row) number() sql.NullFloat64 {
+func (r *rowScanner) number() sql.NullFloat64 {
 	var n float64
 	var err error
 	switch v := r.next().(type) {
@@ -102,7 +102,7 @@ func (r *row) number() sql.NullFloat64 {
 }
 
 // integer returns the next column as an integer.
-func (r *row) integer() int64 { return int64(r.number().Float64) }
+func (r *rowScanner) integer() int64 { return int64(r.number().Float64) }
 
 // flag returns the next column as a boolean.
-func (r *row) flag() bool { return r.integer() != 0 }
+func (r *rowScanner) flag() bool { return r.integer() != 0 }

@@ -32,9 +32,9 @@ func (f *fixedRows) Next(into []driver.Value) error {
 	return nil
 }
 
-func TestARowIsReadOrTheErrorNamesItsColumn(t *testing.T) {
+func TestRowScannerParsesValuesOrNamesTheBadColumn(t *testing.T) {
 	read := func(rows ...[]driver.Value) (text string, n int64, err error) {
-		err = readRow(t.Context(), &fixedRows{rows}, "", func(r *row) error {
+		err = readRow(t.Context(), &fixedRows{rows}, "", func(r *rowScanner) error {
 			text, n = r.text(), r.integer()
 			return nil
 		})

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	mendSourcePlugin  = "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'"
-	mendReplicaPlugin = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'"
+	installSourcePluginSQL  = "INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'"
+	installReplicaPluginSQL = "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so'"
 )
 
 // SetSourceSemiSync makes each commit wait for acks acknowledgements; 0 turns semi-sync off. It implements promote.Server.
@@ -19,7 +19,7 @@ func (s *Server) SetSourceSemiSync(ctx context.Context, acks int) error {
 	if on {
 		statement = fmt.Sprintf(sourceSemiSyncOnSQL, acks)
 	}
-	return s.switchSemiSync(ctx, "set semi-sync source", statement, on, mendSourcePlugin)
+	return s.switchSemiSync(ctx, "set semi-sync source", statement, on, installSourcePluginSQL)
 }
 
 // SetReplicaSemiSync turns replica semi-sync on or off, from the receiver's next connect. It implements promote.Server.
@@ -28,13 +28,14 @@ func (s *Server) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	if on {
 		statement = replicaSemiSyncOnSQL
 	}
-	return s.switchSemiSync(ctx, "set semi-sync replica", statement, on, mendReplicaPlugin)
+	return s.switchSemiSync(ctx, "set semi-sync replica", statement, on, installReplicaPluginSQL)
 }
 
 // switchSemiSync runs statement, which turns source or replica semi-sync on or off. If the plugin is missing, the error suggests the
 // statement install.
 func (s *Server) switchSemiSync(ctx context.Context, op, statement string, on bool, install string) error {
-	err := s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, statement) })
+	err := s.withWriteSession(ctx, op, s.cfg.Timeout,
+		func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, statement) })
 	switch {
 	case conn.ErrorNumber(err) != conn.CodeUnknownVariable:
 		return err

@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestSettingsOfOldSemiSyncPluginHaveNewNames(t *testing.T) {
-	s, err := settingsOf([]byte(`{"rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_wait_for_slave_count": "2",
+func TestOldSemiSyncVariablesAreReportedUnderNewNames(t *testing.T) {
+	s, err := parseSettings([]byte(`{"rpl_semi_sync_master_enabled": "ON", "rpl_semi_sync_master_wait_for_slave_count": "2",
 		"rpl_semi_sync_replica_enabled": "ON"}`))
 	require.NoError(t, err)
 	assert.Equal(t, map[string]string{"rpl_semi_sync_source_enabled": "ON", "rpl_semi_sync_source_wait_for_replica_count": "2",
@@ -24,8 +24,8 @@ func TestSettingsOfOldSemiSyncPluginHaveNewNames(t *testing.T) {
 	assert.Equal(t, topology.SourceSemiSync{Installed: true, Enabled: true, Acks: 2}, s.source)
 }
 
-// TestOldSemiSyncPlugins begins with three servers that have the old plugins in mysql.plugin. Its last parts change that.
-func TestOldSemiSyncPlugins(t *testing.T) {
+// TestSemiSyncWorksWithOldPlugins begins with three servers that have the old plugins in mysql.plugin. Its last parts change that.
+func TestSemiSyncWorksWithOldPlugins(t *testing.T) {
 	var shared mysqltest.Shared
 	mysqltest.OldChain(t, &shared)
 	t.Cleanup(func() { assert.NoError(t, shared.Discard()) })
@@ -43,7 +43,7 @@ func TestOldSemiSyncPlugins(t *testing.T) {
 		cn, err := server.sessions.Connect(t.Context())
 		require.NoError(t, err)
 		defer cn.Close()
-		byName, err := server.query.read(t.Context(), cn.(querier), factsByOldName)
+		byName, err := server.query.runVariant(t.Context(), cn.(querier), factsByOldName)
 		require.NoError(t, err)
 		assert.Equal(t, byTable.Settings, byName.Settings)
 		assert.Equal(t, byTable.Aliases, byName.Aliases)
@@ -79,7 +79,8 @@ func TestOldSemiSyncPlugins(t *testing.T) {
 
 	t.Run("a server may have a plugin of each kind", func(t *testing.T) {
 		b, ctx := shared.Started().Server("b"), t.Context()
-		mysqltest.AsRoot(t, b, "STOP REPLICA", "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_slave", mendReplicaPlugin)
+		mysqltest.AsRoot(t, b, "STOP REPLICA", "SET GLOBAL super_read_only = OFF", "UNINSTALL PLUGIN rpl_semi_sync_slave",
+			installReplicaPluginSQL)
 		server := control(t, b)
 		require.NoError(t, server.SetReplicaSemiSync(ctx, true))
 		require.NoError(t, server.SetSourceSemiSync(ctx, 2))

@@ -19,14 +19,14 @@ import (
 // by several goroutines.
 type Server struct {
 	cfg      Config
-	sessions *sessions
+	sessions *sessionPool
 	closing  chan struct{} // closed by Close
 	close    sync.Once
 	clones   sync.WaitGroup
 	query    factsQuery
-	nudged   atomic.Bool // see commitBehind
-	open     atomic.Bool // it takes writes, as far as this process did it or looked
-	standing *standing   // see standBy
+	nudged   atomic.Bool    // see nudgeWhileWaiting
+	open     atomic.Bool    // it takes writes, as far as this process did it or looked
+	standing *spareSessions // see keepSpareSessions
 }
 
 var _ promote.Server = (*Server)(nil)
@@ -37,14 +37,14 @@ func Open(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool, err := openSessions(cfg, 4)
+	pool, err := newSessionPool(cfg, 4)
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{cfg: cfg, sessions: pool, closing: make(chan struct{})}
 	s.query.survey.cfg, s.query.replication = &s.cfg, cfg.Replication
-	s.standing = &standing{of: pool}
-	pool.lost = s.standBy
+	s.standing = &spareSessions{of: pool}
+	pool.lost = s.keepSpareSessions
 	return s, nil
 }
 
@@ -52,16 +52,16 @@ func Open(cfg Config) (*Server, error) {
 func (s *Server) Close() error {
 	s.close.Do(func() { close(s.closing) })
 	s.clones.Wait()
-	s.query.survey.end()
-	s.standing.end()
+	s.query.survey.stop()
+	s.standing.close()
 	return s.sessions.db.Close()
 }
 
 // Look reads the server's current status. It implements promote.Server.
 func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
-	s.standByStill()
-	err = s.read(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
-		facts, err = s.query.on(ctx, cn)
+	s.pingSparesIfDue()
+	err = s.withReadSession(ctx, "look", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+		facts, err = s.query.collectOnConn(ctx, cn)
 		return err
 	})
 	return facts, err
@@ -69,7 +69,7 @@ func (s *Server) Look(ctx context.Context) (facts topology.Facts, err error) {
 
 // Position returns server_uuid and gtid_executed. It implements promote.Server.
 func (s *Server) Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error) {
-	err = s.read(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "position", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var text string
 		if err := cn.QueryRowContext(ctx, positionSQL).Scan(&uuid, &text); err != nil {
 			return err
@@ -83,14 +83,14 @@ func (s *Server) Position(ctx context.Context) (uuid string, executed topology.G
 // StopReceiver stops the I/O thread. It implements promote.Server. A thread that is connecting to a silent source stops only when that
 // attempt ends. If that exceeds the timeout, the error is ErrNotYet and the stop stays pending.
 func (s *Server) StopReceiver(ctx context.Context) error {
-	err := s.change(ctx, "stop receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	err := s.withWriteSession(ctx, "stop receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, StopReceiverSQL)
 	})
 	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
 		return err
 	}
 	var state string
-	look := s.read(ctx, "stop receiver", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
+	look := s.withReadSession(ctx, "stop receiver", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		return cn.QueryRowContext(ctx, receiverStateSQL).Scan(&state)
 	})
 	switch {
@@ -105,7 +105,7 @@ func (s *Server) StopReceiver(ctx context.Context) error {
 // StartApplier starts the SQL thread. It implements promote.Server.
 func (s *Server) StartApplier(ctx context.Context) error {
 	const op = "start applier"
-	switch setup, err := s.applierSetup(ctx, op); {
+	switch setup, err := s.readApplierConfig(ctx, op); {
 	case err != nil:
 		return err
 	case setup.parked:
@@ -125,18 +125,18 @@ func (s *Server) ForgetSource(ctx context.Context) error {
 // given a second to execute what is left. When that is not enough ErrNotYet is returned, with the link and its relay log still there
 // and the receiver stopped, so that a repetition succeeds.
 func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Context, *sql.Conn, linkState) error) error {
-	before, err := s.link(ctx, op)
+	before, err := s.readLinkState(ctx, op)
 	if err != nil {
 		return err
 	}
-	halt := before.receives() && before.applies
+	halt := before.receiverRuns() && before.applies
 	if halt {
-		if err := s.haltApplier(ctx, op); err != nil {
-			return s.resume(ctx, before, err)
+		if err := s.forceStopApplier(ctx, op); err != nil {
+			return s.restartThreadsOnError(ctx, before, err)
 		}
 	}
-	return s.resume(ctx, before, s.change(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		if err := stopDrained(ctx, cn, halt); err != nil {
+	return s.restartThreadsOnError(ctx, before, s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		if err := drainAndStopReplica(ctx, cn, halt); err != nil {
 			return err
 		}
 		return f(ctx, cn, before)
@@ -145,7 +145,7 @@ func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Cont
 
 // DropRelayLog stops replication, and removes the link and the relay log without applying it. It implements promote.Server.
 func (s *Server) DropRelayLog(ctx context.Context) error {
-	return s.change(ctx, "drop relay log", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	return s.withWriteSession(ctx, "drop relay log", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		if err := stopApplier(ctx, cn, stopReplicaSQL); err != nil {
 			return err
 		}
@@ -153,25 +153,26 @@ func (s *Server) DropRelayLog(ctx context.Context) error {
 	})
 }
 
-// haltApplier stops the applier of a link that receives.
+// forceStopApplier stops the applier of a link that receives.
 //
 // It goes before the receiver: that may stop in the middle of a transaction, and
 // an applier that is in the middle of that one waits a minute for its rest. One
 // that does not stop at once is held up by half a transaction of an earlier
 // connection, and is ended: see killPartialTransaction for why that is safe.
-func (s *Server) haltApplier(ctx context.Context, op string) error {
-	err := s.change(ctx, op, s.cfg.Timeout/2, func(ctx context.Context, cn *sql.Conn) error { return stopApplier(ctx, cn, StopApplierSQL) })
+func (s *Server) forceStopApplier(ctx context.Context, op string) error {
+	err := s.withWriteSession(ctx, op, s.cfg.Timeout/2,
+		func(ctx context.Context, cn *sql.Conn) error { return stopApplier(ctx, cn, StopApplierSQL) })
 	if err == nil || ctx.Err() != nil || !errors.Is(err, promote.ErrUnreachable) {
 		return err
 	}
-	return s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		return endApplier(ctx, cn, coordinatorSQL)
+	return s.withWriteSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		return killApplier(ctx, cn, coordinatorSQL)
 	})
 }
 
-// stopDrained stops both replication threads once the relay log is fully applied. If applierStopped is set, it first starts
+// drainAndStopReplica stops both replication threads once the relay log is fully applied. If applierStopped is set, it first starts
 // the applier to run up to the last complete transaction.
-func stopDrained(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
+func drainAndStopReplica(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
 	if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func stopDrained(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
 				return err
 			}
 		}
-		done, err := executed(ctx, cn, undrained, time.Second)
+		done, err := waitForGTIDs(ctx, cn, undrained, time.Second)
 		if err != nil {
 			return err
 		}
@@ -204,9 +205,9 @@ func stopDrained(ctx context.Context, cn *sql.Conn, applierStopped bool) error {
 func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
 		s.open.Store(false)
-		return s.closeForWrites(ctx)
+		return s.makeReadOnly(ctx)
 	}
-	err := s.change(ctx, "writable", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	err := s.withWriteSession(ctx, "writable", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		var until string
 		if err := cn.QueryRowContext(ctx, openUntilSQL).Scan(&until); err != nil {
 			return err
@@ -227,7 +228,7 @@ func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	})
 	if err == nil {
 		s.open.Store(true)
-		time.AfterFunc(standByAfter, s.standBy)
+		time.AfterFunc(spareSessionsDelay, s.keepSpareSessions)
 	}
 	return err
 }
@@ -246,20 +247,20 @@ func (s *Server) SetOffline(ctx context.Context, on bool) error {
 // at the server when ErrUnreachable is returned.
 func (s *Server) Nudge(ctx context.Context) error { return s.exec(ctx, "nudge", nudgeSQL) }
 
-const mendClonePlugin = "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
+const installClonePluginSQL = "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
 
 // KillOlderSessions kills the control account's sessions that are not this Server's, such as a former leader's. It implements
 // promote.Server. It returns when they are gone, or ErrNotYet after the timeout. It spares a session that runs CLONE, because killing
 // that would leave the server empty.
 func (s *Server) KillOlderSessions(ctx context.Context) error {
-	return s.change(ctx, "kill older sessions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	return s.withWriteSession(ctx, "kill older sessions", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		for poll := time.Millisecond; ; poll = min(2*poll, 100*time.Millisecond) {
 			others, err := s.otherSessions(ctx, cn)
 			if err != nil {
 				return err
 			}
 			if len(others) == 0 {
-				s.query.survey.prepare() // or a failover would wait for it
+				s.query.survey.startFirst() // or a failover would wait for it
 				var closed bool
 				if err := cn.QueryRowContext(ctx, closedSQL).Scan(&closed); err != nil {
 					return err
@@ -267,11 +268,11 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 				if s.open.Store(!closed); closed {
 					return nil
 				}
-				s.standing.ready(ctx)
+				s.standing.connectAndPing(ctx)
 				return nil
 			}
 			for _, id := range others {
-				if err := killIfThere(ctx, cn, killSQL, id); err != nil {
+				if err := killIfExists(ctx, cn, killSQL, id); err != nil {
 					return err
 				}
 			}
@@ -284,8 +285,8 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 
 // KillSession kills a session, if it still exists. It implements promote.Server.
 func (s *Server) KillSession(ctx context.Context, id uint64) error {
-	return s.change(ctx, "kill session", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
-		return killIfThere(ctx, cn, killSQL, id)
+	return s.withWriteSession(ctx, "kill session", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+		return killIfExists(ctx, cn, killSQL, id)
 	})
 }
 
@@ -303,13 +304,13 @@ func (s *Server) otherSessions(ctx context.Context, cn *sql.Conn) ([]uint64, err
 
 // exec runs one statement that changes the server, within the default timeout.
 func (s *Server) exec(ctx context.Context, op, statement string) error {
-	return s.change(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	return s.withWriteSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, statement)
 	})
 }
 
-// killIfThere runs killSQL or killQuerySQL on a session. It is no error that the session has ended already.
-func killIfThere(ctx context.Context, cn *sql.Conn, kill string, id uint64) error {
+// killIfExists runs killSQL or killQuerySQL on a session. It is no error that the session has ended already.
+func killIfExists(ctx context.Context, cn *sql.Conn, kill string, id uint64) error {
 	if err := exec(ctx, cn, fmt.Sprintf(kill, id)); conn.ErrorNumber(err) != conn.CodeNoSuchThread {
 		return err
 	}
@@ -318,12 +319,12 @@ func killIfThere(ctx context.Context, cn *sql.Conn, kill string, id uint64) erro
 
 func (s *Server) pool() *sql.DB { return s.sessions.db }
 
-// read runs f on a session, under a timeout. If max_connections is reached, it borrows a spare session. A write never does that,
+// withReadSession runs f on a session, under a timeout. If max_connections is reached, it borrows a spare session. A write never does that,
 // because a waiting commit would keep the session.
-func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
+func (s *Server) withReadSession(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
-	cn, err := sessionOf(ctx, s.pool, s.borrowed)
+	cn, err := acquireSession(ctx, s.pool, s.spareOrMainPool)
 	if err != nil {
 		return conn.WrapError(op, err)
 	}
@@ -331,21 +332,21 @@ func (s *Server) read(ctx context.Context, op string, atMost time.Duration, f fu
 	return conn.WrapError(op, f(ctx, cn))
 }
 
-// change runs f, which changes the server, on a session under a timeout. At the timeout it kills the session, or the server would
+// withWriteSession runs f, which changes the server, on a session under a timeout. At the timeout it kills the session, or the server would
 // continue after the caller has given up. It never retries on a broken session: another leader may have killed it.
-func (s *Server) change(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
+func (s *Server) withWriteSession(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
-	cn, err := sessionOf(ctx, s.pool)
+	cn, err := acquireSession(ctx, s.pool)
 	if err != nil {
 		return conn.WrapError(op, err)
 	}
-	return s.changeOn(ctx, cn, op, f)
+	return s.runOnWriteSession(ctx, cn, op, f)
 }
 
-// changeOn runs f on cn, returns cn to its pool, and kills the session if ctx has expired.
-func (s *Server) changeOn(ctx context.Context, cn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
-	id := idOf(cn)
+// runOnWriteSession runs f on cn, returns cn to its pool, and kills the session if ctx has expired.
+func (s *Server) runOnWriteSession(ctx context.Context, cn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
+	id := connectionID(cn)
 	err := f(ctx, cn)
 	expired := ctx.Err() != nil
 	cn.Close()
@@ -353,17 +354,17 @@ func (s *Server) changeOn(ctx context.Context, cn *sql.Conn, op string, f func(c
 		return nil
 	}
 	if expired {
-		s.kill(context.WithoutCancel(ctx), id)
+		s.killOwnSession(context.WithoutCancel(ctx), id)
 	}
 	return conn.WrapError(op, err, s.cfg.secrets()...)
 }
 
-// kill kills a session of this pool whose statement has timed out. It is a best effort: the statement's outcome is reported as
+// killOwnSession kills a session of this pool whose statement has timed out. It is a best effort: the statement's outcome is reported as
 // unknown in any case.
-func (s *Server) kill(ctx context.Context, id uint64) {
+func (s *Server) killOwnSession(ctx context.Context, id uint64) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout/4)
 	defer cancel()
-	cn, err := sessionOf(ctx, s.pool, s.borrowed)
+	cn, err := acquireSession(ctx, s.pool, s.spareOrMainPool)
 	if err != nil {
 		return
 	}

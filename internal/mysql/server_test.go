@@ -49,7 +49,7 @@ func TestReceiverOfAFrozenSourceStopsInBoundedTime(t *testing.T) {
 	}, time.Minute, 50*time.Millisecond)
 }
 
-func TestOrderToOpenThatIsReadTooLateDoesNothing(t *testing.T) {
+func TestDelayedSetWritableStatementHasNoEffect(t *testing.T) {
 	s := control(t, mysqltest.Chain(t).Server("a"))
 	ctx := t.Context()
 	cn, err := s.sessions.db.Conn(ctx)
@@ -68,7 +68,7 @@ func TestOtherLeadersSessionsAreKilledAndReplaced(t *testing.T) {
 	old, own, ctx := control(t, server), control(t, server), t.Context()
 	cn, err := old.sessions.db.Conn(ctx)
 	require.NoError(t, err)
-	id := idOf(cn)
+	id := connectionID(cn)
 	ended := make(chan error, 1)
 	go func() {
 		defer cn.Close()
@@ -88,7 +88,7 @@ func TestOtherLeadersSessionsAreKilledAndReplaced(t *testing.T) {
 }
 
 // A statement that keeps everybody from logging in can only be let go by two sessions that were there before.
-func TestTwoSessionsStandByWhereWritesAreTaken(t *testing.T) {
+func TestWritableServerKeepsTwoSpareSessions(t *testing.T) {
 	server, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	s := control(t, server)
 	standing := func() bool { return s.standing.db().Stats().Idle == 2 }
@@ -111,7 +111,7 @@ func TestTwoSessionsStandByWhereWritesAreTaken(t *testing.T) {
 	}, 10*time.Second, 50*time.Millisecond, "they are there again")
 }
 
-func TestWhoLedOnceDoesNotConnectAnew(t *testing.T) {
+func TestFormerLeaderCannotOpenNewSessions(t *testing.T) {
 	server, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	next := control(t, server)
 	var leads atomic.Bool
@@ -192,7 +192,7 @@ func TestRedactionKeepsKindOfError(t *testing.T) {
 		assert.Equal(t, number, conn.ErrorNumber(conn.WrapError("clone", &mysqldriver.MySQLError{Number: number, Message: "denied"}, "d")))
 	}
 	assert.ErrorIs(t, conn.WrapError("follow", fmt.Errorf("busy: %w", promote.ErrNotYet), "b"), promote.ErrNotYet)
-	assert.ErrorIs(t, conn.WrapError("read", binlogError(t.Context(), errors.New("bad connection")), "d"), promote.ErrUnreachable)
+	assert.ErrorIs(t, conn.WrapError("read", translateBinlogError(t.Context(), errors.New("bad connection")), "d"), promote.ErrUnreachable)
 }
 
 func TestRedactionRemovesEverySecret(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// sessions is a small connection pool for one server. It knows each connection's ID, so that it can kill a statement from another
+// sessionPool is a small connection pool for one server. It knows each connection's ID, so that it can kill a statement from another
 // connection and tell its own sessions from others.
-type sessions struct {
+type sessionPool struct {
 	db        *sql.DB
 	connector driver.Connector
 	admit     func(context.Context) error // nil admits every session
@@ -22,9 +22,9 @@ type sessions struct {
 	own map[uint64]bool
 }
 
-func openSessions(cfg Config, most int) (*sessions, error) {
+func newSessionPool(cfg Config, most int) (*sessionPool, error) {
 	connector := cfg.Account.Connector(cfg.Login().DriverConfig())
-	p := &sessions{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
+	p := &sessionPool{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
 	p.db.SetMaxIdleConns(most)
@@ -32,7 +32,7 @@ func openSessions(cfg Config, most int) (*sessions, error) {
 }
 
 // Connect implements driver.Connector: it adds the session's id to the connection.
-func (p *sessions) Connect(ctx context.Context) (driver.Conn, error) {
+func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
 	cn, err := p.connector.Connect(ctx)
 	if err != nil {
 		return nil, err
@@ -52,7 +52,7 @@ func (p *sessions) Connect(ctx context.Context) (driver.Conn, error) {
 	}
 	id, err := sessionID(ctx, full)
 	if err == nil {
-		err = goHome(ctx, full)
+		err = usePerformanceSchema(ctx, full)
 	}
 	if err != nil {
 		cn.Close()
@@ -72,9 +72,9 @@ func (p *sessions) Connect(ctx context.Context) (driver.Conn, error) {
 }
 
 // Driver implements driver.Connector.
-func (p *sessions) Driver() driver.Driver { return p.connector.Driver() }
+func (p *sessionPool) Driver() driver.Driver { return p.connector.Driver() }
 
-func (p *sessions) owns(id uint64) bool {
+func (p *sessionPool) owns(id uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.own[id]
@@ -92,10 +92,10 @@ type session struct {
 
 // QueryContext runs the status query as a prepared statement, and any other as text. It implements driver.QueryerContext.
 func (s *session) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	if !isUsual(query) {
+	if !isFactsQuery(query) {
 		return s.Wire.QueryContext(ctx, query, args)
 	}
-	rows, err := s.prepared(ctx, query)
+	rows, err := s.queryPrepared(ctx, query)
 	if conn.ErrorNumber(err) == 0 {
 		return rows, err
 	}
@@ -104,7 +104,7 @@ func (s *session) QueryContext(ctx context.Context, query string, args []driver.
 	return s.Wire.QueryContext(ctx, query, args)
 }
 
-func (s *session) prepared(ctx context.Context, query string) (driver.Rows, error) {
+func (s *session) queryPrepared(ctx context.Context, query string) (driver.Rows, error) {
 	if s.usualText != query {
 		s.unprepare()
 		statement, err := s.Wire.PrepareContext(ctx, query)
@@ -129,25 +129,25 @@ func (s *session) Close() error {
 	return s.Wire.Close()
 }
 
-// goHome makes performance_schema the default database; homeSQL says why. It ignores a refusal, because the status query
-// then fails with a better error.
-func goHome(ctx context.Context, cn conn.Wire) error {
-	if _, err := cn.ExecContext(ctx, homeSQL, nil); err != nil && conn.ErrorNumber(err) == 0 {
+// usePerformanceSchema makes performance_schema the default database; defaultDatabaseSQL says why. It ignores a refusal, because the status
+// query then fails with a better error.
+func usePerformanceSchema(ctx context.Context, cn conn.Wire) error {
+	if _, err := cn.ExecContext(ctx, defaultDatabaseSQL, nil); err != nil && conn.ErrorNumber(err) == 0 {
 		return err
 	}
 	return nil
 }
 
 func sessionID(ctx context.Context, cn conn.Wire) (id uint64, err error) {
-	err = readRow(ctx, cn, sessionIDSQL, func(r *row) error {
+	err = readRow(ctx, cn, sessionIDSQL, func(r *rowScanner) error {
 		id = uint64(r.integer())
 		return nil
 	})
 	return id, err
 }
 
-// idOf returns the server's ID of a connection from the pool.
-func idOf(cn *sql.Conn) (id uint64) {
+// connectionID returns the server's ID of a connection from the pool.
+func connectionID(cn *sql.Conn) (id uint64) {
 	// Raw fails only for a connection that is closed already: then there is no id.
 	_ = cn.Raw(func(c any) error {
 		id = c.(*session).id

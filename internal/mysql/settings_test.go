@@ -20,7 +20,7 @@ var against = []string{
 	"sql_require_primary_key = 1", "lock_wait_timeout = 31536000", "init_connect = 'SET autocommit = 0, sql_select_limit = 1'",
 }
 
-func TestSessionsRelyOnNoGlobalValue(t *testing.T) {
+func TestSessionsDoNotDependOnGlobalVariables(t *testing.T) {
 	c, ctx := mysqltest.Chain(t), t.Context()
 	a, b := c.Server("a"), c.Server("b")
 	require.NoError(t, a.Exec(ctx, "SET GLOBAL read_only = OFF"))

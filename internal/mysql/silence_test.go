@@ -12,10 +12,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestWorkOfAnyLengthEndsOnlyWhenItsServerFreezes(t *testing.T) {
+func TestLongQueryIsCanceledOnlyWhenServerFreezes(t *testing.T) {
 	const limit = 1500 * time.Millisecond
 	s := mysqltest.Chain(t).Server("b")
-	ctx, stop := conn.WhileAnswering(t.Context(), conn.Login{Addr: s.Addr(), Account: mysqltest.Accounts.Probe}, limit)
+	ctx, stop := conn.CancelOnSilence(t.Context(), conn.Login{Addr: s.Addr(), Account: mysqltest.Accounts.Probe}, limit)
 	defer stop()
 	require.NoError(t, s.Exec(ctx, "DO SLEEP(2)"))
 	require.NoError(t, s.Freeze())

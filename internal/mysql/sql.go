@@ -10,10 +10,10 @@ const (
 	// sessionIDSQL reads the id that KILL needs. Any version.
 	sessionIDSQL = `SELECT CONNECTION_ID()`
 
-	// homeSQL makes performance_schema the session's own database: what an account may do
+	// defaultDatabaseSQL makes performance_schema the session's own database: what an account may do
 	// there is then looked up now, and not at each statement. A CREATE USER or GRANT that
 	// waits for its acknowledgement holds the lock that the look-up needs. Any version.
-	homeSQL = `USE performance_schema`
+	defaultDatabaseSQL = `USE performance_schema`
 
 	// factsSQL reads nearly everything of topology.Facts in one round trip, the settings and the latest clone by the expressions
 	// that are put in. Nothing in it waits while a client changes accounts.
@@ -161,11 +161,11 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	undrainedSQL = `SELECT GTID_SUBTRACT(COALESCE((SELECT RECEIVED_TRANSACTION_SET
   FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''), ''), @@GLOBAL.gtid_executed)`
 
-	// halfSQL names the session of an applier that may wait for the rest of a transaction. The receiver was getting that
+	// partialApplierSQL names the session of an applier that may wait for the rest of a transaction. The receiver was getting that
 	// transaction when it was stopped. It can be one that no worker has begun, or one whose earlier connection ended
 	// before the latest could send it again. 8.0. Privilege: SELECT on performance_schema's replication tables and
 	// threads.
-	halfSQL = `SELECT t.PROCESSLIST_ID
+	partialApplierSQL = `SELECT t.PROCESSLIST_ID
 FROM performance_schema.replication_connection_status c
 JOIN performance_schema.replication_applier_status_by_coordinator o ON o.CHANNEL_NAME = c.CHANNEL_NAME AND o.SERVICE_STATE = 'ON'
 JOIN performance_schema.threads t ON t.THREAD_ID = o.THREAD_ID
@@ -266,24 +266,26 @@ WHERE a.CHANNEL_NAME = ''`
 	// writeLocksSQL says whether an open transaction has changed a user's table. 8.0. Privilege: SELECT on performance_schema.
 	writeLocksSQL = `SELECT EXISTS (SELECT 1 FROM performance_schema.data_locks WHERE LOCK_MODE = 'IX' AND OBJECT_SCHEMA <> 'mysql')`
 
-	// holdUpsSQL are the sessions that closeSQL waits for, in the order of their ids, and
+	// readOnlyBlockersSQL are the sessions that closeSQL waits for, in the order of their ids, and
 	// whether each may be ended and waits for a row lock. 8.0 (data_lock_waits).
-	holdUpsSQL = `SELECT t.PROCESSLIST_ID, NOT ` + applies + ` AND t.THREAD_ID IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)
- ` + holdUpsFrom + ` ORDER BY t.PROCESSLIST_ID`
+	readOnlyBlockersSQL = `SELECT t.PROCESSLIST_ID, NOT ` + applies +
+		` AND t.THREAD_ID IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)
+ ` + blockersFrom + ` ORDER BY t.PROCESSLIST_ID`
 
-	// longHoldUpsSQL are those that were there a second ago, the longest first: id, whose,
+	// longBlockersSQL are those that were there a second ago, the longest first: id, whose,
 	// seconds, the letters that the statement begins with (the rest may be values) and its state. 8.0. A condition may be put in.
-	longHoldUpsSQL = `SELECT t.PROCESSLIST_ID, IF(` + applies + `, 'the SQL thread', CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COALESCE(t.PROCESSLIST_HOST, ''))), t.PROCESSLIST_TIME,
+	longBlockersSQL = `SELECT t.PROCESSLIST_ID, IF(` + applies +
+		`, 'the SQL thread', CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COALESCE(t.PROCESSLIST_HOST, ''))), t.PROCESSLIST_TIME,
  COALESCE(REGEXP_SUBSTR(t.PROCESSLIST_INFO, '^[A-Za-z]+'), t.PROCESSLIST_COMMAND), COALESCE(t.PROCESSLIST_STATE, '')
- ` + holdUpsFrom + ` AND t.PROCESSLIST_TIME >= 1%s GROUP BY t.THREAD_ID ORDER BY t.PROCESSLIST_TIME DESC LIMIT 3`
+ ` + blockersFrom + ` AND t.PROCESSLIST_TIME >= 1%s GROUP BY t.THREAD_ID ORDER BY t.PROCESSLIST_TIME DESC LIMIT 3`
 
 	// applies tells the threads of replication, which would stop with an error. With
 	// terminology_use_previous they have their old names.
 	applies = `t.NAME REGEXP '^thread/sql/(replica|slave)_'`
 
-	// holdUpsFrom: a statement that changes something holds the global lock in this mode,
+	// blockersFrom: a statement that changes something holds the global lock in this mode,
 	// a commit the one of commits. What waits for them itself does not hold them.
-	holdUpsFrom = `FROM performance_schema.metadata_locks m JOIN performance_schema.threads t ON t.THREAD_ID = m.OWNER_THREAD_ID
+	blockersFrom = `FROM performance_schema.metadata_locks m JOIN performance_schema.threads t ON t.THREAD_ID = m.OWNER_THREAD_ID
  WHERE m.OBJECT_TYPE IN ('GLOBAL', 'COMMIT') AND m.LOCK_TYPE = 'INTENTION_EXCLUSIVE' AND m.LOCK_STATUS = 'GRANTED' AND t.PROCESSLIST_ID IS NOT NULL`
 
 	// blockersSQL are the clients' sessions that hold a lock that a replication thread waits for: id, user, kind of
@@ -309,7 +311,7 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
  AND t.PROCESSLIST_TIME >= (SELECT MIN(IF(f.NAME REGEXP '^thread/sql/(replica|slave)_', 1, f.PROCESSLIST_TIME))
   FROM performance_schema.threads f WHERE f.PROCESSLIST_STATE = 'Waiting for table flush')`
 
-	// applierSetupSQL reads an applierSetup. 8.0. Privilege: SELECT on performance_schema's replication tables.
+	// applierSetupSQL reads an readApplierConfig. 8.0. Privilege: SELECT on performance_schema's replication tables.
 	applierSetupSQL = `SELECT a.DESIRED_DELAY, c.AUTO_POSITION = '1',
  COALESCE(
   (SELECT NULLIF(MAX(LAST_ERROR_NUMBER), 0) FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''),
@@ -377,7 +379,7 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
 	sessionsSQL = `SELECT t.PROCESSLIST_ID FROM performance_schema.threads t WHERE t.PROCESSLIST_USER = SUBSTRING_INDEX(CURRENT_USER(), '@', 1)
  AND t.PROCESSLIST_ID IS NOT NULL AND NOT ` + applies + ` AND COALESCE(t.PROCESSLIST_STATE, '') NOT LIKE 'clone (%'
  AND NOT EXISTS (SELECT 1 FROM performance_schema.session_connect_attrs a
-  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '` + conn.ReadsOnly + `')`
+  WHERE a.PROCESSLIST_ID = t.PROCESSLIST_ID AND a.ATTR_NAME = '` + conn.ReadOnlyAttribute + `')`
 
 	// longSessionsSQL are the fields of topology.LongSession. The characters of a statement, the least age in milliseconds and the number
 	// of rows are put in. An applier's PROCESSLIST_TIME is the age of its event, so only its transaction counts.
@@ -424,9 +426,9 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 	// 8.0. Privilege: SELECT on the table.
 	lagSQL = `SELECT TIMESTAMPDIFF(MICROSECOND, MAX(written), UTC_TIMESTAMP(6)) FROM ` + heartbeatTable + ` HAVING COUNT(*) > 0`
 
-	// mayBeatSQL fails as beatSQL would for want of the table or of a privilege, and
+	// explainBeatSQL fails as beatSQL would for want of the table or of a privilege, and
 	// writes nothing. 8.0. Privilege: as beatSQL.
-	mayBeatSQL = `EXPLAIN ` + beatSQL
+	explainBeatSQL = `EXPLAIN ` + beatSQL
 
 	// heartbeatsSQL tells on a server that is closed, where EXPLAIN refuses, at least
 	// whether the table is there. 8.0. Privilege: SELECT on the table.
@@ -481,10 +483,10 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 	beginSQL         = `BEGIN`
 	commitSQL        = `COMMIT`
 
-	// asleepSQL lists the scheduled events that came by replication and do not run here;
+	// replicaDisabledSQL lists the scheduled events that came by replication and do not run here;
 	// the status was SLAVESIDE_DISABLED before 8.2. Privilege: EVENT, without which
 	// there are no rows.
-	asleepSQL = `SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS
+	replicaDisabledSQL = `SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER FROM information_schema.EVENTS
  WHERE STATUS LIKE '%SIDE\_DISABLED' AND ORIGINATOR <> @@GLOBAL.server_id ORDER BY 1, 2`
 
 	// alterEventSQL keeps everything of an event but its status, and makes this server
@@ -515,7 +517,7 @@ WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica
  'expire_logs_days')`
 )
 
-// The table of the write probes; see HeartbeatTable.
+// The table of the write probes; see HeartbeatTableSQL.
 const (
 	heartbeatTable      = "failoverd.heartbeat"
 	heartbeatPrivileges = "SELECT, INSERT, UPDATE"

@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// standByTimeout limits the login of a spare session or a survey.
-const standByTimeout = 5 * time.Second
+// spareLoginTimeout limits the login of a spare session or a survey.
+const spareLoginTimeout = 5 * time.Second
 
-// standByAfter delays the spare sessions at a new master, so that its clients connect first.
-const standByAfter = 500 * time.Millisecond
+// spareSessionsDelay delays the spare sessions at a new master, so that its clients connect first.
+const spareSessionsDelay = 500 * time.Millisecond
 
-// standByEvery is how often the spare sessions are pinged.
-const standByEvery = time.Minute
+// sparePingInterval is how often the spare sessions are pinged.
+const sparePingInterval = time.Minute
 
-// standing holds two idle sessions for FreeLogins. When a statement blocks all logins, only an existing session helps, and those
+// spareSessions holds two idle sessions for FreeLogins. When a statement blocks all logins, only an existing session helps, and those
 // of the status probes may be busy or have timed out.
-type standing struct {
-	of    *sessions
+type spareSessions struct {
+	of    *sessionPool
 	once  sync.Once
 	pool  *sql.DB // of two. Most servers never need them, so it is made when it is used first
 	busy  atomic.Bool
@@ -28,7 +28,7 @@ type standing struct {
 }
 
 // db returns the pool of the spare sessions, and creates it on first use.
-func (s *standing) db() *sql.DB {
+func (s *spareSessions) db() *sql.DB {
 	s.once.Do(func() {
 		s.pool = sql.OpenDB(s.of)
 		s.pool.SetMaxOpenConns(2)
@@ -36,7 +36,7 @@ func (s *standing) db() *sql.DB {
 	return s.pool
 }
 
-func (s *standing) ready(ctx context.Context) {
+func (s *spareSessions) connectAndPing(ctx context.Context) {
 	for range 2 {
 		conn, err := s.db().Conn(ctx)
 		if err != nil {
@@ -48,19 +48,19 @@ func (s *standing) ready(ctx context.Context) {
 	s.tried.Store(time.Now().UnixNano())
 }
 
-func (s *standing) end() { s.db().Close() }
+func (s *spareSessions) close() { s.db().Close() }
 
-// borrowed returns the pool of spare sessions if one is idle, and otherwise the main pool. A new login belongs in the main pool: it
+// spareOrMainPool returns the pool of spare sessions if one is idle, and otherwise the main pool. A new login belongs in the main pool: it
 // may get the server's one reserved connection, which writes need.
-func (s *Server) borrowed() *sql.DB {
+func (s *Server) spareOrMainPool() *sql.DB {
 	if standing := s.standing.db(); standing.Stats().Idle > 0 {
 		return standing
 	}
 	return s.pool()
 }
 
-// standBy opens the spare sessions in the background if the server is writable. It is called whenever a session ends.
-func (s *Server) standBy() {
+// keepSpareSessions opens the spare sessions in the background if the server is writable. It is called whenever a session ends.
+func (s *Server) keepSpareSessions() {
 	select {
 	case <-s.closing:
 		return
@@ -71,15 +71,15 @@ func (s *Server) standBy() {
 	}
 	go func() {
 		defer s.standing.busy.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), standByTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), spareLoginTimeout)
 		defer cancel()
-		s.standing.ready(ctx)
+		s.standing.connectAndPing(ctx)
 	}()
 }
 
-// standByStill pings the spare sessions from time to time, because a firewall may have dropped them.
-func (s *Server) standByStill() {
-	if time.Since(time.Unix(0, s.standing.tried.Load())) > standByEvery {
-		s.standBy()
+// pingSparesIfDue pings the spare sessions from time to time, because a firewall may have dropped them.
+func (s *Server) pingSparesIfDue() {
+	if time.Since(time.Unix(0, s.standing.tried.Load())) > sparePingInterval {
+		s.keepSpareSessions()
 	}
 }

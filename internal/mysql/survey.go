@@ -23,15 +23,15 @@ const (
 	surveyTimeout = 300 * time.Millisecond
 )
 
-// survey runs surveys: background checks of one server that are too slow for a status probe. Logins cost a handshake, and table names a
+// surveyor runs surveys: background checks of one server that are too slow for a status probe. Logins cost a handshake, and table names a
 // dictionary scan. Persisted variables block while a client changes accounts, and binary log filters while the disk is full, where KILL
 // does not help. So surveys run one at a time on their own sessions, and each status probe gets the latest results.
-type survey struct {
+type surveyor struct {
 	cfg     *Config // nil for a caller that probes once
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	found   surveyed
+	found   surveyResult
 	due     time.Time
 	cancel  context.CancelFunc // nil unless one is under way
 	ready   chan struct{}      // closed when the first since the server's start has something to tell; nil before it began
@@ -40,25 +40,25 @@ type survey struct {
 	uptime  time.Duration
 }
 
-// prepare starts the first survey early, so that no status probe has to wait for it.
-func (s *survey) prepare() {
+// startFirst starts the first survey early, so that no status probe has to wait for it.
+func (s *surveyor) startFirst() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.ready == nil {
 		s.aliveAt = time.Now()
-		s.begin(surveyEvery)
+		s.startLocked(surveyEvery)
 	}
 }
 
-// complete adds the latest survey results to f, the result of a status probe sent at the given time. It starts a survey if one is due.
-func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
+// addResults adds the latest survey results to f, the result of a status probe sent at the given time. It starts a survey if one is due.
+func (s *surveyor) addResults(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
 	if s.cfg == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if restarted(s.uptime, f.Uptime.Std(), time.Since(s.aliveAt)) {
-		s.abandon()
+	if mayHaveRestarted(s.uptime, f.Uptime.Std(), time.Since(s.aliveAt)) {
+		s.cancelLocked()
 		s.found.logins = nil // it may have other plugins now
 		s.found.complete, s.found.tablesDue, s.found.probeDue, s.due, s.ready = false, time.Time{}, time.Time{}, time.Time{}, nil
 	}
@@ -66,7 +66,7 @@ func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time
 	// A login would wait, or take the connection that a rescue needs.
 	blocked := f.LoginsHeldBy != "" || f.ConnectionsFull && f.Source.Waiting > 0
 	if s.cancel == nil && !blocked && !sent.Before(s.due) {
-		s.begin(every)
+		s.startLocked(every)
 	}
 	if ready, timeout := s.ready, time.Until(s.begun.Add(surveyTimeout)); ready != nil && timeout > 0 {
 		s.mu.Unlock()
@@ -80,14 +80,14 @@ func (s *survey) complete(ctx context.Context, f *topology.Facts, sent time.Time
 	s.found.addTo(f)
 }
 
-// restarted reports whether a server may have restarted between two probes, given both uptimes and the time between them. MySQL
+// mayHaveRestarted reports whether a server may have restarted between two probes, given both uptimes and the time between them. MySQL
 // counts uptime in whole seconds.
-func restarted(before, now, apart time.Duration) bool {
+func mayHaveRestarted(before, now, apart time.Duration) bool {
 	return now-time.Second < apart || now+2*time.Second < before
 }
 
-// begin starts a survey in the background. The caller holds mu.
-func (s *survey) begin(every time.Duration) {
+// startLocked starts a survey in the background. The caller holds mu.
+func (s *surveyor) startLocked(every time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan struct{})
 	if s.cancel = cancel; s.ready == nil {
@@ -105,47 +105,47 @@ func (s *survey) begin(every time.Duration) {
 			}
 		}
 		found.refresh(ctx, cfg, func() { unlessAbandoned(func() { s.found = found }) })
-		unlessAbandoned(func() { s.found, s.cancel, s.due = found, nil, s.next(found, every) })
+		unlessAbandoned(func() { s.found, s.cancel, s.due = found, nil, s.nextDue(found, every) })
 	})
 }
 
-// next returns when the next survey is due.
-func (s *survey) next(found surveyed, every time.Duration) time.Time {
+// nextDue returns when the next survey is due.
+func (s *surveyor) nextDue(found surveyResult, every time.Duration) time.Time {
 	switch {
 	case !found.complete && found.refused == "":
 		return time.Now().Add(surveyRetry)
-	case s.cfg.triesLogins():
-		return surveySlots.take(time.Now().Add(every))
+	case s.cfg.checksLogins():
+		return surveySlots.reserve(time.Now().Add(every))
 	}
 	return time.Now().Add(every)
 }
 
-// abandon cancels the running survey, if any. The caller holds mu.
-func (s *survey) abandon() {
+// cancelLocked cancels the running survey, if any. The caller holds mu.
+func (s *surveyor) cancelLocked() {
 	if s.cancel != nil {
 		s.cancel()
 		s.cancel = nil
 	}
 }
 
-// end cancels the running survey and waits for it to return.
-func (s *survey) end() {
+// stop cancels the running survey and waits for it to return.
+func (s *surveyor) stop() {
 	s.mu.Lock()
-	s.abandon()
+	s.cancelLocked()
 	s.mu.Unlock()
 	s.running.Wait()
 }
 
-// slots hands out start times that are surveySpacing apart, first come, first served.
-type slots struct {
+// surveySchedule hands out start times that are surveySpacing apart, first come, first served.
+type surveySchedule struct {
 	mu   sync.Mutex
 	last time.Time
 }
 
-var surveySlots slots
+var surveySlots surveySchedule
 
-// take returns the next free start time that is not before earliest.
-func (s *slots) take(earliest time.Time) time.Time {
+// reserve returns the next free start time that is not before earliest.
+func (s *surveySchedule) reserve(earliest time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.last = s.last.Add(surveySpacing); s.last.Before(earliest) {
@@ -156,7 +156,7 @@ func (s *slots) take(earliest time.Time) time.Time {
 
 // ForeignTables lists up to five non-InnoDB tables whose rows CLONE would not copy. It implements promote.Server.
 func (s *Server) ForeignTables(ctx context.Context) (tables []string, err error) {
-	err = s.read(ctx, "look for tables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+	err = s.withReadSession(ctx, "look for tables", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		tables, err = conn.Column[string](ctx, cn, foreignTablesSQL)
 		return err
 	})

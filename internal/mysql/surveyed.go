@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// surveyed holds the findings of the surveys of one server: slow checks that run in the background.
-type surveyed struct {
+// surveyResult holds the findings of the surveys of one server: slow checks that run in the background.
+type surveyResult struct {
 	complete              bool     // unlogged and databases were asked for since the server started
 	unlogged              []string // binlog_do_db and binlog_ignore_db
 	unloggedKnown         bool     // the account may ask for them; else its denial says so
@@ -24,7 +24,7 @@ type surveyed struct {
 }
 
 // addTo copies the survey's findings into f.
-func (s *surveyed) addTo(f *topology.Facts) {
+func (s *surveyResult) addTo(f *topology.Facts) {
 	f.Unsurveyed, f.Databases, f.ForeignTables = !s.complete, s.databases, s.foreignTables
 	f.Refuses, f.Denied = s.refused, s.denied
 	if s.complete { // else they are those of before a restart
@@ -35,22 +35,22 @@ func (s *surveyed) addTo(f *topology.Facts) {
 }
 
 // refresh runs one survey and updates s. A value that it cannot read stays as it was. It calls publish before the part that may be slow.
-func (s *surveyed) refresh(ctx context.Context, cfg Config, publish func()) {
-	cfg.Timeout = standByTimeout
+func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) {
+	cfg.Timeout = spareLoginTimeout
 	var by *conn.Session // the control account where possible, for the probe account sees no tables
-	if cfg.triesLogins() {
+	if cfg.checksLogins() {
 		as := cfg
 		as.Account = cfg.Control
 		by = conn.Open(ctx, as.Login(), conn.ForReading)
 		defer by.Close()
-		tryControl(ctx, by, &s.denied.Control)
-		tryReplication(ctx, by, cfg.Replication.Account, &s.denied.Replication)
+		checkControlAccount(ctx, by, &s.denied.Control)
+		checkReplicaAccount(ctx, by, cfg.Replication.Account, &s.denied.Replication)
 	}
 	fallback := by == nil || by.Err != nil || s.denied.Control != ""
 	if fallback || s.refused != "" || !s.probeDue.IsZero() && time.Now().After(s.probeDue) {
 		own := conn.Open(ctx, cfg.Login(), conn.ForReading)
 		defer own.Close()
-		noteDenial(&s.refused, own.Err)
+		recordDenial(&s.refused, own.Err)
 		if s.probeDue = (time.Time{}); fallback {
 			by = own
 		}
@@ -58,37 +58,37 @@ func (s *surveyed) refresh(ctx context.Context, cfg Config, publish func()) {
 	if s.probeDue.IsZero() {
 		s.probeDue = time.Now().Add(surveyRarely)
 	}
-	by.Login.Timeout = never // a statement that hangs stays at the server: one is enough
+	by.Login.Timeout = neverHeard // a statement that hangs stays at the server: one is enough
 	_ = by.Do(ctx, "survey", func(ctx context.Context, cn *sql.Conn) error {
-		if cfg.triesLogins() {
+		if cfg.checksLogins() {
 			by.Expect(bootSQL, databasesSQL)
-			if boot, err := bootValuesOf(ctx, cn); err == nil {
-				s.bootsOpen, s.bootsArmed = boot.open(), boot.armed()
+			if boot, err := queryBootValues(ctx, cn); err == nil {
+				s.bootsOpen, s.bootsArmed = boot.startsWritable(), boot.startsAsAcker()
 			}
 		}
-		if err := s.readContents(ctx, cn); err != nil {
+		if err := s.readDatabases(ctx, cn); err != nil {
 			return err
 		}
 		if !fallback {
 			s.readLogins(ctx, cn)
 		}
-		if time.Now().Before(s.tablesDue) || fallback && cfg.triesLogins() {
+		if time.Now().Before(s.tablesDue) || fallback && cfg.checksLogins() {
 			return nil
 		}
 		publish()
-		return s.readTables(ctx, cn)
+		return s.readNonInnoDBTables(ctx, cn)
 	})
 }
 
-// readContents reads the database names and, once after each server start, the binary log filters.
-func (s *surveyed) readContents(ctx context.Context, cn *sql.Conn) error {
+// readDatabases reads the database names and, once after each server start, the binary log filters.
+func (s *surveyResult) readDatabases(ctx context.Context, cn *sql.Conn) error {
 	databases, err := conn.Column[string](ctx, cn, databasesSQL)
 	if err != nil {
 		return err
 	}
 	s.databases = databases
 	if !s.complete || !s.unloggedKnown {
-		unlogged, err := unloggedOf(ctx, cn)
+		unlogged, err := queryBinlogFilters(ctx, cn)
 		if err != nil && !conn.Denied(err) {
 			return err
 		}
@@ -97,9 +97,9 @@ func (s *surveyed) readContents(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// readTables lists the tables that CLONE would leave empty. It then backs off for a thousand times as long as the query took, so
+// readNonInnoDBTables lists the tables that CLONE would leave empty. It then backs off for a thousand times as long as the query took, so
 // that a server with very many tables is seldom asked.
-func (s *surveyed) readTables(ctx context.Context, cn *sql.Conn) error {
+func (s *surveyResult) readNonInnoDBTables(ctx context.Context, cn *sql.Conn) error {
 	began := time.Now()
 	tables, err := conn.Column[string](ctx, cn, foreignTablesSQL)
 	s.tablesDue = time.Now().Add(min(1000*time.Since(began), surveyRarely))

@@ -38,7 +38,7 @@ func resurvey(t *testing.T, p *Probe) (facts *topology.Facts) {
 	return facts
 }
 
-func TestTheNextLookShowsFiltersChannelsAndReplicas(t *testing.T) {
+func TestNextProbeShowsNewFiltersChannelsAndReplicas(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b, c := w.A.(*realNode), w.B.(*realNode), w.C.(*realNode)
 	probe := watcherProbe(t, c.mysqld, credentials)
@@ -76,15 +76,15 @@ func TestTheNextLookShowsFiltersChannelsAndReplicas(t *testing.T) {
 	}))
 }
 
-func TestASemiSyncClientIsNeverLeftOut(t *testing.T) {
-	replicas, err := replicasOf([]byte(`[null, {"id": 9, "host": "cdc", "set": null}, {"id": 8, "set": {"failoverd_reader": "1"}},
+func TestReplicaListIncludesEverySemiSyncClient(t *testing.T) {
+	replicas, err := parseReplicas([]byte(`[null, {"id": 9, "host": "cdc", "set": null}, {"id": 8, "set": {"failoverd_reader": "1"}},
 		{"id": 6, "host": "drill", "set": {"replica_uuid": "` + DrillUUIDPrefix + `0123456789ab"}},
 		{"id": 7, "host": "old", "set": {"failoverd_reader": "1", "slave_uuid": "u", "rpl_semi_sync_slave": "1"}}]`))
 	require.NoError(t, err)
 	assert.Equal(t, []topology.Replica{{UUID: "u", Host: "old", Session: 7, SemiSync: true}, {Host: "cdc", Session: 9}}, replicas)
 }
 
-func TestOnlyARealDenialOfALoginCounts(t *testing.T) {
+func TestLoginCheckRecordsOnlyAccessDenials(t *testing.T) {
 	a := mysqltest.Chain(t).Server("a")
 	with := Credentials{Probe: credentials.Probe, Control: Account{User: "c", Password: "pw-c"},
 		Replication: Replication{Account: Account{User: "r", Password: "pw-r"}}}
@@ -106,7 +106,7 @@ func TestOnlyARealDenialOfALoginCounts(t *testing.T) {
 		{"REVOKE SELECT ON performance_schema.* FROM c", "DO 0", "1142", "^$"},
 	} {
 		mysqltest.AsRoot(t, a, c.change)
-		var found surveyed
+		var found surveyResult
 		found.refresh(t.Context(), probe.cfg, func() {})
 		assert.Regexp(t, c.control, found.denied.Control, c.change)
 		assert.Regexp(t, c.replication, found.denied.Replication, c.change)
@@ -118,7 +118,7 @@ func TestOnlyARealDenialOfALoginCounts(t *testing.T) {
 	assert.Zero(t, resurvey(t, probe).Denied)
 }
 
-func TestANewLeaderSparesTheSessionsOfSurveys(t *testing.T) {
+func TestNewLeaderDoesNotKillSurveySessions(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	for why, spared := range map[conn.Purpose]bool{conn.ForReading: true, conn.ForAnything: false} {
 		g := conn.Open(ctx, conn.Login{Addr: a.Addr(), Account: credentials.Control}, why)
@@ -129,7 +129,7 @@ func TestANewLeaderSparesTheSessionsOfSurveys(t *testing.T) {
 	}
 }
 
-func TestBootValuesAndBinlogFiltersAreKnownAfterARestart(t *testing.T) {
+func TestProbeReadsBootValuesAndBinlogFiltersAfterRestart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}
@@ -160,12 +160,12 @@ func TestBootValuesAndBinlogFiltersAreKnownAfterARestart(t *testing.T) {
 	assert.Equal(t, []string{"binlog_ignore_db = logs"}, facts.Unlogged, "in the first look that claims to know")
 }
 
-func TestSurveysOfManyServersAreSpreadOut(t *testing.T) {
-	var s slots
+func TestSurveysOfManyServersAreStaggered(t *testing.T) {
+	var s surveySchedule
 	now := time.Now()
-	assert.Equal(t, now, s.take(now))
+	assert.Equal(t, now, s.reserve(now))
 	for range 3999 {
-		s.take(now)
+		s.reserve(now)
 	}
-	assert.Equal(t, 160*time.Second, s.take(now).Sub(now))
+	assert.Equal(t, 160*time.Second, s.reserve(now).Sub(now))
 }

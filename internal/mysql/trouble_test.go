@@ -32,7 +32,7 @@ func troubled(t *testing.T) (a, b *testenv.Server) {
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	a, b = c.Server("a"), c.Server("b")
-	for _, statement := range append(mysqltest.GrantsAt(a), HeartbeatTable(credentials)...) {
+	for _, statement := range append(mysqltest.GrantsAt(a), HeartbeatTableSQL(credentials)...) {
 		require.NoError(t, a.Exec(ctx, statement))
 	}
 	executed, err := a.Executed(ctx)
@@ -124,7 +124,7 @@ func assertOnlyHeartbeatsTell(t *testing.T, a, b *testenv.Server, pa *Probe) {
 	assert.Less(t, facts.Link.Silence.Std(), time.Second, "the dump thread goes on")
 }
 
-func TestAMasterWhoseDiskIsFullIsFoundOutByHeartbeatsAlone(t *testing.T) {
+func TestOnlyWriteProbeDetectsMasterWithFullDisk(t *testing.T) {
 	a, b := troubled(t)
 	ctx := t.Context()
 	pa := newProbe(t, a.Addr(), credentials.Probe)
@@ -150,7 +150,7 @@ func TestAMasterWhoseDiskIsFullIsFoundOutByHeartbeatsAlone(t *testing.T) {
 	require.Eventually(t, func() bool { return !a.Running() }, time.Minute, 10*time.Millisecond)
 }
 
-func TestAMasterWhoseDiskHangsIsFoundOutByHeartbeatsAlone(t *testing.T) {
+func TestOnlyWriteProbeDetectsMasterWithHungDisk(t *testing.T) {
 	a, b := troubled(t)
 	ctx := t.Context()
 	pa := newProbe(t, a.Addr(), credentials.Probe)
@@ -200,7 +200,7 @@ func assertStallsAndCannotBeRevoked(t *testing.T, a, b *testenv.Server, pa, pb *
 	assert.LessOrEqual(t, sessions, 4, "looks do not pile up: one for each of ping, look, survey and heartbeat")
 }
 
-func TestAnAckerWhoseDiskIsFullLetsCommitsWait(t *testing.T) {
+func TestSemiSyncReplicaWithFullDiskBlocksCommits(t *testing.T) {
 	a, b := troubled(t)
 	pa, pb := newProbe(t, a.Addr(), credentials.Probe), newProbe(t, b.Addr(), credentials.Probe)
 	require.NoError(t, b.Disk.Fill())
@@ -208,7 +208,7 @@ func TestAnAckerWhoseDiskIsFullLetsCommitsWait(t *testing.T) {
 	assertStallsAndCannotBeRevoked(t, a, b, pa, pb)
 }
 
-func TestAnAckerWhoseDiskHangsLetsCommitsWaitAndCannotBeLookedAt(t *testing.T) {
+func TestSemiSyncReplicaWithHungDiskBlocksCommitsAndStatusQueries(t *testing.T) {
 	a, b := troubled(t)
 	ctx := t.Context()
 	pa, pb := newProbe(t, a.Addr(), credentials.Probe), newProbe(t, b.Addr(), credentials.Probe)
@@ -237,7 +237,7 @@ func (r *refusedOnce) Connect(ctx context.Context) (driver.Conn, error) {
 	return r.Connector.Connect(ctx)
 }
 
-func TestUsedUpConnectionsLeaveWhatStandsAndOneForControl(t *testing.T) {
+func TestOpenProbesAndControlLoginWorkAtMaxConnections(t *testing.T) {
 	world(t)
 	s, ctx := mysqltest.Servers.Started().Server("a"), t.Context()
 	standing := newProbe(t, s.Addr(), credentials.Probe)
@@ -275,7 +275,7 @@ func TestUsedUpConnectionsLeaveWhatStandsAndOneForControl(t *testing.T) {
 	require.NoError(t, first.SetOffline(ctx, false))
 }
 
-func TestAProbeAccountThatIsTakenAwayIsDenied(t *testing.T) {
+func TestProbeReportsDeniedAfterAccountLosesAccess(t *testing.T) {
 	world(t)
 	s, ctx := mysqltest.Servers.Started().Server("a"), t.Context()
 	restore := func() {

@@ -15,17 +15,17 @@ import (
 // Unblock kills the sessions that hold locks which the applier waits for, and removes a replication delay. It does not spare a backup,
 // which can be repeated. It implements promote.Server, and returns a description of what it did.
 func (s *Server) Unblock(ctx context.Context) (string, error) {
-	blockers, err := s.endBlockers(ctx)
-	delay, liftErr := s.liftDelay(ctx)
+	blockers, err := s.killApplierBlockers(ctx)
+	delay, liftErr := s.clearDelay(ctx)
 	if delay > 0 {
 		blockers = append(blockers, fmt.Sprintf("lifted its delay of %s", delay))
 	}
 	return strings.Join(blockers, ", "), errors.Join(err, liftErr)
 }
 
-// endBlockers kills the sessions that hold locks which the applier waits for, and describes each.
-func (s *Server) endBlockers(ctx context.Context) (ended []string, err error) {
-	err = s.change(ctx, "end what blocks the applier", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
+// killApplierBlockers kills the sessions that hold locks which the applier waits for, and describes each.
+func (s *Server) killApplierBlockers(ctx context.Context) (ended []string, err error) {
+	err = s.withWriteSession(ctx, "end what blocks the applier", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		var ids []uint64
 		var who []string
 		var id uint64
@@ -39,7 +39,7 @@ func (s *Server) endBlockers(ctx context.Context) (ended []string, err error) {
 			return err
 		}
 		for i, id := range ids {
-			if err := killIfThere(ctx, cn, killSQL, id); err != nil {
+			if err := killIfExists(ctx, cn, killSQL, id); err != nil {
 				return err
 			}
 			ended = append(ended, who[i])
@@ -49,9 +49,9 @@ func (s *Server) endBlockers(ctx context.Context) (ended []string, err error) {
 	return ended, err
 }
 
-// liftDelay sets SOURCE_DELAY to 0 and returns what it was.
-func (s *Server) liftDelay(ctx context.Context) (time.Duration, error) {
-	setup, err := s.applierSetup(ctx, "lift the delay")
+// clearDelay sets SOURCE_DELAY to 0 and returns what it was.
+func (s *Server) clearDelay(ctx context.Context) (time.Duration, error) {
+	setup, err := s.readApplierConfig(ctx, "lift the delay")
 	if err != nil || setup.delay == 0 {
 		return 0, err
 	}

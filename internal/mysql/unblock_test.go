@@ -20,7 +20,7 @@ func executedBy(t *testing.T, n *realNode) topology.GTIDSet {
 	return facts.Executed
 }
 
-func TestUnblockEndsWhatTheApplierWaitsFor(t *testing.T) {
+func TestUnblockKillsSessionsThatBlockTheApplier(t *testing.T) {
 	for name, c := range map[string]struct{ hold, write, says string }{
 		"read lock of a backup":  {"FLUSH TABLES WITH READ LOCK", "INSERT INTO shop.facts VALUES ('later')", "which held the global lock"},
 		"lock for a backup":      {"LOCK INSTANCE FOR BACKUP", "CREATE TABLE shop.later (v INT)", "which held the backup lock"},
@@ -65,7 +65,7 @@ func TestUnblockEndsWhatTheApplierWaitsFor(t *testing.T) {
 }
 
 // It would keep a new master from committing anything, although its applier waits for nothing.
-func TestAReadLockIsEndedBeforeAnythingWaitsForIt(t *testing.T) {
+func TestUnblockKillsReadLockHolderBeforeApplierWaits(t *testing.T) {
 	b, ctx := world(t).B.(*realNode), t.Context()
 	holder, err := b.mysqld.DB().Conn(ctx)
 	require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestAReadLockIsEndedBeforeAnythingWaitsForIt(t *testing.T) {
 }
 
 // A revoked acker may hold the only copy of acknowledged writes: lifting its delay must neither lose them nor let it receive.
-func TestUnblockLiftsADelayAndKeepsTheRelayLog(t *testing.T) {
+func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	for _, statement := range []string{"STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 3600 FOR CHANNEL ''",
@@ -113,7 +113,7 @@ func TestUnblockLiftsADelayAndKeepsTheRelayLog(t *testing.T) {
 	require.Eventually(t, func() bool { return b.Visible("too late") }, 10*time.Second, 10*time.Millisecond)
 }
 
-func TestADelayStaysWithItsServerAndNotWithACopyOfIt(t *testing.T) {
+func TestSourceDelayStaysOnReplicaButNotOnItsClone(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b, c := w.A.(*realNode), w.B.(*realNode), w.C.(*realNode)
 	for _, statement := range []string{"STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 2 FOR CHANNEL ''",
@@ -134,7 +134,7 @@ func TestADelayStaysWithItsServerAndNotWithACopyOfIt(t *testing.T) {
 	assert.Equal(t, "0s", delay(b))
 }
 
-func TestAStartedReceiverHearsAnIdleSourceOften(t *testing.T) {
+func TestStartReceiverShortensHeartbeatPeriod(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
 	for _, statement := range []string{"STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 30 FOR CHANNEL ''",
@@ -151,7 +151,7 @@ func TestAStartedReceiverHearsAnIdleSourceOften(t *testing.T) {
 	assert.False(t, facts.Link.HeartbeatTooLong(), facts.Link.Heartbeat)
 }
 
-func TestHowFarAnApplierIsBehind(t *testing.T) {
+func TestStatusReportsApplierLag(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	holder, err := b.mysqld.DB().Conn(ctx)

@@ -31,8 +31,8 @@ func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost 
 			return fmt.Errorf("%s: %s within %s: %w", op, set, atMost, promote.ErrNotYet)
 		}
 		done := false
-		err := s.read(ctx, op, max(slice, 0)+s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {
-			if done, err = executed(ctx, conn, text, slice); err != nil || done {
+		err := s.withReadSession(ctx, op, max(slice, 0)+s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) (err error) {
+			if done, err = waitForGTIDs(ctx, conn, text, slice); err != nil || done {
 				return err
 			}
 			return applierError(ctx, conn)
@@ -43,8 +43,8 @@ func (s *Server) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost 
 	}
 }
 
-// executed waits up to slice for the GTID set, and reports whether it is executed. With no time left it checks once.
-func executed(ctx context.Context, conn *sql.Conn, set string, slice time.Duration) (bool, error) {
+// waitForGTIDs waits up to slice for the GTID set, and reports whether it is executed. With no time left it checks once.
+func waitForGTIDs(ctx context.Context, conn *sql.Conn, set string, slice time.Duration) (bool, error) {
 	var answer int
 	if slice < time.Millisecond {
 		err := conn.QueryRowContext(ctx, executedSQL, set).Scan(&answer)
@@ -66,5 +66,5 @@ func applierError(ctx context.Context, conn *sql.Conn) error {
 	if err != nil || state != string(topology.Off) || number == 0 {
 		return err
 	}
-	return fmt.Errorf("the applier stopped with %s", replicationError(number, message))
+	return fmt.Errorf("the applier stopped with %s", formatReplicaError(number, message))
 }

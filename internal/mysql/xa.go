@@ -33,8 +33,8 @@ func preparedXA(ctx context.Context, cn *sql.Conn) ([]string, error) {
 	return xids, rows.Err()
 }
 
-// mayNotListXA reports whether err means that the account lacks XA_RECOVER_ADMIN. XA RECOVER returns a generic error for that.
-func mayNotListXA(err error) bool {
+// isXARecoverDenied reports whether err means that the account lacks XA_RECOVER_ADMIN. XA RECOVER returns a generic error for that.
+func isXARecoverDenied(err error) bool {
 	return conn.ErrorNumber(err) == conn.CodeXAFailed || conn.Denied(err)
 }
 
@@ -46,7 +46,7 @@ func rollBackXA(ctx context.Context, cn *sql.Conn) error {
 	if err != nil || len(xids) == 0 {
 		return err
 	}
-	defer discard(cn) // no other statement may run without the binary log
+	defer discardConn(cn) // no other statement may run without the binary log
 	if err := exec(ctx, cn, unloggedSessionSQL); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func rollBackXA(ctx context.Context, cn *sql.Conn) error {
 // checkXA refuses a clone that would drop half of the data and then wait for XA transactions that the account cannot list. At a
 // read-only server whose applier is stopped, hardly anything else holds write locks.
 func (s *Server) checkXA(ctx context.Context, cn *sql.Conn) error {
-	if _, err := preparedXA(ctx, cn); !mayNotListXA(err) {
+	if _, err := preparedXA(ctx, cn); !isXARecoverDenied(err) {
 		return err
 	}
 	var locked bool
@@ -71,5 +71,5 @@ func (s *Server) checkXA(ctx context.Context, cn *sql.Conn) error {
 		conn.XAPrivilege, conn.Grantee(s.cfg.Account))
 }
 
-// discard ends a session, so that it does not return to its pool.
-func discard(cn *sql.Conn) { _ = cn.Raw(func(any) error { return driver.ErrBadConn }) }
+// discardConn ends a session, so that it does not return to its pool.
+func discardConn(cn *sql.Conn) { _ = cn.Raw(func(any) error { return driver.ErrBadConn }) }

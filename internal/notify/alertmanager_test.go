@@ -72,8 +72,8 @@ func (a *alerting) failOver() {
 
 // lasting is an open incident that no leader ends, because its kind is of a later version.
 func lasting(target string, began time.Time) journal.Command {
-	return journal.Command{News: &journal.News{Begin: &journal.Incident{About: "shop/lasting", Kind: "lasting", Severity: "critical",
-		Product: "shop", Began: journal.Message{At: began, Subject: "shop: a lasting fault"}, Targets: []journal.Target{{Name: target}}}}}
+	return journal.Command{News: &journal.IncidentChange{Begin: &journal.Incident{About: "shop/lasting", Kind: "lasting", Severity: "critical",
+		Product: "shop", Began: journal.Message{At: began, Subject: "shop: a lasting fault"}, Targets: []journal.NotifyTarget{{Name: target}}}}}
 }
 
 const newMaster = "db2 is the master"
@@ -127,7 +127,7 @@ var throughAlertmanager = map[string]func(*alerting){
 	},
 }
 
-func TestThroughARealAlertmanager(t *testing.T) {
+func TestNotificationsPassThroughARealAlertmanager(t *testing.T) {
 	testenv.Long(t)
 	tools, err := testenv.FindTools(t.Context(), "alertmanager", func(s string) { t.Log(s) }, "prometheus-alertmanager")
 	require.NoError(t, err)
@@ -153,13 +153,13 @@ func uninstalled(t *testing.T, tools testenv.Tools) (path string) {
 	return path
 }
 
-func TestThroughAStandInForAlertmanager(t *testing.T) {
+func TestNotificationsPassThroughAFakeAlertmanager(t *testing.T) {
 	for name, play := range throughAlertmanager {
 		t.Run(name, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { play(standInAlertmanager(t)) }) })
 	}
 }
 
-func TestAFailoverIsHeardOfAfterALongAbsenceOfAlertmanager(t *testing.T) {
+func TestFailoverIsNotifiedAfterALongAlertmanagerOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := standInAlertmanager(t)
 		a.lead()
@@ -171,7 +171,7 @@ func TestAFailoverIsHeardOfAfterALongAbsenceOfAlertmanager(t *testing.T) {
 	})
 }
 
-func TestAShortFaultIsHeardOf(t *testing.T) {
+func TestAlertmanagerNotifiesOfAShortIncident(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := standInAlertmanager(t)
 		short := lasting(a.target.Name, time.Now())
@@ -183,10 +183,10 @@ func TestAShortFaultIsHeardOf(t *testing.T) {
 	})
 }
 
-func TestAnIncidentThatLastsForWeeksKeepsFiring(t *testing.T) {
+func TestAlertKeepsFiringWhileAnIncidentLastsForWeeks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := standInAlertmanager(t)
-		a.book.do(t, lasting(a.target.Name, time.Now().Add(-2*alertLasts)))
+		a.book.do(t, lasting(a.target.Name, time.Now().Add(-2*openAlertTTL)))
 		a.lead()
 		a.awaitHeard("a lasting fault", time.Minute)
 	})

@@ -55,8 +55,8 @@ const (
 	formatAlertmanager = "alertmanager"
 )
 
-// noticeOf builds the notification for an incident: the trigger if n is 0, and else the resolve.
-func noticeOf(i journal.Incident, n int, link string) Notice {
+// newNotice builds the notification for an incident: the trigger if n is 0, and else the resolve.
+func newNotice(i journal.Incident, n int, link string) Notice {
 	kind := incident.Kind(i.Kind)
 	out := Notice{Key: i.Key(), Action: trigger, Kind: i.Kind, Severity: i.Severity, Planned: kind.Planned(), Product: i.Product,
 		Began: i.Began.At, Link: link}
@@ -76,21 +76,21 @@ func (n Notice) lines() []string {
 	return journal.Message{Happened: n.Happened, Does: n.Does, Do: n.Do, Writes: n.Writes, Lost: n.Lost}.Lines()
 }
 
-// bodies maps each receiver format to the function that builds its request body.
-var bodies = map[string]func(Notice, Target) any{
+// bodyBuilders maps each receiver format to the function that builds its request body.
+var bodyBuilders = map[string]func(Notice, Target) any{
 	formatJSON:         func(n Notice, _ Target) any { return n },
-	formatSlack:        slack,
-	formatPagerDuty:    pagerDuty,
-	formatAlertmanager: alertmanager,
+	formatSlack:        slackBody,
+	formatPagerDuty:    pagerDutyBody,
+	formatAlertmanager: alertmanagerAlert,
 }
 
 // body returns the body of a request. Only Alertmanager takes more than one notice, and it takes a list.
 func (t Target) body(n Notice, more ...Notice) []byte {
-	content := bodies[t.Format](n, t)
+	content := bodyBuilders[t.Format](n, t)
 	if t.Format == formatAlertmanager {
 		alerts := []any{content}
 		for _, n := range more {
-			alerts = append(alerts, alertmanager(n, t))
+			alerts = append(alerts, alertmanagerAlert(n, t))
 		}
 		content = alerts
 	}
@@ -101,8 +101,8 @@ func (t Target) body(n Notice, more ...Notice) []byte {
 	return body
 }
 
-// slack builds the body for a Slack incoming webhook. It escapes &, < and >, which Slack reads as control characters.
-func slack(n Notice, _ Target) any {
+// slackBody builds the body for a Slack incoming webhook. It escapes &, < and >, which Slack reads as control characters.
+func slackBody(n Notice, _ Target) any {
 	text := strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace
 	sign := ":rotating_light:"
 	switch {
@@ -124,11 +124,11 @@ func slack(n Notice, _ Target) any {
 	return map[string]any{"text": out}
 }
 
-// summaryMost is the longest summary that PagerDuty takes, in characters.
-const summaryMost = 1024
+// maxPagerDutySummary is the longest summary that PagerDuty takes, in characters.
+const maxPagerDutySummary = 1024
 
-// pagerDuty builds an event for PagerDuty's Events API v2.
-func pagerDuty(n Notice, t Target) any {
+// pagerDutyBody builds an event for PagerDuty's Events API v2.
+func pagerDutyBody(n Notice, t Target) any {
 	summary := []rune(n.Subject)
 	source := cmp.Or(n.Product, "failoverd")
 	details := map[string]any{"happened": n.Happened, "does": n.Does, "do": n.Do, "planned": n.Planned}
@@ -138,7 +138,7 @@ func pagerDuty(n Notice, t Target) any {
 	out := map[string]any{
 		"routing_key": t.RoutingKey, "event_action": n.Action, "dedup_key": n.Key, "client": "failoverd",
 		"payload": map[string]any{
-			"summary": string(summary[:min(len(summary), summaryMost)]), "source": source, "severity": n.Severity,
+			"summary": string(summary[:min(len(summary), maxPagerDutySummary)]), "source": source, "severity": n.Severity,
 			"timestamp": n.At.UTC().Format(time.RFC3339), "component": "mysql", "class": n.Kind,
 			"custom_details": details,
 		},
@@ -150,12 +150,12 @@ func pagerDuty(n Notice, t Target) any {
 	return out
 }
 
-// alertLasts is how long the alert of an open incident fires after it was last sent. It is long, because an incident is not over when
+// openAlertTTL is how long the alert of an open incident fires after it was last sent. It is long, because an incident is not over when
 // the watchers lose their leader.
-const alertLasts = 7 * 24 * time.Hour
+const openAlertTTL = 7 * 24 * time.Hour
 
-// alertmanager builds an alert for Alertmanager's API v2. The labels identify it.
-func alertmanager(n Notice, _ Target) any {
+// alertmanagerAlert builds an alert for Alertmanager's API v2. The labels identify it.
+func alertmanagerAlert(n Notice, _ Target) any {
 	labels := map[string]string{"alertname": "Failoverd" + strings.ToUpper(n.Kind[:1]) + n.Kind[1:], "severity": n.Severity,
 		"planned": strconv.FormatBool(n.Planned), "incident": n.Key}
 	if n.Product != "" {

@@ -30,14 +30,14 @@ func sent(t *testing.T, format string, i journal.Incident, n int) (out any) {
 	if n == 0 {
 		i.Ended = nil
 	}
-	notice := newPager(target).notice(i, n, "https://w1:7480/products/shop", noon)
+	notice := newAlertScheduler(target).notice(i, n, "https://w1:7480/products/shop", noon)
 	require.NoError(t, json.Unmarshal(target.body(notice), &out))
 	return out
 }
 
 type object = map[string]any
 
-func TestJSONBody(t *testing.T) {
+func TestJSONWebhookBodyHasTheExpectedFields(t *testing.T) {
 	assert.Equal(t, object{"key": "failoverd-1795348800-7", "action": "trigger", "kind": "failover", "severity": "critical",
 		"planned": false, "product": "shop",
 		"at": "2026-11-22T12:00:00Z", "began": "2026-11-22T12:00:00Z", "subject": "shop: failover from db1 to db2 began",
@@ -51,7 +51,7 @@ func TestJSONBody(t *testing.T) {
 }
 
 // Slack's fields: https://api.slack.com/messaging/webhooks and https://api.slack.com/reference/surfaces/formatting.
-func TestSlackBody(t *testing.T) {
+func TestSlackBodyFollowsTheWebhookFormat(t *testing.T) {
 	assert.Equal(t, object{"text": ":rotating_light: *shop: failover from db1 to db2 began*\ndb1 &lt;said&gt; \"no\" &amp; died.\n" +
 		"<https://w1:7480/products/shop|Open the control panel>"},
 		sent(t, "slack", failover(), 0))
@@ -61,7 +61,7 @@ func TestSlackBody(t *testing.T) {
 }
 
 // PagerDuty's fields and their bounds: https://v2.developer.pagerduty.com/docs/send-an-event-events-api-v2.
-func TestPagerDutyBody(t *testing.T) {
+func TestPagerDutyBodyFollowsTheEventsAPI(t *testing.T) {
 	long := failover()
 	long.Began.Subject = strings.Repeat("ä", 2000)
 	body := sent(t, "pagerduty", long, 0).(object)
@@ -83,7 +83,7 @@ func TestPagerDutyBody(t *testing.T) {
 }
 
 // Alertmanager's fields: api/v2/openapi.yaml of prometheus/alertmanager, and https://prometheus.io/docs/alerting/latest/alerts_api.
-func TestAlertmanagerBody(t *testing.T) {
+func TestAlertmanagerBodyFollowsTheAlertsAPI(t *testing.T) {
 	alert := func(n int) object {
 		all := sent(t, "alertmanager", failover(), n).([]any)
 		require.Len(t, all, 1)
@@ -102,7 +102,7 @@ func TestAlertmanagerBody(t *testing.T) {
 	}
 }
 
-func TestConfigurationKnowsEveryKind(t *testing.T) {
+func TestConfigAcceptsEveryIncidentKind(t *testing.T) {
 	var kinds, planned []string
 	for _, kind := range incident.Kinds {
 		if kind.Planned() {
@@ -114,7 +114,7 @@ func TestConfigurationKnowsEveryKind(t *testing.T) {
 	assert.Equal(t, kinds, config.News)
 	assert.Equal(t, planned, config.Planned)
 	for _, format := range config.Formats {
-		assert.Contains(t, bodies, format)
+		assert.Contains(t, bodyBuilders, format)
 	}
-	assert.Len(t, bodies, len(config.Formats))
+	assert.Len(t, bodyBuilders, len(config.Formats))
 }

@@ -9,43 +9,43 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// deliver sends one target its pending notifications, with retries, until ctx ends.
-func (n *Notifier) deliver(ctx context.Context, t Target) {
-	q, p := &queue{name: t.Name}, newPager(t)
+// deliverLoop sends one target its pending notifications, with retries, until ctx ends.
+func (n *Notifier) deliverLoop(ctx context.Context, t Target) {
+	q, p := &retryQueue{name: t.Name}, newAlertScheduler(t)
 	for ctx.Err() == nil {
 		changed, now := n.Journal.Changed(), time.Now()
-		a := p.agenda(n.Journal.State().Incidents, now)
+		a := p.schedule(n.Journal.State().Incidents, now)
 		i, nth, wait := q.next(a.released, now)
 		if i != nil {
 			n.send(ctx, p, q, *i, nth)
 			continue
 		}
 		if len(a.repeats) > 0 {
-			n.repeat(ctx, p, a.repeats, now)
+			n.resendAlerts(ctx, p, a.repeats, now)
 			continue
 		}
 		var later <-chan time.Time
-		if a.within(wait); a.wait > 0 {
+		if a.recheckWithin(wait); a.wait > 0 {
 			later = time.After(a.wait)
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-			retry.Sleep(ctx, pace)
+			retry.Sleep(ctx, minJournalGap)
 		case <-later:
 		}
 	}
 }
 
 // send sends one notification, and records in the journal that it was delivered or given up.
-func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incident, nth int) {
+func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i journal.Incident, nth int) {
 	now := time.Now()
-	notice := p.notice(i, nth, n.link(i.Product), now)
+	notice := p.notice(i, nth, n.panelURL(i.Product), now)
 	fields := []any{"target", p.Name, "key", notice.Key, "action", notice.Action, "subject", notice.Subject}
 	const both = 2 // whoever did not hear of the beginning needs no end
 	got := nth + 1
 	switch {
-	case q.sent(i.ID, nth):
+	case q.isDelivered(i.ID, nth):
 	case p.isTooOld(i, nth, now):
 		n.Logger.Error("message given up: it is too old", append(fields, "age", now.Sub(notice.At).Round(time.Minute))...)
 		got = both
@@ -56,21 +56,21 @@ func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incid
 		}
 		if err == nil {
 			n.counts[p.Name].delivered.Add(1)
-			q.delivered(i.ID, nth)
+			q.markDelivered(i.ID, nth)
 			if nth == 0 {
-				p.triggered(i, time.Now())
+				p.markTriggered(i, time.Now())
 			}
 			n.Logger.Info("message delivered", fields...)
 			break
 		}
 		n.counts[p.Name].failed.Add(1)
 		var asked time.Duration
-		refused, answered := errors.AsType[*refusal](err)
+		refused, answered := errors.AsType[*responseError](err)
 		if answered {
 			asked = refused.after
 		}
 		if !answered || !refused.final {
-			q.failed(i.ID, nth, asked, time.Now())
+			q.markFailed(i.ID, nth, asked, time.Now())
 			n.Logger.Warn("message not delivered, it is sent again", append(fields, "error", err)...)
 			return
 		}
@@ -78,8 +78,9 @@ func (n *Notifier) send(ctx context.Context, p *pager, q *queue, i journal.Incid
 			append(fields, "error", err)...)
 		got = both
 	}
-	if err := n.note(ctx, journal.News{Got: &journal.Got{ID: i.ID, Target: journal.Target{Name: p.Name, Got: got}}}); err != nil {
-		retry.Sleep(ctx, pauseAtFirst)
+	if err := n.recordInJournal(ctx, journal.IncidentChange{Got: &journal.IncidentDelivery{ID: i.ID,
+		NotifyTarget: journal.NotifyTarget{Name: p.Name, Got: got}}}); err != nil {
+		retry.Sleep(ctx, firstBackoff)
 		return
 	}
 	q.forget(i.ID, nth)
@@ -92,26 +93,26 @@ func (t Target) isTooOld(i journal.Incident, nth int, now time.Time) bool {
 	case i.Ended == nil:
 		return false
 	case nth == 0:
-		return now.Sub(i.Began.At) > tooOld
+		return now.Sub(i.Began.At) > maxMessageAge
 	case t.keepsAlerts():
-		return now.Sub(i.Ended.At) > alertLasts
+		return now.Sub(i.Ended.At) > openAlertTTL
 	}
-	return now.Sub(i.Ended.At) > tooOld
+	return now.Sub(i.Ended.At) > maxMessageAge
 }
 
-// repeat sends firing alerts again.
-func (n *Notifier) repeat(ctx context.Context, p *pager, incidents []journal.Incident, now time.Time) {
+// resendAlerts sends firing alerts again.
+func (n *Notifier) resendAlerts(ctx context.Context, p *alertScheduler, incidents []journal.Incident, now time.Time) {
 	var notices []Notice
 	for _, i := range incidents {
-		notices = append(notices, p.notice(i, 0, n.link(i.Product), now))
+		notices = append(notices, p.notice(i, 0, n.panelURL(i.Product), now))
 	}
 	_, err := p.postBody(ctx, n.client, p.body(notices[0], notices[1:]...), now)
 	switch {
 	case err == nil:
-		p.repeated(incidents, now)
+		p.markResent(incidents, now)
 	case ctx.Err() == nil:
 		n.counts[p.Name].failed.Add(1)
-		p.notRepeated(incidents, now)
+		p.markResendFailed(incidents, now)
 		n.Logger.Warn("firing alerts not delivered, they are sent again", "target", p.Name, "alerts", len(incidents), "error", err)
 	}
 }

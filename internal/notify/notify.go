@@ -46,27 +46,27 @@ type Config struct {
 type Notifier struct {
 	Config
 	client *http.Client
-	counts map[string]*counts // by target
+	counts map[string]*deliveryCounts // by target
 }
 
-type counts struct{ delivered, failed atomic.Uint64 }
+type deliveryCounts struct{ delivered, failed atomic.Uint64 }
 
 // New returns a Notifier.
 func New(c Config) *Notifier {
-	n := &Notifier{Config: c, client: newClient(), counts: map[string]*counts{}}
+	n := &Notifier{Config: c, client: newClient(), counts: map[string]*deliveryCounts{}}
 	for _, t := range c.Targets {
-		n.counts[t.Name] = &counts{}
+		n.counts[t.Name] = &deliveryCounts{}
 	}
 	return n
 }
 
 const (
-	// lookEvery is how often the leader looks at all chains.
-	lookEvery = 5 * time.Second
-	// lookAgain is how often it looks at most, while news waits for a look.
-	lookAgain = 200 * time.Millisecond
-	// pace bounds how often the journal is looked at.
-	pace = 50 * time.Millisecond
+	// pollEvery is how often the leader looks at all chains.
+	pollEvery = 5 * time.Second
+	// minPollGap is how often it looks at most, while news waits for a look.
+	minPollGap = 200 * time.Millisecond
+	// minJournalGap bounds how often the journal is looked at.
+	minJournalGap = 50 * time.Millisecond
 )
 
 // Run detects incidents and delivers their notifications until ctx ends. No other work waits for it.
@@ -76,26 +76,26 @@ func (n *Notifier) Run(ctx context.Context) {
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	var seen atomic.Pointer[incident.Seen]
-	seen.Store(&incident.Seen{})
+	var seen atomic.Pointer[incident.Observation]
+	seen.Store(&incident.Observation{})
 	looked := make(chan struct{}, 1)
 	wanted := make(chan struct{}, 1) // of a look before its time
-	wg.Go(func() { n.look(ctx, &seen, wanted, looked) })
+	wg.Go(func() { n.pollStatus(ctx, &seen, wanted, looked) })
 	for _, t := range n.Targets {
-		wg.Go(func() { n.deliver(ctx, t) })
+		wg.Go(func() { n.deliverLoop(ctx, t) })
 	}
-	follow := &incident.Follow{Targets: n.wanting}
+	follow := &incident.Tracker{Targets: n.subscribedTargets}
 	for ctx.Err() == nil {
 		changed := n.Journal.Changed()
 		state := n.Journal.State()
-		for _, news := range slices.Concat(follow.Next(state, *seen.Load(), time.Now()), n.orphans(state.Incidents, time.Now())) {
-			if err := n.note(ctx, news); err != nil {
+		for _, news := range slices.Concat(follow.Next(state, *seen.Load(), time.Now()), n.expireOrphans(state.Incidents, time.Now())) {
+			if err := n.recordInJournal(ctx, news); err != nil {
 				break // the rest is found again
 			}
 		}
 		var again <-chan time.Time
 		if follow.AwaitsLook() {
-			again = time.After(lookAgain)
+			again = time.After(minPollGap)
 			select {
 			case wanted <- struct{}{}:
 			default:
@@ -107,26 +107,27 @@ func (n *Notifier) Run(ctx context.Context) {
 		case <-looked:
 		case <-again:
 		}
-		retry.Sleep(ctx, pace)
+		retry.Sleep(ctx, minJournalGap)
 	}
 }
 
-// orphans returns journal updates that give up old notifications for targets that are no longer configured.
-func (n *Notifier) orphans(incidents []journal.Incident, now time.Time) (out []journal.News) {
+// expireOrphans returns journal updates that give up old notifications for targets that are no longer configured.
+func (n *Notifier) expireOrphans(incidents []journal.Incident, now time.Time) (out []journal.IncidentChange) {
 	for _, i := range incidents {
 		for _, t := range i.Targets {
-			if n.counts[t.Name] == nil && t.Got < 2 && i.Ended != nil && now.Sub(i.Ended.At) > tooOld {
-				out = append(out, journal.News{Got: &journal.Got{ID: i.ID, Target: journal.Target{Name: t.Name, Got: 2}}})
+			if n.counts[t.Name] == nil && t.Got < 2 && i.Ended != nil && now.Sub(i.Ended.At) > maxMessageAge {
+				out = append(out, journal.IncidentChange{Got: &journal.IncidentDelivery{ID: i.ID,
+					NotifyTarget: journal.NotifyTarget{Name: t.Name, Got: 2}}})
 			}
 		}
 	}
 	return out
 }
 
-// wanting returns the names of the targets that subscribe to this kind of incident for the product.
-func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) {
+// subscribedTargets returns the names of the targets that subscribe to this kind of incident for the product.
+func (n *Notifier) subscribedTargets(kind incident.Kind, product string) (names []string) {
 	for _, t := range n.Targets {
-		if t.wants(string(kind), product) {
+		if t.subscribesTo(string(kind), product) {
 			names = append(names, t.Name)
 		}
 	}
@@ -134,7 +135,7 @@ func (n *Notifier) wanting(kind incident.Kind, product string) (names []string) 
 }
 
 // warnOfUnknownProducts logs each product that a target subscribes to but that does not exist. It may be misspelt.
-func (n *Notifier) warnOfUnknownProducts(seen incident.Seen) {
+func (n *Notifier) warnOfUnknownProducts(seen incident.Observation) {
 	for _, t := range n.Targets {
 		for _, product := range t.Products {
 			if _, known := seen.Chains[product]; !known {
@@ -144,14 +145,15 @@ func (n *Notifier) warnOfUnknownProducts(seen incident.Seen) {
 	}
 }
 
-// look keeps seen up to date with the leader's status until ctx ends. It runs apart, because a poll may be slow.
-func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen], wanted <-chan struct{}, looked chan<- struct{}) {
+// pollStatus keeps seen up to date with the leader's status until ctx ends. It runs apart, because a poll may be slow.
+func (n *Notifier) pollStatus(ctx context.Context, seen *atomic.Pointer[incident.Observation], wanted <-chan struct{},
+	looked chan<- struct{}) {
 	var once sync.Once
 	for ctx.Err() == nil {
 		began := time.Now()
-		asked, cancel := context.WithTimeout(ctx, lookEvery)
+		asked, cancel := context.WithTimeout(ctx, pollEvery)
 		if status, err := n.Status(asked); err == nil && status.Leads {
-			s := seenIn(status, began)
+			s := observationOf(status, began)
 			seen.Store(&s)
 			if len(s.Chains) > 0 {
 				once.Do(func() { n.warnOfUnknownProducts(s) })
@@ -162,16 +164,16 @@ func (n *Notifier) look(ctx context.Context, seen *atomic.Pointer[incident.Seen]
 			}
 		}
 		cancel()
-		retry.Sleep(ctx, lookAgain)
+		retry.Sleep(ctx, minPollGap)
 		select {
 		case <-ctx.Done():
 		case <-wanted:
-		case <-time.After(lookEvery - lookAgain):
+		case <-time.After(pollEvery - minPollGap):
 		}
 	}
 }
 
-func (n *Notifier) note(ctx context.Context, news journal.News) error {
+func (n *Notifier) recordInJournal(ctx context.Context, news journal.IncidentChange) error {
 	_, err := n.Journal.Propose(ctx, journal.Command{At: time.Now(), Actor: "failoverd", News: &news})
 	if errors.Is(err, journal.ErrStale) {
 		return nil // an earlier leader noted it
@@ -179,7 +181,7 @@ func (n *Notifier) note(ctx context.Context, news journal.News) error {
 	return err
 }
 
-func (n *Notifier) link(product string) string {
+func (n *Notifier) panelURL(product string) string {
 	if n.Panel == "" || product == "" {
 		return n.Panel
 	}
@@ -205,7 +207,7 @@ func (n *Notifier) Counts(count func(target string, delivered, failed uint64)) {
 func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 	now := time.Now()
 	notice := Notice{Key: fmt.Sprintf("failoverd-test-%d", now.Unix()), Action: trigger, Kind: "test", Severity: "info", Planned: true,
-		At: now, Began: now, Link: n.Panel, expires: now.Add(firesLong),
+		At: now, Began: now, Link: n.Panel, expires: now.Add(longFiringTime),
 		Subject: "test message of failoverd", Happened: "Somebody ran `failoverd notify test`. Nothing is wrong.",
 		Do: "Close the incident, if your receiver opened one."}
 	out := make([]api.Delivery, len(names))
@@ -227,16 +229,16 @@ func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 	return out
 }
 
-// seenIn extracts what incident detection needs from the leader's status. at is when the status was requested.
-func seenIn(s api.Status, at time.Time) incident.Seen {
-	out := incident.Seen{At: at, Leader: s.Watcher, Chains: map[string]incident.Chain{}, Silent: map[string]time.Duration{}}
+// observationOf extracts what incident detection needs from the leader's status. at is when the status was requested.
+func observationOf(s api.Status, at time.Time) incident.Observation {
+	out := incident.Observation{At: at, Leader: s.Watcher, Chains: map[string]incident.Chain{}, Silent: map[string]time.Duration{}}
 	for _, p := range s.Products {
 		chain := incident.Chain{Verdict: p.Verdict, Also: p.Also, Summary: p.Summary, Level: p.Level()}
 		if !p.Underway {
 			chain.Waiting = p.Waiting
 		}
-		if p.Copies != nil {
-			chain.Dump = &incident.Dump{Report: p.Copies.Report, SilentMs: p.Copies.SilentMs, Away: p.Copies.Away}
+		if p.Backups != nil {
+			chain.Dump = &incident.Dump{Report: p.Backups.Report, SilentMs: p.Backups.SilentMs, Away: p.Backups.Away}
 		}
 		out.Chains[p.Name] = chain
 		for _, w := range p.Warnings {
@@ -252,7 +254,7 @@ func seenIn(s api.Status, at time.Time) incident.Seen {
 		switch {
 		case w.ID == s.Watcher || !w.Voter:
 		case w.LastContactMs < 0: // not since this one leads
-			out.Silent[w.ID] = never
+			out.Silent[w.ID] = neverHeardSilence
 		default:
 			out.Silent[w.ID] = time.Duration(w.LastContactMs) * time.Millisecond
 		}
@@ -260,5 +262,5 @@ func seenIn(s api.Status, at time.Time) incident.Seen {
 	return out
 }
 
-// never is the silence that is assumed for a watcher from which the leader has never heard.
-const never = 24 * time.Hour
+// neverHeardSilence is the silence that is assumed for a watcher from which the leader has never heard.
+const neverHeardSilence = 24 * time.Hour

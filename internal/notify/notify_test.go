@@ -44,8 +44,8 @@ func newBook(t *testing.T) *book {
 	for i, seat := range []topology.Seat{topology.Master, topology.Candidate, topology.Slave} {
 		chain.Servers = append(chain.Servers, topology.Server{Name: fmt.Sprintf("db%d", i+1), Host: "10.0.0.1", Port: 3306 + i, Seat: seat})
 	}
-	b.do(t, journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
-	b.do(t, journal.Command{News: &journal.News{Told: 1}})
+	b.do(t, journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
+	b.do(t, journal.Command{News: &journal.IncidentChange{Told: 1}})
 	return b
 }
 
@@ -110,7 +110,7 @@ func (b *book) accept(t *testing.T) {
 
 func (b *book) finish(t *testing.T) {
 	t.Helper()
-	b.do(t, journal.Command{Done: &journal.Done{Product: "shop", Plan: b.State().Plans}})
+	b.do(t, journal.Command{Done: &journal.StepDone{Product: "shop", Plan: b.State().Plans}})
 }
 
 // receiver is somebody's service, on this machine.
@@ -213,7 +213,7 @@ func TestEachTargetGetsOneTriggerAndOneResolve(t *testing.T) {
 	})
 }
 
-func TestAMessageIsSentAgainUntilItIsTaken(t *testing.T) {
+func TestNotifierRetriesUntilTheReceiverAccepts(t *testing.T) {
 	b := newBook(t)
 	r := newReceiver(t, func(try int, w http.ResponseWriter, _ *http.Request, _ []byte) bool {
 		if try < 3 {
@@ -238,7 +238,7 @@ func TestAMessageIsSentAgainUntilItIsTaken(t *testing.T) {
 	})
 }
 
-func TestTheNextLeaderGoesOn(t *testing.T) {
+func TestNewLeaderSendsPendingNotifications(t *testing.T) {
 	b := newBook(t)
 	var mu sync.Mutex
 	away := true
@@ -272,14 +272,14 @@ func TestTheNextLeaderGoesOn(t *testing.T) {
 	assert.Equal(t, r.got[0].Key, r.got[1].Key)
 }
 
-func TestADeliveryThatCannotBeNotedIsNotRepeated(t *testing.T) {
+func TestNotifierDoesNotResendWhenTheJournalWriteFails(t *testing.T) {
 	b, r := newBook(t), newReceiver(t, nil)
 	r.answers = func(int, http.ResponseWriter, *http.Request, []byte) bool { b.breaks(true); return true }
 	var log bytes.Buffer
 	_, stop := leads(t, b, &log, r.target("chat"))
 	b.accept(t)
 	eventually(t, func() bool { return len(r.actions()) == 1 })
-	b.do(t, journal.Command{HighWater: &journal.HighWater{Product: "shop", Epoch: 1}}) // something happens
+	b.do(t, journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1}}) // something happens
 	r.mu.Lock()
 	r.answers = nil
 	r.mu.Unlock()
@@ -289,11 +289,12 @@ func TestADeliveryThatCannotBeNotedIsNotRepeated(t *testing.T) {
 	assert.Equal(t, 1, r.tried())
 }
 
-func TestNewsThatIsTooOldIsGivenUp(t *testing.T) {
+func TestNotifierDropsMessagesThatAreTooOld(t *testing.T) {
 	b, r := newBook(t), newReceiver(t, nil)
 	old := failover()
-	old.Began.At, old.Ended, old.Targets = time.Now().Add(-7*time.Hour), &journal.Message{At: time.Now()}, []journal.Target{{Name: "chat"}}
-	b.do(t, journal.Command{News: &journal.News{Begin: &old}})
+	old.Began.At, old.Ended, old.Targets = time.Now().Add(-7*time.Hour), &journal.Message{At: time.Now()},
+		[]journal.NotifyTarget{{Name: "chat"}}
+	b.do(t, journal.Command{News: &journal.IncidentChange{Begin: &old}})
 	var log bytes.Buffer
 	_, stop := leads(t, b, &log, r.target("chat"))
 	eventually(t, func() bool { return len(b.State().Incidents) == 0 })
@@ -302,12 +303,12 @@ func TestNewsThatIsTooOldIsGivenUp(t *testing.T) {
 	assert.Contains(t, log.String(), "message given up: it is too old")
 }
 
-func TestMessagesToATargetThatIsGoneAreForgotten(t *testing.T) {
+func TestNotifierDropsMessagesForARemovedTarget(t *testing.T) {
 	b, r := newBook(t), newReceiver(t, nil)
 	for _, age := range []time.Duration{7 * time.Hour, time.Hour} {
 		gone := failover()
-		gone.Ended, gone.Targets = &journal.Message{At: time.Now().Add(-age)}, []journal.Target{{Name: "gone"}}
-		b.do(t, journal.Command{News: &journal.News{Begin: &gone}})
+		gone.Ended, gone.Targets = &journal.Message{At: time.Now().Add(-age)}, []journal.NotifyTarget{{Name: "gone"}}
+		b.do(t, journal.Command{News: &journal.IncidentChange{Begin: &gone}})
 	}
 	_, stop := leads(t, b, io.Discard, r.target("chat"))
 	eventually(t, func() bool { return len(b.State().Incidents) == 1 })
@@ -315,7 +316,7 @@ func TestMessagesToATargetThatIsGoneAreForgotten(t *testing.T) {
 	assert.Zero(t, r.tried(), "the other leader may know the target of the other one")
 }
 
-func TestAReceiverCanVerifyWhoSentAMessage(t *testing.T) {
+func TestWebhookSignatureCanBeVerifiedByTheReceiver(t *testing.T) {
 	r := newReceiver(t, func(_ int, w http.ResponseWriter, r *http.Request, body []byte) bool {
 		assert.Equal(t, Sign("signs-bodies", r.Header.Get("Failoverd-Timestamp"), body), r.Header.Get("Failoverd-Signature"))
 		assert.NotEqual(t, Sign("signs-bodies", r.Header.Get("Failoverd-Timestamp"), append(body, ' ')), r.Header.Get("Failoverd-Signature"))
@@ -328,7 +329,7 @@ func TestAReceiverCanVerifyWhoSentAMessage(t *testing.T) {
 	assert.Equal(t, "sha256=ceacaeab0bcd430a10f7d7c006778ad6ffba8b750a36b678575d26af72cc83cc", Sign("secret", "1795348800", []byte(`{"a":1}`)))
 }
 
-func TestNoSecretIsSaidAnywhere(t *testing.T) {
+func TestNotifierLeaksNoSecretInLogsOrErrors(t *testing.T) {
 	secret := newReceiver(t, nil)
 	elsewhere := newReceiver(t, nil)
 	for _, c := range []struct {
@@ -393,7 +394,7 @@ func TestNoSecretIsSaidAnywhere(t *testing.T) {
 	}
 }
 
-func TestATestMessageShowsTheAnswer(t *testing.T) {
+func TestNotifyTestReportsTheReceiversResponse(t *testing.T) {
 	takes := newReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ []byte) bool { fmt.Fprint(w, "ok"); return true })
 	refuses := newReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ []byte) bool {
 		http.Error(w, "invalid_payload", http.StatusBadRequest)

@@ -63,7 +63,7 @@ func withPagerDuty(t *testing.T, play func(t *testing.T, b *book, e *events)) {
 	})
 }
 
-func TestAFailoverStaysOpenInPagerDutyForLongEnoughToWakeSomebody(t *testing.T) {
+func TestPagerDutyResolveOfAFailoverIsDelayed(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		_, dies := leads(t, b, io.Discard, onCall)
 		b.accept(t)
@@ -79,7 +79,7 @@ func TestAFailoverStaysOpenInPagerDutyForLongEnoughToWakeSomebody(t *testing.T) 
 	})
 }
 
-func TestASlowFailoverPagesBeforeItIsOver(t *testing.T) {
+func TestSlowFailoverPagesBeforeItEnds(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		leads(t, b, io.Discard, onCall)
 		b.accept(t)
@@ -90,17 +90,18 @@ func TestASlowFailoverPagesBeforeItIsOver(t *testing.T) {
 	})
 }
 
-func TestAFaultThatIsOverIsResolvedInPagerDutyAtOnce(t *testing.T) {
+func TestPagerDutyResolveOfAnEndedFaultIsImmediate(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		leads(t, b, io.Discard, onCall)
 		b.do(t, lasting(onCall.Name, time.Now()))
 		require.Equal(t, []string{"trigger"}, e.after(2*time.Minute))
-		b.do(t, journal.Command{News: &journal.News{End: &journal.Over{ID: b.State().Incidents[0].ID, Message: journal.Message{At: time.Now()}}}})
+		b.do(t, journal.Command{News: &journal.IncidentChange{End: &journal.IncidentEnd{ID: b.State().Incidents[0].ID,
+			Message: journal.Message{At: time.Now()}}}})
 		assert.Equal(t, []string{"trigger", "resolve"}, e.after(time.Second))
 	})
 }
 
-func TestAnEventThatPagerDutyCallsInvalidIsNotSentAgain(t *testing.T) {
+func TestPagerDutyEventRejectedAsInvalidIsNotRetried(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		e.answer(http.StatusBadRequest)
 		leads(t, b, io.Discard, onCall)
@@ -111,20 +112,20 @@ func TestAnEventThatPagerDutyCallsInvalidIsNotSentAgain(t *testing.T) {
 	})
 }
 
-func TestTheTriggerOfAnOpenIncidentIsNeverTooOld(t *testing.T) {
+func TestTriggerOfAnOpenIncidentNeverExpires(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
-		b.do(t, lasting(onCall.Name, time.Now().Add(-2*tooOld)))
+		b.do(t, lasting(onCall.Name, time.Now().Add(-2*maxMessageAge)))
 		leads(t, b, io.Discard, onCall)
 		assert.Equal(t, []string{"trigger"}, e.after(time.Second))
 	})
 }
 
-func TestAnAlertGetsItsResolveAfterALongAbsence(t *testing.T) {
+func TestAlertIsResolvedEvenAfterALongOutage(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		old := failover()
-		old.Began.At, old.Ended.At = time.Now().Add(-3*tooOld), time.Now().Add(-2*tooOld)
-		old.Targets = []journal.Target{{Name: onCall.Name, Got: 1}}
-		b.do(t, journal.Command{News: &journal.News{Begin: &old}})
+		old.Began.At, old.Ended.At = time.Now().Add(-3*maxMessageAge), time.Now().Add(-2*maxMessageAge)
+		old.Targets = []journal.NotifyTarget{{Name: onCall.Name, Got: 1}}
+		b.do(t, journal.Command{News: &journal.IncidentChange{Begin: &old}})
 		leads(t, b, io.Discard, onCall)
 		assert.Equal(t, []string{"resolve"}, e.after(time.Second))
 	})

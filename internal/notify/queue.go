@@ -9,22 +9,22 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// queue tracks the delivery attempts and backoffs for one target. Completed deliveries are in the journal.
-type queue struct {
+// retryQueue tracks the delivery attempts and backoffs for one target. Completed deliveries are in the journal.
+type retryQueue struct {
 	name  string
-	tries map[try]tried
+	tries map[messageKey]retryState
 	// until is the pause that the receiver asked for.
 	until time.Time
 }
 
-// try identifies a notification: an incident's trigger (n is 0) or its resolve.
-type try struct {
+// messageKey identifies a notification: an incident's trigger (n is 0) or its resolve.
+type messageKey struct {
 	incident uint64
 	n        int
 }
 
-// tried is the number of failed attempts to send one notification, and the time of the next.
-type tried struct {
+// retryState is the number of failed attempts to send one notification, and the time of the next.
+type retryState struct {
 	times int
 	next  time.Time // not before
 	// sent says that the receiver has it, and only the journal does not know.
@@ -32,29 +32,29 @@ type tried struct {
 }
 
 const (
-	pauseAtFirst = time.Second
-	pauseAtMost  = 5 * time.Minute
-	// tooOld is when the message of an incident that is over is given up: it would confuse more than help.
-	tooOld = 6 * time.Hour
+	firstBackoff = time.Second
+	maxBackoff   = 5 * time.Minute
+	// maxMessageAge is when the message of an incident that is over is given up: it would confuse more than help.
+	maxMessageAge = 6 * time.Hour
 )
 
 // next returns the notification to send now. If there is none, wait says when to ask again; 0 means when the journal changes. An incident's
 // notifications go in order. Those with fewer attempts go first, so that a rejected one blocks no other.
-func (q *queue) next(incidents []journal.Incident, now time.Time) (i *journal.Incident, n int, wait time.Duration) {
+func (q *retryQueue) next(incidents []journal.Incident, now time.Time) (i *journal.Incident, n int, wait time.Duration) {
 	type due struct {
 		i *journal.Incident
 		n int
-		tried
+		retryState
 	}
 	var all []due
 	for k := range incidents {
 		i := &incidents[k]
-		t := slices.IndexFunc(i.Targets, func(t journal.Target) bool { return t.Name == q.name })
+		t := slices.IndexFunc(i.Targets, func(t journal.NotifyTarget) bool { return t.Name == q.name })
 		if t < 0 || i.Targets[t].Got > 1 || i.Targets[t].Got == 1 && i.Ended == nil {
 			continue
 		}
 		n := i.Targets[t].Got
-		all = append(all, due{i, n, q.tries[try{i.ID, n}]})
+		all = append(all, due{i, n, q.tries[messageKey{i.ID, n}]})
 	}
 	slices.SortStableFunc(all, func(a, b due) int { return cmp.Compare(a.times, b.times) })
 	for _, d := range all {
@@ -69,25 +69,25 @@ func (q *queue) next(incidents []journal.Incident, now time.Time) (i *journal.In
 	return nil, 0, wait
 }
 
-// failed records a failed attempt and increases its backoff. asked is the receiver's Retry-After, which delays all messages.
-func (q *queue) failed(i uint64, n int, asked time.Duration, now time.Time) {
-	t := q.tries[try{i, n}]
-	pause := retry.Backoff{First: pauseAtFirst, Max: pauseAtMost}.After(t.times + 1)
-	q.note(i, n, tried{times: t.times + 1, next: now.Add(pause)})
-	q.until = now.Add(min(asked, pauseAtMost))
+// markFailed records a failed attempt and increases its backoff. asked is the receiver's Retry-After, which delays all messages.
+func (q *retryQueue) markFailed(i uint64, n int, asked time.Duration, now time.Time) {
+	t := q.tries[messageKey{i, n}]
+	pause := retry.Backoff{First: firstBackoff, Max: maxBackoff}.After(t.times + 1)
+	q.setState(i, n, retryState{times: t.times + 1, next: now.Add(pause)})
+	q.until = now.Add(min(asked, maxBackoff))
 }
 
-// delivered records that the receiver has a notification. It is not sent again, only recorded in the journal.
-func (q *queue) delivered(i uint64, n int) { q.note(i, n, tried{sent: true}) }
+// markDelivered records that the receiver has a notification. It is not sent again, only recorded in the journal.
+func (q *retryQueue) markDelivered(i uint64, n int) { q.setState(i, n, retryState{sent: true}) }
 
-func (q *queue) sent(i uint64, n int) bool { return q.tries[try{i, n}].sent }
+func (q *retryQueue) isDelivered(i uint64, n int) bool { return q.tries[messageKey{i, n}].sent }
 
-func (q *queue) note(i uint64, n int, t tried) {
+func (q *retryQueue) setState(i uint64, n int, t retryState) {
 	if q.tries == nil {
-		q.tries = map[try]tried{}
+		q.tries = map[messageKey]retryState{}
 	}
-	q.tries[try{i, n}] = t
+	q.tries[messageKey{i, n}] = t
 }
 
 // forget drops a notification's retry state, once the journal has recorded its delivery.
-func (q *queue) forget(i uint64, n int) { delete(q.tries, try{i, n}) }
+func (q *retryQueue) forget(i uint64, n int) { delete(q.tries, messageKey{i, n}) }

@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestPausesGrowAndOthersGoFirst(t *testing.T) {
-	incidents := []journal.Incident{{ID: 1, Targets: []journal.Target{{Name: "chat"}}},
-		{ID: 2, Targets: []journal.Target{{Name: "chat"}, {Name: "pager"}}}}
-	q, now := &queue{name: "chat"}, noon
+func TestRetryQueueBacksOffAndSendsOtherMessagesFirst(t *testing.T) {
+	incidents := []journal.Incident{{ID: 1, Targets: []journal.NotifyTarget{{Name: "chat"}}},
+		{ID: 2, Targets: []journal.NotifyTarget{{Name: "chat"}, {Name: "pager"}}}}
+	q, now := &retryQueue{name: "chat"}, noon
 	i, _, _ := q.next(incidents, now)
 	require.Equal(t, uint64(1), i.ID)
-	q.failed(1, 0, 0, now)
+	q.markFailed(1, 0, 0, now)
 	i, _, _ = q.next(incidents, now)
 	assert.Equal(t, uint64(2), i.ID, "one that is not taken holds up no other")
 	incidents[1].Targets[0].Got = 1
@@ -26,16 +26,16 @@ func TestPausesGrowAndOthersGoFirst(t *testing.T) {
 		require.Nil(t, i)
 		assert.Equal(t, want*time.Second, wait)
 		now = now.Add(wait)
-		q.failed(1, 0, 0, now)
+		q.markFailed(1, 0, 0, now)
 	}
-	busy := &queue{name: "pager"}
-	busy.failed(9, 0, 30*time.Second, now)
+	busy := &retryQueue{name: "pager"}
+	busy.markFailed(9, 0, 30*time.Second, now)
 	i, _, wait := busy.next(incidents, now)
 	assert.Nil(t, i)
 	assert.Equal(t, 30*time.Second, wait, "the receiver asked for a pause")
-	busy.failed(9, 0, time.Hour, now)
+	busy.markFailed(9, 0, time.Hour, now)
 	_, _, wait = busy.next(incidents, now)
-	assert.Equal(t, pauseAtMost, wait, "whatever it asks for")
+	assert.Equal(t, maxBackoff, wait, "whatever it asks for")
 
 	incidents[0].Targets[0].Got = 1
 	i, _, wait = q.next(incidents, now)

@@ -35,7 +35,7 @@ type Target struct {
 	Secret string
 }
 
-func (t Target) wants(kind, product string) bool {
+func (t Target) subscribesTo(kind, product string) bool {
 	return slices.Contains(t.News, kind) && (len(t.Products) == 0 || product == "" || slices.Contains(t.Products, product))
 }
 
@@ -44,9 +44,9 @@ func (t Target) keepsAlerts() bool {
 	return t.Format == formatPagerDuty || t.Format == formatAlertmanager
 }
 
-// got returns how many of an incident's notifications the target has received, and whether it is among the recipients.
-func (t Target) got(i journal.Incident) (messages int, ours bool) {
-	at := slices.IndexFunc(i.Targets, func(to journal.Target) bool { return to.Name == t.Name })
+// deliveredCount returns how many of an incident's notifications the target has received, and whether it is among the recipients.
+func (t Target) deliveredCount(i journal.Incident) (messages int, ours bool) {
+	at := slices.IndexFunc(i.Targets, func(to journal.NotifyTarget) bool { return to.Name == t.Name })
 	if at < 0 {
 		return 0, false
 	}
@@ -71,11 +71,11 @@ func Sign(secret, timestamp string, body []byte) string {
 const (
 	connectTimeout = 3 * time.Second
 	answerTimeout  = 10 * time.Second
-	// answerMost is how much of an answer is read, in bytes.
-	answerMost = 4 << 10
-	// answerShown is how much of it is shown.
-	answerShown = 300
-	redirects   = 3
+	// maxResponseBytes is how much of an answer is read, in bytes.
+	maxResponseBytes = 4 << 10
+	// maxShownBytes is how much of it is shown.
+	maxShownBytes = 300
+	maxRedirects  = 3
 )
 
 // newClient returns a client that reaches receivers directly or by the proxy of the environment.
@@ -96,7 +96,7 @@ func newClient() *http.Client {
 				return errors.New("it redirects to another host, which gets no message")
 			case next.Method != first.Method:
 				return errors.New("it redirects, and the message would be lost on the way")
-			case len(via) > redirects:
+			case len(via) > maxRedirects:
 				return errors.New("it redirects again and again")
 			}
 			return nil
@@ -104,8 +104,8 @@ func newClient() *http.Client {
 	}
 }
 
-// refusal is a receiver's HTTP response with a status other than 2xx.
-type refusal struct {
+// responseError is a receiver's HTTP response with a status other than 2xx.
+type responseError struct {
 	status string
 	answer string
 	after  time.Duration // which the receiver asks to wait, 0 when it does not say
@@ -113,7 +113,7 @@ type refusal struct {
 	final bool
 }
 
-func (r *refusal) Error() string {
+func (r *responseError) Error() string {
 	return strings.TrimSuffix("it answered "+r.status+": "+r.answer, ": ")
 }
 
@@ -142,21 +142,21 @@ func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, 
 		return "", errors.New(t.redact(cause.Plain(err).Error()))
 	}
 	defer response.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(response.Body, answerMost)) // what came of it counts
+	said, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)) // what came of it counts
 	answer = t.redact(strings.Join(strings.Fields(strings.ToValidUTF8(string(said), "")), " "))
-	if len(answer) > answerShown {
-		answer = strings.ToValidUTF8(answer[:answerShown], "") + "…"
+	if len(answer) > maxShownBytes {
+		answer = strings.ToValidUTF8(answer[:maxShownBytes], "") + "…"
 	}
 	if response.StatusCode/100 != 2 {
 		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 		final := t.Format == formatPagerDuty && response.StatusCode == http.StatusBadRequest // Events API v2, "Response codes"
-		return "", &refusal{response.Status, answer, time.Duration(max(0, seconds)) * time.Second, final}
+		return "", &responseError{response.Status, answer, time.Duration(max(0, seconds)) * time.Second, final}
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s: %s", response.Status, answer), ": "), nil
 }
 
-// secretLeast is the shortest part of a URL that counts as a secret, in bytes.
-const secretLeast = 6
+// minSecretBytes is the shortest part of a URL that counts as a secret, in bytes.
+const minSecretBytes = 6
 
 // redact removes the target's secrets and all parts of its URL from text.
 func (t Target) redact(text string) string {
@@ -175,7 +175,7 @@ func (t Target) redact(text string) string {
 	}
 	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
 	for _, secret := range secrets {
-		if len(secret) >= secretLeast {
+		if len(secret) >= minSecretBytes {
 			text = strings.ReplaceAll(text, secret, "(secret)")
 		}
 	}

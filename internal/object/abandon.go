@@ -2,8 +2,8 @@ package object
 
 import "context"
 
-// Abandoning runs call in a goroutine, and returns when ctx ends even if call does not: a hung file system ignores contexts.
-func Abandoning[T any](ctx context.Context, call func() (T, error)) (T, error) {
+// RunCancelable runs call in a goroutine, and returns when ctx ends even if call does not: a hung file system ignores contexts.
+func RunCancelable[T any](ctx context.Context, call func() (T, error)) (T, error) {
 	var value, none T
 	done := make(chan error, 1)
 	go func() {

@@ -28,13 +28,13 @@ func (o *Observed) Written() (bytes int64, busy time.Duration) {
 	return o.bytes, o.busy
 }
 
-// timing records the start of a write of this size. The caller calls done when it ends.
-func (o *Observed) timing(bytes int) (done func()) {
-	o.count(1, 0)
-	return func() { o.count(-1, bytes) }
+// startWrite records the start of a write of this size. The caller calls done when it ends.
+func (o *Observed) startWrite(bytes int) (done func()) {
+	o.updateStats(1, 0)
+	return func() { o.updateStats(-1, bytes) }
 }
 
-func (o *Observed) count(pending, bytes int) {
+func (o *Observed) updateStats(pending, bytes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := time.Now()
@@ -47,7 +47,7 @@ func (o *Observed) count(pending, bytes int) {
 // WriteFailed reports whether a write failed for another reason than its condition or the end of its context.
 func (o *Observed) WriteFailed() bool { return o.failed.Load() }
 
-func (o *Observed) note(ctx context.Context, err error) error {
+func (o *Observed) recordError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrConflict) {
 		o.failed.Store(true)
 	}
@@ -56,16 +56,16 @@ func (o *Observed) note(ctx context.Context, err error) error {
 
 // Put implements Store.
 func (o *Observed) Put(ctx context.Context, key string, body []byte, cond Condition) (string, error) {
-	defer o.timing(len(body))()
+	defer o.startWrite(len(body))()
 	etag, err := o.Store.Put(ctx, key, body, cond)
-	return etag, o.note(ctx, err)
+	return etag, o.recordError(ctx, err)
 }
 
 // Upload implements Store.
 func (o *Observed) Upload(ctx context.Context, key string) (Upload, error) {
 	upload, err := o.Store.Upload(ctx, key)
 	if err != nil {
-		return nil, o.note(ctx, err)
+		return nil, o.recordError(ctx, err)
 	}
 	return observedUpload{upload, o}, nil
 }
@@ -77,12 +77,12 @@ type observedUpload struct {
 
 // Write implements Upload.
 func (u observedUpload) Write(ctx context.Context, p []byte) error {
-	defer u.store.timing(len(p))()
-	return u.store.note(ctx, u.Upload.Write(ctx, p))
+	defer u.store.startWrite(len(p))()
+	return u.store.recordError(ctx, u.Upload.Write(ctx, p))
 }
 
 // Commit implements Upload.
 func (u observedUpload) Commit(ctx context.Context, cond Condition) error {
-	defer u.store.timing(0)()
-	return u.store.note(ctx, u.Upload.Commit(ctx, cond))
+	defer u.store.startWrite(0)()
+	return u.store.recordError(ctx, u.Upload.Commit(ctx, cond))
 }

@@ -203,8 +203,8 @@ type Deleted struct {
 	At time.Time
 }
 
-// Keeper is a Store that can recover deleted or overwritten objects, as a versioned bucket can.
-type Keeper interface {
+// Undeleter is a Store that can recover deleted or overwritten objects, as a versioned bucket can.
+type Undeleter interface {
 	// Deleted returns what can be brought back of the keys that start with prefix, sorted by key.
 	Deleted(ctx context.Context, prefix string) ([]Deleted, error)
 	// Undelete brings an object back as it was first written, so it is for those that are written once.

@@ -8,48 +8,48 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// answers is the view of a product's summary: what happened, whether writes work, whether any were lost, and what to do.
-type answers struct {
+// summaryView is the view of a product's summary: what happened, whether writes work, whether any were lost, and what to do.
+type summaryView struct {
 	Question string
-	Happened []happening
+	Happened []summaryEvent
 	// Nothing stands in place of Happened when that is empty.
 	Nothing string
 	// Rest are the other three questions.
-	Rest []answer
+	Rest []summaryAnswer
 }
 
-type happening struct {
+type summaryEvent struct {
 	summary.Happening
 	// Ago is how long ago it began. It changes once a minute at most, and is empty where a page would not keep it up.
 	Ago string
 }
 
-// answer is one question of the summary with its answer. Class is the CSS class: good, bad, caution or empty.
-type answer struct {
+// summaryAnswer is one question of the summary with its answer. Class is the CSS class: good, bad, caution or empty.
+type summaryAnswer struct {
 	Question, Class, Text string
 	// ID is set where the answer is a part of its own.
 	ID string
 }
 
-// answersOf builds the view of a product's summary. It returns nil if s is nil, as it is from a watcher of an earlier release.
-func answersOf(s *api.Summary, now time.Time) *answers {
+// newSummaryView builds the view of a product's summary. It returns nil if s is nil, as it is from a watcher of an earlier release.
+func newSummaryView(s *api.Summary, now time.Time) *summaryView {
 	if s == nil {
 		return nil
 	}
-	out := &answers{Question: summary.AskHappened, Nothing: api.Summary{}.HappenedText(now), Rest: []answer{
-		{Question: summary.AskWrites, Class: classOf(s.Writes, topology.Yes), Text: s.Writes.Text},
-		{Question: summary.AskLost, Class: classOf(s.Lost, topology.No), Text: s.Lost.Text},
+	out := &summaryView{Question: summary.AskHappened, Nothing: api.Summary{}.HappenedText(now), Rest: []summaryAnswer{
+		{Question: summary.AskWrites, Class: answerClass(s.Writes, topology.Yes), Text: s.Writes.Text},
+		{Question: summary.AskLost, Class: answerClass(s.Lost, topology.No), Text: s.Lost.Text},
 		{Question: summary.AskDo, Text: s.Do.Text},
 	}}
 	for _, h := range s.Happened {
-		out.Happened = append(out.Happened, happening{h, minutesAgo(h.At, now)})
+		out.Happened = append(out.Happened, summaryEvent{h, minutesAgo(h.At, now)})
 	}
 	return out
 }
 
-// answersOfPlan builds the summary view for the page of a finished plan. Only the answers about the present update live.
-func answersOfPlan(s api.Summary) *answers {
-	out := answersOf(&s, time.Time{})
+// newPlanSummaryView builds the summary view for the page of a finished plan. Only the answers about the present update live.
+func newPlanSummaryView(s api.Summary) *summaryView {
+	out := newSummaryView(&s, time.Time{})
 	for i := range out.Happened {
 		out.Happened[i].Plan = 0 // the page needs no link to itself
 	}
@@ -61,11 +61,11 @@ func minutesAgo(at, now time.Time) string {
 	if at.IsZero() || now.IsZero() {
 		return ""
 	}
-	return capital(minutes(max(now.Sub(at).Milliseconds(), 0))) + " ago"
+	return capitalize(formatCoarseAge(max(now.Sub(at).Milliseconds(), 0))) + " ago"
 }
 
-// classOf returns the CSS class of an answer: good if it is the hoped one, caution if it is unknown, and else bad.
-func classOf(c topology.Claim, hoped topology.Answer) string {
+// answerClass returns the CSS class of an answer: good if it is the hoped one, caution if it is unknown, and else bad.
+func answerClass(c topology.Claim, hoped topology.Answer) string {
 	switch c.Answer {
 	case hoped:
 		return "good"
@@ -78,5 +78,5 @@ func classOf(c topology.Claim, hoped topology.Answer) string {
 // failedOver reports whether the product's summary still lists a recent failover.
 func (p product) failedOver() bool { return p.Summary != nil && p.Summary.Failover() != nil }
 
-// writable reports whether the product accepts writes, according to its summary.
-func (p product) writable() bool { return p.Summarized().Writes.Answer == topology.Yes }
+// isWritable reports whether the product accepts writes, according to its summary.
+func (p product) isWritable() bool { return p.SummaryOrFallback().Writes.Answer == topology.Yes }

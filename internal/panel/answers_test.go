@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestTheFirstLinesTellOfAFailover(t *testing.T) {
+func TestPagesShowARecentFailoverAtTheTop(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "blog", "shop")
 	w.ahead += 5 * time.Minute

@@ -14,16 +14,16 @@ import (
 )
 
 //go:embed static
-var static embed.FS
+var staticFiles embed.FS
 
-// hashes maps the name of each static file, such as panel.css, to a hash of its content.
-var hashes = func() map[string]string {
+// assetHashes maps the name of each static file, such as panel.css, to a hash of its content.
+var assetHashes = func() map[string]string {
 	out := map[string]string{}
-	must(fs.WalkDir(static, "static", func(path string, entry fs.DirEntry, err error) error {
+	must(fs.WalkDir(staticFiles, "static", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		text, err := static.ReadFile(path)
+		text, err := staticFiles.ReadFile(path)
 		sum := sha256.Sum256(text)
 		out[strings.TrimPrefix(path, "static/")] = hex.EncodeToString(sum[:8])
 		return err
@@ -37,13 +37,13 @@ func must(err error) {
 	}
 }
 
-// asset returns the URL of a static file. The URL contains the content's hash, so it changes with the file.
-func asset(name string) string { return login.StaticPath + name + "?v=" + hashes[name] }
+// assetURL returns the URL of a static file. The URL contains the content's hash, so it changes with the file.
+func assetURL(name string) string { return login.StaticPath + name + "?v=" + assetHashes[name] }
 
-// assets serves the static files, without a login. Browsers may cache a file for ever if its URL has the current hash.
-var assets = gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// assetHandler serves the static files, without a login. Browsers may cache a file for ever if its URL has the current hash.
+var assetHandler = gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, login.StaticPath)
-	hash, known := hashes[name]
+	hash, known := assetHashes[name]
 	if !known {
 		http.NotFound(w, r)
 		return
@@ -53,5 +53,5 @@ var assets = gzhttp.GzipHandler(http.HandlerFunc(func(w http.ResponseWriter, r *
 	if r.URL.Query().Get("v") == hash {
 		w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 	}
-	http.ServeFileFS(w, r, static, "static/"+name)
+	http.ServeFileFS(w, r, staticFiles, "static/"+name)
 }))

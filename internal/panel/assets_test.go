@@ -13,21 +13,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatOthersWroteIsAsTheyReleasedIt(t *testing.T) {
-	sums, err := static.ReadFile("static/vendor/SHA256SUMS")
+func TestVendoredAssetsMatchTheirChecksums(t *testing.T) {
+	sums, err := staticFiles.ReadFile("static/vendor/SHA256SUMS")
 	require.NoError(t, err)
 	listed := map[string]string{}
 	for line := range strings.Lines(string(sums)) {
 		sum, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		listed[name] = sum
 	}
-	files, err := fs.ReadDir(static, "static/vendor")
+	files, err := fs.ReadDir(staticFiles, "static/vendor")
 	require.NoError(t, err)
 	for _, file := range files {
 		if file.Name() == "SHA256SUMS" {
 			continue
 		}
-		text, err := static.ReadFile("static/vendor/" + file.Name())
+		text, err := staticFiles.ReadFile("static/vendor/" + file.Name())
 		require.NoError(t, err)
 		sum := sha256.Sum256(text)
 		assert.Equal(t, listed[file.Name()], hex.EncodeToString(sum[:]), file.Name())
@@ -38,7 +38,7 @@ func TestWhatOthersWroteIsAsTheyReleasedIt(t *testing.T) {
 }
 
 // The content security policy forbids them, and a browser would only leave them out.
-func TestTemplatesHaveNoScriptsAndStylesOfTheirOwn(t *testing.T) {
+func TestTemplatesHaveNoInlineScriptsOrStyles(t *testing.T) {
 	forbidden := regexp.MustCompile(`<style|<script>|\sstyle=|\son[a-z]+=|javascript:|hx-on|hx-vals|hx-vars|https?://`)
 	must(fs.WalkDir(templateFiles, "templates", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -50,9 +50,9 @@ func TestTemplatesHaveNoScriptsAndStylesOfTheirOwn(t *testing.T) {
 	}))
 }
 
-func TestAssetsAreKeptByTheBrowserUntilTheyChange(t *testing.T) {
+func TestAssetsAreCachedUntilTheyChange(t *testing.T) {
 	w := newWorld(t)
-	answer, err := http.Get(w.panel.URL + asset("panel.css"))
+	answer, err := http.Get(w.panel.URL + assetURL("panel.css"))
 	require.NoError(t, err)
 	defer answer.Body.Close()
 	assert.Contains(t, answer.Header.Get("Cache-Control"), "immutable")

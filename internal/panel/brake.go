@@ -14,57 +14,57 @@ type brakeView struct {
 	// Form says that the form is shown, and Given is what stands in it.
 	Form    bool
 	Given   api.BrakeRequest
-	Modes   []length
-	Lengths []length
+	Modes   []selectOption
+	Lengths []selectOption
 	Problem *api.Error
 }
 
-var brakePage = page{path: "/brake", template: "brake", title: "Brake", parts: brakeParts, view: func(v *visit) (any, error) {
+var brakePage = page{path: "/brake", template: "brake", title: "Brake", parts: brakeParts, view: func(v *pageRequest) (any, error) {
 	if !v.person.Sees("") {
 		return nil, api.Errorf(api.Forbidden, "The brake is about all products, and you see some of them.")
 	}
 	return brakeView{Form: v.person.May(journal.Admin, ""), Given: api.BrakeRequest{Mode: v.now.Brake.Mode}, Modes: brakeModes,
-		Lengths: lengths}, nil
+		Lengths: durationOptions}, nil
 }}
 
-var brakeModes = []length{
+var brakeModes = []selectOption{
 	{string(journal.BrakeWatch), "holds when too many products fail over at once"},
 	{string(journal.BrakeOn), "holds every product"},
 	{string(journal.BrakeOff), "holds none"},
 }
 
-func brakeParts(v *visit) []part {
+func brakeParts(v *pageRequest) []livePart {
 	if !v.person.Sees("") {
 		return nil
 	}
-	return []part{{id: "brake-state", template: "brake-state", view: func() any { return v.now.Brake }}}
+	return []livePart{{id: "brake-state", template: "brake-state", view: func() any { return v.now.Brake }}}
 }
 
-// brakeText returns a sentence on the failover brake for the fleet page. It is empty unless the user sees all of several products.
-func brakeText(v *visit) string {
+// describeBrake returns a sentence on the failover brake for the fleet page. It is empty unless the user sees all of several products.
+func describeBrake(v *pageRequest) string {
 	b := v.now.Brake
 	switch {
 	case !v.person.Sees("") || len(v.now.Products) < 2:
 		return ""
 	case b.Holds:
 		return fmt.Sprintf("The brake holds: no further product fails over by itself. %s lately.",
-			count(len(b.Failed), "product failed over", "products failed over"))
+			pluralize(len(b.Failed), "product failed over", "products failed over"))
 	case b.Mode == journal.BrakeOff:
 		return "The brake is off."
 	}
 	return "The brake watches."
 }
 
-func (p *panel) setBrake(w http.ResponseWriter, r *http.Request) {
-	v := p.visit(r, p.hub.look(r.Context(), 0))
+func (p *panel) handleSetBrake(w http.ResponseWriter, r *http.Request) {
+	v := p.newPageRequest(r, p.hub.get(r.Context(), 0))
 	if err := p.parseForm(w, r); err != nil {
 		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
 		return
 	}
 	given := api.BrakeRequest{Mode: journal.BrakeMode(r.PostForm.Get("mode")), Reason: r.PostForm.Get("reason"), For: r.PostForm.Get("for")}
-	sent := brakeView{Form: true, Given: given, Modes: brakeModes, Lengths: lengthsWith(given.For)}
+	sent := brakeView{Form: true, Given: given, Modes: brakeModes, Lengths: durationOptionsWith(given.For)}
 	if r.PostForm.Has(login.ShowOnly) {
-		p.show(w, v, http.StatusOK, brakePage, sent)
+		p.renderPage(w, v, http.StatusOK, brakePage, sent)
 		return
 	}
 	err := error(api.Errorf(api.Forbidden, "The brake takes the role admin for all products. Nothing was changed."))
@@ -73,11 +73,11 @@ func (p *panel) setBrake(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
-		sent.Problem = errorOf(err)
-		p.show(w, v, sent.Problem.Status(), brakePage, sent)
+		sent.Problem = toAPIError(err)
+		p.renderPage(w, v, sent.Problem.Status(), brakePage, sent)
 		return
 	}
 	p.Logger.Info("panel request accepted", "person", v.person.Name, "order", "brake")
-	p.hub.look(r.Context(), 0) // the next page is to show it
+	p.hub.get(r.Context(), 0) // the next page is to show it
 	http.Redirect(w, r, "/brake", http.StatusSeeOther)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/panel/login"
 )
 
-func TestAnAdminSetsTheBrake(t *testing.T) {
+func TestAdminCanSetTheFailoverBrake(t *testing.T) {
 	w := newWorld(t, "blog", "shop")
 	assert.Contains(t, words(w.page("/brake")), "It watches, and holds nothing.")
 	on := url.Values{"mode": {"on"}, "reason": {"the network is rebuilt"}, "for": {"2h"}}
@@ -32,7 +32,7 @@ func TestAnAdminSetsTheBrake(t *testing.T) {
 	assert.Contains(t, words(w.page("/")), "The brake holds")
 }
 
-func TestBrakeLimitMakesSenseForAnyNumberOfProducts(t *testing.T) {
+func TestBrakePageExplainsTheLimitForAnyProductCount(t *testing.T) {
 	assert.Contains(t, words(newWorld(t, "shop").page("/brake")), "Limit With 1 product, mode watch holds nothing")
 	assert.Contains(t, words(newWorld(t, "blog", "shop", "wiki").page("/brake")), "Limit Once 2 of the 3 products have failed over")
 }

@@ -37,9 +37,9 @@ func axe(t *testing.T) string {
 }
 
 // browse opens the panel behind its real login page, where a link waits to be used.
-func browse(t *testing.T, w *world) (b *browser.Browser, url string, sessions *login.Alone) {
+func browse(t *testing.T, w *world) (b *browser.Browser, url string, sessions *login.LocalSessions) {
 	t.Helper()
-	sessions, path := login.NewAlone(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
+	sessions, path := login.NewLocalSessions(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
 	site := httptest.NewServer(login.New(w.pages, login.Options{Sessions: sessions.Sessions, Watchers: sessions}))
 	t.Cleanup(func() {
 		site.CloseClientConnections()
@@ -82,7 +82,7 @@ func accessible(t *testing.T, b *browser.Browser, name string) {
 	}
 }
 
-func TestEveryPageInABrowser(t *testing.T) {
+func TestEveryPageRendersInABrowser(t *testing.T) {
 	t.Parallel()
 	b, url, _ := browse(t, sampleWorld(t))
 	b.As(looks[0])
@@ -98,7 +98,7 @@ func TestEveryPageInABrowser(t *testing.T) {
 		"but of the page that is not there")
 }
 
-func TestAnOpenPageGoesOnByItself(t *testing.T) {
+func TestOpenPageUpdatesWithoutUserAction(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "blog", "shop", "wiki")
 	b, _, sessions := browse(t, w)
@@ -123,7 +123,7 @@ func TestAnOpenPageGoesOnByItself(t *testing.T) {
 	b.Sees("You need a link to log in.")
 }
 
-func TestASwitchoverByKeyboardAlone(t *testing.T) {
+func TestSwitchoverFormWorksWithKeyboardOnly(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	b, _, _ := browse(t, w)

@@ -11,17 +11,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// drawing is the SVG diagram of a replication chain: a box for each server, and an arrow for each link.
-type drawing struct {
+// chainDiagram is the SVG diagram of a replication chain: a box for each server, and an arrow for each link.
+type chainDiagram struct {
 	Width, Height int
-	Nodes         []node
-	Links         []link
+	Nodes         []diagramNode
+	Links         []diagramArrow
 	// Text says the same in words, for who does not see it.
 	Text string
 }
 
-// node is the box of one server in a chain's diagram. X and Y are its upper left corner.
-type node struct {
+// diagramNode is the box of one server in a chain's diagram. X and Y are its upper left corner.
+type diagramNode struct {
 	X, Y         int
 	Name, Detail string
 	Address      string // of its page
@@ -30,8 +30,8 @@ type node struct {
 	Master                bool
 }
 
-// link is an arrow from a source to its replica. Path and Tip are the SVG paths of its line and its head.
-type link struct{ Path, Tip, State string }
+// diagramArrow is an arrow from a source to its replica. Path and Tip are the SVG paths of its line and its head.
+type diagramArrow struct{ Path, Tip, State string }
 
 // legendItem explains one symbol of a diagram or graph. Shape is link, box, promotion or area, and Class is its CSS class.
 type legendItem struct{ Shape, Class, Text string }
@@ -42,10 +42,10 @@ var chainLegend = []legendItem{
 }
 
 // Legend returns the legend entries for the kinds of arrow and box that occur in the diagram.
-func (d drawing) Legend() []legendItem {
+func (d chainDiagram) Legend() []legendItem {
 	return slices.DeleteFunc(slices.Clone(chainLegend), func(item legendItem) bool {
-		return !slices.ContainsFunc(d.Links, func(l link) bool { return l.State == item.Class }) &&
-			!slices.ContainsFunc(d.Nodes, func(n node) bool { return n.State == item.Class })
+		return !slices.ContainsFunc(d.Links, func(l diagramArrow) bool { return l.State == item.Class }) &&
+			!slices.ContainsFunc(d.Nodes, func(n diagramNode) bool { return n.State == item.Class })
 	})
 }
 
@@ -61,24 +61,24 @@ const (
 
 var seatOrder = []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump}
 
-// draw builds the diagram of a chain. Replicas are placed to the right of their source, one below the other.
-func draw(product string, servers []api.Server, zones []string) drawing {
-	var d drawing
+// layoutChain builds the diagram of a chain. Replicas are placed to the right of their source, one below the other.
+func layoutChain(product string, servers []api.Server, zones []string) chainDiagram {
+	var d chainDiagram
 	var words []string
 	placed := map[string]bool{}
 	row := 0
 	var place func(s api.Server, column int)
 	place = func(s api.Server, column int) {
 		placed[s.Name] = true
-		state := stateOf(s)
+		state := serverStateOf(s)
 		x, y := column*(nodeWidth+gapX)+1, row*(nodeHeight+gapY)+1
 		d.Width, d.Height = max(d.Width, x+nodeWidth+1), max(d.Height, y+nodeHeight+1)
-		d.Nodes = append(d.Nodes, node{X: x, Y: y, Address: serverURL(product, s.Name),
-			Name: console.Cut(s.Name, nameRunes), Detail: detailOf(s),
-			Zone: zoneClass(s.Zone, zones), ZoneName: labelled("", "zone", s.Zone), State: state.Class, Master: s.Seat == topology.Master})
+		d.Nodes = append(d.Nodes, diagramNode{X: x, Y: y, Address: serverURL(product, s.Name),
+			Name: console.Truncate(s.Name, nameRunes), Detail: seatAndLagText(s),
+			Zone: zoneClass(s.Zone, zones), ZoneName: fitBoxLine("", "zone", s.Zone), State: state.Class, Master: s.Seat == topology.Master})
 		words = append(words, fmt.Sprintf("%s %s: %s", s.Seat, s.Name, state.Word))
 		first := true
-		for _, replica := range inOrder(servers) {
+		for _, replica := range sortedBySeat(servers) {
 			if placed[replica.Name] || replica.Source != s.Name {
 				continue
 			}
@@ -89,7 +89,7 @@ func draw(product string, servers []api.Server, zones []string) drawing {
 			}
 			first = false
 			toY := row*(nodeHeight+gapY) + 1 + nodeHeight/2
-			d.Links = append(d.Links, link{State: linkState(replica),
+			d.Links = append(d.Links, diagramArrow{State: linkClass(replica),
 				Path: fmt.Sprintf("M%d %dh%dV%dh%d", x+nodeWidth, fromY, bend, toY, gapX-bend-arrowLength),
 				Tip:  fmt.Sprintf("M%d %dl-%d -4v8z", x+nodeWidth+gapX, toY, arrowLength)})
 			place(replica, column+1)
@@ -99,7 +99,7 @@ func draw(product string, servers []api.Server, zones []string) drawing {
 		return slices.ContainsFunc(servers, func(s api.Server) bool { return s.Name == name })
 	}
 	for _, inCircle := range []bool{false, true} { // who only have each other as sources come last
-		for _, s := range inOrder(servers) {
+		for _, s := range sortedBySeat(servers) {
 			if !placed[s.Name] && (inCircle || !known(s.Source)) {
 				place(s, 0)
 				row++
@@ -110,23 +110,23 @@ func draw(product string, servers []api.Server, zones []string) drawing {
 	return d
 }
 
-// detailOf returns the second line of a server's box in the diagram: its seat, and its lag if there is any.
-func detailOf(s api.Server) string {
+// seatAndLagText returns the second line of a server's box in the diagram: its seat, and its lag if there is any.
+func seatAndLagText(s api.Server) string {
 	if s.Behind == nil || s.Behind.Ms < 1000 {
 		return string(s.Seat)
 	}
-	return labelled(string(s.Seat)+" · ", "lag", api.Seconds(s.Behind.Ms))
+	return fitBoxLine(string(s.Seat)+" · ", "lag", api.FormatLag(s.Behind.Ms))
 }
 
-// labelled formats one line of a diagram box. It omits the label if the line is too long, so that the end of the value stays visible.
-func labelled(before, label, value string) string {
+// fitBoxLine formats one line of a diagram box. It omits the label if the line is too long, so that the end of the value stays visible.
+func fitBoxLine(before, label, value string) string {
 	if line := before + label + " " + value; value != "" && utf8.RuneCountInString(line) <= detailRunes {
 		return line
 	}
-	return console.Cut(before+value, detailRunes)
+	return console.Truncate(before+value, detailRunes)
 }
 
-func inOrder(servers []api.Server) []api.Server {
+func sortedBySeat(servers []api.Server) []api.Server {
 	return slices.SortedStableFunc(slices.Values(servers), func(a, b api.Server) int {
 		return slices.Index(seatOrder, a.Seat) - slices.Index(seatOrder, b.Seat)
 	})
@@ -155,7 +155,7 @@ type serverState struct {
 	Why string
 }
 
-func stateOf(s api.Server) serverState {
+func serverStateOf(s api.Server) serverState {
 	switch {
 	case s.Stuck:
 		return serverState{"down", "is stuck", s.Contacts}
@@ -189,7 +189,7 @@ func stateOf(s api.Server) serverState {
 	return serverState{"up", "replicates", ""}
 }
 
-func linkState(replica api.Server) string {
+func linkClass(replica api.Server) string {
 	switch {
 	case !replica.Up || replica.Facts == nil || replica.Facts.Link == nil || replica.Facts.Link.IO != topology.On:
 		return "broken"

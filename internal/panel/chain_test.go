@@ -18,8 +18,8 @@ func server(name string, seat topology.Seat, zone, source string) api.Server {
 		Facts: &api.Facts{ReadOnly: seat != topology.Master, Link: &api.Link{IO: topology.On, SQL: topology.On}}}
 }
 
-func TestReplicasStandBehindTheirSource(t *testing.T) {
-	d := draw("shop", []api.Server{server("dump", topology.Dump, "c", "m"), server("m", topology.Master, "a", ""),
+func TestDiagramPlacesReplicasRightOfTheirSource(t *testing.T) {
+	d := layoutChain("shop", []api.Server{server("dump", topology.Dump, "c", "m"), server("m", topology.Master, "a", ""),
 		server("s2", topology.Slave, "c", "c"),
 		server("c", topology.Candidate, "b", "m"), server("s1", topology.Slave, "", "c")}, []string{"", "a", "b", "c"})
 	at := map[string][2]int{}
@@ -34,14 +34,14 @@ func TestReplicasStandBehindTheirSource(t *testing.T) {
 	assert.Equal(t, "zone", d.Nodes[3].Zone, "a server without a zone")
 }
 
-func TestEveryServerIsDrawnOnce(t *testing.T) {
-	d := draw("shop", []api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
+func TestDiagramDrawsEveryServerOnce(t *testing.T) {
+	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), server("lost", topology.Slave, "a", "gone"),
 		server("one", topology.Slave, "a", "two"), server("two", topology.Slave, "a", "one")}, []string{"a"})
 	assert.Len(t, d.Nodes, 4)
 }
 
-func TestNoZoneHasTheColourOfAState(t *testing.T) {
-	styles, err := static.ReadFile("static/panel.css")
+func TestZoneColoursDifferFromStatusColours(t *testing.T) {
+	styles, err := staticFiles.ReadFile("static/panel.css")
 	require.NoError(t, err)
 	colours := regexp.MustCompile(`--z\d?(?:-line)?: #(\w{6})`).FindAllSubmatch(styles, -1)
 	require.Len(t, colours, (zoneColours+1)*2*2, "a fill and a line, light and dark")
@@ -52,10 +52,10 @@ func TestNoZoneHasTheColourOfAState(t *testing.T) {
 	}
 }
 
-func TestArrowsPointAtReplicasAndTheLegendHasWhatIsDrawn(t *testing.T) {
+func TestDiagramArrowsPointAtReplicasAndMatchTheLegend(t *testing.T) {
 	acker, dead := server("c", topology.Candidate, "b", "m"), server("d", topology.Dump, "c", "m")
 	acker.Acker, dead.Up = true, false
-	d := draw("shop", []api.Server{server("m", topology.Master, "a", ""), acker, dead}, nil)
+	d := layoutChain("shop", []api.Server{server("m", topology.Master, "a", ""), acker, dead}, nil)
 	for i, replica := range d.Nodes[1:] {
 		assert.Equal(t, fmt.Sprintf("M%d %dl-7 -4v8z", replica.X, replica.Y+nodeHeight/2), d.Links[i].Tip)
 	}
@@ -63,9 +63,9 @@ func TestArrowsPointAtReplicasAndTheLegendHasWhatIsDrawn(t *testing.T) {
 		{"box", "down", "does not answer"}}, d.Legend())
 }
 
-func TestZoneIsLabelledUnlessThatCutsItsName(t *testing.T) {
+func TestDiagramOmitsTheZoneLabelForALongZoneName(t *testing.T) {
 	for zone, want := range map[string]string{"": "", "a": "zone a", "eu-central-1a": "zone eu-central-1a",
 		"ap-southeast-2b": "ap-southeast-2b"} {
-		assert.Equal(t, want, labelled("", "zone", zone))
+		assert.Equal(t, want, fitBoxLine("", "zone", zone))
 	}
 }

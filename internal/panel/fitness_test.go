@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestThePageNamesUnmetRequirementsAndDifferences(t *testing.T) {
+func TestProductPageShowsUnmetRequirementsAndDataDifferences(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "users")
 	views := apitest.HealthyViews("users")
@@ -19,7 +19,7 @@ func TestThePageNamesUnmetRequirementsAndDifferences(t *testing.T) {
 	w.backend.See("users", views...)
 	differs := journal.ComparedReplica{Server: "db4", Result: journal.DataDiffers,
 		Findings: []journal.TableFinding{{Table: "`users`.`<i>t</i>`", Kind: journal.RowsDiffer}}}
-	w.backend.Must(journal.Command{Verified: &journal.Verified{Product: "users", Verification: journal.Verification{
+	w.backend.Must(journal.Command{Verified: &journal.SetVerification{Product: "users", Verification: journal.Verification{
 		Epoch: 1, Master: "db1", Ended: w.backend.Now(), Replicas: []journal.ComparedReplica{differs}}}})
 
 	b := openSite(t, w)

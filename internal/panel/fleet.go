@@ -8,19 +8,19 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// tile is the data of one product's tile on the fleet page.
-type tile struct {
+// productTile is the data of one product's tile on the fleet page.
+type productTile struct {
 	ID, Name, Mode string
 	judgement
 	Rank  int
-	Chain drawing
+	Chain chainDiagram
 	// Wide gives the product a row of its own, and only then has it Answers.
-	Answers *answers
+	Answers *summaryView
 	Wide    bool
 }
 
-// tally holds the product counts at the top of the fleet page.
-type tally struct {
+// fleetTotals holds the product counts at the top of the fleet page.
+type fleetTotals struct {
 	Counts []levelCount
 	// All is how many there are. Found is how many of them Query finds.
 	All, Found int
@@ -33,12 +33,12 @@ type tally struct {
 	Summed, Writable, FailedOver int
 }
 
-func (t *tally) sum(p product) {
+func (t *fleetTotals) addProduct(p product) {
 	if p.Summary == nil {
 		return
 	}
 	t.Summed++
-	if p.writable() {
+	if p.isWritable() {
 		t.Writable++
 	}
 	if p.failedOver() {
@@ -51,36 +51,36 @@ type levelCount struct {
 	N     int
 }
 
-// searched returns the search text of the request, as the view of a page.
-func searched(v *visit) (any, error) { return v.URL.Query().Get("q"), nil }
+// searchQueryView returns the search text of the request, as the view of a page.
+func searchQueryView(v *pageRequest) (any, error) { return v.URL.Query().Get("q"), nil }
 
-func fleetParts(v *visit) []part {
-	products, query := v.sees(), v.URL.Query().Get("q")
-	parts := []part{{id: "tally", template: "tally", audience: strings.Join(v.person.Products, "\n") + "\n\n" + query, view: func() any {
-		t := tally{All: len(products), Query: query, Brake: brakeText(v)}
+func fleetParts(v *pageRequest) []livePart {
+	products, query := v.visibleProducts(), v.URL.Query().Get("q")
+	parts := []livePart{{id: "tally", template: "tally", audience: strings.Join(v.person.Products, "\n") + "\n\n" + query, view: func() any {
+		t := fleetTotals{All: len(products), Query: query, Brake: describeBrake(v)}
 		for _, l := range summary.Levels {
 			t.Counts = append(t.Counts, levelCount{Level: level{l}})
 		}
 		for _, p := range products {
-			t.Counts[p.judgement.Level.place()].N++
+			t.Counts[p.judgement.Level.index()].N++
 			if p.matches(query) {
 				t.Found++
 			}
-			t.sum(p)
+			t.addProduct(p)
 		}
 		if answering := v.now.Answering(); answering.Voters() > 0 {
 			t.Watchers = answering.String()
 		}
 		return t
 	}}}
-	shown, pager := paged(v.URL.Query(), slices.DeleteFunc(slices.Clone(products), func(p product) bool { return !p.matches(query) }))
+	shown, pager := paginate(v.URL.Query(), slices.DeleteFunc(slices.Clone(products), func(p product) bool { return !p.matches(query) }))
 	for _, p := range shown {
-		id := idOf("p", p.Name)
-		parts = append(parts, part{id: id, template: "tile", view: func() any {
-			t := tile{ID: id, Name: p.Name, Mode: modeOf(p.Product), judgement: p.judgement, Rank: p.rank(),
-				Chain: draw(p.Name, p.Servers, v.now.zones)}
-			if p.is(summary.NeedsYou) || p.failedOver() || p.is(summary.InProgress) && !p.writable() {
-				t.Wide, t.Answers = true, answersOf(p.Summary, v.now.at)
+		id := elementID("p", p.Name)
+		parts = append(parts, livePart{id: id, template: "tile", view: func() any {
+			t := productTile{ID: id, Name: p.Name, Mode: modeLabel(p.Product), judgement: p.judgement, Rank: p.rank(),
+				Chain: layoutChain(p.Name, p.Servers, v.now.zones)}
+			if p.hasLevel(summary.NeedsYou) || p.failedOver() || p.hasLevel(summary.InProgress) && !p.isWritable() {
+				t.Wide, t.Answers = true, newSummaryView(p.Summary, v.now.at)
 			}
 			return t
 		}})
@@ -93,5 +93,5 @@ func (p product) matches(search string) bool {
 	if search == "" { // all are asked once a second
 		return true
 	}
-	return api.ContainsWords(append(p.Words(), modeOf(p.Product), p.judgement.Level.Word()), search)
+	return api.ContainsWords(append(p.Words(), modeLabel(p.Product), p.judgement.Level.Word()), search)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestFleetShowsTheWorstFirst(t *testing.T) {
+func TestFleetPageListsTheMostUrgentProductsFirst(t *testing.T) {
 	w := newWorld(t, "blog", "shop", "wiki")
 	w.backend.See("wiki", apitest.LostViews("wiki", "db1", "db2")...)
 	text := words(w.page("/"))
@@ -31,7 +31,7 @@ func TestSearchFindsProductsServersZonesAndStates(t *testing.T) {
 	}
 }
 
-func TestPeopleSeeTheirProductsOnly(t *testing.T) {
+func TestUsersSeeOnlyTheirOwnProducts(t *testing.T) {
 	w := newWorld(t, "blog", "shop")
 	w.person = login.Person{Name: "eve", Role: journal.Viewer, Products: []string{"blog"}}
 	text := words(w.page("/"))
@@ -46,7 +46,7 @@ func TestPeopleSeeTheirProductsOnly(t *testing.T) {
 	assert.NotContains(t, words(w.page("/")), "blog", "nobody sees nothing")
 }
 
-func TestManyProductsTakeNoMoreAllocationsEach(t *testing.T) {
+func TestFleetPageAllocationsGrowLinearlyWithProducts(t *testing.T) {
 	shows := func(products int) uint64 {
 		w := newWorld(t)
 		for i := range products {
@@ -65,7 +65,7 @@ func TestManyProductsTakeNoMoreAllocationsEach(t *testing.T) {
 	assert.Less(t, shows(200), 30*few, "ten times as many; were each compared with all others, it would be a hundred times as much")
 }
 
-func TestASilentWatcherNeedsAPerson(t *testing.T) {
+func TestFleetPageFlagsAnUnreachableWatcher(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Members[2].LastContactMs = 18_000
 	assert.Contains(t, words(w.page("/")), "1 needs you 0 healthy")
@@ -74,7 +74,7 @@ func TestASilentWatcherNeedsAPerson(t *testing.T) {
 	assert.Contains(t, words(w.page("/watchers")), "w1 leads 10.0.0.11:7481 w2 follows 10.0.0.12:7481 w3 does not answer")
 }
 
-func TestNothingIsHealthyWithoutALeader(t *testing.T) {
+func TestFleetPageShowsNothingAsHealthyWithoutALeader(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Lose()
 	text := words(w.page("/"))
@@ -83,7 +83,7 @@ func TestNothingIsHealthyWithoutALeader(t *testing.T) {
 	assert.NotContains(t, text, "Healthy")
 }
 
-func TestProblemsAreThoseOfThePersonsProducts(t *testing.T) {
+func TestProblemBannerListsOnlyTheUsersProducts(t *testing.T) {
 	products := []string{"a1", "a2", "a3", "a4", "shop"}
 	w := newWorld(t, products...)
 	for _, name := range products {

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestARefusedFormKeepsEveryField(t *testing.T) {
+func TestRefusedFormKeepsEveryField(t *testing.T) {
 	refusals := map[string]func(*world, url.Values){
 		"a typo": func(_ *world, form url.Values) { form.Set("name", "Shop"); form.Set("for", "soon") },
 		"an old epoch": func(_ *world, form url.Values) {
@@ -60,7 +60,7 @@ func TestARefusedFormKeepsEveryField(t *testing.T) {
 	}
 }
 
-func TestABadTimeNeverMeansNow(t *testing.T) {
+func TestInvalidScheduledTimeNeverRunsASwitchoverNow(t *testing.T) {
 	w := newWorld(t, "shop")
 	before := w.backend.State()
 	form := filled(w.page("/products/shop/switchover"), "server", "db2", "reason", "kernel", "name", "shop")
@@ -86,7 +86,7 @@ func (s *site) buttonSays(text string) {
 	s.Holds(`document.querySelector('form.order button').innerText === '` + text + `'`)
 }
 
-func TestATypoDoesNotTurnTomorrowIntoNow(t *testing.T) {
+func TestSwitchoverFormKeepsItsScheduledTimeAfterATypo(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	s := openSite(t, w)
@@ -120,7 +120,7 @@ func TestATypoDoesNotTurnTomorrowIntoNow(t *testing.T) {
 	assert.Zero(t, w.backend.State().Plans)
 }
 
-func TestTheButtonNamesTheTimeWithoutJavaScript(t *testing.T) {
+func TestSubmitButtonShowsTheScheduledTimeWithoutJavaScript(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	s := openSite(t, w)
@@ -137,7 +137,7 @@ func TestTheButtonNamesTheTimeWithoutJavaScript(t *testing.T) {
 	assert.Equal(t, time.Date(2026, 11, 23, 3, 0, 0, 0, time.UTC), w.backend.State().Products["shop"].Scheduled.At)
 }
 
-func TestAnUpdateKeepsWhatIsBeingTyped(t *testing.T) {
+func TestLiveUpdateKeepsTypedInput(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	s := openSite(t, w)

@@ -12,12 +12,12 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-// frame is the data of the layout template: the title, navigation and status around a page's content.
-type frame struct {
+// layoutData is the data of the layout template: the title, navigation and status around a page's content.
+type layoutData struct {
 	Title  string
 	Nav    []navItem
 	Person login.Person
-	Parts  content
+	Parts  pageData
 	// Stream is where the changes come from. Updates says that the content changes too, and not the frame alone.
 	Stream  string
 	Updates bool
@@ -28,30 +28,30 @@ type frame struct {
 	Content template.HTML
 }
 
-// frame returns the layout's data for a page whose rendered content is body.
-func (v *visit) frame(one page, pieces []piece, body string) frame {
+// newLayoutData returns the layout's data for a page whose rendered content is body.
+func (v *pageRequest) newLayoutData(one page, pieces []renderedPart, body string) layoutData {
 	title := one.title
 	if p, known := v.product(); known {
 		title = strings.TrimSuffix(strings.TrimSpace(p.Name+" "+v.PathValue("server"))+": "+title, ": ")
 	}
-	return frame{Title: title, Nav: navigation(one.path), Person: v.person, Parts: content{pieces: pieces},
-		Stream: liveURL(v.Request, one, v.now, pieces, v.hub.boot), Updates: len(pieces) > len(v.frameParts()),
+	return layoutData{Title: title, Nav: navItems(one.path), Person: v.person, Parts: pageData{pieces: pieces},
+		Stream: liveURL(v.Request, one, v.now, pieces, v.hub.boot), Updates: len(pieces) > len(v.layoutParts()),
 		At: v.now.at, AgeMs: max(v.now.ageMs(v.Now()), 0), Stale: v.now.lost != "" || !v.now.Leads,
 		Content: template.HTML(body)} // made by our own templates
 }
 
-// frameParts returns the live parts that every page has: the leader's status, the other watchers and the problem banner.
-func (v *visit) frameParts() []part {
-	return []part{
-		{id: "watch", template: "watch", view: v.watch},
-		{id: "others", template: "others", view: v.others},
+// layoutParts returns the live parts that every page has: the leader's status, the other watchers and the problem banner.
+func (v *pageRequest) layoutParts() []livePart {
+	return []livePart{
+		{id: "watch", template: "watch", view: v.leaderStatusView},
+		{id: "others", template: "others", view: v.otherWatchers},
 		{id: "problems", template: "problems", audience: string(v.person.Role) + "\n" + strings.Join(v.person.Products, "\n"),
-			view: func() any { return v.problems() }},
+			view: func() any { return v.problemBannerView() }},
 	}
 }
 
-// watch is the data of the indicator that shows whether the panel reaches a leader, only a follower, or no watcher.
-type watch struct {
+// leaderStatus is the data of the indicator that shows whether the panel reaches a leader, only a follower, or no watcher.
+type leaderStatus struct {
 	// State is live, leaderless or lost.
 	State string
 	// Leader is the watcher that leads, and Watcher the one that answered.
@@ -61,19 +61,19 @@ type watch struct {
 	Ago int64
 }
 
-func (v *visit) watch() any {
+func (v *pageRequest) leaderStatusView() any {
 	switch now := v.now; {
 	case now.lost != "":
-		return watch{State: "lost", At: now.at}
+		return leaderStatus{State: "lost", At: now.at}
 	case !now.Leads:
-		return watch{State: "leaderless", Watcher: now.Watcher, At: now.led, Ago: int64(v.Now().Sub(now.led) / time.Second)}
+		return leaderStatus{State: "leaderless", Watcher: now.Watcher, At: now.led, Ago: int64(v.Now().Sub(now.led) / time.Second)}
 	default:
-		return watch{State: "live", Leader: cmp.Or(now.Leader.ID, now.Watcher)}
+		return leaderStatus{State: "live", Leader: cmp.Or(now.Leader.ID, now.Watcher)}
 	}
 }
 
-// others returns the other watchers, whose panels the user can open if this one fails.
-func (v *visit) others() any {
+// otherWatchers returns the other watchers, whose panels the user can open if this one fails.
+func (v *pageRequest) otherWatchers() any {
 	var out []api.Watcher
 	for _, w := range v.now.Watchers {
 		if w.ID != v.ServedBy && w.API != "" {
@@ -84,33 +84,33 @@ func (v *visit) others() any {
 	return out
 }
 
-// problems is the data of the banner, on every page, that lists what needs an operator.
-type problems struct {
+// problemBanner is the data of the banner, on every page, that lists what needs an operator.
+type problemBanner struct {
 	// Needs counts the products. It is at least 1 while a watcher is missing.
 	Needs int
 	// Products are the first few, and More is how many others there are.
-	Products []problem
+	Products []bannerProduct
 	More     int
 	// Watchers is nil while all answer.
-	Watchers *api.Answering
+	Watchers *api.VoterPresence
 	Brake    bool
 }
 
-type problem struct {
+type bannerProduct struct {
 	Name, Title string
 	FailedOver  bool
 }
 
-const problemsNamed = 3
+const maxBannerProducts = 3
 
-func (v *visit) problems() problems {
-	out := problems{Brake: v.now.Brake.Holds && v.person.Sees("")}
-	for _, p := range v.sees() {
-		if !p.is(summary.NeedsYou) {
+func (v *pageRequest) problemBannerView() problemBanner {
+	out := problemBanner{Brake: v.now.Brake.Holds && v.person.Sees("")}
+	for _, p := range v.visibleProducts() {
+		if !p.hasLevel(summary.NeedsYou) {
 			break // the worst are first
 		}
-		if out.Needs++; out.Needs <= problemsNamed {
-			out.Products = append(out.Products, problem{p.Name, p.Title, p.failedOver()})
+		if out.Needs++; out.Needs <= maxBannerProducts {
+			out.Products = append(out.Products, bannerProduct{p.Name, p.Title, p.failedOver()})
 		}
 	}
 	out.More = out.Needs - len(out.Products)
@@ -126,9 +126,9 @@ type navItem struct {
 	Current    bool
 }
 
-func navigation(current string) []navItem {
+func navItems(current string) []navItem {
 	var out []navItem
-	for _, one := range pages() {
+	for _, one := range allPages() {
 		if one.nav != "" {
 			out = append(out, navItem{Name: one.nav, Path: strings.TrimSuffix(one.path, "{$}"), Current: one.path == current})
 		}

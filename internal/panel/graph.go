@@ -42,37 +42,37 @@ type graph struct {
 
 const (
 	graphHeight = 60
-	// leastMinutes keeps the first few steps from filling a graph.
-	leastMinutes = 2
+	// minGraphMinutes keeps the first few steps from filling a graph.
+	minGraphMinutes = 2
 )
 
-// unit holds a graph's value formatter and the minimum top of its scale, which keeps noise small.
-type unit struct {
+// graphUnit holds a graph's value formatter and the minimum top of its scale, which keeps noise small.
+type graphUnit struct {
 	write    func(float64) string
 	leastTop float64
 }
 
 var (
-	inSeconds = unit{func(v float64) string { return api.Seconds(int64(v * 1000)) }, 5}
-	perSecond = unit{func(v float64) string {
+	inSeconds = graphUnit{func(v float64) string { return api.FormatLag(int64(v * 1000)) }, 5}
+	perSecond = graphUnit{func(v float64) string {
 		if v < 10 {
 			return strconv.FormatFloat(v, 'f', -1, 64) + "/s"
 		}
-		return number(int64(math.Round(v))) + "/s"
+		return formatThousands(int64(math.Round(v))) + "/s"
 	}, 10}
 )
 
 // productGraphs returns the live part of a product's page with the graphs of its last hour.
-func productGraphs(v *visit, p product) part {
-	r, promotions := v.trendsOf(p.Name), v.promotionsOf(p)
-	return part{id: "graphs", template: "graphs", audience: p.Name, view: func() any {
-		return graphsOf(r.Value, "Highest lag of the replicas that answer", "Commits at the master", whyNotCurrent(r, "graphs")).
-			marked(promotions, v.now.at)
+func productGraphs(v *pageRequest, p product) livePart {
+	r, promotions := v.cachedTrends(p.Name), v.recentPromotions(p)
+	return livePart{id: "graphs", template: "graphs", audience: p.Name, view: func() any {
+		return newGraphsView(r.Value, "Highest lag of the replicas that answer", "Commits at the master", staleReason(r, "graphs")).
+			withPromotions(promotions, v.now.at)
 	}}
 }
 
-// graphsOf builds the lag graph and the commit graph. If problem is not empty, their current values are shown as unknown.
-func graphsOf(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
+// newGraphsView builds the lag graph and the commit graph. If problem is not empty, their current values are shown as unknown.
+func newGraphsView(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	out := graphsView{Problem: problem}
 	if problem != "" {
 		t.LagSeconds.Current, t.CommitsPerSecond.Current = nil, nil
@@ -82,10 +82,10 @@ func graphsOf(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	}
 	out.step = time.Duration(t.LagSeconds.StepMs) * time.Millisecond
 	known := time.Duration(max(knownSteps(t.LagSeconds), knownSteps(t.CommitsPerSecond))) * out.step
-	out.Minutes = max(int(math.Ceil(known.Minutes())), leastMinutes)
+	out.Minutes = max(int(math.Ceil(known.Minutes())), minGraphMinutes)
 	steps := int(time.Duration(out.Minutes) * time.Minute / max(out.step, time.Second))
-	out.Graphs = []graph{graphOf(lagTitle, lastSteps(t.LagSeconds, steps), inSeconds),
-		graphOf(commitsTitle, lastSteps(t.CommitsPerSecond, steps), perSecond)}
+	out.Graphs = []graph{newGraph(lagTitle, lastSteps(t.LagSeconds, steps), inSeconds),
+		newGraph(commitsTitle, lastSteps(t.CommitsPerSecond, steps), perSecond)}
 	return out
 }
 
@@ -107,15 +107,15 @@ func lastSteps(s api.Series, n int) api.Series {
 	return s
 }
 
-// marked returns g with a mark for each promotion within the graphs' time range.
-func (g graphsView) marked(promotions []topology.Promotion, now time.Time) graphsView {
+// withPromotions returns g with a mark for each promotion within the graphs' time range.
+func (g graphsView) withPromotions(promotions []topology.Promotion, now time.Time) graphsView {
 	if len(g.Graphs) == 0 || g.step <= 0 {
 		return g
 	}
 	for _, p := range promotions {
 		ago := max(now.Sub(p.At), 0) // the clocks of two machines differ
 		if step := g.Graphs[0].Width - 1 - int(ago/g.step); step >= 0 {
-			text := fmt.Sprintf("%s %s → %s, %s", p.Kind, p.From, p.To, topology.Clock(p.At))
+			text := fmt.Sprintf("%s %s → %s, %s", p.Kind, p.From, p.To, topology.FormatTime(p.At))
 			g.Promotions = append(g.Promotions, promotionMark{step, p.Kind, text})
 		}
 	}
@@ -135,7 +135,7 @@ func (g graphsView) Legend() (out []legendItem) {
 	return out
 }
 
-func graphOf(title string, s api.Series, u unit) graph {
+func newGraph(title string, s api.Series, u graphUnit) graph {
 	g := graph{Title: title, Now: "unknown", Width: len(s.Peaks)}
 	if s.Current != nil {
 		g.Now = u.write(*s.Current)
@@ -144,7 +144,7 @@ func graphOf(title string, s api.Series, u unit) graph {
 	for i, peak := range s.Peaks {
 		if peak != nil && *peak >= highest {
 			highest, g.Highest = *peak, u.write(*peak)
-			g.HighestAgo = stepsAgo(int64(len(s.Peaks)-1-i) * s.StepMs)
+			g.HighestAgo = formatAgo(int64(len(s.Peaks)-1-i) * s.StepMs)
 		}
 	}
 	switch g.Highest {
@@ -155,11 +155,11 @@ func graphOf(title string, s api.Series, u unit) graph {
 	}
 	top := roundUp(max(highest, u.leastTop))
 	g.Top = u.write(top)
-	g.Line, g.Area, g.Gaps = pathsOf(s.Peaks, top)
+	g.Line, g.Area, g.Gaps = svgPaths(s.Peaks, top)
 	return g
 }
 
-func stepsAgo(ms int64) string {
+func formatAgo(ms int64) string {
 	if ms < 60_000 {
 		return "in the last minute"
 	}
@@ -172,8 +172,8 @@ func roundUp(v float64) float64 {
 	return math.Ceil(v/power) * power
 }
 
-// pathsOf returns the SVG paths of a series. Each run of known values is a staircase, so one value is visible and no line crosses a gap.
-func pathsOf(values []*float64, top float64) (line, area, gaps string) {
+// svgPaths returns the SVG paths of a series. Each run of known values is a staircase, so one value is visible and no line crosses a gap.
+func svgPaths(values []*float64, top float64) (line, area, gaps string) {
 	y := func(i int) int { return graphHeight - int(math.Round(*values[i]/top*graphHeight)) }
 	for from, to := 0, 0; from < len(values); from = to {
 		for to < len(values) && (values[to] == nil) == (values[from] == nil) {

@@ -13,16 +13,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAGraphHasGapsWhereNothingIsKnown(t *testing.T) {
+func TestGraphHasGapsForUnknownValues(t *testing.T) {
 	series := api.Series{StepMs: 60_000, Current: new(2.5), Peaks: []*float64{nil, new(0.0), new(0.0), new(1950.0), nil, new(1000.0)}}
 	assert.Equal(t, graph{Title: "Commits", Now: "2.5/s", Highest: "1\u202f950/s", HighestAgo: "2 min ago", Top: "2\u202f000/s", Width: 6,
 		Line: "M1 60H3V1H4M5 30H6", Area: "M1 60H3V1H4V60H1zM5 30H6V60H5z", Gaps: "M0 0H1V60H0zM4 0H5V60H4z"},
-		graphOf("Commits", series, perSecond))
+		newGraph("Commits", series, perSecond))
 
 	assert.Equal(t, graph{Now: "unknown", Top: "5 s", Width: 2, Gaps: "M0 0H2V60H0z"},
-		graphOf("", api.Series{Peaks: make([]*float64, 2)}, inSeconds))
+		newGraph("", api.Series{Peaks: make([]*float64, 2)}, inSeconds))
 
-	old := graphsOf(api.Trends{LagSeconds: series, CommitsPerSecond: series}, "", "", "They are old.")
+	old := newGraphsView(api.Trends{LagSeconds: series, CommitsPerSecond: series}, "", "", "They are old.")
 	assert.Equal(t, "unknown", old.Graphs[0].Now)
 }
 
@@ -33,20 +33,20 @@ func trendsWithSteps(known int) api.Trends {
 	return api.Trends{LagSeconds: series, CommitsPerSecond: series}
 }
 
-func TestGraphsCoverTheTimeThatIsKnown(t *testing.T) {
+func TestGraphsSpanOnlyTheRecordedTime(t *testing.T) {
 	for known, minutes := range map[int]int{0: 2, 1: 2, 8: 2, 9: 3, 48: 12, 240: 60} {
-		view := graphsOf(trendsWithSteps(known), "", "", "")
+		view := newGraphsView(trendsWithSteps(known), "", "", "")
 		assert.Equal(t, minutes, view.Minutes, "%d steps", known)
 		assert.Equal(t, 4*minutes, view.Graphs[1].Width, "%d steps", known)
 	}
 	justBegun := trendsWithSteps(48)
 	justBegun.LagSeconds.Peaks[239] = nil
-	assert.Empty(t, graphsOf(justBegun, "", "", "").Legend(), "a step without a peak yet is no gap")
+	assert.Empty(t, newGraphsView(justBegun, "", "", "").Legend(), "a step without a peak yet is no gap")
 }
 
-func TestGraphsMarkThePromotionsOfTheirTime(t *testing.T) {
+func TestGraphsMarkPromotionsWithinTheirTimeRange(t *testing.T) {
 	now := time.Date(2026, 12, 22, 9, 0, 0, 0, time.UTC)
-	view := graphsOf(trendsWithSteps(48), "", "", "").marked([]topology.Promotion{
+	view := newGraphsView(trendsWithSteps(48), "", "", "").withPromotions([]topology.Promotion{
 		{Kind: "switchover", From: "db3", To: "db1", At: now.Add(-13 * time.Minute)},
 		{Kind: "failover", From: "db1", To: "db2", At: now.Add(-5 * time.Minute)},
 		{Kind: "failover", From: "db2", To: "db3", At: now.Add(time.Minute)}, // by a clock that is ahead

@@ -34,14 +34,14 @@ type historyRow struct {
 	Plan uint64
 }
 
-// historyShown is the number of entries that the history page shows at most.
-const historyShown = 100
+// maxHistoryRows is the number of entries that the history page shows at most.
+const maxHistoryRows = 100
 
-// asked limits the API requests for page content that is loaded once and not updated live.
-const asked = 5 * time.Second
+// viewTimeout limits the API requests for page content that is loaded once and not updated live.
+const viewTimeout = 5 * time.Second
 
-func historyView(v *visit) (any, error) {
-	entries, err := v.history()
+func historyView(v *pageRequest) (any, error) {
+	entries, err := v.fetchHistory()
 	if err != nil {
 		return nil, err
 	}
@@ -52,22 +52,23 @@ func historyView(v *visit) (any, error) {
 			continue
 		}
 		kind := promote.Purpose("").Name(promote.Kind(e.What)) // as the rows call it
-		page.Products, page.Whats, page.Actors = with(page.Products, e.Product), with(page.Whats, kind), with(page.Actors, e.Actor)
+		page.Products, page.Whats, page.Actors = insertSorted(page.Products, e.Product), insertSorted(page.Whats, kind),
+			insertSorted(page.Actors, e.Actor)
 		if (page.Product != "" && e.Product != page.Product) || (page.What != "" && kind != page.What && e.What != page.What) ||
 			(page.Actor != "" && e.Actor != page.Actor) {
 			continue
 		}
-		if len(page.Rows) == historyShown {
+		if len(page.Rows) == maxHistoryRows {
 			page.More = true
 			continue
 		}
-		page.Rows = append(page.Rows, rowOf(e))
+		page.Rows = append(page.Rows, newHistoryRow(e))
 	}
 	return page, nil
 }
 
-// with inserts one into the sorted choices, unless it is empty or already there.
-func with(choices []string, one string) []string {
+// insertSorted inserts one into the sorted choices, unless it is empty or already there.
+func insertSorted(choices []string, one string) []string {
 	at, found := slices.BinarySearch(choices, one)
 	if found || one == "" {
 		return choices
@@ -75,16 +76,16 @@ func with(choices []string, one string) []string {
 	return slices.Insert(choices, at, one)
 }
 
-func rowOf(e journal.Entry) historyRow {
-	row := historyRow{At: e.At, Product: e.Product, What: e.Title(), By: byOf(e), Why: e.Why, Ms: e.Ms, Plan: e.Plan}
-	row.Class, row.Result = resultOf(e)
+func newHistoryRow(e journal.Entry) historyRow {
+	row := historyRow{At: e.At, Product: e.Product, What: e.Title(), By: describeActor(e), Why: e.Why, Ms: e.Ms, Plan: e.Plan}
+	row.Class, row.Result = describeResult(e)
 	if kind := promote.Kind(e.What); kind.Promotes() {
 		row.Promotion = kind
 	}
 	return row
 }
 
-func byOf(e journal.Entry) string {
+func describeActor(e journal.Entry) string {
 	switch {
 	case e.Via == "":
 		return e.Actor
@@ -94,8 +95,8 @@ func byOf(e journal.Entry) string {
 	return e.Actor + " (" + e.Via + ")"
 }
 
-// resultOf returns the CSS class and the text for the result of a history entry.
-func resultOf(e journal.Entry) (class, text string) {
+// describeResult returns the CSS class and the text for the result of a history entry.
+func describeResult(e journal.Entry) (class, text string) {
 	switch {
 	case e.Result == journal.ResultDone:
 		return "up", "done"
@@ -111,9 +112,9 @@ func resultOf(e journal.Entry) (class, text string) {
 	return "", ""
 }
 
-// history asks the watchers for all entries that they keep.
-func (v *visit) history() ([]journal.Entry, error) {
-	ctx, cancel := context.WithTimeout(v.Context(), asked)
+// fetchHistory asks the watchers for all entries that they keep.
+func (v *pageRequest) fetchHistory() ([]journal.Entry, error) {
+	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()
-	return v.Client.History(ctx, "", 2*journal.HistoryKept) // with those of journal.State.Earlier
+	return v.Client.History(ctx, "", 2*journal.MaxHistory) // with those of journal.State.Earlier
 }

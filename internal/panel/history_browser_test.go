@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-func TestHistoryFitsAPhoneAndSetsAFailoverApart(t *testing.T) {
+func TestHistoryPageFitsAPhoneAndHighlightsFailovers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "blog", "shop")
 	failOver(t, w.backend, "shop")

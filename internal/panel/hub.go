@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// snapshot is the immutable status of all products and watchers, as fetched from the API at one moment.
-type snapshot struct {
+// statusSnapshot is the immutable status of all products and watchers, as fetched from the API at one moment.
+type statusSnapshot struct {
 	// number counts the snapshots of this process.
 	number uint64
 	api.Status
@@ -31,7 +31,7 @@ type snapshot struct {
 }
 
 // product returns the product with this name, and whether it exists.
-func (s *snapshot) product(name string) (product, bool) {
+func (s *statusSnapshot) product(name string) (product, bool) {
 	at := slices.IndexFunc(s.products, func(p product) bool { return p.Name == name })
 	if at < 0 {
 		return product{}, false
@@ -40,50 +40,51 @@ func (s *snapshot) product(name string) (product, bool) {
 }
 
 // ageMs returns the status's age, or -1 if none was fetched. It also checks the wall clock, which runs on while a laptop sleeps.
-func (s *snapshot) ageMs(now time.Time) int64 {
+func (s *statusSnapshot) ageMs(now time.Time) int64 {
 	if s.at.IsZero() {
 		return -1
 	}
 	return max(now.Sub(s.at), now.Round(0).Sub(s.at)).Milliseconds()
 }
 
-// hub fetches the watchers' status for all open pages together: whenever the journal changes, and otherwise once a second. It
+// statusPoller fetches the watchers' status for all open pages together: whenever the journal changes, and otherwise once a second. It
 // polls only while a page is open.
-type hub struct {
+type statusPoller struct {
 	Config
 	// boot tells the numbers of this process from those of the one before it.
 	boot   string
 	asking sync.Mutex // one asks, and the others take its answer
 
 	mu     sync.Mutex
-	latest *snapshot
+	latest *statusSnapshot
 	next   chan struct{} // closed when there is another snapshot
 	pages  int
 	stop   context.CancelFunc
 }
 
 const (
-	// lookEvery is how often the watchers are asked while nothing happens, lookApart how often at most.
-	lookEvery = time.Second
-	lookApart = 50 * time.Millisecond
-	// leaderWithin is how long the leader may take. Then any watcher is asked what it knows itself.
-	leaderWithin = 1500 * time.Millisecond
-	anyWithin    = time.Second
+	// pollEvery is how often the watchers are asked while nothing happens, minPollGap how often at most.
+	pollEvery  = time.Second
+	minPollGap = 50 * time.Millisecond
+	// leaderTimeout is how long the leader may take. Then any watcher is asked what it knows itself.
+	leaderTimeout     = 1500 * time.Millisecond
+	anyWatcherTimeout = time.Second
 )
 
-func newHub(cfg Config) *hub {
-	return &hub{Config: cfg, boot: rand.Text()[:8], latest: &snapshot{lost: "no watcher was asked yet"}, next: make(chan struct{})}
+func newStatusPoller(cfg Config) *statusPoller {
+	return &statusPoller{Config: cfg, boot: rand.Text()[:8], latest: &statusSnapshot{lost: "no watcher was asked yet"},
+		next: make(chan struct{})}
 }
 
 // current returns the latest status snapshot, and a channel that is closed when a newer one exists.
-func (h *hub) current() (*snapshot, <-chan struct{}) {
+func (h *statusPoller) current() (*statusSnapshot, <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.latest, h.next
 }
 
-// look returns a status snapshot that is not older than atMost. With 0 it always fetches a new one.
-func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
+// get returns a status snapshot that is not older than atMost. With 0 it always fetches a new one.
+func (h *statusPoller) get(ctx context.Context, atMost time.Duration) *statusSnapshot {
 	called := h.Now()
 	h.asking.Lock()
 	defer h.asking.Unlock()
@@ -91,7 +92,7 @@ func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
 	if enough := called.Add(-atMost); last.tried.After(enough) && last.tried.After(enough.Round(0)) { // by both clocks: see ageMs
 		return last
 	}
-	next := h.ask(context.WithoutCancel(ctx), *last)
+	next := h.fetchSnapshot(context.WithoutCancel(ctx), *last)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.latest = next
@@ -100,20 +101,20 @@ func (h *hub) look(ctx context.Context, atMost time.Duration) *snapshot {
 	return next
 }
 
-// ask builds the next snapshot from the leader's status, or from any watcher's if no leader answers.
-func (h *hub) ask(ctx context.Context, last snapshot) *snapshot {
+// fetchSnapshot builds the next snapshot from the leader's status, or from any watcher's if no leader answers.
+func (h *statusPoller) fetchSnapshot(ctx context.Context, last statusSnapshot) *statusSnapshot {
 	next := last
 	next.number++
 	asked := h.Now()
-	status, err := h.status(ctx, cmp.Or(h.leaderWithin, leaderWithin), false)
+	status, err := h.fetchStatus(ctx, cmp.Or(h.leaderWithin, leaderTimeout), false)
 	if err != nil {
-		status, err = h.status(ctx, anyWithin, true)
+		status, err = h.fetchStatus(ctx, anyWatcherTimeout, true)
 	}
 	if err != nil {
 		next.lost, next.tried = err.Error(), h.Now()
 		return &next
 	}
-	next.Status, next.at, next.tried, next.lost, next.products = status, asked, asked, "", worstFirst(status)
+	next.Status, next.at, next.tried, next.lost, next.products = status, asked, asked, "", productsByUrgency(status)
 	if status.Leads {
 		next.led = asked
 	}
@@ -128,14 +129,14 @@ func (h *hub) ask(ctx context.Context, last snapshot) *snapshot {
 	return &next
 }
 
-func (h *hub) status(ctx context.Context, within time.Duration, local bool) (api.Status, error) {
+func (h *statusPoller) fetchStatus(ctx context.Context, within time.Duration, local bool) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	return h.Client.Status(ctx, local)
 }
 
-// open registers an open page, and starts polling for the first one. The caller must call closed when the page closes.
-func (h *hub) open() (closed func()) {
+// subscribe registers an open page, and starts polling for the first one. The caller must call closed when the page closes.
+func (h *statusPoller) subscribe() (closed func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.pages++; h.pages == 1 {
@@ -153,22 +154,22 @@ func (h *hub) open() (closed func()) {
 }
 
 // run polls the status until ctx ends, which happens when the last page is closed.
-func (h *hub) run(ctx context.Context) {
+func (h *statusPoller) run(ctx context.Context) {
 	moved := make(chan struct{}, 1)
-	go h.listen(ctx, moved)
+	go h.watchJournal(ctx, moved)
 	for ctx.Err() == nil {
-		h.look(ctx, 0)
-		retry.Sleep(ctx, lookApart)
+		h.get(ctx, 0)
+		retry.Sleep(ctx, minPollGap)
 		select {
 		case <-moved:
-		case <-time.After(lookEvery - lookApart):
+		case <-time.After(pollEvery - minPollGap):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// listen signals on moved whenever the journal changes, until ctx ends.
-func (h *hub) listen(ctx context.Context, moved chan<- struct{}) {
+// watchJournal signals on moved whenever the journal changes, until ctx ends.
+func (h *statusPoller) watchJournal(ctx context.Context, moved chan<- struct{}) {
 	for ctx.Err() == nil {
 		_ = h.Client.Events(ctx, 0, func(api.Event) error { // why it ended, the next look says
 			select {
@@ -177,6 +178,6 @@ func (h *hub) listen(ctx context.Context, moved chan<- struct{}) {
 			}
 			return nil
 		})
-		retry.Sleep(ctx, lookEvery)
+		retry.Sleep(ctx, pollEvery)
 	}
 }

@@ -22,8 +22,8 @@ var levelClasses = map[summary.Level]string{summary.NeedsYou: "needs", summary.I
 // Class returns the CSS class of the level.
 func (l level) Class() string { return levelClasses[l.Level] }
 
-// place returns the level's index in summary.Levels.
-func (l level) place() int { return slices.Index(summary.Levels, l.Level) }
+// index returns the level's index in summary.Levels.
+func (l level) index() int { return slices.Index(summary.Levels, l.Level) }
 
 // judgement is a product's headline: its health level, what happened, what failoverd does, and what the operator should do.
 type judgement struct {
@@ -40,14 +40,14 @@ type product struct {
 	judgement
 }
 
-// is reports whether the product has the health level l.
-func (j judgement) is(l summary.Level) bool { return j.Level.Level == l }
+// hasLevel reports whether the product has the health level l.
+func (j judgement) hasLevel(l summary.Level) bool { return j.Level.Level == l }
 
-// worstFirst returns all products with their headlines, sorted by rank and then by name.
-func worstFirst(s api.Status) []product {
+// productsByUrgency returns all products with their headlines, sorted by rank and then by name.
+func productsByUrgency(s api.Status) []product {
 	out := make([]product, 0, len(s.Products))
 	for _, p := range s.Products {
-		out = append(out, product{p, judge(p)})
+		out = append(out, product{p, headlineOf(p)})
 	}
 	slices.SortStableFunc(out, func(a, b product) int { return cmp.Compare(a.rank(), b.rank()) })
 	return out
@@ -56,8 +56,8 @@ func worstFirst(s api.Status) []product {
 // rank returns the product's sort key on the fleet page, a number below 100. Products that need an operator come first, then those that
 // failed over, then the other levels. Within each group the summary's urgency decides.
 func (p product) rank() int {
-	group, urgency := p.judgement.Level.place()+1, 0
-	if p.is(summary.NeedsYou) {
+	group, urgency := p.judgement.Level.index()+1, 0
+	if p.hasLevel(summary.NeedsYou) {
 		group = 0
 	} else if p.failedOver() {
 		group = 1
@@ -74,52 +74,52 @@ func (j judgement) First() string {
 	return first
 }
 
-// judge returns a product's headline: its health level and the cause, in words.
-func judge(p api.Product) judgement {
+// headlineOf returns a product's headline: its health level and the cause, in words.
+func headlineOf(p api.Product) judgement {
 	v := p.Verdict
-	j := judgement{Level: level{p.Level()}, Title: titleOf(v), What: v.Why, Do: p.Summarized().Do.Text}
-	if v.Rule == topology.RuleHealthy && !j.is(summary.Healthy) {
-		j.Title, j.What = causeBesideVerdict(p)
+	j := judgement{Level: level{p.Level()}, Title: verdictTitle(v), What: v.Why, Do: p.SummaryOrFallback().Do.Text}
+	if v.Rule == topology.RuleHealthy && !j.hasLevel(summary.Healthy) {
+		j.Title, j.What = unhealthyReason(p)
 	}
 	switch {
 	case p.Open != nil && p.Waiting != "":
-		j.Does = progress(*p.Open) + ", " + console.Waiting(p.Waiting, p.Underway)
+		j.Does = describeProgress(*p.Open) + ", " + console.Waiting(p.Waiting, p.Underway)
 	case p.Open != nil:
-		j.Does = progress(*p.Open)
+		j.Does = describeProgress(*p.Open)
 	case p.Would != "":
 		j.Does = "failoverd " + p.Would
-	case j.is(summary.NeedsYou) && v.Action != topology.None:
-		j.Does = waitsOrRepairs(p)
-	case j.is(summary.InProgress) && v.Action == topology.Wait:
+	case j.hasLevel(summary.NeedsYou) && v.Action != topology.None:
+		j.Does = describeReaction(p)
+	case j.hasLevel(summary.InProgress) && v.Action == topology.Wait:
 		j.Does = "failoverd probes again at once"
-	case j.is(summary.InProgress):
-		j.Does = repairsNow
+	case j.hasLevel(summary.InProgress):
+		j.Does = repairingText
 	}
 	return j
 }
 
-func titleOf(v topology.Verdict) string {
+func verdictTitle(v topology.Verdict) string {
 	return cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " "))
 }
 
-const repairsNow = "failoverd repairs it now"
+const repairingText = "failoverd repairs it now"
 
-// waitsOrRepairs says whether failoverd repairs the verdict's fault or waits, for a product that needs an operator for any reason.
-func waitsOrRepairs(p api.Product) string {
+// describeReaction says whether failoverd repairs the verdict's fault or waits, for a product that needs an operator for any reason.
+func describeReaction(p api.Product) string {
 	switch v := p.Verdict; {
-	case v.Action == topology.Failover && p.Rehearsed().Master().Obstacle == promote.ObstacleBrake:
+	case v.Action == topology.Failover && p.FailoverReadiness().Master().Obstacle == promote.ObstacleBrake:
 		return "failoverd would fail over, but the brake holds: too many products failed at once, or somebody set it"
 	case v.Action == topology.Alert || v.Row().BlocksFailover != "":
 		return "failoverd waits for a person"
 	case v.Action == topology.Wait:
 		return ""
 	}
-	return repairsNow
+	return repairingText
 }
 
-// causeBesideVerdict says why a product is not healthy although its servers are.
-func causeBesideVerdict(p api.Product) (title, what string) {
-	answers := p.Summarized()
+// unhealthyReason says why a product is not healthy although its servers are.
+func unhealthyReason(p api.Product) (title, what string) {
+	answers := p.SummaryOrFallback()
 	switch {
 	case p.Open != nil:
 		return string(p.Open.Plan.Kind), p.Open.Plan.Why
@@ -132,18 +132,18 @@ func causeBesideVerdict(p api.Product) (title, what string) {
 	case !p.Protected && p.Policy.Durability == topology.SemiSync:
 		return "not protected", p.ProtectedWhy
 	}
-	outlooks := console.Readiness(p.Rehearsed(), p.Verdict)
-	if i := slices.IndexFunc(outlooks, func(o console.Outlook) bool { return o.Answer == topology.No }); i >= 0 {
+	outlooks := console.DescribeReadiness(p.FailoverReadiness(), p.Verdict)
+	if i := slices.IndexFunc(outlooks, func(o console.HostLossEffect) bool { return o.Answer == topology.No }); i >= 0 {
 		return "not ready for a failure", outlooks[i].Text
 	}
 	if answers.Do.Needed {
 		return "a task is open", p.Verdict.Why
 	}
-	return "readiness is unknown", p.Rehearsed().Worst().Why
+	return "readiness is unknown", p.FailoverReadiness().Worst().Why
 }
 
-// progress returns the title of a running plan with its position, such as "step 2 of 9".
-func progress(open promote.Progress) string {
+// describeProgress returns the title of a running plan with its position, such as "step 2 of 9".
+func describeProgress(open promote.Progress) string {
 	steps := open.Steps()
 	if open.Next >= len(steps) {
 		return planTitle(open.Plan)
@@ -159,8 +159,8 @@ func planTitle(plan promote.Plan) string {
 	return strings.TrimSpace(plan.Purpose.Name(plan.Kind) + " " + plan.Target)
 }
 
-// modeOf returns "paused", "auto" or "observed". The word is both the label and the CSS class of the product's mode.
-func modeOf(p api.Product) string {
+// modeLabel returns "paused", "auto" or "observed". The word is both the label and the CSS class of the product's mode.
+func modeLabel(p api.Product) string {
 	switch {
 	case p.Pause != nil:
 		return "paused"

@@ -12,7 +12,7 @@ import (
 )
 
 // All but the last product are from a watcher that sends no summary.
-func TestWhoNeedsAPerson(t *testing.T) {
+func TestProductLevelShowsWhenAnOperatorIsNeeded(t *testing.T) {
 	well := func(change func(*api.Product)) api.Product {
 		p := api.Product{Name: "shop", Mode: topology.Auto, Policy: topology.DefaultPolicy(), Protected: true,
 			Verdict: topology.Verdict{Rule: "healthy", Action: topology.None}, Readiness: promote.Readiness{{Answer: topology.Yes}},
@@ -55,7 +55,7 @@ func TestWhoNeedsAPerson(t *testing.T) {
 			want: summary.NeedsYou, does: "failoverd would fail over, but the brake holds: too many products failed at once, or somebody set it"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			j := judge(c.product)
+			j := headlineOf(c.product)
 			assert.Equal(t, c.want.Word(), j.Level.Word())
 			assert.Equal(t, c.does, j.Does)
 		})

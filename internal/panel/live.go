@@ -12,20 +12,20 @@ import (
 )
 
 const (
-	// beatEvery is how often at least an open page hears how old its content is. static/live.js counts on it.
-	beatEvery = 500 * time.Millisecond
-	// writeWithin is how long a browser may take to accept an event.
-	writeWithin = 10 * time.Second
+	// heartbeatEvery is how often at least an open page hears how old its content is. static/live.js counts on it.
+	heartbeatEvery = 500 * time.Millisecond
+	// eventWriteTimeout is how long a browser may take to accept an event.
+	eventWriteTimeout = 10 * time.Second
 )
 
-// framePath is the path below /live of the event stream for pages that have no live parts of their own.
-const framePath = "/frame"
+// layoutStreamPath is the path below /live of the event stream for pages that have no live parts of their own.
+const layoutStreamPath = "/frame"
 
 // liveURL returns the URL of the event stream that updates a page, starting from the given snapshot and rendered parts.
-func liveURL(r *http.Request, one page, now *snapshot, pieces []piece, boot string) string {
-	query := url.Values{"since": {position(boot, now)}, "shape": {shapeOf(pieces)}}
+func liveURL(r *http.Request, one page, now *statusSnapshot, pieces []renderedPart, boot string) string {
+	query := url.Values{"since": {streamEventID(boot, now)}, "shape": {hashPartIDs(pieces)}}
 	if one.parts == nil {
-		return "/live" + framePath + "?" + query.Encode()
+		return "/live" + layoutStreamPath + "?" + query.Encode()
 	}
 	for name, values := range r.URL.Query() {
 		if !query.Has(name) {
@@ -35,12 +35,12 @@ func liveURL(r *http.Request, one page, now *snapshot, pieces []piece, boot stri
 	return "/live" + r.URL.EscapedPath() + "?" + query.Encode()
 }
 
-func position(boot string, now *snapshot) string {
+func streamEventID(boot string, now *statusSnapshot) string {
 	return boot + "-" + strconv.FormatUint(now.number, 10)
 }
 
-// shapeOf returns a hash of the IDs of a page's live parts. When the hash changes, the browser must reload the page.
-func shapeOf(pieces []piece) string {
+// hashPartIDs returns a hash of the IDs of a page's live parts. When the hash changes, the browser must reload the page.
+func hashPartIDs(pieces []renderedPart) string {
 	var all uint64
 	for _, p := range pieces {
 		one := fnv.New64a()
@@ -50,11 +50,11 @@ func shapeOf(pieces []piece) string {
 	return strconv.FormatUint(all, 36)
 }
 
-// live returns the handler that streams a page's changed parts as server-sent events. A heartbeat follows only after all parts of
+// streamHandler returns the handler that streams a page's changed parts as server-sent events. A heartbeat follows only after all parts of
 // a snapshot are sent, so a page whose rendering hangs receives none.
-func (p *panel) live(one page) http.Handler {
+func (p *panel) streamHandler(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer p.hub.open()()
+		defer p.hub.subscribe()()
 		from := r.URL.Query().Get("since")
 		if last := r.Header.Get("Last-Event-ID"); last != "" {
 			from = last // a page of an earlier release connects again
@@ -67,18 +67,18 @@ func (p *panel) live(one page) http.Handler {
 		w.Header().Set("X-Accel-Buffering", "no") // a proxy in between is not to wait for more
 		control := http.NewResponseController(w)
 		text := []byte("retry: 1000\n\n")
-		beat := time.NewTicker(beatEvery)
+		beat := time.NewTicker(heartbeatEvery)
 		defer beat.Stop()
 		began, reload := time.Now(), false
 		for {
 			now, next := p.hub.current()
-			pieces := p.parts.all(now, p.visit(r, now).partsOf(one))
-			if shapeOf(pieces) != r.URL.Query().Get("shape") && now.lost == "" && !reload {
+			pieces := p.parts.render(now, p.newPageRequest(r, now).partsOf(one))
+			if hashPartIDs(pieces) != r.URL.Query().Get("shape") && now.lost == "" && !reload {
 				reload = true
 				text = append(text, "event: reload\ndata: \n\n"...)
 			}
-			if changed := changes(pieces, since); !reload && len(changed) > 0 {
-				text = append(text, fmt.Sprintf("id: %s\nevent: parts\n%s\n", position(p.hub.boot, now), changed)...)
+			if changed := encodeChangedParts(pieces, since); !reload && len(changed) > 0 {
+				text = append(text, fmt.Sprintf("id: %s\nevent: parts\n%s\n", streamEventID(p.hub.boot, now), changed)...)
 			}
 			since = now.number
 			if !reload {
@@ -86,7 +86,7 @@ func (p *panel) live(one page) http.Handler {
 					time.Since(began).Milliseconds())
 			}
 			if len(text) > 0 {
-				_ = control.SetWriteDeadline(time.Now().Add(writeWithin))
+				_ = control.SetWriteDeadline(time.Now().Add(eventWriteTimeout))
 				if _, err := w.Write(text); err != nil {
 					return
 				}
@@ -103,9 +103,9 @@ func (p *panel) live(one page) http.Handler {
 	})
 }
 
-// changes returns the data of a server-sent event with the parts that changed after snapshot since. Each replaces the HTML
+// encodeChangedParts returns the data of a server-sent event with the parts that changed after snapshot since. Each replaces the HTML
 // element with its ID.
-func changes(pieces []piece, since uint64) []byte {
+func encodeChangedParts(pieces []renderedPart, since uint64) []byte {
 	var out bytes.Buffer
 	for _, piece := range pieces {
 		if piece.changed <= since {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestAStepIsSeenAtOnce(t *testing.T) {
+func TestLiveStreamSendsPlanProgressImmediately(t *testing.T) {
 	w := newWorld(t, "shop")
 	heard := w.open("/products/shop", "")
 	switchOver(t, w.backend, "shop", "db2")
@@ -29,7 +29,7 @@ func TestAStepIsSeenAtOnce(t *testing.T) {
 	assert.Contains(t, words(w.page("/products/shop")), "Master db1 handed over to db2")
 }
 
-func TestAPageHearsOnlyWhatChanged(t *testing.T) {
+func TestLiveStreamSendsOnlyChangedParts(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "blog", "shop")
 	heard := w.open("/", "")
@@ -41,12 +41,12 @@ func TestAPageHearsOnlyWhatChanged(t *testing.T) {
 
 	again := w.open("/", c.id) // the browser lost its connection, and nothing happened
 	w.backend.See("blog", apitest.LostViews("blog", "db3")...)
-	assert.NotContains(t, until(t, again, "blog At risk").html, idOf("p", "shop"))
+	assert.NotContains(t, until(t, again, "blog At risk").html, elementID("p", "shop"))
 	all := w.open("/", "another-1") // the watcher was started anew meanwhile
-	assert.Contains(t, until(t, all, "blog At risk").html, idOf("p", "shop"))
+	assert.Contains(t, until(t, all, "blog At risk").html, elementID("p", "shop"))
 }
 
-func TestAPageWithOtherElementsIsLoadedAnew(t *testing.T) {
+func TestLiveStreamReloadsThePageWhenItsElementsChange(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	heard := w.open("/", "")
@@ -59,7 +59,7 @@ func TestAPageWithOtherElementsIsLoadedAnew(t *testing.T) {
 	t.Fatal("the connection ended")
 }
 
-func TestAPageSaysThatNobodyLeadsOrAnswers(t *testing.T) {
+func TestLiveStreamReportsNoLeaderAndUnreachableWatchers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	heard := w.open("/", "")

@@ -23,28 +23,29 @@ type machineServer struct {
 	State                                         serverState
 }
 
-// zoneUse counts the machines, masters and servers in one zone, for the machines page.
-type zoneUse struct {
+// zoneSummary counts the machines, masters and servers in one zone, for the machines page.
+type zoneSummary struct {
 	Zone, Class                string
 	Machines, Masters, Servers int
 	// Share is how many percent of all servers that is.
 	Share int
 	// Fatal are the chains that would not survive its loss.
-	Fatal []fatal
+	Fatal []zoneLossRisk
 }
 
-// fatal names a product that the loss of a zone would stop, and the reason.
-type fatal struct{ Product, Why string }
+// zoneLossRisk names a product that the loss of a zone would stop, and the reason.
+type zoneLossRisk struct{ Product, Why string }
 
-func machinesParts(v *visit) []part {
+func machinesParts(v *pageRequest) []livePart {
 	audience := strings.Join(v.person.Products, "\n")
-	parts := []part{{id: "zones", template: "zones", audience: audience, view: func() any { return zonesOf(v.sees(), v.now.zones) }}}
+	parts := []livePart{{id: "zones", template: "zones", audience: audience,
+		view: func() any { return summarizeZones(v.visibleProducts(), v.now.zones) }}}
 	query := v.URL.Query().Get("q")
-	machines, pager := paged(v.URL.Query(), slices.DeleteFunc(machinesOf(v.sees(), v.now.zones), func(m machine) bool {
+	machines, pager := paginate(v.URL.Query(), slices.DeleteFunc(machinesOf(v.visibleProducts(), v.now.zones), func(m machine) bool {
 		return !m.matches(query)
 	}))
 	for _, m := range machines {
-		parts = append(parts, part{id: m.ID, template: "machine", audience: audience, view: func() any { return m }})
+		parts = append(parts, livePart{id: m.ID, template: "machine", audience: audience, view: func() any { return m }})
 	}
 	return append(parts, pagerPart(v, pager))
 }
@@ -56,11 +57,11 @@ func machinesOf(products []product, zones []string) []machine {
 		for _, s := range p.Servers {
 			m := byHost[s.Host]
 			if m == nil {
-				m = &machine{ID: idOf("m", s.Host), Host: s.Host}
+				m = &machine{ID: elementID("m", s.Host), Host: s.Host}
 				byHost[s.Host] = m
 			}
 			one := machineServer{Product: p.Name, Name: s.Name, Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
-				Port: s.Port, State: stateOf(s)}
+				Port: s.Port, State: serverStateOf(s)}
 			if s.Facts != nil {
 				one.Version = s.Facts.Version
 			}
@@ -95,8 +96,8 @@ func (m machine) matches(search string) bool {
 	return api.ContainsWords(text, search)
 }
 
-func zonesOf(products []product, zones []string) []zoneUse {
-	out := make([]zoneUse, len(zones))
+func summarizeZones(products []product, zones []string) []zoneSummary {
+	out := make([]zoneSummary, len(zones))
 	all, hosts := 0, map[[2]string]bool{}
 	for i, zone := range zones {
 		out[i].Zone, out[i].Class = zone, zoneClass(zone, zones)
@@ -115,19 +116,19 @@ func zonesOf(products []product, zones []string) []zoneUse {
 					out[i].Machines++
 				}
 			}
-			if why := withoutZone(p.Product, zone); why != "" {
-				out[i].Fatal = append(out[i].Fatal, fatal{p.Name, why})
+			if why := zoneLossImpact(p.Product, zone); why != "" {
+				out[i].Fatal = append(out[i].Fatal, zoneLossRisk{p.Name, why})
 			}
 		}
 	}
 	for i := range out {
 		out[i].Share = 100 * out[i].Servers / max(all, 1)
 	}
-	return slices.DeleteFunc(out, func(z zoneUse) bool { return z.Servers == 0 })
+	return slices.DeleteFunc(out, func(z zoneSummary) bool { return z.Servers == 0 })
 }
 
-// withoutZone explains why the loss of a zone would stop a product's writes. It returns "" if the product would survive it.
-func withoutZone(p api.Product, zone string) string {
+// zoneLossImpact explains why the loss of a zone would stop a product's writes. It returns "" if the product would survive it.
+func zoneLossImpact(p api.Product, zone string) string {
 	var master api.Server
 	var lost, heirs, rest []string // those in the zone, and outside of it the heirs and all replicas
 	for _, s := range p.Servers {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestWhichChainsALostZoneStops(t *testing.T) {
+func TestZoneLossImpactNamesTheChainsThatWouldStop(t *testing.T) {
 	place := func(master, candidate, slave, dump string, change ...func(*api.Product)) api.Product {
 		p := api.Product{Policy: topology.DefaultPolicy(), Ackers: []string{"c"}, Acks: 1}
 		for _, s := range []topology.Server{{Name: "m", Seat: topology.Master, Zone: master},
@@ -46,11 +46,11 @@ func TestWhichChainsALostZoneStops(t *testing.T) {
 		"every replica, asynchronous":          {place("b", "a", "a", "a", async), ""},
 		"the other of two, which may be alone": {place("b", "a", "", "", func(p *api.Product) { p.Policy.AloneAfter = 1 }), ""},
 	} {
-		assert.Equal(t, c.want, withoutZone(c.product, "a"), name)
+		assert.Equal(t, c.want, zoneLossImpact(c.product, "a"), name)
 	}
 }
 
-func TestMachinesAreShownWithTheirZones(t *testing.T) {
+func TestMachinesPageShowsHostsWithTheirZones(t *testing.T) {
 	w := newWorld(t, "blog", "shop")
 	w.backend.See("shop", apitest.LostViews("shop", "db3")...)
 	text := words(w.page("/machines"))

@@ -21,64 +21,65 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// form is the data of the form with which an operator submits a request, such as a switchover.
-type form struct {
+// requestForm is the data of the form with which an operator submits a request, such as a switchover.
+type requestForm struct {
 	Product, Back         string
 	Title, About          string
 	Question              string
-	Choices               []option
+	Choices               []serverOption
 	Possible, Lossy       bool
 	Reason, Length, Named bool
 	Later                 bool
-	Lengths               []length
+	Lengths               []selectOption
 	// Sent says that the form comes back filled in. It then shows every field, whether the order is possible or not.
 	Sent bool
 	// Problem says why the order was refused that was just given, nil when none was.
 	Problem *api.Error
 	// Given is what the person filled in, Epoch and Plan what the page shows.
-	Given       instruction
+	Given       requestInput
 	Epoch, Plan uint64
 }
 
-// option is a server that can be chosen in a request's form, with the result of its dry run.
-type option struct {
+// serverOption is a server that can be chosen in a request's form, with the result of its dry run.
+type serverOption struct {
 	Server, Seat, Zone, ZoneClass string
 	Chosen, Possible              bool
 	Reasons, Notes, Lost          []string
 	Help                          string
 	// Before is the address of the order that makes this one possible, empty when there is none.
 	Before string
-	Steps  []step
+	Steps  []stepView
 }
 
-// length is one entry of a form's list of durations or modes.
-type length struct{ Value, Text string }
+// selectOption is one entry of a form's list of durations or modes.
+type selectOption struct{ Value, Text string }
 
-var lengths = []length{{"", "until somebody ends it"}, {"30m", "30 minutes"}, {"2h", "2 hours"}, {"8h", "8 hours"}, {"24h", "1 day"}}
+var durationOptions = []selectOption{{"", "until somebody ends it"}, {"30m", "30 minutes"}, {"2h", "2 hours"}, {"8h", "8 hours"},
+	{"24h", "1 day"}}
 
-// lengthsWith returns the durations that a form offers, plus the given one if it is not among them.
-func lengthsWith(given string) []length {
-	if slices.ContainsFunc(lengths, func(l length) bool { return l.Value == given }) {
-		return lengths
+// durationOptionsWith returns the durations that a form offers, plus the given one if it is not among them.
+func durationOptionsWith(given string) []selectOption {
+	if slices.ContainsFunc(durationOptions, func(l selectOption) bool { return l.Value == given }) {
+		return durationOptions
 	}
-	return append(slices.Clone(lengths), length{given, given})
+	return append(slices.Clone(durationOptions), selectOption{given, given})
 }
 
-// tried limits all dry runs for one form together.
-const tried = 5 * time.Second
+// dryRunTimeout limits all dry runs for one form together.
+const dryRunTimeout = 5 * time.Second
 
-// orderPage returns the page with the form for one kind of operator request.
-func orderPage(o order) page {
-	return page{path: "/products/{product}/" + o.name, template: "order", title: o.title, view: func(v *visit) (any, error) {
-		if err := v.mayOrder(o, false); err != nil {
+// requestPage returns the page with the form for one kind of operator request.
+func requestPage(o requestKind) page {
+	return page{path: "/products/{product}/" + o.name, template: "order", title: o.title, view: func(v *pageRequest) (any, error) {
+		if err := v.authorizeRequest(o, false); err != nil {
 			return nil, err
 		}
-		return v.form(o, instruction{Server: v.URL.Query().Get("server")}, nil), nil
+		return v.newRequestForm(o, requestInput{Server: v.URL.Query().Get("server")}, nil), nil
 	}}
 }
 
-// mayOrder returns an error if the user's role does not allow the request. Accepting data loss needs the role admin.
-func (v *visit) mayOrder(o order, accept bool) error {
+// authorizeRequest returns an error if the user's role does not allow the request. Accepting data loss needs the role admin.
+func (v *pageRequest) authorizeRequest(o requestKind, accept bool) error {
 	role := o.role
 	if accept {
 		role = journal.Admin
@@ -89,33 +90,33 @@ func (v *visit) mayOrder(o order, accept bool) error {
 	return api.Errorf(api.Forbidden, "%q takes the role %s, and you are %s. Nothing was changed.", o.title, role, v.person.Role)
 }
 
-// form builds a request's form, filled with the given input. A chosen server stays chosen, even if it no longer qualifies.
-func (v *visit) form(o order, given instruction, problem *api.Error) form {
+// newRequestForm builds a request's form, filled with the given input. A chosen server stays chosen, even if it no longer qualifies.
+func (v *pageRequest) newRequestForm(o requestKind, given requestInput, problem *api.Error) requestForm {
 	name := v.PathValue("product")
 	p, known := v.product()
-	f := form{Product: name, Back: productURL(name), Title: o.title, About: o.about, Question: o.question, Possible: true,
-		Reason: o.reason, Length: o.length, Later: o.later, Named: o.named, Lengths: lengthsWith(given.Length), Lossy: given.Accept,
+	f := requestForm{Product: name, Back: productURL(name), Title: o.title, About: o.about, Question: o.question, Possible: true,
+		Reason: o.reason, Length: o.length, Later: o.later, Named: o.named, Lengths: durationOptionsWith(given.Length), Lossy: given.Accept,
 		Sent: v.Method == http.MethodPost, Problem: problem, Given: given, Epoch: p.Epoch}
 	if p.Open != nil {
 		f.Plan = p.Open.Plan.ID
 	}
 	if o.servers == nil {
-		if against := o.against(p); against != "" && problem == nil {
+		if against := o.whyImpossible(p); against != "" && problem == nil {
 			f.Possible, f.Problem = false, &api.Error{Message: against}
 		}
 		return f
 	}
-	if known && v.mayOrder(o, false) == nil {
-		f.Choices = v.choices(o, p)
+	if known && v.authorizeRequest(o, false) == nil {
+		f.Choices = v.dryRunServers(o, p)
 	}
-	f.Lossy = f.Lossy || slices.ContainsFunc(f.Choices, func(c option) bool { return len(c.Lost) > 0 })
-	chosen := slices.IndexFunc(f.Choices, func(c option) bool { return c.Possible })
+	f.Lossy = f.Lossy || slices.ContainsFunc(f.Choices, func(c serverOption) bool { return len(c.Lost) > 0 })
+	chosen := slices.IndexFunc(f.Choices, func(c serverOption) bool { return c.Possible })
 	f.Possible = chosen >= 0
 	if given.Server != "" || f.Sent {
-		chosen = slices.IndexFunc(f.Choices, func(c option) bool { return c.Server == given.Server && (c.Possible || f.Sent) })
+		chosen = slices.IndexFunc(f.Choices, func(c serverOption) bool { return c.Server == given.Server && (c.Possible || f.Sent) })
 	}
 	if chosen < 0 && f.Sent && given.Server != "" {
-		chosen, f.Choices = len(f.Choices), append(f.Choices, option{Server: given.Server})
+		chosen, f.Choices = len(f.Choices), append(f.Choices, serverOption{Server: given.Server})
 	}
 	if chosen >= 0 {
 		f.Choices[chosen].Chosen = true
@@ -123,58 +124,58 @@ func (v *visit) form(o order, given instruction, problem *api.Error) form {
 	return f
 }
 
-// choices dry-runs the request for each eligible server in parallel, and returns the form's choices.
-func (v *visit) choices(o order, p product) []option {
-	ctx, cancel := context.WithTimeout(api.OnBehalfOf(v.Context(), v.person.Name), tried)
+// dryRunServers dry-runs the request for each eligible server in parallel, and returns the form's choices.
+func (v *pageRequest) dryRunServers(o requestKind, p product) []serverOption {
+	ctx, cancel := context.WithTimeout(api.OnBehalfOf(v.Context(), v.person.Name), dryRunTimeout)
 	defer cancel()
 	servers := o.servers(p)
-	out := make([]option, len(servers))
+	out := make([]serverOption, len(servers))
 	var all sync.WaitGroup
 	for i, s := range servers {
-		out[i] = option{Server: s.Name, Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, v.now.zones)}
+		out[i] = serverOption{Server: s.Name, Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, v.now.zones)}
 		if o.name == "switchover" && slaveInRotation(s) {
 			out[i].Before = productURL(p.Name, "raise") + "?server=" + url.QueryEscape(s.Name)
 		}
 		loses := o.loses && v.person.May(journal.Admin, p.Name)
 		all.Go(func() {
-			out[i].try(ctx, v.Client, o, loses, instruction{Product: p.Name, Server: s.Name, DryRun: true})
+			out[i].dryRun(ctx, v.Client, o, loses, requestInput{Product: p.Name, Server: s.Name, DryRun: true})
 		})
 	}
 	all.Wait()
 	return out
 }
 
-// try records whether the request is possible for this server. With loses, it also records which data would be lost.
-func (c *option) try(ctx context.Context, client *api.Client, o order, loses bool, a instruction) {
+// dryRun records whether the request is possible for this server. With loses, it also records which data would be lost.
+func (c *serverOption) dryRun(ctx context.Context, client *api.Client, o requestKind, loses bool, a requestInput) {
 	reply, err := o.plan(ctx, client, a)
 	if err != nil && loses {
 		a.Accept = true
 		if lossy, cannot := o.plan(ctx, client, a); cannot == nil && lossy.Plan.Loss != nil {
-			c.Reasons, reply, err = reasons(err), lossy, nil
+			c.Reasons, reply, err = refusalReasons(err), lossy, nil
 		}
 	}
 	if err != nil {
-		c.Reasons, c.Help = reasons(err), errorOf(err).Help
+		c.Reasons, c.Help = refusalReasons(err), toAPIError(err).Help
 		return
 	}
-	c.Possible, c.Notes, c.Steps = true, reply.Notes, stepsOf(promote.Progress{Plan: reply.Plan})
+	c.Possible, c.Notes, c.Steps = true, reply.Notes, newStepViews(promote.Progress{Plan: reply.Plan})
 	if reply.Plan.Loss != nil {
-		c.Lost = console.Lost(reply.Plan.From, reply.Plan.Loss)
-		if fence := console.TwoMasters(reply.Plan.From, reply.Plan.Loss); fence != "" {
+		c.Lost = console.DescribeLoss(reply.Plan.From, reply.Plan.Loss)
+		if fence := console.SplitBrainWarning(reply.Plan.From, reply.Plan.Loss); fence != "" {
 			c.Lost = append(c.Lost, fence)
 		}
 	}
 }
 
-func reasons(err error) []string {
-	if e := errorOf(err); len(e.Reasons) > 0 {
+func refusalReasons(err error) []string {
+	if e := toAPIError(err); len(e.Reasons) > 0 {
 		return e.Reasons
 	}
-	return []string{errorOf(err).Message}
+	return []string{toAPIError(err).Message}
 }
 
-// errorOf converts any error to an *api.Error.
-func errorOf(err error) *api.Error {
+// toAPIError converts any error to an *api.Error.
+func toAPIError(err error) *api.Error {
 	var wire *api.Error
 	switch {
 	case errors.As(err, &wire):
@@ -185,59 +186,59 @@ func errorOf(err error) *api.Error {
 	return &api.Error{Code: api.Internal, Message: err.Error()}
 }
 
-// maxForm is the size limit of a submitted form.
-const maxForm = 64 << 10
+// maxFormBytes is the size limit of a submitted form.
+const maxFormBytes = 64 << 10
 
 // parseForm parses a submitted form. On failure it writes the error response itself, and returns the error.
 func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
-	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	err := r.ParseForm()
 	if err != nil {
 		status := http.StatusBadRequest
 		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
 			status = http.StatusRequestEntityTooLarge
 		}
-		p.refusal(w, r, status, &api.Error{Message: "The form was not understood. Nothing was changed."})
+		p.renderErrorStatus(w, r, status, &api.Error{Message: "The form was not understood. Nothing was changed."})
 	}
 	return err
 }
 
-// give returns the handler that executes a submitted request form. A refusal shows the form again, as it was sent.
-func (p *panel) give(o order, one page) http.Handler {
+// submitHandler returns the handler that executes a submitted request form. A refusal shows the form again, as it was sent.
+func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := p.visit(r, p.hub.look(r.Context(), 0))
+		v := p.newPageRequest(r, p.hub.get(r.Context(), 0))
 		if err := p.parseForm(w, r); err != nil {
-			p.refuse(v, o, err)
+			p.logRefusal(v, o, err)
 			return
 		}
-		a, unread := read(r.PostForm, r.PathValue("product"))
-		err := cmp.Or(v.missingProduct(), v.mayOrder(o, a.Accept))
+		a, unread := parseRequestInput(r.PostForm, r.PathValue("product"))
+		err := cmp.Or(v.checkProductVisible(), v.authorizeRequest(o, a.Accept))
 		if err == nil && r.PostForm.Has(login.ShowOnly) {
-			p.show(w, v, http.StatusOK, one, v.form(o, a, nil))
+			p.renderPage(w, v, http.StatusOK, one, v.newRequestForm(o, a, nil))
 			return
 		}
 		var to string
-		if err = cmp.Or(err, unread, o.complete(a), a.asPressed(r.PostForm.Get("when"))); err == nil {
-			to, err = o.carryOut(api.OnBehalfOf(r.Context(), v.person.Name), p.Client, a)
+		if err = cmp.Or(err, unread, o.validateInput(a), a.checkButtonTime(r.PostForm.Get("when"))); err == nil {
+			to, err = o.submit(api.OnBehalfOf(r.Context(), v.person.Name), p.Client, a)
 		}
 		if err != nil {
-			p.refuse(v, o, err)
-			problem := *errorOf(err)
-			v = p.visit(r, p.hub.look(r.Context(), 0))
+			p.logRefusal(v, o, err)
+			problem := *toAPIError(err)
+			v = p.newPageRequest(r, p.hub.get(r.Context(), 0))
 			if problem.Code == api.Stale {
-				problem.Reasons = append(problem.Reasons, v.faster()...)
+				problem.Reasons = append(problem.Reasons, v.describeConflict()...)
 			}
-			p.show(w, v, problem.Status(), one, v.form(o, a, &problem))
+			p.renderPage(w, v, problem.Status(), one, v.newRequestForm(o, a, &problem))
 			return
 		}
 		p.Logger.Info("panel request accepted", "person", v.person.Name, "order", o.name, "product", a.Product, "server", a.Server)
-		p.hub.look(r.Context(), 0) // the next page is to show it
+		p.hub.get(r.Context(), 0) // the next page is to show it
 		http.Redirect(w, r, to, http.StatusSeeOther)
 	})
 }
 
-// carryOut sends the request to the watchers, and returns the URL of the page that shows its result.
-func (o order) carryOut(ctx context.Context, client *api.Client, a instruction) (string, error) {
+// submit sends the request to the watchers, and returns the URL of the page that shows its result.
+func (o requestKind) submit(ctx context.Context, client *api.Client, a requestInput) (string, error) {
 	if o.do != nil {
 		return productURL(a.Product), o.do(ctx, client, a)
 	}
@@ -248,18 +249,18 @@ func (o order) carryOut(ctx context.Context, client *api.Client, a instruction) 
 	return "/plans/" + strconv.FormatUint(reply.Plan.ID, 10), err
 }
 
-func (p *panel) refuse(v *visit, o order, err error) {
+func (p *panel) logRefusal(v *pageRequest, o requestKind, err error) {
 	p.Logger.Warn("panel request refused", "person", v.person.Name, "order", o.name, "product", v.PathValue("product"), "from",
 		v.RemoteAddr, "error", err)
 }
 
-// read parses the fields of a request form. Even with an error it returns everything that was typed.
-func read(filled url.Values, product string) (instruction, error) {
-	a := instruction{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
+// parseRequestInput parses the fields of a request form. Even with an error it returns everything that was typed.
+func parseRequestInput(filled url.Values, product string) (requestInput, error) {
+	a := requestInput{Product: product, Server: filled.Get("server"), Reason: strings.TrimSpace(filled.Get("reason")),
 		Length: filled.Get("for"), Accept: filled.Get("accept") != "", Name: strings.TrimSpace(filled.Get("name")),
 		Time: strings.TrimSpace(filled.Get("at"))}
 	var err error
-	if a.At, err = readTime(a.Time); err != nil {
+	if a.At, err = parseScheduledTime(a.Time); err != nil {
 		return a, err
 	}
 	for name, to := range map[string]*uint64{"epoch": &a.Epoch, "plan": &a.Plan} {
@@ -270,8 +271,8 @@ func read(filled url.Values, product string) (instruction, error) {
 	return a, nil
 }
 
-// complete returns an error that names the first required form field that is missing or wrong.
-func (o order) complete(a instruction) error {
+// validateInput returns an error that names the first required form field that is missing or wrong.
+func (o requestKind) validateInput(a requestInput) error {
 	missing := ""
 	switch {
 	case o.servers != nil && a.Server == "":
@@ -289,8 +290,8 @@ func (o order) complete(a instruction) error {
 	return &api.Error{Code: api.BadRequest, Message: missing + " Nothing was changed."}
 }
 
-// faster says who has changed the master, or is changing it, since the user loaded the form.
-func (v *visit) faster() []string {
+// describeConflict says who has changed the master, or is changing it, since the user loaded the form.
+func (v *pageRequest) describeConflict() []string {
 	p, _ := v.product()
 	if p.Open != nil && !p.Open.Plan.Kind.Promotes() {
 		return nil // it ends soon, and the refusal names it
@@ -298,7 +299,7 @@ func (v *visit) faster() []string {
 	if p.Open != nil {
 		return []string{fmt.Sprintf("somebody was faster: %s requested a %s, %q", p.Open.Plan.Actor, planTitle(p.Open.Plan), p.Open.Plan.Why)}
 	}
-	ctx, cancel := context.WithTimeout(v.Context(), anyWithin)
+	ctx, cancel := context.WithTimeout(v.Context(), anyWatcherTimeout)
 	defer cancel()
 	entries, err := v.Client.History(ctx, p.Name, 20)
 	if err != nil {
@@ -307,7 +308,7 @@ func (v *visit) faster() []string {
 	for i := len(entries) - 1; i >= 0; i-- {
 		if e := entries[i]; e.Plan != 0 && e.To != "" && promote.Kind(e.What).Promotes() && e.Result == journal.ResultDone {
 			return []string{fmt.Sprintf("somebody was faster: %s requested a %s from %s to %s at %s, %q", e.Actor, e.What, e.From,
-				e.To, topology.Clock(e.At), e.Why)}
+				e.To, topology.FormatTime(e.At), e.Why)}
 		}
 	}
 	return nil

@@ -47,7 +47,7 @@ func filled(page string, fields ...string) url.Values {
 	return form
 }
 
-func TestASwitchoverIsOrderedAndFollowed(t *testing.T) {
+func TestSwitchoverFormStartsThePlanAndShowsItsProgress(t *testing.T) {
 	w := newWorld(t, "shop")
 	page := w.page("/products/shop/switchover")
 	text := words(page)
@@ -76,7 +76,7 @@ func TestASwitchoverIsOrderedAndFollowed(t *testing.T) {
 	assert.Equal(t, "ada", history[len(history)-1].Actor)
 }
 
-func TestOfTwoOperatorsOneWins(t *testing.T) {
+func TestSecondOfTwoConflictingSwitchoversIsRefused(t *testing.T) {
 	w := newWorld(t, "shop")
 	seen := w.page("/products/shop/switchover") // by bob
 	_, _, _ = w.post("/products/shop/switchover", filled(seen, "server", "db2", "reason", "kernel", "name", "shop"))
@@ -92,7 +92,7 @@ func TestOfTwoOperatorsOneWins(t *testing.T) {
 	assert.Contains(t, words(body), "Somebody was faster: ada requested a switchover from db1 to db2 at 2026-11-22")
 }
 
-func TestWhatIsNotAllowedChangesNothing(t *testing.T) {
+func TestRefusedFormSubmissionChangesNothing(t *testing.T) {
 	good := []string{"server", "db2", "reason", "kernel", "name", "shop"}
 	viewer := login.Person{Name: "eve", Role: journal.Viewer}
 	for name, c := range map[string]struct {
@@ -147,7 +147,7 @@ func TestWhatIsNotAllowedChangesNothing(t *testing.T) {
 	}
 }
 
-func TestEachOrderDoesWhatItSays(t *testing.T) {
+func TestEachRequestFormPerformsItsAction(t *testing.T) {
 	for name, c := range map[string]struct {
 		views  []topology.View
 		before *journal.Command
@@ -186,7 +186,7 @@ func TestEachOrderDoesWhatItSays(t *testing.T) {
 	}
 }
 
-func TestASwitchoverIsOrderedForLater(t *testing.T) {
+func TestSwitchoverFormCanScheduleForLater(t *testing.T) {
 	w := newWorld(t, "shop")
 	form := filled(w.page("/products/shop/switchover"), "server", "db2", "reason", "kernel", "name", "shop", "at", "2026-11-23T03:00")
 	status, _, to := w.post("/products/shop/switchover", form)
@@ -201,7 +201,7 @@ func TestASwitchoverIsOrderedForLater(t *testing.T) {
 	assert.Contains(t, words(body), "is not a time")
 }
 
-func TestALossIsShownToWhoMayAcceptIt(t *testing.T) {
+func TestFailoverFormShowsDataLossOnlyToAdmins(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.See("shop", apitest.LostViews("shop", "db1", "db2")...)
 	page := w.page("/products/shop/failover")
@@ -217,7 +217,7 @@ func TestALossIsShownToWhoMayAcceptIt(t *testing.T) {
 	assert.Contains(t, words(w.page(to)), "Failover from db1 to db3")
 }
 
-func TestImpossibleOrdersSayWhy(t *testing.T) {
+func TestProductPageExplainsWhyARequestIsImpossible(t *testing.T) {
 	w := newWorld(t, "shop")
 	text := words(w.page("/products/shop"))
 	assert.Regexp(t, `What you can do Switch over….*Not possible now .*Fail over Master db1 takes writes`, text)

@@ -16,8 +16,8 @@ type pager struct {
 	Back, Next string
 }
 
-// paged returns the items on the page that the query selects, and the pagination links.
-func paged[T any](query url.Values, all []T) ([]T, pager) {
+// paginate returns the items on the page that the query selects, and the pagination links.
+func paginate[T any](query url.Values, all []T) ([]T, pager) {
 	if len(all) <= pageSize {
 		return all, pager{}
 	}
@@ -44,9 +44,9 @@ func pageURL(query url.Values, number int) string {
 }
 
 // pagerPart returns the pagination links as a live part of the page.
-func pagerPart(v *visit, p pager) part {
+func pagerPart(v *pageRequest, p pager) livePart {
 	query := v.URL.Query()
-	return part{id: "pager", template: "pager",
+	return livePart{id: "pager", template: "pager",
 		audience: strings.Join(append([]string{strings.TrimPrefix(v.URL.Path, "/live"), query.Get("q"), query.Get("page")},
 			v.person.Products...), "\n"),
 		view: func() any { return p }}

@@ -36,9 +36,9 @@ type Config struct {
 // panel holds the state that the HTTP handlers of all pages share.
 type panel struct {
 	Config
-	hub      *hub
-	parts    *rendered
-	readings readings
+	hub      *statusPoller
+	parts    *partCache
+	readings apiCaches
 }
 
 // page defines one page of the panel: its route, its template and the functions that supply its data.
@@ -50,20 +50,20 @@ type page struct {
 	// nav is its word in the navigation, empty when it is not there.
 	nav string
 	// parts are what changes by itself, in their order on the page; nil when nothing does.
-	parts func(*visit) []part
+	parts func(*pageRequest) []livePart
 	// view is what else the template shows, nil for nothing. It may take its time: the watchers are asked for it.
-	view func(*visit) (any, error)
+	view func(*pageRequest) (any, error)
 }
 
-// pages returns all pages, in the order of the navigation.
-func pages() []page {
+// allPages returns all pages, in the order of the navigation.
+func allPages() []page {
 	all := []page{
-		{path: "/{$}", template: "fleet", title: "Fleet", nav: "Fleet", parts: fleetParts, view: searched},
-		{path: "/machines", template: "machines", title: "Machines", nav: "Machines", parts: machinesParts, view: searched},
+		{path: "/{$}", template: "fleet", title: "Fleet", nav: "Fleet", parts: fleetParts, view: searchQueryView},
+		{path: "/machines", template: "machines", title: "Machines", nav: "Machines", parts: machinesParts, view: searchQueryView},
 		{path: "/products/{product}", template: "product", parts: productParts},
 		{path: "/history", template: "history", title: "History", nav: "History", view: historyView},
 		{path: "/plans/{plan}", template: "recovery", title: "Recovery", parts: recoveryParts, view: recoveryView},
-		{path: "/copies", template: "copies", title: "Backups", nav: "Backups", parts: copiesParts},
+		{path: "/copies", template: "copies", title: "Backups", nav: "Backups", parts: backupsPageParts},
 		{path: "/config", template: "versions", title: "Published config", nav: "Config", view: versionsView},
 		{path: "/web-servers", template: "followers", title: "Web servers", nav: "Web servers", view: followersView},
 		{path: "/watchers", template: "watchers", title: "Watchers", nav: "Watchers", parts: watchersParts, view: watchersView},
@@ -71,18 +71,18 @@ func pages() []page {
 		serverPage,
 		{path: "/products/{product}/explanation", template: "explanation", title: "Why", view: explanationView},
 	}
-	for _, o := range orders {
-		all = append(all, orderPage(o))
+	for _, o := range requestKinds {
+		all = append(all, requestPage(o))
 	}
 	return all
 }
 
-// visit is one HTTP request for a page or its event stream, with the logged-in user and the status snapshot to show.
-type visit struct {
+// pageRequest is one HTTP request for a page or its event stream, with the logged-in user and the status snapshot to show.
+type pageRequest struct {
 	*panel
 	*http.Request
 	person login.Person
-	now    *snapshot
+	now    *statusSnapshot
 }
 
 // New returns the panel's HTTP handler. It must be wrapped by package login, which identifies the user.
@@ -93,37 +93,37 @@ func New(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	p := &panel{Config: cfg, hub: newHub(cfg), parts: newRendered(), readings: newReadings()}
+	p := &panel{Config: cfg, hub: newStatusPoller(cfg), parts: newPartCache(), readings: newAPICaches()}
 	mux := http.NewServeMux()
-	for _, one := range pages() {
-		mux.Handle("GET "+one.path, gzhttp.GzipHandler(p.serve(one)))
+	for _, one := range allPages() {
+		mux.Handle("GET "+one.path, gzhttp.GzipHandler(p.pageHandler(one)))
 		if one.parts != nil {
-			mux.Handle("GET /live"+one.path, p.live(one))
+			mux.Handle("GET /live"+one.path, p.streamHandler(one))
 		}
 	}
-	mux.Handle("GET /live"+framePath, p.live(page{}))
-	mux.HandleFunc("GET /plans/{plan}/report.md", p.report)
-	for _, o := range orders {
-		one := orderPage(o)
-		mux.Handle("POST "+one.path, p.give(o, one))
+	mux.Handle("GET /live"+layoutStreamPath, p.streamHandler(page{}))
+	mux.HandleFunc("GET /plans/{plan}/report.md", p.servePostMortem)
+	for _, o := range requestKinds {
+		one := requestPage(o)
+		mux.Handle("POST "+one.path, p.submitHandler(o, one))
 	}
-	mux.HandleFunc("POST /brake", p.setBrake)
-	mux.Handle("GET "+login.StaticPath, assets)
+	mux.HandleFunc("POST /brake", p.handleSetBrake)
+	mux.Handle("GET "+login.StaticPath, assetHandler)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		p.fail(w, r, api.Errorf(api.NotFound, "There is no such page."))
+		p.renderError(w, r, api.Errorf(api.NotFound, "There is no such page."))
 	})
 	return http.NewCrossOriginProtection().Handler(mux)
 }
 
-// recent is how old the cached status may be when a page is loaded.
-const recent = time.Second
+// maxStatusAge is how old the cached status may be when a page is loaded.
+const maxStatusAge = time.Second
 
-func (p *panel) visit(r *http.Request, now *snapshot) *visit {
-	return &visit{panel: p, Request: r, person: login.PersonOf(r.Context()), now: now}
+func (p *panel) newPageRequest(r *http.Request, now *statusSnapshot) *pageRequest {
+	return &pageRequest{panel: p, Request: r, person: login.PersonOf(r.Context()), now: now}
 }
 
-// sees returns the products that the user may see, the most urgent first.
-func (v *visit) sees() []product {
+// visibleProducts returns the products that the user may see, the most urgent first.
+func (v *pageRequest) visibleProducts() []product {
 	if len(v.person.Products) == 0 && v.person.Sees("") {
 		return v.now.products
 	}
@@ -131,7 +131,7 @@ func (v *visit) sees() []product {
 }
 
 // product returns the product that the URL names, if it exists and the user may see it.
-func (v *visit) product() (product, bool) {
+func (v *pageRequest) product() (product, bool) {
 	name := v.PathValue("product")
 	if !v.person.Sees(name) {
 		return product{}, false
@@ -140,41 +140,41 @@ func (v *visit) product() (product, bool) {
 }
 
 // partsOf returns the live parts of a page, including those of the layout.
-func (v *visit) partsOf(one page) []part {
-	parts := v.frameParts()
+func (v *pageRequest) partsOf(one page) []livePart {
+	parts := v.layoutParts()
 	if one.parts != nil {
 		parts = append(parts, one.parts(v)...)
 	}
 	return parts
 }
 
-// serve returns the handler that renders a whole page.
-func (p *panel) serve(one page) http.Handler {
+// pageHandler returns the handler that renders a whole page.
+func (p *panel) pageHandler(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := p.visit(r, p.hub.look(r.Context(), recent))
+		v := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge))
 		var view any
-		err := v.missingProduct()
+		err := v.checkProductVisible()
 		if err == nil && one.view != nil {
 			view, err = one.view(v)
 		}
 		if err != nil {
-			p.fail(w, r, err)
+			p.renderError(w, r, err)
 			return
 		}
-		p.show(w, v, http.StatusOK, one, view)
+		p.renderPage(w, v, http.StatusOK, one, view)
 	})
 }
 
-// content is the data that a page's template receives.
-type content struct {
+// pageData is the data that a page's template receives.
+type pageData struct {
 	// View is what the page's own function returned, Person who looks at it.
 	View   any
 	Person login.Person
-	pieces []piece
+	pieces []renderedPart
 }
 
 // Part returns the concatenated HTML of all live parts that the named template rendered.
-func (c content) Part(name string) template.HTML {
+func (c pageData) Part(name string) template.HTML {
 	var out bytes.Buffer
 	for _, piece := range c.pieces {
 		if piece.template == name {
@@ -184,18 +184,18 @@ func (c content) Part(name string) template.HTML {
 	return template.HTML(out.String()) // made by our own templates
 }
 
-// show renders a page with its view, and writes it to w.
-func (p *panel) show(w http.ResponseWriter, v *visit, status int, one page, view any) {
-	pieces := p.parts.all(v.now, v.partsOf(one))
+// renderPage renders a page with its view, and writes it to w.
+func (p *panel) renderPage(w http.ResponseWriter, v *pageRequest, status int, one page, view any) {
+	pieces := p.parts.render(v.now, v.partsOf(one))
 	var body bytes.Buffer
-	if err := templates.ExecuteTemplate(&body, one.template, content{View: view, Person: v.person, pieces: pieces}); err != nil {
-		p.fail(w, v.Request, err)
+	if err := templates.ExecuteTemplate(&body, one.template, pageData{View: view, Person: v.person, pieces: pieces}); err != nil {
+		p.renderError(w, v.Request, err)
 		return
 	}
-	p.write(w, v.Request, status, v.frame(one, pieces, body.String()))
+	p.writeLayout(w, v.Request, status, v.newLayoutData(one, pieces, body.String()))
 }
 
-func (p *panel) write(w http.ResponseWriter, r *http.Request, status int, f frame) {
+func (p *panel) writeLayout(w http.ResponseWriter, r *http.Request, status int, f layoutData) {
 	var out bytes.Buffer
 	name := "layout"
 	if r.Header.Get("HX-Request") != "" && !f.Updates { // it goes into a page that is there
@@ -211,22 +211,22 @@ func (p *panel) write(w http.ResponseWriter, r *http.Request, status int, f fram
 	_, _ = w.Write(out.Bytes()) // a browser that went away asks again
 }
 
-// fail writes an error page, with the HTTP status that fits err.
-func (p *panel) fail(w http.ResponseWriter, r *http.Request, err error) {
-	p.refusal(w, r, errorOf(err).Status(), errorOf(err))
+// renderError writes an error page, with the HTTP status that fits err.
+func (p *panel) renderError(w http.ResponseWriter, r *http.Request, err error) {
+	p.renderErrorStatus(w, r, toAPIError(err).Status(), toAPIError(err))
 }
 
-func (p *panel) refusal(w http.ResponseWriter, r *http.Request, status int, why *api.Error) {
+func (p *panel) renderErrorStatus(w http.ResponseWriter, r *http.Request, status int, why *api.Error) {
 	var body bytes.Buffer
 	if err := templates.ExecuteTemplate(&body, "refusal", why); err != nil {
 		panic(err) // plain text always renders
 	}
-	v, one := p.visit(r, p.hub.look(r.Context(), recent)), page{title: "Not possible"}
-	p.write(w, r, status, v.frame(one, p.parts.all(v.now, v.partsOf(one)), body.String()))
+	v, one := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge)), page{title: "Not possible"}
+	p.writeLayout(w, r, status, v.newLayoutData(one, p.parts.render(v.now, v.partsOf(one)), body.String()))
 }
 
-// missingProduct returns an error if the URL names a product that is unknown or hidden from the user.
-func (v *visit) missingProduct() error {
+// checkProductVisible returns an error if the URL names a product that is unknown or hidden from the user.
+func (v *pageRequest) checkProductVisible() error {
 	name := v.PathValue("product")
 	switch _, known := v.product(); {
 	case known || name == "":

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// part is an HTML element of a page that the server sends again whenever its data changes.
-type part struct {
+// livePart is an HTML element of a page that the server sends again whenever its data changes.
+type livePart struct {
 	// id is that of the element.
 	id string
 	// template makes the element from the view. It begins with the element's tag, a blank and the id.
@@ -20,62 +20,62 @@ type part struct {
 	view func() any
 }
 
-// piece is the HTML of a live part, with the number of the snapshot at which it last changed.
-type piece struct {
+// renderedPart is the HTML of a live part, with the number of the snapshot at which it last changed.
+type renderedPart struct {
 	id, template, html string
 	// changed is the snapshot since which it looks like this.
 	changed uint64
 }
 
-// rendered caches the latest HTML of each live part, for all pages together.
-type rendered struct {
+// partCache caches the latest HTML of each live part, for all pages together.
+type partCache struct {
 	mu    sync.Mutex
-	known map[partKey]*cached
+	known map[partKey]*cachedPart
 	swept uint64
 }
 
 type partKey struct{ id, template, audience string }
 
-type cached struct {
-	piece
+type cachedPart struct {
+	renderedPart
 	view any
 	seen uint64 // the latest snapshot that it was compared with
 }
 
 const (
-	// forgetAfter is how many snapshots a part is kept that nobody looks at.
-	forgetAfter = 600
-	// partsKept bounds them: each search makes one.
-	partsKept = 20_000
+	// maxUnusedSnapshots is how many snapshots a part is kept that nobody looks at.
+	maxUnusedSnapshots = 600
+	// maxCachedParts bounds them: each search makes one.
+	maxCachedParts = 20_000
 )
 
-func newRendered() *rendered { return &rendered{known: map[partKey]*cached{}} }
+func newPartCache() *partCache { return &partCache{known: map[partKey]*cachedPart{}} }
 
-// all returns the HTML of the parts. It renders only those whose data has changed.
-func (r *rendered) all(now *snapshot, parts []part) []piece {
+// render returns the HTML of the parts. It renders only those whose data has changed.
+func (r *partCache) render(now *statusSnapshot, parts []livePart) []renderedPart {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.known) > partsKept {
-		r.known = map[partKey]*cached{}
+	if len(r.known) > maxCachedParts {
+		r.known = map[partKey]*cachedPart{}
 	}
-	out := make([]piece, 0, len(parts))
+	out := make([]renderedPart, 0, len(parts))
 	for _, one := range parts {
 		key := partKey{one.id, one.template, one.audience}
 		c := r.known[key]
 		if c == nil {
-			c = &cached{piece: piece{id: one.id, template: one.template}}
+			c = &cachedPart{renderedPart: renderedPart{id: one.id, template: one.template}}
 			r.known[key] = c
 		}
 		if c.seen < now.number || c.html == "" {
-			c.look(now.number, one.view())
+			c.renderIfChanged(now.number, one.view())
 		}
-		out = append(out, c.piece)
+		out = append(out, c.renderedPart)
 	}
-	r.sweep(now.number)
+	r.evictUnused(now.number)
 	return out
 }
 
-func (c *cached) look(number uint64, view any) {
+func (c *cachedPart) renderIfChanged(number uint64, view any) {
 	c.seen = number
 	if c.html != "" && reflect.DeepEqual(c.view, view) {
 		return
@@ -87,20 +87,20 @@ func (c *cached) look(number uint64, view any) {
 	c.view, c.html, c.changed = view, html.String(), number
 }
 
-func (r *rendered) sweep(number uint64) {
-	if number < r.swept+forgetAfter {
+func (r *partCache) evictUnused(number uint64) {
+	if number < r.swept+maxUnusedSnapshots {
 		return
 	}
 	r.swept = number
 	for key, c := range r.known {
-		if c.seen+forgetAfter < number {
+		if c.seen+maxUnusedSnapshots < number {
 			delete(r.known, key)
 		}
 	}
 }
 
-// idOf returns a valid HTML ID for a name that may contain any character.
-func idOf(kind, name string) string {
+// elementID returns a valid HTML ID for a name that may contain any character.
+func elementID(kind, name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return kind + "-" + hex.EncodeToString(sum[:6])
 }

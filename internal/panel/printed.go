@@ -7,15 +7,15 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// printed records the sentences that a product's page has shown so far. The summary, the verdict, the rules and the servers' states
+// shownSentences records the sentences that a product's page has shown so far. The summary, the verdict, the rules and the servers' states
 // describe the same fault, and the page keeps only the first.
-type printed struct {
+type shownSentences struct {
 	sentences []string
 	servers   []api.Server
 }
 
 // has reports whether one sentence already shown contains all these parts, ignoring case and trailing full stops.
-func (p *printed) has(parts ...string) bool {
+func (p *shownSentences) has(parts ...string) bool {
 	return slices.ContainsFunc(p.sentences, func(above string) bool {
 		return !slices.ContainsFunc(parts, func(part string) bool {
 			return !strings.Contains(strings.ToLower(above), strings.ToLower(strings.TrimRight(part, ". ")))
@@ -23,8 +23,8 @@ func (p *printed) has(parts ...string) bool {
 	})
 }
 
-// once records and returns the sentence, or returns "" if it was already shown. A replication error is not quoted twice.
-func (p *printed) once(sentence string) string {
+// dedupe records and returns the sentence, or returns "" if it was already shown. A replication error is not quoted twice.
+func (p *shownSentences) dedupe(sentence string) string {
 	if p.has(sentence) {
 		return ""
 	}
@@ -43,8 +43,8 @@ func (p *printed) once(sentence string) string {
 	return short
 }
 
-// onceOf records and returns a detail about a server, or returns "" if it was already shown for the same server.
-func (p *printed) onceOf(server, detail string) string {
+// dedupeForServer records and returns a detail about a server, or returns "" if it was already shown for the same server.
+func (p *shownSentences) dedupeForServer(server, detail string) string {
 	if p.has(server, detail) {
 		return ""
 	}

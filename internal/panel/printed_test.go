@@ -21,7 +21,7 @@ import (
 func (w *world) productText() string {
 	request, explanation := httptest.NewRequest(http.MethodGet, "/products/shop/explanation", nil), httptest.NewRecorder()
 	request.Header.Set("HX-Request", "true")
-	w.pages.ServeHTTP(explanation, request.WithContext(login.With(request.Context(), w.person)))
+	w.pages.ServeHTTP(explanation, request.WithContext(login.WithPerson(request.Context(), w.person)))
 	assert.Contains(w.t, explanation.Body.String(), "Rules that apply")
 	return words(w.page("/products/shop") + explanation.Body.String())
 }
@@ -42,15 +42,15 @@ func TestProductPageQuotesAReplicationErrorOnce(t *testing.T) {
 	}
 }
 
-func TestPrintedKeepsTheSameErrorOfAnotherServer(t *testing.T) {
+func TestDeduplicationKeepsTheSameErrorOfAnotherServer(t *testing.T) {
 	broken := &api.Facts{Link: &api.Link{SQLError: "error 1032"}}
-	above := &printed{servers: []api.Server{{Server: topology.Server{Name: "db2"}, Facts: broken},
+	above := &shownSentences{servers: []api.Server{{Server: topology.Server{Name: "db2"}, Facts: broken},
 		{Server: topology.Server{Name: "db3"}, Facts: broken}}}
-	assert.Equal(t, "The applier of db2 stopped: error 1032.", above.once("The applier of db2 stopped: error 1032."))
-	assert.Empty(t, above.once("the applier of db2 stopped: error 1032"))
-	assert.Equal(t, "db2 cannot apply: see the error above", above.once("db2 cannot apply: error 1032"))
-	assert.Empty(t, above.onceOf("db2", "error 1032"))
-	assert.Equal(t, "error 1032", above.onceOf("db3", "error 1032"))
+	assert.Equal(t, "The applier of db2 stopped: error 1032.", above.dedupe("The applier of db2 stopped: error 1032."))
+	assert.Empty(t, above.dedupe("the applier of db2 stopped: error 1032"))
+	assert.Equal(t, "db2 cannot apply: see the error above", above.dedupe("db2 cannot apply: error 1032"))
+	assert.Empty(t, above.dedupeForServer("db2", "error 1032"))
+	assert.Equal(t, "error 1032", above.dedupeForServer("db3", "error 1032"))
 }
 
 func TestProductPageNamesTheLastPromotionWhenTheSummaryDoesNot(t *testing.T) {

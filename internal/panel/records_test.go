@@ -28,7 +28,7 @@ func failOver(t *testing.T, b *apitest.Backend, product string) {
 	b.Must(journal.Command{Actor: "failoverd", Accept: plan})
 }
 
-func TestARecoveryIsFollowedAndKept(t *testing.T) {
+func TestPlanPageShowsAFailoverLiveAndAfterItEnds(t *testing.T) {
 	w := newWorld(t, "shop", "blog")
 	failOver(t, w.backend, "shop")
 	plan := w.backend.State().Plans
@@ -69,22 +69,23 @@ func TestARecoveryIsFollowedAndKept(t *testing.T) {
 	assert.NotContains(t, words(w.page("/history")), "shop")
 }
 
-func TestWhatWasSkippedIsInTheHistory(t *testing.T) {
+func TestHistoryPageListsSkippedFailovers(t *testing.T) {
 	w := newWorld(t, "shop")
-	w.backend.Must(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: "failover", Rule: "master-dead",
-		Why: "db1 is <b>refused</b>", Because: "the brake holds"}})
+	w.backend.Must(journal.Command{Actor: "failoverd",
+		Skipped: &journal.SkippedRecovery{Product: "shop", Action: "failover", Rule: "master-dead",
+			Why: "db1 is <b>refused</b>", Because: "the brake holds"}})
 	page := w.page("/history")
 	assert.Contains(t, words(page), "not done: the brake holds")
 	assert.Contains(t, page, "&lt;b&gt;refused")
 }
 
-func TestMarkdownKeepsTextInItsCell(t *testing.T) {
+func TestMarkdownTableCellsAreEscaped(t *testing.T) {
 	assert.Equal(t, "a \\| b &lt;img> \\`x\\`", markdownCell("a | b\n<img> `x`"))
 }
 
-func TestCopiesSayWhetherTheyCanBeRestored(t *testing.T) {
+func TestBackupsPageShowsWhetherBackupsAreRestorable(t *testing.T) {
 	now := time.Date(2026, 12, 22, 9, 0, 0, 0, time.UTC)
-	card := weeks([]wire.Day{{Date: "2026-12-21", Snapshots: 96, Passed: 1}, {Date: "2026-12-20", Snapshots: 3, Failed: 1},
+	card := backupCalendar([]wire.Day{{Date: "2026-12-21", Snapshots: 96, Passed: 1}, {Date: "2026-12-20", Snapshots: 3, Failed: 1},
 		{Date: "2026-12-22", Snapshots: 1}}, now)
 	require.Len(t, card, calendarWeeks)
 	require.Len(t, card[calendarWeeks-1].Days, 2, "today is a Tuesday")
@@ -116,7 +117,7 @@ func worldOfRecoveryPoints(t *testing.T) *world {
 		"shop": {Name: "s3", Newest: "s1", AgeMs: 600_000, ShippedMs: 400_000, Gap: "the dump slave was rebuilt"},
 		"wiki": {Name: "s3", AgeMs: -1, ShippedMs: -1, Error: "access denied"},
 	} {
-		_, err := client.ReportCopies(t.Context(), product, wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
+		_, err := client.ReportBackups(t.Context(), product, wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
 			Newest: &wire.Copy{ID: "s1", AgeMs: 600_000}, Stores: []wire.StoreReport{store}, Schedule: &wire.Schedule{ShipEveryMs: 5000},
 			Restorable: restorable[product]})
 		require.NoError(t, err)
@@ -124,7 +125,7 @@ func worldOfRecoveryPoints(t *testing.T) *world {
 	return w
 }
 
-func TestCopiesShowTheRecoveryPoint(t *testing.T) {
+func TestBackupsPageShowsTheRecoveryPoint(t *testing.T) {
 	page := worldOfRecoveryPoints(t).page("/copies")
 	assert.Contains(t, page, `"good">Recovery point: a restore would lose <b>less than a minute</b>`)
 	assert.Contains(t, page, `"bad">Recovery point: a restore would lose <b>at least the last 6 min</b>`)
@@ -135,9 +136,9 @@ func TestCopiesShowTheRecoveryPoint(t *testing.T) {
 	}
 }
 
-func TestBackupsPageSaysAgesInMinutesAndExplainsItsCalendar(t *testing.T) {
+func TestBackupsPageShowsAgesInMinutesAndACalendarLegend(t *testing.T) {
 	w := newWorld(t, "shop")
-	_, err := w.client.ReportCopies(t.Context(), "shop", wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
+	_, err := w.client.ReportBackups(t.Context(), "shop", wire.Report{Instance: "one", Server: "db4", EveryMs: 900_000,
 		Newest: &wire.Copy{ID: "s1", AgeMs: 20_000}, Stores: []wire.StoreReport{{Name: "s3", Newest: "s1", AgeMs: 70_000, ShippedMs: 3000}}})
 	require.NoError(t, err)
 	page := words(w.page("/copies"))
@@ -147,7 +148,7 @@ func TestBackupsPageSaysAgesInMinutesAndExplainsItsCalendar(t *testing.T) {
 	}
 }
 
-func TestTheConfigPageNamesEachStore(t *testing.T) {
+func TestConfigPageListsEachStore(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Must(journal.Command{Publish: &journal.Head{Version: 3}})
 	w.backend.StoredAt = 3
@@ -157,7 +158,7 @@ func TestTheConfigPageNamesEachStore(t *testing.T) {
 		"The object store has it too. The store vendor has it too. The store dir still has version 2. The store old has version 1: it is away")
 }
 
-func TestVersionsOfTheConfigAreCompared(t *testing.T) {
+func TestConfigPageComparesTwoVersions(t *testing.T) {
 	w := newWorld(t, "shop")
 	assert.Contains(t, words(w.page("/config")), "has no version yet")
 	key, err := publish.GenerateKey()
@@ -184,7 +185,7 @@ func TestVersionsOfTheConfigAreCompared(t *testing.T) {
 	assert.NotContains(t, words(w.page("/config")), "shop")
 }
 
-func TestWatchersAndWebServers(t *testing.T) {
+func TestPanelListsWatchersAndWebServers(t *testing.T) {
 	w := newWorld(t, "shop")
 	w.backend.Members = w.backend.Members[:1]
 	w.backend.Members[0].API = w.watcher.URL

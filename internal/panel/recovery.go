@@ -26,7 +26,7 @@ type recovery struct {
 	Loaded time.Time
 	// Summary is set once the plan has ended, and Answers is how the page prints it.
 	Summary summary.Summary
-	Answers *answers
+	Answers *summaryView
 }
 
 // recoveryStep is a finished step in the timeline of a plan's page.
@@ -38,13 +38,13 @@ type recoveryStep struct {
 	Meaning string
 }
 
-// laterWithin is how long after a plan's end history entries are still listed on the plan's page.
-const laterWithin = 10 * time.Minute
+// followUpWindow is how long after a plan's end history entries are still listed on the plan's page.
+const followUpWindow = 10 * time.Minute
 
-// openPlan returns the product that is running the plan named in the URL, and false if that plan is not running.
-func (v *visit) openPlan() (product, bool) {
+// productRunningPlan returns the product that is running the plan named in the URL, and false if that plan is not running.
+func (v *pageRequest) productRunningPlan() (product, bool) {
 	id, _ := strconv.ParseUint(v.PathValue("plan"), 10, 64) // no plan has the number 0
-	for _, p := range v.sees() {
+	for _, p := range v.visibleProducts() {
 		if p.Open != nil && p.Open.Plan.ID == id {
 			return p, true
 		}
@@ -52,17 +52,17 @@ func (v *visit) openPlan() (product, bool) {
 	return product{}, false
 }
 
-// presentParts returns the live parts of a finished plan's page: whether writes work, and what to do. They exist for as long as the
+// currentAnswerParts returns the live parts of a finished plan's page: whether writes work, and what to do. They exist for as long as the
 // product's summary lists the plan.
-func presentParts(v *visit) (parts []part) {
+func currentAnswerParts(v *pageRequest) (parts []livePart) {
 	id, _ := strconv.ParseUint(v.PathValue("plan"), 10, 64) // no plan has the number 0
-	for _, p := range v.sees() {
+	for _, p := range v.visibleProducts() {
 		if id == 0 || p.Summary == nil || !slices.ContainsFunc(p.Summary.Happened, func(h summary.Happening) bool { return h.Plan == id }) {
 			continue
 		}
-		for _, a := range answersOfPlan(*p.Summary).Rest {
+		for _, a := range newPlanSummaryView(*p.Summary).Rest {
 			if a.ID != "" {
-				parts = append(parts, part{id: a.ID, template: "answer", audience: p.Name, view: func() any { return a }})
+				parts = append(parts, livePart{id: a.ID, template: "answer", audience: p.Name, view: func() any { return a }})
 			}
 		}
 	}
@@ -70,19 +70,19 @@ func presentParts(v *visit) (parts []part) {
 }
 
 // recoveryParts returns the live parts of a plan's page. The set changes when the plan ends, which makes the browser reload the page.
-func recoveryParts(v *visit) []part {
-	p, runs := v.openPlan()
+func recoveryParts(v *pageRequest) []livePart {
+	p, runs := v.productRunningPlan()
 	if !runs {
-		return presentParts(v)
+		return currentAnswerParts(v)
 	}
-	return []part{
-		{id: "answers", template: "answers-now", audience: p.Name, view: func() any { return verdictOf(p, v.now.at) }},
-		{id: "plan", template: "plan", audience: p.Name, view: func() any { return planOf(p.Open, p.Waiting, p.Underway) }},
+	return []livePart{
+		{id: "answers", template: "answers-now", audience: p.Name, view: func() any { return newVerdictView(p, v.now.at) }},
+		{id: "plan", template: "plan", audience: p.Name, view: func() any { return newPlanView(p.Open, p.Waiting, p.Underway) }},
 	}
 }
 
-func recoveryView(v *visit) (any, error) {
-	if p, runs := v.openPlan(); runs {
+func recoveryView(v *pageRequest) (any, error) {
+	if p, runs := v.productRunningPlan(); runs {
 		return recovery{Running: true, Title: planTitle(p.Open.Plan),
 			Entry: journal.Entry{Product: p.Name, Plan: p.Open.Plan.ID, Seen: p.Open.Plan.Seen}}, nil
 	}
@@ -90,15 +90,15 @@ func recoveryView(v *visit) (any, error) {
 	if err != nil {
 		return nil, api.Errorf(api.NotFound, "%q is not the number of a plan.", v.PathValue("plan"))
 	}
-	entries, err := v.history()
+	entries, err := v.fetchHistory()
 	if err != nil {
 		return nil, err
 	}
 	for i, e := range entries {
 		if e.Plan == id && v.person.Sees(e.Product) {
-			out := recoveryOf(e, entries[i+1:])
+			out := newRecovery(e, entries[i+1:])
 			out.Summary = v.summaryOf(&entries[i], entries)
-			out.Answers, out.Loaded = answersOfPlan(out.Summary), v.Now()
+			out.Answers, out.Loaded = newPlanSummaryView(out.Summary), v.Now()
 			return out, nil
 		}
 	}
@@ -107,7 +107,7 @@ func recoveryView(v *visit) (any, error) {
 }
 
 // summaryOf returns the summary of the plan e, which points into entries.
-func (v *visit) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Summary {
+func (v *pageRequest) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Summary {
 	var past []*journal.Entry
 	for i := range entries {
 		if entries[i].Product == e.Product {
@@ -121,17 +121,18 @@ func (v *visit) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Sum
 	return summary.OfPlan(e, past, present)
 }
 
-func recoveryOf(e journal.Entry, later []journal.Entry) recovery {
-	out := recovery{Entry: e, Title: e.Title(), By: byOf(e), Outage: promote.Outage(promote.Kind(e.What), e.Timeline(), e.Seen).Milliseconds()}
-	out.Class, out.Result = resultOf(e)
+func newRecovery(e journal.Entry, later []journal.Entry) recovery {
+	out := recovery{Entry: e, Title: e.Title(), By: describeActor(e),
+		Outage: promote.Outage(promote.Kind(e.What), e.Timeline(), e.Seen).Milliseconds()}
+	out.Class, out.Result = describeResult(e)
 	after := int64(0)
 	for _, note := range e.Timeline() {
 		after += note.Ms
-		out.Steps = append(out.Steps, recoveryStep{Note: note, After: after, Meaning: console.PlainStep(note.Step)})
+		out.Steps = append(out.Steps, recoveryStep{Note: note, After: after, Meaning: console.DescribeStep(note.Step)})
 	}
 	for _, next := range later {
-		if next.Product == e.Product && next.At.Sub(e.At) < laterWithin {
-			out.Later = append(out.Later, rowOf(next))
+		if next.Product == e.Product && next.At.Sub(e.At) < followUpWindow {
+			out.Later = append(out.Later, newHistoryRow(next))
 		}
 	}
 	return out

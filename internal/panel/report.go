@@ -21,9 +21,9 @@ type postMortem struct {
 	Written time.Time
 }
 
-// reportText is the Markdown draft of a post-mortem, which the operator completes.
-var reportText = template.Must(template.New("report").
-	Funcs(template.FuncMap{"took": console.Took, "clock": topology.Clock, "cell": markdownCell, "plain": console.PlainStep}).Parse(
+// postMortemTemplate is the Markdown draft of a post-mortem, which the operator completes.
+var postMortemTemplate = template.Must(template.New("report").
+	Funcs(template.FuncMap{"took": console.Took, "clock": topology.FormatTime, "cell": markdownCell, "plain": console.DescribeStep}).Parse(
 	`# {{.Product}}: {{.Title}}
 {{range .Answers}}
 - **{{.Question}}:** {{cell .Answer}}
@@ -76,22 +76,22 @@ func markdownCell(text string) string {
 	return strings.NewReplacer("\\", "\\\\", "|", "\\|", "\n", " ", "\r", " ", "<", "&lt;", "`", "\\`").Replace(text)
 }
 
-// report serves the post-mortem of a finished plan as a Markdown download.
-func (p *panel) report(w http.ResponseWriter, r *http.Request) {
-	v := p.visit(r, p.hub.look(r.Context(), recent))
+// servePostMortem serves the post-mortem of a finished plan as a Markdown download.
+func (p *panel) servePostMortem(w http.ResponseWriter, r *http.Request) {
+	v := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge))
 	view, err := recoveryView(v)
 	if err != nil {
-		p.fail(w, r, err)
+		p.renderError(w, r, err)
 		return
 	}
 	one := view.(recovery)
 	if one.Running {
-		p.fail(w, r, api.Errorf(api.Refused, "The plan is not at its end yet."))
+		p.renderError(w, r, api.Errorf(api.Refused, "The plan is not at its end yet."))
 		return
 	}
 	var text bytes.Buffer
-	if err := reportText.Execute(&text, postMortem{one, one.Summary.Lines(v.now.at), v.now.at}); err != nil {
-		p.fail(w, r, err)
+	if err := postMortemTemplate.Execute(&text, postMortem{one, one.Summary.Lines(v.now.at), v.now.at}); err != nil {
+		p.renderError(w, r, err)
 		return
 	}
 	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")

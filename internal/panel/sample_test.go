@@ -24,7 +24,7 @@ func sampleWorld(t *testing.T) *world {
 	b := w.backend
 	see := func(product string, views []topology.View) { b.See(product, moved(product, views)...) }
 	add := func(product string) {
-		b.Must(journal.Command{Actor: "bob", Inventory: &journal.Inventory{Chains: []topology.Chain{movedChain(product)}}})
+		b.Must(journal.Command{Actor: "bob", Inventory: &journal.SetInventory{Chains: []topology.Chain{movedChain(product)}}})
 		b.Must(journal.Command{Actor: "bob", Mode: &journal.SetMode{Product: product, Mode: topology.Auto}})
 		see(product, apitest.HealthyViews(product))
 	}

@@ -13,7 +13,7 @@ import (
 
 // serverPage shows one server of a product.
 var serverPage = page{path: "/products/{product}/servers/{server}", template: "server", parts: serverParts,
-	view: func(v *visit) (any, error) {
+	view: func(v *pageRequest) (any, error) {
 		p, _, known := v.server()
 		if !known {
 			return nil, api.Errorf(api.NotFound, "%s has no server %q.", p.Name, v.PathValue("server"))
@@ -27,7 +27,7 @@ func serverURL(product, server string) string {
 }
 
 // server returns the product and the server that the URL names, if they exist and the user may see them.
-func (v *visit) server() (product, api.Server, bool) {
+func (v *pageRequest) server() (product, api.Server, bool) {
 	p, _ := v.product()
 	at := slices.IndexFunc(p.Servers, func(s api.Server) bool { return s.Name == v.PathValue("server") })
 	if at < 0 {
@@ -36,35 +36,35 @@ func (v *visit) server() (product, api.Server, bool) {
 	return p, p.Servers[at], true
 }
 
-func serverParts(v *visit) []part {
+func serverParts(v *pageRequest) []livePart {
 	p, s, known := v.server()
 	if !known {
 		return nil
 	}
-	r := v.detailsOf(p.Name, s.Name)
-	d, problem, since := r.Value, whyNotCurrent(r, "server details"), time.Since(r.At).Milliseconds()
-	promotions := v.promotionsOf(p)
+	r := v.cachedServerDetails(p.Name, s.Name)
+	d, problem, since := r.Value, staleReason(r, "server details"), time.Since(r.At).Milliseconds()
+	promotions := v.recentPromotions(p)
 	current := problem == "" && s.Up && d.Probe != nil && d.Probe.Current
-	one := func(name string, view func() any) part {
-		return part{id: name, template: name, audience: serverURL(p.Name, s.Name), view: view}
+	one := func(name string, view func() any) livePart {
+		return livePart{id: name, template: name, audience: serverURL(p.Name, s.Name), view: view}
 	}
 	orders := one("server-orders", func() any { return serverButtons(v, p, s) })
 	orders.audience += " " + string(v.person.Role)
-	return []part{
-		one("server-head", func() any { return serverHeadOf(p, s, v.now.zones) }),
-		one("server-age", func() any { return serverNotice(s, d.Probe, problem, since) }),
+	return []livePart{
+		one("server-head", func() any { return newServerHeader(p, s, v.now.zones) }),
+		one("server-age", func() any { return staleDetailsNotice(s, d.Probe, problem, since) }),
 		one("graphs", func() any { return serverGraphs(s, d.Trends, promotions, v.now.at, problem) }),
-		one("server-unmet", func() any { return unmetOf(s, d.Unmet) }),
-		one("server-replication", func() any { return replicationOf(p, s, d.Probe, current) }),
-		one("server-gtids", func() any { return gtidsOf(d.Probe) }),
-		one("server-sessions", func() any { return sessionsOf(d.Activity, !r.At.IsZero(), current, since) }),
-		one("server-settings", func() any { return settingsOf(d.Probe) }),
+		one("server-unmet", func() any { return trimUnmetErrors(s, d.Unmet) }),
+		one("server-replication", func() any { return newReplicationView(p, s, d.Probe, current) }),
+		one("server-gtids", func() any { return newGTIDsView(d.Probe) }),
+		one("server-sessions", func() any { return newSessionsView(d.Activity, !r.At.IsZero(), current, since) }),
+		one("server-settings", func() any { return newSettingsView(d.Probe) }),
 		orders,
 	}
 }
 
-// serverHead is the data at the top of a server's page. It uses only the status, so it works with a leader of any release.
-type serverHead struct {
+// serverHeader is the data at the top of a server's page. It uses only the status, so it works with a leader of any release.
+type serverHeader struct {
 	Product, Name, Addr, Seat, Zone, ZoneClass string
 	State                                      serverState
 	// Lag is empty for the master. Missing is how many transactions it has not executed.
@@ -75,9 +75,9 @@ type serverHead struct {
 	Level          level
 }
 
-func serverHeadOf(p product, s api.Server, zones []string) serverHead {
-	out := serverHead{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
-		State: stateOf(s), Level: p.judgement.Level, Verdict: p.First()}
+func newServerHeader(p product, s api.Server, zones []string) serverHeader {
+	out := serverHeader{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
+		State: serverStateOf(s), Level: p.judgement.Level, Verdict: p.First()}
 	if why := out.State.Why; why != "" && strings.Contains(p.What, why) { // it stands above
 		out.Verdict = p.Title
 	}
@@ -91,24 +91,24 @@ func serverHeadOf(p product, s api.Server, zones []string) serverHead {
 	return out
 }
 
-// serverNotice returns a notice if a server's details are missing or old, else "". since is the API response's age in milliseconds.
-func serverNotice(s api.Server, probe *api.Probe, problem string, since int64) string {
+// staleDetailsNotice returns a notice if a server's details are missing or old, else "". since is the API response's age in milliseconds.
+func staleDetailsNotice(s api.Server, probe *api.Probe, problem string, since int64) string {
 	switch {
 	case problem != "":
 		return problem
 	case probe == nil:
 		return fmt.Sprintf("%s has not answered a status probe since the watchers started, so nothing more is known of it.", s.Name)
 	case !s.Up:
-		return fmt.Sprintf("%s does not answer. This page shows how it was %s ago.", s.Name, api.Seconds(probe.AgeMs+since))
+		return fmt.Sprintf("%s does not answer. This page shows how it was %s ago.", s.Name, api.FormatLag(probe.AgeMs+since))
 	case !probe.Current:
-		return fmt.Sprintf("%s answers pings, but no status probe. This page shows how it was %s ago.", s.Name, api.Seconds(probe.AgeMs+since))
+		return fmt.Sprintf("%s answers pings, but no status probe. This page shows how it was %s ago.", s.Name, api.FormatLag(probe.AgeMs+since))
 	}
 	return ""
 }
 
 // serverGraphs builds a server's lag and commit graphs. It omits the lag of a master that was no replica in the last hour.
 func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, now time.Time, problem string) graphsView {
-	out := graphsOf(t, "Replication lag", "Commits", problem).marked(promotions, now)
+	out := newGraphsView(t, "Replication lag", "Commits", problem).withPromotions(promotions, now)
 	out.Problem = "" // the notice has it
 	if s.Seat == topology.Master && len(out.Graphs) > 0 && out.Graphs[0].Line == "" {
 		out.Graphs = out.Graphs[1:]
@@ -116,11 +116,11 @@ func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, n
 	return out
 }
 
-// unmetOf returns the unmet requirements without the error text that the top of the server's page already shows.
-func unmetOf(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequirement {
+// trimUnmetErrors returns the unmet requirements without the error text that the top of the server's page already shows.
+func trimUnmetErrors(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequirement {
 	unmet = slices.Clone(unmet)
 	for i, u := range unmet {
-		unmet[i].Found = strings.TrimSuffix(u.Found, " "+stateOf(s).Why)
+		unmet[i].Found = strings.TrimSuffix(u.Found, " "+serverStateOf(s).Why)
 	}
 	return unmet
 }
@@ -144,16 +144,16 @@ type linkView struct {
 
 type threadView struct{ Name, Class, Word, Error string }
 
-// notableSilence is how long a replica must have received nothing from its source before the page mentions it.
-const notableSilence = 3 * time.Second
+// minShownSilence is how long a replica must have received nothing from its source before the page mentions it.
+const minShownSilence = 3 * time.Second
 
-func replicationOf(p product, s api.Server, probe *api.Probe, current bool) *replicationView {
+func newReplicationView(p product, s api.Server, probe *api.Probe, current bool) *replicationView {
 	if probe == nil {
 		return nil
 	}
-	out := &replicationView{Product: p.Name, SemiSync: semiSyncOf(s, probe), Current: current}
+	out := &replicationView{Product: p.Name, SemiSync: describeSemiSync(s, probe), Current: current}
 	link := probe.Link
-	for _, other := range inOrder(p.Servers) {
+	for _, other := range sortedBySeat(p.Servers) {
 		if other.Source == s.Name {
 			out.Replicas = append(out.Replicas, other.Name)
 		}
@@ -165,22 +165,22 @@ func replicationOf(p product, s api.Server, probe *api.Probe, current bool) *rep
 		return out
 	}
 	out.Link = &linkView{SourceAddr: link.SourceAddr, Threads: []threadView{
-		threadOf("IO thread", link.IO, link.IOError, current), threadOf("SQL thread", link.SQL, link.SQLError, current)}}
+		newThreadView("IO thread", link.IO, link.IOError, current), newThreadView("SQL thread", link.SQL, link.SQLError, current)}}
 	for i, thread := range out.Link.Threads {
-		if thread.Error == stateOf(s).Why { // it stands at the top of the page
+		if thread.Error == serverStateOf(s).Why { // it stands at the top of the page
 			out.Link.Threads[i].Error = ""
 		}
 	}
-	if link.SilenceMs >= notableSilence.Milliseconds() {
-		out.Link.Silence = api.Seconds(link.SilenceMs)
+	if link.SilenceMs >= minShownSilence.Milliseconds() {
+		out.Link.Silence = api.FormatLag(link.SilenceMs)
 	}
 	if probe.DelayMs > 0 {
-		out.Link.Delay = api.Seconds(probe.DelayMs)
+		out.Link.Delay = api.FormatLag(probe.DelayMs)
 	}
 	return out
 }
 
-func threadOf(name string, state topology.ThreadState, failure string, current bool) threadView {
+func newThreadView(name string, state topology.ThreadState, failure string, current bool) threadView {
 	out := threadView{Name: name, Class: "down", Word: "stopped", Error: failure}
 	switch state {
 	case topology.On:
@@ -194,13 +194,13 @@ func threadOf(name string, state topology.ThreadState, failure string, current b
 	return out
 }
 
-func semiSyncOf(s api.Server, probe *api.Probe) string {
+func describeSemiSync(s api.Server, probe *api.Probe) string {
 	switch source := probe.SemiSyncSource; {
 	case source.Enabled && source.On:
-		text := fmt.Sprintf("Source: each commit waits for %s, from %s.", count(max(source.Acks, 1), "acknowledgement", "acknowledgements"),
-			count(source.Clients, "connected semi-sync replica", "connected semi-sync replicas"))
+		text := fmt.Sprintf("Source: each commit waits for %s, from %s.", pluralize(max(source.Acks, 1), "acknowledgement", "acknowledgements"),
+			pluralize(source.Clients, "connected semi-sync replica", "connected semi-sync replicas"))
 		if source.Waiting > 0 {
-			text += fmt.Sprintf(" %s.", count(source.Waiting, "commit is waiting", "commits are waiting"))
+			text += fmt.Sprintf(" %s.", pluralize(source.Waiting, "commit is waiting", "commits are waiting"))
 		}
 		return text
 	case source.Enabled:
@@ -216,7 +216,7 @@ func semiSyncOf(s api.Server, probe *api.Probe) string {
 // gtidsView holds a server's GTID sets. They are a separate live part, because they change with each commit.
 type gtidsView struct{ Executed, Unapplied, Purged string }
 
-func gtidsOf(probe *api.Probe) *gtidsView {
+func newGTIDsView(probe *api.Probe) *gtidsView {
 	if probe == nil {
 		return nil
 	}
@@ -229,11 +229,11 @@ type settingsView struct {
 	Variables             map[string]string
 }
 
-func settingsOf(probe *api.Probe) *settingsView {
+func newSettingsView(probe *api.Probe) *settingsView {
 	if probe == nil {
 		return nil
 	}
-	return &settingsView{Version: probe.Version, UUID: probe.UUID, ServerID: probe.ServerID, Uptime: api.Seconds(probe.UptimeMs),
+	return &settingsView{Version: probe.Version, UUID: probe.UUID, ServerID: probe.ServerID, Uptime: api.FormatLag(probe.UptimeMs),
 		Variables: probe.Settings}
 }
 
@@ -245,39 +245,39 @@ type sessionsView struct {
 	Read bool
 }
 
-// sessionsTooOld is the age from which the page says how old the list of sessions is.
-const sessionsTooOld = 8 * time.Second
+// sessionsStaleAfter is the age from which the page says how old the list of sessions is.
+const sessionsStaleAfter = 8 * time.Second
 
-func sessionsOf(a api.ActivityReading, answered, current bool, since int64) *sessionsView {
+func newSessionsView(a api.ActivityReading, answered, current bool, since int64) *sessionsView {
 	if !answered {
 		return nil
 	}
 	out := &sessionsView{ActivityReading: a, Read: a.AgeMs != nil}
-	if out.Read && (!current || a.Problem != "" || *a.AgeMs+since > sessionsTooOld.Milliseconds()) {
-		out.Age = api.Seconds(*a.AgeMs + since)
+	if out.Read && (!current || a.Problem != "" || *a.AgeMs+since > sessionsStaleAfter.Milliseconds()) {
+		out.Age = api.FormatLag(*a.AgeMs + since)
 	}
 	out.AgeMs = nil // else the part would be sent anew each second
 	return out
 }
 
-// serverOrderTitles maps each kind of request to its button's title on a server's page. %s is the server.
-var serverOrderTitles = map[string]string{"switchover": "Switch over to %s", "failover": "Fail over to %s", "rebuild": "Rebuild %s",
+// serverButtonTitles maps each kind of request to its button's title on a server's page. %s is the server.
+var serverButtonTitles = map[string]string{"switchover": "Switch over to %s", "failover": "Fail over to %s", "rebuild": "Rebuild %s",
 	"dead": "Declare %s dead", "maintenance": "Start maintenance of %s", "end-maintenance": "End maintenance of %s",
 	"raise": "Make %s the candidate"}
 
 // serverButtons returns the requests that the user may make for this server now. For the master, they promote another server.
-func serverButtons(v *visit, p product, s api.Server) (out []button) {
-	for _, o := range orders {
-		if o.servers == nil || !v.person.May(o.role, p.Name) || o.against(p) != "" {
+func serverButtons(v *pageRequest, p product, s api.Server) (out []requestButton) {
+	for _, o := range requestKinds {
+		if o.servers == nil || !v.person.May(o.role, p.Name) || o.whyImpossible(p) != "" {
 			continue
 		}
 		promotes := o.name == "switchover" || o.name == "failover"
 		fits := slices.ContainsFunc(o.servers(p), func(one api.Server) bool { return one.Name == s.Name })
 		switch address := productURL(p.Name, o.name); {
 		case promotes && s.Seat == topology.Master:
-			out = append(out, button{Title: o.title + " to another server", About: o.about, Address: address})
+			out = append(out, requestButton{Title: o.title + " to another server", About: o.about, Address: address})
 		case fits && (!promotes || s.Up):
-			out = append(out, button{Title: fmt.Sprintf(serverOrderTitles[o.name], s.Name), About: o.about,
+			out = append(out, requestButton{Title: fmt.Sprintf(serverButtonTitles[o.name], s.Name), About: o.about,
 				Address: address + "?server=" + url.QueryEscape(s.Name)})
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAServersPageInABrowser(t *testing.T) {
+func TestServerPageRendersInABrowser(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	w.recordHour()

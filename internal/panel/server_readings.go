@@ -12,45 +12,45 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// readings caches the API responses that pages need beside the status. All viewers of a server or product share one request, and no open
+// apiCaches caches the API responses that pages need beside the status. All viewers of a server or product share one request, and no open
 // page waits for it.
-type readings struct {
+type apiCaches struct {
 	details *memo.Cache[api.ServerDetails]
 	trends  *memo.Cache[api.Trends]
 	// promotions are read once for each epoch of a product.
 	promotions *memo.Cache[[]topology.Promotion]
 }
 
-func newReadings() readings {
-	const every, timeout = lookEvery / 2, 3 * time.Second // so each snapshot starts a request
-	return readings{
-		details:    &memo.Cache[api.ServerDetails]{Every: every, Retry: every, Timeout: timeout, Wait: leaderWithin},
+func newAPICaches() apiCaches {
+	const every, timeout = pollEvery / 2, 3 * time.Second // so each snapshot starts a request
+	return apiCaches{
+		details:    &memo.Cache[api.ServerDetails]{Every: every, Retry: every, Timeout: timeout, Wait: leaderTimeout},
 		trends:     &memo.Cache[api.Trends]{Every: every, Retry: every, Timeout: timeout, Wait: every},
-		promotions: &memo.Cache[[]topology.Promotion]{Every: time.Hour, Retry: timeout, Timeout: timeout, Wait: 2 * lookApart},
+		promotions: &memo.Cache[[]topology.Promotion]{Every: time.Hour, Retry: timeout, Timeout: timeout, Wait: 2 * minPollGap},
 	}
 }
 
-func (v *visit) detailsOf(product, server string) memo.Reading[api.ServerDetails] {
+func (v *pageRequest) cachedServerDetails(product, server string) memo.Reading[api.ServerDetails] {
 	return v.readings.details.Get(v.Context(), serverURL(product, server), func(ctx context.Context) (api.ServerDetails, error) {
 		return v.Client.ServerDetails(ctx, product, server)
 	})
 }
 
-func (v *visit) trendsOf(product string) memo.Reading[api.Trends] {
+func (v *pageRequest) cachedTrends(product string) memo.Reading[api.Trends] {
 	return v.readings.trends.Get(v.Context(), product, func(ctx context.Context) (api.Trends, error) {
 		return v.Client.Trends(ctx, product)
 	})
 }
 
-// promotionsOf returns the promotions to mark in a product's graphs, oldest first. The latest comes from the status, so it shows at
+// recentPromotions returns the promotions to mark in a product's graphs, oldest first. The latest comes from the status, so it shows at
 // once; earlier ones come from the history.
-func (v *visit) promotionsOf(p product) []topology.Promotion {
+func (v *pageRequest) recentPromotions(p product) []topology.Promotion {
 	if p.Last == nil || v.now.at.Sub(p.Last.At) > time.Hour { // no graph is longer
 		return nil
 	}
 	earlier := v.readings.promotions.Get(v.Context(), fmt.Sprint(p.Name, " ", p.Last.Epoch),
 		func(ctx context.Context) (out []topology.Promotion, err error) {
-			entries, err := v.Client.History(ctx, p.Name, journal.HistoryKept)
+			entries, err := v.Client.History(ctx, p.Name, journal.MaxHistory)
 			for _, e := range entries {
 				if e.Promoted() && e.Epoch < p.Last.Epoch {
 					began := e.At.Add(-time.Duration(e.Ms) * time.Millisecond)
@@ -62,20 +62,20 @@ func (v *visit) promotionsOf(p product) []topology.Promotion {
 	return append(slices.Clip(earlier.Value), *p.Last)
 }
 
-// readingTooOld is the age at which a cached API response is no longer shown as current.
-const readingTooOld = 5 * time.Second
+// readingStaleAfter is the age at which a cached API response is no longer shown as current.
+const readingStaleAfter = 5 * time.Second
 
-// whyNotCurrent explains why a cached API response is missing or old, and returns "" if it is current. what names its content.
-func whyNotCurrent[V any](r memo.Reading[V], what string) string {
+// staleReason explains why a cached API response is missing or old, and returns "" if it is current. what names its content.
+func staleReason[V any](r memo.Reading[V], what string) string {
 	switch {
-	case r.Err != nil && errorOf(r.Err).Code == api.Refused: // the client's word for a route that a watcher does not know
+	case r.Err != nil && toAPIError(r.Err).Code == api.Refused: // the client's word for a route that a watcher does not know
 		return fmt.Sprintf("The leading watcher runs an earlier release, which has no %s. Upgrade the watchers.", what)
 	case r.At.IsZero() && r.Err != nil:
-		return fmt.Sprintf("The watchers give no %s: %s", what, errorOf(r.Err).Message)
+		return fmt.Sprintf("The watchers give no %s: %s", what, toAPIError(r.Err).Message)
 	case r.At.IsZero():
 		return fmt.Sprintf("The watchers have given no %s yet.", what)
-	case time.Since(r.At) > readingTooOld:
-		return fmt.Sprintf("These %s are %s old: the watchers have given none since.", what, api.Seconds(time.Since(r.At).Milliseconds()))
+	case time.Since(r.At) > readingStaleAfter:
+		return fmt.Sprintf("These %s are %s old: the watchers have given none since.", what, api.FormatLag(time.Since(r.At).Milliseconds()))
 	}
 	return ""
 }

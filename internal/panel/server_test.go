@@ -92,7 +92,7 @@ func worldReading(t *testing.T, read func() (topology.Activity, error)) *world {
 	return w
 }
 
-func TestAServersPageHasItsStateSettingsAndStatements(t *testing.T) {
+func TestServerPageShowsStateSettingsAndStatements(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	views := viewsWith("db3", func(f *topology.Facts) {
@@ -120,7 +120,7 @@ func TestAServersPageHasItsStateSettingsAndStatements(t *testing.T) {
 	assert.Contains(t, body, "has no server")
 }
 
-func TestThePageOfADeadServerSaysSoAndAsksItNothing(t *testing.T) {
+func TestServerPageReportsADeadServerWithoutQueryingIt(t *testing.T) {
 	t.Parallel()
 	var reads atomic.Int32
 	w := worldReading(t, func() (topology.Activity, error) {
@@ -139,7 +139,7 @@ func TestThePageOfADeadServerSaysSoAndAsksItNothing(t *testing.T) {
 	assert.Contains(t, words(w.page("/products/shop/servers/db4")), "Lag unknown", "its master is dead")
 }
 
-func TestAServerInTroubleIsSparedTheConnection(t *testing.T) {
+func TestServerPageOpensNoConnectionToAStrugglingServer(t *testing.T) {
 	t.Parallel()
 	for says, change := range map[string]func(*topology.Facts){
 		"logins wait for session 12":  func(f *topology.Facts) { f.LoginsHeldBy = "session 12" },
@@ -156,7 +156,7 @@ func TestAServerInTroubleIsSparedTheConnection(t *testing.T) {
 	}
 }
 
-func TestAStatementStaysText(t *testing.T) {
+func TestServerPageEscapesHTMLInStatements(t *testing.T) {
 	t.Parallel()
 	const markup = `<img src=x onerror="alert(1)">`
 	w := worldReading(t, func() (topology.Activity, error) {
@@ -167,7 +167,7 @@ func TestAStatementStaysText(t *testing.T) {
 	assert.NotContains(t, page, markup)
 }
 
-func TestAnOlderLeaderIsNamedAsTheReason(t *testing.T) {
+func TestServerPageExplainsThatTheLeaderIsTooOld(t *testing.T) {
 	t.Parallel()
 	b := apitest.New()
 	b.AddShop("shop")
@@ -188,7 +188,7 @@ func TestAnOlderLeaderIsNamedAsTheReason(t *testing.T) {
 	until(t, w.open("/products/shop", "0"), "runs an earlier release, which has no graphs")
 }
 
-func TestAServersPageOffersTheOrdersThatFitIt(t *testing.T) {
+func TestServerPageOffersOnlyApplicableRequests(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop", "wiki")
 	offered := func(server string) (addresses []string) {
@@ -203,8 +203,8 @@ func TestAServersPageOffersTheOrdersThatFitIt(t *testing.T) {
 	assert.Equal(t, []string{"switchover?server=db3", "maintenance?server=db3", "raise?server=db3"}, offered("db3"))
 	assert.Regexp(t, `value="db3" required checked`, w.page("/products/shop/maintenance?server=db3"))
 	assert.NotContains(t, w.page("/products/shop/maintenance?server=db1"), "required checked", "no other server stands in")
-	for _, o := range orders {
-		assert.Equal(t, o.servers != nil, serverOrderTitles[o.name] != "", o.name)
+	for _, o := range requestKinds {
+		assert.Equal(t, o.servers != nil, serverButtonTitles[o.name] != "", o.name)
 	}
 
 	w.person = login.Person{Name: "vic", Role: journal.Viewer, Products: []string{"shop"}}

@@ -11,7 +11,7 @@ import (
 
 // membersView is the Raft cluster as the watcher that answered knows it.
 type membersView struct {
-	Answering api.Answering
+	Answering api.VoterPresence
 	// Needed is how many watchers must agree.
 	Needed   int
 	Rows     []memberRow
@@ -23,8 +23,8 @@ type memberRow struct {
 	State    serverState
 }
 
-func watchersParts(v *visit) []part {
-	return []part{{id: "members", template: "members", view: func() any {
+func watchersParts(v *pageRequest) []livePart {
+	return []livePart{{id: "members", template: "members", view: func() any {
 		out := membersView{Answering: v.now.Answering(), Expiring: v.now.Expiring}
 		out.Needed = out.Answering.Voters()/2 + 1
 		for _, w := range v.now.Watchers {
@@ -67,7 +67,7 @@ type watcherRow struct {
 	Hears []string
 }
 
-func watchersView(v *visit) (any, error) {
+func watchersView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), 2*time.Second)
 	defer cancel()
 	page := watchersPage{At: v.Now()}
@@ -94,8 +94,8 @@ type followersPage struct {
 	Pager       pager
 }
 
-func followersView(v *visit) (any, error) {
-	ctx, cancel := context.WithTimeout(v.Context(), asked)
+func followersView(v *pageRequest) (any, error) {
+	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()
 	all, err := v.Client.FollowersInBrief(ctx)
 	if err != nil {
@@ -118,6 +118,6 @@ func followersView(v *visit) (any, error) {
 		}
 	}
 	page.All = len(page.Followers.Followers)
-	page.Followers.Followers, page.Pager = paged(v.URL.Query(), page.Followers.Followers)
+	page.Followers.Followers, page.Pager = paginate(v.URL.Query(), page.Followers.Followers)
 	return page, nil
 }

@@ -63,14 +63,14 @@ type site struct {
 	*browser.Browser
 	*process
 	server   *httptest.Server
-	sessions *login.Alone
+	sessions *login.LocalSessions
 	// loggedOut hides every session.
 	loggedOut atomic.Bool
 }
 
 func openSite(t *testing.T, w *world) *site {
 	t.Helper()
-	sessions, link := login.NewAlone(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
+	sessions, link := login.NewLocalSessions(journal.Session{Name: "ada", Role: journal.Admin}, login.Forever)
 	s := &site{sessions: sessions}
 	s.process = &process{next: login.New(w.pages, login.Options{Watchers: sessions, Sessions: func() []journal.Session {
 		if s.loggedOut.Load() {
@@ -103,7 +103,7 @@ const (
 		getComputedStyle(document.querySelector('main')).filter === 'grayscale(1)'`
 )
 
-func TestAPageSaysThatItsWatcherWasKilledOrFrozen(t *testing.T) {
+func TestPageWarnsWhenItsWatcherIsKilledOrFrozen(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	s := openSite(t, w)
@@ -130,7 +130,7 @@ func TestAPageSaysThatItsWatcherWasKilledOrFrozen(t *testing.T) {
 	s.Holds(looksLive)
 }
 
-func TestAPageSaysThatItsWatcherHasNoNews(t *testing.T) {
+func TestPageWarnsWhenItsWatcherHasNoFreshStatus(t *testing.T) {
 	t.Parallel()
 	b := apitest.New()
 	b.AddShop("shop")
@@ -144,7 +144,7 @@ func TestAPageSaysThatItsWatcherHasNoNews(t *testing.T) {
 	s.Holds(looksLive)
 }
 
-func TestAStreamOfOldContentIsNotLive(t *testing.T) {
+func TestPageIsNotMarkedLiveWhenItsStreamIsDelayed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	var late atomic.Bool
@@ -171,7 +171,7 @@ func (w agingWriter) Write(b []byte) (int, error) {
 
 func (w agingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func TestAPageThatWasAwayIsNotLiveUntilItHasNews(t *testing.T) {
+func TestResumedPageIsMarkedStaleUntilItsNextUpdate(t *testing.T) {
 	t.Parallel()
 	s := openSite(t, newWorld(t, "shop"))
 	// staleAtOnce looks at the page in the same task as the event, so no news can come between them.
@@ -197,7 +197,7 @@ func TestAPageThatWasAwayIsNotLiveUntilItHasNews(t *testing.T) {
 	s.Holds(looksLive)
 }
 
-func TestAPageThatLoadsItselfAgainDoesNotCancelAClick(t *testing.T) {
+func TestAutomaticReloadDoesNotCancelAClick(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	// The click is answered once the page has heard that it is outdated: then it asks for itself, or later for a new stream.
@@ -220,7 +220,7 @@ func TestAPageThatLoadsItselfAgainDoesNotCancelAClick(t *testing.T) {
 	s.Holds(`location.pathname === '/history'`)
 }
 
-func TestTabsInTheBackgroundLeaveConnectionsForOthers(t *testing.T) {
+func TestBackgroundTabsReleaseTheirConnections(t *testing.T) {
 	t.Parallel()
 	s := openSite(t, newWorld(t, "shop"))
 	hide := func(hidden bool) {
@@ -235,7 +235,7 @@ func TestTabsInTheBackgroundLeaveConnectionsForOthers(t *testing.T) {
 	s.Holds(looksLive)
 }
 
-func TestAPageComesBackWhenItsWatcherKnowsTheSessionAgain(t *testing.T) {
+func TestPageReconnectsWhenItsSessionIsValidAgain(t *testing.T) {
 	t.Parallel()
 	s := openSite(t, newWorld(t, "shop"))
 	s.visit("/products/shop")
@@ -247,7 +247,7 @@ func TestAPageComesBackWhenItsWatcherKnowsTheSessionAgain(t *testing.T) {
 	s.Holds(looksLive + ` && location.pathname === '/products/shop'`)
 }
 
-func TestOnlyAPageThatUpdatesItselfSaysLive(t *testing.T) {
+func TestOnlyAutoUpdatingPagesAreMarkedLive(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	s := openSite(t, w)
@@ -267,11 +267,11 @@ func TestOnlyAPageThatUpdatesItselfSaysLive(t *testing.T) {
 	}
 }
 
-func TestAPanelOnOnesOwnMachineSaysThatItHasEnded(t *testing.T) {
+func TestLocalPanelPageWarnsWhenItsProcessHasEnded(t *testing.T) {
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
-	link, wait, err := login.Here(ctx, "127.0.0.1:0", journal.Session{Name: "ada", Role: journal.Admin}, login.Forever,
+	link, wait, err := login.ServeLocal(ctx, "127.0.0.1:0", journal.Session{Name: "ada", Role: journal.Admin}, login.Forever,
 		New(Config{Client: newWorld(t, "shop").client}))
 	require.NoError(t, err)
 	b := browser.Open(t, link)

@@ -14,11 +14,11 @@ type planView struct {
 	Waiting        string
 	Undoing        bool
 	AbortWhy       string
-	Steps          []step
+	Steps          []stepView
 }
 
-// step is one step of a plan as a page shows it.
-type step struct {
+// stepView is one step of a plan as a page shows it.
+type stepView struct {
 	// State is done, skipped, now or later.
 	State string
 	// Meaning is what it does, and Name what logs call it.
@@ -30,24 +30,24 @@ type step struct {
 	Final bool
 }
 
-func planOf(open *promote.Progress, waiting string, underway bool) planView {
+func newPlanView(open *promote.Progress, waiting string, underway bool) planView {
 	if open == nil {
 		return planView{}
 	}
 	out := planView{Open: true, ID: open.Plan.ID, Title: planTitle(open.Plan), Why: open.Plan.Why, By: open.Plan.Actor,
-		Undoing: open.Undoing, AbortWhy: open.AbortWhy, Steps: stepsOf(*open)}
+		Undoing: open.Undoing, AbortWhy: open.AbortWhy, Steps: newStepViews(*open)}
 	if waiting != "" {
 		out.Waiting = console.Waiting(waiting, underway)
 	}
 	return out
 }
 
-// stepsOf returns the steps of a plan, each with its state: done, skipped, running or pending.
-func stepsOf(p promote.Progress) []step {
-	var out []step
+// newStepViews returns the steps of a plan, each with its state: done, skipped, running or pending.
+func newStepViews(p promote.Progress) []stepView {
+	var out []stepView
 	done := p.Notes // of all steps that are over, those that are taken back later included
 	for i, s := range p.Steps() {
-		one := step{State: "later", Meaning: console.PlainStep(s.String()), Name: s.String(), Took: -1, Final: !p.Undoing &&
+		one := stepView{State: "later", Meaning: console.DescribeStep(s.String()), Name: s.String(), Took: -1, Final: !p.Undoing &&
 			p.Plan.Kind.Promotes() && i == p.Plan.Commit}
 		if at := i + len(done) - p.Next; i < p.Next && at >= 0 && at < len(done) {
 			one.State, one.Took, one.Note = "done", done[at].Ms, done[at].Text

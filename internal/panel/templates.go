@@ -20,49 +20,51 @@ var templateFiles embed.FS
 
 // templates holds all parsed HTML templates. Each may use any other by its name.
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"asset":       asset,
+	"asset":       assetURL,
 	"took":        console.Took,
 	"age":         console.Age,
-	"text":        text,
-	"sentence":    func(s string) template.HTML { return text(sentence(s)) },
-	"capital":     capital,
+	"text":        markUpCommands,
+	"sentence":    func(s string) template.HTML { return markUpCommands(asSentence(s)) },
+	"capital":     capitalize,
 	"product":     productURL,
 	"server":      serverURL,
-	"seconds":     api.Seconds,
-	"count":       count[int],
-	"ago":         func(seconds int64) string { return count(seconds, "second", "seconds") + " ago" },
-	"clock":       topology.Clock,
+	"seconds":     api.FormatLag,
+	"count":       pluralize[int],
+	"ago":         func(seconds int64) string { return pluralize(seconds, "second", "seconds") + " ago" },
+	"clock":       topology.FormatTime,
 	"chainLegend": func() []legendItem { return chainLegend },
-	"minutes":     minutes,
+	"minutes":     formatCoarseAge,
 	"weekdays":    func() []string { return []string{"Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"} },
-	"number":      number,
+	"number":      formatThousands,
 	"unreadable":  func() string { return whenUnreadable },
-	"whole":       func(n int) string { return number(int64(n)) },
-	"choice":      func(name, label, chosen string, choices []string) choice { return choice{name, label, chosen, choices} },
+	"whole":       func(n int) string { return formatThousands(int64(n)) },
+	"choice": func(name, label, chosen string, choices []string) selectField {
+		return selectField{name, label, chosen, choices}
+	},
 }).ParseFS(templateFiles, "templates/*.html"))
 
-// choice is the data of an HTML select element.
-type choice struct {
+// selectField is the data of an HTML select element.
+type selectField struct {
 	Name, Label, Chosen string
 	Choices             []string
 }
 
-// command matches a failoverd command in double quotes, as the API's messages contain them.
-var command = regexp.MustCompile(`"(failoverd [^"]+)"`)
+// quotedCommand matches a failoverd command in double quotes, as the API's messages contain them.
+var quotedCommand = regexp.MustCompile(`"(failoverd [^"]+)"`)
 
-// text escapes a sentence for HTML, and wraps each quoted failoverd command in <code>.
-func text(sentence string) template.HTML {
+// markUpCommands escapes a sentence for HTML, and wraps each quoted failoverd command in <code>.
+func markUpCommands(sentence string) template.HTML {
 	var out strings.Builder
 	at := 0
-	for _, m := range command.FindAllStringSubmatchIndex(sentence, -1) {
+	for _, m := range quotedCommand.FindAllStringSubmatchIndex(sentence, -1) {
 		out.WriteString(template.HTMLEscapeString(sentence[at:m[0]]) + "<code>" + template.HTMLEscapeString(sentence[m[2]:m[3]]) + "</code>")
 		at = m[1]
 	}
 	return template.HTML(out.String() + template.HTMLEscapeString(sentence[at:]))
 }
 
-// capital upper-cases the first letter of a sentence, unless the sentence begins with a name such as db1 or failoverd.
-func capital(sentence string) string {
+// capitalize upper-cases the first letter of a sentence, unless the sentence begins with a name such as db1 or failoverd.
+func capitalize(sentence string) string {
 	if first, rest, _ := strings.Cut(sentence, " "); strings.ContainsAny(first, "0123456789-./_") && rest != "" {
 		return sentence // a name is written as it is
 	}
@@ -73,9 +75,9 @@ func capital(sentence string) string {
 	return string(unicode.ToUpper(first)) + sentence[size:]
 }
 
-// sentence capitalizes s, and ends it with a full stop.
-func sentence(s string) string {
-	if s = capital(strings.TrimSpace(s)); s == "" || strings.HasSuffix(s, ".") {
+// asSentence capitalizes s, and ends it with a full stop.
+func asSentence(s string) string {
+	if s = capitalize(strings.TrimSpace(s)); s == "" || strings.HasSuffix(s, ".") {
 		return s
 	}
 	return s + "."
@@ -86,16 +88,16 @@ func productURL(name string, page ...string) string {
 	return "/products/" + url.PathEscape(name) + strings.Join(append([]string{""}, page...), "/")
 }
 
-// count formats n with the singular or the plural noun, such as "2 snapshots".
-func count[N int | int64](n N, one, many string) string {
+// pluralize formats n with the singular or the plural noun, such as "2 snapshots".
+func pluralize[N int | int64](n N, one, many string) string {
 	if n == 1 {
 		return "1 " + one
 	}
-	return number(int64(n)) + " " + many
+	return formatThousands(int64(n)) + " " + many
 }
 
-// minutes formats an age without seconds, so that the text changes at most once a minute.
-func minutes(ms int64) string {
+// formatCoarseAge formats an age without seconds, so that the text changes at most once a minute.
+func formatCoarseAge(ms int64) string {
 	switch {
 	case ms < 0 || ms >= 120_000:
 		return console.Age(ms)
@@ -105,8 +107,8 @@ func minutes(ms int64) string {
 	return "1 min"
 }
 
-// number formats n with a narrow space as the thousands separator.
-func number(n int64) string {
+// formatThousands formats n with a narrow space as the thousands separator.
+func formatThousands(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	for i := len(digits) - 3; i > 0 && digits[i-1] != '-'; i -= 3 {
 		digits = digits[:i] + "\u202f" + digits[i:]

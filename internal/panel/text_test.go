@@ -21,7 +21,7 @@ import (
 const evil = `a/b?c=d#e%2F <script>alert("1")</script>' onload='x {{.}} 商店` + "\r\ndata: x"
 
 // The journal takes no such names, but the panel relies on nobody for it.
-func TestNamesAreTextEverywhere(t *testing.T) {
+func TestPagesEscapeHTMLInNames(t *testing.T) {
 	chain := apitest.Shop(evil)
 	status := api.Status{Watcher: evil, Leads: true, Products: []api.Product{{
 		Name: evil, Pause: &topology.Pause{Actor: evil, Reason: evil}, Verdict: topology.Verdict{Rule: evil, Action: topology.Alert, Why: evil},
@@ -65,19 +65,19 @@ func TestNamesAreTextEverywhere(t *testing.T) {
 	assert.NotContains(t, c.html, "<script")
 }
 
-func TestCommandsWithinSentencesLookLikeCommands(t *testing.T) {
+func TestQuotedCommandsAreRenderedAsCode(t *testing.T) {
 	assert.EqualValues(t, `run <code>failoverd mode &lt;b&gt; auto</code> to let &#34;it&#34; act`,
-		text(`run "failoverd mode <b> auto" to let "it" act`))
+		markUpCommands(`run "failoverd mode <b> auto" to let "it" act`))
 }
 
-func TestSentences(t *testing.T) {
+func TestSentencesGetACapitalAndAFullStop(t *testing.T) {
 	for given, want := range map[string]string{"": "", "master db1 is dead": "Master db1 is dead.", "db1 is dead.": "db1 is dead.",
 		"failoverd acts": "failoverd acts.", "élan": "Élan."} {
-		assert.Equal(t, want, sentence(given))
+		assert.Equal(t, want, asSentence(given))
 	}
 }
 
-func TestThereIsNoOtherPage(t *testing.T) {
+func TestUnknownPathReturnsNotFound(t *testing.T) {
 	status, body := newWorld(t).get("/other")
 	assert.Equal(t, http.StatusNotFound, status)
 	assert.Contains(t, words(body), "There is no such page.")

@@ -37,17 +37,17 @@ type productChange struct {
 
 type fieldChange struct{ What, Before, After string }
 
-const versionsShown = 50
+const maxVersionsShown = 50
 
-func versionsView(v *visit) (any, error) {
-	ctx, cancel := context.WithTimeout(v.Context(), asked)
+func versionsView(v *pageRequest) (any, error) {
+	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()
 	page := versionsPage{Head: v.now.Head.Version, Stored: v.now.Head.StoredVersion, StoreError: v.now.Head.StoreError}
 	if stores := v.now.Head.Stores; len(stores) > 1 {
 		page.Further = stores[1:]
 	}
 	var err error
-	if page.Versions, err = v.Client.Versions(ctx, versionsShown); err != nil {
+	if page.Versions, err = v.Client.Versions(ctx, maxVersionsShown); err != nil {
 		return nil, err
 	}
 	if len(page.Versions) == 0 {
@@ -78,14 +78,14 @@ func versionsView(v *visit) (any, error) {
 		}
 	}
 	page.SignedBy, page.At = after.SignedBy, after.Document.GeneratedAt
-	page.Changes = slices.DeleteFunc(changesOf(before.Document, after.Document), func(c productChange) bool {
+	page.Changes = slices.DeleteFunc(diffConfigs(before.Document, after.Document), func(c productChange) bool {
 		return !v.person.Sees(c.Product)
 	})
 	return page, nil
 }
 
-// changesOf returns the differences between two versions of the published config, by product.
-func changesOf(before, after publish.Document) []productChange {
+// diffConfigs returns the differences between two versions of the published config, by product.
+func diffConfigs(before, after publish.Document) []productChange {
 	names := map[string]bool{}
 	for name := range before.Products {
 		names[name] = true
@@ -104,8 +104,8 @@ func changesOf(before, after publish.Document) []productChange {
 		case !is:
 			change.Fields = append(change.Fields, fieldChange{"product", "there", "removed"})
 		}
-		for i, field := range fieldsOf(now) {
-			if before := fieldsOf(old)[i].After; before != field.After {
+		for i, field := range comparedFields(now) {
+			if before := comparedFields(old)[i].After; before != field.After {
 				change.Fields = append(change.Fields, fieldChange{field.What, cmp.Or(before, "–"), cmp.Or(field.After, "–")})
 			}
 		}
@@ -116,8 +116,8 @@ func changesOf(before, after publish.Document) []productChange {
 	return out
 }
 
-// fieldsOf returns the fields of a published product as texts (in After), the most important first.
-func fieldsOf(p publish.Product) []fieldChange {
+// comparedFields returns the fields of a published product as texts (in After), the most important first.
+func comparedFields(p publish.Product) []fieldChange {
 	addr := func(s *publish.Server) string {
 		if s == nil {
 			return ""

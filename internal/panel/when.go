@@ -13,10 +13,10 @@ const (
 	whenUnreadable = "at a time that cannot be read"
 )
 
-// readTime reads a typed time, which is in UTC. Only an empty text gives the zero time, which means now.
+// parseScheduledTime reads a typed time, which is in UTC. Only an empty text gives the zero time, which means now.
 //
 // The field is plain text, for a browser sends a half-filled datetime-local field as empty.
-func readTime(typed string) (time.Time, error) {
+func parseScheduledTime(typed string) (time.Time, error) {
 	if typed == "" {
 		return time.Time{}, nil
 	}
@@ -30,8 +30,8 @@ func readTime(typed string) (time.Time, error) {
 }
 
 // When returns the text of the submit button that says when the request will run, such as "now".
-func (a instruction) When() string {
-	switch at, err := readTime(a.Time); {
+func (a requestInput) When() string {
+	switch at, err := parseScheduledTime(a.Time); {
 	case err != nil:
 		return whenUnreadable
 	case at.IsZero():
@@ -41,9 +41,9 @@ func (a instruction) When() string {
 	}
 }
 
-// asPressed returns an error if the pressed button showed another time than the time field. Without JavaScript the button lags behind
+// checkButtonTime returns an error if the pressed button showed another time than the time field. Without JavaScript the button lags behind
 // what is typed. The form is then shown again with the right button.
-func (a instruction) asPressed(said string) error {
+func (a requestInput) checkButtonTime(said string) error {
 	if said == "" || said == a.When() {
 		return nil
 	}

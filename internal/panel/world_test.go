@@ -59,7 +59,7 @@ func worldOf(t *testing.T, watcher http.Handler) *world {
 	client.RetryFor = 300 * time.Millisecond
 	w.client, w.pages = client, New(Config{Client: client, ServedBy: "w1", Now: func() time.Time { return time.Now().Add(w.ahead) }})
 	w.panel = httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		w.pages.ServeHTTP(rw, r.WithContext(login.With(r.Context(), w.person)))
+		w.pages.ServeHTTP(rw, r.WithContext(login.WithPerson(r.Context(), w.person)))
 	}))
 	t.Cleanup(func() {
 		w.panel.CloseClientConnections()

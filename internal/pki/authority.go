@@ -106,7 +106,7 @@ func Issue(caCertPath, caKeyPath, certPath, keyPath string, req Request) error {
 }
 
 func (r Request) check() error {
-	if !knownRole(r.Role) {
+	if !isKnownRole(r.Role) {
 		return fmt.Errorf("role %q is not one of %v", r.Role, Roles)
 	}
 	if r.Name == "" {

@@ -34,7 +34,7 @@ func (a authority) issue(t *testing.T, name string, req Request) (cert, key stri
 	return cert, key
 }
 
-func TestCreateCAMakesAnAuthorityForTenYearsWithAPrivateKey(t *testing.T) {
+func TestCreateCAMakesTenYearCAWithOwnerOnlyKey(t *testing.T) {
 	a := newAuthority(t)
 
 	cert, err := readCertificate(a.cert)
@@ -83,7 +83,7 @@ func TestIssueWritesRoleHostsAndValidity(t *testing.T) {
 	assert.Empty(t, left, "no temporary file stays behind")
 }
 
-func TestIssueNeverOutlivesTheAuthority(t *testing.T) {
+func TestIssuedCertificateNeverOutlivesCA(t *testing.T) {
 	a := newAuthority(t)
 	cert, _ := a.issue(t, "w1", Request{Role: RoleOperator, Validity: 50 * 365 * 24 * time.Hour})
 	got, err := Inspect(cert)
@@ -93,7 +93,7 @@ func TestIssueNeverOutlivesTheAuthority(t *testing.T) {
 	assert.Equal(t, ca.NotAfter, got.NotAfter)
 }
 
-func TestIssueReplacesOnlyWhenAsked(t *testing.T) {
+func TestIssueOverwritesFilesOnlyWithReplaceOption(t *testing.T) {
 	a := newAuthority(t)
 	req := Request{Role: RoleOperator, Name: "ada"}
 	cert, key := a.issue(t, "ada", req)
@@ -111,7 +111,7 @@ func TestIssueReplacesOnlyWhenAsked(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-func TestIssueRefusesWhatCannotWork(t *testing.T) {
+func TestIssueRejectsInvalidRequests(t *testing.T) {
 	a, other := newAuthority(t), newAuthority(t)
 	leaf, leafKey := a.issue(t, "leaf", Request{Role: RoleOperator})
 	out, outKey := filepath.Join(a.dir, "out.crt"), filepath.Join(a.dir, "out.key")

@@ -12,9 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/host/textfile"
 )
 
-// ForBrowser writes a certificate, its key and its CA to a PKCS #12 file that browsers can import. It returns the file's new random
+// WritePKCS12 writes a certificate, its key and its CA to a PKCS #12 file that browsers can import. It returns the file's new random
 // password.
-func ForBrowser(caPath, certPath, keyPath, path string) (password string, err error) {
+func WritePKCS12(caPath, certPath, keyPath, path string) (password string, err error) {
 	authority, err := readCertificate(caPath)
 	if err != nil {
 		return "", err

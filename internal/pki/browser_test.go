@@ -12,11 +12,11 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-func TestABrowserGetsCertificateKeyAndAuthority(t *testing.T) {
+func TestPKCS12FileHasCertificateKeyAndCA(t *testing.T) {
 	a := newAuthority(t)
 	cert, key := a.issue(t, "ada", Request{Role: RoleOperator, Name: "ada"})
 	path := filepath.Join(a.dir, "ada.p12")
-	password, err := ForBrowser(a.cert, cert, key, path)
+	password, err := WritePKCS12(a.cert, cert, key, path)
 	require.NoError(t, err)
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -28,8 +28,8 @@ func TestABrowserGetsCertificateKeyAndAuthority(t *testing.T) {
 	info, err := os.Stat(path)
 	require.NoError(t, err)
 	assert.Equal(t, fs.FileMode(0o600), info.Mode().Perm())
-	_, err = ForBrowser(a.cert, cert, key, path)
+	_, err = WritePKCS12(a.cert, cert, key, path)
 	assert.ErrorIs(t, err, fs.ErrExist, "no file is overwritten")
-	_, err = ForBrowser(a.cert, cert, cert, path+"2")
+	_, err = WritePKCS12(a.cert, cert, cert, path+"2")
 	assert.ErrorContains(t, err, cert)
 }

@@ -32,23 +32,24 @@ func Inspect(certPath string) (Certificate, error) {
 	if err != nil {
 		return Certificate{}, err
 	}
-	return certificateOf(cert), nil
+	return describeCertificate(cert), nil
 }
 
-// Authorities returns the KeyID of each CA certificate in a file, as in Identity.Authority.
-func Authorities(caPath string) ([]string, error) {
+// AuthorityKeyIDs returns the KeyID of each CA certificate in a file, as in Identity.Authority.
+func AuthorityKeyIDs(caPath string) ([]string, error) {
 	all, err := readChain(caPath)
 	var keys []string
 	for _, cert := range all {
-		keys = append(keys, digest(cert.RawSubjectPublicKeyInfo))
+		keys = append(keys, sha256Hex(cert.RawSubjectPublicKeyInfo))
 	}
 	return keys, err
 }
 
-func certificateOf(cert *x509.Certificate) Certificate {
-	c := Certificate{Role: unitOf(cert.Subject), Name: cert.Subject.CommonName, NotBefore: cert.NotBefore, NotAfter: cert.NotAfter,
-		Products: urnValues(cert, productURN), Key: digest(cert.RawSubjectPublicKeyInfo), Issued: unitOf(cert.Issuer) == RoleIssuer,
-		Since: cert.NotBefore}
+func describeCertificate(cert *x509.Certificate) Certificate {
+	c := Certificate{Role: organizationalUnit(cert.Subject), Name: cert.Subject.CommonName, NotBefore: cert.NotBefore, NotAfter: cert.NotAfter,
+		Products: urnValues(cert, productURN), Key: sha256Hex(cert.RawSubjectPublicKeyInfo),
+		Issued: organizationalUnit(cert.Issuer) == RoleIssuer,
+		Since:  cert.NotBefore}
 	if c.Role == boundOperatorUnit && len(c.Products) > 0 {
 		c.Role = RoleOperator
 	}
@@ -64,16 +65,16 @@ func certificateOf(cert *x509.Certificate) Certificate {
 	return c
 }
 
-// unitOf returns the OU of a subject or issuer, or "" unless there is exactly one.
-func unitOf(name pkix.Name) string {
+// organizationalUnit returns the OU of a subject or issuer, or "" unless there is exactly one.
+func organizationalUnit(name pkix.Name) string {
 	if len(name.OrganizationalUnit) != 1 {
 		return ""
 	}
 	return name.OrganizationalUnit[0]
 }
 
-// verify checks that chain[0] is signed by one of the roots, with the rest of chain as intermediates.
-func verify(chain []*x509.Certificate, roots *x509.CertPool) error {
+// verifyChain checks that chain[0] is signed by one of the roots, with the rest of chain as intermediates.
+func verifyChain(chain []*x509.Certificate, roots *x509.CertPool) error {
 	between := x509.NewCertPool()
 	for _, cert := range chain[1:] {
 		between.AddCert(cert)

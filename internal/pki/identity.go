@@ -41,14 +41,14 @@ func Identify(cs *tls.ConnectionState) Identity {
 	if len(chain) == 0 {
 		return Identity{}
 	}
-	c, root := certificateOf(chain[0]), chain[len(chain)-1]
+	c, root := describeCertificate(chain[0]), chain[len(chain)-1]
 	// The issuer stays what it is when somebody puts its certificate into the CA's file.
 	issued := len(chain) > 2 || c.Issued
-	if !knownRole(c.Role) || (issued && IsPerson(c.Role)) {
+	if !isKnownRole(c.Role) || (issued && IsPersonRole(c.Role)) {
 		return Identity{}
 	}
 	return Identity{Role: c.Role, Name: c.Name, Products: c.Products, Hosts: c.Hosts, Key: c.Key, Issued: issued, Since: c.Since,
-		Expires: c.NotAfter, Authority: digest(root.RawSubjectPublicKeyInfo)}
+		Expires: c.NotAfter, Authority: sha256Hex(root.RawSubjectPublicKeyInfo)}
 }
 
 // Covers reports whether the certificate is valid for the product.
@@ -62,10 +62,10 @@ func KeyID(public crypto.PublicKey) string {
 	if err != nil {
 		return ""
 	}
-	return digest(der)
+	return sha256Hex(der)
 }
 
-func digest(der []byte) string {
+func sha256Hex(der []byte) string {
 	sum := sha256.Sum256(der)
 	return hex.EncodeToString(sum[:])
 }

@@ -47,17 +47,17 @@ func LoadIssuer(caPath, certPath, keyPath string) (*Issuer, error) {
 			return nil, fmt.Errorf("%s: %w; %s", path, fs.ErrNotExist, remedy)
 		}
 	}
-	if _, err := (&pair{certPath: certPath, keyPath: keyPath}).versions(); err != nil { // the key must be private
+	if _, err := (&reloadingPair{certPath: certPath, keyPath: keyPath}).statFiles(); err != nil { // the key must be private
 		return nil, err
 	}
 	cert, key, err := loadAuthority(certPath, keyPath)
 	if err != nil {
 		return nil, err
 	}
-	if unitOf(cert.Subject) != RoleIssuer {
+	if organizationalUnit(cert.Subject) != RoleIssuer {
 		return nil, fmt.Errorf("%s is not an issuer's certificate; %s", certPath, remedy)
 	}
-	if err := verify([]*x509.Certificate{cert}, roots); err != nil {
+	if err := verifyChain([]*x509.Certificate{cert}, roots); err != nil {
 		return nil, fmt.Errorf("%s is not signed by %s: %w; %s", certPath, caPath, err, remedy)
 	}
 	return &Issuer{cert, key}, nil
@@ -65,7 +65,7 @@ func LoadIssuer(caPath, certPath, keyPath string) (*Issuer, error) {
 
 // Sign returns a machine's certificate for the public key, followed by the issuer's own, in PEM form.
 func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, err error) {
-	if IsPerson(req.Role) {
+	if IsPersonRole(req.Role) {
 		return nil, fmt.Errorf("the issuer signs no certificate for the role %s; make it with `failoverd tls cert`, where ca.key is", req.Role)
 	}
 	if err := req.check(); err != nil {
@@ -74,11 +74,11 @@ func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, er
 	if now := time.Now(); now.After(i.cert.NotAfter) {
 		return nil, fmt.Errorf("the issuer expired on %s, with its CA; replace both", i.cert.NotAfter.Format(time.DateOnly))
 	}
-	return i.chain(req.template(i.cert), public)
+	return i.signChain(req.template(i.cert), public)
 }
 
-// chain signs a certificate and returns it, followed by the issuer's own, in PEM form.
-func (i *Issuer) chain(template *x509.Certificate, public crypto.PublicKey) ([]byte, error) {
+// signChain signs a certificate and returns it, followed by the issuer's own, in PEM form.
+func (i *Issuer) signChain(template *x509.Certificate, public crypto.PublicKey) ([]byte, error) {
 	der, err := sign(template, public, i.cert, i.key)
 	if err != nil {
 		return nil, err

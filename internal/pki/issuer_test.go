@@ -31,9 +31,9 @@ func (a authority) enroll(t *testing.T, issuer *Issuer, req Request) Pair {
 	key, err := ParseKey(keyPEM)
 	require.NoError(t, err)
 	chain, err := issuer.Sign(key.Public(), req)
-	if IsPerson(req.Role) {
+	if IsPersonRole(req.Role) {
 		require.ErrorContains(t, err, "signs no certificate for the role")
-		chain, err = issuer.chain(req.template(issuer.cert), key.Public())
+		chain, err = issuer.signChain(req.template(issuer.cert), key.Public())
 	}
 	require.NoError(t, err)
 	pair := Pair{a.path(req.Name + ".crt"), a.path(req.Name + ".key")}
@@ -58,13 +58,13 @@ func identify(t *testing.T, ca string, watcher, pair Pair) Identity {
 	return Identify(&seen)
 }
 
-func TestTheIssuerMakesMachinesAndNoPeople(t *testing.T) {
+func TestIssuerSignsMachineRolesButNotPersonRoles(t *testing.T) {
 	a := newAuthority(t)
 	issuer := a.issuer(t)
 	watcher := a.enroll(t, issuer, Request{Role: RoleWatcher, Name: "w1", Hosts: []string{"127.0.0.1"}})
 	guard := identify(t, a.cert, watcher, a.enroll(t, issuer, Request{Role: RoleGuard, Name: "db1", Products: []string{"shop"}}))
 	assert.Equal(t, []any{RoleGuard, "db1", []string{"shop"}, true}, []any{guard.Role, guard.Name, guard.Products, guard.Issued})
-	roots, err := Authorities(a.cert)
+	roots, err := AuthorityKeyIDs(a.cert)
 	require.NoError(t, err)
 	assert.Equal(t, []string{guard.Authority}, roots)
 
@@ -80,7 +80,7 @@ func TestTheIssuerMakesMachinesAndNoPeople(t *testing.T) {
 	}
 }
 
-func TestAnIssuerNeedsItsOwnRootAndOneThatAllowsIt(t *testing.T) {
+func TestIssuerNeedsMatchingRootThatAllowsIntermediates(t *testing.T) {
 	a, stranger := newAuthority(t), newAuthority(t)
 	a.issuer(t)
 	_, err := LoadIssuer(stranger.cert, a.path("issuer.crt"), a.path("issuer.key"))
@@ -100,24 +100,24 @@ func TestAnIssuerNeedsItsOwnRootAndOneThatAllowsIt(t *testing.T) {
 	assert.ErrorContains(t, err, "replace the CA")
 }
 
-func TestEarlierWatchersKnowBoundMachinesAndNoBoundPeople(t *testing.T) {
+func TestOldWatchersAcceptProductBoundMachinesButNotPeople(t *testing.T) {
 	a := newAuthority(t)
 	released := []string{"watcher", "operator", "follower", "dump", "guard"} // they go by the organizational unit alone
 	for _, role := range Roles[1:] {
 		path, _ := a.issue(t, role, Request{Role: role, Products: []string{"wiki", "shop"}})
 		cert, err := readCertificate(path)
 		require.NoError(t, err)
-		if IsPerson(role) {
-			assert.NotContains(t, released, unitOf(cert.Subject))
+		if IsPersonRole(role) {
+			assert.NotContains(t, released, organizationalUnit(cert.Subject))
 		} else {
-			assert.Equal(t, role, unitOf(cert.Subject))
+			assert.Equal(t, role, organizationalUnit(cert.Subject))
 		}
-		assert.Equal(t, role, certificateOf(cert).Role)
-		assert.Equal(t, []string{"shop", "wiki"}, certificateOf(cert).Products)
+		assert.Equal(t, role, describeCertificate(cert).Role)
+		assert.Equal(t, []string{"shop", "wiki"}, describeCertificate(cert).Products)
 	}
 }
 
-func TestARenewalKeepsWhatARevocationGoesBy(t *testing.T) {
+func TestRenewalKeepsFieldsThatRevocationMatches(t *testing.T) {
 	a := newAuthority(t)
 	cert, key := a.issue(t, "ada", Request{Role: RoleOperator, Products: []string{"shop"}})
 	for _, pair := range []Pair{{cert, key}, a.enroll(t, a.issuer(t), Request{Role: RoleDump, Name: "d", Products: []string{"shop"}})} {

@@ -26,7 +26,7 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 	if err != nil {
 		return nil, nil, err
 	}
-	pair := &pair{certPath: certPath, keyPath: keyPath}
+	pair := &reloadingPair{certPath: certPath, keyPath: keyPath}
 	if _, err := pair.get(); err != nil {
 		return nil, nil, err
 	}
@@ -36,7 +36,7 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 	}
 	// A certificate of another authority would fail only at the first handshake, at the far end, with
 	// nothing in our own log that says why.
-	if err := verify(chain, authorities); err != nil {
+	if err := verifyChain(chain, authorities); err != nil {
 		return nil, nil, fmt.Errorf("%s is not signed by %s: %w; issue it again with `failoverd tls cert --replace`", certPath, caPath, err)
 	}
 	server = &tls.Config{
@@ -50,7 +50,7 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 	client = &tls.Config{
 		MinVersion:       tls.VersionTLS13,
 		RootCAs:          authorities,
-		VerifyConnection: refuseMySQL,
+		VerifyConnection: rejectMySQLCert,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return pair.get()
 		},
@@ -58,8 +58,8 @@ func LoadTLS(caPath, certPath, keyPath string) (server, client *tls.Config, err 
 	return server, client, nil
 }
 
-// pair is a certificate and its key that are reloaded when their files change.
-type pair struct {
+// reloadingPair is a certificate and its key that are reloaded when their files change.
+type reloadingPair struct {
 	certPath, keyPath string
 
 	mu      sync.Mutex
@@ -75,10 +75,10 @@ type fileVersion struct {
 
 // get returns the certificate, and reloads it if its files have changed. It runs at every handshake: two stat calls are cheap in
 // comparison, and need no background goroutine.
-func (p *pair) get() (*tls.Certificate, error) {
+func (p *reloadingPair) get() (*tls.Certificate, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	seen, err := p.versions()
+	seen, err := p.statFiles()
 	if err == nil && (p.current == nil || seen != p.seen) {
 		var cert *tls.Certificate
 		if cert, err = p.read(); err == nil {
@@ -88,7 +88,7 @@ func (p *pair) get() (*tls.Certificate, error) {
 	if p.current == nil {
 		return nil, err
 	}
-	if expired := expiry(p.certPath, p.current.Leaf, time.Now()); expired != nil {
+	if expired := checkValidity(p.certPath, p.current.Leaf, time.Now()); expired != nil {
 		if err != nil { // the expired one is still in use because its successor could not be read
 			return nil, fmt.Errorf("%w (reading the files again failed: %w)", expired, err)
 		}
@@ -97,8 +97,8 @@ func (p *pair) get() (*tls.Certificate, error) {
 	return p.current, nil
 }
 
-// versions returns the mtime and size of the certificate and the key. It fails if all users can access the key.
-func (p *pair) versions() (v [2]fileVersion, err error) {
+// statFiles returns the mtime and size of the certificate and the key. It fails if all users can access the key.
+func (p *reloadingPair) statFiles() (v [2]fileVersion, err error) {
 	for i, path := range []string{p.certPath, p.keyPath} {
 		info, err := os.Stat(path)
 		if err != nil {
@@ -113,7 +113,7 @@ func (p *pair) versions() (v [2]fileVersion, err error) {
 	return v, nil
 }
 
-func (p *pair) read() (*tls.Certificate, error) {
+func (p *reloadingPair) read() (*tls.Certificate, error) {
 	certPEM, err := textfile.Read(p.certPath)
 	if err != nil {
 		return nil, fileError(p.certPath, err)
@@ -127,16 +127,16 @@ func (p *pair) read() (*tls.Certificate, error) {
 		return nil, fmt.Errorf("%s and %s are not a certificate and its key: %w; issue them again with `failoverd tls cert --replace`",
 			p.certPath, p.keyPath, err)
 	}
-	if err := expiry(p.certPath, cert.Leaf, time.Now()); err != nil {
+	if err := checkValidity(p.certPath, cert.Leaf, time.Now()); err != nil {
 		return nil, err
 	}
 	return &cert, nil
 }
 
-// expiry returns an error with advice if the certificate has expired or is not valid yet.
-func expiry(path string, cert *x509.Certificate, now time.Time) error {
+// checkValidity returns an error with advice if the certificate has expired or is not valid yet.
+func checkValidity(path string, cert *x509.Certificate, now time.Time) error {
 	switch {
-	case now.After(cert.NotAfter) && certificateOf(cert).Issued:
+	case now.After(cert.NotAfter) && describeCertificate(cert).Issued:
 		return fmt.Errorf("%s: the certificate of %q expired on %s; enroll this host again, with a token from `failoverd token create`",
 			path, cert.Subject.CommonName, cert.NotAfter.UTC().Format("2006-01-02 15:04 MST"))
 	case now.After(cert.NotAfter):

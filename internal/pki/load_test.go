@@ -48,7 +48,7 @@ func shake(t *testing.T, server, client *tls.Config) (seen tls.ConnectionState, 
 	return seen, serverErr, clientErr
 }
 
-func TestBothEndsKnowEachOthersRole(t *testing.T) {
+func TestMutualTLSGivesBothPeersTheOthersRole(t *testing.T) {
 	a := newAuthority(t)
 	wCert, wKey := a.issue(t, "w1", Request{Role: RoleWatcher, Hosts: []string{"127.0.0.1"}})
 	fCert, fKey := a.issue(t, "web1", Request{Role: RoleFollower})

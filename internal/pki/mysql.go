@@ -39,13 +39,13 @@ func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chain
 	template := Request{Role: mysqlUnit, Name: name, Hosts: []string{address}}.template(i.cert)
 	template.NotAfter, template.URIs, template.ExtKeyUsage = i.cert.NotAfter, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	template.KeyUsage |= x509.KeyUsageKeyEncipherment // for ciphers that exchange keys by RSA
-	return i.chain(template, public)
+	return i.signChain(template, public)
 }
 
-// refuseMySQL fails a handshake whose peer presents a MySQL server's certificate, so that a MySQL server cannot pose as its host's
+// rejectMySQLCert fails a handshake whose peer presents a MySQL server's certificate, so that a MySQL server cannot pose as its host's
 // watcher.
-func refuseMySQL(cs tls.ConnectionState) error {
-	if len(cs.PeerCertificates) > 0 && unitOf(cs.PeerCertificates[0].Subject) == mysqlUnit {
+func rejectMySQLCert(cs tls.ConnectionState) error {
+	if len(cs.PeerCertificates) > 0 && organizationalUnit(cs.PeerCertificates[0].Subject) == mysqlUnit {
 		return errors.New("the other end has the certificate of a MySQL server")
 	}
 	return nil
@@ -81,23 +81,23 @@ func (i *Issuer) LoginKeys(product string) (private, public []byte, err error) {
 	return encodeRSA(key), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}), errors.Join(err, key.Validate())
 }
 
-// Maker says who created a MySQL server's certificate: an operator, mysqld or failoverd.
-type Maker int
+// CertOrigin says who created a MySQL server's certificate: an operator, mysqld or failoverd.
+type CertOrigin int
 
 // The origins of a MySQL server's certificate.
 const (
-	ByPerson Maker = iota
+	ByPerson CertOrigin = iota
 	ByMySQL
 	ByFailoverd
 )
 
-// MakerOf returns who created the MySQL server certificate in a file. An unreadable file counts as ByPerson.
-func MakerOf(path string) Maker {
+// OriginOf returns who created the MySQL server certificate in a file. An unreadable file counts as ByPerson.
+func OriginOf(path string) CertOrigin {
 	switch cert, err := readCertificate(path); {
 	case err != nil:
 	case strings.HasSuffix(cert.Subject.CommonName, "_Auto_Generated_Server_Certificate"):
 		return ByMySQL
-	case unitOf(cert.Subject) == mysqlUnit && unitOf(cert.Issuer) == RoleIssuer:
+	case organizationalUnit(cert.Subject) == mysqlUnit && organizationalUnit(cert.Issuer) == RoleIssuer:
 		return ByFailoverd
 	}
 	return ByPerson

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheCertificateOfAMySQLServerGivesNoAccess(t *testing.T) {
+func TestMySQLServerCertificateGivesNoAccess(t *testing.T) {
 	dir := t.TempDir()
 	in := func(name string) string { return filepath.Join(dir, name) }
 	require.NoError(t, CreateCA(in("ca.crt"), in("ca.key")))
@@ -31,7 +31,7 @@ func TestTheCertificateOfAMySQLServerGivesNoAccess(t *testing.T) {
 	_, client, err := LoadTLS(in("ca.crt"), in("guard.crt"), in("guard.key"))
 	require.NoError(t, err)
 
-	require.NoError(t, verify(chain, client.RootCAs))
+	require.NoError(t, verifyChain(chain, client.RootCAs))
 	assert.Equal(t, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}, chain[0].ExtKeyUsage)
 	assert.Equal(t, issuer.cert.NotAfter, chain[0].NotAfter)
 	state := tls.ConnectionState{PeerCertificates: chain, VerifiedChains: [][]*x509.Certificate{chain}}
@@ -39,18 +39,18 @@ func TestTheCertificateOfAMySQLServerGivesNoAccess(t *testing.T) {
 	assert.Error(t, client.VerifyConnection(state), "it cannot pose as a watcher")
 
 	require.NoError(t, os.WriteFile(in("mysql.crt"), text, 0o600))
-	assert.Equal(t, ByFailoverd, MakerOf(in("mysql.crt")))
-	assert.Equal(t, ByPerson, MakerOf(in("guard.crt")))
+	assert.Equal(t, ByFailoverd, OriginOf(in("mysql.crt")))
+	assert.Equal(t, ByPerson, OriginOf(in("guard.crt")))
 	assert.Equal(t, encodeCertificate(issuer.cert.Raw), Bundle(text, text))
 }
 
-func TestLoginKeysDependOnIssuerAndProductAlone(t *testing.T) {
+func TestMySQLLoginKeysDependOnlyOnIssuerAndProduct(t *testing.T) {
 	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), []byte(strings.Repeat("k", 32)))
 	require.NoError(t, err)
 	publicKey := func(product string) string {
 		_, public, err := (&Issuer{key: key}).LoginKeys(product)
 		require.NoError(t, err)
-		return digest(public)
+		return sha256Hex(public)
 	}
 	assert.Equal(t, "4746273fcacee6b4d2cb6516ecc6ad7aa21c5f22530b7dd7b792d0734a924219", publicKey("shop"), "clients have pinned it")
 	assert.NotEqual(t, publicKey("shop"), publicKey("wiki"))

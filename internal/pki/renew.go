@@ -53,7 +53,7 @@ func (r Renewal) Renew(pairs []Pair) error {
 		if err != nil {
 			return err
 		}
-		old := certificateOf(cert)
+		old := describeCertificate(cert)
 		request := Request{Role: old.Role, Name: old.Name, Hosts: old.Hosts, Products: old.Products, Since: old.Since, Validity: r.Validity}
 		if r.Validity == 0 && old.NotAfter.Before(issuer.NotAfter) {
 			request.Validity = old.NotAfter.Sub(old.NotBefore) - backdate
@@ -86,9 +86,9 @@ func (p Pair) read(authorities []*x509.Certificate) (cert, issuer *x509.Certific
 		return nil, nil, err
 	}
 	cert, top := chain[0], chain[0]
-	if len(chain) > 1 && unitOf(chain[1].Subject) == RoleIssuer && cert.CheckSignatureFrom(chain[1]) == nil {
+	if len(chain) > 1 && organizationalUnit(chain[1].Subject) == RoleIssuer && cert.CheckSignatureFrom(chain[1]) == nil {
 		// The root must not turn what the issuer may not sign into a valid certificate.
-		if role := certificateOf(cert).Role; IsPerson(role) {
+		if role := describeCertificate(cert).Role; IsPersonRole(role) {
 			return nil, nil, fmt.Errorf("%s has the role %s and was signed by the issuer, which never signs that role: "+
 				"the issuer's key is in other hands", p.Cert, role)
 		}

@@ -48,7 +48,7 @@ func TestRenewedCertificatesKeepTheirOwnersHostsAndKeys(t *testing.T) {
 	assert.InDelta(t, 2*soon.Hours(), time.Until(renewed.NotAfter).Hours(), 1)
 }
 
-func TestANewAuthorityTakesOver(t *testing.T) {
+func TestRenewalMovesCertificatesToNewCA(t *testing.T) {
 	former, next := newAuthority(t), newAuthority(t)
 	cert, key := former.issue(t, "w1", Request{Role: RoleWatcher, Hosts: []string{"127.0.0.1"}, Validity: 100 * 365 * 24 * time.Hour})
 	renewal := next.renewal()
@@ -63,7 +63,7 @@ func TestANewAuthorityTakesOver(t *testing.T) {
 	assert.InDelta(t, leafValidity.Hours(), time.Until(renewed.NotAfter).Hours(), 1, "the old one was cut short by its authority's end")
 }
 
-func TestNothingIsRenewedWhenOneCannotBe(t *testing.T) {
+func TestRenewChangesNothingIfOneCertificateIsInvalid(t *testing.T) {
 	a, other := newAuthority(t), newAuthority(t)
 	cert, key := a.issue(t, "w1", Request{Role: RoleWatcher, Hosts: []string{"127.0.0.1"}})
 	strange, strangeKey := other.issue(t, "w2", Request{Role: RoleOperator})

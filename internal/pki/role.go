@@ -26,10 +26,10 @@ const boundOperatorUnit = "product-operator"
 // Roles lists every role.
 var Roles = []string{RoleWatcher, RoleOperator, RoleViewer, RoleFollower, RoleDump, RoleGuard}
 
-func knownRole(role string) bool { return slices.Contains(Roles, role) }
+func isKnownRole(role string) bool { return slices.Contains(Roles, role) }
 
-// IsPerson reports whether the role is operator or viewer. Only the root CA may sign those.
-func IsPerson(role string) bool { return role == RoleOperator || role == RoleViewer }
+// IsPersonRole reports whether the role is operator or viewer. Only the root CA may sign those.
+func IsPersonRole(role string) bool { return role == RoleOperator || role == RoleViewer }
 
 // Role returns the role in a TLS peer's verified certificate, or "" if there is none.
 func Role(cs *tls.ConnectionState) string { return Identify(cs).Role }

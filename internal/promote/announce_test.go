@@ -71,7 +71,7 @@ func (w handoverWorld) WithdrawSwitchover(product string, epoch uint64) {
 	_ = w.call(fmt.Sprint("withdraw ", product, epoch))
 }
 
-func TestProxiesHoldForAsLongAsTheMasterOfASwitchoverMayBeReadOnly(t *testing.T) {
+func TestSwitchoverHoldsProxiesWhileTheMasterMayBeReadOnly(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Epoch: 3, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In}}}
 	closing, undo := Step{Goal: Closed, Server: "a", Source: "b"}, Step{Goal: Writable, Server: "a"}

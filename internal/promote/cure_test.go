@@ -19,7 +19,7 @@ func curing(t *testing.T, name, value string) *restarting {
 	return w
 }
 
-func TestRollingRestartIsNotRefusedForWhatItCures(t *testing.T) {
+func TestRollingRestartIsNotRefusedForFaultsThatARestartFixes(t *testing.T) {
 	w := curing(t, "relay_log_recovery", "ON")
 	_, _, err := ForRolling(w.Case, nil, nil)
 	require.NoError(t, err)
@@ -83,7 +83,7 @@ func TestRebuildOfAnAckerKeepsItsSubstituteInTheAckerSet(t *testing.T) {
 	assert.ElementsMatch(t, []string{"c", "d"}, ackers)
 }
 
-func TestDonorIsNoReplicaThatLags(t *testing.T) {
+func TestLaggingReplicaIsNotChosenAsDonor(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("d", func(f *topology.Facts) { f.Link.Drain = topology.Duration(time.Minute) })
 	donor, _ := s.Digest().Donor("c")

@@ -12,7 +12,7 @@ import (
 
 // With asynchronous durability there are no ackers, and still the target must stop receiving before it is opened: a
 // master that continues after a freeze would send it more.
-func TestAnAsynchronousTargetIsRevokedToo(t *testing.T) {
+func TestAsyncFailoverAlsoStopsTheTargetsIOThread(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Epoch: 1, Mode: topology.Auto, Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 		{Name: "a", Host: "a", Port: 1, Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Host: "b", Port: 1, Seat: topology.Candidate, Standing: topology.In},
@@ -35,8 +35,8 @@ func TestAnAsynchronousTargetIsRevokedToo(t *testing.T) {
 	assert.Empty(t, plan.After.Ackers)
 }
 
-// TestAPromotionNamesWhoRunsAnOlderMySQL: replication works from an older source to a newer replica, not back.
-func TestAPromotionNamesWhoRunsAnOlderMySQL(t *testing.T) {
+// TestPromotionWarnsOfReplicasWithOlderMySQL: replication works from an older source to a newer replica, not back.
+func TestPromotionWarnsOfReplicasWithOlderMySQL(t *testing.T) {
 	c := cases(t)["master-dead/only-a-newer-heir-is-left"]
 	left := "a (MySQL 8.0.41), c (MySQL 8.0.41), d (MySQL 8.0.41) cannot rely on replicating from b (MySQL 8.4.3)"
 	plan := For(c, topology.Judge(c))
@@ -48,8 +48,8 @@ func TestAPromotionNamesWhoRunsAnOlderMySQL(t *testing.T) {
 	assert.Contains(t, plan.Why, "a's board burnt. "+left)
 }
 
-// TestHoursOfWritesAreNotDroppedUnasked: with asynchronous durability the master may have them alone.
-func TestHoursOfWritesAreNotDroppedUnasked(t *testing.T) {
+// TestFailoverBeyondMaxLossNeedsOperatorConsent: with asynchronous durability the master may have them alone.
+func TestFailoverBeyondMaxLossNeedsOperatorConsent(t *testing.T) {
 	c := cases(t)["master-dead-far-behind/nothing-received-for-hours"]
 	assert.Nil(t, For(c, topology.Judge(c)))
 	_, err := ForFailover(c, "", "alice", "no backup of it either", false)
@@ -63,8 +63,8 @@ func TestHoursOfWritesAreNotDroppedUnasked(t *testing.T) {
 	assert.NotNil(t, For(c, topology.Judge(c)), "the policy allows it")
 }
 
-// TestWhatWasAcknowledgedAloneIsNotLeft: the other server may lack it.
-func TestWhatWasAcknowledgedAloneIsNotLeft(t *testing.T) {
+// TestPromotionIsRefusedAfterTheMasterCommittedAlone: the other server may lack it.
+func TestPromotionIsRefusedAfterTheMasterCommittedAlone(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	_, err := ForSwitchover(c, "", "alice", "new kernel")
 	require.NoError(t, err)
@@ -80,9 +80,9 @@ func TestWhatWasAcknowledgedAloneIsNotLeft(t *testing.T) {
 	assert.EqualValues(t, 4000, plan.Loss.Known.Count(), "as the master was seen last")
 }
 
-// TestALostMasterMayAcknowledgeForItsOldSource: it was opened while it still had the link of the replica that it was, and
+// TestLostMasterWithItsOldLinkStaysInTheAckerSet: it was opened while it still had the link of the replica that it was, and
 // was cut off before that was taken away.
-func TestALostMasterMayAcknowledgeForItsOldSource(t *testing.T) {
+func TestLostMasterWithItsOldLinkStaysInTheAckerSet(t *testing.T) {
 	chain := topology.Chain{Ackers: []string{"b", "d"}, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Candidate, Standing: topology.In}, {Name: "b", Seat: topology.Slave, Standing: topology.Out},
 		{Name: "c", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}

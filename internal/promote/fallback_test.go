@@ -33,7 +33,7 @@ func candidateOf(plan *Plan) string {
 	return s.Name
 }
 
-func TestSwitchoverGivesAFallbackNoDuty(t *testing.T) {
+func TestSwitchoverGivesAnOlderSeriesReplicaNoRole(t *testing.T) {
 	plan, err := ForSwitchover(withFallbacks(t, "healthy/all-well", "c"), "", "ann", "")
 	require.NoError(t, err)
 	assert.Equal(t, "a", candidateOf(plan))
@@ -44,7 +44,7 @@ func TestSwitchoverGivesAFallbackNoDuty(t *testing.T) {
 	assert.True(t, plan.arms("d"), "c is judged against the next master")
 }
 
-func TestFallbackAcknowledgesAfterAFailoverIfNoOtherCan(t *testing.T) {
+func TestOlderSeriesReplicaAcksAfterFailoverIfNoOtherCan(t *testing.T) {
 	c := withFallbacks(t, "master-dead/refused-and-lost-by-its-replicas", "c", "d")
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)
@@ -52,7 +52,7 @@ func TestFallbackAcknowledgesAfterAFailoverIfNoOtherCan(t *testing.T) {
 	assert.True(t, plan.arms("c"))
 }
 
-func TestWayBackIsOneSwitchover(t *testing.T) {
+func TestUpgradeIsRolledBackByOneSwitchover(t *testing.T) {
 	c := withFallbacks(t, "healthy/all-well", "c")
 	plan, err := ForSwitchover(c, "c", "ann", "")
 	require.NoError(t, err)
@@ -61,9 +61,9 @@ func TestWayBackIsOneSwitchover(t *testing.T) {
 		assert.NotEqual(t, "b", step.Server, "the acker stays with the old master: %s", step)
 	}
 
-	_, err = ForRaise(c, "c", "ann", "")
+	_, err = ForMakeCandidate(c, "c", "ann", "")
 	assert.ErrorContains(t, err, "c is a fallback")
-	assert.Contains(t, Request{Verb: VerbMakeCandidate, Server: "c"}.Instead(c, nil), "failoverd switchover shop --to c")
+	assert.Contains(t, Request{Verb: VerbMakeCandidate, Server: "c"}.Alternative(c, nil), "failoverd switchover shop --to c")
 
 	link := c.Views[0].Sightings["c"].Facts.Link
 	link.SQL, link.SQLError = topology.Off, "syntax error"
@@ -71,13 +71,13 @@ func TestWayBackIsOneSwitchover(t *testing.T) {
 	assert.ErrorContains(t, err, "the way back ended at c")
 }
 
-func TestLastNewerAckerMayLeaveForAFallback(t *testing.T) {
+func TestOlderSeriesReplicaCanReplaceTheLastUpgradedAcker(t *testing.T) {
 	plan, err := ForStop(withFallbacks(t, "healthy/all-well", "c", "d"), "b", "ann")
 	require.NoError(t, err)
 	assert.True(t, plan.arms("d"))
 }
 
-func TestWayBackWarnsThatWritesWaitForTheOldMaster(t *testing.T) {
+func TestUpgradeRollbackWarnsThatWritesWaitForTheOldMaster(t *testing.T) {
 	c := withFallbacks(t, "healthy/all-well", "c")
 	c.Chain.Servers = c.Chain.Servers[:3] // without the dump slave
 	plan, err := ForSwitchover(c, "c", "ann", "")

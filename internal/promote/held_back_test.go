@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestRebuildPutsTheDelayBack(t *testing.T) {
+func TestRebuildRestoresTheSourceDelay(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("c", func(f *topology.Facts) { f.Link.Delay = topology.Duration(time.Hour) })
 	plan := For(s.Case, topology.Verdict{Action: topology.Rebuild, Rule: topology.RuleServerRebuild, Server: "c"})

@@ -7,40 +7,40 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Instead advises what to do when r is refused, or returns "". It names another request only if that would be accepted now. The
+// Alternative advises what to do when r is refused, or returns "". It names another request only if that would be accepted now. The
 // reasons of a Refusal name no request, because one planner does not know whether another would refuse.
-func (r Request) Instead(c topology.Case, open *Progress) string {
+func (r Request) Alternative(c topology.Case, open *Progress) string {
 	p := c.Digest()
 	for _, way := range r.alternatives(p) {
-		other := Accepted(c, open, way.request)
+		other := FirstAccepted(c, open, way.request)
 		switch {
 		case other == nil:
 		case other.AcceptLoss:
-			return lossHelp(c, *other)
+			return lossAdvice(c, *other)
 		default:
 			return fmt.Sprintf(way.text, other.Command())
 		}
 	}
 	if r.Verb == VerbMarkDead && c.Chain.IsAcker(r.Server) && p.Up(c.Chain.Master()) && !p.Alive(r.Server) && LacksAloneAfter(c.Chain) {
-		return fmt.Sprintf("to let %s go on alone, unprotected, %s", c.Chain.Master(), SetAloneAfter)
+		return fmt.Sprintf("to let %s go on alone, unprotected, %s", c.Chain.Master(), AloneAfterAdvice)
 	}
 	return ""
 }
 
 // Advice names r's command if that is accepted now. If not, it says why, and what to do instead.
 func (r Request) Advice(c topology.Case, open *Progress) string {
-	if accepted := Accepted(c, open, r); accepted != nil {
+	if accepted := FirstAccepted(c, open, r); accepted != nil {
 		return fmt.Sprintf("run %q", accepted.Command())
 	}
 	text := "that is not possible now"
 	if _, err := r.Plan(c, "", ""); err != nil {
 		text += ": " + err.Error()
 	}
-	return strings.TrimSuffix(text+"; "+r.Instead(c, open), "; ")
+	return strings.TrimSuffix(text+"; "+r.Alternative(c, open), "; ")
 }
 
-// SetAloneAfter tells an operator how to let the master of a chain of two commit without its replica.
-const SetAloneAfter = `add "aloneAfter: 10s" to the product's policy in the output of "failoverd inventory", and apply that file`
+// AloneAfterAdvice tells an operator how to let the master of a chain of two commit without its replica.
+const AloneAfterAdvice = `add "aloneAfter: 10s" to the product's policy in the output of "failoverd inventory", and apply that file`
 
 // LacksAloneAfter reports whether the chain has two servers, and its commits wait for as long as one of them is away.
 func LacksAloneAfter(chain topology.Chain) bool {
@@ -62,7 +62,7 @@ func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 	switch promotes := r.Verb == VerbFailover || r.Verb == VerbSwitchover; {
 	case promotes && r.Server == master:
 	case promotes:
-		ways = newMaster(p, r.Server)
+		ways = promotionOptions(p, r.Server)
 		if server.Seat == topology.Slave && p.Up(master) {
 			ways = append(ways, alternative{Request{Verb: VerbMakeCandidate, Server: r.Server}, "first make it the candidate: %q"})
 		}
@@ -70,15 +70,15 @@ func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 		ways = []alternative{{Request{Verb: VerbSwitchover, Server: r.Server}, "%q goes back to it"}}
 	case r.Verb == VerbMakeCandidate || r.Verb == VerbEndMaintenance:
 	case r.Server == master, r.Verb == VerbMarkDead && !p.Up(master) && !p.Alive(r.Server):
-		ways = newMaster(p, "")
+		ways = promotionOptions(p, "")
 	case r.Verb == VerbMarkDead && p.Alive(r.Server):
 		ways = []alternative{{Request{Verb: VerbMaintenance, Server: r.Server}, "%q takes it out of rotation"}}
 	}
 	return ways
 }
 
-// newMaster lists the requests that lead to a new master, the least disruptive first. to may be empty.
-func newMaster(p *topology.Assessment, to string) []alternative {
+// promotionOptions lists the requests that lead to a new master, the least disruptive first. to may be empty.
+func promotionOptions(p *topology.Assessment, to string) []alternative {
 	ways := []alternative{
 		{Request{Verb: VerbFailover, Server: to}, "%q promotes another server"},
 		{Request{Verb: VerbSwitchover, Server: to}, "%q hands over without cutting off clients"},
@@ -92,8 +92,8 @@ func newMaster(p *topology.Assessment, to string) []alternative {
 	return append(ways, alternative{request: Request{Verb: VerbFailover, Server: to, AcceptLoss: true}})
 }
 
-// lossHelp advises bringing the lost servers back, or a dry run of the failover that may lose writes.
-func lossHelp(c topology.Case, r Request) string {
+// lossAdvice advises bringing the lost servers back, or a dry run of the failover that may lose writes.
+func lossAdvice(c topology.Case, r Request) string {
 	back, them := c.Chain.Master(), "it"
 	if plan, _ := r.Plan(c, "", ""); plan.Loss != nil && len(plan.Loss.Absent) > 0 {
 		back, them = "one of them", "them"

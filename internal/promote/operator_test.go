@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestForFailover(t *testing.T) {
+func TestOperatorFailoverIsPlannedOrRefused(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct {
 		name, inputs, to string
@@ -60,7 +60,7 @@ func TestSwitchoverInAChainOfTwo(t *testing.T) {
 	assert.Equal(t, []string{"a"}, plan.After.Ackers)
 }
 
-func TestForMaintenance(t *testing.T) {
+func TestMaintenanceIsPlannedOrRefused(t *testing.T) {
 	all := cases(t)
 	until := time.Date(2026, 11, 22, 14, 0, 0, 0, time.UTC)
 	for _, server := range []string{"b", "c", "d"} {
@@ -83,13 +83,13 @@ func TestForMaintenance(t *testing.T) {
 	assert.ErrorContains(t, err, "quarantined")
 }
 
-func TestForReturnAndForRebuild(t *testing.T) {
+func TestEndOfMaintenanceAndRebuildArePlannedOrRefused(t *testing.T) {
 	all := cases(t)
-	plan, err := ForReturn(all["healthy/dump-slave-in-maintenance"], "d", "ann", "done")
+	plan, err := ForEndMaintenance(all["healthy/dump-slave-in-maintenance"], "d", "ann", "done")
 	require.NoError(t, err)
 	assert.Equal(t, []Step{{Goal: Standing, Server: "d", Standing: topology.Out, Why: "its maintenance is over"}}, plan.Steps,
 		"it then comes back by proof")
-	_, err = ForReturn(all["healthy/all-well"], "d", "ann", "")
+	_, err = ForEndMaintenance(all["healthy/all-well"], "d", "ann", "")
 	assert.ErrorContains(t, err, "not in maintenance")
 
 	plan, err = ForRebuild(all["server-quarantined/rebuild-asks"], "d", "b", "ann", "now", false)
@@ -99,8 +99,8 @@ func TestForReturnAndForRebuild(t *testing.T) {
 	assert.ErrorContains(t, err, "only what is quarantined")
 }
 
-// TestTheLastAckerIsNotRebuilt: the order would stop all writes, and wait for them.
-func TestTheLastAckerIsNotRebuilt(t *testing.T) {
+// TestLastAckerIsNotRebuilt: the order would stop all writes, and wait for them.
+func TestLastAckerIsNotRebuilt(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	c.Chain.Ackers = []string{"d"}
 	master, _ := c.Chain.At(topology.Master)
@@ -113,8 +113,8 @@ func TestTheLastAckerIsNotRebuilt(t *testing.T) {
 	assert.ErrorContains(t, err, "no other server can")
 }
 
-// TestWhoIsRebuiltLeavesTheAckersFirst: a failover during the copy would wait for what it held.
-func TestWhoIsRebuiltLeavesTheAckersFirst(t *testing.T) {
+// TestRebuildFirstRemovesTheServerFromTheAckerSet: a failover during the copy would wait for what it held.
+func TestRebuildFirstRemovesTheServerFromTheAckerSet(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	c.Chain.Ackers = []string{"b", "d"}
 	plan, err := ForRebuild(c, "d", "", "ann", "now", false)
@@ -124,7 +124,7 @@ func TestWhoIsRebuiltLeavesTheAckersFirst(t *testing.T) {
 	assert.True(t, 0 <= left && left < emptied, asText(plan))
 }
 
-func TestForRestored(t *testing.T) {
+func TestReturnOfARestoredServerIsPlannedOrRefused(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	change := func(change func(*topology.Facts)) topology.Case {
 		out := c
@@ -161,8 +161,8 @@ func TestForRestored(t *testing.T) {
 	assert.ErrorContains(t, err, "only what is quarantined or in maintenance")
 }
 
-// TestTheEmptyCandidateOfANewProductIsCloned: it is the only acker by name, and no commit waits for it.
-func TestTheEmptyCandidateOfANewProductIsCloned(t *testing.T) {
+// TestEmptyCandidateOfANewProductIsCloned: it is the only acker by name, and no commit waits for it.
+func TestEmptyCandidateOfANewProductIsCloned(t *testing.T) {
 	for _, masterWaits := range []bool{false, true} {
 		c := cases(t)["healthy/all-well"]
 		c.Chain.Servers, c.Chain.HighWater = slices.Clone(c.Chain.Servers[:2]), topology.GTIDSet{}

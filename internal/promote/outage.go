@@ -36,8 +36,8 @@ func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	return 0
 }
 
-// opensUnacked reports whether the plan makes a new master writable before any acker is attached, so that its first commits wait.
-func (p Plan) opensUnacked() bool {
+// opensWithoutAcker reports whether the plan makes a new master writable before any acker is attached, so that its first commits wait.
+func (p Plan) opensWithoutAcker() bool {
 	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })
 }

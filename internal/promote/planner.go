@@ -24,11 +24,11 @@ func For(c topology.Case, v topology.Verdict) *Plan {
 	p := planFor(assessment, v)
 	p.Product, p.Rule, p.Why, p.Actor = c.Chain.Product, v.Rule, v.Why, "failoverd"
 	if p.Kind.Promotes() {
-		p.Why += stranded(assessment, p.Target)
+		p.Why += promotionWarnings(assessment, p.Target)
 	}
 	for _, step := range p.Steps {
 		if step.Goal == Following && !p.Kind.Promotes() {
-			p.Why += liftedToMove(assessment, step.Server)
+			p.Why += moveDelayWarning(assessment, step.Server)
 		}
 	}
 	if p.Epoch == 0 {
@@ -60,9 +60,9 @@ var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) 
 	topology.Quarantine: planQuarantine,
 	topology.Fence:      planFence,
 	topology.Publish:    planPublish,
-	topology.Raise:      planRaise,
+	topology.Raise:      planMakeCandidate,
 	topology.Rebuild:    planRebuild,
-	topology.Restore:    planRefill,
+	topology.Restore:    planRestore,
 }
 
 // planReopen plans making a read-only master writable again, after arming its ackers.
@@ -117,7 +117,7 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 		return Plan{Kind: Mend, Steps: []Step{{Goal: Freed, Server: v.Server}}}
 	case v.Rule == topology.RuleAckersStuck:
 		var steps []Step
-		for _, acker := range p.Counted(p.Chain.Ackers, nil) {
+		for _, acker := range p.ActiveAckers(p.Chain.Ackers, nil) {
 			steps = append(steps, Step{Goal: Reconnected, Server: acker, Lenient: true})
 		}
 		return Plan{Kind: Mend, Steps: append(steps, Step{Goal: Released, Server: v.Server, Lenient: true})}
@@ -136,7 +136,7 @@ func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 // planRejoin plans bringing a server back into rotation, or ending its maintenance.
 func planRejoin(p *topology.Assessment, v topology.Verdict) Plan {
 	if s, _ := p.Chain.Server(v.Server); s.Standing == topology.Maintenance {
-		return planReturn(v.Server)
+		return planEndMaintenance(v.Server)
 	}
 	return Plan{Kind: Rejoin, Steps: []Step{
 		{Goal: Following, Server: v.Server, Source: p.SourceFor(v.Server).Name},
@@ -153,7 +153,7 @@ func planQuarantine(p *topology.Assessment, v topology.Verdict) Plan {
 		plan.Steps = append(plan.Steps, Step{Goal: Standing, Server: v.Server, Standing: topology.Quarantined, Why: v.Why})
 	}
 	plan.Steps = append(plan.Steps, Step{Goal: Published})
-	if !p.Last(v.Server) { // else another one takes over first, if there is one
+	if !p.IsLastAcker(v.Server) { // else another one takes over first, if there is one
 		plan.Steps = append(plan.Steps, Step{Goal: Disarmed, Server: v.Server})
 	}
 	return plan
@@ -171,7 +171,7 @@ func planPublish(*topology.Assessment, topology.Verdict) Plan {
 	return Plan{Kind: Publish, Steps: []Step{{Goal: Published}}}
 }
 
-func names(chain topology.Chain) string {
+func listServers(chain topology.Chain) string {
 	var out []string
 	for _, s := range chain.Servers {
 		out = append(out, fmt.Sprintf("%s (%s)", s.Name, s.Seat))
@@ -189,7 +189,7 @@ func union(set []string, names ...string) []string {
 	return out
 }
 
-func orNone(text string) string {
+func applierErrorText(text string) string {
 	if text == "" {
 		return "its SQL thread is off"
 	}

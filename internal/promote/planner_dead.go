@@ -9,13 +9,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// missedBefore is how much earlier than the master an acker must have been lost before it may be marked dead. Then the last
+// deadAckerMargin is how much earlier than the master an acker must have been lost before it may be marked dead. Then the last
 // acknowledged writes cannot be on that acker alone.
-const missedBefore = topology.Duration(10 * time.Second)
+const deadAckerMargin = topology.Duration(10 * time.Second)
 
-// ForDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as an acker, so failoverd
+// ForMarkDead plans "server mark-dead": the operator states that the server's mysqld is down and will not return as an acker, so failoverd
 // stops waiting for it. If it answers later, it rejoins after its GTIDs were checked.
-func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
+func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
 	left := slices.DeleteFunc(slices.Clone(chain.Ackers), func(acker string) bool { return acker == name })
@@ -25,7 +25,7 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	}
 	switch {
 	case !known:
-		return refuse("product %s has no server %s: it has %s", chain.Product, name, names(chain))
+		return refuse("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))
 	case server.Seat == topology.Master:
 		return refuse("%s is the master", name)
 	case p.Alive(name):
@@ -34,9 +34,9 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		return refuse("too few watchers can say whether %s is dead (%s)", name, p.Contacts(name))
 	case chain.IsAcker(name) && len(left) == 0 && chain.Policy.Durability == topology.SemiSync:
 		return refuse("acknowledged writes may be at %s alone: no other server acknowledges for %s", name, chain.Master())
-	case chain.IsAcker(name) && p.Up(chain.Master()) && len(p.Whole(left)) < need && !chain.Alone():
+	case chain.IsAcker(name) && p.Up(chain.Master()) && len(p.InSync(left)) < need && !chain.Alone():
 		return refuse("%s may have acknowledged what no other acker has received yet: wait until {%s} caught up", name, strings.Join(left, ", "))
-	case chain.IsAcker(name) && !p.Up(chain.Master()) && p.MissedFor(name) < p.MissedFor(chain.Master())+missedBefore:
+	case chain.IsAcker(name) && !p.Up(chain.Master()) && p.MissedFor(name) < p.MissedFor(chain.Master())+deadAckerMargin:
 		return refuse("%s was lost together with master %s: the last acknowledged writes may be at %s alone", name, chain.Master(), name)
 	}
 	why := fmt.Sprintf("declared dead by %s: %s", actor, reason)
@@ -47,8 +47,8 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 	steps = append(steps, Step{Goal: Published, Lenient: true})
 	if chain.IsAcker(name) {
 		if p.Up(chain.Master()) {
-			steps = append(steps, confirmation(chain, need)...)
-			for _, other := range p.Whole(left) {
+			steps = append(steps, confirmSteps(chain, need)...)
+			for _, other := range p.InSync(left) {
 				steps = append(steps, Step{Goal: Received, Server: other, Source: chain.Master()})
 			}
 		}
@@ -63,7 +63,7 @@ func ForDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 func AwaitedAckers(p *topology.Assessment) (requests []Request) {
 	for _, name := range p.Chain.Ackers {
 		after := p.Case
-		after.Chain.Ackers = topology.AckerChange{Drop: []string{name}}.Set(p.Chain.Ackers)
+		after.Chain.Ackers = topology.AckerChange{Drop: []string{name}}.Apply(p.Chain.Ackers)
 		after.Chain.Acks = min(p.Chain.AcksNeeded(), len(after.Chain.Ackers))
 		if !p.Alive(name) && topology.Judge(after).Action == topology.Failover {
 			requests = append(requests, Request{Verb: VerbMarkDead, Server: name})

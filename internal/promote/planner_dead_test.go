@@ -19,31 +19,31 @@ func missed(c topology.Case, name string, since time.Duration) {
 	}
 }
 
-func TestForDeadLetsTheFailoverGoOn(t *testing.T) {
+func TestMarkDeadUnblocksTheFailover(t *testing.T) {
 	c := cases(t)["master-dead-no-target/an-acker-is-silent"]
 	require.EqualValues(t, "master-dead-no-target", topology.Judge(c).Rule)
-	_, err := ForDead(c, "d", "ann", "board burnt")
+	_, err := ForMarkDead(c, "d", "ann", "board burnt")
 	require.ErrorContains(t, err, "lost together with master a", "its word may be the only one")
 
 	missed(c, "d", time.Hour)
-	plan, err := ForDead(c, "d", "ann", "board burnt")
+	plan, err := ForMarkDead(c, "d", "ann", "board burnt")
 	require.NoError(t, err)
 	golden(t, "operator/dead", asText(plan))
 	c.Chain.Ackers, c.Chain.Acks = plan.Steps[len(plan.Steps)-1].Others, plan.Steps[len(plan.Steps)-1].Need
 	assert.EqualValues(t, "master-dead", topology.Judge(c).Rule)
 }
 
-func TestDeadAckersReceiptsAreUsedUpBeforeItLeavesTheSet(t *testing.T) {
+func TestMarkDeadConfirmsACommitBeforeRemovingTheAcker(t *testing.T) {
 	c := cases(t)["ackers-astray/silent-acker-is-back"]
 	require.Equal(t, 2, c.Chain.AcksNeeded())
 	dead := c.Chain.Ackers[len(c.Chain.Ackers)-1]
 	missed(c, dead, time.Hour)
-	plan, err := ForDead(c, dead, "ann", "board burnt")
+	plan, err := ForMarkDead(c, dead, "ann", "board burnt")
 	require.NoError(t, err)
 	assert.Contains(t, plan.Steps, Step{Goal: Confirmed, Server: c.Chain.Master()})
 }
 
-func TestForDeadRefuses(t *testing.T) {
+func TestMarkDeadIsRefusedWhenUnsafe(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct{ name, inputs, server, want string }{
 		{"an unknown server", "healthy/all-well", "x", "has no server x"},
@@ -52,7 +52,7 @@ func TestForDeadRefuses(t *testing.T) {
 		{"the only acker", "ackers-lost/candidate-silent", "b", "at b alone"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := ForDead(all[c.inputs], c.server, "ann", "test")
+			_, err := ForMarkDead(all[c.inputs], c.server, "ann", "test")
 			var refusal Refusal
 			require.ErrorAs(t, err, &refusal)
 			assert.ErrorContains(t, err, c.want)

@@ -20,7 +20,7 @@ func TestMasterWithHangingCommitsIsFailedOverAndNotSwitchedOver(t *testing.T) {
 			}
 			_, err = ForSwitchover(all[name], "", "ann", "full")
 			assert.ErrorContains(t, err, "a switchover would wait")
-			assert.Contains(t, Request{Verb: VerbSwitchover}.Instead(all[name], nil), "failoverd failover")
+			assert.Contains(t, Request{Verb: VerbSwitchover}.Alternative(all[name], nil), "failoverd failover")
 		})
 	}
 }

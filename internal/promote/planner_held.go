@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withDelaysBack adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target is fed, and
+// withDelayResets adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target is fed, and
 // at all of them if the plan is aborted.
-func withDelaysBack(p *topology.Assessment, plan Plan) Plan {
+func withDelayResets(p *topology.Assessment, plan Plan) Plan {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
 		if s.Name == plan.From || !p.Up(s.Name) || facts == nil || facts.Link == nil || facts.Link.Delay == 0 {
@@ -29,15 +29,15 @@ func delayStep(server string, delay topology.Duration) Step {
 	return Step{Goal: Delayed, Server: server, Need: int(delay.Std() / time.Second)}
 }
 
-// lifted returns warnings about operator settings that a promotion may override: delays, stopped applier threads and locks.
-func lifted(p *topology.Assessment, target string) (text string) {
+// overrideWarnings returns warnings about operator settings that a promotion may override: delays, stopped applier threads and locks.
+func overrideWarnings(p *topology.Assessment, target string) (text string) {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
 		if s.Name == p.Chain.Master() || !p.Up(s.Name) || facts == nil || facts.Link == nil {
 			continue
 		}
 		if s.Name != target {
-			text += liftedToMove(p, s.Name)
+			text += moveDelayWarning(p, s.Name)
 		}
 		when := s.Name + " becomes the master"
 		if s.Name != target {
@@ -62,8 +62,8 @@ func lifted(p *topology.Assessment, target string) (text string) {
 	return text
 }
 
-// liftedToMove returns a warning if changing the named acker's source lifts its delay for a while: see endLink.
-func liftedToMove(p *topology.Assessment, name string) string {
+// moveDelayWarning returns a warning if changing the named acker's source lifts its delay for a while: see endLink.
+func moveDelayWarning(p *topology.Assessment, name string) string {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.AutoPosition || facts.Link.Delay == 0 || !p.Chain.IsAcker(name) {
 		return ""
@@ -77,5 +77,5 @@ func mayFeed(p *topology.Assessment, name, target string) bool {
 	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(target)
 	return p.Chain.IsAcker(name) || slices.ContainsFunc(p.Chain.Ackers, p.Stuck) ||
-		ours != nil && !floor(p.Chain).Minus(ours.Held()).Common(theirs.Held()).Empty()
+		ours != nil && !requiredGTIDs(p.Chain).Minus(ours.Held()).Common(theirs.Held()).Empty()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestFailoverSaysWhatItLifts(t *testing.T) {
+func TestFailoverWarnsOfDelaysAndLocksThatItOverrides(t *testing.T) {
 	plan := func(ackers ...string) *Plan {
 		s := siteOf(t, "healthy/all-well")
 		s.Chain.Ackers = ackers

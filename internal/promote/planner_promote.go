@@ -13,7 +13,7 @@ import (
 // before the publish. Replicas are repointed afterwards.
 func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
-	plan := failover(p, target)
+	plan := failoverTo(p, target)
 	if v.Rule == topology.RuleMasterFrozen {
 		plan.Steps = slices.Insert(plan.Steps, 0, Step{Goal: Killed, Server: plan.From})
 		plan.Commit++
@@ -21,14 +21,14 @@ func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-func failover(p *topology.Assessment, target string) Plan {
+func failoverTo(p *topology.Assessment, target string) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	after := p.Promoted(target, topology.Out, fmt.Sprintf("was the master of epoch %d when that failed", chain.Epoch))
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Failover), From: old, To: target}
 	heir, _ := chain.Server(target)
-	last := p.NeedsOutsider() || heir.Standing != topology.In
+	last := p.NeedsServerOutOfRotation() || heir.Standing != topology.In
 	if last {
-		after.Servers = pardoned(p, after.Servers, target)
+		after.Servers = liftQuarantines(p, after.Servers, target)
 	}
 	var survivors, orphans []string
 	for _, s := range chain.Servers {
@@ -61,7 +61,7 @@ func failover(p *topology.Assessment, target string) Plan {
 		// The target too when it does not acknowledge: a thawed master must not go on feeding it.
 		{Goal: Revoked, Server: target, Others: orphans, Ackers: ackers, Need: need, Silent: silent},
 		{Goal: Drained, Server: target},
-		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: floor(chain),
+		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: requiredGTIDs(chain),
 			Except: p.WrittenAtReplicas()},
 	}
 	if facts, _ := p.Facts(target); p.MayRelax(target) {
@@ -70,7 +70,7 @@ func failover(p *topology.Assessment, target string) Plan {
 	if p.MayRelax(target) || heir.Relaxed != "" {
 		plan.Steps = append(plan.Steps, Step{Goal: Durable, Server: target})
 	}
-	if p.Doubted(target) {
+	if p.HasReusedGTIDs(target) {
 		plan.Steps = append(plan.Steps, Step{Goal: Harmless, Server: target})
 	}
 	if p.LostData() { // it may not wait for acknowledgements, so revoking them would not stop it
@@ -78,12 +78,12 @@ func failover(p *topology.Assessment, target string) Plan {
 		plan.Steps = slices.Insert(plan.Steps, 0, fence)
 		plan.Undo = []Step{fence} // half a fence leaves it in offline mode, where no probe sees what it lacks
 	}
-	return opening(p, withDelaysBack(p, plan), after)
+	return withOpenSteps(p, withDelayResets(p, plan), after)
 }
 
-// pardoned returns the servers after a quarantined one became the master. Its transactions now belong to the chain, so the other
+// liftQuarantines returns the servers after a quarantined one became the master. Its transactions now belong to the chain, so the other
 // quarantined servers with sound data are checked again.
-func pardoned(p *topology.Assessment, servers []topology.Server, master string) []topology.Server {
+func liftQuarantines(p *topology.Assessment, servers []topology.Server, master string) []topology.Server {
 	for i, s := range servers {
 		switch {
 		case s.Name == master:
@@ -107,7 +107,7 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		unable := p.Unable(to, topology.AsMaster)
 		switch {
 		case !known:
-			return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, names(chain))}}
+			return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, listServers(chain))}}
 		case server.Seat == topology.Master:
 			return nil, Refusal{[]string{to + " is the master already"}}
 		case server.Seat == topology.Dump:
@@ -119,7 +119,7 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 			return nil, Refusal{[]string{fmt.Sprintf("%s is not in rotation or does not answer (%s, %s)", to, server.Standing, p.Contacts(to))}}
 		}
 		if target != "" && target != to { // any server that can be fed from the same ackers
-			if target, why = to, p.NoHeir(to); why != "" {
+			if target, why = to, p.WhyNotHeir(to); why != "" {
 				target = ""
 			}
 		}
@@ -129,10 +129,10 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is writable", chain.Master())}}
 	}
 	var plan Plan
-	missing, behind := p.MissingEverywhere(), p.DropsTooMuch()
+	missing, behind := p.MissingEverywhere(), p.ExcessLoss()
 	switch {
 	case target != "" && (missing.Empty() || chain.Policy.Durability == topology.Async) && behind == "" && !(acceptLoss && p.Stuck(target)):
-		plan = failover(p, target)
+		plan = failoverTo(p, target)
 	case !acceptLoss:
 		if why = cmp.Or(behind, why); target != "" && behind == "" {
 			why = fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(), chain.Master(), missing)
@@ -140,28 +140,28 @@ func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*P
 		return nil, Refusal{[]string{why}}
 	default:
 		if target = to; target == "" {
-			target = p.Fullest()
+			target = p.MostCompleteHeir()
 		}
 		if target == "" {
 			return nil, Refusal{[]string{"no candidate or slave in rotation answers: there is no server to promote"}}
 		}
-		plan = lossy(p, target)
+		plan = lossyFailover(p, target)
 	}
-	plan.Product, plan.Rule, plan.Why, plan.Actor = chain.Product, topology.RuleOperator, reason+stranded(p, target), actor
+	plan.Product, plan.Rule, plan.Why, plan.Actor = chain.Product, topology.RuleOperator, reason+promotionWarnings(p, target), actor
 	plan.Seen = witnesses(c)
 	return &plan, nil
 }
 
-// stranded returns the warnings that follow a promotion's reason: older replicas, accounts, overridden settings, and servers
+// promotionWarnings returns the warnings that follow a promotion's reason: older replicas, accounts, overridden settings, and servers
 // outside the chain.
-func stranded(p *topology.Assessment, target string) string {
+func promotionWarnings(p *topology.Assessment, target string) string {
 	text := ""
-	for _, sentence := range []string{p.Stranded(target), p.GoesBack(target), p.LockedOutBy(target), p.MissingAccounts(target)} {
+	for _, sentence := range []string{p.Stranded(target), p.DowngradeNote(target), p.LockedOutBy(target), p.MissingAccounts(target)} {
 		if sentence != "" {
 			text += ". " + sentence
 		}
 	}
-	return text + lifted(p, target) + p.LeftOutside()
+	return text + overrideWarnings(p, target) + p.LeftOutside()
 }
 
 // Warnings returns what an operator should know before the promotion that the plan makes. Other plans have none.
@@ -170,18 +170,18 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 		return nil
 	}
 	p := c.Digest()
-	if text := strings.TrimPrefix(stranded(p, plan.Target), ". "); text != "" {
+	if text := strings.TrimPrefix(promotionWarnings(p, plan.Target), ". "); text != "" {
 		out = append(out, text)
 	}
 	switch {
-	case !plan.opensUnacked():
+	case !plan.opensWithoutAcker():
 	case plan.Kind == Switchover:
 		out = append(out, fmt.Sprintf("writes stop for longer than in other switchovers: they wait until %s replicates from %s, for no "+
 			"other server can acknowledge them before", plan.From, plan.Target))
 	default:
 		out = append(out, fmt.Sprintf("writes at %s wait until a server can acknowledge them", plan.Target))
 	}
-	then := p.As(*plan.After)
+	then := p.WithChain(*plan.After)
 	newer := slices.ContainsFunc(plan.After.Servers, func(s topology.Server) bool {
 		return s.Name != plan.Target && s.Standing == topology.In && p.Up(s.Name) && then.Barred(s.Name, topology.AsAcker) == nil
 	})
@@ -192,9 +192,9 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 	return out
 }
 
-// lossy plans a failover that accepts data loss: it does not wait for unreachable servers.
-func lossy(p *topology.Assessment, target string) Plan {
-	plan := failover(p, target)
+// lossyFailover plans a failover that accepts data loss: it does not wait for unreachable servers.
+func lossyFailover(p *topology.Assessment, target string) Plan {
+	plan := failoverTo(p, target)
 	loss := Loss{Known: p.MissingEverywhere().Union(p.Unreceived(target)), Restarted: p.Restarted()}
 	_, loss.SeenAgo = p.Facts(p.Chain.Master())
 	for _, acker := range p.Chain.Ackers {
@@ -228,17 +228,17 @@ func follows(p *topology.Assessment, name, source string) bool {
 	return facts != nil && facts.Link != nil && facts.Link.SourceAddr == s.Addr()
 }
 
-// floor returns the GTIDs that the new master must hold: the high-water mark, or none with async durability.
-func floor(chain topology.Chain) topology.GTIDSet {
+// requiredGTIDs returns the GTIDs that the new master must hold: the high-water mark, or none with async durability.
+func requiredGTIDs(chain topology.Chain) topology.GTIDSet {
 	if chain.Policy.Durability == topology.Async {
 		return topology.GTIDSet{}
 	}
 	return chain.HighWater
 }
 
-// opening adds the steps that failover and switchover share: arm the new acker, make the target writable, publish, repoint the
+// withOpenSteps adds the steps that failover and switchover share: arm the new acker, make the target writable, publish, repoint the
 // replicas. The new master waits for one acknowledgement until more ackers are in sync, whatever the policy wants.
-func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
+func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
 	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
 		ackers = union(ackers, plan.From)
@@ -247,7 +247,7 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	plan.After, plan.Epoch = &after, after.Epoch
 	var before []Step
 	if adopt && plan.Kind == Switchover && len(plan.Steps) > 0 {
-		before = doWithout(p, arm, plan.Target)
+		before = releaseAckerSteps(p, arm, plan.Target)
 	}
 	if adopt {
 		before = append(before, Step{Goal: Following, Server: arm, Source: plan.Target, Lenient: true})
@@ -266,7 +266,7 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	if plan.Kind == Switchover {
 		plan.Steps = append(before, plan.Steps...) // while writes still go on
 	} else {
-		if p.Reusable(plan.Target) || p.LacksBurned(plan.Target) {
+		if p.WouldReuseGTIDs(plan.Target) || p.LacksBurned(plan.Target) {
 			plan.Steps = append(plan.Steps, Step{Goal: NotHeldElsewhere, Server: plan.Target},
 				Step{Goal: Burned, Server: plan.Target, Source: plan.Target})
 		}
@@ -282,7 +282,7 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 		plan.Steps = append(plan.Steps, Step{Goal: Following, Server: plan.From, Source: plan.Target, Lenient: true})
 	}
 	plan.Steps = append(plan.Steps, Step{Goal: Awake, Server: plan.Target, Others: p.Chain.DisabledEvents, Lenient: true})
-	then := p.As(after)
+	then := p.WithChain(after)
 	for _, s := range after.Servers {
 		source := then.SourceFor(s.Name).Name
 		if s.Standing != topology.In || s.Name == plan.Target || !p.Up(s.Name) || (s.Name == arm && adopt) || (s.Name == plan.From && alone) {
@@ -295,16 +295,16 @@ func opening(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	return plan
 }
 
-// doWithout returns the steps that keep the master committing once this acker has moved to the next master: the master waits for
+// releaseAckerSteps returns the steps that keep the master committing once this acker has moved to the next master: the master waits for
 // fewer acknowledgements, or the target acknowledges if no other server does.
-func doWithout(p *topology.Assessment, acker, target string) []Step {
+func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	chain := p.Chain
-	left := len(p.Counted(topology.AckerChange{Drop: []string{acker}}.Set(chain.Ackers), nil))
+	left := len(p.ActiveAckers(topology.AckerChange{Drop: []string{acker}}.Apply(chain.Ackers), nil))
 	switch {
 	case left >= chain.AcksAtMaster():
 		return nil
 	case left == 0:
-		return reform(p, topology.AckerChange{Grow: []string{target}, Acks: 1})
+		return ackerChangeSteps(p, topology.AckerChange{Grow: []string{target}, Acks: 1})
 	}
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
@@ -339,7 +339,7 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	if next == p.Chain.Master() {
 		next = "" // it is the master that failed or hands over
 	}
-	if next != "" && candidate.Standing == topology.In && goodAcker(p, next, master) && !p.Lags(next, master) && !p.Stuck(next) &&
+	if next != "" && candidate.Standing == topology.In && isGoodAcker(p, next, master) && !p.Lags(next, master) && !p.Stuck(next) &&
 		!stays(next) {
 		return union(ackers, next), next, !follows(p, next, master)
 	}
@@ -347,7 +347,7 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 		follows(p, next, master)) {
 		ackers = union(ackers, next) // silent, and perhaps armed
 	}
-	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && goodAcker(p, dump.Name, master) &&
+	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && isGoodAcker(p, dump.Name, master) &&
 		!p.Lags(dump.Name, master) && !stays(dump.Name) {
 		return union(ackers, dump.Name), dump.Name, true
 	}
@@ -365,8 +365,8 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	return ackers, "", false
 }
 
-// goodAcker reports whether the server answers, meets an acker's requirements, and has no local writes that the next master lacks.
-func goodAcker(p *topology.Assessment, name, master string) bool {
+// isGoodAcker reports whether the server answers, meets an acker's requirements, and has no local writes that the next master lacks.
+func isGoodAcker(p *topology.Assessment, name, master string) bool {
 	return p.Up(name) && !p.BarredUnder(master, name, topology.AsAcker) && !hasOwnWrites(p, name, master)
 }
 
@@ -400,7 +400,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	}
 	target, known := chain.Server(to)
 	if !known {
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, listServers(chain))}}
 	}
 	if reasons := preflight(p, target, candidate); len(reasons) > 0 {
 		return nil, Refusal{reasons}
@@ -408,8 +408,8 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	old := chain.Master()
 	after := p.Promoted(target.Name, topology.In, "")
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Switchover), From: old, To: target.Name}
-	plan := opening(p, Plan{
-		Product: chain.Product, Kind: Switchover, Rule: topology.RuleOperator, Why: reason + stranded(p, target.Name), Actor: actor,
+	plan := withOpenSteps(p, Plan{
+		Product: chain.Product, Kind: Switchover, Rule: topology.RuleOperator, Why: reason + promotionWarnings(p, target.Name), Actor: actor,
 		From: old, Target: target.Name, Seen: witnessesOfHang(c),
 		Steps: []Step{
 			{Goal: CaughtUp, Server: target.Name, Source: old},
@@ -449,7 +449,7 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	}
 	tf, _ := p.Facts(target.Name)
 	switch {
-	case p.Reusable(target.Name):
+	case p.WouldReuseGTIDs(target.Name):
 		say("%s was rewound or rebuilt a moment ago and would use GTIDs that it used before: wait until they are taken out of use", target.Name)
 	case target.Standing != topology.In:
 		say("%s is %s: %s", target.Name, target.Standing, target.Why)
@@ -457,14 +457,14 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 		say("%s does not answer (%s)", target.Name, p.Contacts(target.Name))
 	case tf.Link == nil || tf.Link.IO != topology.On:
 		say("%s does not receive from its source: see \"failoverd doctor %s\"", target.Name, chain.Product)
-	case p.WayBackEnded(target.Name) != "":
-		say("%s", p.WayBackEnded(target.Name))
+	case p.FallbackError(target.Name) != "":
+		say("%s", p.FallbackError(target.Name))
 	case tf.Link.SQL != topology.On:
-		say("%s does not apply what it receives: %s", target.Name, orNone(tf.Link.SQLError))
+		say("%s does not apply what it receives: %s", target.Name, applierErrorText(tf.Link.SQLError))
 	case tf.WritesHeldBy != "":
 		say("%s at %s holds the global read lock or a table lock, as a backup does: wait until it ends", tf.WritesHeldBy, target.Name)
 	}
-	reasons = append(reasons, againstHandover(p.Fitness, old, target.Name)...)
+	reasons = append(reasons, switchoverBlockers(p.Fitness, old, target.Name)...)
 	if errant := p.Errant(target.Name); !errant.Empty() {
 		say("%s holds %d errant transactions: %s", target.Name, errant.Count(), errant)
 	}
@@ -476,16 +476,16 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	if chain.Policy.Durability == topology.SemiSync && len(reasons) == 0 {
 		// Where no third server can, the old master acknowledges for the new one.
 		after := p.Promoted(target.Name, topology.In, "")
-		if _, arm, _ := newAckers(p, after); arm == "" && p.As(after).Unable(old, topology.AsAcker) != nil {
+		if _, arm, _ := newAckers(p, after); arm == "" && p.WithChain(after).Unable(old, topology.AsAcker) != nil {
 			say("no server could acknowledge for %s: see \"failoverd doctor %s\"", target.Name, chain.Product)
 		}
 	}
 	return reasons
 }
 
-// againstHandover lists the failed requirements that forbid a switchover. It is called for the plan, and again with new facts before
+// switchoverBlockers lists the failed requirements that forbid a switchover. It is called for the plan, and again with new facts before
 // the master becomes read-only.
-func againstHandover(f *topology.Fitness, old, target string) (reasons []string) {
+func switchoverBlockers(f *topology.Fitness, old, target string) (reasons []string) {
 	if u := f.Barred(target, topology.AsMaster); u != nil {
 		reasons = append(reasons, u.Refusal(target, topology.AsMaster))
 	}

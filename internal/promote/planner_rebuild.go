@@ -16,7 +16,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	facts, _ := p.Facts(name)
 	switch {
 	case !known:
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))}}
 	case server.Seat == topology.Master:
 		return nil, Refusal{[]string{name + " is the master: another server must take over first"}}
 	case chain.Policy.Rebuild == topology.RebuildNever:
@@ -26,12 +26,12 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	case name == c.Refilling:
 		return nil, Refusal{[]string{fmt.Sprintf("the dump service restores %s from a backup, until a server can be cloned: "+
 			"\"failoverd status %s\" says how far it is", name, chain.Product)}}
-	case server.Standing == topology.In && !broken(facts) && p.Untrusted(name) == nil && !p.Fails(name, topology.ReqHasPurged) &&
+	case server.Standing == topology.In && !applierFailed(facts) && p.Untrusted(name) == nil && !p.Fails(name, topology.ReqHasPurged) &&
 		!p.DiffersAlike(name):
 		return nil, Refusal{[]string{fmt.Sprintf("%s is in rotation and its applier has no error: only what is quarantined, out of rotation, "+
 			"doubted or broken is rebuilt", name)}}
-	case p.HoldsUp(name) != "" && !relieved(p, server):
-		return nil, Refusal{[]string{p.HoldsUp(name) + ": commits would wait for the clone, and the clone for them. In a chain of two, " +
+	case p.RebuildDeadlock(name) != "" && !hasSubstitute(p, server):
+		return nil, Refusal{[]string{p.RebuildDeadlock(name) + ": commits would wait for the clone, and the clone for them. In a chain of two, " +
 			"set durability: async for as long as the rebuild takes"}}
 	}
 	if donor == "" {
@@ -42,7 +42,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 		donor = best
 	}
 	against := p.Replacement(name, donor).Objections()
-	loss, refusal := agreed(against, acceptLoss)
+	loss, refusal := acceptedLoss(against, acceptLoss)
 	if refusal != nil {
 		return nil, *refusal
 	}
@@ -51,7 +51,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 		// From here on it is what any quarantined server is, should this plan give way.
 		quarantine := Step{Goal: Standing, Server: name, Standing: topology.Quarantined, Why: "its rebuild was asked for by " + actor}
 		var err error
-		if steps, err = leave(p, quarantine); err != nil && neverAcknowledged(p, server) {
+		if steps, err = leaveRotationSteps(p, quarantine); err != nil && neverAcknowledged(p, server) {
 			steps, err = []Step{quarantine}, nil
 		}
 		if err != nil {
@@ -61,15 +61,15 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	if facts != nil && facts.Open() { // the rules leave a server with foreign data as it is
 		steps = append(steps, Step{Goal: Fenced, Server: name})
 	}
-	plan := rebuild(p, name, donor, steps)
+	plan := rebuildPlan(p, name, donor, steps)
 	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit, plan.Loss = chain.Product, chain.Epoch, topology.RuleOperator,
 		reason, actor, len(plan.Steps), loss
 	return &plan, nil
 }
 
-// relieved reports whether another server can take over from an acker in rotation before its rebuild.
-func relieved(p *topology.Assessment, acker topology.Server) bool {
-	_, ok := p.Without(acker.Name)
+// hasSubstitute reports whether another server can take over from an acker in rotation before its rebuild.
+func hasSubstitute(p *topology.Assessment, acker topology.Server) bool {
+	_, ok := p.DropAcker(acker.Name)
 	return ok && acker.Standing == topology.In
 }
 
@@ -82,9 +82,9 @@ func neverAcknowledged(p *topology.Assessment, server topology.Server) bool {
 		master != nil && !master.Source.Enabled
 }
 
-// agreed returns the loss that the operator accepts by overriding the objections, nil if there are none. It returns a Refusal unless
+// acceptedLoss returns the loss that the operator accepts by overriding the objections, nil if there are none. It returns a Refusal unless
 // acceptLoss is set and all of them can be overridden.
-func agreed(against []topology.Objection, acceptLoss bool) (*Loss, *Refusal) {
+func acceptedLoss(against []topology.Objection, acceptLoss bool) (*Loss, *Refusal) {
 	if len(against) == 0 {
 		return nil, nil
 	}
@@ -102,40 +102,40 @@ func agreed(against []topology.Objection, acceptLoss bool) (*Loss, *Refusal) {
 	return nil, &Refusal{reasons}
 }
 
-func broken(facts *topology.Facts) bool {
+func applierFailed(facts *topology.Facts) bool {
 	return facts != nil && facts.Link != nil && facts.Link.SQLError != ""
 }
 
 func planRebuild(p *topology.Assessment, v topology.Verdict) Plan {
 	donor, _ := p.Donor(v.Server)
-	return rebuild(p, v.Server, donor, nil)
+	return rebuildPlan(p, v.Server, donor, nil)
 }
 
-// rebuild plans a rebuild after the given steps: save what only this server has, clone the donor, and rejoin after a GTID check. If
+// rebuildPlan plans a rebuild after the given steps: save what only this server has, clone the donor, and rejoin after a GTID check. If
 // the given steps change the acker set, the chain's set is out of date, and no second change is made from it.
-func rebuild(p *topology.Assessment, name, donor string, steps []Step) Plan {
+func rebuildPlan(p *topology.Assessment, name, donor string, steps []Step) Plan {
 	facts, _ := p.Facts(name)
 	reformed := slices.ContainsFunc(steps, func(s Step) bool { return s.Goal == Ackers })
 	alone := topology.AckerChange{Drop: []string{name}, Acks: p.Chain.AcksNeeded()}
-	if !reformed && p.Chain.IsAcker(name) && len(p.Counted(alone.Set(p.Chain.Ackers), nil)) >= alone.Acks {
-		steps = append(steps, reform(p, alone)...) // a failover during the copy would wait for what it held
+	if !reformed && p.Chain.IsAcker(name) && len(p.ActiveAckers(alone.Apply(p.Chain.Ackers), nil)) >= alone.Acks {
+		steps = append(steps, ackerChangeSteps(p, alone)...) // a failover during the copy would wait for what it held
 	}
 	return Plan{Kind: Rebuild, Target: name, Steps: slices.Concat(steps, []Step{
 		{Goal: Disarmed, Server: name},
 		// What is only in its relay log cannot be saved, and more may come from where it was.
 		{Goal: Revoked, Server: name},
-		{Goal: Drained, Server: name, Lenient: broken(facts)},
+		{Goal: Drained, Server: name, Lenient: applierFailed(facts)},
 		{Goal: Saved, Server: name},
 		{Goal: Cloned, Server: name, Source: donor},
 		{Goal: Following, Server: name, Source: p.SourceFor(name).Name},
-	}, delayBack(p, name), []Step{
+	}, resetDelaySteps(p, name), []Step{
 		{Goal: Standing, Server: name, Standing: topology.In},
 		{Goal: Published},
 	})}
 }
 
-// delayBack returns the step that gives a cloned server its present SOURCE_DELAY again, or none if it has no delay.
-func delayBack(p *topology.Assessment, name string) []Step {
+// resetDelaySteps returns the step that gives a cloned server its present SOURCE_DELAY again, or none if it has no delay.
+func resetDelaySteps(p *topology.Assessment, name string) []Step {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.Delay == 0 {
 		return nil
@@ -159,7 +159,7 @@ func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*P
 	facts, _ := p.Facts(name)
 	switch {
 	case !known:
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))}}
 	case server.Standing != topology.Quarantined && server.Standing != topology.Maintenance:
 		return nil, Refusal{[]string{fmt.Sprintf("%s is %s: only what is quarantined or in maintenance is taken in after a restore",
 			name, server.Standing)}}

@@ -6,8 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// moved is the rule of the plan that makes no server writable, because an operator already did.
-const moved = topology.RuleMasterMoved
+// ruleMovedByHand is the rule of the plan that makes no server writable, because an operator already did.
+const ruleMovedByHand = topology.RuleMasterMoved
 
 // planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No
 // step revokes, drains or feeds, because that server takes writes already. The next acker is armed first, so that commits have an
@@ -16,7 +16,8 @@ const moved = topology.RuleMasterMoved
 func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	standing, why := topology.Out, fmt.Sprintf("was the master of epoch %d when %s was made the master by hand", chain.Epoch, v.Server)
-	if facts, _ := p.Facts(old); p.Up(old) && follows(p, old, v.Server) && facts.Link.IO == topology.On && foreign(p, old, v.Server).Empty() {
+	if facts, _ := p.Facts(old); p.Up(old) && follows(p, old, v.Server) && facts.Link.IO == topology.On &&
+		errantAgainst(p, old, v.Server).Empty() {
 		standing, why = topology.In, ""
 	}
 	after := p.Promoted(v.Server, standing, why)
@@ -25,15 +26,15 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	if ours, _ := p.Facts(v.Server); chain.Policy.Durability == topology.SemiSync {
 		after.HighWater = chain.HighWater.Union(ours.Executed.WithoutServer(ours.UUID))
 	}
-	plan := opening(p, Plan{Kind: Switchover, Purpose: RecordsMove, From: old, Target: v.Server}, after)
+	plan := withOpenSteps(p, Plan{Kind: Switchover, Purpose: RecordsMove, From: old, Target: v.Server}, after)
 	if facts, _ := p.Facts(old); facts != nil && facts.ReplicaSemiSync && follows(p, old, v.Server) {
 		plan.After.Ackers = union(plan.After.Ackers, old) // no plan of failoverd leaves an old master armed, a person may
 	}
 	return plan
 }
 
-// foreign returns the transactions that the named server holds and the next master does not.
-func foreign(p *topology.Assessment, name, master string) topology.GTIDSet {
+// errantAgainst returns the transactions that the named server holds and the next master does not.
+func errantAgainst(p *topology.Assessment, name, master string) topology.GTIDSet {
 	s, _ := p.Chain.Server(name)
 	ours, _ := p.Facts(name)
 	theirs, _ := p.Facts(master)

@@ -56,11 +56,11 @@ func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
 // releaseReplica switches both sides of semi-sync off at a replica. needed says that the master depends on it.
 func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	facts, _ := p.Facts(name)
-	if needed || secondWriter(p, name) {
+	if needed || isSecondWriter(p, name) {
 		return nil
 	}
 	for _, source := range p.Chain.Servers {
-		if facts != nil && facts.Link != nil && facts.Link.SourceAddr == source.Addr() && secondWriter(p, source.Name) {
+		if facts != nil && facts.Link != nil && facts.Link.SourceAddr == source.Addr() && isSecondWriter(p, source.Name) {
 			return nil
 		}
 	}
@@ -71,9 +71,9 @@ func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	return steps
 }
 
-// secondWriter reports whether a server is writable with semi-sync although it is not the master. It is a former master, whose
+// isSecondWriter reports whether a server is writable with semi-sync although it is not the master. It is a former master, whose
 // commits must not get an OK, or one that an operator promoted, which must not be fenced. Only an operator can tell.
-func secondWriter(p *topology.Assessment, name string) bool {
+func isSecondWriter(p *topology.Assessment, name string) bool {
 	facts, _ := p.Facts(name)
 	return name != p.Chain.Master() && p.Up(name) && facts != nil && facts.Open() && facts.Source.Enabled
 }
@@ -92,17 +92,17 @@ func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note
 	p := c.Digest()
 	var left []string
 	for _, name := range leaving {
-		why := unreleased(p, name, plan, done)
+		why := whyNotReleased(p, name, plan, done)
 		if why == "" {
 			continue
 		}
 		s, _ := c.Chain.Server(name)
 		text := fmt.Sprintf("%s of %s (%s) %s. ", name, c.Chain.Product, s.Addr(), why)
-		sourceOff, replicaOff := p.Spell(name, sourceOffSQL)+p.SpellingDoubt(name), p.Spell(name, replicaOffSQL)+p.SpellingDoubt(name)
+		sourceOff, replicaOff := p.Spell(name, sourceOffSQL)+p.SpellingHint(name), p.Spell(name, replicaOffSQL)+p.SpellingHint(name)
 		switch {
 		case s.Seat == topology.Master:
 			left = slices.Insert(left, 0, text+"Unless mysqld restarts, run there, before you change its replicas: "+sourceOff)
-		case secondWriter(p, name):
+		case isSecondWriter(p, name):
 			left = slices.Insert(left, 0, text+"If it is a former master, kill mysqld (SIGKILL). If it is to take writes, run there: "+sourceOff)
 		case s.Standing == topology.Out && c.Chain.Last != nil && c.Chain.Last.From == name:
 			left = append(left, text+"It is a former master and may still be writable: kill mysqld there (SIGKILL)")
@@ -119,12 +119,12 @@ const (
 	replicaOffSQL = "SET GLOBAL rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
 )
 
-// unreleased returns why semi-sync may still be on at a server, empty when the plan switched it off.
-func unreleased(p *topology.Assessment, name string, plan *Plan, done []Note) string {
+// whyNotReleased returns why semi-sync may still be on at a server, empty when the plan switched it off.
+func whyNotReleased(p *topology.Assessment, name string, plan *Plan, done []Note) string {
 	switch {
 	case !p.Up(name):
 		return "does not answer, so semi-sync may still be on"
-	case secondWriter(p, name):
+	case isSecondWriter(p, name):
 		return "is writable and waits for acknowledgements"
 	}
 	why := "keeps semi-sync on, because its source may wait for it"

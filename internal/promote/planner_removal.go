@@ -26,7 +26,7 @@ func (r Removal) Requests(c topology.Case) (requests []Request) {
 				heirs = append(heirs, Request{Verb: VerbMakeCandidate, Product: chain.Product, Server: s.Name})
 			}
 		}
-		if heir := Accepted(c, nil, heirs...); heir != nil {
+		if heir := FirstAccepted(c, nil, heirs...); heir != nil {
 			heirs = []Request{*heir}
 		}
 		requests = heirs[:min(1, len(heirs))]
@@ -35,16 +35,16 @@ func (r Removal) Requests(c topology.Case) (requests []Request) {
 	switch acks := chain.IsAcker(r.Server); {
 	case p.Up(r.Server) && (acks || inRotation):
 		return append(requests, Request{Verb: VerbMaintenance, Product: chain.Product, Server: r.Server})
-	case acks && !r.keepsAcking(p):
+	case acks && !r.staysAcker(p):
 		return append(requests, Request{Verb: VerbMarkDead, Product: chain.Product, Server: r.Server})
 	}
 	return requests
 }
 
-// keepsAcking reports whether the server is lost and the only acker. Its replacement then inherits that role, as a server with an empty
+// staysAcker reports whether the server is lost and the only acker. Its replacement then inherits that role, as a server with an empty
 // disk does.
-func (r Removal) keepsAcking(p *topology.Assessment) bool {
-	others := topology.AckerChange{Drop: []string{r.Server}}.Set(p.Chain.Ackers)
+func (r Removal) staysAcker(p *topology.Assessment) bool {
+	others := topology.AckerChange{Drop: []string{r.Server}}.Apply(p.Chain.Ackers)
 	return r.Replaced && !p.Alive(r.Server) && len(others) == 0
 }
 
@@ -68,7 +68,7 @@ func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
 
 // ForDismissal plans killing the dump threads of a silent server. If the server is still running, it reconnects and so shows itself.
 func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
-	return r.plan(c, append(r.dismissals(c), Step{Goal: Published, Lenient: true}), actor), nil
+	return r.newPlan(c, append(r.dismissSteps(c), Step{Goal: Published, Lenient: true}), actor), nil
 }
 
 // ForRelease plans that the server's replication ends. It goes into maintenance, so that no repair takes it back.
@@ -89,10 +89,10 @@ func (r Removal) ForRelease(c topology.Case, actor string) (*Plan, error) {
 	if server.Standing != topology.Quarantined {
 		steps = append(steps, Step{Goal: Standing, Server: r.Server, Standing: topology.Maintenance, Why: "its host was taken out by " + actor})
 	}
-	return r.plan(c, slices.Concat(steps, []Step{{Goal: Published, Lenient: true}}, r.dismissals(c)), actor), nil
+	return r.newPlan(c, slices.Concat(steps, []Step{{Goal: Published, Lenient: true}}, r.dismissSteps(c)), actor), nil
 }
 
-func (r Removal) dismissals(c topology.Case) (steps []Step) {
+func (r Removal) dismissSteps(c topology.Case) (steps []Step) {
 	sources, _ := r.Sessions(c)
 	for _, source := range sources {
 		steps = append(steps, Step{Goal: Dismissed, Server: source, Others: []string{r.Server}, Lenient: true})
@@ -100,7 +100,7 @@ func (r Removal) dismissals(c topology.Case) (steps []Step) {
 	return steps
 }
 
-func (r Removal) plan(c topology.Case, steps []Step, actor string) *Plan {
+func (r Removal) newPlan(c topology.Case, steps []Step, actor string) *Plan {
 	return &Plan{Product: c.Chain.Product, Kind: Release, Epoch: c.Chain.Epoch, Rule: topology.RuleOperator, Actor: actor,
 		Why: "removal of the host " + r.Server, Steps: steps, Commit: len(steps)}
 }

@@ -28,12 +28,12 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 	switch {
 	case !may:
 		return Rewind{Why: why}
-	case ownAlone(p, server, held).Empty(): // it must not wait: a failover may need it
+	case cuttableGTIDs(p, server, held).Empty(): // it must not wait: a failover may need it
 		return Rewind{Why: name + " holds nothing that it could take back"}
 	case open != nil && open.Plan.Kind.Promotes():
 		return Rewind{Again: true, Why: fmt.Sprintf("a %s to %s is under way", open.Plan.Kind, open.Plan.Target)}
-	case name == chain.Master() && noFailover(p) != "":
-		return Rewind{Why: fmt.Sprintf("%s is the master of %s, and no other server can take over: %s", name, chain.Product, noFailover(p))}
+	case name == chain.Master() && whyNoFailover(p) != "":
+		return Rewind{Why: fmt.Sprintf("%s is the master of %s, and no other server can take over: %s", name, chain.Product, whyNoFailover(p))}
 	case name == chain.Master():
 		return Rewind{Again: true, Why: fmt.Sprintf("%s is still the master of %s", name, chain.Product)}
 	case chain.Policy.Durability != topology.SemiSync:
@@ -53,17 +53,17 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 		return Rewind{Why: name + " holds nothing that its chain lacks"}
 	case !committed.Empty():
 		return Rewind{Why: fmt.Sprintf("%s was seen to have committed %s", name, committed)}
-	case !foreign.Common(server.Doubt).Empty():
-		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.Doubt))}
+	case !foreign.Common(server.ReusedGTIDs).Empty():
+		return Rewind{Why: fmt.Sprintf("the chain may hold %s with another content", foreign.Common(server.ReusedGTIDs))}
 	case p.Up(name): // the watchers' last probe may be from before its end
 		return Rewind{Again: true, Why: name + " still answers, and the binary log of a server that runs is never cut"}
 	}
 	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %d transactions that nobody acknowledged", name, foreign.Count())}
 }
 
-// ownAlone returns the only transactions that a rewind may cut: those of the server's own UUID that it was not seen to commit, and
+// cuttableGTIDs returns the only transactions that a rewind may cut: those of the server's own UUID that it was not seen to commit, and
 // that no other answering server has. Quarantined servers do not count: nothing is fetched from them.
-func ownAlone(p *topology.Assessment, server topology.Server, held topology.GTIDSet) topology.GTIDSet {
+func cuttableGTIDs(p *topology.Assessment, server topology.Server, held topology.GTIDSet) topology.GTIDSet {
 	own := held.OfServer(server.UUID).Minus(p.Chain.HighWater)
 	for _, other := range p.Chain.Servers {
 		if facts, _ := p.Facts(other.Name); facts != nil && other.Name != server.Name && other.Standing != topology.Quarantined &&

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestForRewind(t *testing.T) {
+func TestRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 	all := cases(t)
 	healthy := all["healthy/all-well"] // a is the master
 	master, _ := healthy.Digest().Facts("a")
@@ -72,7 +72,7 @@ func TestForRewind(t *testing.T) {
 		"a quarantined server": {server: "b", held: held, why: "is quarantined",
 			change: func(c *topology.Case) { c.Chain.Servers[1].Standing = topology.Quarantined }},
 		"the same GTIDs with another content": {server: "b", held: held, why: "another content",
-			change: func(c *topology.Case) { c.Chain.Servers[1].Doubt = unacknowledged }},
+			change: func(c *topology.Case) { c.Chain.Servers[1].ReusedGTIDs = unacknowledged }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			live := healthy

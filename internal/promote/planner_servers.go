@@ -18,20 +18,20 @@ func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	}
 	change := p.AckerChange(v.Rule)
 	if v.Rule == topology.RuleLoginsBlocked {
-		return planFreed(p, change)
+		return planUnblockLogins(p, change)
 	}
-	return Plan{Kind: Reform, Target: v.Server, Steps: reform(p, change)}
+	return Plan{Kind: Reform, Target: v.Server, Steps: ackerChangeSteps(p, change)}
 }
 
-// planFreed plans ending the commits that block logins at the master, which stays read-only until the next acker connects. No
+// planUnblockLogins plans ending the commits that block logins at the master, which stays read-only until the next acker connects. No
 // acker acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is reopened as after a
 // restart.
-func planFreed(p *topology.Assessment, change topology.AckerChange) Plan {
+func planUnblockLogins(p *topology.Assessment, change topology.AckerChange) Plan {
 	master := p.Chain.Master()
 	free, open := Step{Goal: Freed, Server: master}, Step{Goal: Writable, Server: master}
 	steps := []Step{free, open}
 	if len(change.Grow) > 0 {
-		steps = reform(p, change)
+		steps = ackerChangeSteps(p, change)
 		steps = slices.Insert(steps, 1, free) // the journal's set has grown
 		at := slices.IndexFunc(steps, func(s Step) bool { return s.Goal == Released })
 		if at < 0 { // the master goes on alone
@@ -40,7 +40,7 @@ func planFreed(p *topology.Assessment, change topology.AckerChange) Plan {
 		steps = slices.Insert(steps, at, open)
 	}
 	if facts, _ := p.Facts(master); facts != nil && facts.ConnectionsFull { // an acker logs in before new commits use up the connections again
-		for _, acker := range change.Set(p.Chain.Ackers) {
+		for _, acker := range change.Apply(p.Chain.Ackers) {
 			if p.Up(acker) && acker != master {
 				at := slices.IndexFunc(steps, func(s Step) bool { return s.Goal == Writable })
 				steps = slices.Insert(steps, at, Step{Goal: Received, Server: acker, Source: master, Lenient: true})
@@ -50,15 +50,15 @@ func planFreed(p *topology.Assessment, change topology.AckerChange) Plan {
 	return Plan{Kind: Reform, Target: master, Steps: steps}
 }
 
-func reform(p *topology.Assessment, change topology.AckerChange) []Step {
+func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Step {
 	chain, master := p.Chain, p.Chain.Master()
 	need, set := chain.AcksNeeded(), chain.Ackers
 	var steps []Step
 	if slices.Contains(change.Grow, master) { // it acknowledges alone from then on
-		return []Step{{Goal: Ackers, Others: change.Set(set), Need: need}, {Goal: Acks, Server: master}}
+		return []Step{{Goal: Ackers, Others: change.Apply(set), Need: need}, {Goal: Acks, Server: master}}
 	}
 	if len(change.Grow) > 0 {
-		set = topology.AckerChange{Grow: change.Grow}.Set(set)
+		set = topology.AckerChange{Grow: change.Grow}.Apply(set)
 		steps = append(steps, Step{Goal: Ackers, Others: set, Need: need})
 		for _, name := range change.Grow {
 			if s, _ := chain.Server(name); s.Standing != topology.Quarantined { // such a one has no proof to give
@@ -77,10 +77,10 @@ func reform(p *topology.Assessment, change topology.AckerChange) []Step {
 	if len(change.Drop) == 0 && change.Acks <= need {
 		return steps
 	}
-	after := change.Set(chain.Ackers)
-	stay := union(p.Whole(after), change.Grow...)
+	after := change.Apply(chain.Ackers)
+	stay := union(p.InSync(after), change.Grow...)
 	if change.Acks > need || len(stay) < change.Acks { // all of them are waited for, level or not
-		stay = p.Counted(after, change.Grow)
+		stay = p.ActiveAckers(after, change.Grow)
 	}
 	var got []Step
 	for _, name := range stay {
@@ -99,31 +99,31 @@ func reform(p *topology.Assessment, change topology.AckerChange) []Step {
 		}
 	}
 	if len(change.Drop) > 0 {
-		steps = append(steps, confirmation(chain, max(need, change.Acks))...)
+		steps = append(steps, confirmSteps(chain, max(need, change.Acks))...)
 	}
 	// What was acknowledged by fewer, or by those that leave, must be at the others too.
 	steps = append(steps, got...)
 	return append(steps, Step{Goal: Ackers, Others: after, Need: change.Acks})
 }
 
-// confirmation returns the step between disarming an acker and removing it from the journal's set, if one is needed. A commit that waits
+// confirmSteps returns the step between disarming an acker and removing it from the journal's set, if one is needed. A commit that waits
 // for several acknowledgements still counts those of former ackers. A later commit cannot, so it proves that enough of the others have it.
-func confirmation(chain topology.Chain, need int) []Step {
+func confirmSteps(chain topology.Chain, need int) []Step {
 	if need > 1 || chain.Alone() {
 		return []Step{{Goal: Confirmed, Server: chain.Master()}}
 	}
 	return nil
 }
 
-// ForRaise plans swapping the seats of the named slave and the candidate, without interrupting writes. It precedes a switchover to
+// ForMakeCandidate plans swapping the seats of the named slave and the candidate, without interrupting writes. It precedes a switchover to
 // that slave.
-func ForRaise(c topology.Case, name, actor, reason string) (*Plan, error) {
+func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
 	barred := p.Barred(name, topology.AsMaster|topology.AsAcker)
 	switch {
 	case !known:
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))}}
 	case server.Seat != topology.Slave:
 		return nil, Refusal{[]string{fmt.Sprintf("%s is the %s; only a slave can change places with the candidate", name, server.Seat)}}
 	case barred != nil && barred.Requirement == topology.ReqOlderSeries:
@@ -135,15 +135,17 @@ func ForRaise(c topology.Case, name, actor, reason string) (*Plan, error) {
 	case !p.Up(chain.Master()):
 		return nil, Refusal{[]string{fmt.Sprintf("master %s does not answer (%s)", chain.Master(), p.Contacts(chain.Master()))}}
 	}
-	plan := raise(p, name)
+	plan := candidateSwapPlan(p, name)
 	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, topology.RuleOperator,
 		reason, actor, len(plan.Steps)
 	return &plan, nil
 }
 
-func planRaise(p *topology.Assessment, v topology.Verdict) Plan { return raise(p, v.Server) }
+func planMakeCandidate(p *topology.Assessment, v topology.Verdict) Plan {
+	return candidateSwapPlan(p, v.Server)
+}
 
-func raise(p *topology.Assessment, name string) Plan {
+func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 	chain, master := p.Chain, p.Chain.Master()
 	candidate, _ := chain.At(topology.Candidate)
 	after := chain
@@ -159,13 +161,13 @@ func raise(p *topology.Assessment, name string) Plan {
 	steps := []Step{{Goal: Following, Server: name, Source: master}, {Goal: Seats, Servers: after.Servers}}
 	if chain.Policy.Durability == topology.SemiSync {
 		change := topology.AckerChange{Grow: []string{name}, Acks: chain.AcksNeeded()}
-		if chain.IsAcker(candidate.Name) && !chain.Policy.WantsAcker(topology.Slave) && (p.Up(candidate.Name) || p.Proven(candidate.Name)) {
+		if chain.IsAcker(candidate.Name) && !chain.Policy.WantsAcker(topology.Slave) && (p.Up(candidate.Name) || p.IsProvenDead(candidate.Name)) {
 			change.Drop = []string{candidate.Name}
 			if !p.Up(candidate.Name) {
 				change.Gone = change.Drop
 			}
 		}
-		steps, after.Ackers = reform(p, change), change.Set(chain.Ackers)
+		steps, after.Ackers = ackerChangeSteps(p, change), change.Apply(chain.Ackers)
 		seats := Step{Goal: Seats, Servers: after.Servers}
 		if n := len(steps); len(change.Drop) > 0 { // before the set shrinks, so that the candidate is an acker at any time
 			steps = slices.Insert(steps, n-1, seats)
@@ -174,7 +176,8 @@ func raise(p *topology.Assessment, name string) Plan {
 		}
 	}
 	if candidate.Standing == topology.In && p.Up(candidate.Name) {
-		steps = append(steps, Step{Goal: Following, Server: candidate.Name, Source: p.As(after).SourceFor(candidate.Name).Name, Lenient: true})
+		steps = append(steps, Step{Goal: Following, Server: candidate.Name, Source: p.WithChain(after).SourceFor(candidate.Name).Name,
+			Lenient: true})
 	}
 	return Plan{Kind: Raise, Target: name, Steps: append(steps, Step{Goal: Published})}
 }
@@ -186,7 +189,7 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 	server, known := chain.Server(name)
 	switch {
 	case !known:
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))}}
 	case server.Seat == topology.Master:
 		return nil, Refusal{[]string{name + " is the master: another server must take over first"}}
 	case server.Standing == topology.Quarantined:
@@ -196,7 +199,7 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 	if reason != "" {
 		why += ": " + reason
 	}
-	steps, err := leave(p, Step{Goal: Standing, Server: name, Standing: topology.Maintenance, Why: why, Until: until})
+	steps, err := leaveRotationSteps(p, Step{Goal: Standing, Server: name, Standing: topology.Maintenance, Why: why, Until: until})
 	if err != nil {
 		return nil, err
 	}
@@ -205,18 +208,18 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 		Purpose: StartsMaintenance, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// leave returns the steps that take a server out of rotation; out is the one that changes its standing. Another acker
+// leaveRotationSteps returns the steps that take a server out of rotation; out is the one that changes its standing. Another acker
 // replaces it first, and no other server depends on it afterwards.
-func leave(p *topology.Assessment, out Step) ([]Step, error) {
+func leaveRotationSteps(p *topology.Assessment, out Step) ([]Step, error) {
 	chain, name := p.Chain, out.Server
 	var steps []Step
 	if chain.IsAcker(name) && chain.Policy.Durability == topology.SemiSync {
-		change, ok := p.Without(name)
+		change, ok := p.DropAcker(name)
 		if !ok {
 			return nil, Refusal{[]string{fmt.Sprintf("%s acknowledges for %s and no server can take over: every write would wait",
 				name, chain.Master())}}
 		}
-		steps = reform(p, change)
+		steps = ackerChangeSteps(p, change)
 	}
 	if !slices.ContainsFunc(steps, func(s Step) bool { return s.Goal == Disarmed && s.Server == name }) && p.Up(name) {
 		steps = append(steps, Step{Goal: Disarmed, Server: name}) // it may be armed ahead
@@ -230,31 +233,31 @@ func leave(p *topology.Assessment, out Step) ([]Step, error) {
 		}
 	}
 	for _, s := range after.Servers {
-		if source := p.As(after).SourceFor(s.Name).Name; s.Standing == topology.In && p.Up(s.Name) && source != p.SourceFor(s.Name).Name {
+		if source := p.WithChain(after).SourceFor(s.Name).Name; s.Standing == topology.In && p.Up(s.Name) && source != p.SourceFor(s.Name).Name {
 			steps = append(steps, Step{Goal: Following, Server: s.Name, Source: source, Lenient: true})
 		}
 	}
 	return steps, nil
 }
 
-// planReturn ends a maintenance. The rules then treat the server like any other that was away: it rejoins after its
+// planEndMaintenance ends a maintenance. The rules then treat the server like any other that was away: it rejoins after its
 // GTIDs were checked, or is quarantined.
-func planReturn(name string) Plan {
+func planEndMaintenance(name string) Plan {
 	return Plan{Kind: Maintain, Purpose: EndsMaintenance, Target: name,
 		Steps: []Step{{Goal: Standing, Server: name, Standing: topology.Out, Why: "its maintenance is over"}}}
 }
 
-// ForReturn plans the end of a server's maintenance. The server rejoins after its GTIDs were checked.
-func ForReturn(c topology.Case, name, actor, reason string) (*Plan, error) {
+// ForEndMaintenance plans the end of a server's maintenance. The server rejoins after its GTIDs were checked.
+func ForEndMaintenance(c topology.Case, name, actor, reason string) (*Plan, error) {
 	chain := c.Chain
 	server, known := chain.Server(name)
 	switch {
 	case !known:
-		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, names(chain))}}
+		return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, name, listServers(chain))}}
 	case server.Standing != topology.Maintenance:
 		return nil, Refusal{[]string{fmt.Sprintf("%s is not in maintenance, it is %s", name, server.Standing)}}
 	}
-	plan := planReturn(name)
+	plan := planEndMaintenance(name)
 	plan.Product, plan.Epoch, plan.Rule, plan.Why, plan.Actor, plan.Commit = chain.Product, chain.Epoch, topology.RuleOperator,
 		reason, actor, len(plan.Steps)
 	return &plan, nil

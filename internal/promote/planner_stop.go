@@ -14,20 +14,20 @@ func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	switch {
 	case name == chain.Master():
-		return masterStops(p, actor)
+		return planMasterStop(p, actor)
 	case chain.Policy.Durability == topology.SemiSync && chain.IsAcker(name):
-		return ackerStops(p, name, actor)
+		return planAckerStop(p, name, actor)
 	}
 	return nil, nil
 }
 
-func masterStops(p *topology.Assessment, actor string) (*Plan, error) {
+func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	if may, why := p.Chain.MayAct(p.Now, topology.Failover); !may {
 		return nil, Refusal{[]string{why}}
 	}
 	why := "master " + p.Chain.Master() + " is being stopped"
 	if slave, ok := p.BetterCandidate(); ok {
-		return ForRaise(p.Case, slave.Name, actor, why+", and the candidate cannot take over")
+		return ForMakeCandidate(p.Case, slave.Name, actor, why+", and the candidate cannot take over")
 	}
 	switch candidate, ok := p.Chain.At(topology.Candidate); {
 	case !ok:
@@ -38,7 +38,7 @@ func masterStops(p *topology.Assessment, actor string) (*Plan, error) {
 	return ForSwitchover(p.Case, "", actor, why)
 }
 
-func ackerStops(p *topology.Assessment, name, actor string) (*Plan, error) {
+func planAckerStop(p *topology.Assessment, name, actor string) (*Plan, error) {
 	chain := p.Chain
 	if may, why := chain.MayAct(p.Now, topology.Reform); !may {
 		return nil, Refusal{[]string{why}}
@@ -47,15 +47,15 @@ func ackerStops(p *topology.Assessment, name, actor string) (*Plan, error) {
 		return nil, Refusal{[]string{fmt.Sprintf("master %s takes no writes, and %s may be needed for a failover: it stays an acker",
 			chain.Master(), name)}}
 	}
-	change, ok := p.Without(name)
+	change, ok := p.DropAcker(name)
 	switch {
 	case !ok:
 		return nil, Refusal{[]string{fmt.Sprintf("no other server can acknowledge for %s: commits wait until %s is back", chain.Master(), name)}}
 	case len(change.Drop) == 0:
 		return nil, Refusal{[]string{fmt.Sprintf("%s does not answer the watchers (%s): it stays an acker", name, p.Contacts(name))}}
 	}
-	steps := reform(p, change)
+	steps := ackerChangeSteps(p, change)
 	return &Plan{Product: chain.Product, Kind: Reform, Epoch: chain.Epoch, Rule: topology.RuleOperator, Actor: actor, Target: name,
-		Why:   fmt.Sprintf("acker %s is being stopped, {%s} acknowledge from now on", name, strings.Join(change.Set(chain.Ackers), ", ")),
+		Why:   fmt.Sprintf("acker %s is being stopped, {%s} acknowledge from now on", name, strings.Join(change.Apply(chain.Ackers), ", ")),
 		Steps: steps, Commit: len(steps)}, nil
 }

@@ -74,7 +74,7 @@ func golden(t *testing.T, name, got string) {
 	assert.Equal(t, string(want), got, "go test -update writes it anew")
 }
 
-func TestForMakesThePlanOfEachVerdict(t *testing.T) {
+func TestEachVerdictGetsItsPlan(t *testing.T) {
 	for name, c := range cases(t) {
 		t.Run(name, func(t *testing.T) {
 			v := topology.Judge(c)
@@ -124,7 +124,7 @@ func wellFormed(t *testing.T, c topology.Case, p *Plan) {
 		assert.Less(t, at[Revoked], at[Drained])
 		assert.Less(t, at[Drained], at[Fed])
 		assert.Less(t, at[Fed], p.Commit)
-	} else if p.Rule == moved {
+	} else if p.Rule == ruleMovedByHand {
 		assert.NotContains(t, at, Closed)
 		assert.Empty(t, p.Undo, "nobody is opened who was not")
 		ours, _ := c.Digest().Facts(p.Target)
@@ -135,7 +135,7 @@ func wellFormed(t *testing.T, c topology.Case, p *Plan) {
 	}
 }
 
-func TestForSwitchover(t *testing.T) {
+func TestSwitchoverPlanHasTheExpectedSteps(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	plan, err := ForSwitchover(c, "", "ann", "new kernel")
 	require.NoError(t, err)
@@ -143,7 +143,7 @@ func TestForSwitchover(t *testing.T) {
 	wellFormed(t, c, plan)
 }
 
-func TestASwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
+func TestSwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Ackers = []string{"c"}
 	candidate, _ := c.Digest().Facts("b")
@@ -155,8 +155,8 @@ func TestASwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
 	wellFormed(t, c, plan)
 }
 
-// TestAnHeirTakesItsOwnGTIDsOutOfUse when it has not received that the dead master did.
-func TestAnHeirTakesItsOwnGTIDsOutOfUse(t *testing.T) {
+// TestFailoverTargetBurnsItsOwnRetiredGTIDs when it has not received that the dead master did.
+func TestFailoverTargetBurnsItsOwnRetiredGTIDs(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
 	facts, _ := c.Digest().Facts("b")
 	goals := func() (out []Goal) {
@@ -170,15 +170,15 @@ func TestAnHeirTakesItsOwnGTIDsOutOfUse(t *testing.T) {
 	assert.Contains(t, goals(), Burned)
 }
 
-func TestForRaise(t *testing.T) {
+func TestMakeCandidateSwapsSlaveAndCandidate(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
-	plan, err := ForRaise(c, "c", "ann", "b is to be replaced")
+	plan, err := ForMakeCandidate(c, "c", "ann", "b is to be replaced")
 	require.NoError(t, err)
 	golden(t, "operator/raise", asText(plan))
 	wellFormed(t, c, plan)
 }
 
-func TestForSwitchoverRefuses(t *testing.T) {
+func TestSwitchoverIsRefusedWhenUnsafe(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct{ name, inputs, to, want string }{
 		{"an unknown server", "healthy/all-well", "x", "has no server x"},
@@ -201,7 +201,7 @@ func TestForSwitchoverRefuses(t *testing.T) {
 	}
 }
 
-func TestForRaiseRefuses(t *testing.T) {
+func TestMakeCandidateRefusesUnsuitableServers(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct{ name, inputs, to, want string }{
 		{"an unknown server", "healthy/all-well", "x", "has no server x"},
@@ -209,7 +209,7 @@ func TestForRaiseRefuses(t *testing.T) {
 		{"a slave while the master is dead", "master-dead/refused-and-lost-by-its-replicas", "c", "master a does not answer"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := ForRaise(all[c.inputs], c.to, "ann", "test")
+			_, err := ForMakeCandidate(all[c.inputs], c.to, "ann", "test")
 			assert.ErrorContains(t, err, c.want)
 		})
 	}

@@ -32,11 +32,11 @@ func (p Purpose) Name(kind Kind) string {
 	case RecordsMove:
 		return "switchover by hand"
 	}
-	return cmp.Or(plainKinds[kind], string(kind))
+	return cmp.Or(kindDisplayNames[kind], string(kind))
 }
 
-// plainKinds has words for the kinds whose names a DBA would not understand.
-var plainKinds = map[Kind]string{
+// kindDisplayNames has words for the kinds whose names a DBA would not understand.
+var kindDisplayNames = map[Kind]string{
 	Mend:     "repair",
 	Protect:  "repair of protection",
 	Reform:   "change of ackers",

@@ -19,9 +19,9 @@ const (
 	// handoverTimeout limits the part of a switchover in which no client can write.
 	handoverTimeout = 3 * time.Second
 	catchUpTimeout  = 30 * time.Second
-	// spareTime is what a survivor is given that may hold more than was
+	// nonAckerTimeout is what a survivor is given that may hold more than was
 	// acknowledged: without it, it will be rebuilt.
-	spareTime = time.Second
+	nonAckerTimeout = time.Second
 )
 
 // stepContext is the input of a step's handler: the step, its plan, the chain as the journal has it now, and access to the servers.
@@ -33,8 +33,8 @@ type stepContext struct {
 	note  *Note
 }
 
-// proved records in the step's note the GTIDs that the next master is proved to hold.
-func (s stepContext) proved(set topology.GTIDSet) {
+// noteHighWater records in the step's note the GTIDs that the next master is proved to hold.
+func (s stepContext) noteHighWater(set topology.GTIDSet) {
 	if s.plan.Kind.Promotes() && s.chain.Policy.Durability == topology.SemiSync {
 		s.note.HighWater = set
 	}
@@ -51,39 +51,39 @@ var Goals []GoalHandler
 
 func init() { // not a literal, because reach functions refer to the table's users
 	Goals = []GoalHandler{
-		{Revoked, revoked},
-		{Drained, drained},
-		{Fed, fed},
-		{Armed, armed},
-		{Disarmed, disarmed},
-		{Closed, closed},
-		{CaughtUp, caughtUp},
-		{Writable, writable},
-		{Published, published},
-		{Detached, detached},
-		{Following, following},
-		{Fenced, fenced},
-		{Ackers, recorded},
-		{Standing, recorded},
-		{Seats, recorded},
-		{Released, released},
-		{Received, received},
-		{Confirmed, confirmed},
-		{Acks, acks},
-		{Saved, saved},
-		{Cloned, cloned},
-		{NotHeldElsewhere, sole},
-		{Burned, burned},
-		{Harmless, harmless},
-		{Awake, awake},
-		{Applying, applying},
-		{Reconnected, reconnected},
-		{Relaxed, relaxed},
-		{Durable, durable},
-		{Killed, killed},
-		{Freed, freed},
-		{Delayed, delayed},
-		{Dismissed, dismissed},
+		{Revoked, revokeAckers},
+		{Drained, drainRelayLog},
+		{Fed, feedTarget},
+		{Armed, armAcker},
+		{Disarmed, disarmAcker},
+		{Closed, handOverWrites},
+		{CaughtUp, catchUp},
+		{Writable, makeWritable},
+		{Published, publishChain},
+		{Detached, detachFromSource},
+		{Following, makeReplica},
+		{Fenced, fenceServer},
+		{Ackers, journalOnly},
+		{Standing, journalOnly},
+		{Seats, journalOnly},
+		{Released, releaseCommits},
+		{Received, awaitReceived},
+		{Confirmed, confirmAcks},
+		{Acks, applyAckCount},
+		{Saved, saveErrant},
+		{Cloned, cloneFromDonor},
+		{NotHeldElsewhere, checkNotHeldElsewhere},
+		{Burned, burnGTIDs},
+		{Harmless, classifyErrant},
+		{Awake, wakeEvents},
+		{Applying, resumeApplier},
+		{Reconnected, reconnectReceiver},
+		{Relaxed, relaxSyncs},
+		{Durable, restoreSyncs},
+		{Killed, killServer},
+		{Freed, unblockLogins},
+		{Delayed, applyDelay},
+		{Dismissed, killDumpThreads},
 	}
 }
 
@@ -103,7 +103,7 @@ func Reach(ctx context.Context, w World, chain topology.Chain, plan Plan, step S
 	return Note{}, fmt.Errorf("step %q is not known to this version of failoverd: upgrade this watcher", step.Goal)
 }
 
-func (s stepContext) named(name string) (topology.Server, Server, error) {
+func (s stepContext) lookup(name string) (topology.Server, Server, error) {
 	info, ok := s.chain.Server(name)
 	if !ok {
 		return info, nil, fmt.Errorf("server %q is not in the inventory of %s", name, s.chain.Product)
@@ -111,14 +111,14 @@ func (s stepContext) named(name string) (topology.Server, Server, error) {
 	return info, s.Server(info), nil
 }
 
-func (s stepContext) subject() (Server, error) {
-	_, server, err := s.named(s.step.Server)
+func (s stepContext) stepServer() (Server, error) {
+	_, server, err := s.lookup(s.step.Server)
 	return server, err
 }
 
-// look returns the step's server and its present facts.
-func (s stepContext) look(ctx context.Context) (Server, topology.Facts, error) {
-	server, err := s.subject()
+// probe returns the step's server and its present facts.
+func (s stepContext) probe(ctx context.Context) (Server, topology.Facts, error) {
+	server, err := s.stepServer()
 	if err != nil {
 		return nil, topology.Facts{}, err
 	}
@@ -126,13 +126,13 @@ func (s stepContext) look(ctx context.Context) (Server, topology.Facts, error) {
 	return server, facts, err
 }
 
-// ends returns the step's server, and the present facts of the step's source.
-func (s stepContext) ends(ctx context.Context) (Server, topology.Facts, error) {
-	server, err := s.subject()
+// probeSource returns the step's server, and the present facts of the step's source.
+func (s stepContext) probeSource(ctx context.Context) (Server, topology.Facts, error) {
+	server, err := s.stepServer()
 	if err != nil {
 		return nil, topology.Facts{}, err
 	}
-	_, source, err := s.named(s.step.Source)
+	_, source, err := s.lookup(s.step.Source)
 	if err != nil {
 		return nil, topology.Facts{}, err
 	}
@@ -145,5 +145,5 @@ func (s stepContext) fitness(name string, facts topology.Facts) *topology.Fitnes
 	return s.chain.Fitness(map[string]topology.Facts{name: facts})
 }
 
-// recorded returns the handler of steps that change only the journal. It does nothing.
-func recorded(context.Context, stepContext) (string, error) { return "", nil }
+// journalOnly returns the handler of steps that change only the journal. It does nothing.
+func journalOnly(context.Context, stepContext) (string, error) { return "", nil }

@@ -11,31 +11,31 @@ import (
 
 // How often and how long a restarted applier is probed: an error that lasts shows at once.
 const (
-	applyingEvery = 50 * time.Millisecond
-	applyingLooks = 10
+	applierProbeEvery = 50 * time.Millisecond
+	applierProbes     = 10
 )
 
-// applying restarts an applier that stopped with an error, and checks that it keeps running.
-func applying(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+// resumeApplier restarts an applier that stopped with an error, and checks that it keeps running.
+func resumeApplier(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQLError == "" {
 		return "", err
 	}
-	if err := restart(ctx, s, server); errors.Is(err, errStuck) && facts.Link.Torn {
-		return fetchAgain(ctx, s, server)
+	if err := retryApplier(ctx, s, server); errors.Is(err, errApplierStuck) && facts.Link.Torn {
+		return refetchTornRelayLog(ctx, s, server)
 	} else if err != nil {
 		return "", err
 	}
 	return "went on after: " + facts.Link.SQLError, nil
 }
 
-// restart starts the applier and returns errStuck when it stops again.
-func restart(ctx context.Context, s stepContext, server Server) error {
+// retryApplier starts the applier and returns errApplierStuck when it stops again.
+func retryApplier(ctx context.Context, s stepContext, server Server) error {
 	if err := server.StartApplier(ctx); err != nil {
 		return err
 	}
-	for range applyingLooks {
-		if err := s.Pause(ctx, applyingEvery); err != nil {
+	for range applierProbes {
+		if err := s.Pause(ctx, applierProbeEvery); err != nil {
 			return err
 		}
 		facts, err := server.Look(ctx)
@@ -45,7 +45,7 @@ func restart(ctx context.Context, s stepContext, server Server) error {
 		case facts.Link == nil || facts.Link.Received.Minus(facts.Executed).Empty():
 			return nil
 		case facts.Link.SQL != topology.On || facts.Link.SQLError != "":
-			return fmt.Errorf("%w again: %s", errStuck, facts.Link.SQLError)
+			return fmt.Errorf("%w again: %s", errApplierStuck, facts.Link.SQLError)
 		}
 	}
 	return nil

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// levelWithin is how soon a target must execute what its source has, so that closing the source stops writes for no longer.
-	// It grows to levelAtLast: some loads have no shorter transactions.
-	levelWithin = 100 * time.Millisecond
-	levelAtLast = time.Second
-	// levelTimeout ends a switchover whose target gets on and does not catch up.
-	levelTimeout = time.Minute
+	// catchUpLag is how soon a target must execute what its source has, so that closing the source stops writes for no longer.
+	// It grows to maxCatchUpLag: some loads have no shorter transactions.
+	catchUpLag    = 100 * time.Millisecond
+	maxCatchUpLag = time.Second
+	// maxCatchUpTime ends a switchover whose target gets on and does not catch up.
+	maxCatchUpTime = time.Minute
 	// A switchover delays commits by firstThrottle, then twice as long each time, up to gentleThrottle. After gentleFor
 	// that limit rises by 50 ms a second, to the bound of all throttles.
 	firstThrottle  = 25 * time.Millisecond
@@ -25,24 +25,24 @@ const (
 	stuckAfter = 3 * time.Second
 )
 
-// caughtUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
+// catchUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
 // meanwhile. The step closed ends the throttle, or else the controller does.
-func caughtUp(ctx context.Context, s stepContext) (string, error) {
-	server, truth, err := s.ends(ctx)
+func catchUp(ctx context.Context, s stepContext) (string, error) {
+	server, truth, err := s.probeSource(ctx)
 	if err != nil {
 		return "", err
 	}
 	if s.step.Server != s.plan.Target {
 		return "", server.WaitExecuted(ctx, truth.Executed, catchUpTimeout)
 	}
-	info, source, err := s.named(s.step.Source)
+	info, source, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
 	var has topology.GTIDSet
 	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
 	for waited, still := time.Duration(0), time.Duration(0); ; {
-		within := min(levelWithin+waited/20, levelAtLast)
+		within := min(catchUpLag+waited/20, maxCatchUpLag)
 		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, ErrNotYet) || ctx.Err() != nil {
 			return note, err
 		}
@@ -53,7 +53,7 @@ func caughtUp(ctx context.Context, s stepContext) (string, error) {
 		if waited, still = waited+within, still+within; !now.Equal(has) {
 			has, still = now, 0
 		}
-		if still >= catchUpTimeout || waited >= levelTimeout {
+		if still >= catchUpTimeout || waited >= maxCatchUpTime {
 			return "", fmt.Errorf("%d transactions are still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+
 				"and maxApplyLag in the inventory keeps a candidate close: %w", wanted.Minus(has).Count(), waited.Round(time.Second),
 				s.chain.Product, ErrNotYet)
@@ -79,7 +79,7 @@ func nextThrottle(now, waited, still time.Duration) time.Duration {
 	case still > 0:
 		return now
 	}
-	limit := min(gentleThrottle+max(waited-gentleFor, 0)/20, topology.LongestThrottle)
+	limit := min(gentleThrottle+max(waited-gentleFor, 0)/20, topology.MaxThrottle)
 	return min(max(2*now, firstThrottle), max(now, limit))
 }
 
@@ -90,10 +90,10 @@ func unthrottle(ctx context.Context, info topology.Server, server Server, facts 
 	}
 }
 
-// relaxed lets the server execute its relay log without a sync for each commit, but only in the run of mysqld that the journal has
+// relaxSyncs lets the server execute its relay log without a sync for each commit, but only in the run of mysqld that the journal has
 // noted.
-func relaxed(ctx context.Context, s stepContext) (string, error) {
-	info, server, err := s.named(s.step.Server)
+func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -104,10 +104,10 @@ func relaxed(ctx context.Context, s stepContext) (string, error) {
 	return "no sync for each commit until the relay log is executed", server.SetSyncs(ctx, false)
 }
 
-// durable makes the server sync each commit again. It probes after the flush: only the run of mysqld that wrote without syncs can
+// restoreSyncs makes the server sync each commit again. It probes after the flush: only the run of mysqld that wrote without syncs can
 // confirm that all is on disk.
-func durable(ctx context.Context, s stepContext) (string, error) {
-	info, server, err := s.named(s.step.Server)
+func restoreSyncs(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}

@@ -14,10 +14,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// revoked stops the IO threads of the target and of so many ackers that the old master can never get enough acknowledgements again,
+// revokeAckers stops the IO threads of the target and of so many ackers that the old master can never get enough acknowledgements again,
 // whether it is dead, frozen or thawed (docs/design.md, rule 3).
-func revoked(ctx context.Context, s stepContext) (string, error) {
-	stopped, left, err := revokeAll(ctx, s, s.step.heard())
+func revokeAckers(ctx context.Context, s stepContext) (string, error) {
+	stopped, left, err := revokeAll(ctx, s, s.step.answeringServers())
 	if err == nil && stopped < s.step.Need && len(s.step.Silent) > 0 {
 		more, still, failed := revokeAll(ctx, s, s.step.Silent)
 		stopped, left, err = stopped+more, append(left, still...), failed
@@ -38,7 +38,7 @@ func revoked(ctx context.Context, s stepContext) (string, error) {
 func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int, left []string, err error) {
 	var all []topology.Server
 	for _, name := range names {
-		info, _, err := s.named(name)
+		info, _, err := s.lookup(name)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -56,8 +56,8 @@ func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int,
 	return stopped, left, failed[s.step.Server]
 }
 
-// heard returns the step's server, ackers and others, each once, without those in Silent.
-func (s Step) heard() []string {
+// answeringServers returns the step's server, ackers and others, each once, without those in Silent.
+func (s Step) answeringServers() []string {
 	var out []string
 	for _, name := range slices.Concat([]string{s.Server}, s.Ackers, s.Others) {
 		if !slices.Contains(out, name) && !slices.Contains(s.Silent, name) {
@@ -67,12 +67,12 @@ func (s Step) heard() []string {
 	return out
 }
 
-// returned returns the servers in rotation that the step does not name. They were away when the plan was made, and may be back with
+// returnedServers returns the servers in rotation that the step does not name. They were away when the plan was made, and may be back with
 // what the target lacks.
-func (s stepContext) returned() []string {
+func (s stepContext) returnedServers() []string {
 	var out []string
 	for _, server := range s.chain.Servers {
-		if server.Standing == topology.In && server.Name != s.plan.From && !slices.Contains(s.step.heard(), server.Name) &&
+		if server.Standing == topology.In && server.Name != s.plan.From && !slices.Contains(s.step.answeringServers(), server.Name) &&
 			!slices.Contains(s.step.Silent, server.Name) {
 			out = append(out, server.Name)
 		}
@@ -97,13 +97,13 @@ func revoke(ctx context.Context, s stepContext, server Server) error {
 	return nil
 }
 
-func drained(ctx context.Context, s stepContext) (string, error) {
-	server, err := s.subject()
+func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
+	server, err := s.stepServer()
 	if err != nil {
 		return "", err
 	}
-	note, err := drainNow(ctx, server, drainTimeout)
-	return note, dropPassedOver(ctx, s, server, err)
+	note, err := forceDrain(ctx, server, drainTimeout)
+	return note, dropSkippedRelayLog(ctx, s, server, err)
 }
 
 // drain executes all that the relay log holds. It never stops the SQL thread:
@@ -133,10 +133,10 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 	return fmt.Sprintf("applied %d transactions", pending.Count()), nil
 }
 
-// fed makes the target fetch every acknowledged write: all that enough stopped ackers hold and, where possible, what the other
+// feedTarget makes the target fetch every acknowledged write: all that enough stopped ackers hold and, where possible, what the other
 // survivors hold.
-func fed(ctx context.Context, s stepContext) (string, error) {
-	info, target, err := s.named(s.step.Server)
+func feedTarget(ctx context.Context, s stepContext) (string, error) {
+	info, target, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -146,7 +146,7 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 	if own {
 		in++
 	}
-	for _, names := range [][]string{s.step.heard()[1:], s.step.Silent, s.returned()} {
+	for _, names := range [][]string{s.step.answeringServers()[1:], s.step.Silent, s.returnedServers()} {
 		got, said, err := feedAll(ctx, s, target, names)
 		if err != nil {
 			return "", err
@@ -156,11 +156,11 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 			short = fmt.Errorf("%s has what %d of the ackers hold, %d are needed: %s", s.step.Server, in, s.step.Need, strings.Join(notes, ", "))
 			continue
 		}
-		facts, err := settle(ctx, target)
+		facts, err := finishFeed(ctx, target)
 		if err != nil {
 			return "", err
 		}
-		if err := s.mayBeMaster(s.fitness(s.step.Server, facts)); err != nil {
+		if err := s.checkPromotable(s.fitness(s.step.Server, facts)); err != nil {
 			return "", err
 		}
 		if own && !info.Vouches(facts) { // these are the facts by which its relay log is executed
@@ -172,7 +172,7 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 		}
 		missing := s.step.Floor.Minus(facts.Executed)
 		if missing.Empty() {
-			s.proved(facts.Executed)
+			s.noteHighWater(facts.Executed)
 			return strings.Join(notes, ", "), nil
 		}
 		short = fmt.Errorf("%s lacks %d transactions below the high-water mark: %s", s.step.Server, missing.Count(), missing)
@@ -180,8 +180,8 @@ func fed(ctx context.Context, s stepContext) (string, error) {
 	return "", short
 }
 
-// mayBeMaster returns an error if a requirement bars the target from being master, unless the operator accepted loss.
-func (s stepContext) mayBeMaster(f *topology.Fitness) error {
+// checkPromotable returns an error if a requirement bars the target from being master, unless the operator accepted loss.
+func (s stepContext) checkPromotable(f *topology.Fitness) error {
 	if u := f.Barred(s.step.Server, topology.AsMaster); u != nil && !s.step.Lossy {
 		return errors.New(u.Refusal(s.step.Server, topology.AsMaster))
 	}
@@ -190,16 +190,16 @@ func (s stepContext) mayBeMaster(f *topology.Fitness) error {
 
 // feedAll feeds the target from each named server. in counts the ackers among them that vouch, and whose transactions the target now has.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
-	seen := lookTogether(ctx, s, append([]string{s.step.Server}, names...))
+	seen := probeInParallel(ctx, s, append([]string{s.step.Server}, names...))
 	fitness := s.chain.Fitness(seen.facts())
-	if err := s.mayBeMaster(fitness); err != nil {
+	if err := s.checkPromotable(fitness); err != nil {
 		return 0, nil, err
 	}
 	for i, all := 0, len(names); i < len(names); i++ {
 		name := names[i]
-		note, vouches, err := feed(ctx, s, target, name, len(names) > all, seen, fitness)
+		note, vouches, err := feedFrom(ctx, s, target, name, len(names) > all, seen, fitness)
 		switch {
-		case (errors.Is(err, errStuck) || errors.Is(err, errPartial)) && i < all:
+		case (errors.Is(err, errApplierStuck) || errors.Is(err, errMissingRows)) && i < all:
 			names = append(names, name) // others may have what it cannot give: it is asked again after them
 			continue
 		case ctx.Err() != nil:
@@ -223,21 +223,22 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 	return in, notes, nil
 }
 
-// errStuck says that a survivor cannot apply what the target lacks.
-var errStuck = errors.New("its applier stopped")
+// errApplierStuck says that a survivor cannot apply what the target lacks.
+var errApplierStuck = errors.New("its applier stopped")
 
-// errPartial says that a survivor has GTIDs without their rows. The target would count them as executed.
-var errPartial = errors.New("it does not hold everything")
+// errMissingRows says that a survivor has GTIDs without their rows. The target would count them as executed.
+var errMissingRows = errors.New("it does not hold everything")
 
-// feed makes target fetch what it lacks from one survivor, and reports whether that survivor vouches for its relay log. If it is the
+// feedFrom makes target fetch what it lacks from one survivor, and reports whether that survivor vouches for its relay log. If it is the
 // only one that may have what another cannot apply, it gets as much time as an acker.
-func feed(ctx context.Context, s stepContext, target Server, name string, only bool, seen looks, fitness *topology.Fitness) (note string,
+func feedFrom(ctx context.Context, s stepContext, target Server, name string, only bool, seen probeResults,
+	fitness *topology.Fitness) (note string,
 	vouches bool, err error) {
-	info, survivor, err := s.named(name)
+	info, survivor, err := s.lookup(name)
 	if err != nil {
 		return "", false, err
 	}
-	theirs, err := seen.at(ctx, name, survivor)
+	theirs, err := seen.getOrProbe(ctx, name, survivor)
 	delete(seen, name) // whoever is asked again may have more by then
 	if err != nil {
 		return "", false, err
@@ -258,12 +259,12 @@ func feed(ctx context.Context, s stepContext, target Server, name string, only b
 
 // copyFrom makes the target replicate from a survivor until it has executed what that survivor held in the facts theirs.
 func copyFrom(ctx context.Context, s stepContext, target Server, info topology.Server, theirs topology.Facts, only bool,
-	seen looks, fitness *topology.Fitness) (string, error) {
+	seen probeResults, fitness *topology.Fitness) (string, error) {
 	name, survivor := info.Name, s.Server(info)
 	if s.chain.Emptied(info, theirs) {
 		return "", errors.New("it has a new data directory, and vouches for nothing")
 	}
-	ours, err := seen.at(ctx, s.step.Server, target)
+	ours, err := seen.getOrProbe(ctx, s.step.Server, target)
 	if err != nil {
 		return "", err
 	}
@@ -273,20 +274,20 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 	}
 	clear(seen) // the servers change from here on, and it takes its time
 	if u := cmp.Or(fitness.Untrusted(name), s.fitness(name, theirs).Untrusted(name)); u != nil {
-		return "", fmt.Errorf("%w (%s)", errPartial, u)
+		return "", fmt.Errorf("%w (%s)", errMissingRows, u)
 	}
 	if theirs.Link != nil && theirs.Link.SQLError != "" && !more.Minus(theirs.Executed).Empty() {
-		if err := restart(ctx, s, survivor); err != nil {
+		if err := retryApplier(ctx, s, survivor); err != nil {
 			return "", err
 		}
 	}
-	timeout, draining := drainTimeout, drainNow
+	timeout, draining := drainTimeout, forceDrain
 	needed := !s.step.Floor.Minus(ours.Executed).Common(theirs.Held()).Empty() // of what the old master was seen to have
 	if s.plan.arms(name) && theirs.Link != nil && !theirs.Link.HoldsBack() {
 		needed = true // left with more than the target, the next acker would be errant
 	}
 	if !slices.Contains(s.step.Ackers, name) && !only && !needed {
-		if theirs.Link != nil && theirs.Link.Behind.Std() > 2*spareTime {
+		if theirs.Link != nil && theirs.Link.Behind.Std() > 2*nonAckerTimeout {
 			return "", fmt.Errorf("its applier is %s behind, and it has nothing that was acknowledged", theirs.Link.Behind.Std().Round(time.Second))
 		}
 		if theirs.Link != nil && theirs.Link.HoldsBack() {
@@ -294,7 +295,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 				return "", errors.New("its applier is delayed or stopped, and it has nothing that was acknowledged")
 			}
 		}
-		timeout, draining = spareTime, drain
+		timeout, draining = nonAckerTimeout, drain
 	}
 	if !theirs.Executed.Contains(more) {
 		if _, err := draining(ctx, survivor, timeout); err != nil {
@@ -311,7 +312,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 			return "", err
 		}
 	}
-	if err := fetched(ctx, target, more, timeout); err != nil {
+	if err := awaitFetched(ctx, target, more, timeout); err != nil {
 		return "", err
 	}
 	if err := target.StopReceiver(ctx); err != nil {
@@ -320,11 +321,11 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 	return fmt.Sprintf("%d transactions fed from %s", more.Count(), name), nil
 }
 
-// fetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
+// awaitFetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
 // as over a slow network: a survivor that keeps more than the next master is errant, and must be rebuilt.
-func fetched(ctx context.Context, target Server, set topology.GTIDSet, timeout time.Duration) error {
+func awaitFetched(ctx context.Context, target Server, set topology.GTIDSet, timeout time.Duration) error {
 	for missing, left := set, drainTimeout; ; {
-		err := executedNow(ctx, target, set, timeout) // a delay is kept when a server follows another
+		err := forceExecuted(ctx, target, set, timeout) // a delay is kept when a server follows another
 		if left -= timeout; !errors.Is(err, ErrNotYet) || left <= 0 {
 			return err
 		}
@@ -336,15 +337,15 @@ func fetched(ctx context.Context, target Server, set topology.GTIDSet, timeout t
 	}
 }
 
-// looks holds the results of probing several servers at once, by server name.
-type looks map[string]struct {
+// probeResults holds the results of probing several servers at once, by server name.
+type probeResults map[string]struct {
 	facts topology.Facts
 	err   error
 }
 
-// lookTogether probes the named servers concurrently. In sequence, the probes would take most of the time of a failover that has
+// probeInParallel probes the named servers concurrently. In sequence, the probes would take most of the time of a failover that has
 // nothing to feed.
-func lookTogether(ctx context.Context, s stepContext, names []string) looks {
+func probeInParallel(ctx context.Context, s stepContext, names []string) probeResults {
 	var servers []topology.Server
 	for _, name := range names {
 		if info, known := s.chain.Server(name); known {
@@ -352,7 +353,7 @@ func lookTogether(ctx context.Context, s stepContext, names []string) looks {
 		}
 	}
 	var mu sync.Mutex
-	out := looks{}
+	out := probeResults{}
 	s.Each(ctx, servers, func(ctx context.Context, info topology.Server) error {
 		facts, err := s.Server(info).Look(ctx)
 		mu.Lock()
@@ -366,7 +367,7 @@ func lookTogether(ctx context.Context, s stepContext, names []string) looks {
 }
 
 // facts returns the facts of the servers that answered.
-func (l looks) facts() map[string]topology.Facts {
+func (l probeResults) facts() map[string]topology.Facts {
 	all := make(map[string]topology.Facts, len(l))
 	for name, seen := range l {
 		if seen.err == nil {
@@ -376,16 +377,16 @@ func (l looks) facts() map[string]topology.Facts {
 	return all
 }
 
-// at returns the stored result for the server, or probes it if there is none.
-func (l looks) at(ctx context.Context, name string, server Server) (topology.Facts, error) {
+// getOrProbe returns the stored result for the server, or probes it if there is none.
+func (l probeResults) getOrProbe(ctx context.Context, name string, server Server) (topology.Facts, error) {
 	if seen, ok := l[name]; ok {
 		return seen.facts, seen.err
 	}
 	return server.Look(ctx)
 }
 
-// settle stops the target's receiver, drains its relay log and returns its facts. It cleans up after an interrupted feed.
-func settle(ctx context.Context, target Server) (topology.Facts, error) {
+// finishFeed stops the target's receiver, drains its relay log and returns its facts. It cleans up after an interrupted feed.
+func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
 	facts, err := target.Look(ctx)
 	if err != nil || facts.Link == nil {
 		return facts, err
@@ -395,27 +396,27 @@ func settle(ctx context.Context, target Server) (topology.Facts, error) {
 			return facts, err
 		}
 	}
-	if _, err := drainNow(ctx, target, drainTimeout); err != nil {
+	if _, err := forceDrain(ctx, target, drainTimeout); err != nil {
 		return facts, err
 	}
 	return target.Look(ctx)
 }
 
-// received waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
+// awaitReceived waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
 // arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for it too.
-func received(ctx context.Context, s stepContext) (string, error) {
-	server, truth, err := s.ends(ctx)
+func awaitReceived(ctx context.Context, s stepContext) (string, error) {
+	server, truth, err := s.probeSource(ctx)
 	if err != nil {
 		return "", err
 	}
 	if s.step.Source == s.chain.Master() {
-		if err := hasItsData(ctx, s, s.step.Source, truth); err != nil {
+		if err := checkMasterData(ctx, s, s.step.Source, truth); err != nil {
 			return "", err
 		}
 	}
-	atMost := receivingLooks
+	atMost := maxReceiveProbes
 	if slices.ContainsFunc(s.plan.Steps, func(step Step) bool { return step.Goal == Acks && step.Need > s.chain.AcksNeeded() }) {
-		atMost = receivedLooks
+		atMost = maxIdleProbes
 	}
 	for look, progress, least := 0, 0, int64(math.MaxInt64); ; look++ {
 		facts, err := server.Look(ctx)
@@ -429,7 +430,7 @@ func received(ctx context.Context, s stepContext) (string, error) {
 		if missing < least {
 			progress, least = look, missing
 		}
-		if look-progress == receivedLooks || look == atMost {
+		if look-progress == maxIdleProbes || look == atMost {
 			return "", fmt.Errorf("%d transactions of %s are still to come: %w", missing, s.step.Source, ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {
@@ -441,7 +442,7 @@ func received(ctx context.Context, s stepContext) (string, error) {
 // How often awaitReceived probes within one try, how many probes without progress end it, and how many do in any case. A
 // failover does not wait for that: it breaks the plan off.
 const (
-	receivedEvery  = 20 * time.Millisecond
-	receivedLooks  = 50
-	receivingLooks = 500
+	receivedEvery    = 20 * time.Millisecond
+	maxIdleProbes    = 50
+	maxReceiveProbes = 500
 )

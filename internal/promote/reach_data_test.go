@@ -38,9 +38,9 @@ func (l listing) Each(ctx context.Context, servers []topology.Server, f func(con
 	return replaced{}.Each(ctx, servers, f)
 }
 
-// TestAFailoverWaitsForNoHostThatIsKnownToBeLost: each question costs a second in which no client can write. The host is
+// TestFailoverDoesNotWaitForAHostKnownToBeLost: each question costs a second in which no client can write. The host is
 // asked only when the others are not enough.
-func TestAFailoverWaitsForNoHostThatIsKnownToBeLost(t *testing.T) {
+func TestFailoverDoesNotWaitForAHostKnownToBeLost(t *testing.T) {
 	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	chain := topology.Chain{Ackers: []string{"b", "c", "d"}, Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate}, {Name: "c", Seat: topology.Slave}, {Name: "d", Seat: topology.Dump}}}
@@ -66,8 +66,8 @@ func TestAFailoverWaitsForNoHostThatIsKnownToBeLost(t *testing.T) {
 	}
 }
 
-// TestWhatThePromotedServerHoldsIsNoted where it was acknowledged: the next one must hold it too.
-func TestWhatThePromotedServerHoldsIsNoted(t *testing.T) {
+// TestPromotionRecordsTheTargetsGTIDsAsHighWaterMark where it was acknowledged: the next one must hold it too.
+func TestPromotionRecordsTheTargetsGTIDsAsHighWaterMark(t *testing.T) {
 	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	for _, x := range []struct {
 		kind       Kind
@@ -75,7 +75,7 @@ func TestWhatThePromotedServerHoldsIsNoted(t *testing.T) {
 		want       string
 	}{{Failover, topology.SemiSync, set.String()}, {Failover, topology.Async, ""}, {Reform, topology.SemiSync, ""}} {
 		s := stepContext{chain: topology.Chain{Policy: topology.Policy{Durability: x.durability}}, plan: Plan{Kind: x.kind}, note: &Note{}}
-		s.proved(set)
+		s.noteHighWater(set)
 		assert.Equal(t, x.want, s.note.HighWater.String(), "%s, %s", x.kind, x.durability)
 	}
 }
@@ -99,9 +99,9 @@ func (c *crawling) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.
 	return nil
 }
 
-func TestFeedGoesOnWhileItAdvances(t *testing.T) {
+func TestFeedingTheTargetContinuesWhileItMakesProgress(t *testing.T) {
 	feed := func(limit, wanted int64) error {
-		return fetched(t.Context(), &crawling{limit: limit}, topology.GTIDSpan(fillingUUID, 1, wanted), blockedTimeout)
+		return awaitFetched(t.Context(), &crawling{limit: limit}, topology.GTIDSpan(fillingUUID, 1, wanted), blockedTimeout)
 	}
 	assert.NoError(t, feed(9, 9))
 	assert.ErrorIs(t, feed(5, 9), ErrNotYet, "it stands still")
@@ -140,9 +140,9 @@ func (p pair) Server(s topology.Server) Server {
 	return p.replica
 }
 
-// TestAReplicaIsWaitedForWhileMoreComes: a rehearsal was given up on its way back, because the old master needed a little
+// TestStepWaitsForAReplicaWhileItKeepsReceiving: a rehearsal was given up on its way back, because the old master needed a little
 // longer than a second to receive what was written while it changed its source.
-func TestAReplicaIsWaitedForWhileMoreComes(t *testing.T) {
+func TestStepWaitsForAReplicaWhileItKeepsReceiving(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Slave}}, Acks: 1}
 	for name, c := range map[string]struct {
 		plan  Plan
@@ -163,7 +163,7 @@ func TestAReplicaIsWaitedForWhileMoreComes(t *testing.T) {
 			} else {
 				require.NoError(t, err)
 			}
-			assert.LessOrEqual(t, w.replica.looks, receivingLooks+1)
+			assert.LessOrEqual(t, w.replica.looks, maxReceiveProbes+1)
 		})
 	}
 }

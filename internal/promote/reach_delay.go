@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// delayed sets the inventory's SOURCE_DELAY, or puts back one that the plan had to lift.
-func delayed(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+// applyDelay sets the inventory's SOURCE_DELAY, or puts back one that the plan had to lift.
+func applyDelay(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -26,7 +26,7 @@ func delayed(ctx context.Context, s stepContext) (string, error) {
 
 // dueDelay returns the delay of the inventory if the step has to set it at a server with these facts, and 0 otherwise.
 func (s stepContext) dueDelay(facts topology.Facts) time.Duration {
-	if info, _ := s.chain.Server(s.step.Server); s.chain.DelayAstray(info, facts) && s.startsApplier(facts) {
+	if info, _ := s.chain.Server(s.step.Server); s.chain.NeedsDelay(info, facts) && s.startsApplier(facts) {
 		return info.Delay.Std()
 	}
 	return 0

@@ -11,9 +11,9 @@ import (
 // reconnectTime is how long a replica that runs is given to connect again. Its first try is at once.
 const reconnectTime = time.Second
 
-// dismissed kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected.
-func dismissed(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+// killDumpThreads kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected.
+func killDumpThreads(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}

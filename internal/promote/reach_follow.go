@@ -9,14 +9,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// following makes the server read-only and has it replicate from the step's source. It fails if the server has executed anything that
+// makeReplica makes the server read-only and has it replicate from the step's source. It fails if the server has executed anything that
 // the master lacks.
-func following(ctx context.Context, s stepContext) (string, error) {
-	source, _, err := s.named(s.step.Source)
+func makeReplica(ctx context.Context, s stepContext) (string, error) {
+	source, _, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
-	server, facts, err := s.look(ctx)
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -28,7 +28,7 @@ func following(ctx context.Context, s stepContext) (string, error) {
 		return "", fmt.Errorf("%s lost its data to a clone that was not completed: %w", s.step.Server, ErrErrant)
 	}
 	if facts.Source.Waiting > 0 { // the flag shows while its closing still waits for them: clients would hear OK
-		if _, err := fenced(ctx, s); err != nil {
+		if _, err := fenceServer(ctx, s); err != nil {
 			return "", err
 		}
 		if facts, err = server.Look(ctx); err != nil {
@@ -45,7 +45,7 @@ func following(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	if facts.Link != nil && !s.startsApplier(facts) && !s.needed() {
+	if facts.Link != nil && !s.startsApplier(facts) && !s.needsReceiver() {
 		// A person may start it at any time. It must not acknowledge for a former master then.
 		if facts.ReplicaSemiSync && facts.Link.SourceAddr != source.Addr() && s.plan.Kind.Promotes() {
 			if err := server.SetReplicaSemiSync(ctx, false); err != nil {
@@ -69,7 +69,7 @@ func following(ctx context.Context, s stepContext) (string, error) {
 	if s.plan.Kind == Failover { // the old source is lost, and must not be heard again
 		return note, err
 	}
-	return note, leaveRunning(ctx, server, facts, err)
+	return note, resumeReceiver(ctx, server, facts, err)
 }
 
 // relink checks a read-only server for errant transactions, and points it at the source.
@@ -80,7 +80,7 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 			return "", err
 		}
 	}
-	if err := prove(ctx, s, server); err != nil {
+	if err := checkNoErrant(ctx, s, server); err != nil {
 		return "", err
 	}
 	if facts.Offline {
@@ -88,15 +88,15 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 			return "", err
 		}
 	}
-	mayAck := s.fitness(s.step.Server, facts).Offers(s.step.Server, source.Name)
+	mayAck := s.fitness(s.step.Server, facts).ShouldOfferAcks(s.step.Server, source.Name)
 	if here {
 		if facts.Link.UntriedTLS && !s.plan.Kind.Promotes() {
 			facts.Link.Drift = cmp.Or(facts.Link.Drift, "it had not tried TLS")
 		}
-		if err := follow(ctx, s, server, facts, mayAck); err != nil || !facts.Link.Drifted() {
+		if err := repairLink(ctx, s, server, facts, mayAck); err != nil || !facts.Link.Drifted() {
 			return "", err
 		}
-		return "corrected: " + facts.Link.Drift, connected(ctx, s, server)
+		return "corrected: " + facts.Link.Drift, awaitConnected(ctx, s, server)
 	}
 	if facts.ReplicaSemiSync != mayAck {
 		if err := server.SetReplicaSemiSync(ctx, mayAck); err != nil {
@@ -106,8 +106,8 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return note, server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// follow corrects a replication link that already has the right source.
-func follow(ctx context.Context, s stepContext, server Server, facts topology.Facts, mayAck bool) error {
+// repairLink corrects a replication link that already has the right source.
+func repairLink(ctx context.Context, s stepContext, server Server, facts topology.Facts, mayAck bool) error {
 	if facts.Link.SQL != topology.On && s.startsApplier(facts) {
 		if err := server.StartApplier(ctx); err != nil {
 			return err
@@ -129,23 +129,23 @@ func follow(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return nil
 }
 
-// prove returns an error if the server or its new source has transactions that the master lacks. The master is probed after the
+// checkNoErrant returns an error if the server or its new source has transactions that the master lacks. The master is probed after the
 // server. In a failover the target stands in for the dead master.
-func prove(ctx context.Context, s stepContext, server Server) error {
+func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 	facts, err := server.Look(ctx)
 	if err != nil {
 		return err
 	}
-	judge := s.judge()
-	truth, err := s.truth(ctx)
+	judge := s.referenceServer()
+	truth, err := s.referenceFacts(ctx)
 	if err != nil {
 		return err
 	}
-	info, _, err := s.named(s.step.Server)
+	info, _, err := s.lookup(s.step.Server)
 	if err != nil {
 		return err
 	}
-	owed := s.chain.Owed(map[string]topology.Facts{judge: truth, info.Name: facts})
+	owed := s.chain.MasterMustHold(map[string]topology.Facts{judge: truth, info.Name: facts})
 	if missing := owed.Minus(truth.Executed); !missing.Empty() && s.plan.Kind != Failover { // there the next master was fed
 		return fmt.Errorf("master %s lacks %d transactions that it had committed: it proves nothing of %s", judge, missing.Count(), s.step.Server)
 	}
@@ -156,7 +156,7 @@ func prove(ctx context.Context, s stepContext, server Server) error {
 		return nil
 	}
 	// What its source holds beyond the chain's, it would hold a moment later.
-	info, source, err := s.named(s.step.Source)
+	info, source, err := s.lookup(s.step.Source)
 	if err != nil {
 		return err
 	}
@@ -174,32 +174,32 @@ func prove(ctx context.Context, s stepContext, server Server) error {
 		theirs.Count(), judge, theirs)
 }
 
-// judge returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has been fed by
+// referenceServer returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has been fed by
 // then.
-func (s stepContext) judge() string {
+func (s stepContext) referenceServer() string {
 	if s.plan.Kind == Failover {
 		return s.plan.Target
 	}
 	return s.chain.Master()
 }
 
-// truth probes the server whose GTID set defines the chain's: the master, or a failover's target.
-func (s stepContext) truth(ctx context.Context) (topology.Facts, error) {
-	_, master, err := s.named(s.judge())
+// referenceFacts probes the server whose GTID set defines the chain's: the master, or a failover's target.
+func (s stepContext) referenceFacts(ctx context.Context) (topology.Facts, error) {
+	_, master, err := s.lookup(s.referenceServer())
 	if err != nil {
 		return topology.Facts{}, err
 	}
 	truth, err := master.Look(ctx)
 	if err != nil {
-		return truth, fmt.Errorf("asking master %s for proof: %w", s.judge(), err)
+		return truth, fmt.Errorf("asking master %s for proof: %w", s.referenceServer(), err)
 	}
 	return truth, nil
 }
 
-// fenced stops a server from taking writes, in the order that was measured to give no false acknowledgement: disconnect the clients,
+// fenceServer stops a server from taking writes, in the order that was measured to give no false acknowledgement: disconnect the clients,
 // release the waiting commits, set read-only. Offline mode then ends, so that the server can rejoin.
-func fenced(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+func fenceServer(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -24,9 +24,9 @@ func (h *held) Follow(_ context.Context, source topology.Server, _ topology.Link
 
 func (c *copied) SetSuperReadOnly(context.Context, bool) error { return nil }
 
-// TestAQuarantinedServerIsAttachedToAcknowledge: its old link ended with a cancelled rebuild, and no other server can
+// TestQuarantinedServerCanBeAttachedAsAcker: its old link ended with a cancelled rebuild, and no other server can
 // acknowledge. A server in rotation moves only after its GTIDs were checked.
-func TestAQuarantinedServerIsAttachedToAcknowledge(t *testing.T) {
+func TestQuarantinedServerCanBeAttachedAsAcker(t *testing.T) {
 	for standing, follows := range map[topology.Standing]string{topology.Quarantined: "a:0", topology.In: "old:0"} {
 		chain := topology.Chain{Ackers: []string{"b"}, Servers: []topology.Server{{Name: "a", Host: "a", Seat: topology.Master,
 			Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: standing}}}
@@ -37,8 +37,8 @@ func TestAQuarantinedServerIsAttachedToAcknowledge(t *testing.T) {
 	}
 }
 
-// TestNobodyFollowsAnErrantServer: it would hold the same a moment later.
-func TestNobodyFollowsAnErrantServer(t *testing.T) {
+// TestErrantServerIsNotUsedAsSource: it would hold the same a moment later.
+func TestErrantServerIsNotUsedAsSource(t *testing.T) {
 	const a, b = "0a000000-0000-4000-8000-00000000000a", "0b000000-0000-4000-8000-00000000000b"
 	chain := topology.Chain{Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
@@ -53,9 +53,9 @@ func TestNobodyFollowsAnErrantServer(t *testing.T) {
 	assert.NotErrorIs(t, err, ErrErrant, "it is not c that is errant")
 }
 
-// TestAnEmptiedMasterIsNoMeasure: a power cut destroyed its disk during a plan. Having the same as such a master proves
+// TestEmptiedMasterIsNotUsedToCheckReplicas: a power cut destroyed its disk during a plan. Having the same as such a master proves
 // nothing about another server.
-func TestAnEmptiedMasterIsNoMeasure(t *testing.T) {
+func TestEmptiedMasterIsNotUsedToCheckReplicas(t *testing.T) {
 	const a, e = "0a000000-0000-4000-8000-00000000000a", "0e000000-0000-4000-8000-00000000000e"
 	chain := topology.Chain{Policy: topology.DefaultPolicy(), Ackers: []string{"b"}, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In, UUID: a}, {Name: "b", Seat: topology.Candidate, Standing: topology.In}}}
@@ -98,9 +98,9 @@ func (h *hasty) SetSourceSemiSync(context.Context, int) error {
 
 func (h *hasty) Follow(context.Context, topology.Server, topology.LinkTLS) error { return nil }
 
-// TestAnOldMastersClientsAreCutOffBeforeItsCommitsAreLetGo: it thawed with a closing that had
+// TestOldMasterDisconnectsClientsBeforeReleasingCommits: it thawed with a closing that had
 // waited, and looks closed.
-func TestAnOldMastersClientsAreCutOffBeforeItsCommitsAreLetGo(t *testing.T) {
+func TestOldMasterDisconnectsClientsBeforeReleasingCommits(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Host: "b", Seat: topology.Master, Standing: topology.In},
 		{Name: "a", Seat: topology.Slave, Standing: topology.Out}}}
 	old := &hasty{facts: topology.Facts{SuperReadOnly: true, Source: topology.SourceSemiSync{Enabled: true, On: true, Waiting: 3}}}

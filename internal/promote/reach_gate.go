@@ -11,34 +11,34 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// sourceTimeout is how long a donor gets to execute what its clone must hold. Under load even the best replica is always a little behind.
-const sourceTimeout = 5 * time.Second
+// donorTimeout is how long a donor gets to execute what its clone must hold. Under load even the best replica is always a little behind.
+const donorTimeout = 5 * time.Second
 
-// mayReplace returns the last check before a server's data is replaced. It probes all servers again, and returns an error if
+// checkReplaceable returns the last check before a server's data is replaced. It probes all servers again, and returns an error if
 // anything would be lost that no operator accepted, whether a rule or an operator asked for the rebuild.
-func mayReplace(ctx context.Context, s stepContext) error {
-	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: lookAtAll(ctx, s),
+func checkReplaceable(ctx context.Context, s stepContext) error {
+	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: probeAll(ctx, s),
 		Saved: s.chain.Retired.Union(s.chain.Burning)}
 	if s.plan.Loss != nil {
 		order.Agreed, order.Lost = true, s.plan.Loss.Known
 	}
 	if theirs, answers := order.Facts[s.step.Source]; answers && !theirs.Executed.Contains(order.Needed()) {
-		_, source, err := s.named(s.step.Source)
+		_, source, err := s.lookup(s.step.Source)
 		if err != nil {
 			return err
 		}
-		if err := source.WaitExecuted(ctx, order.Needed(), sourceTimeout); err != nil && !errors.Is(err, ErrNotYet) {
+		if err := source.WaitExecuted(ctx, order.Needed(), donorTimeout); err != nil && !errors.Is(err, ErrNotYet) {
 			return err
 		}
 		if order.Facts[s.step.Source], err = source.Look(ctx); err != nil {
 			return err
 		}
 	}
-	if err := askForTables(ctx, s, order.Facts); err != nil {
+	if err := refreshForeignTables(ctx, s, order.Facts); err != nil {
 		return err
 	}
 	// A silent server delayed the others: what the target got meanwhile is on no other server.
-	_, target, err := s.named(s.step.Server)
+	_, target, err := s.lookup(s.step.Server)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func mayReplace(ctx context.Context, s stepContext) error {
 	if len(against) == 0 {
 		return nil
 	}
-	err = fmt.Errorf("the data of %s is not replaced: %s", s.step.Server, topology.Texts(against))
+	err = fmt.Errorf("the data of %s is not replaced: %s", s.step.Server, topology.JoinObjections(against))
 	if !slices.ContainsFunc(against, func(o topology.Objection) bool { return o.Store }) {
 		return err
 	}
@@ -60,12 +60,12 @@ func mayReplace(ctx context.Context, s stepContext) error {
 		anyway := Request{Verb: VerbRebuild, Product: s.chain.Product, Server: s.step.Server, AcceptLoss: true}
 		err = fmt.Errorf("%w. To go on anyway: %q", err, anyway.Command())
 	}
-	return fmt.Errorf("%w%w", err, ErrAsks) // the tables stay as they are
+	return fmt.Errorf("%w%w", err, ErrNeedsOperator) // the tables stay as they are
 }
 
-// askForTables rereads each server's non-InnoDB tables, which a clone would leave empty. A probe caches them for minutes, and may
+// refreshForeignTables rereads each server's non-InnoDB tables, which a clone would leave empty. A probe caches them for minutes, and may
 // miss a new one.
-func askForTables(ctx context.Context, s stepContext, looks map[string]topology.Facts) error {
+func refreshForeignTables(ctx context.Context, s stepContext, looks map[string]topology.Facts) error {
 	for _, info := range s.chain.Servers {
 		facts, answers := looks[info.Name]
 		if !answers {
@@ -81,30 +81,30 @@ func askForTables(ctx context.Context, s stepContext, looks map[string]topology.
 	return nil
 }
 
-// ErrAsks marks an error that only an operator can resolve, so that a retry is useless. It has no text of its own.
-var ErrAsks = errors.New("")
+// ErrNeedsOperator marks an error that only an operator can resolve, so that a retry is useless. It has no text of its own.
+var ErrNeedsOperator = errors.New("")
 
-// hasItsData returns an error unless the master holds all that it had committed. It runs before a master is reopened or used as a
+// checkMasterData returns an error unless the master holds all that it had committed. It runs before a master is reopened or used as a
 // reference: after a power cut it may have come back with a new disk.
-func hasItsData(ctx context.Context, s stepContext, master string, facts topology.Facts) error {
+func checkMasterData(ctx context.Context, s stepContext, master string, facts topology.Facts) error {
 	info, _ := s.chain.Server(master)
 	looks := map[string]topology.Facts{info.Name: facts}
 	if renewed := info.UUID != "" && facts.UUID != info.UUID; renewed && facts.Executed.OfServer(info.UUID).Empty() {
-		looks = lookAtAll(ctx, s)
+		looks = probeAll(ctx, s)
 		for _, other := range s.chain.Servers {
 			if _, answers := looks[other.Name]; !answers && other.Standing == topology.In {
 				return fmt.Errorf("%s has a new data directory, and %s cannot be asked what it held: %w", info.Name, other.Name, ErrNotYet)
 			}
 		}
 	}
-	if missing := s.chain.Owed(looks).Minus(facts.Executed); !missing.Empty() {
+	if missing := s.chain.MasterMustHold(looks).Minus(facts.Executed); !missing.Empty() {
 		return fmt.Errorf("%s lacks %d transactions that it had committed: %s", info.Name, missing.Count(), missing)
 	}
 	return nil
 }
 
-// lookAtAll returns the facts of those servers of the chain that answer.
-func lookAtAll(ctx context.Context, s stepContext) map[string]topology.Facts {
+// probeAll returns the facts of those servers of the chain that answer.
+func probeAll(ctx context.Context, s stepContext) map[string]topology.Facts {
 	var mu sync.Mutex
 	out := map[string]topology.Facts{}
 	s.Each(ctx, s.chain.Servers, func(ctx context.Context, info topology.Server) error {

@@ -57,9 +57,9 @@ func (c *copied) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.Du
 	return nil
 }
 
-// TestTheGateIsPassedAgainBeforeDataGoes: what was true when the rebuild was planned may
+// TestRebuildRepeatsItsSafetyCheckBeforeErasingData: what was true when the rebuild was planned may
 // not be any more.
-func TestTheGateIsPassedAgainBeforeDataGoes(t *testing.T) {
+func TestRebuildRepeatsItsSafetyCheckBeforeErasingData(t *testing.T) {
 	const a, c, e = "0a000000-0000-4000-8000-00000000000a", "0c000000-0000-4000-8000-00000000000c", "0e000000-0000-4000-8000-00000000000e"
 	mark, errant := topology.GTIDSpan(a, 1, 9), topology.GTIDSpan(c, 1, 2)
 	chain := topology.Chain{Product: "shop", Epoch: 1, Policy: topology.DefaultPolicy(), HighWater: mark, Retired: errant,
@@ -109,8 +109,8 @@ func TestTheGateIsPassedAgainBeforeDataGoes(t *testing.T) {
 	}
 }
 
-// TestAServerMayRestartBetweenTwoQuestions: its new data is complete, and the rebuild goes on when it is back.
-func TestAServerMayRestartBetweenTwoQuestions(t *testing.T) {
+// TestCloneStepToleratesARestartBetweenTwoQueries: its new data is complete, and the rebuild goes on when it is back.
+func TestCloneStepToleratesARestartBetweenTwoQueries(t *testing.T) {
 	copies := &copied{broken: ErrUnreachable, facts: topology.Facts{Clone: &topology.Clone{State: topology.CloneInProgress}}}
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "c", Seat: topology.Slave, Standing: topology.Quarantined,
@@ -121,8 +121,8 @@ func TestAServerMayRestartBetweenTwoQuestions(t *testing.T) {
 	require.ErrorContains(t, err, "c may be restarting with its new data")
 }
 
-// TestWhatCannotBeSavedIsNotWiped: a rule never continues; only a person does who was told.
-func TestWhatCannotBeSavedIsNotWiped(t *testing.T) {
+// TestRebuildDoesNotEraseTransactionsThatItCannotSave: a rule never continues; only a person does who was told.
+func TestRebuildDoesNotEraseTransactionsThatItCannotSave(t *testing.T) {
 	errant := topology.GTIDSpan("0c000000-0000-4000-8000-00000000000c", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined}}}
@@ -143,12 +143,12 @@ type unsaved struct {
 }
 
 func (u unsaved) Save(context.Context, string, topology.Server, topology.GTIDSet) (string, error) {
-	return "", &topology.Unsaved{Set: u.set, Where: "there (without 2 of 2)"}
+	return "", &topology.UnsavedError{Set: u.set, Where: "there (without 2 of 2)"}
 }
 
 func (c *copied) AwaitStatements(context.Context) error { return nil }
 
-func TestWhatARewindCutOffIsNotSavedAgain(t *testing.T) {
+func TestRebuildDoesNotSaveRewoundTransactionsAgain(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
 	cut := topology.GTIDSpan(uuid, 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}, {Name: "a", Standing: topology.Quarantined}}}

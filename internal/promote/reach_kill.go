@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// killed has the guard kill mysqld. That is the better fence: SQL would commit the waiting transactions, while the next start rolls
+// killServer has the guard kill mysqld. That is the better fence: SQL would commit the waiting transactions, while the next start rolls
 // them back. In a fence plan, the SQL fence follows unless the kill is certain.
-func killed(ctx context.Context, s stepContext) (string, error) {
-	info, server, err := s.named(s.step.Server)
+func killServer(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -17,14 +17,14 @@ func killed(ctx context.Context, s stepContext) (string, error) {
 		return done, s.Kill(ctx, info, s.plan.Why)
 	}
 	if facts, err := server.Look(ctx); err == nil && facts.SuperReadOnly { // it restarted since the plan was made
-		return fenced(ctx, s)
+		return fenceServer(ctx, s)
 	}
 	if err := s.Kill(ctx, info, s.plan.Why); err != nil {
-		_, failed := fenced(ctx, s)
+		_, failed := fenceServer(ctx, s)
 		return fmt.Sprintf("not killed but fenced by SQL: %v", err), failed
 	}
 	if facts, err := server.Look(ctx); err == nil && facts.Open() {
-		_, failed := fenced(ctx, s)
+		_, failed := fenceServer(ctx, s)
 		return "still took writes after its guard reported the kill: fenced by SQL", failed
 	}
 	return done, nil

@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// leaveRunning restarts the receiver that a failed step had stopped, and returns the failure. The receiver stays stopped while the relay
+// resumeReceiver restarts the receiver that a failed step had stopped, and returns the failure. The receiver stays stopped while the relay
 // log drains, so that the next try gets further, and if the server's semi-sync setting has changed: its old source must not see that.
-func leaveRunning(ctx context.Context, server Server, found topology.Facts, failure error) error {
+func resumeReceiver(ctx context.Context, server Server, found topology.Facts, failure error) error {
 	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, ErrNotYet) || ctx.Err() != nil {
 		return failure
 	}
@@ -23,9 +23,9 @@ func leaveRunning(ctx context.Context, server Server, found topology.Facts, fail
 	return errors.Join(failure, server.StartReceiver(ctx))
 }
 
-// reconnected restarts only the IO thread, so the relay log stays. If the source refuses it, a second restart corrects the link.
-func reconnected(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+// reconnectReceiver restarts only the IO thread, so the relay log stays. If the source refuses it, a second restart corrects the link.
+func reconnectReceiver(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil || facts.Link == nil {
 		return "", err
 	}
@@ -33,13 +33,13 @@ func reconnected(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	refused := func(link topology.Link) bool { return link.IO != topology.On && link.Drifted() }
-	if err := connectedUnless(ctx, s, server, refused); !errors.Is(err, errLinkRefused) {
+	if err := awaitConnectedUnless(ctx, s, server, refused); !errors.Is(err, errLinkRefused) {
 		return "", err
 	}
 	if err := restartReceiver(ctx, server); err != nil {
 		return "", err
 	}
-	return "", connected(ctx, s, server)
+	return "", awaitConnected(ctx, s, server)
 }
 
 func restartReceiver(ctx context.Context, server Server) error {
@@ -51,14 +51,14 @@ func restartReceiver(ctx context.Context, server Server) error {
 
 var errLinkRefused = errors.New("its source refuses the link")
 
-// connected waits briefly for a started receiver to connect. If even the configured password does not help, it fails, so that the
+// awaitConnected waits briefly for a started receiver to connect. If even the configured password does not help, it fails, so that the
 // repair is retried with backoff.
-func connected(ctx context.Context, s stepContext, server Server) error {
-	return connectedUnless(ctx, s, server, func(topology.Link) bool { return false })
+func awaitConnected(ctx context.Context, s stepContext, server Server) error {
+	return awaitConnectedUnless(ctx, s, server, func(topology.Link) bool { return false })
 }
 
-// connectedUnless waits briefly for a started receiver to connect, but returns errLinkRefused as soon as refused holds.
-func connectedUnless(ctx context.Context, s stepContext, server Server, refused func(topology.Link) bool) error {
+// awaitConnectedUnless waits briefly for a started receiver to connect, but returns errLinkRefused as soon as refused holds.
+func awaitConnectedUnless(ctx context.Context, s stepContext, server Server, refused func(topology.Link) bool) error {
 	for look := 0; ; look++ {
 		facts, err := server.Look(ctx)
 		switch link := facts.Link; {
@@ -66,7 +66,7 @@ func connectedUnless(ctx context.Context, s stepContext, server Server, refused 
 			return err
 		case refused(*link):
 			return errLinkRefused
-		case look == receivedLooks:
+		case look == maxIdleProbes:
 			return fmt.Errorf("its link is %s (%s): %w", link.IO, cmp.Or(link.IOError, link.Drift, "no error"), ErrNotYet)
 		}
 		if err := s.Pause(ctx, receivedEvery); err != nil {

@@ -6,10 +6,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// freed ends the waiting commits that block logins or a clone. If there were any, the server is left read-only, and a later step
+// unblockLogins ends the waiting commits that block logins or a clone. If there were any, the server is left read-only, and a later step
 // opens it.
-func freed(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+func unblockLogins(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	switch {
 	case err != nil:
 		return "", err

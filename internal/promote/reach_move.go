@@ -18,7 +18,7 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 	}
 	var stuck error
 	if found.Link.SQLError != "" {
-		if stuck = restart(ctx, s, server); stuck != nil && !errors.Is(stuck, errStuck) {
+		if stuck = retryApplier(ctx, s, server); stuck != nil && !errors.Is(stuck, errApplierStuck) {
 			return "", stuck
 		}
 	} else if found.Link.ApplierStopped() && s.startsApplier(found) {
@@ -41,16 +41,16 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 	case stuck != nil:
 		return "", stuck
 	case surplus.Empty() && facts.Link.AutoPosition:
-		return "", keepRelayLog(ctx, s, server, facts)
+		return "", checkRelayLog(ctx, s, server, facts)
 	case facts.Link.HoldsBack() && !(acker && surplus.Empty()):
 		return refetch(ctx, s, server, facts, surplus)
 	}
 	draining := drain
 	if acker { // commits wait for it
-		draining = drainNow
+		draining = forceDrain
 	}
 	note, err := draining(ctx, server, drainTimeout)
-	if err = dropPassedOver(ctx, s, server, err); facts.Link.Delay > 0 { // drainNow has lifted it
+	if err = dropSkippedRelayLog(ctx, s, server, err); facts.Link.Delay > 0 { // forceDrain has lifted it
 		err = errors.Join(err, server.SetDelay(ctx, facts.Link.Delay.Std()))
 	}
 	return note, err
@@ -58,7 +58,7 @@ func endLink(ctx context.Context, s stepContext, server Server, found topology.F
 
 // surplus returns the transactions in the server's relay log that the master lacks now.
 func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (topology.GTIDSet, error) {
-	truth, err := s.truth(ctx)
+	truth, err := s.referenceFacts(ctx)
 	if err != nil {
 		return topology.GTIDSet{}, err
 	}
@@ -66,12 +66,12 @@ func (s stepContext) surplus(ctx context.Context, facts topology.Facts) (topolog
 	return s.chain.Surplus(info, facts, truth), nil
 }
 
-// keepRelayLog returns an error if the applier has skipped transactions in the relay log: the new source would not send them again.
-func keepRelayLog(ctx context.Context, s stepContext, server Server, facts topology.Facts) error {
+// checkRelayLog returns an error if the applier has skipped transactions in the relay log: the new source would not send them again.
+func checkRelayLog(ctx context.Context, s stepContext, server Server, facts topology.Facts) error {
 	if !facts.Link.Idle || facts.Link.HoldsBack() {
 		return nil
 	}
-	err := dropPassedOver(ctx, s, server, server.WaitExecuted(ctx, facts.Link.Received, blockedTimeout))
+	err := dropSkippedRelayLog(ctx, s, server, server.WaitExecuted(ctx, facts.Link.Received, blockedTimeout))
 	if errors.Is(err, ErrNotYet) {
 		return nil
 	}
@@ -80,16 +80,16 @@ func keepRelayLog(ctx context.Context, s stepContext, server Server, facts topol
 
 // refetch discards the relay log of a server that must not execute it now. The new source sends it again, without the surplus.
 func refetch(ctx context.Context, s stepContext, server Server, facts topology.Facts, surplus topology.GTIDSet) (string, error) {
-	if err := stillLogged(ctx, s, facts); err != nil {
+	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
 	}
-	pending, err := elsewhere(ctx, s, server, surplus, s.copiesNeeded())
+	pending, err := awaitHeldElsewhere(ctx, s, server, surplus, s.copiesNeeded())
 	if err != nil {
 		return "", err
 	}
 	note := fmt.Sprintf("its relay log was discarded: %s sends %d transactions again", s.step.Source, pending.Count())
 	if !surplus.Empty() {
-		note += fmt.Sprintf("; master %s never had %s", s.judge(), surplus)
+		note += fmt.Sprintf("; master %s never had %s", s.referenceServer(), surplus)
 	}
 	return note, server.EmptyRelayLog(ctx)
 }
@@ -101,8 +101,8 @@ func (s stepContext) startsApplier(facts topology.Facts) bool {
 		s.plan.Kind == Protect && facts.Link.IO == topology.Off
 }
 
-// needed reports whether the plan depends on the server's receiver.
-func (s stepContext) needed() bool {
+// needsReceiver reports whether the plan depends on the server's receiver.
+func (s stepContext) needsReceiver() bool {
 	return s.plan.Target == s.step.Server || s.plan.After != nil && s.plan.After.IsAcker(s.step.Server) || s.plan.arms(s.step.Server)
 }
 

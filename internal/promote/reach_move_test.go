@@ -28,7 +28,7 @@ func (h *held) SetDelay(_ context.Context, delay time.Duration) error {
 	return nil
 }
 
-func TestReplicaMovesWithItsRelayLog(t *testing.T) {
+func TestReplicaKeepsItsRelayLogWhenItsSourceChanges(t *testing.T) {
 	const old = "0a000000-0000-4000-8000-00000000000a"
 	const hour = topology.Duration(time.Hour)
 	atMaster := topology.GTIDSpan(old, 1, 9)
@@ -53,8 +53,8 @@ func TestReplicaMovesWithItsRelayLog(t *testing.T) {
 		"delayed, with a surplus":   {kind: Reform, acker: true, link: topology.Link{SQL: topology.On, Delay: hour}, received: 10, emptied: true},
 		"stopped, with a surplus":   {kind: Reform, acker: true, link: topology.Link{SQL: topology.Off}, received: 10, emptied: true},
 		"failed":                    {kind: Reform, acker: true, link: failed, received: 9},
-		"failed, with a surplus":    {kind: Reform, acker: true, link: failed, received: 10, stays: true, err: errStuck},
-		"unreadable":                {kind: Reform, acker: true, link: torn, received: 9, stays: true, err: errStuck},
+		"failed, with a surplus":    {kind: Reform, acker: true, link: failed, received: 10, stays: true, err: errApplierStuck},
+		"unreadable":                {kind: Reform, acker: true, link: torn, received: 9, stays: true, err: errApplierStuck},
 	} {
 		t.Run(name, func(t *testing.T) {
 			chain := topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{
@@ -111,7 +111,7 @@ func TestSurvivorWithoutAcknowledgedWritesStaysStopped(t *testing.T) {
 	assert.True(t, link.ApplierStopped())
 }
 
-func TestLiftedDelayIsPutBack(t *testing.T) {
+func TestLiftedSourceDelayIsRestored(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Slave}}}
 	for has, want := range map[time.Duration]time.Duration{0: time.Hour, time.Minute: time.Minute} {
 		server := &held{facts: topology.Facts{Link: &topology.Link{Delay: topology.Duration(has)}}}

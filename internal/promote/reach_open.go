@@ -9,12 +9,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func armed(ctx context.Context, s stepContext) (string, error) {
-	source, _, err := s.named(s.step.Source)
+func armAcker(ctx context.Context, s stepContext) (string, error) {
+	source, _, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
-	server, facts, err := s.look(ctx)
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -23,7 +23,7 @@ func armed(ctx context.Context, s stepContext) (string, error) {
 	}
 	if facts.Link == nil || facts.Link.SourceAddr != source.Addr() {
 		if info, _ := s.chain.Server(s.step.Server); info.Standing == topology.Quarantined {
-			return attach(ctx, s, server, facts, source)
+			return attachQuarantined(ctx, s, server, facts, source)
 		}
 		return "", fmt.Errorf("%s does not follow %s", s.step.Server, source.Name)
 	}
@@ -33,9 +33,9 @@ func armed(ctx context.Context, s stepContext) (string, error) {
 	return "", setReplicaSemiSync(ctx, server, facts, true)
 }
 
-// attach makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it
+// attachQuarantined makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it
 // is rebuilt once another has taken over.
-func attach(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
+func attachQuarantined(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
 	if !facts.SuperReadOnly {
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
 	}
@@ -50,30 +50,30 @@ func attach(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// released releases the waiting commits that the present ackers had received before they became ackers. It does nothing if no commit
+// releaseCommits releases the waiting commits that the present ackers had received before they became ackers. It does nothing if no commit
 // waits.
-func released(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+func releaseCommits(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect
 		return "", err
 	}
 	return fmt.Sprintf("%d commits waited", facts.Source.Waiting), server.Nudge(ctx)
 }
 
-// confirmed commits an empty transaction at the master and waits for its acknowledgements.
-func confirmed(ctx context.Context, s stepContext) (string, error) {
-	server, err := s.subject()
+// confirmAcks commits an empty transaction at the master and waits for its acknowledgements.
+func confirmAcks(ctx context.Context, s stepContext) (string, error) {
+	server, err := s.stepServer()
 	if err != nil {
 		return "", err
 	}
 	return "", server.Nudge(ctx)
 }
 
-func disarmed(ctx context.Context, s stepContext) (string, error) {
+func disarmAcker(ctx context.Context, s stepContext) (string, error) {
 	if s.step.Dead {
 		return "a person says that it does not run", nil
 	}
-	server, facts, err := s.look(ctx)
+	server, facts, err := s.probe(ctx)
 	if err != nil || !facts.ReplicaSemiSync {
 		return "", err
 	}
@@ -91,19 +91,19 @@ func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts
 		return err
 	}
 	if err := server.SetReplicaSemiSync(ctx, on); err != nil {
-		return leaveRunning(ctx, server, facts, err)
+		return resumeReceiver(ctx, server, facts, err)
 	}
 	return server.StartReceiver(ctx)
 }
 
-// closed returns the central step of a switchover: it makes the old master read-only and waits until the target has executed
+// handOverWrites returns the central step of a switchover: it makes the old master read-only and waits until the target has executed
 // everything. No client can write until the step writable.
-func closed(ctx context.Context, s stepContext) (string, error) {
-	info, old, err := s.named(s.step.Server)
+func handOverWrites(ctx context.Context, s stepContext) (string, error) {
+	info, old, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
-	_, target, err := s.named(s.step.Source)
+	_, target, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
@@ -122,31 +122,31 @@ func closed(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := hasItsData(ctx, s, s.step.Server, facts); err != nil { // a power cut may have come since the plan was made
+	if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil { // a power cut may have come since the plan was made
 		return "", err
 	}
 	if err := target.WaitExecuted(ctx, facts.Executed, handoverTimeout); err != nil {
 		return "", fmt.Errorf("%s catching up: %w", s.step.Source, err)
 	}
-	s.proved(facts.Executed)
+	s.noteHighWater(facts.Executed)
 	return announced, nil
 }
 
 // closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover.
 func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) error {
-	seen := lookTogether(ctx, s, []string{s.step.Server, s.step.Source})
+	seen := probeInParallel(ctx, s, []string{s.step.Server, s.step.Source})
 	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
 		return err
 	}
-	if reasons := againstHandover(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
+	if reasons := switchoverBlockers(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
 		return Refusal{reasons}
 	}
 	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
 	return old.SetSuperReadOnly(ctx, true)
 }
 
-// writable makes the server writable. If that undoes a switchover, the proxies resume at once.
-func writable(ctx context.Context, s stepContext) (string, error) {
+// makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once.
+func makeWritable(ctx context.Context, s stepContext) (string, error) {
 	note, err := openServer(ctx, s)
 	if err == nil && s.plan.Kind == Switchover && s.step.Server == s.plan.From {
 		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch)
@@ -155,26 +155,26 @@ func writable(ctx context.Context, s stepContext) (string, error) {
 }
 
 func openServer(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
 	if s.plan.Kind.Promotes() && s.step.Server == s.plan.Target {
-		s.note.Cut, s.note.Unacked = facts.Executed, s.plan.opensUnacked()
+		s.note.Cut, s.note.Unacked = facts.Executed, s.plan.opensWithoutAcker()
 	}
 	open := !facts.SuperReadOnly && !facts.ReadOnly
-	if !open && s.plan.Rule == moved {
+	if !open && s.plan.Rule == ruleMovedByHand {
 		return "was made read-only again, and stays so", nil // the rules judge it, and the server that was opened instead
 	}
 	if !open && !(s.plan.Kind.Promotes() && s.step.Server == s.plan.Target) { // that one was fed
-		if err := hasItsData(ctx, s, s.step.Server, facts); err != nil {
+		if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil {
 			return "", err
 		}
 	}
 	// Where writes are acknowledged already, it is for acks alone to ask for fewer:
 	// this step may be an old one, and the journal count on more by now.
 	if need := s.acksNeeded(); !open || !waitsForMore(facts, need) {
-		if err := waitFor(ctx, server, facts, need); err != nil {
+		if err := setAckCount(ctx, server, facts, need); err != nil {
 			return "", err
 		}
 	}
@@ -203,26 +203,26 @@ func waitsForMore(facts topology.Facts, acks int) bool {
 	return facts.Source.On && facts.Source.Acks > acks
 }
 
-// waitFor makes commits at the server wait for this many acknowledgements.
-func waitFor(ctx context.Context, server Server, facts topology.Facts, acks int) error {
+// setAckCount makes commits at the server wait for this many acknowledgements.
+func setAckCount(ctx context.Context, server Server, facts topology.Facts, acks int) error {
 	if facts.Source.Enabled == (acks > 0) && (acks == 0 || (facts.Source.On && facts.Source.Acks == acks)) {
 		return nil
 	}
 	return server.SetSourceSemiSync(ctx, acks)
 }
 
-// acks sets how many acknowledgements the master waits for. It runs before the journal changes if the number grows, and after if
+// applyAckCount sets how many acknowledgements the master waits for. It runs before the journal changes if the number grows, and after if
 // it shrinks.
-func acks(ctx context.Context, s stepContext) (string, error) {
-	server, facts, err := s.look(ctx)
+func applyAckCount(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
-	return "", waitFor(ctx, server, facts, s.step.Need)
+	return "", setAckCount(ctx, server, facts, s.step.Need)
 }
 
-func awake(ctx context.Context, s stepContext) (string, error) {
-	server, err := s.subject()
+func wakeEvents(ctx context.Context, s stepContext) (string, error) {
+	server, err := s.stepServer()
 	if err != nil {
 		return "", err
 	}
@@ -242,21 +242,21 @@ func (s stepContext) acksNeeded() int {
 	return chain.AcksAtMaster()
 }
 
-func published(ctx context.Context, s stepContext) (string, error) {
+func publishChain(ctx context.Context, s stepContext) (string, error) {
 	return "", s.Publish(ctx, s.chain.Product)
 }
 
-// firstWrites is how long a new master gets for its first writes before it is detached and replicas are repointed. Those steps sync
+// firstWritesGrace is how long a new master gets for its first writes before it is detached and replicas are repointed. Those steps sync
 // tables and logs, and commits would queue behind them.
-const firstWrites = 200 * time.Millisecond
+const firstWritesGrace = 200 * time.Millisecond
 
-func detached(ctx context.Context, s stepContext) (string, error) {
-	if s.plan.Kind.Promotes() && !s.plan.opensUnacked() { // else the first writes wait for a later step
-		if err := s.Pause(ctx, firstWrites); err != nil {
+func detachFromSource(ctx context.Context, s stepContext) (string, error) {
+	if s.plan.Kind.Promotes() && !s.plan.opensWithoutAcker() { // else the first writes wait for a later step
+		if err := s.Pause(ctx, firstWritesGrace); err != nil {
 			return "", err
 		}
 	}
-	server, facts, err := s.look(ctx)
+	server, facts, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -274,7 +274,7 @@ func detached(ctx context.Context, s stepContext) (string, error) {
 		return "", nil
 	}
 	if facts.Link.Delay > 0 { // what it received from its old source would come up hours later
-		if _, err := drainNow(ctx, server, spareTime); err != nil {
+		if _, err := forceDrain(ctx, server, nonAckerTimeout); err != nil {
 			return "", err
 		}
 	}

@@ -34,7 +34,7 @@ type itsWorld struct {
 
 func (w itsWorld) Server(topology.Server) Server { return w.one }
 
-func TestOnlyAcksLowersWhatAnOpenMasterWaitsFor(t *testing.T) {
+func TestOnlyTheAcksStepLowersAWritableMastersAckCount(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Acks: 1, Policy: topology.DefaultPolicy(),
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In}}}
 	on := func(acks int) topology.SourceSemiSync {
@@ -63,7 +63,7 @@ func TestOnlyAcksLowersWhatAnOpenMasterWaitsFor(t *testing.T) {
 	}
 }
 
-func TestWhatTheNextMasterHoldsIsNotedWhenItIsOpened(t *testing.T) {
+func TestNewMastersGTIDsAreRecordedWhenItBecomesWritable(t *testing.T) {
 	executed := topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-9")
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(),
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}

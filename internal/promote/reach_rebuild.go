@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// saved saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown
+// saveErrant saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown
 // since the plan was made.
-func saved(ctx context.Context, s stepContext) (string, error) {
+func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	if !s.step.Floor.Empty() { // the server does not run, and saved them itself
 		s.note.Errant = s.step.Floor
 		if s.step.Where != "" { // the plan of an earlier release does not say
@@ -18,7 +18,7 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 		}
 		return fmt.Sprintf("%s cuts %d transactions off its binary log before it starts", s.step.Server, s.step.Floor.Count()), nil
 	}
-	info, server, err := s.named(s.step.Server)
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -58,7 +58,7 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 		return "nothing to save", nil
 	}
 	where, err := s.Save(ctx, s.chain.Product, info, errant)
-	var unsaved *topology.Unsaved
+	var unsaved *topology.UnsavedError
 	if errors.As(err, &unsaved) {
 		// What a rewind cut off the binary log was saved before. Of the rest a person was told, and agreed.
 		if lost := unsaved.Set.Minus(s.chain.TakenBack(facts)); lost.Empty() || s.plan.Loss != nil && s.plan.Loss.Known.Contains(lost) {
@@ -81,7 +81,7 @@ func saved(ctx context.Context, s stepContext) (string, error) {
 // errantAt returns the transactions of a read-only server that the master lacks or has with other content. The master is probed
 // afterwards.
 func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (topology.GTIDSet, error) {
-	_, master, err := s.named(s.chain.Master())
+	_, master, err := s.lookup(s.chain.Master())
 	if err != nil {
 		return topology.GTIDSet{}, err
 	}
@@ -89,23 +89,23 @@ func errantAt(ctx context.Context, s stepContext, info topology.Server, facts to
 	if err != nil {
 		return topology.GTIDSet{}, fmt.Errorf("asking master %s for proof: %w", s.chain.Master(), err)
 	}
-	if err := hasItsData(ctx, s, s.chain.Master(), truth); err != nil {
+	if err := checkMasterData(ctx, s, s.chain.Master(), truth); err != nil {
 		return topology.GTIDSet{}, err
 	}
 	return s.chain.Errant(info, facts, truth), nil
 }
 
-// cloned replaces the server's data by a clone. It returns ErrUnderway until that is done, and other repairs may go first
+// cloneFromDonor replaces the server's data by a clone. It returns ErrUnderway until that is done, and other repairs may go first
 // meanwhile.
-func cloned(ctx context.Context, s stepContext) (string, error) {
+func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	if s.step.Server == s.chain.Master() {
 		return "", fmt.Errorf("%s is the master of epoch %d", s.step.Server, s.chain.Epoch)
 	}
-	donor, _, err := s.named(s.step.Source)
+	donor, _, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
-	info, server, err := s.named(s.step.Server)
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -137,7 +137,7 @@ func cloned(ctx context.Context, s stepContext) (string, error) {
 	case facts.Open():
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
 	}
-	if err := mayReplace(ctx, s); err != nil {
+	if err := checkReplaceable(ctx, s); err != nil {
 		return "", err
 	}
 	if err := server.Clone(ctx, donor); err != nil {
@@ -150,16 +150,16 @@ func cloned(ctx context.Context, s stepContext) (string, error) {
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, ErrUnderway)
 }
 
-// sole checks that no other server has a rebuilt server's errant transactions before their GTIDs are burned, because
+// checkNotHeldElsewhere checks that no other server has a rebuilt server's errant transactions before their GTIDs are burned, because
 // afterwards the difference is invisible. An unreachable server is doubted when it returns.
-func sole(ctx context.Context, s stepContext) (string, error) {
-	set, executed, err := s.retired(ctx, s.step.Server)
+func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
+	set, executed, err := s.retiredGTIDs(ctx, s.step.Server)
 	set = set.Minus(executed) // it does not give them again, as topology.Assessment.Reusable says
 	if err != nil || s.chain.Burning.Contains(set) {
 		return "", err
 	}
-	judge := s.judge()
-	_, master, err := s.named(judge)
+	judge := s.referenceServer()
+	_, master, err := s.lookup(judge)
 	if err != nil {
 		return "", err
 	}
@@ -191,9 +191,9 @@ func sole(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d GTIDs will be taken out of use", left.Count()), nil
 }
 
-// retired returns the GTIDs of the errant transactions that the server created before it was rebuilt, and what it has executed now.
-func (s stepContext) retired(ctx context.Context, name string) (set, executed topology.GTIDSet, err error) {
-	_, server, err := s.named(name)
+// retiredGTIDs returns the GTIDs of the errant transactions that the server created before it was rebuilt, and what it has executed now.
+func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, executed topology.GTIDSet, err error) {
+	_, server, err := s.lookup(name)
 	if err != nil {
 		return set, executed, err
 	}
@@ -201,13 +201,13 @@ func (s stepContext) retired(ctx context.Context, name string) (set, executed to
 	return s.chain.Retired.Union(s.chain.Burned).OfServer(facts.UUID), facts.Executed, err
 }
 
-// burned makes the master commit empty transactions under the GTIDs of the rebuilt server's errant transactions. As a
+// burnGTIDs makes the master commit empty transactions under the GTIDs of the rebuilt server's errant transactions. As a
 // later master that server would use these GTIDs again, and a server that still has the old transactions would skip the
 // new ones.
-func burned(ctx context.Context, s stepContext) (string, error) {
+func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 	set := s.step.Floor
 	if set.Empty() {
-		retired, _, err := s.retired(ctx, s.step.Source)
+		retired, _, err := s.retiredGTIDs(ctx, s.step.Source)
 		if set = retired.Common(s.chain.Burning); err != nil || set.Empty() {
 			return "", err
 		}
@@ -215,7 +215,7 @@ func burned(ctx context.Context, s stepContext) (string, error) {
 	if !s.chain.Burning.Contains(set) {
 		return "", fmt.Errorf("%s was not asked for", set.Minus(s.chain.Burning))
 	}
-	master, truth, err := s.look(ctx)
+	master, truth, err := s.probe(ctx)
 	if err != nil {
 		return "", err
 	}

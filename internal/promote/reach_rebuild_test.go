@@ -26,9 +26,9 @@ type lookedAt struct {
 
 func (l lookedAt) Server(s topology.Server) Server { return l.servers[s.Name] }
 
-// TestAFailoverDoesNotWaitForARebuild: without a master no server can be rebuilt, so a server with the old transactions
+// TestFailoverDoesNotWaitForARebuild: without a master no server can be rebuilt, so a server with the old transactions
 // is doubted from now on. A repair waits for its rebuild.
-func TestAFailoverDoesNotWaitForARebuild(t *testing.T) {
+func TestFailoverDoesNotWaitForARebuild(t *testing.T) {
 	const rebuilt = "0b000000-0000-4000-8000-00000000000b"
 	retired := topology.GTIDSpan(rebuilt, 1, 2)
 	chain := topology.Chain{Product: "shop", Retired: retired, Servers: []topology.Server{
@@ -52,9 +52,9 @@ func TestAFailoverDoesNotWaitForARebuild(t *testing.T) {
 	assert.ErrorContains(t, err, "it is to be rebuilt first")
 }
 
-// TestACopyThatHasNotTakenTheDataIsNoReasonNotToSave: a clone whose process died early shows as under way indefinitely,
+// TestRebuildStillSavesIfAnEarlierCloneErasedNothing: a clone whose process died early shows as under way indefinitely,
 // and the server's old data is still there.
-func TestACopyThatHasNotTakenTheDataIsNoReasonNotToSave(t *testing.T) {
+func TestRebuildStillSavesIfAnEarlierCloneErasedNothing(t *testing.T) {
 	errant := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined,
@@ -73,9 +73,9 @@ func TestACopyThatHasNotTakenTheDataIsNoReasonNotToSave(t *testing.T) {
 	assert.True(t, w.saved.Empty(), "nothing is left to save")
 }
 
-// TestWhatChangedNothingIsTakenOutOfUseAllTheSame: b has flushed its logs, c copied that
+// TestRebuildAlsoBurnsTheGTIDsOfHarmlessTransactions: b has flushed its logs, c copied that
 // and wrote a row, and either is rebuilt.
-func TestWhatChangedNothingIsTakenOutOfUseAllTheSame(t *testing.T) {
+func TestRebuildAlsoBurnsTheGTIDsOfHarmlessTransactions(t *testing.T) {
 	const bs, cs = "0b000000-0000-4000-8000-00000000000b", "0c000000-0000-4000-8000-00000000000c"
 	flush, row := topology.GTIDSpan(bs, 1, 1), topology.GTIDSpan(cs, 1, 1)
 	chain := topology.Chain{Product: "shop", Burning: flush,
@@ -98,8 +98,8 @@ func TestWhatChangedNothingIsTakenOutOfUseAllTheSame(t *testing.T) {
 	assert.Equal(t, chain.Retired.String(), note.Burned.String())
 }
 
-// TestGTIDsThatAreGivenTwiceHideNothing: b wrote a row, which c copied, and was rebuilt.
-func TestGTIDsThatAreGivenTwiceHideNothing(t *testing.T) {
+// TestReusedGTIDsDoNotHideErrantTransactions: b wrote a row, which c copied, and was rebuilt.
+func TestReusedGTIDsDoNotHideErrantTransactions(t *testing.T) {
 	const bs = "0b000000-0000-4000-8000-00000000000b"
 	row := topology.GTIDSpan(bs, 1, 1)
 	copied := &topology.Clone{State: topology.CloneCompleted, Begun: "second"}
@@ -130,8 +130,8 @@ func TestGTIDsThatAreGivenTwiceHideNothing(t *testing.T) {
 	assert.Equal(t, row.String(), note.Burned.String(), "b applies it late: the rule asks for this step until it is done")
 }
 
-// TestAMasterWithoutItsDataJudgesNobody: all that the others hold would pass for theirs alone.
-func TestAMasterWithoutItsDataJudgesNobody(t *testing.T) {
+// TestMasterThatLostDataIsNotUsedToFindErrantGTIDs: all that the others hold would pass for theirs alone.
+func TestMasterThatLostDataIsNotUsedToFindErrantGTIDs(t *testing.T) {
 	committed := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 92)
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), HighWater: committed,
 		Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined}}}

@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// harmless reads a server's errant transactions from its binary log. If they changed nothing, the master will burn their GTIDs and
+// classifyErrant reads a server's errant transactions from its binary log. If they changed nothing, the master will burn their GTIDs and
 // the server stays. Otherwise the journal records that the server is errant.
-func harmless(ctx context.Context, s stepContext) (string, error) {
-	info, server, err := s.named(s.step.Server)
+func classifyErrant(ctx context.Context, s stepContext) (string, error) {
+	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
 		return "", err
 	}
@@ -20,7 +20,7 @@ func harmless(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if s.plan.Kind.Promotes() {
-		return certain(ctx, s, server, facts.Executed.Common(info.Doubt))
+		return checkBurnedAreEmpty(ctx, s, server, facts.Executed.Common(info.ReusedGTIDs))
 	}
 	errant, err := errantAt(ctx, s, info, facts)
 	if err != nil || errant.Empty() {
@@ -31,7 +31,7 @@ func harmless(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if what == "" {
-		what, err = s.changeElsewhere(ctx, errant.Minus(info.Doubt)) // others were asked about those when they were taken out of use
+		what, err = s.changeElsewhere(ctx, errant.Minus(info.ReusedGTIDs)) // others were asked about those when they were taken out of use
 	}
 	switch {
 	case err != nil:
@@ -44,9 +44,9 @@ func harmless(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
 }
 
-// certain returns an error if the next master has rows under GTIDs that all other servers burned. It does not need the old
+// checkBurnedAreEmpty returns an error if the next master has rows under GTIDs that all other servers burned. It does not need the old
 // master.
-func certain(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
+func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
 	if doubt.Empty() {
 		return "", nil
 	}

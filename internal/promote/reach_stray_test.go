@@ -31,8 +31,8 @@ func copyOf(set topology.GTIDSet) looked {
 	return looked{facts: topology.Facts{Executed: set, Purged: set, Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "now"}}}
 }
 
-// TestStrayTransactionsAreReadWhereverTheyAre: once a GTID is out of use, its old transaction is invisible.
-func TestStrayTransactionsAreReadWhereverTheyAre(t *testing.T) {
+// TestErrantTransactionsAreReadOnEveryServerThatHasThem: once a GTID is out of use, its old transaction is invisible.
+func TestErrantTransactionsAreReadOnEveryServerThatHasThem(t *testing.T) {
 	own := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.In},
@@ -64,7 +64,7 @@ func TestStrayTransactionsAreReadWhereverTheyAre(t *testing.T) {
 			c: read{looked: holder, change: "it is not in its binary log any more"}, doubt: own, burned: own},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			chain.Retired, chain.Servers[1].Doubt = x.retired, x.doubt
+			chain.Retired, chain.Servers[1].ReusedGTIDs = x.retired, x.doubt
 			note, err := Reach(t.Context(), readable{servers: map[string]read{"a": {}, "b": x.b, "c": x.c}}, chain, Plan{Kind: Mend},
 				Step{Goal: Harmless, Server: "b"})
 			require.Equal(t, x.fails, err != nil, err)
@@ -75,11 +75,11 @@ func TestStrayTransactionsAreReadWhereverTheyAre(t *testing.T) {
 	}
 }
 
-// TestADoubtedTargetShowsWhatItHolds before it is opened: under these GTIDs all others have nothing.
-func TestADoubtedTargetShowsWhatItHolds(t *testing.T) {
+// TestTargetWithReusedGTIDsIsCheckedForRows before it is opened: under these GTIDs all others have nothing.
+func TestTargetWithReusedGTIDsIsCheckedForRows(t *testing.T) {
 	set := topology.GTIDSpan("0d000000-0000-4000-8000-00000000000d", 1, 1)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master},
-		{Name: "b", Seat: topology.Candidate, Standing: topology.In, Doubt: set}}}
+		{Name: "b", Seat: topology.Candidate, Standing: topology.In, ReusedGTIDs: set}}}
 	holder := looked{facts: topology.Facts{Executed: set}}
 	for what, b := range map[string]read{"": {looked: holder}, "a row": {looked: holder, change: "a row"}} {
 		note, err := Reach(t.Context(), readable{servers: map[string]read{"b": b}}, chain, Plan{Kind: Failover, Target: "b"},
@@ -89,11 +89,11 @@ func TestADoubtedTargetShowsWhatItHolds(t *testing.T) {
 	}
 }
 
-func TestTheFailoverToADoubtedServerAsksItFirst(t *testing.T) {
+func TestFailoverChecksReusedGTIDsBeforeOpeningTheTarget(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
 	facts, _ := c.Digest().Facts("b")
 	for i := range c.Chain.Servers {
-		c.Chain.Servers[i].Doubt = facts.Held()
+		c.Chain.Servers[i].ReusedGTIDs = facts.Held()
 	}
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)

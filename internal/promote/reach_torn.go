@@ -10,24 +10,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// fetchAgain discards an unreadable relay log, as after a power cut, and makes the source send again what is not
+// refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not
 // executed. A relay log is data, so it is discarded only while its content exists elsewhere.
-func fetchAgain(ctx context.Context, s stepContext, server Server) (string, error) {
+func refetchTornRelayLog(ctx context.Context, s stepContext, server Server) (string, error) {
 	s.step.Source = cmp.Or(s.step.Source, s.chain.Master()) // plans of earlier releases name none
 	facts, err := server.Look(ctx)
 	if err != nil {
 		return "", err
 	}
-	if err := stillLogged(ctx, s, facts); err != nil {
+	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
 	}
-	if _, err := elsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded()); err != nil { // before commits wait for its receiver
+	if _, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded()); err != nil { // before commits wait for its receiver
 		return "", err
 	}
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
 	}
-	pending, err := elsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
+	pending, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
 	if err != nil {
 		return "", errors.Join(err, server.StartReceiver(ctx))
 	}
@@ -38,13 +38,13 @@ func fetchAgain(ctx context.Context, s stepContext, server Server) (string, erro
 	if err := discard(ctx); err != nil {
 		return "", err
 	}
-	_, err = following(ctx, s)
+	_, err = makeReplica(ctx, s)
 	return fmt.Sprintf("its relay log could not be read: %s sends %d transactions again", s.step.Source, pending.Count()), err
 }
 
-// stillLogged returns an error if the step's source has purged transactions that a server with these facts has not executed.
-func stillLogged(ctx context.Context, s stepContext, facts topology.Facts) error {
-	_, source, err := s.ends(ctx)
+// checkNotPurged returns an error if the step's source has purged transactions that a server with these facts has not executed.
+func checkNotPurged(ctx context.Context, s stepContext, facts topology.Facts) error {
+	_, source, err := s.probeSource(ctx)
 	if err != nil {
 		return err
 	}
@@ -54,23 +54,23 @@ func stillLogged(ctx context.Context, s stepContext, facts topology.Facts) error
 	return nil
 }
 
-// dropPassedOver handles a drain that timed out. An applier skips events with its own server_id, and then idles with transactions
+// dropSkippedRelayLog handles a drain that timed out. An applier skips events with its own server_id, and then idles with transactions
 // that it will never execute. Such a relay log is discarded if other servers hold its content. The step still fails, so that the rules see
 // whether a gap is left.
-func dropPassedOver(ctx context.Context, s stepContext, server Server, failure error) error {
+func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, failure error) error {
 	if !errors.Is(failure, ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
 	}
 	var executed topology.GTIDSet
-	for look := range applyingLooks {
+	for look := range applierProbes {
 		facts, err := server.Look(ctx)
 		if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || !facts.Link.Idle || facts.Link.Delay > 0 ||
-			look > 0 && !facts.Executed.Equal(executed) || s.Pause(ctx, applyingEvery) != nil {
+			look > 0 && !facts.Executed.Equal(executed) || s.Pause(ctx, applierProbeEvery) != nil {
 			return failure
 		}
 		executed = facts.Executed
 	}
-	pending, err := elsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
+	pending, err := awaitHeldElsewhere(ctx, s, server, topology.GTIDSet{}, s.copiesNeeded())
 	if err != nil {
 		return errors.Join(failure, err)
 	}
@@ -81,9 +81,9 @@ func dropPassedOver(ctx context.Context, s stepContext, server Server, failure e
 // the master.
 func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) }
 
-// elsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master
+// awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master
 // among them, hold that too. It waits briefly for transactions in transit.
-func elsewhere(ctx context.Context, s stepContext, server Server, surplus topology.GTIDSet,
+func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus topology.GTIDSet,
 	need int) (pending topology.GTIDSet, err error) {
 	facts, err := server.Look(ctx)
 	if err != nil {
@@ -91,10 +91,10 @@ func elsewhere(ctx context.Context, s stepContext, server Server, surplus topolo
 	}
 	pending = facts.Held().Minus(facts.Executed).Minus(surplus)
 	others := slices.DeleteFunc(slices.Clone(s.chain.Servers), func(other topology.Server) bool {
-		return other.Name == s.step.Server || other.Name == s.judge() || other.Seat == topology.Master || other.Standing != topology.In
+		return other.Name == s.step.Server || other.Name == s.referenceServer() || other.Seat == topology.Master || other.Standing != topology.In
 	})
 	for look := 0; ; look++ {
-		truth, err := s.truth(ctx)
+		truth, err := s.referenceFacts(ctx)
 		if err != nil {
 			return pending, err
 		}
@@ -115,7 +115,7 @@ func elsewhere(ctx context.Context, s stepContext, server Server, surplus topolo
 		switch {
 		case holders >= need:
 			return pending, nil
-		case look == receivedLooks:
+		case look == maxIdleProbes:
 			return pending, fmt.Errorf("its relay log has to be fetched again, and is kept: %d of its transactions are on %d other servers, "+
 				"%d are needed: %w", pending.Count(), holders, need, ErrNotYet)
 		}

@@ -38,7 +38,7 @@ type fleet struct {
 func (f fleet) Server(s topology.Server) Server                  { return f.servers[s.Name] }
 func (f fleet) Pause(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
-func TestARelayLogThatCannotBeReadGoesOnlyWhileItIsElsewhere(t *testing.T) {
+func TestUnreadableRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
 	for _, c := range []struct {
 		name         string
@@ -75,13 +75,13 @@ func TestARelayLogThatCannotBeReadGoesOnlyWhileItIsElsewhere(t *testing.T) {
 	}
 }
 
-func TestARelayLogThatWasPassedOverGoesOnlyWhileItIsElsewhere(t *testing.T) {
+func TestSkippedRelayLogIsDroppedOnlyIfOthersHaveItsContent(t *testing.T) {
 	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	dropped := func(idle bool, atMaster topology.GTIDSet) bool {
 		b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: idle, Received: set}}}
 		world := fleet{servers: map[string]*torn{"a": {facts: topology.Facts{Executed: atMaster}}, "b": b}}
-		assert.Error(t, dropPassedOver(t.Context(), stepContext{World: world, chain: chain, step: Step{Server: "b"}}, b, ErrNotYet))
+		assert.Error(t, dropSkippedRelayLog(t.Context(), stepContext{World: world, chain: chain, step: Step{Server: "b"}}, b, ErrNotYet))
 		return b.facts.Link == nil
 	}
 	assert.True(t, dropped(true, set))

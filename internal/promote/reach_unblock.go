@@ -17,9 +17,9 @@ const (
 	unblockEvery = time.Second
 )
 
-// unblocking repeats a wait that acknowledged writes depend on. Between tries it removes what blocks the applier: locks of any kind,
+// waitUnblocking repeats a wait that acknowledged writes depend on. Between tries it removes what blocks the applier: locks of any kind,
 // and a delay. It returns what it removed.
-func unblocking(ctx context.Context, server Server, timeout time.Duration, wait func(time.Duration) error) (string, error) {
+func waitUnblocking(ctx context.Context, server Server, timeout time.Duration, wait func(time.Duration) error) (string, error) {
 	var notes []string
 	var refused error
 	for slice := min(timeout, blockedTimeout); ; slice = min(timeout, unblockEvery) {
@@ -37,21 +37,21 @@ func unblocking(ctx context.Context, server Server, timeout time.Duration, wait 
 	}
 }
 
-// drainNow drains the relay log of a server that a promotion waits for, and removes locks and delays that block its applier.
-func drainNow(ctx context.Context, server Server, timeout time.Duration) (string, error) {
+// forceDrain drains the relay log of a server that a promotion waits for, and removes locks and delays that block its applier.
+func forceDrain(ctx context.Context, server Server, timeout time.Duration) (string, error) {
 	var note string
-	ended, err := unblocking(ctx, server, timeout, func(slice time.Duration) (err error) {
+	ended, err := waitUnblocking(ctx, server, timeout, func(slice time.Duration) (err error) {
 		note, err = drain(ctx, server, slice)
 		return err
 	})
 	return strings.Trim(ended+", "+note, ", "), err
 }
 
-// executedNow starts the applier and waits until the server has executed set, removing locks and delays that block it.
-func executedNow(ctx context.Context, server Server, set topology.GTIDSet, timeout time.Duration) error {
+// forceExecuted starts the applier and waits until the server has executed set, removing locks and delays that block it.
+func forceExecuted(ctx context.Context, server Server, set topology.GTIDSet, timeout time.Duration) error {
 	if err := server.StartApplier(ctx); err != nil {
 		return err
 	}
-	_, err := unblocking(ctx, server, timeout, func(slice time.Duration) error { return server.WaitExecuted(ctx, set, slice) })
+	_, err := waitUnblocking(ctx, server, timeout, func(slice time.Duration) error { return server.WaitExecuted(ctx, set, slice) })
 	return err
 }

@@ -74,7 +74,7 @@ func (w holding) Server(s topology.Server) Server {
 	return w.server
 }
 
-func TestADrainEndsWhatHoldsItUp(t *testing.T) {
+func TestDrainRemovesWhatBlocksTheApplier(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	server := &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set}}}
@@ -88,7 +88,7 @@ func TestADrainEndsWhatHoldsItUp(t *testing.T) {
 }
 
 // A backup of the candidate holds up every write once that is the master, though it had nothing left to apply.
-func TestNobodyHoldsTheWritesOfANewMaster(t *testing.T) {
+func TestPromotionEndsLocksThatBlockTheNewMastersWrites(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	server := &held{facts: topology.Facts{SuperReadOnly: true, WritesHeldBy: "session 7 of backup@shop (Sleep)"}}
 	note, err := Reach(t.Context(), holding{server: server}, chain, Plan{Kind: Failover, Target: "b"}, Step{Goal: Writable, Server: "b"})
@@ -97,8 +97,8 @@ func TestNobodyHoldsTheWritesOfANewMaster(t *testing.T) {
 	assert.True(t, server.unblocked && !server.facts.SuperReadOnly)
 }
 
-// TestAMasterHoldsNothingBack: it was promoted with its delay, and had received more.
-func TestAMasterHoldsNothingBack(t *testing.T) {
+// TestNewMasterExecutesItsDelayedRelayLog: it was promoted with its delay, and had received more.
+func TestNewMasterExecutesItsDelayedRelayLog(t *testing.T) {
 	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}}}
 	server := &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set, Delay: topology.Duration(time.Hour)}}}
@@ -107,8 +107,8 @@ func TestAMasterHoldsNothingBack(t *testing.T) {
 	assert.True(t, server.facts.Executed.Contains(set))
 }
 
-// TestNobodyIsFedByAFilteredServer: its GTIDs would come without their rows.
-func TestNobodyIsFedByAFilteredServer(t *testing.T) {
+// TestTargetIsNotFedFromAFilteredServer: its GTIDs would come without their rows.
+func TestTargetIsNotFedFromAFilteredServer(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
@@ -123,8 +123,8 @@ func TestNobodyIsFedByAFilteredServer(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestATargetIsFedFromWhoeverCameBack: the plan could not name a server that was away when it was made.
-func TestATargetIsFedFromWhoeverCameBack(t *testing.T) {
+// TestTargetIsFedFromAServerThatCameBack: the plan could not name a server that was away when it was made.
+func TestTargetIsFedFromAServerThatCameBack(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}}}
@@ -137,8 +137,8 @@ func TestATargetIsFedFromWhoeverCameBack(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestNobodyAcknowledgesWhileItIsCopied: the copy takes the place of what it received.
-func TestNobodyAcknowledgesWhileItIsCopied(t *testing.T) {
+// TestServerIsNotMadeAckerDuringItsClone: the copy takes the place of what it received.
+func TestServerIsNotMadeAckerDuringItsClone(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined}}}
 	server := &held{facts: topology.Facts{SuperReadOnly: true, Clone: &topology.Clone{State: topology.CloneInProgress, Emptied: true}}}
@@ -147,7 +147,7 @@ func TestNobodyAcknowledgesWhileItIsCopied(t *testing.T) {
 	assert.False(t, server.facts.ReplicaSemiSync)
 }
 
-func TestACopyForgetsItsDonorsLink(t *testing.T) {
+func TestClonedServerDropsItsDonorsReplicationLink(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "d", Seat: topology.Dump, Standing: topology.Quarantined, CloneMark: "none"}}}
 	server := &held{facts: topology.Facts{Clone: &topology.Clone{State: topology.CloneCompleted, Begun: "now", Source: "a"},
@@ -162,7 +162,7 @@ func TestACopyForgetsItsDonorsLink(t *testing.T) {
 	assert.Nil(t, server.facts.Link)
 }
 
-func TestWhatATargetIsFedIsNotDelayed(t *testing.T) {
+func TestFeedingTheTargetIgnoresItsSourceDelay(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
@@ -181,7 +181,7 @@ func TestWhatATargetIsFedIsNotDelayed(t *testing.T) {
 }
 
 // A dump slave with a delay may be the only one that has the master's last writes.
-func TestWhoAloneHasAcknowledgedWritesIsNotDelayed(t *testing.T) {
+func TestOnlyHolderOfAcknowledgedWritesHasItsDelayLifted(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Dump}}}
@@ -198,9 +198,9 @@ func TestWhoAloneHasAcknowledgedWritesIsNotDelayed(t *testing.T) {
 	assert.True(t, world.feeds.unblocked)
 }
 
-// TestAnApplierWaitsForNoAcknowledgements: a switchover made b ready to be the master, and
+// TestFormerMastersApplierDoesNotWaitForAcks: a switchover made b ready to be the master, and
 // ended before it was opened. As a replica it gets none.
-func TestAnApplierWaitsForNoAcknowledgements(t *testing.T) {
+func TestFormerMastersApplierDoesNotWaitForAcks(t *testing.T) {
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate}}}
 	server := &held{unblocked: true,

@@ -88,10 +88,10 @@ type Conditions struct {
 // pure.
 func Rehearse(p *topology.Assessment, when Conditions) Readiness {
 	master := p.Chain.Master()
-	out := Readiness{rehearse(p, when, master)}
+	out := Readiness{rehearseLoss(p, when, master)}
 	for _, acker := range p.Chain.Ackers {
 		if acker != master && p.Up(acker) && p.Up(master) {
-			out = append(out, rehearse(p, when, acker))
+			out = append(out, rehearseLoss(p, when, acker))
 		}
 	}
 	return out
@@ -105,8 +105,8 @@ const (
 	silentWatcherTime = topology.Duration(2 * 700 * time.Millisecond)
 	// fullDiskTime is how long a new leader may try a server with a full disk, until that server's guard has found it.
 	fullDiskTime = topology.Duration(5 * time.Second)
-	// reprobeTime is how long the rules wait for status probes after a plan has ended (watcher.LookEvery). An applier that has stopped
-	// with an error gets one plan after the other.
+	// reprobeTime is how long the rules wait for status probes after a plan has ended (watcher.StatusProbeInterval). An applier that has
+	// stopped with an error gets one plan after the other.
 	reprobeTime = topology.Duration(time.Second)
 )
 
@@ -129,33 +129,33 @@ func noticeTime(p *topology.Assessment, when Conditions, left []Watcher) topolog
 	return took
 }
 
-func rehearse(p *topology.Assessment, when Conditions, name string) Rehearsal {
+func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsal {
 	server, _ := p.Chain.Server(name)
-	loss, left := hostOf(p, when, server)
+	loss, left := lossOfHost(p, when, server)
 	ofMaster := name == p.Chain.Master()
 	var r Rehearsal
 	switch unprobed := p.Unprobed(); {
 	case when.Open != nil && when.Open.Plan.Kind.Promotes():
-		r = unknown("a %s is under way", when.Open.Plan.Kind)
+		r = answerUnknown("a %s is under way", when.Open.Plan.Kind)
 	case !ofMaster && p.Writes().Answer == topology.No:
-		r = unknown("master %s is in trouble already", p.Chain.Master())
+		r = answerUnknown("master %s is in trouble already", p.Chain.Master())
 	case !ofMaster && when.Open != nil && changesAcks(p.Chain, when.Open.Plan):
-		r = unknown("the acknowledgements that %s waits for are being changed", p.Chain.Master())
+		r = answerUnknown("the acknowledgements that %s waits for are being changed", p.Chain.Master())
 	case !ofMaster && p.AcksLeft(loss.Servers) >= p.Chain.AcksAtMaster() && !slices.Contains(loss.Servers, p.Chain.Master()):
 		r = Rehearsal{Answer: topology.Yes, Repair: p.AckTime(loss.Servers)} // no plan is needed
 	default:
-		r = majority(when.Watchers, left, name)
+		r = checkQuorum(when.Watchers, left, name)
 		if r.Answer == topology.Yes && unprobed != "" {
-			r = unknown("%s has no status probe since the chain last changed", unprobed)
+			r = answerUnknown("%s has no status probe since the chain last changed", unprobed)
 		} else if r.Answer == topology.Yes {
-			r = recovery(p, loss)
+			r = simulateRecovery(p, loss)
 		}
 		if r.Answer == topology.Yes {
 			if r.Detection += noticeTime(p, when, left); ofMaster {
 				r.Detection += p.RevokeTime(r.Detection)
 			}
 		}
-		if held := allowed(p.Chain, p.Now, when, ofMaster); held.Answer == topology.No {
+		if held := checkMayAct(p.Chain, p.Now, when, ofMaster); held.Answer == topology.No {
 			if r.Answer == topology.No && held.Obstacle != ObstacleMode { // mode auto sets the servers up first
 				held.Why += "; besides, " + r.Why
 			}
@@ -171,9 +171,9 @@ func changesAcks(chain topology.Chain, plan Plan) bool {
 	return slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Acks || s.Goal == Disarmed && chain.IsAcker(s.Server) })
 }
 
-// hostOf returns all that is lost with the server's host, and the watchers that are left. Enrollment gives a host's watcher and
+// lossOfHost returns all that is lost with the server's host, and the watchers that are left. Enrollment gives a host's watcher and
 // its server the same name.
-func hostOf(p *topology.Assessment, when Conditions, server topology.Server) (loss topology.HostLoss, left []Watcher) {
+func lossOfHost(p *topology.Assessment, when Conditions, server topology.Server) (loss topology.HostLoss, left []Watcher) {
 	loss = topology.HostLoss{Servers: []string{server.Name}, Contact: topology.Silent}
 	for _, s := range p.Chain.Servers {
 		if s.Name != server.Name && s.RunsOn(server.Host) {
@@ -190,27 +190,27 @@ func hostOf(p *topology.Assessment, when Conditions, server topology.Server) (lo
 	return loss, left
 }
 
-// allowed answers no if the mode, a pause or the brake would keep the controller from a failover or a change of ackers.
-func allowed(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
+// checkMayAct answers no if the mode, a pause or the brake would keep the controller from a failover or a change of ackers.
+func checkMayAct(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
 	action := topology.Reform
 	if ofMaster {
 		action = topology.Failover
 	}
 	switch may, _ := chain.MayAct(now, action); {
 	case !may && chain.Mode != topology.Auto:
-		return no(ObstacleMode, "the mode is %s", chain.Mode)
+		return answerNo(ObstacleMode, "the mode is %s", chain.Mode)
 	case !may && chain.Pause.Until.IsZero():
-		return no(ObstaclePause, "%s has paused the product until it is resumed", chain.Pause.Actor)
+		return answerNo(ObstaclePause, "%s has paused the product until it is resumed", chain.Pause.Actor)
 	case !may:
-		return no(ObstaclePause, "%s has paused the product until %s", chain.Pause.Actor, topology.Clock(chain.Pause.Until))
+		return answerNo(ObstaclePause, "%s has paused the product until %s", chain.Pause.Actor, topology.FormatTime(chain.Pause.Until))
 	case ofMaster && when.Braked:
-		return no(ObstacleBrake, "the global brake holds")
+		return answerNo(ObstacleBrake, "the global brake holds")
 	}
 	return Rehearsal{Answer: topology.Yes}
 }
 
-// majority says whether the watchers that are left could commit a plan.
-func majority(all, left []Watcher, lost string) Rehearsal {
+// checkQuorum says whether the watchers that are left could commit a plan.
+func checkQuorum(all, left []Watcher, lost string) Rehearsal {
 	need, store, may := len(all)/2+1, 0, 0
 	var reasons []string
 	for _, w := range all {
@@ -229,25 +229,25 @@ func majority(all, left []Watcher, lost string) Rehearsal {
 	case store >= need:
 		return Rehearsal{Answer: topology.Yes}
 	case store+may >= need || len(all) == 0:
-		return unknown("only the leading watcher knows which watchers work")
+		return answerUnknown("only the leading watcher knows which watchers work")
 	}
-	return no(ObstacleWatchers, "%d of %d watchers could store a plan, and %d are needed: watcher %s", store+may, len(all), need,
+	return answerNo(ObstacleWatchers, "%d of %d watchers could store a plan, and %d are needed: watcher %s", store+may, len(all), need,
 		strings.Join(reasons, ", watcher "))
 }
 
-// recovery advances time after the loss until the rules ask for a plan that brings writes back, and then simulates its steps.
-func recovery(p *topology.Assessment, loss topology.HostLoss) (r Rehearsal) {
+// simulateRecovery advances time after the loss until the rules ask for a plan that brings writes back, and then simulates its steps.
+func simulateRecovery(p *topology.Assessment, loss topology.HostLoss) (r Rehearsal) {
 	if slices.Contains(loss.Servers, p.Chain.Master()) {
 		loss.Servers = union([]string{p.Chain.Master()}, loss.Servers...)
 	}
-	for _, loss.For = range p.Horizons(loss.Servers[0]) {
+	for _, loss.For = range p.VerdictTimes(loss.Servers[0]) {
 		after := p.After(loss)
 		v, due := after.Recovery(loss.Servers[0])
 		if !due {
-			r = noPlan(p, v, loss.Servers[0])
+			r = explainNoPlan(p, v, loss.Servers[0])
 			continue
 		}
-		r = carryOut(p, after, planFor(after, v))
+		r = simulatePlan(p, after, planFor(after, v))
 		if r.Answer == topology.Yes {
 			r.Detection = loss.For
 		}
@@ -256,43 +256,43 @@ func recovery(p *topology.Assessment, loss topology.HostLoss) (r Rehearsal) {
 	return r
 }
 
-// noPlan explains a verdict that leaves writes stopped.
-func noPlan(p *topology.Assessment, v topology.Verdict, lost string) Rehearsal {
+// explainNoPlan explains a verdict that leaves writes stopped.
+func explainNoPlan(p *topology.Assessment, v topology.Verdict, lost string) Rehearsal {
 	switch {
 	case v.Rule == topology.RuleTooFewViews && p.TooFewViews():
-		return unknown("%s", v.Why)
+		return answerUnknown("%s", v.Why)
 	case v.Rule == topology.RuleMasterMoved, v.Rule == topology.RuleMasterDisputed:
-		return no(ObstacleServers, "%s is writable, but %s is the master", v.Server, p.Chain.Master())
+		return answerNo(ObstacleServers, "%s is writable, but %s is the master", v.Server, p.Chain.Master())
 	case v.Rule == topology.RuleTooFewViews:
-		return no(ObstacleWatchers, "%s", v.Why)
+		return answerNo(ObstacleWatchers, "%s", v.Why)
 	case v.Rule == topology.RuleMasterHeldDown:
-		return no(ObstacleHoldDown, "until %s the hold-down lets failoverd replace only a master whose host refuses connections",
-			topology.Clock(p.Chain.Last.At.Add(p.Chain.Policy.HoldDown.Std())))
+		return answerNo(ObstacleHoldDown, "until %s the hold-down lets failoverd replace only a master whose host refuses connections",
+			topology.FormatTime(p.Chain.Last.At.Add(p.Chain.Policy.HoldDown.Std())))
 	case v.Rule == topology.RuleCommitsStalled:
-		return no(ObstacleNoAcker, "no other server could acknowledge the commits of %s", p.Chain.Master())
+		return answerNo(ObstacleNoAcker, "no other server could acknowledge the commits of %s", p.Chain.Master())
 	case v.Row().AboutMaster && lost != p.Chain.Master():
-		return unknown("master %s is in trouble already", p.Chain.Master())
+		return answerUnknown("master %s is in trouble already", p.Chain.Master())
 	}
-	return no(ObstacleServers, "%s", cmp.Or(v.Cause, v.Why))
+	return answerNo(ObstacleServers, "%s", cmp.Or(v.Cause, v.Why))
 }
 
-// noFailover returns why no server would be promoted if mysqld at the master ended now and failoverd were allowed to act. It is
+// whyNoFailover returns why no server would be promoted if mysqld at the master ended now and failoverd were allowed to act. It is
 // empty if one would, or if that is not known.
-func noFailover(p *topology.Assessment) string {
+func whyNoFailover(p *topology.Assessment) string {
 	if p.Unprobed() != "" {
 		return ""
 	}
-	r := recovery(p, topology.HostLoss{Servers: []string{p.Chain.Master()}, Contact: topology.Refused})
+	r := simulateRecovery(p, topology.HostLoss{Servers: []string{p.Chain.Master()}, Contact: topology.Refused})
 	if r.Obstacle != ObstacleServers {
 		return ""
 	}
 	return r.Why
 }
 
-func no(obstacle Obstacle, format string, args ...any) Rehearsal {
+func answerNo(obstacle Obstacle, format string, args ...any) Rehearsal {
 	return Rehearsal{Answer: topology.No, Obstacle: obstacle, Why: fmt.Sprintf(format, args...)}
 }
 
-func unknown(format string, args ...any) Rehearsal {
+func answerUnknown(format string, args ...any) Rehearsal {
 	return Rehearsal{Answer: topology.Unknown, Why: fmt.Sprintf(format, args...)}
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// reformTime is what it takes to give the master another acker (docs/figures.md).
-const reformTime = topology.Duration(300 * time.Millisecond)
+// ackerChangeTime is what it takes to give the master another acker (docs/figures.md).
+const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 
-// carryOut predicts whether the plan would bring writes back, and how soon. now has the present facts, and after those without the
+// simulatePlan predicts whether the plan would bring writes back, and how soon. now has the present facts, and after those without the
 // lost host.
-func carryOut(now, after *topology.Assessment, plan Plan) Rehearsal {
+func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	var receiving topology.Duration
 	for _, step := range plan.Steps[:min(plan.Commit+1, len(plan.Steps))] {
-		if why := blocked(after, step); why != "" {
-			return no(ObstacleServers, "%s", why)
+		if why := whyBlocked(after, step); why != "" {
+			return answerNo(ObstacleServers, "%s", why)
 		}
 		for _, name := range append([]string{step.Server}, step.Ackers...) {
 			receiving = max(receiving, now.ReceiveTime(name))
 		}
 	}
 	if plan.Kind != Failover {
-		return Rehearsal{Answer: topology.Yes, Repair: reformTime + receiving}
+		return Rehearsal{Answer: topology.Yes, Repair: ackerChangeTime + receiving}
 	}
 	took, slowest := now.PromotionTime(plan.Target)
 	next, drain := nextAckerTime(now, plan)
@@ -35,22 +35,22 @@ func carryOut(now, after *topology.Assessment, plan Plan) Rehearsal {
 	case policy.AloneAfter > 0 && len(now.Chain.Servers) == 2:
 		took += policy.AloneAfter
 	default:
-		return no(ObstacleNoAcker, "%s would be promoted, and no server could acknowledge its commits", plan.Target)
+		return answerNo(ObstacleNoAcker, "%s would be promoted, and no server could acknowledge its commits", plan.Target)
 	}
-	if why := keepsSurplus(after, plan); why != "" {
-		return no(ObstacleNoAcker, "%s", why)
+	if why := whyAckerCannotMove(after, plan); why != "" {
+		return answerNo(ObstacleNoAcker, "%s", why)
 	}
 	for _, name := range []string{plan.Target, slowest, next} {
 		if now.AtLongTransaction(name) {
-			return unknown("a failover would wait for the applier of %s, which is at a long transaction", name)
+			return answerUnknown("a failover would wait for the applier of %s, which is at a long transaction", name)
 		}
 	}
 	return Rehearsal{Answer: topology.Yes, Repair: took + receiving}
 }
 
-// keepsSurplus returns why the next acker could not replicate from the target if it had received more from the old master, or "". It
+// whyAckerCannotMove returns why the next acker could not replicate from the target if it had received more from the old master, or "". It
 // is delayed or stopped, so it does not feed the target, and its relay log must be fetched again: see refetch.
-func keepsSurplus(p *topology.Assessment, plan Plan) string {
+func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	i := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed })
 	if i < 0 {
 		return ""
@@ -84,23 +84,23 @@ func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topol
 	return "", 0
 }
 
-// inVain reports whether the plan is a lossless failover with a step that would be blocked.
-func inVain(c topology.Case, plan *Plan) bool {
+// cannotFinish reports whether the plan is a lossless failover with a step that would be blocked.
+func cannotFinish(c topology.Case, plan *Plan) bool {
 	if plan == nil || plan.Kind != Failover || plan.Loss != nil {
 		return false
 	}
 	p := c.Digest()
-	return slices.ContainsFunc(plan.Steps[:plan.Commit], func(s Step) bool { return !s.Lenient && blocked(p, s) != "" })
+	return slices.ContainsFunc(plan.Steps[:plan.Commit], func(s Step) bool { return !s.Lenient && whyBlocked(p, s) != "" })
 }
 
-// blocked returns why the step would not reach its goal, or "". A server may answer and still be impossible to stop, repoint or write
+// whyBlocked returns why the step would not reach its goal, or "". A server may answer and still be impossible to stop, repoint or write
 // to.
-func blocked(p *topology.Assessment, step Step) string {
+func whyBlocked(p *topology.Assessment, step Step) string {
 	switch step.Goal {
 	case Revoked:
 		able, why := 0, ""
 		for _, acker := range step.Ackers {
-			if refusal := controlRefused(p, acker); refusal != "" {
+			if refusal := whyControlRefused(p, acker); refusal != "" {
 				why = refusal
 			} else if p.Up(acker) {
 				able++
@@ -114,30 +114,30 @@ func blocked(p *topology.Assessment, step Step) string {
 			return step.Server + " cannot execute what it has received: " + facts.Link.SQLError
 		}
 	case Following, Armed:
-		return cmp.Or(controlRefused(p, step.Server), replicationRefused(p, step.Source), purgedBefore(p, step), unmovable(p, step))
+		return cmp.Or(whyControlRefused(p, step.Server), whyReplRefused(p, step.Source), whySourcePurged(p, step), whyUnmovable(p, step))
 	case Relaxed, Released:
 		return ""
 	}
-	return controlRefused(p, step.Server)
+	return whyControlRefused(p, step.Server)
 }
 
-func controlRefused(p *topology.Assessment, name string) string {
+func whyControlRefused(p *topology.Assessment, name string) string {
 	if why := p.Denied(name).Control; why != "" {
 		return "the control account does not work at " + name + ": " + why
 	}
 	return ""
 }
 
-func replicationRefused(p *topology.Assessment, source string) string {
+func whyReplRefused(p *topology.Assessment, source string) string {
 	if why := p.Denied(source).Replication; why != "" {
 		return "the replication account does not work at " + source + ": " + why
 	}
 	return ""
 }
 
-// purgedBefore returns why the step's server cannot replicate from its source if that has purged what the server lacks, and ""
+// whySourcePurged returns why the step's server cannot replicate from its source if that has purged what the server lacks, and ""
 // otherwise.
-func purgedBefore(p *topology.Assessment, step Step) string {
+func whySourcePurged(p *topology.Assessment, step Step) string {
 	replica, _ := p.Facts(step.Server)
 	source, _ := p.Facts(step.Source)
 	if replica == nil || source == nil || replica.Held().Contains(source.Purged.Minus(p.Chain.TakenBack(*source))) {
@@ -146,9 +146,9 @@ func purgedBefore(p *topology.Assessment, step Step) string {
 	return step.Server + " lacks transactions that " + step.Source + " has in no binary log, and could not acknowledge for it"
 }
 
-// unmovable returns why the step's server may be unable to change its source, or "": its applier cannot execute the relay log. MySQL
+// whyUnmovable returns why the step's server may be unable to change its source, or "": its applier cannot execute the relay log. MySQL
 // would drop that log, or it may hold what the next master never gets: see endLink.
-func unmovable(p *topology.Assessment, step Step) string {
+func whyUnmovable(p *topology.Assessment, step Step) string {
 	if !p.Stuck(step.Server) || follows(p, step.Server, step.Source) {
 		return ""
 	}

@@ -56,7 +56,7 @@ func (s *site) delay(name string) {
 	s.facts(name, func(f *topology.Facts) { f.Link.Delay = topology.Duration(time.Hour) })
 }
 
-func TestReadiness(t *testing.T) {
+func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 	const ready = Obstacle("")
 	later := topology.MustGTIDSet("11111111-2222-3333-4444-555555555555:1-500")
 	for name, c := range map[string]struct {
@@ -181,7 +181,7 @@ func TestReadinessIsUnknownDuringALongTransaction(t *testing.T) {
 	assert.Equal(t, topology.Yes, s.rehearse().Master().Answer, "a failover ends the lock")
 }
 
-func TestReadinessTimeCountsAReceiverThatConnectsAgain(t *testing.T) {
+func TestReadinessTimeCountsAReconnectingIOThread(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	usual := s.rehearse().Master().Detection
 	s.facts("b", func(f *topology.Facts) { f.Settings = map[string]string{"replica_net_timeout": "4"} })
@@ -190,7 +190,7 @@ func TestReadinessTimeCountsAReceiverThatConnectsAgain(t *testing.T) {
 	assert.Equal(t, usual+silentWatcherTime+electionTime+topology.Duration(4*time.Second), s.rehearse().Master().Detection)
 }
 
-func TestReadinessTimeCountsCommitsThatQueueForSlowLines(t *testing.T) {
+func TestReadinessTimeCountsCommitsQueuedOnASlowNetwork(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.Chain.Ackers = []string{"b", "d"}
 	s.facts("a", func(f *topology.Facts) { f.Source.Waiting = 9 })
@@ -209,17 +209,17 @@ func TestReadinessOfEveryRuleCaseHasAReasonAndNoFailoverCommand(t *testing.T) {
 	}
 }
 
-func TestReadinessMakesUpForASilentAcker(t *testing.T) {
+func TestReadinessAllowsForReplacingASilentAcker(t *testing.T) {
 	s := siteOf(t, "ackers-astray/one-of-three-silent")
 	assert.Contains(t, s.rehearse().Master().Against(), "acknowledged writes may be at b")
 	s.Chain.Acks = 2
 	assert.Equal(t, topology.Yes, s.rehearse().Master().Answer)
 }
 
-func TestFailoverIsRefusedWhileTheOnlyAckerHasNoRoom(t *testing.T) {
+func TestFailoverIsRefusedWhileTheOnlyAckersDiskIsFull(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("a", func(f *topology.Facts) { f.HangingCommits = 3 })
-	require.NotNil(t, Accepted(s.Case, nil, Request{Verb: VerbFailover}))
+	require.NotNil(t, FirstAccepted(s.Case, nil, Request{Verb: VerbFailover}))
 	s.RelayLogFull = []string{"b"}
 	_, err := ForFailover(s.Case, "", "", "", false)
 	assert.ErrorContains(t, err, "no room for its relay log")

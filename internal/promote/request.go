@@ -43,15 +43,15 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	case VerbSwitchover:
 		return ForSwitchover(c, r.Server, actor, reason)
 	case VerbMarkDead:
-		return ForDead(c, r.Server, actor, reason)
+		return ForMarkDead(c, r.Server, actor, reason)
 	case VerbRebuild:
 		return ForRebuild(c, r.Server, "", actor, reason, r.AcceptLoss)
 	case VerbMakeCandidate:
-		return ForRaise(c, r.Server, actor, reason)
+		return ForMakeCandidate(c, r.Server, actor, reason)
 	case VerbMaintenance:
 		return ForMaintenance(c, r.Server, actor, reason, time.Time{})
 	case VerbEndMaintenance:
-		return ForReturn(c, r.Server, actor, reason)
+		return ForEndMaintenance(c, r.Server, actor, reason)
 	case VerbModeAuto:
 		if why := c.Digest().NotManageable(); why != "" && c.Chain.Mode != topology.Auto {
 			return nil, Refusal{[]string{why}}
@@ -75,15 +75,15 @@ func (r Request) Replaces(open Progress) bool {
 	return open.Plan.Kind == Rebuild
 }
 
-// Accepted returns the first request whose dry run passes and whose plan can finish, or nil.
+// FirstAccepted returns the first request whose dry run passes and whose plan can finish, or nil.
 // open is the chain's open plan, nil if there is none.
-func Accepted(c topology.Case, open *Progress, candidates ...Request) *Request {
+func FirstAccepted(c topology.Case, open *Progress, candidates ...Request) *Request {
 	for _, r := range candidates {
 		r.Product = c.Chain.Product
 		if open != nil && !r.Replaces(*open) {
 			continue
 		}
-		if plan, err := r.Plan(c, "", ""); err == nil && !inVain(c, plan) {
+		if plan, err := r.Plan(c, "", ""); err == nil && !cannotFinish(c, plan) {
 			return &r
 		}
 	}

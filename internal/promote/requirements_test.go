@@ -25,7 +25,7 @@ func seenWith(t *testing.T, name, server string, change func(*topology.Facts)) t
 
 func filtered(f *topology.Facts) { f.Partial = []string{"replicate_ignore_db = log"} }
 
-func TestASwitchoverPointsNobodyAtAFilteredServer(t *testing.T) {
+func TestSwitchoverPointsNoReplicaAtAFilteredServer(t *testing.T) {
 	plan, err := ForSwitchover(seenWith(t, "healthy/all-well", "c", filtered), "", "op", "")
 	require.NoError(t, err)
 	assert.Contains(t, asText(plan), "following a ← b")
@@ -33,12 +33,12 @@ func TestASwitchoverPointsNobodyAtAFilteredServer(t *testing.T) {
 	assert.NotContains(t, asText(plan), "armed c")
 }
 
-func TestOrdersAskTheRequirements(t *testing.T) {
+func TestOperatorRequestsCheckTheServerRequirements(t *testing.T) {
 	_, err := ForSwitchover(seenWith(t, "healthy/all-well", "b", filtered), "", "op", "")
 	assert.ErrorContains(t, err, "b may not be master")
 	_, err = ForSwitchover(seenWith(t, "healthy/all-well", "a", func(f *topology.Facts) { f.Channels = []string{"ext"} }), "", "op", "")
 	assert.ErrorContains(t, err, "channel ext")
-	_, err = ForRaise(seenWith(t, "healthy/all-well", "c", filtered), "c", "op", "")
+	_, err = ForMakeCandidate(seenWith(t, "healthy/all-well", "c", filtered), "c", "op", "")
 	assert.ErrorContains(t, err, "c may not be master")
 
 	dead := seenWith(t, "master-dead/refused-and-lost-by-its-replicas", "c", filtered)
@@ -49,7 +49,7 @@ func TestOrdersAskTheRequirements(t *testing.T) {
 	assert.Len(t, plan.Loss.Reasons, 1)
 }
 
-func TestAPersonMayNameTheHeirOfLastResort(t *testing.T) {
+func TestOperatorMayFailOverToTheLastResortServer(t *testing.T) {
 	c := cases(t)["master-dead/all-heirs-in-quarantine"]
 	heir, _ := c.Digest().Target()
 	plan, err := ForFailover(c, heir, "op", "", false)
@@ -57,7 +57,7 @@ func TestAPersonMayNameTheHeirOfLastResort(t *testing.T) {
 	assert.Equal(t, heir, plan.Target)
 }
 
-func TestTheOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
+func TestOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Servers = c.Chain.Servers[:3]
 	for _, v := range c.Views {
@@ -86,7 +86,7 @@ func (s stubborn) Look(context.Context) (topology.Facts, error) {
 	return topology.Facts{Link: &link}, nil
 }
 
-func TestAFilterThatCameAfterThePlanStopsAPromotion(t *testing.T) {
+func TestFilterAddedAfterPlanningStopsThePromotion(t *testing.T) {
 	chain := cases(t)["healthy/all-well"].Chain
 	world := listing{servers: map[string]*listed{"a": {Server: stubborn{}}, "b": {facts: topology.Facts{UUID: chain.Servers[1].UUID}}}}
 	filtered(&world.servers["b"].facts)
@@ -96,7 +96,7 @@ func TestAFilterThatCameAfterThePlanStopsAPromotion(t *testing.T) {
 	}
 }
 
-func TestAStepThatFailsLeavesTheReceiverAsItFoundIt(t *testing.T) {
+func TestFailedStepLeavesTheIOThreadAsItWas(t *testing.T) {
 	for _, found := range []topology.ThreadState{topology.On, topology.Off} {
 		server := stubborn{link: &topology.Link{IO: found}}
 		facts, _ := server.Look(t.Context())
@@ -105,7 +105,7 @@ func TestAStepThatFailsLeavesTheReceiverAsItFoundIt(t *testing.T) {
 	}
 }
 
-func TestAFailoverOutlivesAGuardThatWasLostWithItsHost(t *testing.T) {
+func TestFailoverContinuesIfTheGuardIsLostWithItsHost(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Failover, From: "a", Target: "b", Commit: 1,
 		Steps: []Step{{Goal: Killed, Server: "a"}, {Goal: Writable}}}}
 	for silent, want := range map[time.Duration]Course{0: Abort, 2 * time.Second: Hold, 3 * time.Second: Skip} {

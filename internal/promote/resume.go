@@ -31,9 +31,9 @@ const (
 // rebuildTimeout is how long a server that restarts with its new data may be away.
 const rebuildTimeout = topology.Duration(time.Minute)
 
-// GivesWay starts the abort reason of a rebuild that yields to another repair. Programs of the first release tell by it that nothing
+// GivesWayPrefix starts the abort reason of a rebuild that yields to another repair. Programs of the first release tell by it that nothing
 // failed.
-const GivesWay = "gives way: "
+const GivesWayPrefix = "gives way: "
 
 // Yields reports whether the open plan may be interrupted mid-step for something more urgent. It may not during an undo, during a failover
 // until its target is writable, or in a switchover's commit step. Repairs finish what an interrupted plan leaves.
@@ -105,19 +105,19 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	p, plan := c.Digest(), open.Plan
 	switch {
 	case plan.Steps[open.Next].Goal == Killed:
-		return resumeUnkilled(c, plan, failed)
+		return resumeFailedKill(c, plan, failed)
 	case plan.Steps[open.Next].Goal == Fenced && p.Missed(plan.From):
 		return Abort, fmt.Sprintf("%s does not answer any more and was not fenced: it is judged as a dead master", plan.From)
 	case plan.Loss == nil && p.Barred(plan.Target, topology.AsMaster) != nil:
-		return Abort, "nothing was opened: " + p.NoHeir(plan.Target)
-	case plan.Loss == nil && len(p.Restarted()) > 0 && noFailover(p) != "":
-		return Abort, "nothing was opened: " + noFailover(p)
+		return Abort, "nothing was opened: " + p.WhyNotHeir(plan.Target)
+	case plan.Loss == nil && len(p.Restarted()) > 0 && whyNoFailover(p) != "":
+		return Abort, "nothing was opened: " + whyNoFailover(p)
 	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && slices.Contains(p.Backoffs.FailedTargets, plan.Target):
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and the old master %s is there: nothing was opened", plan.Target,
 			failed, plan.From)
 	case plan.Rule == topology.RuleOperator && p.Up(plan.Target):
 		return GoOn, ""
-	case better(p, plan):
+	case hasBetterTarget(p, plan):
 		target, _ := p.Target()
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and %s can", plan.Target, failed, target)
 	case !p.Up(plan.Target): // it may never come back, and an open plan would keep people from filling a server from a copy
@@ -135,13 +135,13 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	return GoOn, ""
 }
 
-// resumeUnkilled decides about a failover whose kill step failed, as when the guard is lost with its host. The same failover goes on
+// resumeFailedKill decides about a failover whose kill step failed, as when the guard is lost with its host. The same failover goes on
 // when one without a guard would begin, so that hooks and operators see only one.
-func resumeUnkilled(c topology.Case, plan Plan, failed string) (Course, string) {
+func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
 	p := c.Digest()
 	switch v := p.Judge(); {
-	case v.Action == topology.Failover && p.Missed(plan.From) && !better(p, plan):
+	case v.Action == topology.Failover && p.Missed(plan.From) && !hasBetterTarget(p, plan):
 		return Skip, fmt.Sprintf("%s. The failover goes on without the kill: %s", failed, v.Why)
 	case v.Rule == topology.RuleMasterSuspect && p.Missed(plan.From) && p.MissedFor(plan.From) < 2*c.Chain.Policy.DeadAfter:
 		return Hold, ""
@@ -149,9 +149,9 @@ func resumeUnkilled(c topology.Case, plan Plan, failed string) (Course, string) 
 	return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 }
 
-// better reports whether another server would be promoted by now, because the plan's target was lost or is incomplete. A drain
+// hasBetterTarget reports whether another server would be promoted by now, because the plan's target was lost or is incomplete. A drain
 // that makes progress is not abandoned for a server that merely ranks first.
-func better(p *topology.Assessment, plan Plan) bool {
+func hasBetterTarget(p *topology.Assessment, plan Plan) bool {
 	target, _ := p.Target()
 	return target != "" && target != plan.Target && !p.KeepsTarget(plan.Target, target)
 }
@@ -167,21 +167,21 @@ func resumeRepair(c topology.Case, open Progress, failed string) (Course, string
 		return GoOn, ""
 	case v.Action == topology.Failover:
 		return Abort, "the master is dead: " + v.Why
-	case open.Plan.Kind != Rebuild && v.Rule == topology.RuleAckersLost && missedIn(c, open) != "":
-		return Abort, missedIn(c, open) + " does not answer any more: " + v.Why // commits would wait for the step's timeout
+	case open.Plan.Kind != Rebuild && v.Rule == topology.RuleAckersLost && missedStepServer(c, open) != "":
+		return Abort, missedStepServer(c, open) + " does not answer any more: " + v.Why // commits would wait for the step's timeout
 	case open.Plan.Kind == Rebuild && c.Digest().MissedFor(open.Plan.Target) >= rebuildTimeout:
 		return Abort, open.Plan.Target + " does not answer any more"
 	case open.Plan.Kind == Rebuild && v.Action == topology.Rebuild && v.Server != open.Plan.Target && !c.Digest().Up(open.Plan.Target):
-		return GiveWay, GivesWay + v.Why
+		return GiveWay, GivesWayPrefix + v.Why
 	case open.Plan.Kind == Rebuild && v.Action != topology.Rebuild:
 		// The copy continues at the server by itself. Its plan is made again when nothing else is to be done.
-		return giveWay(c, open)
+		return resumeRebuild(c, open)
 	}
 	return GoOn, ""
 }
 
-// missedIn names the server or the source of the plan's next step if it does not answer, and is empty otherwise.
-func missedIn(c topology.Case, open Progress) string {
+// missedStepServer names the server or the source of the plan's next step if it does not answer, and is empty otherwise.
+func missedStepServer(c topology.Case, open Progress) string {
 	p, step := c.Digest(), open.Steps()[open.Next]
 	for _, name := range []string{step.Server, step.Source} {
 		if p.Missed(name) {
@@ -191,9 +191,9 @@ func missedIn(c topology.Case, open Progress) string {
 	return ""
 }
 
-// giveWay decides whether a rebuild yields to another repair. It does not yield to one that a pause forbids. An operator's rebuild
+// resumeRebuild decides whether a rebuild yields to another repair. It does not yield to one that a pause forbids. An operator's rebuild
 // yields only if its clone has begun or writes are at risk, because the rules would not plan it again.
-func giveWay(c topology.Case, open Progress) (Course, string) {
+func resumeRebuild(c topology.Case, open Progress) (Course, string) {
 	p := c.Digest()
 	due := p.Due()
 	if open.Plan.Rule == topology.RuleOperator && !p.CloneBegun(open.Plan.Target) && !p.WritesAtRisk(due) {
@@ -203,7 +203,7 @@ func giveWay(c topology.Case, open Progress) (Course, string) {
 		return GoOn, ""
 	}
 	if may, _ := c.Chain.MayAct(c.Now, due.Action); may && For(c, due) != nil {
-		return GiveWay, GivesWay + due.Why
+		return GiveWay, GivesWayPrefix + due.Why
 	}
 	return GoOn, ""
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestResume(t *testing.T) {
+func TestResumeDecidesWhetherAnOpenPlanGoesOn(t *testing.T) {
 	all := cases(t)
 	well, dead := all["healthy/all-well"], all["master-dead/refused-and-lost-by-its-replicas"]
 	failover := For(dead, topology.Judge(dead))
@@ -74,8 +74,8 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// TestResumeSupersedes: the target may have been opened and died in its turn.
-func TestResumeSupersedes(t *testing.T) {
+// TestResumeSupersedesAPromotionWhoseTargetDied: the target may have been opened and died in its turn.
+func TestResumeSupersedesAPromotionWhoseTargetDied(t *testing.T) {
 	all := cases(t)
 	dead := all["master-dead/refused-and-lost-by-its-replicas"]
 	plan := For(dead, topology.Judge(dead))
@@ -90,7 +90,7 @@ func TestResumeSupersedes(t *testing.T) {
 	assert.Contains(t, why, "may have been opened")
 }
 
-func TestGoalsAreKnown(t *testing.T) {
+func TestEveryStepGoalHasAHandler(t *testing.T) {
 	seen := map[Goal]bool{}
 	for _, g := range Goals {
 		assert.False(t, seen[g.Goal], "%s once", g.Goal)
@@ -101,14 +101,14 @@ func TestGoalsAreKnown(t *testing.T) {
 	assert.ErrorContains(t, err, "upgrade this watcher")
 }
 
-// TestARebuildDoesNotGiveWayToWhatWaits: in a pause a person asked for it.
-func TestARebuildDoesNotGiveWayToWhatWaits(t *testing.T) {
+// TestRebuildDoesNotYieldToAPausedRepair: in a pause a person asked for it.
+func TestRebuildDoesNotYieldToAPausedRepair(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Rebuild, Target: "c", Steps: []Step{{Goal: Saved, Server: "c"}}, Commit: 1}}
 	for name, paused := range map[string]Course{"replica-astray/receiver-stopped": GoOn, "ackers-lost/candidate-refused": GiveWay} {
 		c := cases(t)[name]
 		course, why := Resume(c, open, "")
 		assert.Equal(t, GiveWay, course, name)
-		assert.Contains(t, why, GivesWay)
+		assert.Contains(t, why, GivesWayPrefix)
 		c.Chain.Pause = &topology.Pause{}
 		course, _ = Resume(c, open, "")
 		assert.Equal(t, paused, course, "%s, paused", name)
@@ -116,7 +116,7 @@ func TestARebuildDoesNotGiveWayToWhatWaits(t *testing.T) {
 }
 
 // The rules would not plan it again: the server may still be in rotation, or the policy leaves rebuilds to people.
-func TestARequestedRebuildGivesWayOnlyToARescueUntilItsCloneRuns(t *testing.T) {
+func TestOperatorRebuildYieldsOnlyToUrgentRepairsBeforeItsClone(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Rebuild, Rule: topology.RuleOperator, Target: "c",
 		Steps: []Step{{Goal: Cloned, Server: "c"}}, Commit: 1}}
 	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
@@ -136,7 +136,7 @@ func TestARequestedRebuildGivesWayOnlyToARescueUntilItsCloneRuns(t *testing.T) {
 	assert.Equal(t, GiveWay, course, "the clone goes on by itself")
 }
 
-func TestRepairWithALostSourceGivesWayToARescue(t *testing.T) {
+func TestRepairWithALostSourceYieldsToAnAckerReplacement(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Mend, Steps: []Step{{Goal: Following, Server: "c", Source: "b"}}, Commit: 1}}
 	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
 	assert.Equal(t, Abort, course)

@@ -95,11 +95,11 @@ func (r *Rolling) OrderFor(chain topology.Chain, name string) uint64 {
 	return 0
 }
 
-// At returns a copy in which the current restart is at that stage.
-func (r Rolling) At(stage RestartStage) *Rolling {
+// WithStage returns a copy in which the current restart is at that stage.
+func (r Rolling) WithStage(stage RestartStage) *Rolling {
 	s, _ := r.Current()
 	s.Stage = stage
-	return r.with(s)
+	return r.withRestart(s)
 }
 
 // Stop returns a copy that has stopped for that reason.
@@ -108,8 +108,8 @@ func (r Rolling) Stop(problem string) *Rolling {
 	return &r
 }
 
-// with returns a copy that has this restart in place of the server's earlier one.
-func (r Rolling) with(changed Restart) *Rolling {
+// withRestart returns a copy that has this restart in place of the server's earlier one.
+func (r Rolling) withRestart(changed Restart) *Rolling {
 	r.Servers = slices.Clone(r.Servers)
 	for i, s := range r.Servers {
 		if s.Server == changed.Server {

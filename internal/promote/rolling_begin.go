@@ -23,8 +23,8 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 		r = *last
 	}
 	r.State, r.Problem, r.Epoch, r.Servers = RollingRunning, "", chain.Epoch, restartOrder(p, r.Servers)
-	reasons := slices.Concat(hindrances(p, r.Out), r.unwell(p))
-	cured := p.Cured(r.pending()) // the restarts before each step are taken to help
+	reasons := slices.Concat(rollingBlockers(p, r.Out), r.healthProblems(p))
+	cured := p.AfterRestarts(r.pendingServers()) // the restarts before each step are taken to help
 	if r.Out != "" {
 		reasons = append(reasons, fmt.Sprintf("%s is still out of rotation for its restart: wait for it, see \"failoverd status %s\"",
 			r.Out, chain.Product))
@@ -43,11 +43,11 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 				chain.Product))
 		}
 		if s.Server == chain.Master() {
-			r.Heir = heirOf(p, heir)
+			r.Heir = switchoverTarget(p, heir)
 			_, err := ForSwitchover(cured.Case, "", "", "")
 			reasons = append(reasons, reasonsOf(err)...)
 		} else if chain.IsAcker(s.Server) {
-			change, ok := cured.Without(s.Server)
+			change, ok := cured.DropAcker(s.Server)
 			if !ok {
 				reasons = append(reasons, fmt.Sprintf("%s acknowledges for %s and no server can take over, so every write would wait for "+
 					"its restart: add a server that may acknowledge, \"failoverd server add %s HOST\"", s.Server, chain.Master(), chain.Product))
@@ -67,9 +67,9 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	var happened, pending []Restart
 	for _, s := range known {
-		if _, kept := p.Chain.Server(s.Server); kept && (s.Stage == RestartDone || s.Stage == RestartSeen || s.proved(p)) {
+		if _, kept := p.Chain.Server(s.Server); kept && (s.Stage == RestartDone || s.Stage == RestartSeen || s.hasNewProcess(p)) {
 			if s.Stage != RestartDone {
-				s = s.seen(p)
+				s = s.markRestarted(p)
 			}
 			happened = append(happened, s)
 		}
@@ -84,9 +84,9 @@ func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	return append(happened, pending...)
 }
 
-// heirOf returns the target chosen earlier if that can still become the candidate, and otherwise the candidate.
-func heirOf(p *topology.Assessment, earlier string) string {
-	if _, err := ForRaise(p.Case, earlier, "", ""); err == nil {
+// switchoverTarget returns the target chosen earlier if that can still become the candidate, and otherwise the candidate.
+func switchoverTarget(p *topology.Assessment, earlier string) string {
+	if _, err := ForMakeCandidate(p.Case, earlier, "", ""); err == nil {
 		return earlier
 	}
 	candidate, _ := p.Chain.At(topology.Candidate)
@@ -114,9 +114,9 @@ func rollingNotes(p *topology.Assessment, r Rolling) (notes []string) {
 	return notes
 }
 
-// hindrances lists the states that block a rolling restart until an operator or a rebuild ends them. own is the server that the
+// rollingBlockers lists the states that block a rolling restart until an operator or a rebuild ends them. own is the server that the
 // rolling restart itself holds in maintenance.
-func hindrances(p *topology.Assessment, own string) (reasons []string) {
+func rollingBlockers(p *topology.Assessment, own string) (reasons []string) {
 	chain := p.Chain
 	if may, why := chain.MayAct(p.Now, topology.Rejoin); !may {
 		reasons = append(reasons, why)
@@ -134,8 +134,8 @@ func hindrances(p *topology.Assessment, own string) (reasons []string) {
 	return reasons
 }
 
-// pending returns the servers that have not restarted yet.
-func (r Rolling) pending() (names []string) {
+// pendingServers returns the servers that have not restarted yet.
+func (r Rolling) pendingServers() (names []string) {
 	for _, s := range r.Servers {
 		if s.Stage != RestartSeen && s.Stage != RestartDone {
 			names = append(names, s.Server)
@@ -144,15 +144,16 @@ func (r Rolling) pending() (names []string) {
 	return names
 }
 
-// unwell lists why the chain is not healthy, or less protected than its policy asks. Faults that a pending restart can fix do not
+// healthProblems lists why the chain is not healthy, or less protected than its policy asks. Faults that a pending restart can fix do not
 // count. After its restart, a server must meet every requirement.
-func (r Rolling) unwell(p *topology.Assessment) (reasons []string) {
+func (r Rolling) healthProblems(p *topology.Assessment) (reasons []string) {
 	explain := fmt.Sprintf("see \"failoverd explain %s\"", p.Chain.Product)
-	v := p.JudgeCured(r.pending())
+	v := p.JudgeAfterRestarts(r.pendingServers())
 	if v.Action != topology.None {
 		reasons = append(reasons, fmt.Sprintf("the chain is not healthy (%s: %s): %s", v.Rule, v.Why, explain))
 	}
-	if protected, why := p.Cured(r.pending()).Protection(); !protected && p.Chain.Policy.Durability == topology.SemiSync && why != v.Why {
+	if protected, why := p.AfterRestarts(r.pendingServers()).Protection(); !protected && p.Chain.Policy.Durability == topology.SemiSync &&
+		why != v.Why {
 		reasons = append(reasons, fmt.Sprintf("the product is not protected (%s): %s", why, explain))
 	}
 	for _, s := range p.Chain.Servers {

@@ -35,8 +35,8 @@ func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Du
 	switch {
 	case p.Judge().Rule == topology.RuleMasterSuspect && !overdue: // a failover may be due in a moment
 		return Move{Waits: "master " + p.Chain.Master() + " does not answer every watcher"}
-	case s.proved(p) && (s.Stage == RestartConfirmed || r.State == RollingRunning):
-		return Move{Next: r.with(s.seen(p))}
+	case s.hasNewProcess(p) && (s.Stage == RestartConfirmed || r.State == RollingRunning):
+		return Move{Next: r.withRestart(s.markRestarted(p))}
 	case r.Out != "" && out.Standing != topology.Maintenance: // it was removed from the inventory
 		r.Out = ""
 		return Move{Next: &r}
@@ -44,14 +44,14 @@ func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Du
 		if s.Stage == RestartConfirmed && p.Up(r.Out) && !overdue { // it must not acknowledge again just before it stops
 			return Move{Waits: r.Out + " is being restarted by its guard"}
 		}
-		return r.planned(ForReturn(p.Case, r.Out, r.Actor, r.reason()))
+		return r.runOrWait(ForEndMaintenance(p.Case, r.Out, r.Actor, r.reason()))
 	case r.State != RollingRunning:
 		return Move{}
 	case !left:
 		r.State = RollingDone
 		return Move{Next: &r}
 	}
-	if problems := r.problems(p, s); len(problems) > 0 {
+	if problems := r.stopReasons(p, s); len(problems) > 0 {
 		return Move{Next: r.Stop(strings.Join(problems, "; "))}
 	}
 	move := r.advance(p, s, guards, waited)
@@ -61,19 +61,19 @@ func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Du
 		return Move{Next: r.Stop(fmt.Sprintf("%s did not become the candidate within %s", r.Heir, r.Timeout))}
 	case overdue && move.Waits != "" && !move.Unlimited:
 		if s.Stage == RestartConfirmed && p.Up(s.Server) {
-			r = *r.At(RestartPending)
+			r = *r.WithStage(RestartPending)
 		}
 		return Move{Next: r.Stop(fmt.Sprintf("after %s: %s", r.Timeout, move.Waits))}
 	}
 	return move
 }
 
-// lagging are the alerts that a server causes while it catches up, also at the servers behind it.
-var lagging = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow}
+// lagAlerts are the alerts that a server causes while it catches up, also at the servers behind it.
+var lagAlerts = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow}
 
-// problems lists the reasons to stop the rolling restart at once. An alert about the restarting server is given the timeout to clear.
-func (r Rolling) problems(p *topology.Assessment, s Restart) []string {
-	problems := hindrances(p, r.Out)
+// stopReasons lists the reasons to stop the rolling restart at once. An alert about the restarting server is given the timeout to clear.
+func (r Rolling) stopReasons(p *topology.Assessment, s Restart) []string {
+	problems := rollingBlockers(p, r.Out)
 	if p.Chain.Epoch != r.Epoch {
 		problems = append(problems, fmt.Sprintf("%s became the master meanwhile: see \"failoverd history %s\"", p.Chain.Master(),
 			p.Chain.Product))
@@ -84,8 +84,8 @@ func (r Rolling) problems(p *topology.Assessment, s Restart) []string {
 	if (s.Stage == RestartOrdered || s.Stage == RestartConfirmed) && r.Out != s.Server {
 		problems = append(problems, "somebody else changed the maintenance of "+s.Server)
 	}
-	v := p.JudgeCured(r.pending())
-	passes := v.Server == s.Server && (s.Stage == RestartConfirmed || s.Stage == RestartSeen) || slices.Contains(lagging, v.Rule)
+	v := p.JudgeAfterRestarts(r.pendingServers())
+	passes := v.Server == s.Server && (s.Stage == RestartConfirmed || s.Stage == RestartSeen) || slices.Contains(lagAlerts, v.Rule)
 	if v.Action == topology.Alert && !passes || v.Row().BlocksFailover != "" {
 		problems = append(problems, fmt.Sprintf("%s: %s", v.Rule, v.Why))
 	}
@@ -100,12 +100,12 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	case s.Stage == RestartConfirmed:
 		return Move{Waits: fmt.Sprintf("%s was stopped and is not back (%s)", s.Server, p.Contacts(s.Server))}
 	case s.Stage == RestartSeen:
-		if why := r.notBack(p, s); why != "" {
+		if why := r.whyNotCaughtUp(p, s); why != "" {
 			return Move{Waits: why}
 		}
-		return Move{Next: r.At(RestartDone)}
+		return Move{Next: r.WithStage(RestartDone)}
 	}
-	if why := r.against(p, s); why != "" {
+	if why := r.whyNotNow(p, s); why != "" {
 		return Move{Waits: why, Unlimited: p.Backups.Taking == s.Server}
 	}
 	switch heir, _ := p.Chain.Server(r.Heir); {
@@ -114,16 +114,16 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	case s.Stage == RestartOrdered:
 		return Move{Waits: "the guard of " + s.Server + " has not taken the order yet"}
 	case s.Server == p.Chain.Master() && heir.Seat == topology.Slave: // it lost its seat during its own restart
-		return r.planned(ForRaise(p.Case, r.Heir, r.Actor, r.reason()))
+		return r.runOrWait(ForMakeCandidate(p.Case, r.Heir, r.Actor, r.reason()))
 	case s.Server == p.Chain.Master():
-		return r.planned(ForSwitchover(p.Case, r.Heir, r.Actor, r.reason()))
+		return r.runOrWait(ForSwitchover(p.Case, r.Heir, r.Actor, r.reason()))
 	case r.Out == "" || p.Chain.IsAcker(s.Server):
-		return r.planned(ForMaintenance(p.Case, s.Server, r.Actor, r.reason(), time.Time{}))
+		return r.runOrWait(ForMaintenance(p.Case, s.Server, r.Actor, r.reason(), time.Time{}))
 	case waited < readersLeave:
 		return Move{Waits: "readers are leaving " + s.Server}
 	}
 	s.Stage, s.Order, s.Ordered = RestartOrdered, r.Version, p.Now.UTC()
-	return Move{Next: r.with(s)}
+	return Move{Next: r.withRestart(s)}
 }
 
 // Confirm confirms the current restart request to the guard and returns the updated state, or why the guard may not restart the server
@@ -131,21 +131,21 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
 	p := c.Digest()
 	s, _ := r.Current()
-	if problems := r.problems(p, s); len(problems) > 0 {
+	if problems := r.stopReasons(p, s); len(problems) > 0 {
 		return nil, problems[0]
 	}
-	if why := r.against(p, s); why != "" {
+	if why := r.whyNotNow(p, s); why != "" {
 		return nil, why
 	}
-	if _, age := p.Facts(s.Server); age > topology.ViewTooOld {
+	if _, age := p.Facts(s.Server); age > topology.MaxViewAge {
 		return nil, s.Server + " was not examined just now"
 	}
-	return r.At(RestartConfirmed), ""
+	return r.WithStage(RestartConfirmed), ""
 }
 
-// against returns why the server may not leave rotation, or be restarted, now. It is empty when it may.
-func (r Rolling) against(p *topology.Assessment, s Restart) string {
-	switch reasons := r.unwell(p); {
+// whyNotNow returns why the server may not leave rotation, or be restarted, now. It is empty when it may.
+func (r Rolling) whyNotNow(p *topology.Assessment, s Restart) string {
+	switch reasons := r.healthProblems(p); {
 	case p.Backups.Taking == s.Server:
 		return "a backup of " + s.Server + " is running"
 	case len(reasons) > 0:
@@ -158,9 +158,9 @@ func (r Rolling) against(p *topology.Assessment, s Restart) string {
 	return ""
 }
 
-// notBack returns what a restarted server still lacks, or "" if the next restart may begin.
-func (r Rolling) notBack(p *topology.Assessment, s Restart) string {
-	if reasons := r.unwell(p); len(reasons) > 0 {
+// whyNotCaughtUp returns what a restarted server still lacks, or "" if the next restart may begin.
+func (r Rolling) whyNotCaughtUp(p *topology.Assessment, s Restart) string {
+	if reasons := r.healthProblems(p); len(reasons) > 0 {
 		return s.Server + " has restarted, but " + reasons[0]
 	}
 	facts, _ := p.Facts(s.Server)
@@ -183,14 +183,14 @@ func (r Rolling) notBack(p *topology.Assessment, s Restart) string {
 	return ""
 }
 
-// proved reports whether a new run of mysqld answers, and the restart is not recorded yet.
-func (s Restart) proved(p *topology.Assessment) bool {
+// hasNewProcess reports whether a new run of mysqld answers, and the restart is not recorded yet.
+func (s Restart) hasNewProcess(p *topology.Assessment) bool {
 	now := processOf(p, s.Server)
 	return s.Stage != RestartSeen && s.Stage != RestartDone && now != "" && now != s.Process
 }
 
-// seen returns the restart at stage RestartSeen, with the GTIDs that the server must catch up to.
-func (s Restart) seen(p *topology.Assessment) Restart {
+// markRestarted returns the restart at stage RestartSeen, with the GTIDs that the server must catch up to.
+func (s Restart) markRestarted(p *topology.Assessment) Restart {
 	s.Stage, s.Owes = RestartSeen, p.Chain.HighWater
 	if master, _ := p.Facts(p.Chain.Master()); master != nil {
 		s.Owes = master.Executed
@@ -206,8 +206,8 @@ func processOf(p *topology.Assessment, name string) string {
 	return ""
 }
 
-// planned returns the next move: run the plan, or wait if it was refused.
-func (r Rolling) planned(plan *Plan, err error) Move {
+// runOrWait returns the next move: run the plan, or wait if it was refused.
+func (r Rolling) runOrWait(plan *Plan, err error) Move {
 	if err != nil {
 		return Move{Waits: err.Error()}
 	}

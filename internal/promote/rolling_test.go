@@ -73,16 +73,16 @@ func (w *restarting) move() string {
 	}
 }
 
-func TestNoRollingRestartBeginsInAChainThatIsNotHealthy(t *testing.T) {
+func TestRollingRestartIsRefusedInAnUnhealthyChain(t *testing.T) {
 	for name, c := range cases(t) {
-		if c.Digest().JudgeCured([]string{"a"}).Action != topology.None { // one case has a filter at the master
+		if c.Digest().JudgeAfterRestarts([]string{"a"}).Action != topology.None { // one case has a filter at the master
 			_, _, err := ForRolling(c, nil, nil)
 			assert.ErrorContains(t, err, "the chain is not healthy", name)
 		}
 	}
 }
 
-func TestWhatARollingRestartDoesNext(t *testing.T) {
+func TestRollingRestartChoosesItsNextMove(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*restarting)
 		want   string
@@ -129,7 +129,7 @@ func TestWhatARollingRestartDoesNext(t *testing.T) {
 	}
 }
 
-func TestWhenARestartIsConfirmed(t *testing.T) {
+func TestRollingRestartConfirmsARestartOnlyWhenSafe(t *testing.T) {
 	for name, c := range map[string]struct {
 		change    func(*restarting)
 		confirmed bool
@@ -151,7 +151,7 @@ func TestWhenARestartIsConfirmed(t *testing.T) {
 	}
 }
 
-func TestARollingRestartIsRefusedWithEveryReason(t *testing.T) {
+func TestRollingRestartRefusalListsEveryReason(t *testing.T) {
 	w := newRestarting(t)
 	w.Chain.Mode, w.server("c").Standing = topology.Observe, topology.Maintenance
 	_, _, err := ForRolling(w.Case, GuardFaults{"d": "no guard of d"}, nil)
@@ -170,7 +170,7 @@ func TestARollingRestartIsRefusedWithEveryReason(t *testing.T) {
 	assert.ErrorContains(t, err, "b acknowledges for a and no server can take over")
 }
 
-func TestAResumedRollingRestartLeavesRestartedServersAlone(t *testing.T) {
+func TestResumedRollingRestartSkipsRestartedServers(t *testing.T) {
 	w := newRestarting(t)
 	w.done(1)
 	w.facts("a").Process, w.facts("c").Process = "new", "new"
@@ -185,7 +185,7 @@ func TestAResumedRollingRestartLeavesRestartedServersAlone(t *testing.T) {
 	assert.Equal(t, w.r.ID, r.ID)
 }
 
-func TestNeitherAnAckerNorTheMasterHasAnOrderToRestart(t *testing.T) {
+func TestRollingRestartNeverRestartsAnActiveAckerOrMaster(t *testing.T) {
 	w := newRestarting(t)
 	w.out(RestartOrdered)
 	assert.EqualValues(t, 8, w.r.OrderFor(w.Chain, "c"))

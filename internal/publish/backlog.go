@@ -14,18 +14,18 @@ type backlog struct {
 	asked  Input // the last call's, also when it is stored
 	newest *Head // the newest document announced; nil if none
 	// stored is the store's head at the last read; nil if not known.
-	stored *stored
+	stored *storedConfig
 	// unstored are the documents rendered here and not yet in the store, oldest
 	// first.
 	unstored []*Head
 }
 
-// stored is the result of reading a config object from a store: its content and ETag, or that there is none.
-type stored struct {
+// storedConfig is the result of reading a config object from a store: its content and ETag, or that there is none.
+type storedConfig struct {
 	head *Head // nil: none
 	etag string
-	// alien is an object in its place that no trusted key signed, see readHead.
-	alien []byte
+	// untrusted is an object in its place that no trusted key signed, see readHead.
+	untrusted []byte
 }
 
 // maxUnstored limits the configs that are kept for the history while the store is unavailable.
@@ -67,7 +67,7 @@ func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error)
 	// The store has another publisher's document, and ours is served already. So the next version must be newer than
 	// both.
 	want.LastVersion = max(want.LastVersion, b.newest.Document.Version)
-	d, err := compose(base, want, now)
+	d, err := buildDocument(base, want, now)
 	if err != nil {
 		return nil, err
 	}
@@ -83,16 +83,16 @@ func (b *backlog) base(remove []string) *Head {
 	switch {
 	case b.stored == nil || b.stored.head == nil:
 		return b.newest
-	case b.newest == nil || !b.newestFollows(b.stored.head, remove):
+	case b.newest == nil || !b.newestExtends(b.stored.head, remove):
 		return b.stored.head
 	default:
 		return b.newest
 	}
 }
 
-// newestFollows reports whether b.newest is head or can replace it without loss: it is newer, drops only the products in remove, and its
+// newestExtends reports whether b.newest is head or can replace it without loss: it is newer, drops only the products in remove, and its
 // hash chain leads to head through configs that go to the history with it.
-func (b *backlog) newestFollows(head *Head, remove []string) bool {
+func (b *backlog) newestExtends(head *Head, remove []string) bool {
 	if b.newest.Hash == head.Hash {
 		return true
 	}
@@ -113,8 +113,8 @@ func (b *backlog) newestFollows(head *Head, remove []string) bool {
 	return previous == head.Hash
 }
 
-// takeUp makes last, the config in the replicated state, the newest one if it is newer. It reports whether it did.
-func (b *backlog) takeUp(last *Head) bool {
+// adoptIfNewer makes last, the config in the replicated state, the newest one if it is newer. It reports whether it did.
+func (b *backlog) adoptIfNewer(last *Head) bool {
 	if last == nil || b.newest != nil && last.Document.Supersedes(b.newest.Document) != nil {
 		return false
 	}
@@ -131,9 +131,9 @@ func (b *backlog) add(head *Head) {
 	}
 }
 
-// follow makes the next config supersede head, which was found in a mirror store: it gets a higher version, and the products that only
+// supersede makes the next config supersede head, which was found in a mirror store: it gets a higher version, and the products that only
 // head has, or has at a higher epoch.
-func (b *backlog) follow(head *Head) {
+func (b *backlog) supersede(head *Head) {
 	want := b.merged(Input{LastVersion: head.Document.Version})
 	var newest Document
 	if b.newest != nil {
@@ -152,8 +152,8 @@ func (b *backlog) follow(head *Head) {
 	b.want = want
 }
 
-// nowStored records the store's current head, and drops the pending configs that are now in its history.
-func (b *backlog) nowStored(s *stored) {
+// setStored records the store's current head, and drops the pending configs that are now in its history.
+func (b *backlog) setStored(s *storedConfig) {
 	b.stored = s
 	if s.head == nil {
 		return
@@ -170,7 +170,7 @@ func (b *backlog) resign() {
 	b.want, b.asked, b.unstored = Input{}, Input{}, nil
 }
 
-// storedIs reports whether the store is known to have head as its current config.
-func (b *backlog) storedIs(head *Head) bool {
+// isStored reports whether the store is known to have head as its current config.
+func (b *backlog) isStored(head *Head) bool {
 	return b.stored != nil && b.stored.head != nil && bytes.Equal(b.stored.head.Bytes, head.Bytes)
 }

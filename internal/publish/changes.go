@@ -17,63 +17,65 @@ import (
 const (
 	// DictionaryHeader carries the SHA-256 of the config that the client already has.
 	DictionaryHeader = "Available-Dictionary"
-	// ChangesEncoding is the Content-Encoding of a delta response.
-	ChangesEncoding = "dcz"
-	// changesFrom is the smallest config for which a delta is used. Smaller ones are sent faster than they are compressed.
-	changesFrom = 64 << 10
+	// DeltaEncoding is the Content-Encoding of a delta response.
+	DeltaEncoding = "dcz"
+	// minDeltaBytes is the smallest config for which a delta is used. Smaller ones are sent faster than they are compressed.
+	minDeltaBytes = 64 << 10
 )
 
-// changesMagic begins a delta response. The SHA-256 of the base config follows.
-var changesMagic = []byte("\x5e\x2a\x4d\x18\x20\x00\x00\x00")
+// deltaMagic begins a delta response. The SHA-256 of the base config follows.
+var deltaMagic = []byte("\x5e\x2a\x4d\x18\x20\x00\x00\x00")
 
-// changes compresses the next config with zstd, with the previous config as the dictionary.
-type changes struct {
+// deltaEncoder compresses the next config with zstd, with the previous config as the dictionary.
+type deltaEncoder struct {
 	from    [sha256.Size]byte
 	encoder *zstd.Encoder
 }
 
-// changesAfter returns an encoder for deltas against head. It loads the dictionary in advance, which takes 50 ms for a megabyte, so
+// newDeltaEncoder returns an encoder for deltas against head. It loads the dictionary in advance, which takes 50 ms for a megabyte, so
 // that a failover does not wait for that.
-func changesAfter(head *Head) (*changes, error) {
+func newDeltaEncoder(head *Head) (*deltaEncoder, error) {
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderDictRaw(0, head.Bytes), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(2*MaxBytes), zstd.WithLowerEncoderMem(true))
 	if err != nil {
 		return nil, err
 	}
 	encoder.EncodeAll([]byte(signatureMember), nil) // reads the dictionary
-	return &changes{from: sha256.Sum256(head.Bytes), encoder: encoder}, nil
+	return &deltaEncoder{from: sha256.Sum256(head.Bytes), encoder: encoder}, nil
 }
 
-// to returns next as a delta, for the body of an HTTP response.
-func (c *changes) to(next *Head) []byte {
-	return c.encoder.EncodeAll(next.Bytes, append(bytes.Clone(changesMagic), c.from[:]...))
+// encode returns next as a delta, for the body of an HTTP response.
+func (c *deltaEncoder) encode(next *Head) []byte {
+	return c.encoder.EncodeAll(next.Bytes, append(bytes.Clone(deltaMagic), c.from[:]...))
 }
 
-// AskForChanges sets the headers that request the next config as a delta against has. It does nothing for a small config.
-func AskForChanges(r *http.Request, has []byte) {
-	if len(has) < changesFrom {
+// RequestDelta sets the headers that request the next config as a delta against has. It does nothing for a small config.
+func RequestDelta(r *http.Request, has []byte) {
+	if len(has) < minDeltaBytes {
 		return
 	}
 	sum := sha256.Sum256(has)
-	r.Header.Set("Accept-Encoding", ChangesEncoding)
-	r.Header.Set(DictionaryHeader, dictionary(sum[:]))
+	r.Header.Set("Accept-Encoding", DeltaEncoding)
+	r.Header.Set(DictionaryHeader, dictionaryHeaderValue(sum[:]))
 }
 
-func dictionary(sum []byte) string { return ":" + base64.StdEncoding.EncodeToString(sum) + ":" }
-
-// takesChanges reports whether r accepts a delta against the config whose SHA-256 is from.
-func takesChanges(r *http.Request, from []byte) bool {
-	return strings.Contains(r.Header.Get("Accept-Encoding"), ChangesEncoding) && r.Header.Get(DictionaryHeader) == dictionary(from)
+func dictionaryHeaderValue(sum []byte) string {
+	return ":" + base64.StdEncoding.EncodeToString(sum) + ":"
 }
 
-var errChanges = errors.New("the changes are not to the config that is here")
+// acceptsDelta reports whether r accepts a delta against the config whose SHA-256 is from.
+func acceptsDelta(r *http.Request, from []byte) bool {
+	return strings.Contains(r.Header.Get("Accept-Encoding"), DeltaEncoding) && r.Header.Get(DictionaryHeader) == dictionaryHeaderValue(from)
+}
 
-// ApplyChanges rebuilds the full config from the base config has and a response body in ChangesEncoding.
-func ApplyChanges(has, answer []byte) ([]byte, error) {
+var errDeltaMismatch = errors.New("the changes are not to the config that is here")
+
+// ApplyDelta rebuilds the full config from the base config has and a response body in DeltaEncoding.
+func ApplyDelta(has, answer []byte) ([]byte, error) {
 	sum := sha256.Sum256(has)
-	body, ok := bytes.CutPrefix(answer, append(bytes.Clone(changesMagic), sum[:]...))
+	body, ok := bytes.CutPrefix(answer, append(bytes.Clone(deltaMagic), sum[:]...))
 	if !ok {
-		return nil, errChanges
+		return nil, errDeltaMismatch
 	}
 	decoder, err := zstd.NewReader(nil, zstd.WithDecoderDictRaw(0, has), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(2*MaxBytes))
 	if err != nil {
@@ -82,7 +84,7 @@ func ApplyChanges(has, answer []byte) ([]byte, error) {
 	defer decoder.Close()
 	next, err := decoder.DecodeAll(body, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errChanges, err)
+		return nil, fmt.Errorf("%w: %w", errDeltaMismatch, err)
 	}
 	return next, nil
 }

@@ -76,7 +76,7 @@ func Decode(body []byte) (*Document, error) {
 	}
 	d, err := unmarshal(body)
 	if err != nil || d.APIVersion != APIVersion {
-		return nil, unreadable(body, err)
+		return nil, decodeError(body, err)
 	}
 	if err := d.check(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
@@ -98,18 +98,18 @@ func unmarshal(body []byte) (d Document, err error) {
 	return d, err
 }
 
-// unreadable returns the ErrMalformed for a config that cannot be decoded. It names an unknown apiVersion in preference to err.
-func unreadable(body []byte, err error) error {
+// decodeError returns the ErrMalformed for a config that cannot be decoded. It names an unknown apiVersion in preference to err.
+func decodeError(body []byte, err error) error {
 	var format struct {
 		APIVersion string `json:"apiVersion"`
 	}
 	if wrong := json.Unmarshal(body, &format); wrong != nil {
-		return fmt.Errorf("%w: %w", ErrMalformed, withPlace(body, wrong))
+		return fmt.Errorf("%w: %w", ErrMalformed, withPosition(body, wrong))
 	}
 	if format.APIVersion != APIVersion {
 		return fmt.Errorf("%w: apiVersion: %q is not %q; a newer failoverd may be needed", ErrMalformed, format.APIVersion, APIVersion)
 	}
-	return fmt.Errorf("%w: %w", ErrMalformed, withPlace(body, err))
+	return fmt.Errorf("%w: %w", ErrMalformed, withPosition(body, err))
 }
 
 // Supersedes returns nil when d may replace current: its version is higher, or
@@ -166,12 +166,12 @@ func (d *Document) check() error {
 		return errors.New("zones: missing")
 	}
 	for i, zone := range d.Zones {
-		if !isWord(zone) {
+		if !isSafeName(zone) {
 			return fmt.Errorf("zones[%d]: %.80q is not a name", i, zone)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Products)) {
-		if !isWord(name) {
+		if !isSafeName(name) {
 			return fmt.Errorf("products: %.80q is not a name", name)
 		}
 		if err := d.Products[name].check(); err != nil {
@@ -182,7 +182,7 @@ func (d *Document) check() error {
 }
 
 func (p Product) check() error {
-	if !isWord(p.State) {
+	if !isSafeName(p.State) {
 		return fmt.Errorf("state: %.80q is not a name", p.State)
 	}
 	if p.Readers == nil {
@@ -217,16 +217,16 @@ func (s Server) check() error {
 		return fmt.Errorf("host: %.80q is neither a host name nor an address", s.Host)
 	case s.Port < 1 || s.Port > 65535:
 		return fmt.Errorf("port: %d is not 1 to 65535", s.Port)
-	case s.Zone != "" && !isWord(s.Zone):
+	case s.Zone != "" && !isSafeName(s.Zone):
 		return fmt.Errorf("zone: %.80q is not a name", s.Zone)
-	case s.ServerUUID != "" && !isWord(s.ServerUUID):
+	case s.ServerUUID != "" && !isSafeName(s.ServerUUID):
 		return fmt.Errorf("serverUuid: %.80q is not a UUID", s.ServerUUID)
 	}
 	return nil
 }
 
-// isWord reports whether s is 1 to 128 bytes of printable text without spaces, quotes or shell operators.
-func isWord(s string) bool {
+// isSafeName reports whether s is 1 to 128 bytes of printable text without spaces, quotes or shell operators.
+func isSafeName(s string) bool {
 	if s == "" || len(s) > 128 {
 		return false
 	}
@@ -238,8 +238,8 @@ func isWord(s string) bool {
 	})
 }
 
-// withPlace adds line and column to an encoding/json error.
-func withPlace(body []byte, err error) error {
+// withPosition adds line and column to an encoding/json error.
+func withPosition(body []byte, err error) error {
 	var syntax *json.SyntaxError
 	var wrongType *json.UnmarshalTypeError
 	var wrongTime *time.ParseError
@@ -247,15 +247,16 @@ func withPlace(body []byte, err error) error {
 	case errors.As(err, &wrongTime): // the only time in it
 		return fmt.Errorf("generatedAt: %w", err)
 	case errors.As(err, &wrongType):
-		return fmt.Errorf("%s: %s: a %s where %s is expected", place(body, wrongType.Offset), wrongType.Field, wrongType.Value, wrongType.Type)
+		return fmt.Errorf("%s: %s: a %s where %s is expected", lineAndColumn(body, wrongType.Offset), wrongType.Field, wrongType.Value,
+			wrongType.Type)
 	case errors.As(err, &syntax):
-		return fmt.Errorf("%s: %w", place(body, syntax.Offset), err)
+		return fmt.Errorf("%s: %w", lineAndColumn(body, syntax.Offset), err)
 	default:
 		return err
 	}
 }
 
-func place(body []byte, offset int64) string {
+func lineAndColumn(body []byte, offset int64) string {
 	before := body[:min(max(offset-1, 0), int64(len(body)))]
 	line := bytes.Count(before, []byte("\n")) + 1
 	column := len(before) - bytes.LastIndexByte(before, '\n')

@@ -8,7 +8,7 @@ import (
 )
 
 // A change in a field that Equal forgets would never be published.
-func TestProductsDifferInAnyField(t *testing.T) {
+func TestProductEqualComparesEveryField(t *testing.T) {
 	all := func(n int) Product {
 		return Product{uint64(n), string(rune('a' + n)), &Server{Port: n}, []Server{{Port: n}}, &Server{Port: n}, &Server{Port: n},
 			&Server{Port: n}, n == 1}

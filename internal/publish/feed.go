@@ -27,7 +27,7 @@ const MaxWait = 60 * time.Second
 // themselves, so any watcher may serve it, leader or not.
 //
 // With one or more product parameters, the document has only those products, and its version is that of their last
-// change. Watchers of older releases answer with all products. A reader that accepts a delta gets one, see ChangesEncoding.
+// change. Watchers of older releases answer with all products. A reader that accepts a delta gets one, see DeltaEncoding.
 // A reader can ask for heartbeats, which show that it would get the next document, see HeartbeatHeader.
 type Feed struct {
 	mu      sync.Mutex
@@ -38,7 +38,7 @@ type Feed struct {
 	since map[string]uint64
 	parts map[string]*Head // by their products
 	// prepared is for what comes after head, nil until a reader could use it; changes are those from before to head.
-	prepared  *changes
+	prepared  *deltaEncoder
 	preparing bool
 	before    [sha256.Size]byte
 	changes   func() []byte
@@ -81,7 +81,7 @@ func (f *Feed) Set(head *Head) bool {
 	}
 	f.changes = nil
 	if prepared := f.prepared; prepared != nil {
-		f.before, f.changes = prepared.from, sync.OnceValue(func() []byte { return prepared.to(head) })
+		f.before, f.changes = prepared.from, sync.OnceValue(func() []byte { return prepared.encode(head) })
 	}
 	f.head, f.prepared = head, nil
 	close(f.changed)
@@ -91,7 +91,7 @@ func (f *Feed) Set(head *Head) bool {
 
 // Head returns the document served, or nil.
 func (f *Feed) Head() *Head {
-	head, _ := f.look(nil)
+	head, _ := f.configFor(nil)
 	return head
 }
 
@@ -100,11 +100,11 @@ func (f *Feed) Head() *Head {
 func (f *Feed) Since(products []string) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.sinceOf(products)
+	return f.sinceLocked(products)
 }
 
-// sinceOf is Since for a caller that holds f.mu.
-func (f *Feed) sinceOf(products []string) uint64 {
+// sinceLocked is Since for a caller that holds f.mu.
+func (f *Feed) sinceLocked(products []string) uint64 {
 	if f.head == nil {
 		return 0
 	}
@@ -118,11 +118,11 @@ func (f *Feed) sinceOf(products []string) uint64 {
 	return latest
 }
 
-// look returns the config for these products (nil if there is none), and a channel that is closed when a new config is set.
-func (f *Feed) look(products []string) (*Head, <-chan struct{}) {
+// configFor returns the config for these products (nil if there is none), and a channel that is closed when a new config is set.
+func (f *Feed) configFor(products []string) (*Head, <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	version := f.sinceOf(products)
+	version := f.sinceLocked(products)
 	switch {
 	case version == 0:
 		return nil, f.changed
@@ -133,10 +133,10 @@ func (f *Feed) look(products []string) (*Head, <-chan struct{}) {
 	part := f.parts[name]
 	if part == nil || part.Document.Version != version {
 		var err error
-		if part, err = f.key.cut(f.head, version, products); err != nil {
+		if part, err = f.key.sealSubset(f.head, version, products); err != nil {
 			return f.head, f.changed // it has these products too
 		}
-		if len(f.parts) >= partsKept {
+		if len(f.parts) >= maxCachedParts {
 			clear(f.parts)
 		}
 		f.parts[name] = part
@@ -144,8 +144,8 @@ func (f *Feed) look(products []string) (*Head, <-chan struct{}) {
 	return part, f.changed
 }
 
-// partsKept limits the cache of configs filtered by product. They are rebuilt on demand.
-const partsKept = 10_000
+// maxCachedParts limits the cache of configs filtered by product. They are rebuilt on demand.
+const maxCachedParts = 10_000
 
 // ServeHTTP answers a long poll for the config, as described at Feed.
 func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -154,7 +154,7 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "only GET and HEAD", http.StatusMethodNotAllowed)
 		return
 	}
-	after, wait, problem := feedQuery(r)
+	after, wait, problem := parseFeedQuery(r)
 	if problem != "" {
 		http.Error(w, problem, http.StatusBadRequest)
 		return
@@ -171,14 +171,14 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		beat = time.Tick(HeartbeatEvery)
 	}
 	for {
-		head, changed := f.look(products)
+		head, changed := f.configFor(products)
 		if head != nil && head.Document.Version > after {
-			f.answer(w, r, head)
+			f.writeConfig(w, r, head)
 			return
 		}
-		f.prepare(r, head)
+		f.prepareDelta(r, head)
 		if beat != nil {
-			f.heartbeat(w, after)
+			f.sendHeartbeat(w, after)
 		}
 		select {
 		case <-changed:
@@ -192,18 +192,18 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// answer sends head to the client, as a delta if the client has the previous config and accepts one.
-func (f *Feed) answer(w http.ResponseWriter, r *http.Request, head *Head) {
+// writeConfig sends head to the client, as a delta if the client has the previous config and accepts one.
+func (f *Feed) writeConfig(w http.ResponseWriter, r *http.Request, head *Head) {
 	body := head.Bytes
 	f.mu.Lock()
 	changes := f.changes
-	if head != f.head || changes != nil && !takesChanges(r, f.before[:]) {
+	if head != f.head || changes != nil && !acceptsDelta(r, f.before[:]) {
 		changes = nil
 	}
 	f.mu.Unlock()
 	if changes != nil {
 		body = changes()
-		w.Header().Set("Content-Encoding", ChangesEncoding)
+		w.Header().Set("Content-Encoding", DeltaEncoding)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("ETag", strconv.Quote(head.Hash))
@@ -211,9 +211,9 @@ func (f *Feed) answer(w http.ResponseWriter, r *http.Request, head *Head) {
 	_, _ = w.Write(body) // a reader that went away asks again
 }
 
-// prepare builds the delta encoder for the next config in the background, if this waiting client accepts deltas.
-func (f *Feed) prepare(r *http.Request, head *Head) {
-	if head == nil || len(head.Bytes) < changesFrom || r.Header.Get(DictionaryHeader) == "" {
+// prepareDelta builds the delta encoder for the next config in the background, if this waiting client accepts deltas.
+func (f *Feed) prepareDelta(r *http.Request, head *Head) {
+	if head == nil || len(head.Bytes) < minDeltaBytes || r.Header.Get(DictionaryHeader) == "" {
 		return
 	}
 	f.mu.Lock()
@@ -223,7 +223,7 @@ func (f *Feed) prepare(r *http.Request, head *Head) {
 	}
 	f.preparing = true
 	go func() {
-		prepared, err := changesAfter(head)
+		prepared, err := newDeltaEncoder(head)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.preparing = false
@@ -233,7 +233,7 @@ func (f *Feed) prepare(r *http.Request, head *Head) {
 	}()
 }
 
-func feedQuery(r *http.Request) (after uint64, wait time.Duration, problem string) {
+func parseFeedQuery(r *http.Request) (after uint64, wait time.Duration, problem string) {
 	query := r.URL.Query()
 	if s := query.Get("after"); s != "" {
 		var err error

@@ -24,7 +24,7 @@ func ask(ctx context.Context, feed *publish.Feed, method, query string) *http.Re
 	return w.Result()
 }
 
-func TestFeedAnswers(t *testing.T) {
+func TestFeedReturnsStatusAndBodyForEachQuery(t *testing.T) {
 	key := newKey(t)
 	feed := publish.NewFeed()
 	assert.Equal(t, http.StatusNoContent, ask(t.Context(), feed, "GET", "").StatusCode, "nothing yet")
@@ -50,7 +50,7 @@ func TestFeedAnswers(t *testing.T) {
 	assert.Equal(t, `"`+second.Hash+`"`, response.Header.Get("ETag"))
 }
 
-func TestFeedHoldsARequestUntilThereIsNews(t *testing.T) {
+func TestFeedLongPollWaitsForNewerConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key := newKey(t)
 		feed := publish.NewFeed()
@@ -84,7 +84,7 @@ func TestFeedHoldsARequestUntilThereIsNews(t *testing.T) {
 }
 
 // A server's own write timeout must not cut a held request.
-func TestFeedOutlastsTheServersWriteTimeout(t *testing.T) {
+func TestFeedLongPollOutlastsServerWriteTimeout(t *testing.T) {
 	feed := publish.NewFeed()
 	server := httptest.NewUnstartedServer(feed)
 	server.Config.WriteTimeout = 50 * time.Millisecond
@@ -112,8 +112,8 @@ func shops(t *testing.T, before *publish.Head, n int, epoch uint64, key publish.
 	return head
 }
 
-// TestAReaderOfSomeProductsHearsOfThemAlone: the others may change as they like.
-func TestAReaderOfSomeProductsHearsOfThemAlone(t *testing.T) {
+// TestFeedSendsOnlyRequestedProducts: the others may change as they like.
+func TestFeedSendsOnlyRequestedProducts(t *testing.T) {
 	key := newKey(t)
 	feed := publish.NewFeed()
 	feed.SignWith(key)
@@ -141,8 +141,8 @@ func TestAReaderOfSomeProductsHearsOfThemAlone(t *testing.T) {
 	assert.Equal(t, uint64(2), feed.Since([]string{"shop3"}))
 }
 
-// TestAReaderGetsWhatChanged: it has the document before, and takes the changes to it.
-func TestAReaderGetsWhatChanged(t *testing.T) {
+// TestFeedSendsDeltaToClientWithPreviousConfig: it has the document before, and takes the changes to it.
+func TestFeedSendsDeltaToClientWithPreviousConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key := newKey(t)
 		feed := publish.NewFeed()
@@ -153,19 +153,19 @@ func TestAReaderGetsWhatChanged(t *testing.T) {
 		go func() {
 			w := httptest.NewRecorder()
 			r := httptest.NewRequestWithContext(t.Context(), "GET", publish.FeedPath+"?after=1&wait=30s", nil)
-			publish.AskForChanges(r, has.Bytes)
+			publish.RequestDelta(r, has.Bytes)
 			feed.ServeHTTP(w, r)
 			answers <- w
 		}()
 		synctest.Wait()
 		require.True(t, feed.Set(next))
 		w := <-answers
-		assert.Equal(t, publish.ChangesEncoding, w.Header().Get("Content-Encoding"))
+		assert.Equal(t, publish.DeltaEncoding, w.Header().Get("Content-Encoding"))
 		assert.Less(t, w.Body.Len(), len(next.Bytes)/20)
-		body, err := publish.ApplyChanges(has.Bytes, w.Body.Bytes())
+		body, err := publish.ApplyDelta(has.Bytes, w.Body.Bytes())
 		require.NoError(t, err)
 		assert.Equal(t, string(next.Bytes), string(body))
-		_, err = publish.ApplyChanges(next.Bytes, w.Body.Bytes())
+		_, err = publish.ApplyDelta(next.Bytes, w.Body.Bytes())
 		require.Error(t, err, "they are no changes to another document")
 	})
 }

@@ -19,8 +19,8 @@ func (f *Feed) HeartbeatWhile(current func() bool) {
 	f.current = current
 }
 
-// heartbeat sends "102 Processing", unless the Feed may miss the next config or is behind the client's version has.
-func (f *Feed) heartbeat(w http.ResponseWriter, has uint64) {
+// sendHeartbeat sends "102 Processing", unless the Feed may miss the next config or is behind the client's version has.
+func (f *Feed) sendHeartbeat(w http.ResponseWriter, has uint64) {
 	f.mu.Lock()
 	current, head := f.current, f.head
 	f.mu.Unlock()

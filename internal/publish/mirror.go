@@ -22,7 +22,7 @@ type Mirror struct {
 	due    []*Head // announced, and perhaps not in the store's history yet, oldest first
 
 	// has is the store's head at the last read; nil if not known.
-	has *stored
+	has *storedConfig
 	// seen is the last good document that the store had: what is damaged there now may have been that one.
 	seen *Head
 }
@@ -36,8 +36,8 @@ var ErrAhead = errors.New("the store has a newer config than the watchers")
 // ErrDamaged means that a store's config is a truncated or altered copy of one that these watchers wrote. Mirror.Store replaces it.
 var ErrDamaged = errors.New("the published config in the store is damaged")
 
-// mirrorAttempts limits how often Mirror.Store retries after losing a race with another watcher.
-const mirrorAttempts = 3
+// maxMirrorAttempts limits how often Mirror.Store retries after losing a race with another watcher.
+const maxMirrorAttempts = 3
 
 // Add queues an announced config for the next Store. It never waits for the store.
 func (m *Mirror) Add(head *Head) {
@@ -52,9 +52,9 @@ func (m *Mirror) Add(head *Head) {
 	}
 }
 
-// Look returns the store's current config, or nil if it has none. A watcher that is not the leader calls it periodically, so that it knows
+// Read returns the store's current config, or nil if it has none. A watcher that is not the leader calls it periodically, so that it knows
 // what remains to be stored when it takes over. Errors: ErrDamaged, ErrUnverified, ErrMalformed, and those of the store.
-func (m *Mirror) Look(ctx context.Context) (*Head, error) {
+func (m *Mirror) Read(ctx context.Context) (*Head, error) {
 	etag := ""
 	if m.has != nil {
 		etag = m.has.etag
@@ -63,9 +63,9 @@ func (m *Mirror) Look(ctx context.Context) (*Head, error) {
 	switch {
 	case errors.Is(err, object.ErrNotModified):
 		return m.has.head, nil
-	case err != nil && found != nil && m.left(found.alien):
-		m.has = &stored{etag: found.etag}
-		return nil, fmt.Errorf("%w: only %d bytes of it are there, or it was altered; failoverd replaces it", ErrDamaged, len(found.alien))
+	case err != nil && found != nil && m.isDamagedCopy(found.untrusted):
+		m.has = &storedConfig{etag: found.etag}
+		return nil, fmt.Errorf("%w: only %d bytes of it are there, or it was altered; failoverd replaces it", ErrDamaged, len(found.untrusted))
 	case err != nil:
 		m.has = nil
 		return nil, err
@@ -73,7 +73,7 @@ func (m *Mirror) Look(ctx context.Context) (*Head, error) {
 	m.has = found
 	if found.head != nil {
 		m.seen = found.head
-		m.stored(found.head)
+		m.markStored(found.head)
 	}
 	return found.head, nil
 }
@@ -81,9 +81,9 @@ func (m *Mirror) Look(ctx context.Context) (*Head, error) {
 // Store writes all queued configs to the store's history, then makes the newest the head, if the existing head is older and from these
 // watchers. It returns the store's head as far as that is known, even with an error. Errors are those of Read, and ErrAhead.
 func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
-	for range mirrorAttempts {
+	for range maxMirrorAttempts {
 		if m.has == nil {
-			if _, err = m.Look(ctx); err != nil {
+			if _, err = m.Read(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -114,10 +114,10 @@ func (m *Mirror) put(ctx context.Context, newest *Head, due []*Head) error {
 		due = []*Head{newest} // it was stored once and has gone
 	}
 	for _, head := range due {
-		if err := archive(ctx, m.store, head); err != nil {
+		if err := putHistory(ctx, m.store, head); err != nil {
 			return err
 		}
-		m.stored(head)
+		m.markStored(head)
 	}
 	cond := object.IfAbsent
 	if m.has.etag != "" {
@@ -127,7 +127,7 @@ func (m *Mirror) put(ctx context.Context, newest *Head, due []*Head) error {
 	if err != nil {
 		return err
 	}
-	m.has, m.seen = &stored{head: newest, etag: etag}, newest
+	m.has, m.seen = &storedConfig{head: newest, etag: etag}, newest
 	return nil
 }
 
@@ -138,17 +138,17 @@ func (m *Mirror) pending() (newest *Head, due []*Head) {
 	return m.newest, slices.Clone(m.due)
 }
 
-// stored drops the queued configs up to head, which is now in the store's history.
-func (m *Mirror) stored(head *Head) {
+// markStored drops the queued configs up to head, which is now in the store's history.
+func (m *Mirror) markStored(head *Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	at := slices.IndexFunc(m.due, func(h *Head) bool { return h.Hash == head.Hash })
 	m.due = slices.Delete(m.due, 0, at+1)
 }
 
-// left reports whether an unverifiable object is a damaged copy of one of these watchers' configs: truncated, or altered above
+// isDamagedCopy reports whether an unverifiable object is a damaged copy of one of these watchers' configs: truncated, or altered above
 // the signature. Anything else belongs to another installation.
-func (m *Mirror) left(alien []byte) bool {
+func (m *Mirror) isDamagedCopy(alien []byte) bool {
 	newest, known := m.pending()
 	for _, head := range append(known, newest, m.seen) {
 		if head != nil && (bytes.HasPrefix(head.Bytes, alien) ||

@@ -34,7 +34,7 @@ func put(t *testing.T, store object.Store, body []byte) {
 	require.NoError(t, err)
 }
 
-func TestAMirrorHasEachDocumentAsItIs(t *testing.T) {
+func TestMirrorCopiesEachConfigByteForByte(t *testing.T) {
 	key, store, m, heads := mirrored(t)
 	has, err := m.Store(t.Context())
 	require.NoError(t, err)
@@ -65,7 +65,7 @@ func TestAMirrorHasEachDocumentAsItIs(t *testing.T) {
 }
 
 // The next leader has heard of the same documents, and stores those alone that the last one did not.
-func TestAMirrorGoesOnWhereAnotherWatcherEnded(t *testing.T) {
+func TestMirrorResumesWherePreviousLeaderStopped(t *testing.T) {
 	key, store, m, heads := mirrored(t)
 	next := publish.NewMirror(store, publish.Trust{key.Public()})
 	for _, head := range heads {
@@ -74,7 +74,7 @@ func TestAMirrorGoesOnWhereAnotherWatcherEnded(t *testing.T) {
 	m.Add(heads[0])
 	_, err := m.Store(t.Context())
 	require.NoError(t, err)
-	_, err = next.Look(t.Context())
+	_, err = next.Read(t.Context())
 	require.NoError(t, err)
 	writes := store.Writes()
 	_, err = next.Store(t.Context())
@@ -89,7 +89,7 @@ func TestAMirrorGoesOnWhereAnotherWatcherEnded(t *testing.T) {
 	assert.Equal(t, heads[2].Bytes, storedHead(t, store, key).Bytes)
 }
 
-func TestAMirrorHealsWhatIsItsOwn(t *testing.T) {
+func TestMirrorRepairsDamagedCopyOfOwnConfig(t *testing.T) {
 	for name, damage := range map[string]func(older, newest []byte) []byte{
 		"older":     func(older, _ []byte) []byte { return older },
 		"cut short": func(_, newest []byte) []byte { return newest[:len(newest)/2] },
@@ -104,7 +104,7 @@ func TestAMirrorHealsWhatIsItsOwn(t *testing.T) {
 				require.NoError(t, err)
 			}
 			put(t, store, damage(heads[1].Bytes, heads[2].Bytes))
-			_, err := m.Look(t.Context())
+			_, err := m.Read(t.Context())
 			if name != "older" {
 				require.ErrorIs(t, err, publish.ErrDamaged)
 			}
@@ -115,7 +115,7 @@ func TestAMirrorHealsWhatIsItsOwn(t *testing.T) {
 	}
 }
 
-func TestAMirrorLeavesWhatIsNotItsOwn(t *testing.T) {
+func TestMirrorDoesNotOverwriteForeignConfig(t *testing.T) {
 	_, store, m, heads := mirrored(t)
 	m.Add(heads[0])
 	_, err := m.Store(t.Context())
@@ -128,7 +128,7 @@ func TestAMirrorLeavesWhatIsNotItsOwn(t *testing.T) {
 	} {
 		put(t, store, foreign)
 		for range 3 {
-			_, err = m.Look(t.Context())
+			_, err = m.Read(t.Context())
 			require.ErrorIs(t, err, publish.ErrUnverified, name)
 			_, err = m.Store(t.Context())
 			require.ErrorIs(t, err, publish.ErrUnverified, name)
@@ -144,7 +144,7 @@ func TestAMirrorLeavesWhatIsNotItsOwn(t *testing.T) {
 }
 
 // All watchers and the first store are lost. Followers have version 3 from the other store.
-func TestTheFirstDocumentComesAfterThoseOfAllStores(t *testing.T) {
+func TestFirstConfigSupersedesThoseInAllStores(t *testing.T) {
 	key, further, m, heads := mirrored(t)
 	for _, head := range heads {
 		m.Add(head)
@@ -172,7 +172,7 @@ func TestTheFirstDocumentComesAfterThoseOfAllStores(t *testing.T) {
 		again.Add(p.Head())
 		has, err := again.Store(t.Context())
 		require.ErrorIs(t, err, publish.ErrAhead)
-		require.NoError(t, p.Overtake(has))
+		require.NoError(t, p.Supersede(has))
 		result, err := p.Publish(t.Context(), in)
 		require.NoError(t, err)
 		assert.EqualValues(t, 4, result.Version)
@@ -187,23 +187,23 @@ func TestTheFirstDocumentComesAfterThoseOfAllStores(t *testing.T) {
 		_, err := p.Publish(t.Context(), shop(2, "db9"))
 		require.NoError(t, err)
 		assert.EqualValues(t, 1, p.Head().Document.Version)
-		require.ErrorIs(t, p.Overtake(heads[2]), publish.ErrEpochBehind)
+		require.ErrorIs(t, p.Supersede(heads[2]), publish.ErrEpochBehind)
 	})
 }
 
-func TestTheSameVersionOfAnotherLifeIsOvertaken(t *testing.T) {
+func TestPublisherSupersedesAnotherConfigOfTheSameVersion(t *testing.T) {
 	key := newKey(t)
 	p := newPublisher(objecttest.NewMemory(), key, nil)
 	_, err := p.Publish(t.Context(), shop(1, "db1"))
 	require.NoError(t, err)
 	other := render(t, nil, shop(1, "db2"), key)
-	require.NoError(t, p.Overtake(other))
+	require.NoError(t, p.Supersede(other))
 	_, err = p.Publish(t.Context(), shop(1, "db1"))
 	require.NoError(t, err)
 	require.NoError(t, p.Head().Document.Supersedes(other.Document))
 }
 
-func TestAHangingFurtherStoreDelaysOnlyTheVeryFirstDocument(t *testing.T) {
+func TestHangingMirrorStoreDelaysOnlyFirstConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hanging := objecttest.NewMemory()
 		hanging.Inject(func(ctx context.Context, _ objecttest.Call) objecttest.Fault {

@@ -11,8 +11,8 @@ const ProductsPrefix = "products/"
 // ProductKey returns the object key of a product's own config: the global one, reduced to this product.
 func ProductKey(product string) string { return ProductsPrefix + url.PathEscape(product) + ".json" }
 
-// productOf returns the product name in an object key. It is the inverse of ProductKey.
-func productOf(key string) (string, bool) {
+// productOfKey returns the product name in an object key. It is the inverse of ProductKey.
+func productOfKey(key string) (string, bool) {
 	name, ok := strings.CutSuffix(strings.TrimPrefix(key, ProductsPrefix), ".json")
 	product, err := url.PathUnescape(name)
 	return product, ok && err == nil
@@ -35,8 +35,8 @@ func (h *Head) Only(products []string) *Head {
 	return &only
 }
 
-// cut returns a newly signed config with only these products of head. version is the one in which they last changed.
-func (k PrivateKey) cut(head *Head, version uint64, products []string) (*Head, error) {
+// sealSubset returns a newly signed config with only these products of head. version is the one in which they last changed.
+func (k PrivateKey) sealSubset(head *Head, version uint64, products []string) (*Head, error) {
 	d := *head.Only(products).Document
 	d.Version, d.Previous = version, ""
 	return k.Seal(d)

@@ -19,7 +19,7 @@ type ProductFiles struct {
 	key   PrivateKey
 	trust Trust
 	// has is what the store has, by product; nil until that was read. A product that was removed has a document without any.
-	has map[string]stored
+	has map[string]storedConfig
 }
 
 // NewProductFiles returns a ProductFiles that signs with key. It does not read the store yet.
@@ -30,8 +30,8 @@ func NewProductFiles(store object.Store, key PrivateKey, trust Trust) *ProductFi
 // Forget drops the cached content of the store, so that the next Store reads it again.
 func (s *ProductFiles) Forget() { s.has = nil }
 
-// shelfAtOnce limits how many product files are read or written concurrently.
-const shelfAtOnce = 16
+// maxParallelFiles limits how many product files are read or written concurrently.
+const maxParallelFiles = 16
 
 // Store writes the file of each product that differs from head. The error names the first failed write, which the next call retries.
 func (s *ProductFiles) Store(ctx context.Context, head *Head) error {
@@ -46,22 +46,22 @@ func (s *ProductFiles) Store(ctx context.Context, head *Head) error {
 			names = append(names, name)
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return s.current(name, head) })
-	return s.each(ctx, names, func(ctx context.Context, name string) (stored, error) {
+	names = slices.DeleteFunc(names, func(name string) bool { return s.isUpToDate(name, head) })
+	return s.forEachParallel(ctx, names, func(ctx context.Context, name string) (storedConfig, error) {
 		return s.put(ctx, name, s.has[name], head)
 	})
 }
 
-// current reports whether a product's stored file matches head and is signed with the current key.
-func (s *ProductFiles) current(name string, head *Head) bool {
+// isUpToDate reports whether a product's stored file matches head and is signed with the current key.
+func (s *ProductFiles) isUpToDate(name string, head *Head) bool {
 	was := s.has[name].head
 	return was != nil && was.KeyID == s.key.ID() &&
 		maps.EqualFunc(was.Document.Products, head.Only([]string{name}).Document.Products, Product.Equal)
 }
 
 // put signs and writes one product's file, provided that the store still has was.
-func (s *ProductFiles) put(ctx context.Context, name string, was stored, head *Head) (stored, error) {
-	part, err := s.key.cut(head, head.Document.Version, []string{name})
+func (s *ProductFiles) put(ctx context.Context, name string, was storedConfig, head *Head) (storedConfig, error) {
+	part, err := s.key.sealSubset(head, head.Document.Version, []string{name})
 	if err != nil {
 		return was, err
 	}
@@ -78,7 +78,7 @@ func (s *ProductFiles) put(ctx context.Context, name string, was stored, head *H
 	if err != nil {
 		return was, fmt.Errorf("%s: %w", ProductKey(name), err)
 	}
-	return stored{head: part, etag: etag}, nil
+	return storedConfig{head: part, etag: etag}, nil
 }
 
 // read loads all product files from the store. One without a trusted signature will be replaced: the global config is authoritative.
@@ -89,21 +89,21 @@ func (s *ProductFiles) read(ctx context.Context) error {
 	}
 	var names []string
 	for _, e := range entries {
-		if name, ok := productOf(e.Key); ok {
+		if name, ok := productOfKey(e.Key); ok {
 			names = append(names, name)
 		}
 	}
-	s.has = map[string]stored{}
-	err = s.each(ctx, names, func(ctx context.Context, name string) (stored, error) {
+	s.has = map[string]storedConfig{}
+	err = s.forEachParallel(ctx, names, func(ctx context.Context, name string) (storedConfig, error) {
 		o, err := s.store.Get(ctx, ProductKey(name))
 		if err != nil {
-			return stored{}, fmt.Errorf("%s: %w", ProductKey(name), err)
+			return storedConfig{}, fmt.Errorf("%s: %w", ProductKey(name), err)
 		}
 		head, err := s.trust.Verify(o.Body)
 		if err != nil {
-			return stored{etag: o.ETag}, nil
+			return storedConfig{etag: o.ETag}, nil
 		}
-		return stored{head: head, etag: o.ETag}, nil
+		return storedConfig{head: head, etag: o.ETag}, nil
 	})
 	if err != nil {
 		s.has = nil
@@ -111,11 +111,11 @@ func (s *ProductFiles) read(ctx context.Context) error {
 	return err
 }
 
-// each calls do for the products in parallel, and caches the results as the store's content.
-func (s *ProductFiles) each(ctx context.Context, names []string, do func(context.Context, string) (stored, error)) error {
-	after := make([]stored, len(names))
+// forEachParallel calls do for the products in parallel, and caches the results as the store's content.
+func (s *ProductFiles) forEachParallel(ctx context.Context, names []string, do func(context.Context, string) (storedConfig, error)) error {
+	after := make([]storedConfig, len(names))
 	all, ctx := errgroup.WithContext(ctx)
-	all.SetLimit(shelfAtOnce)
+	all.SetLimit(maxParallelFiles)
 	for i, name := range names {
 		after[i] = s.has[name]
 		all.Go(func() (err error) {

@@ -24,7 +24,7 @@ func onShelf(t *testing.T, store object.Store, key publish.PrivateKey, product s
 	return head.Document
 }
 
-func TestEachProductHasADocumentOfItsOwn(t *testing.T) {
+func TestEachProductGetsItsOwnConfigFile(t *testing.T) {
 	key, store := newKey(t), objecttest.NewMemory()
 	shelf := publish.NewProductFiles(store, key, nil)
 	first := shops(t, nil, 20, 1, key)

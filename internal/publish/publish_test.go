@@ -46,7 +46,7 @@ func render(t *testing.T, prev *publish.Head, in publish.Input, key publish.Priv
 	return head
 }
 
-func TestSealedDocumentIsPlainJSON(t *testing.T) {
+func TestSignedConfigIsPlainJSON(t *testing.T) {
 	key := newKey(t)
 	head := render(t, nil, shop(7, "db1"), key)
 	lines := strings.Split(string(head.Bytes), "\n")
@@ -62,7 +62,7 @@ func TestSealedDocumentIsPlainJSON(t *testing.T) {
 	assert.Nil(t, read.Document.Products["shop"].Dump)
 }
 
-func TestAnyByteTamperedIsRefused(t *testing.T) {
+func TestVerifyRejectsAnyAlteredByte(t *testing.T) {
 	key := newKey(t)
 	trust := publish.Trust{key.Public()}
 	head := render(t, nil, shop(7, "db1"), key)
@@ -86,7 +86,7 @@ func TestAnyByteTamperedIsRefused(t *testing.T) {
 	}
 }
 
-func TestAStringCannotForgeTheSignatureLine(t *testing.T) {
+func TestStringValueCannotForgeSignatureLine(t *testing.T) {
 	key := newKey(t)
 	in := shop(1, "db1")
 	p := in.Products["shop"]
@@ -96,7 +96,7 @@ func TestAStringCannotForgeTheSignatureLine(t *testing.T) {
 	assert.ErrorContains(t, err, "products.shop.state")
 }
 
-func TestRotation(t *testing.T) {
+func TestSigningKeyCanBeRotated(t *testing.T) {
 	older, newer, stranger := newKey(t), newKey(t), newKey(t)
 	first := render(t, nil, shop(1, "db1"), older)
 	second := render(t, first, shop(1, "db1"), newer)
@@ -117,7 +117,7 @@ func TestRotation(t *testing.T) {
 	require.ErrorIs(t, err, publish.ErrUnverified)
 }
 
-func TestKeysInFiles(t *testing.T) {
+func TestSigningKeysRoundTripThroughPEM(t *testing.T) {
 	key, other := newKey(t), newKey(t)
 	private, err := key.PEM()
 	require.NoError(t, err)
@@ -141,7 +141,7 @@ func TestKeysInFiles(t *testing.T) {
 	assert.Error(t, err)
 }
 
-func TestPrivateKeyDoesNotPrint(t *testing.T) {
+func TestPrivateKeyIsHiddenWhenFormatted(t *testing.T) {
 	key := newKey(t)
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%d", "%x", "%q"} {
 		var b strings.Builder
@@ -152,7 +152,7 @@ func TestPrivateKeyDoesNotPrint(t *testing.T) {
 }
 
 // The package comment promises that two lines of shell check a document.
-func TestShellCanVerify(t *testing.T) {
+func TestSignatureCanBeVerifiedWithOpenSSL(t *testing.T) {
 	for _, tool := range []string{"openssl", "jq", "head", "base64"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(tool, "is not installed")
@@ -173,7 +173,7 @@ func TestShellCanVerify(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 }
 
-func TestDecodeNamesThePlace(t *testing.T) {
+func TestDecodeErrorNamesLineOrField(t *testing.T) {
 	valid := string(render(t, nil, shop(7, "db1"), newKey(t)).Bytes)
 	for name, c := range map[string]struct{ old, new, want string }{
 		"another format":  {"failoverd/v1", "failoverd/v2", `apiVersion: "failoverd/v2"`},
@@ -203,7 +203,7 @@ func TestDecodeNamesThePlace(t *testing.T) {
 	assert.NoError(t, err, "members may be added within v1")
 }
 
-func TestSupersedes(t *testing.T) {
+func TestSupersedesComparesVersionsAndEpochs(t *testing.T) {
 	doc := func(version uint64, epochs map[string]uint64) *publish.Document {
 		d := &publish.Document{Version: version, Products: map[string]publish.Product{}}
 		for name, epoch := range epochs {
@@ -232,7 +232,7 @@ func TestSupersedes(t *testing.T) {
 	}
 }
 
-func TestRender(t *testing.T) {
+func TestRenderBuildsNextConfigFromInput(t *testing.T) {
 	key := newKey(t)
 	first := render(t, nil, shop(1, "db1"), key)
 	assert.Same(t, first, render(t, first, shop(1, "db1"), key), "nothing changed")

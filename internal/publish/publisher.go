@@ -107,13 +107,13 @@ type Result struct {
 // ErrEpochBehind, and that of Options.Announce.
 func (p *Publisher) Announce(ctx context.Context, in Input) (Result, error) {
 	if p.newest.Load() == nil && in.Last == nil {
-		elsewhere := p.readElsewhere(ctx)
-		if err := p.readFirst(ctx, in); err != nil {
+		elsewhere := p.readOtherStores(ctx)
+		if err := p.readInitial(ctx, in); err != nil {
 			return Result{}, err
 		}
 		for range p.opts.Elsewhere {
-			if head := <-elsewhere; head != nil && in.behind(head) == nil {
-				p.follow(head)
+			if head := <-elsewhere; head != nil && in.checkEpochs(head) == nil {
+				p.supersede(head)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func (p *Publisher) Publish(ctx context.Context, in Input) (Result, error) {
 	}
 	result.Changed = result.Changed || announced.Changed
 	if err != nil {
-		if isAway(err) && !errors.Is(err, object.ErrUnavailable) {
+		if isUnavailable(err) && !errors.Is(err, object.ErrUnavailable) {
 			err = fmt.Errorf("%w: %w", object.ErrUnavailable, err)
 		}
 		return result, fmt.Errorf("publish version %d: %w", result.Version, err)
@@ -166,17 +166,17 @@ func (p *Publisher) storeNewest(ctx context.Context) (result Result, err error) 
 		if result = next; result.Stored {
 			return result, nil
 		}
-		var now *stored
+		var now *storedConfig
 		if now, err = p.put(ctx); err == nil {
 			return Result{
 				Version: now.head.Document.Version, Hash: now.head.Hash, ETag: now.etag, Bytes: now.head.Bytes,
 				Changed: result.Changed, Stored: true,
 			}, nil
 		}
-		if !errors.Is(err, object.ErrConflict) && !isAway(err) {
+		if !errors.Is(err, object.ErrConflict) && !isUnavailable(err) {
 			return result, err
 		}
-		if pauseErr := pause(ctx, attempt); pauseErr != nil {
+		if pauseErr := sleepBackoff(ctx, attempt); pauseErr != nil {
 			return result, errors.Join(pauseErr, err)
 		}
 	}
@@ -196,21 +196,21 @@ func (p *Publisher) Read(ctx context.Context) (*Head, error) {
 	return p.Head(), err
 }
 
-// Overtake makes the next config supersede head, which was found in a mirror store, so that this store's followers accept it. The error
+// Supersede makes the next config supersede head, which was found in a mirror store, so that this store's followers accept it. The error
 // wraps ErrEpochBehind if head has a higher epoch for a product: it is then from another installation.
-func (p *Publisher) Overtake(head *Head) error {
-	if err := p.snapshot().asked.behind(head); err != nil {
+func (p *Publisher) Supersede(head *Head) error {
+	if err := p.copyBacklog().asked.checkEpochs(head); err != nil {
 		return fmt.Errorf("%s is not of these watchers: %w", HeadKey, err)
 	}
-	p.follow(head)
+	p.supersede(head)
 	return nil
 }
 
-// follow makes the next config supersede head, without checking the epochs.
-func (p *Publisher) follow(head *Head) {
+// supersede makes the next config supersede head, without checking the epochs.
+func (p *Publisher) supersede(head *Head) {
 	_ = p.known.Acquire(context.Background(), 1)
 	defer p.known.Release(1)
-	p.backlog.follow(head)
+	p.backlog.supersede(head)
 }
 
 // Head returns the newest document known, stored or not, or nil.
@@ -231,7 +231,7 @@ func (p *Publisher) render(ctx context.Context, in Input) (Result, error) {
 	}
 	defer p.known.Release(1)
 	b := &p.backlog
-	if b.takeUp(in.Last) {
+	if b.adoptIfNewer(in.Last) {
 		p.newest.Store(in.Last)
 	}
 	want := b.merged(in)
@@ -251,7 +251,7 @@ func (p *Publisher) render(ctx context.Context, in Input) (Result, error) {
 		b.asked = in
 	}
 	result := Result{Version: head.Document.Version, Hash: head.Hash, Bytes: head.Bytes, Changed: changed}
-	if b.storedIs(head) {
+	if b.isStored(head) {
 		result.ETag, result.Stored = b.stored.etag, true
 	}
 	return result, nil
@@ -265,30 +265,30 @@ func (p *Publisher) announce(ctx context.Context, head *Head) error {
 	return nil
 }
 
-// readFirst reads the store's head before the first announcement, waiting at most ReadTimeout. It ignores store errors, and returns only
+// readInitial reads the store's head before the first announcement, waiting at most ReadTimeout. It ignores store errors, and returns only
 // those of ctx and Options.Announce.
-func (p *Publisher) readFirst(ctx context.Context, in Input) error {
+func (p *Publisher) readInitial(ctx context.Context, in Input) error {
 	soon, cancel := context.WithTimeout(ctx, p.opts.ReadTimeout)
 	defer cancel()
 	if err := p.storing.Acquire(soon, 1); err != nil {
 		return ctx.Err()
 	}
 	defer p.storing.Release(1)
-	if p.newest.Load() != nil || p.snapshot().stored != nil {
+	if p.newest.Load() != nil || p.copyBacklog().stored != nil {
 		return nil // another publisher was first
 	}
-	found, err := p.look(soon)
+	found, err := p.fetchHead(soon)
 	if err != nil {
 		return ctx.Err()
 	}
-	if in.behind(found.head) != nil {
+	if in.checkEpochs(found.head) != nil {
 		return nil // Publish tells of it
 	}
-	return p.learn(ctx, found)
+	return p.adoptStored(ctx, found)
 }
 
-// readElsewhere reads all mirror stores in parallel. The channel gets each one's head, or nil if that is not known within ReadTimeout.
-func (p *Publisher) readElsewhere(ctx context.Context) <-chan *Head {
+// readOtherStores reads all mirror stores in parallel. The channel gets each one's head, or nil if that is not known within ReadTimeout.
+func (p *Publisher) readOtherStores(ctx context.Context) <-chan *Head {
 	found := make(chan *Head, len(p.opts.Elsewhere))
 	for _, store := range p.opts.Elsewhere {
 		go func() {
@@ -296,7 +296,7 @@ func (p *Publisher) readElsewhere(ctx context.Context) <-chan *Head {
 			defer cancel()
 			s, err := readHead(soon, store, p.trust, "")
 			if err != nil {
-				s = &stored{} // its Mirror tells of it
+				s = &storedConfig{} // its Mirror tells of it
 			}
 			found <- s.head
 		}()
@@ -305,7 +305,7 @@ func (p *Publisher) readElsewhere(ctx context.Context) <-chan *Head {
 }
 
 func (p *Publisher) readUnlessKnown(ctx context.Context) error {
-	if p.snapshot().stored != nil {
+	if p.copyBacklog().stored != nil {
 		return nil
 	}
 	return p.read(ctx)
@@ -313,7 +313,7 @@ func (p *Publisher) readUnlessKnown(ctx context.Context) error {
 
 // read fetches the store's head, and announces it if it is the newest config. The caller holds p.storing.
 func (p *Publisher) read(ctx context.Context) error {
-	found, err := p.look(ctx)
+	found, err := p.fetchHead(ctx)
 	switch {
 	case errors.Is(err, object.ErrNotModified):
 		return nil
@@ -323,13 +323,13 @@ func (p *Publisher) read(ctx context.Context) error {
 		p.backlog.stored = nil // or Publish would go on to say that all is well there
 		return err
 	}
-	return p.learn(ctx, found)
+	return p.adoptStored(ctx, found)
 }
 
-// look reads the store's head within ReadTimeout. It returns object.ErrNotModified if the head is unchanged.
-func (p *Publisher) look(ctx context.Context) (*stored, error) {
+// fetchHead reads the store's head within ReadTimeout. It returns object.ErrNotModified if the head is unchanged.
+func (p *Publisher) fetchHead(ctx context.Context) (*storedConfig, error) {
 	etag := ""
-	if s := p.snapshot().stored; s != nil {
+	if s := p.copyBacklog().stored; s != nil {
 		etag = s.etag
 	}
 	getCtx, cancel := context.WithTimeout(ctx, p.opts.ReadTimeout)
@@ -343,29 +343,29 @@ func (p *Publisher) look(ctx context.Context) (*stored, error) {
 
 // readHead reads and verifies a store's current config. It returns object.ErrNotModified if its ETag is still etag. With ErrUnverified or
 // ErrMalformed it also returns the untrusted bytes.
-func readHead(ctx context.Context, store object.Store, trust Trust, etag string) (*stored, error) {
+func readHead(ctx context.Context, store object.Store, trust Trust, etag string) (*storedConfig, error) {
 	o, err := store.GetIfChanged(ctx, HeadKey, etag)
 	switch {
 	case errors.Is(err, object.ErrNotFound):
-		return &stored{}, nil
+		return &storedConfig{}, nil
 	case err != nil:
 		return nil, fmt.Errorf("read the published config: %w", err)
 	}
 	head, err := trust.Verify(o.Body)
 	if err != nil {
-		return &stored{etag: o.ETag, alien: o.Body},
+		return &storedConfig{etag: o.ETag, untrusted: o.Body},
 			fmt.Errorf("%s in the store is left as it is: %w; to repair it, trust the key it was signed with, "+
 				"or put the last good object of %s in its place, or delete it", HeadKey, err, HistoryPrefix)
 	}
-	return &stored{head: head, etag: o.ETag}, nil
+	return &storedConfig{head: head, etag: o.ETag}, nil
 }
 
-// learn records s as the store's head, and announces it if it is the newest config. It rejects one from another installation.
-func (p *Publisher) learn(ctx context.Context, s *stored) error {
+// adoptStored records s as the store's head, and announces it if it is the newest config. It rejects one from another installation.
+func (p *Publisher) adoptStored(ctx context.Context, s *storedConfig) error {
 	_ = p.known.Acquire(context.WithoutCancel(ctx), 1) // or what was read would be lost
 	defer p.known.Release(1)
 	b := &p.backlog
-	if err := b.asked.behind(s.head); err != nil {
+	if err := b.asked.checkEpochs(s.head); err != nil {
 		b.stored = nil
 		return fmt.Errorf("%s in the store is left as it is, for it is not of these watchers: %w", HeadKey, err)
 	}
@@ -376,15 +376,15 @@ func (p *Publisher) learn(ctx context.Context, s *stored) error {
 		}
 		newest = s.head
 	}
-	b.nowStored(s) // compares with our own newest document, whatever another publisher stored
+	b.setStored(s) // compares with our own newest document, whatever another publisher stored
 	b.newest = newest
 	return nil
 }
 
 // put writes the history first, because a head without its copy could never be proved, then the newest config as the head. After a failure
 // the store's head counts as unknown.
-func (p *Publisher) put(ctx context.Context) (*stored, error) {
-	b := p.snapshot()
+func (p *Publisher) put(ctx context.Context) (*storedConfig, error) {
+	b := p.copyBacklog()
 	after, err := p.putNewest(ctx, b)
 	_ = p.known.Acquire(context.WithoutCancel(ctx), 1)
 	defer p.known.Release(1)
@@ -392,17 +392,17 @@ func (p *Publisher) put(ctx context.Context) (*stored, error) {
 		p.backlog.stored = nil
 		return nil, err
 	}
-	p.backlog.nowStored(after)
+	p.backlog.setStored(after)
 	return after, nil
 }
 
-func (p *Publisher) putNewest(ctx context.Context, b backlog) (*stored, error) {
+func (p *Publisher) putNewest(ctx context.Context, b backlog) (*storedConfig, error) {
 	history := b.unstored
 	if len(history) == 0 || history[len(history)-1].Hash != b.newest.Hash {
 		history = []*Head{b.newest} // it was stored once and has gone
 	}
 	for _, h := range history {
-		if err := archive(ctx, p.store, h); err != nil {
+		if err := putHistory(ctx, p.store, h); err != nil {
 			return nil, err
 		}
 	}
@@ -414,11 +414,11 @@ func (p *Publisher) putNewest(ctx context.Context, b backlog) (*stored, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &stored{head: b.newest, etag: etag}, nil
+	return &storedConfig{head: b.newest, etag: etag}, nil
 }
 
-// archive writes a config's immutable copy to the store's history. An identical existing copy is no error.
-func archive(ctx context.Context, store object.Store, h *Head) error {
+// putHistory writes a config's immutable copy to the store's history. An identical existing copy is no error.
+func putHistory(ctx context.Context, store object.Store, h *Head) error {
 	key := HistoryKey(h)
 	_, err := store.Put(ctx, key, h.Bytes, object.IfAbsent)
 	if !errors.Is(err, object.ErrConflict) {
@@ -434,20 +434,20 @@ func archive(ctx context.Context, store object.Store, h *Head) error {
 	return nil
 }
 
-// snapshot returns a shallow copy of the backlog. That is safe, because what it points to is replaced, never modified.
-func (p *Publisher) snapshot() backlog {
+// copyBacklog returns a shallow copy of the backlog. That is safe, because what it points to is replaced, never modified.
+func (p *Publisher) copyBacklog() backlog {
 	_ = p.known.Acquire(context.Background(), 1) // only Announce holds it for long, bounded by its own context
 	defer p.known.Release(1)
 	return p.backlog
 }
 
-// isAway reports whether err is a store outage or a timeout, which a retry may cure, and not a refusal.
-func isAway(err error) bool {
+// isUnavailable reports whether err is a store outage or a timeout, which a retry may cure, and not a refusal.
+func isUnavailable(err error) bool {
 	return errors.Is(err, object.ErrUnavailable) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// pause sleeps for a random time before a retry: up to 5 ms after the first attempt, growing to 200 ms.
-func pause(ctx context.Context, attempt int) error {
+// sleepBackoff sleeps for a random time before a retry: up to 5 ms after the first attempt, growing to 200 ms.
+func sleepBackoff(ctx context.Context, attempt int) error {
 	limit := retry.Backoff{First: 5 * time.Millisecond, Max: 200 * time.Millisecond}.After(attempt + 1)
 	retry.Sleep(ctx, rand.N(limit))
 	return ctx.Err()

@@ -94,7 +94,7 @@ func away(context.Context, objecttest.Call) objecttest.Fault {
 	return objecttest.Fault{Err: object.ErrUnavailable}
 }
 
-func TestPublish(t *testing.T) {
+func TestPublishStoresConfigAndHistory(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	result, err := p.Publish(ctx, shop(1, "db1"))
@@ -121,7 +121,7 @@ func TestPublish(t *testing.T) {
 	assert.Equal(t, 2, requireChain(t, store, key))
 }
 
-func TestAHigherEpochInTheStoreIsNotOverwritten(t *testing.T) {
+func TestPublishDoesNotOverwriteHigherEpoch(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	old := newPublisher(store, key, nil)
 	_, err := old.Publish(ctx, shop(5, "db1"))
@@ -148,7 +148,7 @@ func TestAHigherEpochInTheStoreIsNotOverwritten(t *testing.T) {
 	assert.Contains(t, storedHead(t, store, key).Document.Products, "blog")
 }
 
-func TestAHeadThatCannotBeReadIsNotOverwritten(t *testing.T) {
+func TestPublishDoesNotOverwriteUnreadableConfig(t *testing.T) {
 	ctx, key, stranger := t.Context(), newKey(t), newKey(t)
 	foreign := render(t, nil, shop(1, "db1"), stranger)
 	for name, body := range map[string][]byte{"another key's": foreign.Bytes, "garbage": []byte("{}"), "empty": {}} {
@@ -173,7 +173,7 @@ func TestAHeadThatCannotBeReadIsNotOverwritten(t *testing.T) {
 	assert.EqualValues(t, 2, result.Version)
 }
 
-func TestLostReplies(t *testing.T) {
+func TestPublishSurvivesLostStoreReplies(t *testing.T) {
 	for _, lost := range []string{publish.HeadKey, "history"} {
 		for _, kind := range []error{object.ErrUnavailable, context.DeadlineExceeded, object.ErrConflict} {
 			t.Run(fmt.Sprint(lost, " ", kind), func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestLostReplies(t *testing.T) {
 	}
 }
 
-func TestPublishersRace(t *testing.T) {
+func TestConcurrentPublishersLoseNoUpdate(t *testing.T) {
 	const publishers, each = 8, 5
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	var wg sync.WaitGroup
@@ -227,7 +227,7 @@ func TestPublishersRace(t *testing.T) {
 	assert.GreaterOrEqual(t, requireChain(t, store, key), publishers*each)
 }
 
-func TestChainsOfOneProcessRace(t *testing.T) {
+func TestPublisherHandlesConcurrentUpdatesOfManyProducts(t *testing.T) {
 	const chains, each = 8, 5
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	a := &announced{}
@@ -255,7 +255,7 @@ func TestChainsOfOneProcessRace(t *testing.T) {
 	assert.Len(t, a.versions(), chains*each)
 }
 
-func TestStoreAway(t *testing.T) {
+func TestPublisherServesConfigDuringStoreOutageAndStoresItLater(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	a := &announced{}
 	p := newPublisher(store, key, a)
@@ -278,7 +278,7 @@ func TestStoreAway(t *testing.T) {
 	assert.Equal(t, 4, requireChain(t, store, key), "what was served meanwhile is in the history")
 }
 
-func TestANewLeaderWhileTheStoreIsAway(t *testing.T) {
+func TestNewLeaderContinuesVersionsDuringStoreOutage(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	first := newPublisher(store, key, nil)
 	_, err := first.Publish(ctx, shop(1, "db1"))
@@ -309,7 +309,7 @@ func TestANewLeaderWhileTheStoreIsAway(t *testing.T) {
 }
 
 // A new leader has to announce a failover whatever the store answers.
-func TestNoAnswerOfTheStoreHoldsUpAnAnnouncement(t *testing.T) {
+func TestAnnounceSucceedsWhateverTheStoreReturns(t *testing.T) {
 	refused := errors.New("AccessDenied")
 	for name, wrong := range map[string]struct {
 		fault objecttest.Fault
@@ -374,7 +374,7 @@ func TestNoAnswerOfTheStoreHoldsUpAnAnnouncement(t *testing.T) {
 }
 
 // Another installation with the same key may publish into the same place, or an older one have left its config there.
-func TestAHigherEpochInTheStoreHoldsUpNoAnnouncement(t *testing.T) {
+func TestHigherEpochInStoreDoesNotBlockAnnounce(t *testing.T) {
 	for _, known := range []bool{true, false} {
 		ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 		_, err := newPublisher(store, key, nil).Publish(ctx, shop(9, "other"))
@@ -400,7 +400,7 @@ func TestAHigherEpochInTheStoreHoldsUpNoAnnouncement(t *testing.T) {
 }
 
 // Nothing is to be published, so nothing else would meet it.
-func TestALookFindsThatTheStoreRefuses(t *testing.T) {
+func TestPublisherReadDetectsThatStoreRefusesAccess(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	_, err := p.Publish(ctx, shop(1, "db1"))
@@ -418,7 +418,7 @@ func TestALookFindsThatTheStoreRefuses(t *testing.T) {
 	assert.EqualValues(t, 1, result.Version)
 }
 
-func TestAnAnnouncementThatFailsIsNotUsed(t *testing.T) {
+func TestConfigIsDiscardedWhenAnnounceFails(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	a := &announced{}
 	p := newPublisher(store, key, a)
@@ -432,7 +432,7 @@ func TestAnAnnouncementThatFailsIsNotUsed(t *testing.T) {
 	assert.EqualValues(t, 1, p.Head().Document.Version)
 }
 
-func TestAHangingStoreHoldsUpNoAnnouncement(t *testing.T) {
+func TestHangingStoreDoesNotBlockAnnounce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key, store := newKey(t), objecttest.NewMemory()
 		a := &announced{}
@@ -461,7 +461,7 @@ func TestAHangingStoreHoldsUpNoAnnouncement(t *testing.T) {
 	})
 }
 
-func TestAHeadPutBackByHandIsReplaced(t *testing.T) {
+func TestPublisherReplacesManuallyRestoredOldConfig(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	a := &announced{}
 	p := newPublisher(store, key, a)
@@ -487,7 +487,7 @@ func TestAHeadPutBackByHandIsReplaced(t *testing.T) {
 	assert.IsIncreasing(t, a.versions())
 }
 
-func TestRemovedProducts(t *testing.T) {
+func TestPublisherDropsOnlyExplicitlyRemovedProducts(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	in := shop(1, "db1")
@@ -509,7 +509,7 @@ func TestRemovedProducts(t *testing.T) {
 	assert.NotContains(t, storedHead(t, store, key).Document.Products, "blog")
 }
 
-func TestResignForgetsWhatWasNotStored(t *testing.T) {
+func TestResignDropsUnstoredConfigs(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	_, err := p.Publish(ctx, shop(1, "db1"))

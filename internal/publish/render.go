@@ -25,9 +25,9 @@ type Input struct {
 	Last *Head
 }
 
-// behind returns ErrEpochBehind if head, which may be nil, has a higher epoch than in for a product. The replicated state is
+// checkEpochs returns ErrEpochBehind if head, which may be nil, has a higher epoch than in for a product. The replicated state is
 // authoritative for epochs, so such a head is from another installation.
-func (in Input) behind(head *Head) error {
+func (in Input) checkEpochs(head *Head) error {
 	if head == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (in Input) behind(head *Head) error {
 // Render builds and signs the config that follows prev (nil if there is none). It returns prev itself if in changes nothing. The error
 // wraps ErrEpochBehind if prev has a higher epoch for a product than in.
 func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) {
-	d, err := compose(prev, in, now)
+	d, err := buildDocument(prev, in, now)
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +56,8 @@ func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) 
 	return key.Seal(d)
 }
 
-// compose returns the unsigned config that results from applying in to prev, which may be nil.
-func compose(prev *Head, in Input, now time.Time) (Document, error) {
+// buildDocument returns the unsigned config that results from applying in to prev, which may be nil.
+func buildDocument(prev *Head, in Input, now time.Time) (Document, error) {
 	d := Document{
 		APIVersion: APIVersion, Version: in.LastVersion + 1, GeneratedAt: now,
 		Products: map[string]Product{}, Zones: in.Zones,

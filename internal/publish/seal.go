@@ -58,7 +58,7 @@ func (k PrivateKey) Seal(d Document) (*Head, error) {
 	// Exactly the bytes above the signature's line are signed.
 	signed := append(bytes.TrimSuffix(body, []byte("\n}")), ",\n"...)
 	s := signature{k.ID(), algorithm, base64.StdEncoding.EncodeToString(ed25519.Sign(k.key, signed))}
-	sealed := append(signed, s.lines()...)
+	sealed := append(signed, s.trailer()...)
 	// Reading it back keeps the caller's slices out of the head, and nothing
 	// leaves here that a reader would refuse.
 	read, err := Decode(sealed)
@@ -85,7 +85,7 @@ func (t Trust) Verify(body []byte) (*Head, error) {
 	if err := json.NewDecoder(bytes.NewReader(member)).Decode(&s); err != nil {
 		return nil, fmt.Errorf("%w: its signature cannot be read", ErrUnverified)
 	}
-	if s.Algorithm != algorithm || !bytes.Equal(rest, s.lines()) {
+	if s.Algorithm != algorithm || !bytes.Equal(rest, s.trailer()) {
 		return nil, fmt.Errorf("%w: its last two lines are not as failoverd writes them", ErrUnverified)
 	}
 	value, err := base64.StdEncoding.Strict().DecodeString(s.Value)
@@ -130,8 +130,8 @@ func (t Trust) check(keyID string, signed, value []byte) error {
 	return fmt.Errorf("%w: signed by key %.32q, trusted: %s", ErrUnverified, keyID, strings.Join(ids, ", "))
 }
 
-// lines returns the last two lines of a signed config: the signature member and the closing brace.
-func (s signature) lines() []byte {
+// trailer returns the last two lines of a signed config: the signature member and the closing brace.
+func (s signature) trailer() []byte {
 	line, _ := json.Marshal(s) // three strings: it cannot fail
 	return []byte(signatureMember[1:] + string(line) + documentEnd)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestANewInstallationPublishesAfterItHasTakenTheStoreOver(t *testing.T) {
+func TestNewInstallationCanPublishAfterStoreTakeOver(t *testing.T) {
 	ctx, store := t.Context(), objecttest.NewMemory()
 	lost, err := publish.GenerateKey()
 	require.NoError(t, err)

@@ -17,13 +17,13 @@ type Version struct {
 	Stored time.Time `json:"stored"` // by the store's clock
 }
 
-// versionsInBlock is how many history entries share a key prefix, and so come in one listing.
-const versionsInBlock = 100
+// versionsPerListing is how many history entries share a key prefix, and so come in one listing.
+const versionsPerListing = 100
 
-// Versions lists up to n entries of the store's config history, newest first. newest is the highest version that may exist.
-func Versions(ctx context.Context, store object.Store, newest uint64, n int) ([]Version, error) {
+// ListVersions lists up to n entries of the store's config history, newest first. newest is the highest version that may exist.
+func ListVersions(ctx context.Context, store object.Store, newest uint64, n int) ([]Version, error) {
 	out := []Version{}
-	for block := newest / versionsInBlock; len(out) < n; block-- {
+	for block := newest / versionsPerListing; len(out) < n; block-- {
 		entries, err := store.List(ctx, fmt.Sprintf("%s%010d", HistoryPrefix, block))
 		if err != nil {
 			return nil, err

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// End is the part of a binary log that rewind cuts off: everything from the first transaction that the chain lacks.
-type End struct {
+// Tail is the part of a binary log that rewind cuts off: everything from the first transaction that the chain lacks.
+type Tail struct {
 	Log *Log
 	// At is where it begins in the file.
 	At int64
@@ -25,31 +25,31 @@ type End struct {
 	Kinds []string
 }
 
-// ErrStays means that the binary log cannot be truncated safely. Nothing was changed.
-var ErrStays = errors.New("the binary log stays as it is")
+// ErrCannotRewind means that the binary log cannot be truncated safely. Nothing was changed.
+var ErrCannotRewind = errors.New("the binary log stays as it is")
 
 // End returns the tail of the log from the first transaction in foreign, which the chain lacks. It verifies, as far as the file shows, that
 // crash recovery will roll back each of them. The server's state after its start is the final check.
-func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
-	on := seriesOf(l.Version)
+func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
+	on := testedSeriesOf(l.Version)
 	if on == 0 {
-		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrStays, triedSeries, l.Version)
+		return nil, fmt.Errorf("%w: rewind was tested with MySQL %s, and this is %s", ErrCannotRewind, testedSeries, l.Version)
 	}
 	if !l.crashed {
-		return nil, fmt.Errorf("%w: MySQL closed it cleanly, so everything in it was committed", ErrStays)
+		return nil, fmt.Errorf("%w: MySQL closed it cleanly, so everything in it was committed", ErrCannotRewind)
 	}
 	if others := foreign.WithoutServer(l.UUID); !others.Empty() {
-		return nil, fmt.Errorf("%w: %s came from another server", ErrStays, others)
+		return nil, fmt.Errorf("%w: %s came from another server", ErrCannotRewind, others)
 	}
 	if earlier := foreign.Common(l.Earlier); !earlier.Empty() {
-		return nil, fmt.Errorf("%w: %s is in an earlier file, and so was committed", ErrStays, earlier)
+		return nil, fmt.Errorf("%w: %s is in an earlier file, and so was committed", ErrCannotRewind, earlier)
 	}
 	if missing := foreign.Minus(l.Held); !missing.Empty() || foreign.Empty() {
-		return nil, fmt.Errorf("%w: it does not hold %s", ErrStays, missing)
+		return nil, fmt.Errorf("%w: it does not hold %s", ErrCannotRewind, missing)
 	}
-	end := &End{Log: l, At: -1, Set: foreign}
-	t := &tail{series: on, parser: l.parser(), sessions: map[uint32]topology.GTIDSet{}}
-	err := l.each(0, func(at int64, raw []byte) error {
+	end := &Tail{Log: l, At: -1, Set: foreign}
+	t := &tailChecker{series: on, parser: l.newParser(), sessions: map[uint32]topology.GTIDSet{}}
+	err := l.forEachEvent(0, func(at int64, raw []byte) error {
 		if !isGTID(logevent.Type(raw)) && end.At < 0 {
 			return nil
 		}
@@ -69,25 +69,25 @@ func (l *Log) End(foreign topology.GTIDSet) (*End, error) {
 		}
 		switch {
 		case begins != nil && !foreign.Contains(gtid): // what waits for an acknowledgement is the last of a log
-			return fmt.Errorf("%w: the chain has %s, which was written after transactions that it lacks", ErrStays, gtid)
+			return fmt.Errorf("%w: the chain has %s, which was written after transactions that it lacks", ErrCannotRewind, gtid)
 		case begins != nil:
-			return t.begin(gtid, begins)
+			return t.checkGTIDEvent(gtid, begins)
 		}
-		return t.event(e)
+		return t.checkEvent(e)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", l.Path, err)
 	}
-	if err := onlyInnoDB(l.dataDir); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrStays, err)
+	if err := checkOnlyInnoDB(l.dataDir); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrCannotRewind, err)
 	}
 	end.Bytes, end.Kinds = l.size-end.At, t.kinds
 	return end, nil
 }
 
-// tail checks, one by one, that crash recovery will roll back the transactions to be cut off. The last may be incomplete, as after
+// tailChecker checks, one by one, that crash recovery will roll back the transactions to be cut off. The last may be incomplete, as after
 // any crash.
-type tail struct {
+type tailChecker struct {
 	parser *replication.BinlogParser
 	gtid   topology.GTIDSet // of the present one
 	// sessions has the latest transaction of each session: one that waits for its acknowledgement begins no other.
@@ -98,35 +98,35 @@ type tail struct {
 	kinds    []string
 }
 
-func (t *tail) begin(gtid topology.GTIDSet, e *replication.GTIDEvent) error {
+func (t *tailChecker) checkGTIDEvent(gtid topology.GTIDSet, e *replication.GTIDEvent) error {
 	if t.first == 0 {
 		t.first = e.SequenceNumber
 	}
 	if t.open {
-		return fmt.Errorf("%w: %s does not end with a commit of InnoDB", ErrStays, t.gtid)
+		return fmt.Errorf("%w: %s does not end with a commit of InnoDB", ErrCannotRewind, t.gtid)
 	}
 	t.gtid = gtid
 	if e.LastCommitted >= t.first {
-		return fmt.Errorf("%w: the server had committed a transaction of its end when it wrote %s", ErrStays, gtid)
+		return fmt.Errorf("%w: the server had committed a transaction of its end when it wrote %s", ErrCannotRewind, gtid)
 	}
 	return nil
 }
 
-func (t *tail) event(e *replication.BinlogEvent) error {
+func (t *tailChecker) checkEvent(e *replication.BinlogEvent) error {
 	switch event := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
 		for _, inner := range event.Events {
-			if err := t.event(inner); err != nil {
+			if err := t.checkEvent(inner); err != nil {
 				return err
 			}
 		}
 	case *replication.QueryEvent:
-		return t.query(event)
+		return t.checkQuery(event)
 	case *replication.XIDEvent:
 		t.open = false
 	default:
 		if !t.open || !slices.Contains(changeEvents, e.Header.EventType) {
-			return fmt.Errorf("%w: %s has an event that rewind was not tested with (%s)", ErrStays, t.gtid, e.Header.EventType)
+			return fmt.Errorf("%w: %s has an event that rewind was not tested with (%s)", ErrCannotRewind, t.gtid, e.Header.EventType)
 		}
 	}
 	return nil
@@ -139,14 +139,14 @@ var changeEvents = []replication.EventType{
 	replication.INTVAR_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT,
 }
 
-func (t *tail) query(e *replication.QueryEvent) error {
+func (t *tailChecker) checkQuery(e *replication.QueryEvent) error {
 	if before, twice := t.sessions[e.SlaveProxyID]; twice && !before.Equal(t.gtid) {
-		return fmt.Errorf("%w: the session that wrote %s had its answer for %s, so that was committed", ErrStays, t.gtid, before)
+		return fmt.Errorf("%w: the session that wrote %s had its answer for %s, so that was committed", ErrCannotRewind, t.gtid, before)
 	}
 	t.sessions[e.SlaveProxyID] = t.gtid
-	names, err := t.statement(e)
+	names, err := t.classifyStatement(e)
 	if err != nil {
-		return fmt.Errorf("%w: %s %w", ErrStays, t.gtid, err)
+		return fmt.Errorf("%w: %s %w", ErrCannotRewind, t.gtid, err)
 	}
 	for _, name := range names {
 		if !slices.Contains(t.kinds, name) {
@@ -156,8 +156,8 @@ func (t *tail) query(e *replication.QueryEvent) error {
 	return nil
 }
 
-// statement checks a query against the allow list, and returns the names of its statement kinds.
-func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
+// classifyStatement checks a query against the allow list, and returns the names of its statement kinds.
+func (t *tailChecker) classifyStatement(e *replication.QueryEvent) ([]string, error) {
 	sql, at := string(e.Query), inTransaction
 	switch {
 	case sql == "BEGIN":
@@ -173,15 +173,15 @@ func (t *tail) statement(e *replication.QueryEvent) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	tokens, err := d.tokens(sql)
+	tokens, err := d.tokenize(sql)
 	if err != nil {
 		return nil, err
 	}
-	return kindsOf(tokens, at, t.series)
+	return allowedKinds(tokens, at, t.series)
 }
 
 // Cut truncates the binary log file at the start of the tail, and syncs it.
-func (e *End) Cut() error {
+func (e *Tail) Cut() error {
 	file, err := os.OpenFile(e.Log.Path, os.O_WRONLY, 0)
 	if err != nil {
 		return err

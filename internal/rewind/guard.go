@@ -22,8 +22,8 @@ const (
 	// guardPause is a guard's backoff after an unanswered poll, and retryPause before it retries a failed kill.
 	guardPause = time.Second
 	retryPause = 200 * time.Millisecond
-	// endTimeout is how long a kill request may take, until the killed process has disappeared.
-	endTimeout = 2 * time.Second
+	// killTimeout is how long a kill request may take, until the killed process has disappeared.
+	killTimeout = 2 * time.Second
 	// tablesTimeout is how long the search for tables outside InnoDB may hold up a kill.
 	tablesTimeout = 500 * time.Millisecond
 )
@@ -31,7 +31,7 @@ const (
 // Guard polls the leading watcher until ctx ends, and kills the mysqld of the data directory when the leader requests it. If it does not
 // kill it, it reports the reason.
 func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logger) {
-	if _, err := proc.serverIn(dataDir); err != nil {
+	if _, err := proc.findMysqld(dataDir); err != nil {
 		logger.Warn("mysqld could not be killed now", "error", err)
 	}
 	next, silent := api.GuardRequest{}, ""
@@ -66,7 +66,7 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 			next.Confirm = true // the answer may have been under way for long
 		default:
 			logger.Warn("ending mysqld", "why", reply.Why)
-			err := kill(ctx, dataDir, reply.IfFrozen)
+			err := killMysqld(ctx, dataDir, reply.IfFrozen)
 			if next.Ended = err == nil; err != nil {
 				logger.Error("mysqld was not ended", "error", err)
 				next.Failed = err.Error()
@@ -75,11 +75,11 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 	}
 }
 
-// kill sends SIGKILL to the mysqld that works in a data directory, and returns nil only when it saw that process end.
-func kill(ctx context.Context, dataDir string, ifFrozen bool) error {
-	ctx, cancel := context.WithTimeout(ctx, endTimeout)
+// killMysqld sends SIGKILL to the mysqld that works in a data directory, and returns nil only when it saw that process end.
+func killMysqld(ctx context.Context, dataDir string, ifFrozen bool) error {
+	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
-	pid, err := proc.serverIn(dataDir)
+	pid, err := proc.findMysqld(dataDir)
 	if err != nil {
 		return err
 	}
@@ -91,10 +91,10 @@ func kill(ctx context.Context, dataDir string, ifFrozen bool) error {
 		return err
 	}
 	defer process.Release()
-	if err := spared(pid, dataDir); err != nil {
+	if err := checkSafeToKill(pid, dataDir); err != nil {
 		return err
 	}
-	if ifFrozen && proc.greetsAt(ctx, pid) != "" {
+	if ifFrozen && proc.respondingSocket(ctx, pid) != "" {
 		return errors.New("mysqld answers on its own host, so it is not frozen")
 	}
 	if err := ctx.Err(); err != nil {
@@ -103,7 +103,7 @@ func kill(ctx context.Context, dataDir string, ifFrozen bool) error {
 	if err := process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return fmt.Errorf("process %d: %w", pid, err)
 	}
-	for !proc.ended(pid) {
+	for !proc.hasExited(pid) {
 		if retry.Sleep(ctx, 5*time.Millisecond); ctx.Err() != nil {
 			return fmt.Errorf("process %d got SIGKILL and still runs: %w", pid, ctx.Err())
 		}
@@ -111,11 +111,11 @@ func kill(ctx context.Context, dataDir string, ifFrozen bool) error {
 	return nil
 }
 
-// spared returns an error if mysqld must not be killed even on request: it has non-InnoDB tables, or is starting or shutting
+// checkSafeToKill returns an error if mysqld must not be killed even on request: it has non-InnoDB tables, or is starting or shutting
 // down.
-func spared(pid int, dataDir string) error {
+func checkSafeToKill(pid int, dataDir string) error {
 	tables := make(chan error, 1)
-	go func() { tables <- onlyInnoDB(dataDir) }()
+	go func() { tables <- checkOnlyInnoDB(dataDir) }()
 	select {
 	case err := <-tables:
 		if err != nil {
@@ -123,7 +123,7 @@ func spared(pid int, dataDir string) error {
 		}
 	case <-time.After(tablesTimeout): // the disk may be what hangs. Rewind looks again, without a limit
 	}
-	listens, err := proc.listens(pid)
+	listens, err := proc.listensOnTCP(pid)
 	switch {
 	case err != nil:
 		return fmt.Errorf("cannot tell whether mysqld (process %d) is shutting down: %w", pid, err)

@@ -37,14 +37,14 @@ func obey(t *testing.T, dataDir string, reply api.GuardReply) (report api.GuardR
 	return report
 }
 
-func TestAGuardThatFindsNoServerReportsNoKill(t *testing.T) {
+func TestGuardReportsNoKillWhenMysqldIsNotFound(t *testing.T) {
 	dir, _, _ := killed(t)
 	report := order(t, dir)
 	assert.False(t, report.Ended)
 	assert.Contains(t, report.Failed, "mysqld runs in "+dir)
 }
 
-func TestAGuardGoesOnWhenAnOlderLeaderRefusesItsReport(t *testing.T) {
+func TestGuardContinuesWhenOlderLeaderRejectsItsReport(t *testing.T) {
 	dir, _, _ := killed(t)
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -63,13 +63,13 @@ func TestAGuardGoesOnWhenAnOlderLeaderRefusesItsReport(t *testing.T) {
 	})
 }
 
-func TestWhomAGuardKills(t *testing.T) {
+func TestGuardKillsOnlyMysqldThatIsSafeToKill(t *testing.T) {
 	s := startServer(t)
 	ctx := t.Context()
 	t.Chdir(s.Dir) // the path is relative
 
-	assert.ErrorContains(t, stopped("data"), "This command is for the time before it starts")
-	_, err := processes(t.TempDir()).serverIn("data")
+	assert.ErrorContains(t, checkServerStopped("data"), "This command is for the time before it starts")
+	_, err := procFS(t.TempDir()).findMysqld("data")
 	assert.ErrorContains(t, err, "cannot tell", "from another container, only its locks are seen")
 
 	require.NoError(t, s.Exec(ctx, "CREATE TABLE shop.m (v INT) ENGINE = MyISAM"))
@@ -77,11 +77,11 @@ func TestWhomAGuardKills(t *testing.T) {
 	require.NoError(t, s.Exec(ctx, "ALTER TABLE shop.m ENGINE = InnoDB"))
 
 	ifFrozen := api.GuardReply{End: true, IfFrozen: true}
-	require.Eventually(t, func() bool { return proc.greetsAt(ctx, s.PID()) != "" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return proc.respondingSocket(ctx, s.PID()) != "" }, time.Minute, time.Millisecond)
 	require.Contains(t, obey(t, "data", ifFrozen).Failed, "not frozen")
 
 	require.NoError(t, s.Freeze())
-	require.Eventually(t, func() bool { return proc.suspended(s.PID()) }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return proc.isSuspended(s.PID()) }, time.Minute, time.Millisecond)
 	require.True(t, obey(t, "data", ifFrozen).Ended)
 	require.Eventually(t, s.Died, time.Minute, 5*time.Millisecond)
 
@@ -91,7 +91,7 @@ func TestWhomAGuardKills(t *testing.T) {
 	require.NoError(t, s.Exec(ctx, "INSERT INTO shop.m VALUES (1)"))
 	pid := s.PID()
 	require.NoError(t, syscall.Kill(pid, syscall.SIGTERM))
-	require.Eventually(t, func() bool { listens, _ := proc.listens(pid); return !listens }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { listens, _ := proc.listensOnTCP(pid); return !listens }, time.Minute, time.Millisecond)
 	require.NoError(t, s.Freeze()) // a shutdown that takes long
 	require.Contains(t, order(t, "data").Failed, "shutting down")
 	require.NoError(t, s.Thaw())

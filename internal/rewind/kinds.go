@@ -16,27 +16,29 @@ type series = topology.LongTerm
 
 const (
 	mysql80, mysql84, mysql97 = topology.MySQL80, topology.MySQL84, topology.MySQL97
-	// triedSeries are those that rewind was tested with. A new series of MySQL is not one of them by itself.
-	triedSeries = mysql80 | mysql84 | mysql97
+	// testedSeries are those that rewind was tested with. A new series of MySQL is not one of them by itself.
+	testedSeries = mysql80 | mysql84 | mysql97
 )
 
-// seriesOf returns the release series of a MySQL version, or 0 if rewind was not tested with it.
-func seriesOf(version string) series { return topology.ParseVersion(version).LongTerm() & triedSeries }
+// testedSeriesOf returns the release series of a MySQL version, or 0 if rewind was not tested with it.
+func testedSeriesOf(version string) series {
+	return topology.ParseVersion(version).LongTerm() & testedSeries
+}
 
-// place says where a statement appears in the binary log: in a transaction, as DDL, or as a clause of ALTER TABLE.
-type place uint8
+// statementContext says where a statement appears in the binary log: in a transaction, as DDL, or as a clause of ALTER TABLE.
+type statementContext uint8
 
 const (
-	inTransaction place = iota // from BEGIN to the XID event
-	definition                 // a transaction of its own, with the XID in its event
-	alterClause                // one clause of an ALTER TABLE
+	inTransaction statementContext = iota // from BEGIN to the XID event
+	definition                            // a transaction of its own, with the XID in its event
+	alterClause                           // one clause of an ALTER TABLE
 )
 
-// kind is a kind of statement that crash recovery was seen to roll back without a trace.
-type kind struct {
+// statementKind is a kind of statement that crash recovery was seen to roll back without a trace.
+type statementKind struct {
 	name  string
 	on    series
-	place place
+	place statementContext
 	// pattern matches the whole outline of the statement or clause. An underscore between spaces is any one token.
 	pattern string
 }
@@ -50,54 +52,55 @@ const (
 	tableBody   = `\(\) (` + tableOption + `(, )?)*`
 )
 
-// kinds is the allow list: nothing else is cut off. An XID in the event does not suffice, because recovery undoes only
+// rewindableKinds is the allow list: nothing else is cut off. An XID in the event does not suffice, because recovery undoes only
 // what InnoDB has prepared, and some statements change files before that. The first row that matches counts.
-// TestEveryKindIsRolledBack tries each row on a real server; a row gets a series once that has passed in "make test-long".
-var kinds = []kind{
-	{"row changes", triedSeries, inTransaction, `BEGIN `},
-	{"SAVEPOINT", triedSeries, inTransaction, `SAVEPOINT _ `},
-	{"INSERT, UPDATE, DELETE, REPLACE in statement format", triedSeries, inTransaction, `(INSERT|UPDATE|DELETE|REPLACE) .*`},
-	{"CREATE TABLE ... SELECT", triedSeries, inTransaction, createTable + tableBody + `START TRANSACTION `},
+// TestRecoveryRollsBackEveryAllowedStatementKind tries each row on a real server; a row gets a series once that has passed in "make
+// test-long".
+var rewindableKinds = []statementKind{
+	{"row changes", testedSeries, inTransaction, `BEGIN `},
+	{"SAVEPOINT", testedSeries, inTransaction, `SAVEPOINT _ `},
+	{"INSERT, UPDATE, DELETE, REPLACE in statement format", testedSeries, inTransaction, `(INSERT|UPDATE|DELETE|REPLACE) .*`},
+	{"CREATE TABLE ... SELECT", testedSeries, inTransaction, createTable + tableBody + `START TRANSACTION `},
 
-	{"CREATE TABLE", triedSeries, definition, createTable + `(LIKE _ |` + tableBody + `(PARTITION BY .*)?)`},
-	{"DROP TABLE", triedSeries, definition, `DROP TABLE .*`},
-	{"RENAME TABLE", triedSeries, definition, `RENAME TABLES? .*`},
-	{"TRUNCATE TABLE", triedSeries, definition, `TRUNCATE (TABLE )?_ `},
-	{"CREATE, DROP INDEX", triedSeries, definition, `(CREATE (UNIQUE |FULLTEXT |SPATIAL )?|DROP )INDEX .*`},
-	{"CREATE, ALTER, DROP VIEW", triedSeries, definition, `(CREATE (OR REPLACE )?|ALTER |DROP )` + viewOptions + `VIEW .*`},
-	{"CREATE, DROP TRIGGER", triedSeries, definition, `(CREATE|DROP) ` + definer + `TRIGGER .*`},
-	{"CREATE, ALTER, DROP PROCEDURE", triedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `PROCEDURE .*`},
+	{"CREATE TABLE", testedSeries, definition, createTable + `(LIKE _ |` + tableBody + `(PARTITION BY .*)?)`},
+	{"DROP TABLE", testedSeries, definition, `DROP TABLE .*`},
+	{"RENAME TABLE", testedSeries, definition, `RENAME TABLES? .*`},
+	{"TRUNCATE TABLE", testedSeries, definition, `TRUNCATE (TABLE )?_ `},
+	{"CREATE, DROP INDEX", testedSeries, definition, `(CREATE (UNIQUE |FULLTEXT |SPATIAL )?|DROP )INDEX .*`},
+	{"CREATE, ALTER, DROP VIEW", testedSeries, definition, `(CREATE (OR REPLACE )?|ALTER |DROP )` + viewOptions + `VIEW .*`},
+	{"CREATE, DROP TRIGGER", testedSeries, definition, `(CREATE|DROP) ` + definer + `TRIGGER .*`},
+	{"CREATE, ALTER, DROP PROCEDURE", testedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `PROCEDURE .*`},
 	// Only a stored function is logged with a definer. DROP FUNCTION does not tell it from a loadable one.
-	{"CREATE, ALTER FUNCTION (stored)", triedSeries, definition, `(CREATE DEFINER = _ @ _ |ALTER )FUNCTION .*`},
-	{"CREATE, ALTER, DROP EVENT", triedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `EVENT .*`},
+	{"CREATE, ALTER FUNCTION (stored)", testedSeries, definition, `(CREATE DEFINER = _ @ _ |ALTER )FUNCTION .*`},
+	{"CREATE, ALTER, DROP EVENT", testedSeries, definition, `(CREATE|ALTER|DROP) ` + definer + `EVENT .*`},
 	// 8.0 and 8.4 keep the directory, and the same statement then stops the applier.
 	{"CREATE DATABASE", mysql97, definition, `CREATE (DATABASE|SCHEMA) (IF NOT EXISTS )?_ ` + tableOption + `*`},
-	{"CREATE, ALTER, DROP USER", triedSeries, definition, `(CREATE|ALTER|DROP) USER .*`},
-	{"GRANT, REVOKE", triedSeries, definition, `(GRANT|REVOKE) .*`},
+	{"CREATE, ALTER, DROP USER", testedSeries, definition, `(CREATE|ALTER|DROP) USER .*`},
+	{"GRANT, REVOKE", testedSeries, definition, `(GRANT|REVOKE) .*`},
 
-	{"ALTER TABLE: ADD, DROP, TRUNCATE, REORGANIZE PARTITION", triedSeries, alterClause, `(ADD|DROP|TRUNCATE|REORGANIZE) PARTITION .*`},
-	{"ALTER TABLE: PARTITION BY, REMOVE PARTITIONING", triedSeries, alterClause, `PARTITION BY .*|REMOVE PARTITIONING `},
-	{"ALTER TABLE: ADD, DROP, ALTER a column, index or constraint", triedSeries, alterClause, `(ADD|DROP|ALTER) .*`},
-	{"ALTER TABLE: MODIFY, CHANGE", triedSeries, alterClause, `(MODIFY|CHANGE) .*`},
-	{"ALTER TABLE: RENAME", triedSeries, alterClause, `RENAME .*`},
-	{"ALTER TABLE: CONVERT TO, FORCE, table options", triedSeries, alterClause, `FORCE |(CONVERT TO )?` + tableOption + `+`},
-	{"ALTER TABLE: ALGORITHM, LOCK", triedSeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
+	{"ALTER TABLE: ADD, DROP, TRUNCATE, REORGANIZE PARTITION", testedSeries, alterClause, `(ADD|DROP|TRUNCATE|REORGANIZE) PARTITION .*`},
+	{"ALTER TABLE: PARTITION BY, REMOVE PARTITIONING", testedSeries, alterClause, `PARTITION BY .*|REMOVE PARTITIONING `},
+	{"ALTER TABLE: ADD, DROP, ALTER a column, index or constraint", testedSeries, alterClause, `(ADD|DROP|ALTER) .*`},
+	{"ALTER TABLE: MODIFY, CHANGE", testedSeries, alterClause, `(MODIFY|CHANGE) .*`},
+	{"ALTER TABLE: RENAME", testedSeries, alterClause, `RENAME .*`},
+	{"ALTER TABLE: CONVERT TO, FORCE, table options", testedSeries, alterClause, `FORCE |(CONVERT TO )?` + tableOption + `+`},
+	{"ALTER TABLE: ALGORITHM, LOCK", testedSeries, alterClause, `(ALGORITHM|LOCK) (= )?_ `},
 }
 
-// patterns returns the compiled pattern of each allowed statement kind, in order. It compiles them on first use, because most runs need
+// kindPatterns returns the compiled pattern of each allowed statement kind, in order. It compiles them on first use, because most runs need
 // none.
-var patterns = sync.OnceValue(func() (all []*regexp.Regexp) {
+var kindPatterns = sync.OnceValue(func() (all []*regexp.Regexp) {
 	token := regexp.MustCompile(`\b_ `)
-	for _, k := range kinds {
+	for _, k := range rewindableKinds {
 		all = append(all, regexp.MustCompile(`^(`+token.ReplaceAllLiteralString(k.pattern, `[^ ]+ `)+`)$`))
 	}
 	return all
 })
 
-// kindsOf returns the names of a tokenized statement's kinds, or an error if the statement may not be cut off. The reason quotes
+// allowedKinds returns the names of a tokenized statement's kinds, or an error if the statement may not be cut off. The reason quotes
 // nothing of the statement, which may hold a secret.
-func kindsOf(tokens []string, at place, on series) (names []string, err error) {
-	parts := [][]string{outline(tokens)}
+func allowedKinds(tokens []string, at statementContext, on series) (names []string, err error) {
+	parts := [][]string{collapseParentheses(tokens)}
 	if startsWith(tokens, "CREATE", "TABLE") || startsWith(tokens, "ALTER", "TABLE") {
 		for i := range tokens { // a partition can have these too, within parentheses
 			if tokens[i] == "TABLESPACE" || startsWith(tokens[i:], "DATA", "DIRECTORY") {
@@ -106,10 +109,10 @@ func kindsOf(tokens []string, at place, on series) (names []string, err error) {
 		}
 	}
 	if at == definition && startsWith(tokens, "ALTER", "TABLE") && len(parts[0]) > 3 {
-		at, parts = alterClause, clauses(parts[0][3:])
+		at, parts = alterClause, splitAlterClauses(parts[0][3:])
 	}
 	for _, part := range parts {
-		k, listed := kindOf(part, at)
+		k, listed := matchKind(part, at)
 		switch {
 		case !listed:
 			return nil, errors.New("is a kind of statement that recovery does not roll back, or that rewind was not tested with")
@@ -121,19 +124,19 @@ func kindsOf(tokens []string, at place, on series) (names []string, err error) {
 	return names, nil
 }
 
-// kindOf returns the first entry of the allow list that matches the outline of a statement or clause.
-func kindOf(outline []string, at place) (kind, bool) {
+// matchKind returns the first entry of the allow list that matches the outline of a statement or clause.
+func matchKind(outline []string, at statementContext) (statementKind, bool) {
 	text := strings.Join(outline, " ") + " "
-	for i, k := range kinds {
-		if k.place == at && patterns()[i].MatchString(text) {
+	for i, k := range rewindableKinds {
+		if k.place == at && kindPatterns()[i].MatchString(text) {
 			return k, true
 		}
 	}
-	return kind{}, false
+	return statementKind{}, false
 }
 
-// clauses splits the tokens after the table name of an ALTER TABLE into clauses.
-func clauses(outline []string) (all [][]string) {
+// splitAlterClauses splits the tokens after the table name of an ALTER TABLE into clauses.
+func splitAlterClauses(outline []string) (all [][]string) {
 	from := 0
 	for i, token := range outline {
 		switch {

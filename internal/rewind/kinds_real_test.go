@@ -16,14 +16,14 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// TestEveryKindIsRolledBack is generated from the allow list. Statements wait for an acknowledgement, the server is killed,
-// and its log is cut. Then definitions, rows and files are as before, and each statement can be repeated.
-func TestEveryKindIsRolledBack(t *testing.T) {
+// TestRecoveryRollsBackEveryAllowedStatementKind is generated from the allow list. Statements wait for an acknowledgement, the server is
+// killed, and its log is cut. Then definitions, rows and files are as before, and each statement can be repeated.
+func TestRecoveryRollsBackEveryAllowedStatementKind(t *testing.T) {
 	s := startServer(t)
-	on := seriesOf(logOf(t, s).Version)
+	on := testedSeriesOf(logOf(t, s).Version)
 	require.NotZero(t, on, "to try a new series, add it to triedSeries")
 	var together, last, never []attempt
-	for i, k := range kinds {
+	for i, k := range rewindableKinds {
 		for j, x := range trials[k.name] {
 			a := attempt{trial: x, kind: k.name, database: fmt.Sprintf("try_%d_%d", i, j)}
 			switch {
@@ -55,8 +55,8 @@ func TestEveryKindIsRolledBack(t *testing.T) {
 		before := executed(t, s)
 		require.NoError(t, a.run(t, s, a.sql))
 		_, err := logOf(t, s).End(executed(t, s).Minus(before))
-		assert.ErrorIs(t, err, ErrStays, a.sql)
-		assert.NoError(t, onlyInnoDB(dataOf(s)), a.sql)
+		assert.ErrorIs(t, err, ErrCannotRewind, a.sql)
+		assert.NoError(t, checkOnlyInnoDB(dataOf(s)), a.sql)
 	}
 	t.Logf("MySQL %s: %d statements cut off in %d kills, %d refused", logOf(t, s).Version, len(together)+len(rounds), len(rounds), len(never))
 }

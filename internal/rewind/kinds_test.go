@@ -10,10 +10,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestVersionsThatWereTried(t *testing.T) {
+func TestRewindAcceptsOnlyTestedMySQLVersions(t *testing.T) {
 	for version, want := range map[string]series{"8.0.26": mysql80, "8.0.45-0ubuntu0.24.04.1": mysql80, "8.4.2": mysql84,
 		"9.7.4-debug": mysql97, "8.0.16": 0, "8.0.2": 0, "8.1.0": 0, "8.40.1": 0, "9.1.0": 0, "9.8.0": 0, "10.11.6-MariaDB": 0, "": 0} {
-		assert.Equal(t, want, seriesOf(version), version)
+		assert.Equal(t, want, testedSeriesOf(version), version)
 	}
 	_, log, chain := killed(t)
 	log.Version = "9.1.0"
@@ -21,32 +21,32 @@ func TestVersionsThatWereTried(t *testing.T) {
 	assert.ErrorContains(t, err, "tested with MySQL 8.0, 8.4, 9.7, and this is 9.1.0")
 }
 
-func TestEveryKindHasTrialsAndIsInTheManual(t *testing.T) {
+func TestEveryAllowedStatementKindIsTestedAndDocumented(t *testing.T) {
 	manual, err := os.ReadFile("../../docs/rewind.md")
 	require.NoError(t, err)
 	var listed []string
-	for _, k := range kinds {
+	for _, k := range rewindableKinds {
 		assert.NotEmpty(t, trials[k.name], k.name)
 		name := strings.ReplaceAll(strings.TrimPrefix(k.name, "ALTER TABLE: "), ", ", "/")
-		if k.on != triedSeries {
+		if k.on != testedSeries {
 			name += fmt.Sprintf(" (%s only)", k.on)
 		}
 		listed = append(listed, name)
 	}
-	assert.Len(t, trials, len(kinds))
+	assert.Len(t, trials, len(rewindableKinds))
 	words := strings.Fields(strings.NewReplacer("\n- in an `ALTER TABLE`:", " ", "\n- ", " ").Replace(string(manual)))
 	assert.Contains(t, strings.Join(words, " "), "roll back: "+strings.Join(listed, ", ")+".")
 }
 
 func allowed(d dialect, sql string, on series) error {
-	tokens, err := d.tokens(sql)
+	tokens, err := d.tokenize(sql)
 	if err == nil {
-		_, err = kindsOf(tokens, definition, on)
+		_, err = allowedKinds(tokens, definition, on)
 	}
 	return err
 }
 
-func TestNoSpellingGetsPastTheList(t *testing.T) {
+func TestAllowListCannotBeBypassedBySQLSpelling(t *testing.T) {
 	plain := dialect{utf8: true}
 	for _, sql := range []string{
 		"", "/* CREATE TABLE t (v INT) */", "ALTER TABLE", "ALTER TABLE t", "ALTER TABLE t ADD (w INT", "ALTER TABLE t ADD w INT,",
@@ -79,7 +79,7 @@ func TestNoSpellingGetsPastTheList(t *testing.T) {
 	assert.Error(t, allowed(dialect{}, "ALTER TABLE t COMMENT '\x95\\', ENGINE = CSV -- '", mysql97), "one character in sjis")
 }
 
-func TestAKindCountsOnlyOnItsSeries(t *testing.T) {
+func TestStatementKindIsAllowedOnlyOnItsMySQLSeries(t *testing.T) {
 	assert.NoError(t, allowed(dialect{}, "create schema d", mysql97))
 	assert.ErrorContains(t, allowed(dialect{}, "create schema d", mysql84), "CREATE DATABASE, which is cut off on MySQL 9.7 only")
 }

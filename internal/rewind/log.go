@@ -52,17 +52,17 @@ func Open(dataDir, base string) (*Log, error) {
 		return nil, err
 	}
 	l := &Log{Path: path, UUID: uuid, dataDir: dataDir, opened: opened}
-	err = l.each(0, func(_ int64, raw []byte) error {
+	err = l.forEachEvent(0, func(_ int64, raw []byte) error {
 		switch kind := logevent.Type(raw); {
 		case kind == replication.FORMAT_DESCRIPTION_EVENT:
-			l.crashed = raw[17]&inUse != 0
-			raw[17] &^= inUse // its checksum was made without this flag
+			l.crashed = raw[17]&binlogInUseFlag != 0
+			raw[17] &^= binlogInUseFlag // its checksum was made without this flag
 			l.format = bytes.Clone(raw)
 		case kind == replication.PREVIOUS_GTIDS_EVENT, isGTID(kind):
 		default:
 			return nil
 		}
-		return l.note(raw)
+		return l.recordEvent(raw)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
@@ -70,8 +70,8 @@ func Open(dataDir, base string) (*Log, error) {
 	return l, nil
 }
 
-// unchanged returns an error when the file was written to since Open. A server's recovery does that too.
-func (l *Log) unchanged() error {
+// checkUnchanged returns an error when the file was written to since Open. A server's recovery does that too.
+func (l *Log) checkUnchanged() error {
 	now, err := os.Stat(l.Path)
 	if err == nil && (now.Size() != l.opened.Size() || !now.ModTime().Equal(l.opened.ModTime())) {
 		err = fmt.Errorf("%s was written to meanwhile", l.Path)
@@ -79,16 +79,16 @@ func (l *Log) unchanged() error {
 	return err
 }
 
-// inUse marks the binary log of a server that is running or has crashed (LOG_EVENT_BINLOG_IN_USE_F).
-const inUse = 1
+// binlogInUseFlag marks the binary log of a server that is running or has crashed (LOG_EVENT_BINLOG_IN_USE_F).
+const binlogInUseFlag = 1
 
 func isGTID(kind replication.EventType) bool {
 	return kind == replication.GTID_EVENT || kind == replication.GTID_TAGGED_LOG_EVENT
 }
 
-// note updates the log's version and GTID sets from a format description, previous-GTIDs or GTID event.
-func (l *Log) note(raw []byte) error {
-	parser := l.parser()
+// recordEvent updates the log's version and GTID sets from a format description, previous-GTIDs or GTID event.
+func (l *Log) recordEvent(raw []byte) error {
+	parser := l.newParser()
 	if parser == nil {
 		return errors.New("it does not begin with the description of its format")
 	}
@@ -110,8 +110,8 @@ func (l *Log) note(raw []byte) error {
 	return err
 }
 
-// parser returns a parser for the log's events, or nil if the file has no valid format description.
-func (l *Log) parser() *replication.BinlogParser {
+// newParser returns a parser for the log's events, or nil if the file has no valid format description.
+func (l *Log) newParser() *replication.BinlogParser {
 	parser := replication.NewBinlogParser()
 	parser.SetVerifyChecksum(true)
 	// The rows are not needed, and each event is forgotten before the next is read.
@@ -125,11 +125,11 @@ func (l *Log) parser() *replication.BinlogParser {
 	return parser
 }
 
-// maxEvent is more than any event of MySQL takes.
-const maxEvent = 3 << 30
+// maxEventBytes is more than any event of MySQL takes.
+const maxEventBytes = 3 << 30
 
-// each calls do for each complete event, starting at the offset from. The file of a killed server may end within an event.
-func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
+// forEachEvent calls do for each complete event, starting at the offset from. The file of a killed server may end within an event.
+func (l *Log) forEachEvent(from int64, do func(at int64, raw []byte) error) error {
 	file, err := os.Open(l.Path)
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (l *Log) each(from int64, do func(at int64, raw []byte) error) error {
 			return err
 		}
 		size := logevent.Size(header)
-		if size < replication.EventHeaderSize || size > maxEvent {
+		if size < replication.EventHeaderSize || size > maxEventBytes {
 			return fmt.Errorf("the event at %d cannot be read", at)
 		}
 		if int64(cap(buffer)) < size {

@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestThePlaceIsThatOfTheOptionFiles(t *testing.T) {
-	for options, want := range map[string]Place{
+func TestDataDirAndLogBinComeFromOptionFiles(t *testing.T) {
+	for options, want := range map[string]Paths{
 		"": {"/var/lib/mysql", "binlog"},
 		"--datadir=/srv/my data\n--log_bin=old\n--log-bin=/var/log/mysql/mysql-bin.log\n": {"/srv/my data", "/var/log/mysql/mysql-bin"},
 		"--loose-log-bin\n--log_bin_trust_function_creators=1\n":                          {"/var/lib/mysql", "db1-bin"},
 	} {
-		assert.Equal(t, want, placeIn(options, "db1"))
+		assert.Equal(t, want, parsePaths(options, "db1"))
 	}
 }
 
@@ -28,7 +28,7 @@ func (unreachable) Rewind(context.Context, api.RewindRequest) (api.RewindReply, 
 	return api.RewindReply{}, api.ErrUnreachable
 }
 
-func TestOnlyARunThatReadTheLogAndGotAnAnswerCounts(t *testing.T) {
+func TestRewindCountsAsRunOnlyIfLogWasReadAndWatchersAnswered(t *testing.T) {
 	there := answers(func(api.RewindRequest) api.RewindReply { return api.RewindReply{Why: "it is the master"} })
 	for name, c := range map[string]struct {
 		logBin   string

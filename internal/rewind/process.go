@@ -12,18 +12,18 @@ import (
 	"syscall"
 )
 
-// processes is the path of Linux's proc file system (proc(5)).
-type processes string
+// procFS is the path of Linux's proc file system (proc(5)).
+type procFS string
 
-const proc processes = "/proc"
+const proc procFS = "/proc"
 
-func (p processes) path(pid int, name string) string {
+func (p procFS) path(pid int, name string) string {
 	return filepath.Join(string(p), strconv.Itoa(pid), name)
 }
 
-// serverIn finds the mysqld whose working directory is the data directory, by device and inode: it may know that directory
+// findMysqld finds the mysqld whose working directory is the data directory, by device and inode: it may know that directory
 // under another path. It returns 0 when there is none, and an error when it cannot tell.
-func (p processes) serverIn(dataDir string) (pid int, err error) {
+func (p procFS) findMysqld(dataDir string) (pid int, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("cannot tell whether mysqld runs in %s: %w. Run this as root, in mysqld's PID namespace", dataDir, err)
@@ -43,22 +43,22 @@ func (p processes) serverIn(dataDir string) (pid int, err error) {
 		if err != nil {
 			continue
 		}
-		found, err := p.serves(pid, dir)
+		found, err := p.isMysqldIn(pid, dir)
 		if found {
 			return pid, nil
 		}
-		if err != nil && !vanished(err) {
+		if err != nil && !isProcessGone(err) {
 			doubt = err
 		}
 	}
 	if doubt != nil {
 		return 0, doubt
 	}
-	return 0, unlocked(dataDir)
+	return 0, checkNoInnoDBLocks(dataDir)
 }
 
-// serves reports whether the process is a mysqld whose working directory is dir.
-func (p processes) serves(pid int, dir fs.FileInfo) (bool, error) {
+// isMysqldIn reports whether the process is a mysqld whose working directory is dir.
+func (p procFS) isMysqldIn(pid int, dir fs.FileInfo) (bool, error) {
 	name, err := os.ReadFile(p.path(pid, "comm"))
 	if err != nil || string(name) != "mysqld\n" && string(name) != "mysqld-debug\n" { // not mysqld_safe or mysqldump
 		return false, err
@@ -71,7 +71,7 @@ func (p processes) serves(pid int, dir fs.FileInfo) (bool, error) {
 }
 
 // cannotWrite reports whether the process runs as a user who may not write to the directory.
-func (p processes) cannotWrite(pid int, dir fs.FileInfo) bool {
+func (p procFS) cannotWrite(pid int, dir fs.FileInfo) bool {
 	status, _ := os.ReadFile(p.path(pid, "status"))
 	_, ids, _ := strings.Cut(string(status), "\nUid:")
 	var started, user uint32
@@ -80,8 +80,8 @@ func (p processes) cannotWrite(pid int, dir fs.FileInfo) bool {
 	return err == nil && known && user != 0 && user != owner.Uid && dir.Mode().Perm()&0o022 == 0
 }
 
-// unlocked returns an error if InnoDB's files are locked. That reveals a mysqld in another container or under another name.
-func unlocked(dataDir string) error {
+// checkNoInnoDBLocks returns an error if InnoDB's files are locked. That reveals a mysqld in another container or under another name.
+func checkNoInnoDBLocks(dataDir string) error {
 	for _, name := range []string{"ibdata1", "mysql.ibd", "undo_001", "ibtmp1"} {
 		file, err := os.Open(filepath.Join(dataDir, name))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -101,21 +101,23 @@ func unlocked(dataDir string) error {
 	return nil
 }
 
-// ended reports whether a process is gone or a zombie.
-func (p processes) ended(pid int) bool {
+// hasExited reports whether a process is gone or a zombie.
+func (p procFS) hasExited(pid int) bool {
 	_, err := os.Readlink(p.path(pid, "cwd"))
-	return vanished(err)
+	return isProcessGone(err)
 }
 
-// vanished reports whether an error from /proc means that the process or its file no longer exists.
-func vanished(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) }
+// isProcessGone reports whether an error from /proc means that the process or its file no longer exists.
+func isProcessGone(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
+}
 
-// listens reports whether a process listens on a TCP port. A mysqld that hangs keeps its ports. A clean shutdown begins by closing
+// listensOnTCP reports whether a process listens on a TCP port. A mysqld that hangs keeps its ports. A clean shutdown begins by closing
 // them all, those of the X protocol and for administrators too.
-func (p processes) listens(pid int) (bool, error) {
+func (p procFS) listensOnTCP(pid int) (bool, error) {
 	listening := map[string]bool{}
 	for _, table := range []string{"net/tcp", "net/tcp6"} {
-		if err := addListeners(listening, p.path(pid, table)); err != nil && !vanished(err) { // a host may have no IPv6
+		if err := addListeners(listening, p.path(pid, table)); err != nil && !isProcessGone(err) { // a host may have no IPv6
 			return false, err
 		}
 	}
@@ -127,7 +129,7 @@ func (p processes) listens(pid int) (bool, error) {
 	files, err := dir.Readdirnames(0) // unsorted, the ports come early
 	for _, file := range files {
 		target, err := os.Readlink(p.path(pid, "fd/"+file))
-		if listening[target] || err != nil && !vanished(err) {
+		if listening[target] || err != nil && !isProcessGone(err) {
 			return err == nil, err
 		}
 	}

@@ -27,8 +27,8 @@ func executed(t *testing.T, s *testenv.Server) topology.GTIDSet {
 	return set
 }
 
-// TestWhatNobodyAcknowledgedIsRolledBack: a master dies while commits wait for an acknowledgement that nobody gives.
-func TestWhatNobodyAcknowledgedIsRolledBack(t *testing.T) {
+// TestRewindRollsBackUnacknowledgedTransactions: a master dies while commits wait for an acknowledgement that nobody gives.
+func TestRewindRollsBackUnacknowledgedTransactions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}
@@ -73,8 +73,8 @@ func TestWhatNobodyAcknowledgedIsRolledBack(t *testing.T) {
 	assert.Equal(t, "OK", text)
 }
 
-// TestWhatTheEngineCommittedShowsAfterTheStart: the file alone cannot tell everything, so the server's own word counts.
-func TestWhatTheEngineCommittedShowsAfterTheStart(t *testing.T) {
+// TestGTIDExecutedAfterRewindMatchesCommittedRows: the file alone cannot tell everything, so the server's own word counts.
+func TestGTIDExecutedAfterRewindMatchesCommittedRows(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}
@@ -99,7 +99,7 @@ func TestWhatTheEngineCommittedShowsAfterTheStart(t *testing.T) {
 	log, err := Open(filepath.Join(a.Dir, "data"), "binlog")
 	require.NoError(t, err)
 	end, err := log.End(after.Minus(before))
-	if errors.Is(err, ErrStays) {
+	if errors.Is(err, ErrCannotRewind) {
 		return // this version's log shows that one was committed before the next was written
 	}
 	require.NoError(t, err)
@@ -112,8 +112,8 @@ func TestWhatTheEngineCommittedShowsAfterTheStart(t *testing.T) {
 	assert.NotZero(t, rows, "the chain sees by this that it holds more, and has it rebuilt")
 }
 
-// TestWhatRecoveryWouldNotRollBackStays: each leaves the file as it is, byte for byte.
-func TestWhatRecoveryWouldNotRollBackStays(t *testing.T) {
+// TestRewindKeepsTransactionsThatRecoveryCannotRollBack: each leaves the file as it is, byte for byte.
+func TestRewindKeepsTransactionsThatRecoveryCannotRollBack(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}
@@ -147,7 +147,7 @@ func TestWhatRecoveryWouldNotRollBackStays(t *testing.T) {
 		log, err := Open(filepath.Join(a.Dir, "data"), "binlog")
 		require.NoError(t, err)
 		_, err = log.End(log.Held.Minus(before))
-		require.ErrorIs(t, err, ErrStays, "%v", x.statements)
+		require.ErrorIs(t, err, ErrCannotRewind, "%v", x.statements)
 		assert.ErrorContains(t, err, x.why)
 	}
 	var said bytes.Buffer
@@ -163,7 +163,7 @@ func TestWhatRecoveryWouldNotRollBackStays(t *testing.T) {
 	assert.ErrorContains(t, err, "came from another server")
 }
 
-func TestAnEncryptedLogIsLeft(t *testing.T) {
+func TestRewindLeavesEncryptedBinlogUnchanged(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{"auto.cnf": "[auto]\nserver-uuid=0A000000-0000-0000-0000-00000000000a\n",
 		"binlog.index": "./binlog.000001\n./binlog.000002\n", "binlog.000002": "\xfdbin0123456789"} {

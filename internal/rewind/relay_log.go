@@ -20,9 +20,9 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RelayLogSync fsyncs mysqld's relay log in the background, so that a power loss takes only the last moment of what the server
+// RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss takes only the last moment of what the server
 // acknowledged. No commit waits for it. It wraps a guard's Leader to learn whether the server is an acker (semi-sync replica).
-type RelayLogSync struct {
+type RelayLogSyncer struct {
 	Leader
 	// Every is the interval at an acker, and while no leader answers.
 	Every time.Duration
@@ -30,31 +30,31 @@ type RelayLogSync struct {
 	noAcker atomic.Bool
 }
 
-// seldom is the sync interval at a server that is not an acker. It may become one seconds before its guard learns of that.
-const seldom = 500 * time.Millisecond
+// nonAckerSyncInterval is the sync interval at a server that is not an acker. It may become one seconds before its guard learns of that.
+const nonAckerSyncInterval = 500 * time.Millisecond
 
 // Guard forwards the poll, and records whether the server is an acker. It implements Leader.
-func (r *RelayLogSync) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
+func (r *RelayLogSyncer) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := r.Leader.Guard(ctx, ask)
 	r.noAcker.Store(err == nil && reply.NoAcker)
 	return reply, err
 }
 
-func (r *RelayLogSync) interval() time.Duration {
+func (r *RelayLogSyncer) interval() time.Duration {
 	if r.noAcker.Load() {
-		return max(r.Every, seldom)
+		return max(r.Every, nonAckerSyncInterval)
 	}
 	return r.Every
 }
 
 // Run syncs the relay log of the server in a data directory until ctx ends.
-func (r *RelayLogSync) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
+func (r *RelayLogSyncer) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	pid, failed := 0, ""
 	for ctx.Err() == nil {
-		log, err := proc.relayLogOf(pid)
+		log, err := proc.openRelayLog(pid)
 		if log == nil { // the process may be another by now
-			if pid, err = proc.serverIn(dataDir); err == nil {
-				log, err = proc.relayLogOf(pid)
+			if pid, err = proc.findMysqld(dataDir); err == nil {
+				log, err = proc.openRelayLog(pid)
 			}
 		}
 		if log != nil {
@@ -102,13 +102,13 @@ func (l *relayLog) syncUntilClosed(ctx context.Context, interval func() time.Dur
 
 var logFileName = regexp.MustCompile(`\.\d{6,}$`)
 
-// relayLogOf opens the relay log that a process writes to, nil when there is none. Of several channels it takes the unnamed
+// openRelayLog opens the relay log that a process writes to, nil when there is none. Of several channels it takes the unnamed
 // one, whose files have the shortest name.
-func (p processes) relayLogOf(pid int) (*relayLog, error) {
+func (p procFS) openRelayLog(pid int) (*relayLog, error) {
 	if pid == 0 {
 		return nil, nil
 	}
-	logs, err := p.logsOf(pid)
+	logs, err := p.openLogs(pid)
 	var found, name string
 	for _, log := range logs {
 		if log.kind == api.RelayLog && (found == "" || len(log.name) < len(name)) {
@@ -127,8 +127,8 @@ func (p processes) relayLogOf(pid int) (*relayLog, error) {
 	return &relayLog{file, found}, nil
 }
 
-// writes reports whether a process has a file descriptor open for writing. The applier reads earlier files.
-func (p processes) writes(pid int, descriptor string) bool {
+// isOpenForWriting reports whether a process has a file descriptor open for writing. The applier reads earlier files.
+func (p procFS) isOpenForWriting(pid int, descriptor string) bool {
 	info, _ := os.ReadFile(p.path(pid, "fdinfo/"+descriptor))
 	_, flags, _ := strings.Cut(string(info), "flags:\t")
 	flags, _, _ = strings.Cut(flags, "\n")
@@ -136,8 +136,8 @@ func (p processes) writes(pid int, descriptor string) bool {
 	return err == nil && int(mode)&(os.O_WRONLY|os.O_RDWR) != 0
 }
 
-// kindOfLog tells a relay log from a binary log by the flags of the file's first event, and by the name where the file is encrypted.
-func kindOfLog(path, name string) (kind api.Files, isLog bool) {
+// detectLogKind tells a relay log from a binary log by the flags of the file's first event, and by the name where the file is encrypted.
+func detectLogKind(path, name string) (kind api.FileKind, isLog bool) {
 	file, err := os.Open(path)
 	if err != nil {
 		return "", false

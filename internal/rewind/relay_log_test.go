@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestTheRelayLogIsFoundAmongTheOpenFiles(t *testing.T) {
+func TestRelayLogIsFoundAmongOpenFilesOfMysqld(t *testing.T) {
 	if _, err := os.Stat("/proc/self/fdinfo"); err != nil {
 		t.Skip("needs /proc")
 	}
@@ -29,13 +29,13 @@ func TestTheRelayLogIsFoundAmongTheOpenFiles(t *testing.T) {
 	const ofARelayLog = 0x40
 	open("b.000007", 0, os.O_WRONLY)
 	open("in.000001", ofARelayLog, os.O_RDONLY)
-	log, err := proc.relayLogOf(os.Getpid())
+	log, err := proc.openRelayLog(os.Getpid())
 	require.NoError(t, err)
 	require.Nil(t, log, "neither the binary log nor what the applier reads")
 
 	open("in-channel.000009", ofARelayLog, os.O_WRONLY)
 	open("in.000002", ofARelayLog, os.O_WRONLY)
-	log, err = proc.relayLogOf(os.Getpid())
+	log, err = proc.openRelayLog(os.Getpid())
 	require.NoError(t, err)
 	defer log.file.Close()
 	name, err := os.Readlink(log.theirs)
@@ -43,14 +43,14 @@ func TestTheRelayLogIsFoundAmongTheOpenFiles(t *testing.T) {
 	assert.Equal(t, "in.000002", filepath.Base(name))
 }
 
-func TestOnlyTheLeadersWordMakesSyncsSeldom(t *testing.T) {
+func TestRelayLogSyncSlowsOnlyWhenLeaderReportsNonAcker(t *testing.T) {
 	var failure error
-	r := &RelayLogSync{Every: time.Millisecond, Leader: orders(func(api.GuardRequest) (api.GuardReply, error) {
+	r := &RelayLogSyncer{Every: time.Millisecond, Leader: orders(func(api.GuardRequest) (api.GuardReply, error) {
 		return api.GuardReply{NoAcker: true}, failure
 	})}
 	assert.Equal(t, r.Every, r.interval())
 	_, _ = r.Guard(t.Context(), api.GuardRequest{})
-	assert.Equal(t, seldom, r.interval())
+	assert.Equal(t, nonAckerSyncInterval, r.interval())
 	failure = errors.New("no leader")
 	_, _ = r.Guard(t.Context(), api.GuardRequest{})
 	assert.Equal(t, r.Every, r.interval())

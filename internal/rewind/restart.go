@@ -27,14 +27,14 @@ const (
 	// reportEvery is the time between two reports, reportSoon that during a rolling restart.
 	reportEvery = 3 * time.Second
 	reportSoon  = 250 * time.Millisecond
-	// confirmationLasts is how long after asking for it a confirmation may be acted on.
-	confirmationLasts = 3 * time.Second
+	// confirmationTTL is how long after asking for it a confirmation may be acted on.
+	confirmationTTL = 3 * time.Second
 	// stopTimeout is how long mysqld may still take connections after the restart command has succeeded.
 	stopTimeout = 30 * time.Second
 	// showTimeout limits "systemctl show".
 	showTimeout = 3 * time.Second
-	// outputKept is how much of a failed command's output the leader is told, in bytes from its end.
-	outputKept = 250
+	// maxOutputBytes is how much of a failed command's output the leader is told, in bytes from its end.
+	maxOutputBytes = 250
 )
 
 // Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's request.
@@ -66,10 +66,10 @@ func (r *Restarter) Run(ctx context.Context) {
 		report.Unable = ""
 		if running != nil {
 			report.Unable = "its last restart command has not ended yet"
-		} else if err := r.find(ctx); err != nil {
+		} else if err := r.locateMysqld(ctx); err != nil {
 			report.Unable = err.Error()
 		}
-		order, err := r.ask(ctx, report)
+		order, err := r.pollLeader(ctx, report)
 		if err != nil && silent != err.Error() && ctx.Err() == nil {
 			r.Logger.Warn("no orders to restart can be had", "error", err)
 		}
@@ -79,7 +79,7 @@ func (r *Restarter) Run(ctx context.Context) {
 		if order.Confirmed {
 			r.Logger.Warn("restarting mysqld", "why", order.Why)
 			report.Last, report.Failed, running = order.Order, "", make(chan error, 1)
-			go func(done chan<- error, pid int, argv []string) { done <- restart(ctx, pid, argv) }(running, r.pid, r.argv)
+			go func(done chan<- error, pid int, argv []string) { done <- runRestartCommand(ctx, pid, argv) }(running, r.pid, r.argv)
 		}
 		if order.Soon {
 			retry.Sleep(ctx, reportSoon)
@@ -89,9 +89,9 @@ func (r *Restarter) Run(ctx context.Context) {
 	}
 }
 
-// ask sends the report, and asks the leader to confirm a new restart request. The result is Confirmed only if the restart may begin
+// pollLeader sends the report, and asks the leader to confirm a new restart request. The result is Confirmed only if the restart may begin
 // at once.
-func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
+func (r *Restarter) pollLeader(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
 	if report.UUID, err = ServerUUID(r.DataDir); err != nil {
 		return order, err
 	}
@@ -102,27 +102,28 @@ func (r *Restarter) ask(ctx context.Context, report api.RestartReport) (order ap
 	report.Confirm = order.Order
 	asked := time.Now()
 	order, err = r.Leader.ReportRestart(ctx, report)
-	order.Confirmed = order.Confirmed && err == nil && order.Order == report.Confirm && r.serves() && time.Since(asked) < confirmationLasts
+	order.Confirmed = order.Confirmed && err == nil && order.Order == report.Confirm && r.mysqldStillRuns() &&
+		time.Since(asked) < confirmationTTL
 	return order, err
 }
 
-// serves reports whether the mysqld that was found last still runs in the data directory.
-func (r *Restarter) serves() bool {
+// mysqldStillRuns reports whether the mysqld that was found last still runs in the data directory.
+func (r *Restarter) mysqldStillRuns() bool {
 	dir, err := os.Stat(r.DataDir)
 	if err != nil || r.pid == 0 {
 		return false
 	}
-	serves, _ := proc.serves(r.pid, dir)
+	serves, _ := proc.isMysqldIn(r.pid, dir)
 	return serves
 }
 
-// find records mysqld's process ID and restart command, or returns why it cannot be restarted.
-func (r *Restarter) find(ctx context.Context) error {
-	if r.serves() {
+// locateMysqld records mysqld's process ID and restart command, or returns why it cannot be restarted.
+func (r *Restarter) locateMysqld(ctx context.Context) error {
+	if r.mysqldStillRuns() {
 		return nil
 	}
 	r.pid = 0
-	pid, err := proc.serverIn(r.DataDir)
+	pid, err := proc.findMysqld(r.DataDir)
 	switch {
 	case err != nil:
 		return err
@@ -132,7 +133,7 @@ func (r *Restarter) find(ctx context.Context) error {
 		r.pid, r.argv = pid, []string{"/bin/sh", "-c", r.Command}
 		return nil
 	}
-	unit, err := proc.unitOf(ctx, pid)
+	unit, err := proc.systemdUnit(ctx, pid)
 	if err != nil {
 		return fmt.Errorf("%w: start the guard with --restart-command COMMAND", err)
 	}
@@ -141,9 +142,9 @@ func (r *Restarter) find(ctx context.Context) error {
 	return nil
 }
 
-// unitOf returns the systemd service whose main process this is. A mysqld that was started from a shell or by cron is in
+// systemdUnit returns the systemd service whose main process this is. A mysqld that was started from a shell or by cron is in
 // the control group of another service, which must not be restarted.
-func (p processes) unitOf(ctx context.Context, pid int) (string, error) {
+func (p procFS) systemdUnit(ctx context.Context, pid int) (string, error) {
 	groups, err := os.ReadFile(p.path(pid, "cgroup"))
 	if err != nil {
 		return "", err
@@ -170,9 +171,9 @@ func (p processes) unitOf(ctx context.Context, pid int) (string, error) {
 	return unit, nil
 }
 
-// restart runs the command, and returns nil once the process has ended or is shutting down. The end of ctx does not
+// runRestartCommand runs the command, and returns nil once the process has ended or is shutting down. The end of ctx does not
 // interrupt the command, which would leave the server stopped.
-func restart(ctx context.Context, pid int, argv []string) error {
+func runRestartCommand(ctx context.Context, pid int, argv []string) error {
 	output, err := os.CreateTemp("", "failoverd-restart-") // not a pipe: a mysqld that the command starts may inherit it
 	if err != nil {
 		return err
@@ -183,13 +184,13 @@ func restart(ctx context.Context, pid int, argv []string) error {
 	cmd.Stdout, cmd.Stderr = output, output
 	if err := cmd.Run(); err != nil {
 		size, _ := output.Seek(0, io.SeekEnd)
-		said, _ := io.ReadAll(io.NewSectionReader(output, max(0, size-outputKept), outputKept))
+		said, _ := io.ReadAll(io.NewSectionReader(output, max(0, size-maxOutputBytes), maxOutputBytes))
 		return fmt.Errorf("%w: %s", err, strings.Join(strings.Fields(string(said)), " "))
 	}
 	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
 	defer cancel()
-	for !proc.ended(pid) {
-		if listens, err := proc.listens(pid); err == nil && !listens {
+	for !proc.hasExited(pid) {
+		if listens, err := proc.listensOnTCP(pid); err == nil && !listens {
 			return nil
 		}
 		if !retry.Sleep(ctx, reportSoon) {

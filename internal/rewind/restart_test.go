@@ -40,7 +40,7 @@ func standIn(t *testing.T, dataDir string) (end func()) {
 	return end
 }
 
-func TestAGuardRestartsOnlyAtAConfirmedOrderAndOnce(t *testing.T) {
+func TestGuardRestartsMysqldOncePerConfirmedRequest(t *testing.T) {
 	if _, err := os.Stat("/proc/self/comm"); err != nil {
 		t.Skip("needs Linux")
 	}
@@ -84,7 +84,7 @@ func TestAGuardRestartsOnlyAtAConfirmedOrderAndOnce(t *testing.T) {
 	}
 }
 
-func TestOnlyTheServiceOfMysqldIsRestarted(t *testing.T) {
+func TestGuardRestartsOnlySystemdUnitOfMysqld(t *testing.T) {
 	bin := t.TempDir()
 	systemctl := "#!/bin/sh\ncase $5 in mysql*) echo 7;; *) echo 1;; esac\n"
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "systemctl"), []byte(systemctl), 0o700))
@@ -96,10 +96,10 @@ func TestOnlyTheServiceOfMysqldIsRestarted(t *testing.T) {
 		"0::/system.slice/cron.service\n":                             "",
 		"0::/user.slice/user-0.slice/session-3.scope\n":               "",
 	} {
-		p := processes(t.TempDir())
+		p := procFS(t.TempDir())
 		require.NoError(t, os.Mkdir(p.path(7, ""), 0o700))
 		require.NoError(t, os.WriteFile(p.path(7, "cgroup"), []byte(groups), 0o600))
-		unit, err := p.unitOf(t.Context(), 7)
+		unit, err := p.systemdUnit(t.Context(), 7)
 		assert.Equal(t, want, unit, groups)
 		assert.Equal(t, want == "", err != nil, "%s: %v", groups, err)
 	}

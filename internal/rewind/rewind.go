@@ -39,8 +39,8 @@ type Watchers interface {
 	Rewind(ctx context.Context, ask api.RewindRequest) (api.RewindReply, error)
 }
 
-// askEvery is the pause between two requests while the watchers have not decided.
-const askEvery = 200 * time.Millisecond
+// pollInterval is the pause between two requests while the watchers have not decided.
+const pollInterval = 200 * time.Millisecond
 
 // Run cuts the transactions that the chain lacks off a stopped server's binary log, and reports to out. It changes nothing if the watchers
 // do not answer, the server runs, or crash recovery might not roll all of them back. The server may start after any result, even an error,
@@ -51,7 +51,7 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
-	if err := stopped(o.DataDir); err != nil && !o.DryRun {
+	if err := checkServerStopped(o.DataDir); err != nil && !o.DryRun {
 		fmt.Fprintf(out, "nothing was changed: %s\n", err)
 		return nil
 	}
@@ -59,12 +59,12 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 	defer cancel()
 	ask := api.RewindRequest{UUID: log.UUID, Version: log.Version, Held: log.Held}
 	for {
-		reply, err := settled(asking, watchers, ask)
+		reply, err := awaitDecision(asking, watchers, ask)
 		if err == nil && o.Answered != nil {
 			o.Answered()
 		}
 		if err != nil || reply.Cut.Empty() {
-			fmt.Fprintf(out, "nothing was changed: %s\n", reason(reply, err))
+			fmt.Fprintf(out, "nothing was changed: %s\n", describeRefusal(reply, err))
 			return nil
 		}
 		end, err := log.End(reply.Cut)
@@ -76,15 +76,15 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 			fmt.Fprintf(out, "%s. The last %d bytes of %s would be cut off: %s\n", reply.Why, end.Bytes, log.Path, strings.Join(end.Kinds, "; "))
 			return nil
 		}
-		saved, err := save(asking, watchers, ask, reply, end, o)
+		saved, err := saveTail(asking, watchers, ask, reply, end, o)
 		if err != nil || saved.Saved == "" && !saved.Again {
-			fmt.Fprintf(out, "nothing was changed: %s\n", reason(saved, err))
+			fmt.Fprintf(out, "nothing was changed: %s\n", describeRefusal(saved, err))
 			return nil
 		}
 		if saved.Saved == "" {
 			continue // the chain moved on meanwhile
 		}
-		if err := errors.Join(stopped(o.DataDir), log.unchanged()); err != nil { // the questions took time
+		if err := errors.Join(checkServerStopped(o.DataDir), log.checkUnchanged()); err != nil { // the questions took time
 			fmt.Fprintf(out, "nothing was changed: %s\n", err)
 			return nil
 		}
@@ -97,17 +97,17 @@ func Run(ctx context.Context, o Options, watchers Watchers, out io.Writer) error
 	}
 }
 
-// stopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
-func stopped(dataDir string) error {
-	running, err := proc.serverIn(dataDir)
+// checkServerStopped returns an error if a mysqld runs in the data directory, or may do so. Its files must not be changed then.
+func checkServerStopped(dataDir string) error {
+	running, err := proc.findMysqld(dataDir)
 	if err == nil && running != 0 {
 		err = fmt.Errorf("mysqld runs in %s (process %d). This command is for the time before it starts; --dry-run only looks", dataDir, running)
 	}
 	return err
 }
 
-// reason returns the reason why nothing is cut off, from the watchers' reply or the error.
-func reason(reply api.RewindReply, err error) string {
+// describeRefusal returns the reason why nothing is cut off, from the watchers' reply or the error.
+func describeRefusal(reply api.RewindReply, err error) string {
 	switch {
 	case err == nil && reply.Unsaved != "":
 		return reply.Unsaved
@@ -119,8 +119,8 @@ func reason(reply api.RewindReply, err error) string {
 	return err.Error()
 }
 
-// settled repeats the request until the watchers have decided or ctx ends.
-func settled(ctx context.Context, watchers Watchers, ask api.RewindRequest) (last api.RewindReply, err error) {
+// awaitDecision repeats the request until the watchers have decided or ctx ends.
+func awaitDecision(ctx context.Context, watchers Watchers, ask api.RewindRequest) (last api.RewindReply, err error) {
 	for {
 		reply, err := watchers.Rewind(ctx, ask)
 		if err == nil && !reply.Again {
@@ -129,17 +129,17 @@ func settled(ctx context.Context, watchers Watchers, ask api.RewindRequest) (las
 		if err == nil {
 			last = reply
 		}
-		if !retry.Sleep(ctx, askEvery) {
+		if !retry.Sleep(ctx, pollInterval) {
 			return last, errors.Join(err, context.Cause(ctx))
 		}
 	}
 }
 
-// save sends the transactions to be cut off to the watchers, who store and journal them. If no store takes them, it keeps them on this
+// saveTail sends the transactions to be cut off to the watchers, who store and journal them. If no store takes them, it keeps them on this
 // host.
-func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply api.RewindReply, end *End,
+func saveTail(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply api.RewindReply, end *Tail,
 	o Options) (api.RewindReply, error) {
-	log, err := end.read()
+	log, err := end.readAsBinlog()
 	if err != nil {
 		return api.RewindReply{}, err
 	}
@@ -151,7 +151,7 @@ func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply a
 	where := ""
 	kept, err := o.Keep(ctx)
 	if err == nil {
-		where, err = errant.Save(ctx, errant.Recorded{UUID: ask.UUID, Version: ask.Version, Set: reply.Cut, Log: log}, kept,
+		where, err = errant.Save(ctx, errant.BinlogFile{UUID: ask.UUID, Version: ask.Version, Set: reply.Cut, Log: log}, kept,
 			errant.Request{Product: reply.Product, Server: reply.Server, Set: reply.Cut, CutOff: true, Recipients: saved.Recipients})
 	}
 	if err != nil {
@@ -162,10 +162,10 @@ func save(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply a
 	return watchers.Rewind(ctx, ask)
 }
 
-// read returns the tail as a complete binary log file, with header and format description.
-func (e *End) read() ([]byte, error) {
+// readAsBinlog returns the tail as a complete binary log file, with header and format description.
+func (e *Tail) readAsBinlog() ([]byte, error) {
 	if e.Bytes > api.MaxLog {
-		return nil, fmt.Errorf("%w: its end is %d MB long, and at most %d MB are saved", ErrStays, e.Bytes>>20, api.MaxLog>>20)
+		return nil, fmt.Errorf("%w: its end is %d MB long, and at most %d MB are saved", ErrCannotRewind, e.Bytes>>20, api.MaxLog>>20)
 	}
 	file, err := os.Open(e.Log.Path)
 	if err != nil {

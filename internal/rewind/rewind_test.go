@@ -31,7 +31,7 @@ func killed(t *testing.T) (dir string, log *Log, chain topology.GTIDSet) {
 	return dir, log, topology.GTIDSpan(log.UUID, 1, acknowledged)
 }
 
-func TestExactlyWhatTheChainLacksIsCutOff(t *testing.T) {
+func TestRewindCutsExactlyTheTransactionsTheChainLacks(t *testing.T) {
 	dir, log, chain := killed(t)
 	end, err := log.End(log.Held.Minus(chain))
 	require.NoError(t, err)
@@ -41,15 +41,15 @@ func TestExactlyWhatTheChainLacksIsCutOff(t *testing.T) {
 	assert.Equal(t, chain.String(), after.Held.String())
 }
 
-func TestWhatTheChainHasIsNeverCutOff(t *testing.T) {
+func TestRewindNeverCutsTransactionsTheChainHas(t *testing.T) {
 	_, log, _ := killed(t)
 	_, err := log.End(topology.GTIDSpan(log.UUID, acknowledged+1, acknowledged+2))
-	require.ErrorIs(t, err, ErrStays)
+	require.ErrorIs(t, err, ErrCannotRewind)
 	assert.ErrorContains(t, err, "written after transactions that it lacks")
 }
 
-// TestTheServerKeepsWhatNoStoreTakes: it is cut off only when it lies beside the data directory.
-func TestTheServerKeepsWhatNoStoreTakes(t *testing.T) {
+// TestRewindSavesTransactionsLocallyIfNoStoreAcceptsThem: it is cut off only when it lies beside the data directory.
+func TestRewindSavesTransactionsLocallyIfNoStoreAcceptsThem(t *testing.T) {
 	dir, _, chain := killed(t)
 	const recipient = "age1cuyg74n03r6e044mgavn59vwzfpkqwt3s8sxldf0wa5lm7dp8dxsjch0lt"
 	kept, where := objecttest.NewMemory(), ""
@@ -83,8 +83,8 @@ func (a answers) Rewind(_ context.Context, ask api.RewindRequest) (api.RewindRep
 	return a(ask), nil
 }
 
-// TestItIsSavedFirst: the log is whole until the watchers have said that its end is saved and noted.
-func TestItIsSavedFirst(t *testing.T) {
+// TestRewindSavesTransactionsBeforeTruncatingBinlog: the log is whole until the watchers have said that its end is saved and noted.
+func TestRewindSavesTransactionsBeforeTruncatingBinlog(t *testing.T) {
 	for saved, left := range map[string]int64{"": acknowledged + 3, "errant/shop/a/1": acknowledged} {
 		dir, log, chain := killed(t)
 		before, err := os.ReadFile(log.Path)
@@ -110,7 +110,7 @@ func TestItIsSavedFirst(t *testing.T) {
 	}
 }
 
-func TestNothingIsCutBesideATableOutsideInnoDB(t *testing.T) {
+func TestRewindCutsNothingIfNonInnoDBTableExists(t *testing.T) {
 	for sdi, why := range map[string]string{
 		`{"dd_object": {"name": "m", "engine": "MyISAM"}}`:     `"shop.m" (MyISAM) is not InnoDB`,
 		`{"dd_object": {"name": "slow_log", "engine": "CSV"}}`: "is not InnoDB",
@@ -128,7 +128,7 @@ func TestNothingIsCutBesideATableOutsideInnoDB(t *testing.T) {
 	}
 }
 
-func TestALogThatWasWrittenToMeanwhileStays(t *testing.T) {
+func TestRewindLeavesConcurrentlyModifiedBinlogUnchanged(t *testing.T) {
 	dir, log, chain := killed(t)
 	var said bytes.Buffer
 	watchers := answers(func(ask api.RewindRequest) api.RewindReply {

@@ -10,33 +10,33 @@ import (
 	"time"
 )
 
-// greetTimeout is how long a running mysqld may take to send its handshake to a local client.
-const greetTimeout = 300 * time.Millisecond
+// handshakeTimeout is how long a running mysqld may take to send its handshake to a local client.
+const handshakeTimeout = 300 * time.Millisecond
 
-// greetsAt returns a Unix socket on which the mysqld answers a new connection now, or "".
-func (p processes) greetsAt(ctx context.Context, pid int) string {
-	if p.suspended(pid) { // a failover need not wait for the timeout
+// respondingSocket returns a Unix socket on which the mysqld answers a new connection now, or "".
+func (p procFS) respondingSocket(ctx context.Context, pid int) string {
+	if p.isSuspended(pid) { // a failover need not wait for the timeout
 		return ""
 	}
-	sockets := p.sockets(pid)
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+	sockets := p.unixSockets(pid)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	for _, socket := range sockets {
-		if greets(ctx, socket) {
+		if sendsHandshake(ctx, socket) {
 			return socket
 		}
 	}
 	return ""
 }
 
-// suspended reports whether a signal such as SIGSTOP has stopped the process.
-func (p processes) suspended(pid int) bool {
+// isSuspended reports whether a signal such as SIGSTOP has stopped the process.
+func (p procFS) isSuspended(pid int) bool {
 	status, _ := os.ReadFile(p.path(pid, "status"))
 	return strings.Contains(string(status), "\nState:\tT")
 }
 
-// sockets returns the paths of the Unix sockets on which a process listens.
-func (p processes) sockets(pid int) (paths []string) {
+// unixSockets returns the paths of the Unix sockets on which a process listens.
+func (p procFS) unixSockets(pid int) (paths []string) {
 	const flags, inode, path, accepts = 3, 6, 7, "00010000"
 	const longestPath = 107 // unix(7)
 	table, _ := os.ReadFile(p.path(pid, "net/unix"))
@@ -62,9 +62,9 @@ func (p processes) sockets(pid int) (paths []string) {
 	return paths
 }
 
-// greets reports whether a new connection to the socket gets the first packet of MySQL's classic protocol: a handshake, or an
+// sendsHandshake reports whether a new connection to the socket gets the first packet of MySQL's classic protocol: a handshake, or an
 // error such as "Too many connections".
-func greets(ctx context.Context, socket string) bool {
+func sendsHandshake(ctx context.Context, socket string) bool {
 	const header, handshake, refusal = 4, 10, 0xff
 	conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
 	if err != nil {

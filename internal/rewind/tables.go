@@ -12,13 +12,13 @@ import (
 	"syscall"
 )
 
-// rowless are the engines that keep no rows of their own over a restart.
-var rowless = []string{"MEMORY", "BLACKHOLE", "FEDERATED", "MRG_MYISAM"}
+// enginesWithoutRows are the engines that keep no rows of their own over a restart.
+var enginesWithoutRows = []string{"MEMORY", "BLACKHOLE", "FEDERATED", "MRG_MYISAM"}
 
-// onlyInnoDB returns an error if the data directory has a non-InnoDB table, which can keep half of a statement after a kill. That
+// checkOnlyInnoDB returns an error if the data directory has a non-InnoDB table, which can keep half of a statement after a kill. That
 // half is in no binary log. The watchers' probe account sees no tables, but each table outside InnoDB has a file *.sdi.
-func onlyInnoDB(dataDir string) error {
-	table, err := foreignTable(dataDir)
+func checkOnlyInnoDB(dataDir string) error {
+	table, err := findNonInnoDBTable(dataDir)
 	switch {
 	case err != nil:
 		return fmt.Errorf("cannot tell whether all tables are InnoDB: %w", err)
@@ -29,8 +29,8 @@ func onlyInnoDB(dataDir string) error {
 	return nil
 }
 
-// foreignTable returns the name and engine of a user table that keeps rows outside InnoDB, or "".
-func foreignTable(dataDir string) (string, error) {
+// findNonInnoDBTable returns the name and engine of a user table that keeps rows outside InnoDB, or "".
+func findNonInnoDBTable(dataDir string) (string, error) {
 	databases, err := os.ReadDir(dataDir)
 	if err != nil {
 		return "", err
@@ -48,12 +48,12 @@ func foreignTable(dataDir string) (string, error) {
 			if filepath.Ext(file.Name()) != ".sdi" {
 				continue
 			}
-			table, engine, err := described(filepath.Join(dataDir, name, file.Name()))
+			table, engine, err := readSDIFile(filepath.Join(dataDir, name, file.Name()))
 			if err != nil {
 				return "", err
 			}
 			serverLog := name == "mysql" && (table == "general_log" || table == "slow_log")
-			if !serverLog && !slices.Contains(rowless, strings.ToUpper(engine)) {
+			if !serverLog && !slices.Contains(enginesWithoutRows, strings.ToUpper(engine)) {
 				return fmt.Sprintf("%q (%s)", name+"."+table, engine), nil
 			}
 		}
@@ -61,8 +61,8 @@ func foreignTable(dataDir string) (string, error) {
 	return "", nil
 }
 
-// described returns the table name and engine from a .sdi file (serialized dictionary information).
-func described(path string) (table, engine string, err error) {
+// readSDIFile returns the table name and engine from a .sdi file (serialized dictionary information).
+func readSDIFile(path string) (table, engine string, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return "", "", err

@@ -18,9 +18,9 @@ type LocalRoot interface {
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
 }
 
-// ThrottleEnd removes the commit delay that flow control left at a master when no leader answers any more. It wraps a guard's Leader to
+// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps a guard's Leader to
 // learn whether there is one, and which delay the operator had set.
-type ThrottleEnd struct {
+type ThrottleRemover struct {
 	Leader
 	Root LocalRoot
 
@@ -30,7 +30,7 @@ type ThrottleEnd struct {
 }
 
 // Guard forwards the poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
-func (t *ThrottleEnd) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
+func (t *ThrottleRemover) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := t.Leader.Guard(ctx, ask)
 	if t.leaderless.Store(err != nil); err == nil {
 		t.own.Store(reply.CommitDelay)
@@ -39,7 +39,7 @@ func (t *ThrottleEnd) Guard(ctx context.Context, ask api.GuardRequest) (api.Guar
 }
 
 // Run watches the server in a data directory for an abandoned throttle, until ctx ends.
-func (t *ThrottleEnd) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
+func (t *ThrottleRemover) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	for pause := guardPause; retry.Sleep(ctx, guardPause); {
 		own := t.own.Load()
 		if own == nil || !t.leaderless.Load() {
@@ -55,12 +55,12 @@ func (t *ThrottleEnd) Run(ctx context.Context, dataDir string, logger hclog.Logg
 }
 
 // whileLeaderless polls the commit delay while no leader answers, and resets an abandoned throttle to own, the operator's setting.
-func (t *ThrottleEnd) whileLeaderless(ctx context.Context, dataDir string, own topology.CommitDelay, logger hclog.Logger) error {
+func (t *ThrottleRemover) whileLeaderless(ctx context.Context, dataDir string, own topology.CommitDelay, logger hclog.Logger) error {
 	watch, socket := topology.ThrottleWatch{Own: own}, ""
 	for retry.Sleep(ctx, guardPause) && t.leaderless.Load() {
 		if socket == "" {
-			pid, _ := proc.serverIn(dataDir)
-			if socket = proc.greetsAt(ctx, pid); socket == "" {
+			pid, _ := proc.findMysqld(dataDir)
+			if socket = proc.respondingSocket(ctx, pid); socket == "" {
 				continue
 			}
 		}

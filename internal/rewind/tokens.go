@@ -23,14 +23,14 @@ func dialectOf(vars logevent.StatusVars) (dialect, error) {
 	return dialect{ansiQuotes: mode.ANSIQuotes, noBackslashEscapes: mode.NoBackslashEscapes, utf8: !mode.OtherCharset}, nil
 }
 
-// opaque is the token for what cannot be a keyword: a string, or a name that is quoted, qualified or not ASCII.
-const opaque = "?"
+// opaqueToken is the token for what cannot be a keyword: a string, or a name that is quoted, qualified or not ASCII.
+const opaqueToken = "?"
 
 var errUnclear = errors.New("has a comment, a quote or a character set that rewind cannot read for certain")
 
-// tokens splits a statement into words in upper case and single signs, without its comments. Wherever the server might have
+// tokenize splits a statement into words in upper case and single signs, without its comments. Wherever the server might have
 // read it differently, it returns errUnclear.
-func (d dialect) tokens(sql string) (tokens []string, err error) {
+func (d dialect) tokenize(sql string) (tokens []string, err error) {
 	all, certain := sqltext.Tokens(sql,
 		sqltext.Mode{ANSIQuotes: d.ansiQuotes, NoBackslashEscapes: d.noBackslashEscapes, OtherCharset: !d.utf8, Strict: true})
 	if !certain {
@@ -40,10 +40,10 @@ func (d dialect) tokens(sql string) (tokens []string, err error) {
 		switch afterDot := i > 0 && all[i-1].Is("."); {
 		case t.Kind == sqltext.Sign:
 			tokens = append(tokens, t.Text)
-		case afterDot && i > 1 && (all[i-2].Kind != sqltext.Sign || all[i-2].Is(opaque)): // database.table is one token
-			tokens = append(tokens[:len(tokens)-2], opaque)
-		case afterDot, t.Kind != sqltext.Word, !ascii(t.Text):
-			tokens = append(tokens, opaque)
+		case afterDot && i > 1 && (all[i-2].Kind != sqltext.Sign || all[i-2].Is(opaqueToken)): // database.table is one token
+			tokens = append(tokens[:len(tokens)-2], opaqueToken)
+		case afterDot, t.Kind != sqltext.Word, !isASCII(t.Text):
+			tokens = append(tokens, opaqueToken)
 		default:
 			tokens = append(tokens, strings.ToUpper(t.Text))
 		}
@@ -51,13 +51,13 @@ func (d dialect) tokens(sql string) (tokens []string, err error) {
 	return tokens, nil
 }
 
-func ascii(text string) bool {
+func isASCII(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })
 }
 
-// outline replaces each outermost pair of parentheses and its contents by the token "()". It returns nil if they are
+// collapseParentheses replaces each outermost pair of parentheses and its contents by the token "()". It returns nil if they are
 // unbalanced.
-func outline(tokens []string) (out []string) {
+func collapseParentheses(tokens []string) (out []string) {
 	depth := 0
 	for _, token := range tokens {
 		switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/sqltest"
 )
 
-func TestCommentsChangeNoAnswer(t *testing.T) {
+func TestSQLCommentsDoNotAffectAllowListDecision(t *testing.T) {
 	plain := dialect{utf8: true}
 	for _, statement := range []string{"ALTER TABLE d . t ADD w INT , DROP v", "ALTER TABLE t DISCARD TABLESPACE", "DROP DATABASE d"} {
 		for _, sql := range sqltest.Commented(statement, sqltest.Portable) {

@@ -11,18 +11,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// changesMemory limits the memory for row changes read from the binary log. Flushing them takes as much again.
-const changesMemory = 32 << 20
+// maxChangesBytes limits the memory for row changes read from the binary log. Flushing them takes as much again.
+const maxChangesBytes = 32 << 20
 
-// base is the earlier snapshot that an incremental snapshot builds on.
-type base struct {
+// parentSnapshot is the earlier snapshot that an incremental snapshot builds on.
+type parentSnapshot struct {
 	manifest Manifest
 	schema   Schema
 	plain    []byte // of the schema
 	catalog  Catalog
-	tables   map[TableID]*Parent
-	choices  []Choice  // by table, of the new snapshot
-	latest   time.Time // see Changed.Latest
+	tables   map[TableID]*ParentTable
+	choices  []TableChoice // by table, of the new snapshot
+	latest   time.Time     // see Changed.Latest
 	// warnings are those of the log since then.
 	warnings []string
 }
@@ -38,14 +38,14 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 	case newest.Damage != "":
 		return true, "the newest snapshot is damaged"
 	case now.Sub(newest.FullAt) >= every:
-		return true, fmt.Sprintf("the last full one is of %s", topology.Clock(newest.FullAt))
+		return true, fmt.Sprintf("the last full one is of %s", topology.FormatTime(newest.FullAt))
 	}
 	return false, ""
 }
 
-// findBase loads the snapshot that the new one builds on. If that is unusable, b is nil and why gives the reason. An error comes from
+// loadParent loads the snapshot that the new one builds on. If that is unusable, b is nil and why gives the reason. An error comes from
 // the store or the server.
-func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why string, err error) {
+func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentSnapshot, why string, err error) {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
 		return nil, "", nil
@@ -58,7 +58,7 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 	case !about.GTIDs.Contains(r.Parent.GTIDs):
 		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
 	}
-	b = &base{manifest: *r.Parent, tables: map[TableID]*Parent{}}
+	b = &parentSnapshot{manifest: *r.Parent, tables: map[TableID]*ParentTable{}}
 	if b.plain, err = Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), ctx.Err()
 	}
@@ -74,7 +74,7 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 		return nil, fmt.Sprintf("the snapshot before is damaged: %s is missing or cut off", key), nil
 	}
 	for _, t := range b.schema.Tables {
-		b.tables[t.ID()] = &Parent{Table: t}
+		b.tables[t.ID()] = &ParentTable{Table: t}
 	}
 	for _, s := range b.manifest.Tables {
 		if p := b.tables[s.TableID]; p != nil {
@@ -89,16 +89,16 @@ func findBase(ctx context.Context, r TakeRequest, about About) (b *base, why str
 	return b, "", nil
 }
 
-// choose reads the binary log since the parent, and decides for each table how to back it up. It stores deltas as it goes.
-func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about About, schema Schema) error {
+// chooseMethods reads the binary log since the parent, and decides for each table how to back it up. It stores deltas as it goes.
+func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packer *Packer, about PointInfo, schema Schema) error {
 	tables := make(map[TableID]*Table, len(schema.Tables))
 	for i, t := range schema.Tables {
 		tables[t.ID()] = &schema.Tables[i]
 	}
-	settle := func(id TableID, change *TableChanges) (Choice, error) {
-		choice, err := Choose(*tables[id], b.tables[id], change)
+	settle := func(id TableID, change *TableChanges) (TableChoice, error) {
+		choice, err := ChooseMethod(*tables[id], b.tables[id], change)
 		if err != nil {
-			return Choice{}, fmt.Errorf("table %s: %w", id, err)
+			return TableChoice{}, fmt.Errorf("table %s: %w", id, err)
 		}
 		if !choice.Expected {
 			return choice, nil
@@ -106,10 +106,10 @@ func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about 
 		if r.Full { // it needs only the sums
 			choice.Way = ByWhole
 		}
-		err = b.tables[id].advance(ctx, packer, choice)
+		err = b.tables[id].applyChoice(ctx, packer, choice)
 		return b.tables[id].settled, err
 	}
-	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, Memory{Limit: changesMemory,
+	changed, err := r.Changes.Since(ctx, b.manifest.GTIDs, about.GTIDs, schema, MemoryLimit{Limit: maxChangesBytes,
 		Settle: func(id TableID, change *TableChanges) error {
 			choice, err := settle(id, change)
 			if !choice.Expected {
@@ -120,7 +120,7 @@ func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about 
 	if err != nil {
 		return fmt.Errorf("what changed since %s: %w", b.manifest.ID, err)
 	}
-	b.choices, b.latest, b.warnings = make([]Choice, len(schema.Tables)), changed.Latest, changed.Warnings
+	b.choices, b.latest, b.warnings = make([]TableChoice, len(schema.Tables)), changed.Latest, changed.Warnings
 	for i, t := range schema.Tables {
 		change := changed.Tables[t.ID()]
 		if changed.Whole != "" {
@@ -137,8 +137,8 @@ func (b *base) choose(ctx context.Context, r TakeRequest, packer *Packer, about 
 	return nil
 }
 
-// plans returns, for each table, which chunks of the parent are reused and which key ranges are read.
-func (b *base) plans(schema Schema) []tablePlan {
+// tablePlans returns, for each table, which chunks of the parent are reused and which key ranges are read.
+func (b *parentSnapshot) tablePlans(schema Schema) []tablePlan {
 	plans := make([]tablePlan, len(schema.Tables))
 	for i, t := range schema.Tables {
 		choice, parent := &b.choices[i], b.tables[t.ID()]
@@ -146,34 +146,34 @@ func (b *base) plans(schema Schema) []tablePlan {
 		plan.Way, plan.Why = choice.Way, choice.Why
 		switch choice.Way {
 		case BySame, ByDelta:
-			plan.Pieces, plan.Deltas, plan.Total = []piece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
+			plan.Pieces, plan.Deltas, plan.Total = []planPiece{{Keep: parent.Data.Chunks}}, parent.Data.Deltas, &choice.Summary
 		case ByChunks:
-			plan.Pieces = piecesOf(parent.Data.Chunks, choice.Dirty)
+			plan.Pieces = planRanges(parent.Data.Chunks, choice.Dirty)
 		case ByWhole:
 		}
 	}
 	return plans
 }
 
-// piecesOf splits a table into runs of chunks to reuse and key ranges to read again, in key order. dirty has the indexes of the
+// planRanges splits a table into runs of chunks to reuse and key ranges to read again, in key order. dirty has the indexes of the
 // changed chunks.
-func piecesOf(chunks []Chunk, dirty []int) (pieces []piece) {
+func planRanges(chunks []Chunk, dirty []int) (pieces []planPiece) {
 	at := 0
-	for _, run := range runsOf(slices.Clone(dirty)) { // neighbours are read as one
+	for _, run := range consecutiveRuns(slices.Clone(dirty)) { // neighbours are read as one
 		if run[0] > at {
-			pieces = append(pieces, piece{Keep: chunks[at:run[0]]})
+			pieces = append(pieces, planPiece{Keep: chunks[at:run[0]]})
 		}
-		pieces = append(pieces, piece{Read: &Range{After: chunks[run[0]].After, Upto: chunks[run[1]].Upto}})
+		pieces = append(pieces, planPiece{Read: &Range{After: chunks[run[0]].After, Upto: chunks[run[1]].Upto}})
 		at = run[1] + 1
 	}
 	if at < len(chunks) {
-		pieces = append(pieces, piece{Keep: chunks[at:]})
+		pieces = append(pieces, planPiece{Keep: chunks[at:]})
 	}
 	return pieces
 }
 
-// estimate returns about how many bytes the new snapshot will read from the server.
-func (b *base) estimate(point Point, tables []Table) (total int64) {
+// estimateReadBytes returns about how many bytes the new snapshot will read from the server.
+func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total int64) {
 	for i, choice := range b.choices {
 		switch choice.Way {
 		case ByWhole:
@@ -187,9 +187,9 @@ func (b *base) estimate(point Point, tables []Table) (total int64) {
 	return total
 }
 
-// drifted returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
+// driftedTables returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
 // the log, or the parent or the log is wrong.
-func (b *base) drifted(summaries []TableSummary) (ids []TableID) {
+func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID) {
 	for i, s := range summaries {
 		if c := b.choices[i]; c.Expected && (s.Rows != c.Summary.Rows || s.Sum != c.Summary.Sum) {
 			ids = append(ids, s.TableID)
@@ -198,8 +198,8 @@ func (b *base) drifted(summaries []TableSummary) (ids []TableID) {
 	return ids
 }
 
-// reuse makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
-func (b *base) reuse(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
+// reuseMetadata makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
+func (b *parentSnapshot) reuseMetadata(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.plain) {
 		m.Schema, sameSchema = b.manifest.Schema, true
 	}

@@ -19,29 +19,29 @@ import (
 
 // fakeChanges is what a log says.
 type fakeChanges struct {
-	changed Changed
+	changed ChangeSet
 	asked   int
 	// earlier did not fit into memory.
-	earlier []Changed
+	earlier []ChangeSet
 }
 
-func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory Memory) (Changed, error) {
+func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory MemoryLimit) (ChangeSet, error) {
 	c.asked++
 	for _, changed := range c.earlier {
-		if err := changed.LimitMemory(Memory{Settle: memory.Settle}); err != nil {
-			return Changed{}, err
+		if err := changed.LimitMemory(MemoryLimit{Settle: memory.Settle}); err != nil {
+			return ChangeSet{}, err
 		}
 	}
 	c.earlier = nil
-	return Changed{Tables: maps.Clone(c.changed.Tables), Latest: c.changed.Latest}, nil
+	return ChangeSet{Tables: maps.Clone(c.changed.Tables), Latest: c.changed.Latest}, nil
 }
 
 // appended are the rows from..upto of the fake source's numbered table, as new ones.
-func appended(t *testing.T, s *fakeSource, from, upto int) Changed {
+func appended(t *testing.T, s *fakeSource, from, upto int) ChangeSet {
 	t.Helper()
 	schema, err := s.Schema(t.Context())
 	require.NoError(t, err)
-	var c Changed
+	var c ChangeSet
 	table := &schema.Tables[1]
 	for i := from; i <= upto; i++ {
 		require.NoError(t, c.For(table.ID()).Note(table, nil, s.row(*table, i, nil)))
@@ -49,7 +49,7 @@ func appended(t *testing.T, s *fakeSource, from, upto int) Changed {
 	return c
 }
 
-func TestOnlyWhatChangedIsRead(t *testing.T) {
+func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 	source, store, log := &fakeSource{rows: 40_000, size: 100}, objecttest.NewMemory(), &fakeChanges{}
 	r := request(t, source, store)
 	take := func() Manifest {
@@ -90,7 +90,7 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	assert.Equal(t, catalogOf(t, r, third).Tables[1].Deltas[0].Upserts.Bytes+third.Catalog.Bytes, third.Totals.StoredBytes)
 
 	source.rows += 30_000
-	log.earlier, log.changed = []Changed{appended(t, source, 40_006, 70_000)}, appended(t, source, 70_001, 70_005)
+	log.earlier, log.changed = []ChangeSet{appended(t, source, 40_006, 70_000)}, appended(t, source, 70_001, 70_005)
 	fourth := take()
 	assert.Equal(t, "chunks", way(fourth))
 	assert.Equal(t, map[string]int{"numbered": 1}, source.reads)
@@ -100,12 +100,12 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	r.Full = true
 	source.rows += 7
 	log.changed = appended(t, source, 70_010, 70_012)
-	log.earlier = []Changed{appended(t, source, 70_006, 70_009)}
+	log.earlier = []ChangeSet{appended(t, source, 70_006, 70_009)}
 	fifth := take()
 	assert.True(t, fifth.Full)
 	assert.Empty(t, fifth.Drifted)
 	source.rows++ // past the log
-	log.changed = Changed{}
+	log.changed = ChangeSet{}
 	assert.Equal(t, []TableID{fifth.Tables[1].TableID}, take().Drifted)
 
 	r.Full = false
@@ -125,39 +125,39 @@ func TestOnlyWhatChangedIsRead(t *testing.T) {
 	assert.True(t, m.Full, "a damaged snapshot is none to build on")
 }
 
-func TestManyRowsOfATableWithATextKeyBecomeDeltas(t *testing.T) {
+func TestManyChangesToTextKeyTableAreStoredAsDeltas(t *testing.T) {
 	table := accountTable
 	table.Key = []int{1}
-	parent := &Parent{Table: table, Summary: TableSummary{Rows: 1e6, Bytes: 1 << 30}, Data: TableData{Chunks: []Chunk{{Raw: 1 << 30}}}}
+	parent := &ParentTable{Table: table, Summary: TableSummary{Rows: 1e6, Bytes: 1 << 30}, Data: TableData{Chunks: []Chunk{{Raw: 1 << 30}}}}
 	r := request(t, nil, objecttest.NewMemory())
 	packer := NewPacker(r.Store, r.Codec, "data/")
 	defer packer.Close()
 	for i := range 2 * maxDeltas {
 		change := &TableChanges{}
 		require.NoError(t, change.Note(&table, nil, accountRow(i, fmt.Sprint(i, strings.Repeat(" ", deltaBytes/2)))))
-		choice, err := Choose(table, parent, change)
+		choice, err := ChooseMethod(table, parent, change)
 		require.NoError(t, err)
 		require.Equal(t, ByDelta, choice.Way, choice.Why)
-		require.NoError(t, parent.advance(t.Context(), packer, choice))
+		require.NoError(t, parent.applyChoice(t.Context(), packer, choice))
 	}
 	assert.Len(t, parent.Data.Deltas, 2*maxDeltas)
 	assert.EqualValues(t, 1e6+2*maxDeltas, parent.Summary.Rows)
 }
 
-func TestTheSnapshotOfAStaleReplicaIsAsOldAsItsData(t *testing.T) {
+func TestSnapshotOfLaggingReplicaIsBackdated(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0).UTC() }
 	parent := Manifest{Point: at(50), GTIDs: gtids(t)}
 	for fact, c := range map[string]struct {
 		current time.Time
-		before  *base
+		before  *parentSnapshot
 		point   time.Time
 	}{
 		"the server knows":            {at(60), nil, at(60)},
 		"nobody knows":                {time.Time{}, nil, at(100)},
-		"it is the parent's data":     {time.Time{}, &base{manifest: parent}, at(50).Add(time.Millisecond)},
-		"the parent was newer":        {at(10), &base{manifest: parent}, at(50).Add(time.Millisecond)},
-		"the log knows":               {time.Time{}, &base{manifest: Manifest{Point: at(50)}, latest: at(70)}, at(70)},
-		"the log could not be read":   {time.Time{}, &base{manifest: Manifest{Point: at(50)}}, at(100)},
+		"it is the parent's data":     {time.Time{}, &parentSnapshot{manifest: parent}, at(50).Add(time.Millisecond)},
+		"the parent was newer":        {at(10), &parentSnapshot{manifest: parent}, at(50).Add(time.Millisecond)},
+		"the log knows":               {time.Time{}, &parentSnapshot{manifest: Manifest{Point: at(50)}, latest: at(70)}, at(70)},
+		"the log could not be read":   {time.Time{}, &parentSnapshot{manifest: Manifest{Point: at(50)}}, at(100)},
 		"the master's clock is ahead": {at(200), nil, at(100)},
 	} {
 		m := Manifest{Point: at(100), GTIDs: gtids(t)}
@@ -183,18 +183,18 @@ func (s *yieldingSource) Done(_ context.Context, t Table) error {
 		return nil
 	}
 	s.times--
-	return ErrGaveWay
+	return ErrBlocksServer
 }
 
-func TestASnapshotThatGaveWayIsBegunAgain(t *testing.T) {
+func TestSnapshotRestartsAfterBlockingServer(t *testing.T) {
 	m, err := Take(t.Context(), request(t, &yieldingSource{times: 1}, objecttest.NewMemory()))
 	require.NoError(t, err)
 	assert.Contains(t, m.Warnings, "it was begun again: the snapshot gave way")
-	_, err = Take(t.Context(), request(t, &yieldingSource{times: mostRetakes + 1}, objecttest.NewMemory()))
-	assert.ErrorIs(t, err, ErrGaveWay)
+	_, err = Take(t.Context(), request(t, &yieldingSource{times: maxRestarts + 1}, objecttest.NewMemory()))
+	assert.ErrorIs(t, err, ErrBlocksServer)
 }
 
-func TestRandomHexadecimalTextIsCompressed(t *testing.T) {
+func TestCodecCompressesRandomHexText(t *testing.T) {
 	codec, err := NewCodec()
 	require.NoError(t, err)
 	random := make([]byte, 1<<19)
@@ -204,7 +204,7 @@ func TestRandomHexadecimalTextIsCompressed(t *testing.T) {
 	assert.Less(t, len(sealed), len(random)*11/10)
 }
 
-func TestWhenAFullOneIsDue(t *testing.T) {
+func TestFullDueDecidesWhenFullSnapshotIsNeeded(t *testing.T) {
 	now := time.Date(2026, 11, 28, 20, 0, 0, 0, time.UTC)
 	due := func(m *Manifest) bool { is, _ := FullDue(m, 24*time.Hour, now); return is }
 	assert.True(t, due(nil))

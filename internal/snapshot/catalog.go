@@ -42,17 +42,17 @@ func (c Catalog) check(m Manifest) error {
 
 // check verifies that the table's chunks and deltas add up to the totals in want. It reads none of them.
 func (t TableData) check(m Manifest, want TableSummary) error {
-	if t.lostPieces() {
+	if t.hasLostDeltas() {
 		return errors.New(lostPiecesText)
 	}
-	for _, piece := range t.pieces() {
-		if err := piece.checkPlace(m.Product); err != nil {
+	for _, piece := range t.allChunks() {
+		if err := piece.validate(m.Product); err != nil {
 			return err
 		}
 	}
 	var have TableSummary
 	for at, chunk := range t.Chunks {
-		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.placeSum(at) {
+		if m.Physical && chunk.Sum != (Sum{}) && chunk.Sum != t.fileChunkSum(at) {
 			return fmt.Errorf("%s is not chunk %d of the file", chunk.Ref, at)
 		}
 		have.Rows += chunk.Rows
@@ -60,8 +60,8 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 		have.Sum.Join(chunk.Sum)
 	}
 	for _, d := range t.Deltas {
-		have.Sum.Part(d.Replaces)
-		have.Sum.Join(deref(d.Upserts).Sum)
+		have.Sum.Subtract(d.Replaces)
+		have.Sum.Join(chunkOrZero(d.Upserts).Sum)
 	}
 	switch {
 	case len(t.Deltas) == 0 && (have.Rows != want.Rows || have.Bytes != want.Bytes || have.Sum != want.Sum):
@@ -75,11 +75,11 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 
 const lostPiecesText = "changed rows are missing, as in incremental snapshots of failoverd 0.3.0 and earlier"
 
-// lostPieces detects a bug of releases up to 0.3.0. With more than deltaBytes of changed rows, they recorded the last delta piece, or
+// hasLostDeltas detects a bug of releases up to 0.3.0. With more than deltaBytes of changed rows, they recorded the last delta piece, or
 // an empty one, in place of every piece.
-func (t TableData) lostPieces() bool {
+func (t TableData) hasLostDeltas() bool {
 	seen := map[Ref]bool{{}: true}
-	for _, piece := range (TableData{Deltas: t.Deltas}).pieces() {
+	for _, piece := range (TableData{Deltas: t.Deltas}).allChunks() {
 		if seen[piece.Ref] {
 			return true
 		}
@@ -88,12 +88,12 @@ func (t TableData) lostPieces() bool {
 	return false
 }
 
-// damageByCatalog caches the results of listedDamage by the catalog's SHA-256, because catalogs are large and a sweep lists every hour.
+// damageByCatalog caches the results of findLostDeltas by the catalog's SHA-256, because catalogs are large and a sweep lists every hour.
 var damageByCatalog sync.Map
 
-// listedDamage returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog
+// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog
 // only if that is possible. It ignores a missing or damaged catalog: another store may have it.
-func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
+func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil
 	}
@@ -106,20 +106,20 @@ func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manif
 			Deltas []Delta `json:"deltas"`
 		} `json:"tables"`
 	}
-	if err := loadJSON(ctx, store, codec, m.Catalog, &withoutChunks); IsDamage(err) || errors.Is(err, ErrSealed) {
+	if err := loadJSON(ctx, store, codec, m.Catalog, &withoutChunks); IsDamage(err) || errors.Is(err, ErrNoIdentity) {
 		return "", nil
 	} else if err != nil {
 		return "", err
 	}
 	var lost []TableID
 	for _, t := range withoutChunks.Tables {
-		if (TableData{Deltas: t.Deltas}).lostPieces() {
+		if (TableData{Deltas: t.Deltas}).hasLostDeltas() {
 			lost = append(lost, t.TableID)
 		}
 	}
 	damage := ""
 	if len(lost) > 0 {
-		damage = TablesText(lost) + ": " + lostPiecesText
+		damage = DescribeTables(lost) + ": " + lostPiecesText
 	}
 	damageByCatalog.Store(m.Catalog.SHA256, damage)
 	return damage, nil
@@ -129,15 +129,15 @@ func listedDamage(ctx context.Context, store object.Store, codec *Codec, m Manif
 func refsOf(m Manifest, c Catalog) []Ref {
 	refs := []Ref{m.Schema, m.Catalog}
 	for _, t := range c.Tables {
-		for _, piece := range t.pieces() {
+		for _, piece := range t.allChunks() {
 			refs = append(refs, piece.Ref)
 		}
 	}
 	return refs
 }
 
-// pieces returns the table's chunks, followed by those of its deltas.
-func (t TableData) pieces() []Chunk {
+// allChunks returns the table's chunks, followed by those of its deltas.
+func (t TableData) allChunks() []Chunk {
 	pieces := slices.Clone(t.Chunks)
 	for _, d := range t.Deltas {
 		for _, c := range []*Chunk{d.Deletes, d.Upserts} {

@@ -10,24 +10,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Changes reads from a server's binary log which rows changed between two snapshots.
-type Changes interface {
+// ChangeReader reads from a server's binary log which rows changed between two snapshots.
+type ChangeReader interface {
 	// Since reads the transactions that upto has and from lacks, and gives what they
 	// changed in each table of the schema, which is the server's at upto. What
 	// does not fit into memory is handed over on the way. What the log cannot tell is no error.
-	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory Memory) (Changed, error)
+	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
 }
 
-// Memory limits the memory for row changes read from the binary log, and says how to flush them.
-type Memory struct {
+// MemoryLimit limits the memory for row changes read from the binary log, and says how to flush them.
+type MemoryLimit struct {
 	// Limit is about how many bytes.
 	Limit int64
 	// Settle takes over the changes of a table so far, which are then forgotten.
 	Settle func(TableID, *TableChanges) error
 }
 
-// Changed holds the changes that the binary log records between two snapshots, by table.
-type Changed struct {
+// ChangeSet holds the changes that the binary log records between two snapshots, by table.
+type ChangeSet struct {
 	// Whole says why every table must be read whole; empty when the tables know.
 	Whole string
 	// Tables has a row for each table that changed, or may have.
@@ -62,11 +62,11 @@ type RowChange struct {
 	Now []byte
 }
 
-// rowOverhead is the estimated memory that one map entry takes besides its row.
-const rowOverhead = 160
+// rowOverheadBytes is the estimated memory that one map entry takes besides its row.
+const rowOverheadBytes = 160
 
 // For returns the entry for a table's changes, and creates it if needed.
-func (c *Changed) For(id TableID) *TableChanges {
+func (c *ChangeSet) For(id TableID) *TableChanges {
 	t, known := c.Tables[id]
 	if !known {
 		t = &TableChanges{}
@@ -97,7 +97,7 @@ func (t *TableChanges) Note(table *Table, before, after []byte) error {
 			return nil
 		}
 		t.Added = append(t.Added, after)
-		t.Bytes += int64(len(after)) + rowOverhead
+		t.Bytes += int64(len(after)) + rowOverheadBytes
 		return nil
 	}
 	if t.Rows == nil {
@@ -111,23 +111,23 @@ func (t *TableChanges) Note(table *Table, before, after []byte) error {
 		if side.row == nil {
 			continue
 		}
-		key, err := KeyRow(nil, table, side.row)
+		key, err := AppendKeyRow(nil, table, side.row)
 		if err != nil {
 			return err
 		}
 		*side.key = string(key)
 	}
 	if before != nil {
-		t.leave(oldKey, before)
+		t.removeRow(oldKey, before)
 	}
 	if after != nil {
-		t.arrive(newKey, after)
+		t.addRow(newKey, after)
 	}
 	return nil
 }
 
-// leave records the before image of an update or delete.
-func (t *TableChanges) leave(key string, before []byte) {
+// removeRow records the before image of an update or delete.
+func (t *TableChanges) removeRow(key string, before []byte) {
 	change, known := t.Rows[key]
 	switch {
 	case t.Whole != "":
@@ -135,7 +135,7 @@ func (t *TableChanges) leave(key string, before []byte) {
 	case !known:
 		change = RowChange{Was: true, Size: int64(len(before))}
 		change.Sum.Add(before)
-		t.Bytes += int64(len(key)) + rowOverhead
+		t.Bytes += int64(len(key)) + rowOverheadBytes
 	case string(change.Now) != string(before):
 		t.ReadWhole("the binary log contradicts itself: a row was not what it had become before")
 		return
@@ -145,14 +145,14 @@ func (t *TableChanges) leave(key string, before []byte) {
 	t.Rows[key] = change
 }
 
-// arrive records the after image of an insert or update.
-func (t *TableChanges) arrive(key string, after []byte) {
+// addRow records the after image of an insert or update.
+func (t *TableChanges) addRow(key string, after []byte) {
 	if t.Whole != "" {
 		return
 	}
 	change, known := t.Rows[key]
 	if !known {
-		t.Bytes += int64(len(key)) + rowOverhead
+		t.Bytes += int64(len(key)) + rowOverheadBytes
 	} else if change.Now != nil {
 		t.ReadWhole("the binary log contradicts itself: a row was inserted that was there")
 		return
@@ -162,8 +162,8 @@ func (t *TableChanges) arrive(key string, after []byte) {
 	t.Rows[key] = change
 }
 
-// KeyRow appends to dst a canonical row that has only the key columns of row.
-func KeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
+// AppendKeyRow appends to dst a canonical row that has only the key columns of row.
+func AppendKeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	fields, err := SplitRow(row, table.Wires(), make([][]byte, 0, len(table.Columns)))
 	if err != nil {
 		return nil, err
@@ -176,7 +176,7 @@ func KeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 }
 
 // LimitMemory flushes the largest tables' changes through memory.Settle if they exceed the limit, until half of it is free.
-func (c *Changed) LimitMemory(memory Memory) error {
+func (c *ChangeSet) LimitMemory(memory MemoryLimit) error {
 	total := int64(0)
 	for _, t := range c.Tables {
 		total += t.Bytes

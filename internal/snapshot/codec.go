@@ -22,14 +22,14 @@ type Codec struct {
 	scratch sync.Pool // *[]byte, for what is compressed and not yet encrypted
 }
 
-// maxPlain limits the decompressed size of one piece, so that damaged data cannot use up the memory.
-const maxPlain = 1 << 30
+// maxPlainBytes limits the decompressed size of one piece, so that damaged data cannot use up the memory.
+const maxPlainBytes = 1 << 30
 
 // ageMagic is how every age file begins (age-encryption.org/v1, "Header").
 const ageMagic = "age-encryption.org/v1\n"
 
-// ErrSealed means that data is encrypted, and none of the given age identities (private keys) decrypts it.
-var ErrSealed = errors.New("none of the age identities that were given decrypts it")
+// ErrNoIdentity means that data is encrypted, and none of the given age identities (private keys) decrypts it.
+var ErrNoIdentity = errors.New("none of the age identities that were given decrypts it")
 
 // NewCodec returns a Codec that only compresses. It cannot read encrypted data.
 func NewCodec() (*Codec, error) { return NewEncryptedCodec(EncryptionKeys{}) }
@@ -46,7 +46,7 @@ func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 	if err != nil {
 		return nil, err
 	}
-	decoder, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPlain), zstd.WithDecoderConcurrency(0))
+	decoder, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(maxPlainBytes), zstd.WithDecoderConcurrency(0))
 	if err != nil {
 		return nil, err
 	}
@@ -103,18 +103,18 @@ func (b *Codec) Seal(dst, plain []byte) ([]byte, error) {
 	return sealed.Bytes(), nil
 }
 
-// Open decrypts and decompresses what Seal wrote. The error is ErrSealed if no identity fits, or else ErrDamaged.
-func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.open(nil, sealed) }
+// Open decrypts and decompresses what Seal wrote. The error is ErrNoIdentity if no identity fits, or else ErrDamaged.
+func (b *Codec) Open(sealed []byte) ([]byte, error) { return b.appendOpened(nil, sealed) }
 
-// open decrypts and decompresses sealed, and appends the result to dst.
-func (b *Codec) open(dst, sealed []byte) ([]byte, error) {
+// appendOpened decrypts and decompresses sealed, and appends the result to dst.
+func (b *Codec) appendOpened(dst, sealed []byte) ([]byte, error) {
 	if bytes.HasPrefix(sealed, []byte(ageMagic)) {
 		if len(b.keys.Identities) == 0 {
-			return nil, fmt.Errorf("decrypt: the backup is encrypted, and no age identity was given: %w", ErrSealed)
+			return nil, fmt.Errorf("decrypt: the backup is encrypted, and no age identity was given: %w", ErrNoIdentity)
 		}
 		r, err := age.Decrypt(bytes.NewReader(sealed), b.keys.Identities...)
 		if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
-			return nil, fmt.Errorf("decrypt: %w", ErrSealed)
+			return nil, fmt.Errorf("decrypt: %w", ErrNoIdentity)
 		}
 		if err == nil {
 			sealed, err = io.ReadAll(r)

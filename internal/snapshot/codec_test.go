@@ -36,7 +36,7 @@ func encryptedCodec(t *testing.T, recipients []string, identity string) *Codec {
 	return codec
 }
 
-func TestACodecOpensWhatItSealed(t *testing.T) {
+func TestCodecRoundTripsData(t *testing.T) {
 	recipient, identity := newKeys(t)
 	other, otherIdentity := newKeys(t)
 	plain := bytes.Repeat([]byte("row after row, "), 100_000)
@@ -63,7 +63,7 @@ func TestACodecOpensWhatItSealed(t *testing.T) {
 	}
 }
 
-func TestAnEncryptedCodecOpensWhatWasStoredBeforeEncryption(t *testing.T) {
+func TestEncryptingCodecReadsUnencryptedData(t *testing.T) {
 	sealed, err := plainCodec(t).Seal(nil, []byte("old"))
 	require.NoError(t, err)
 	recipient, identity := newKeys(t)
@@ -72,7 +72,7 @@ func TestAnEncryptedCodecOpensWhatWasStoredBeforeEncryption(t *testing.T) {
 	assert.Equal(t, "old", string(opened))
 }
 
-func TestWhatIsEncryptedForOthersIsNotCalledDamaged(t *testing.T) {
+func TestCodecDoesNotReportWrongKeyAsDamage(t *testing.T) {
 	recipient, identity := newKeys(t)
 	stranger, strangerIdentity := newKeys(t)
 	sealed, err := encryptedCodec(t, []string{recipient}, identity).Seal(nil, []byte("secret"))
@@ -80,12 +80,12 @@ func TestWhatIsEncryptedForOthersIsNotCalledDamaged(t *testing.T) {
 	for name, codec := range map[string]*Codec{"no identity": plainCodec(t),
 		"a stranger's": encryptedCodec(t, []string{stranger}, strangerIdentity)} {
 		_, err := codec.Open(sealed)
-		require.ErrorIs(t, err, ErrSealed, name)
+		require.ErrorIs(t, err, ErrNoIdentity, name)
 		assert.NotErrorIs(t, err, ErrDamaged, name)
 	}
 }
 
-func TestDamageIsSeenByACodec(t *testing.T) {
+func TestCodecDetectsDamagedData(t *testing.T) {
 	recipient, identity := newKeys(t)
 	for name, codec := range map[string]*Codec{"encrypted": encryptedCodec(t, []string{recipient}, identity), "plain": plainCodec(t)} {
 		sealed, err := codec.Seal(nil, bytes.Repeat([]byte("0123456789"), 1000))
@@ -103,7 +103,7 @@ func TestDamageIsSeenByACodec(t *testing.T) {
 	require.ErrorIs(t, err, ErrDamaged)
 }
 
-func TestIdentitiesMustFitTheRecipients(t *testing.T) {
+func TestCodecRejectsPrivateKeyThatMatchesNoRecipient(t *testing.T) {
 	recipient, _ := newKeys(t)
 	_, stranger := newKeys(t)
 	keys, err := ParseKeys([]string{recipient}, strings.NewReader(stranger))
@@ -112,7 +112,7 @@ func TestIdentitiesMustFitTheRecipients(t *testing.T) {
 	require.ErrorContains(t, err, "do not fit")
 }
 
-func TestKeysAreNotShown(t *testing.T) {
+func TestPrivateKeysAreNeverPrinted(t *testing.T) {
 	recipient, identity := newKeys(t)
 	keys, err := ParseKeys([]string{recipient}, strings.NewReader(identity))
 	require.NoError(t, err)
@@ -126,7 +126,7 @@ func TestKeysAreNotShown(t *testing.T) {
 	require.ErrorContains(t, err, "recipients")
 }
 
-func TestACodecServesManyAtOnce(t *testing.T) {
+func TestCodecIsSafeForConcurrentUse(t *testing.T) {
 	recipient, identity := newKeys(t)
 	for _, codec := range []*Codec{plainCodec(t), encryptedCodec(t, []string{recipient}, identity)} {
 		var all sync.WaitGroup
@@ -151,7 +151,7 @@ func TestACodecServesManyAtOnce(t *testing.T) {
 }
 
 // The rows of a whole server go through it.
-func TestSealAllocatesNothing(t *testing.T) {
+func TestCodecSealDoesNotAllocate(t *testing.T) {
 	codec := plainCodec(t)
 	plain := bytes.Repeat([]byte("a row of a table, "), 50_000)
 	sealed, err := codec.Seal(nil, plain)

@@ -15,7 +15,7 @@ type Cut = topology.Cut
 func cutPrefix(product string) string { return Prefix(product) + "cuts/" }
 
 func cutKey(product string, timeline, epoch uint64) string {
-	return fmt.Sprintf("%s%s%010d.json", cutPrefix(product), TimelinePart(timeline), epoch)
+	return fmt.Sprintf("%s%s%010d.json", cutPrefix(product), TimelinePrefix(timeline), epoch)
 }
 
 // MergeCuts returns the cuts of either list by epoch. Of two with the same epoch it keeps the first list's.
@@ -48,7 +48,7 @@ func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topolog
 			diverged = diverged.Union(lacking.Common(e.GTIDs))
 		}
 		if c.Epoch <= seen.Epoch {
-			return diverged.Union(ofFormerMasters(cuts[:i+1], lacking).Union(lacking.OfServer(seen.UUID)).WithoutServer(c.UUID))
+			return diverged.Union(formerMasterGTIDs(cuts[:i+1], lacking).Union(lacking.OfServer(seen.UUID)).WithoutServer(c.UUID))
 		}
 		for _, next := range cuts[i:] {
 			if next.Epoch == seen.Epoch+1 || seen.At.After(next.At) {
@@ -60,9 +60,9 @@ func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topolog
 	return diverged
 }
 
-// ofFormerMasters returns the transactions of a set whose origin was the master before or at one of the cuts. Where the first cut
+// formerMasterGTIDs returns the transactions of a set whose origin was the master before or at one of the cuts. Where the first cut
 // does not name the master before it, every origin in it may be that one.
-func ofFormerMasters(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) {
+func formerMasterGTIDs(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) {
 	for _, c := range cuts {
 		found = found.Union(set.OfServer(c.UUID)).Union(set.OfServer(c.From))
 	}

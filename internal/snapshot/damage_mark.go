@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// markedDamage is the Manifest.Damage of a snapshot that verification marked as damaged. A mark is not encrypted, so it names no table.
-const markedDamage = `a part of it is not as it was written; "failoverd backup verify" says which`
+// damageMarkText is the Manifest.Damage of a snapshot that verification marked as damaged. A mark is not encrypted, so it names no table.
+const damageMarkText = `a part of it is not as it was written; "failoverd backup verify" says which`
 
 func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 
@@ -17,7 +17,7 @@ func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 func MarkDamage(ctx context.Context, store object.Store, product string, found VerifyReport) (err error) {
 	key := damagePrefix(product) + found.ID
 	if len(found.Damages) > 0 {
-		_, err = store.Put(ctx, key, []byte(markedDamage+"\n"), object.Always)
+		_, err = store.Put(ctx, key, []byte(damageMarkText+"\n"), object.Always)
 		return err
 	}
 	marks, err := damageMarks(ctx, store, product)
@@ -46,15 +46,15 @@ func damageMarksIn(entries []object.Entry, product string) map[string]bool {
 // withFindings adds what became known after the snapshot was taken: a damage mark, and what did not survive a later promotion.
 func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manifest {
 	if marks[m.ID] && m.Damage == "" {
-		m.Damage, m.marked = markedDamage, true
+		m.Damage, m.marked = damageMarkText, true
 	}
 	m.Diverged = m.Diverged.Union(timelines.divergedSince(m))
 	return m
 }
 
-// joinDamage merges the damage that another store lists for the same snapshot. Lost deltas are lost in every store, even in one that
+// mergeDamage merges the damage that another store lists for the same snapshot. Lost deltas are lost in every store, even in one that
 // lacks the catalog that shows it. A damage mark counts only if every store has one.
-func (m *Manifest) joinDamage(other Manifest) {
+func (m *Manifest) mergeDamage(other Manifest) {
 	if m.marked && !other.marked || m.Damage == "" && !other.marked {
 		m.Damage, m.marked = other.Damage, false
 	}

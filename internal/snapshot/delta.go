@@ -12,7 +12,7 @@ const deltaBytes = 1 << 20
 func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta, error) {
 	var deltas []Delta
 	for _, isUpsert := range []bool{false, true} {
-		piece := deltaPiece{}
+		piece := deltaBuffer{}
 		for _, row := range rows {
 			if (row.Now != nil) != isUpsert {
 				continue
@@ -25,7 +25,7 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 			if err != nil {
 				return nil, err
 			}
-			deltas, piece = append(deltas, delta), deltaPiece{plain: piece.plain[:0]}
+			deltas, piece = append(deltas, delta), deltaBuffer{plain: piece.plain[:0]}
 		}
 		if piece.chunk.Rows > 0 {
 			delta, err := piece.write(ctx, packer, isUpsert)
@@ -38,15 +38,15 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 	return deltas, nil
 }
 
-// deltaPiece collects changed rows until they are written as one Delta.
-type deltaPiece struct {
+// deltaBuffer collects changed rows until they are written as one Delta.
+type deltaBuffer struct {
 	plain    []byte
 	chunk    Chunk
 	touches  []int
 	replaces Sum
 }
 
-func (p *deltaPiece) add(row ChangedRow) {
+func (p *deltaBuffer) add(row ChangedRow) {
 	content := row.Now
 	if content == nil {
 		content = row.Key
@@ -61,14 +61,14 @@ func (p *deltaPiece) add(row ChangedRow) {
 	}
 }
 
-func (p *deltaPiece) write(ctx context.Context, packer *Packer, isUpsert bool) (Delta, error) {
+func (p *deltaBuffer) write(ctx context.Context, packer *Packer, isUpsert bool) (Delta, error) {
 	ref, err := packer.Add(ctx, p.plain)
 	if err != nil {
 		return Delta{}, err
 	}
 	chunk := p.chunk // the caller fills p again
 	chunk.Ref = ref
-	delta := Delta{Replaces: p.replaces, Touches: runsOf(p.touches)}
+	delta := Delta{Replaces: p.replaces, Touches: consecutiveRuns(p.touches)}
 	if isUpsert {
 		delta.Upserts = &chunk
 	} else {
@@ -77,8 +77,8 @@ func (p *deltaPiece) write(ctx context.Context, packer *Packer, isUpsert bool) (
 	return delta, nil
 }
 
-// runsOf sorts the numbers in place, and returns each run of consecutive ones as its first and last.
-func runsOf(numbers []int) (runs [][2]int) {
+// consecutiveRuns sorts the numbers in place, and returns each run of consecutive ones as its first and last.
+func consecutiveRuns(numbers []int) (runs [][2]int) {
 	slices.Sort(numbers)
 	for _, n := range numbers {
 		if last := len(runs) - 1; last >= 0 && n <= runs[last][1]+1 {

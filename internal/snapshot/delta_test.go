@@ -33,7 +33,7 @@ func TestDeltaOfSeveralPiecesKeepsEveryRow(t *testing.T) {
 			require.GreaterOrEqual(t, len(deltas), 8)
 
 			var stored [][]byte
-			for _, piece := range (TableData{Deltas: deltas}).pieces() {
+			for _, piece := range (TableData{Deltas: deltas}).allChunks() {
 				plain, err := Read(t.Context(), store, codec, piece.Ref)
 				require.NoError(t, err)
 				require.NoError(t, EachRow(plain, func(row []byte) error {

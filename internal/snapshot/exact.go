@@ -10,8 +10,8 @@ import (
 // client that made it, or with strings in it that are, and JSON is UTF-8: a text that is
 // not goes in base64, or it would be changed without a word.
 
-// exactObject is the JSON form of an Object. A definition that is not valid UTF-8 goes into CreateBase64.
-type exactObject struct {
+// objectJSON is the JSON form of an Object. A definition that is not valid UTF-8 goes into CreateBase64.
+type objectJSON struct {
 	plainObject
 	CreateBase64 string `json:"createBase64,omitempty"`
 }
@@ -21,14 +21,14 @@ type plainObject Object
 
 // MarshalJSON implements json.Marshaler.
 func (o Object) MarshalJSON() ([]byte, error) {
-	out := exactObject{plainObject: plainObject(o)}
+	out := objectJSON{plainObject: plainObject(o)}
 	out.Create, out.CreateBase64 = encodeText(o.Create)
 	return json.Marshal(out)
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (o *Object) UnmarshalJSON(data []byte) (err error) {
-	var in exactObject
+	var in objectJSON
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}
@@ -37,8 +37,8 @@ func (o *Object) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
-// exactTable is the JSON form of a Table. A definition that is not valid UTF-8 goes into CreateBase64.
-type exactTable struct {
+// tableJSON is the JSON form of a Table. A definition that is not valid UTF-8 goes into CreateBase64.
+type tableJSON struct {
 	plainTable
 	CreateBase64 string `json:"createBase64,omitempty"`
 }
@@ -48,14 +48,14 @@ type plainTable Table
 
 // MarshalJSON implements json.Marshaler.
 func (t Table) MarshalJSON() ([]byte, error) {
-	out := exactTable{plainTable: plainTable(t)}
+	out := tableJSON{plainTable: plainTable(t)}
 	out.Create, out.CreateBase64 = encodeText(t.Create)
 	return json.Marshal(out)
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (t *Table) UnmarshalJSON(data []byte) (err error) {
-	var in exactTable
+	var in tableJSON
 	if err := json.Unmarshal(data, &in); err != nil {
 		return err
 	}

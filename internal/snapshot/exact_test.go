@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestDefinitionsKeepTheirBytes(t *testing.T) {
+func TestNonUTF8DefinitionsRoundTripThroughJSON(t *testing.T) {
 	for _, create := range []string{"CREATE VIEW `v` AS SELECT 'ü'", "CREATE VIEW `v` AS SELECT _latin1'\xfc'", ""} {
 		was := Object{Kind: "view", Database: "shop", Name: "v", Create: create, Charset: "latin1", Asleep: true}
 		text, err := json.Marshal(was)

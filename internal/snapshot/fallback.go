@@ -15,9 +15,9 @@ import (
 // and also the manifest, so that it can be shown or verified.
 func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Manifest, error) {
 	var failures []error
-	for _, name := range s.Places {
-		p := d.Place(name)
-		m, err := Load(ctx, p.Store, d.Codec, d.Product, s.ID)
+	for _, name := range s.Stores {
+		p := d.StoreNamed(name)
+		m, err := LoadManifest(ctx, p.Store, d.Codec, d.Product, s.ID)
 		if err != nil {
 			failures = append(failures, fmt.Errorf("store %s: %w", name, err))
 			continue
@@ -26,13 +26,13 @@ func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Ma
 		if m.Damage != "" && !s.marked {            // else other tables may be whole, or another store may have the piece
 			return p, m, fmt.Errorf("snapshot %s: %w: %s", m.ID, ErrDamaged, m.Damage)
 		}
-		if len(d.Places) == 1 {
+		if len(d.Stores) == 1 {
 			return p, m, nil
 		}
-		others := slices.DeleteFunc(slices.Clone(d.Places), func(other NamedStore) bool { return other.Name == name })
-		store := &fallbackStore{Store: p.Store, warn: d.Tell, order: append([]NamedStore{p}, others...), told: map[string]bool{}}
+		others := slices.DeleteFunc(slices.Clone(d.Stores), func(other NamedStore) bool { return other.Name == name })
+		store := &fallbackStore{Store: p.Store, warn: d.Tell, order: append([]NamedStore{p}, others...), warned: map[string]bool{}}
 		for _, failure := range failures {
-			store.bypass(failure.Error(), failure, name)
+			store.reportFallback(failure.Error(), failure, name)
 		}
 		return NamedStore{Name: name, Store: store}, m, nil
 	}
@@ -46,8 +46,8 @@ func (d *Repository) Tell(err error) {
 	}
 }
 
-// Bypassed returns the read errors that a store from Repository.Load worked around by reading from another store.
-func Bypassed(store object.Store) []error {
+// FallbackErrors returns the read errors that a store from Repository.Load worked around by reading from another store.
+func FallbackErrors(store object.Store) []error {
 	f, ok := store.(*fallbackStore)
 	if !ok {
 		return nil
@@ -64,21 +64,21 @@ type fallbackStore struct {
 
 	mu       sync.Mutex
 	order    []NamedStore
-	told     map[string]bool
+	warned   map[string]bool
 	bypassed []error
 }
 
-// readSealed returns the stored bytes of a piece from the first store where they are intact. The error lists each store's failure.
-func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error) {
+// readRaw returns the stored bytes of a piece from the first store where they are intact. The error lists each store's failure.
+func (f *fallbackStore) readRaw(ctx context.Context, ref Ref) ([]byte, error) {
 	f.mu.Lock()
 	order := slices.Clone(f.order)
 	f.mu.Unlock()
 	var failures []error
 	for _, p := range order {
-		sealed, err := readSealed(ctx, p.Store, ref)
+		sealed, err := readRaw(ctx, p.Store, ref)
 		if err == nil {
 			for i, failure := range failures {
-				f.bypass(order[i].Name+" "+ref.Key, failure, p.Name)
+				f.reportFallback(order[i].Name+" "+ref.Key, failure, p.Name)
 			}
 			return sealed, nil
 		}
@@ -86,28 +86,28 @@ func (f *fallbackStore) readSealed(ctx context.Context, ref Ref) ([]byte, error)
 			return nil, err
 		}
 		if !IsDamage(err) {
-			f.askLast(p) // else each piece would wait for its timeout
+			f.tryLast(p) // else each piece would wait for its timeout
 		}
 		failures = append(failures, fmt.Errorf("store %s: %w", p.Name, err))
 	}
 	return nil, errors.Join(failures...)
 }
 
-// askLast moves a store to the end of the order in which the stores are read.
-func (f *fallbackStore) askLast(p NamedStore) {
+// tryLast moves a store to the end of the order in which the stores are read.
+func (f *fallbackStore) tryLast(p NamedStore) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.order = append(slices.DeleteFunc(f.order, func(other NamedStore) bool { return other.Name == p.Name }), p)
 }
 
-// bypass warns, once for each subject, that a read failed and the store named instead supplied the data.
-func (f *fallbackStore) bypass(subject string, failure error, instead string) {
+// reportFallback warns, once for each subject, that a read failed and the store named instead supplied the data.
+func (f *fallbackStore) reportFallback(subject string, failure error, instead string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.told[subject] {
+	if f.warned[subject] {
 		return
 	}
-	f.told[subject] = true
+	f.warned[subject] = true
 	err := fmt.Errorf("%w; it was read from store %s", failure, instead)
 	f.bypassed = append(f.bypassed, err)
 	f.warn(err)

@@ -42,14 +42,14 @@ func readNewest(ctx context.Context, d *Repository) (id string, err error) {
 	return m.ID, nil
 }
 
-func TestWhatIsDamagedIsReadFromTheNextStore(t *testing.T) {
+func TestDamagedDataIsReadFromNextStore(t *testing.T) {
 	for _, what := range []string{"manifest", "schema", "catalog", "pack", "lost pack"} {
 		t.Run(what, func(t *testing.T) {
 			d, near, far := twoPlaces(t)
 			var told []string
 			d.Warn = func(err error) { told = append(told, err.Error()) }
 			m := makeCopy{store: near, codec: d.Codec, at: noon, chunks: twoChunks("a")}.make(t)
-			require.NoError(t, Replicate(t.Context(), near, far, d.Codec, madeProduct, m.ID))
+			require.NoError(t, CopySnapshot(t.Context(), near, far, d.Codec, madeProduct, m.ID))
 			key := map[string]string{"manifest": ManifestKey(madeProduct, m.ID), "schema": m.Schema.Key, "catalog": m.Catalog.Key,
 				"pack": m.Data.Chunks[0].Key, "lost pack": m.Data.Chunks[0].Key}[what]
 			rewrite(t, near, key, cutOff)
@@ -71,10 +71,10 @@ func TestWhatIsDamagedIsReadFromTheNextStore(t *testing.T) {
 	}
 }
 
-func TestAStoreThatGoesAwayIsAskedOnce(t *testing.T) {
+func TestReadTriesUnavailableStoreOnlyOnce(t *testing.T) {
 	d, near, far := twoPlaces(t)
 	m := makeCopy{store: near, codec: d.Codec, at: noon, chunks: twoChunks("a")}.make(t)
-	require.NoError(t, Replicate(t.Context(), near, far, d.Codec, madeProduct, m.ID))
+	require.NoError(t, CopySnapshot(t.Context(), near, far, d.Codec, madeProduct, m.ID))
 	from, _, err := d.Find(t.Context(), "", time.Time{})
 	require.NoError(t, err)
 	var asked atomic.Int32
@@ -87,21 +87,21 @@ func TestAStoreThatGoesAwayIsAskedOnce(t *testing.T) {
 		require.NoError(t, err)
 	}
 	assert.EqualValues(t, 1, asked.Load())
-	assert.Len(t, Bypassed(from.Store), 1)
+	assert.Len(t, FallbackErrors(from.Store), 1)
 }
 
-func TestAThirdStoreIsFilledFromTheOneThatIsWhole(t *testing.T) {
+func TestSnapshotIsCopiedToThirdStoreFromIntactOne(t *testing.T) {
 	d, near, far := twoPlaces(t)
 	third := NamedStore{"third", objecttest.NewMemory()}
-	d.Places = append(d.Places, third)
+	d.Stores = append(d.Stores, third)
 	m := makeCopy{store: near, codec: d.Codec, at: time.Now().UTC(), chunks: twoChunks("a")}.make(t)
-	require.NoError(t, Replicate(t.Context(), near, far, d.Codec, madeProduct, m.ID))
+	require.NoError(t, CopySnapshot(t.Context(), near, far, d.Codec, madeProduct, m.ID))
 	rewrite(t, near, m.Data.Chunks[0].Key, cutOff)
 	require.NoError(t, d.Fill(t.Context(), third, DefaultRetention, func(_, from string, _ time.Duration) { assert.Equal(t, "far", from) }))
 	requireWhole(t, third.Store, d.Codec, m.ID)
 }
 
-func TestThePublicKeyAloneListsCopiesAndPrunes(t *testing.T) {
+func TestListCopyAndPruneNeedNoPrivateKey(t *testing.T) {
 	ctx := t.Context()
 	d, near, far := twoPlaces(t)
 	recipient, identity := newKeys(t)
@@ -121,11 +121,11 @@ func TestThePublicKeyAloneListsCopiesAndPrunes(t *testing.T) {
 	assert.True(t, held[2].Sealed())
 	assert.Equal(t, full.Totals, held[2].Totals)
 	_, _, err = d.Find(ctx, "", time.Time{})
-	require.ErrorIs(t, err, ErrSealed, "nothing is restored without the identity")
+	require.ErrorIs(t, err, ErrNoIdentity, "nothing is restored without the identity")
 
-	require.NoError(t, d.Fill(ctx, d.Places[1], DefaultRetention, func(id, _ string, _ time.Duration) { assert.Equal(t, full.ID, id) }))
+	require.NoError(t, d.Fill(ctx, d.Stores[1], DefaultRetention, func(id, _ string, _ time.Duration) { assert.Equal(t, full.ID, id) }))
 	requireWhole(t, far, private, full.ID)
-	report, err := d.Sweep(ctx, d.Places[0], SweepRequest{Retention: DefaultRetention, Grace: time.Nanosecond})
+	report, err := d.Sweep(ctx, d.Stores[0], SweepRequest{Retention: DefaultRetention, Grace: time.Nanosecond})
 	require.NoError(t, err)
 	assert.Equal(t, []string{expired.ID}, report.Expired)
 	requireWhole(t, near, private, part.ID, full.ID)

@@ -124,7 +124,7 @@ func (c makeCopy) put(t *testing.T, key string, content any) Ref {
 	t.Helper()
 	plain, err := json.Marshal(content)
 	require.NoError(t, err)
-	ref, err := PutSealed(context.Background(), c.store, c.codec, key, plain)
+	ref, err := PutEncoded(context.Background(), c.store, c.codec, key, plain)
 	require.NoError(t, err)
 	return ref
 }

@@ -24,17 +24,17 @@ type sweepView struct {
 }
 
 const (
-	// drillsKept is how long drill reports are kept. The newest leastDrillsKept stay regardless.
-	drillsKept      = 400 * 24 * time.Hour
-	leastDrillsKept = 20
-	// leasesKept is how long dead leases are left for persons to see.
-	leasesKept = 24 * time.Hour
+	// drillRetention is how long drill reports are kept. The newest minDrillsKept stay regardless.
+	drillRetention = 400 * 24 * time.Hour
+	minDrillsKept  = 20
+	// deadLeaseRetention is how long dead leases are left for persons to see.
+	deadLeaseRetention = 24 * time.Hour
 	// clockSlack is the difference that is allowed between the clocks of the store and of the dump machine.
 	clockSlack = 6 * time.Hour
 )
 
-// manifests returns the listing entries of the manifests that expire.
-func (v sweepView) manifests() []object.Entry {
+// expiredManifests returns the listing entries of the manifests that expire.
+func (v sweepView) expiredManifests() []object.Entry {
 	return slices.DeleteFunc(slices.Clone(v.entries), func(e object.Entry) bool { return !slices.Contains(v.expired, e.Key) })
 }
 
@@ -45,7 +45,7 @@ func (v sweepView) garbage() []object.Entry {
 	latest := map[string]time.Time{} // that anything of a snapshot was written
 	drills, last := 0, ""            // the last segment
 	for _, e := range v.entries {
-		area, rest := v.place(e)
+		area, rest := v.splitKey(e)
 		switch area {
 		case "data":
 			id, _, _ := strings.Cut(rest, "/")
@@ -61,7 +61,7 @@ func (v sweepView) garbage() []object.Entry {
 	var garbage []object.Entry
 	needed := false // this segment of the binary log, and so all after it
 	for _, e := range v.entries {
-		area, rest := v.place(e)
+		area, rest := v.splitKey(e)
 		age := v.now.Sub(e.Modified)
 		goes := false
 		switch area {
@@ -72,13 +72,13 @@ func (v sweepView) garbage() []object.Entry {
 			needed = needed || age < v.binlog || !e.Modified.Before(v.logFrom.Add(-clockSlack)) || e.Key == last
 			goes = !needed
 		case "drills": // their names sort by time
-			if goes = age >= drillsKept && drills > leastDrillsKept; goes {
+			if goes = age >= drillRetention && drills > minDrillsKept; goes {
 				drills--
 			}
 		case "damaged":
 			goes = !slices.ContainsFunc(v.entries, func(m object.Entry) bool { return m.Key == ManifestKey(v.product, rest) })
 		case "leases":
-			goes = age >= leasesKept
+			goes = age >= deadLeaseRetention
 		}
 		if goes {
 			garbage = append(garbage, e)
@@ -87,8 +87,8 @@ func (v sweepView) garbage() []object.Entry {
 	return garbage
 }
 
-// place splits an object's key, after the product's prefix, into its first directory and the remainder.
-func (v sweepView) place(e object.Entry) (area, rest string) {
+// splitKey splits an object's key, after the product's prefix, into its first directory and the remainder.
+func (v sweepView) splitKey(e object.Entry) (area, rest string) {
 	area, rest, _ = strings.Cut(strings.TrimPrefix(e.Key, Prefix(v.product)), "/")
 	return area, rest
 }

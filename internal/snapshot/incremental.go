@@ -8,15 +8,15 @@ import (
 	"slices"
 )
 
-// Way says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
-type Way string
+// TableMethod says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
+type TableMethod string
 
 // The methods of backing up a table, the cheapest first. They are written in manifests: append, never rename.
 const (
-	BySame   Way = "same"   // nothing changed: the parent's chunks and deltas
-	ByDelta  Way = "delta"  // the changed rows on top of these
-	ByChunks Way = "chunks" // the chunks in which rows changed are read again
-	ByWhole  Way = "whole"  // everything is read again
+	BySame   TableMethod = "same"   // nothing changed: the parent's chunks and deltas
+	ByDelta  TableMethod = "delta"  // the changed rows on top of these
+	ByChunks TableMethod = "chunks" // the chunks in which rows changed are read again
+	ByWhole  TableMethod = "whole"  // everything is read again
 )
 
 // The cost of backing up a table is counted in bytes. What is read from the server is stored too; a
@@ -33,27 +33,27 @@ const (
 	maxDeltas     = 64
 )
 
-// Parent is one table of the parent snapshot, with the changes that have been applied to it so far.
-type Parent struct {
+// ParentTable is one table of the parent snapshot, with the changes that have been applied to it so far.
+type ParentTable struct {
 	Table   Table
 	Summary TableSummary
 	Data    TableData
 	// unchecked says that its deltas cannot be added up: see Manifest.Checked.
 	unchecked bool
 	// settled is the choice for these changes, without its rows; zero if there are none.
-	settled Choice
+	settled TableChoice
 }
 
-// advance applies a choice to the parent table, so that the next changes can be planned. The rows of a delta are stored at once; of
+// applyChoice applies a choice to the parent table, so that the next changes can be planned. The rows of a delta are stored at once; of
 // other rows only the indexes of their chunks are kept. So memory does not grow with the number of changed rows.
-func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) error {
+func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice TableChoice) error {
 	if choice.Way == ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
 		if err != nil {
 			return fmt.Errorf("store the changed rows of %s: %w", p.Table.ID(), err)
 		}
 		if len(p.Table.Key) == 0 { // rows only came, and nothing tells them from those that were there: they are chunks like others
-			p.Data.Chunks = append(p.Data.Chunks, TableData{Deltas: deltas}.pieces()...)
+			p.Data.Chunks = append(p.Data.Chunks, TableData{Deltas: deltas}.allChunks()...)
 		} else {
 			p.Data.Deltas = append(p.Data.Deltas, deltas...)
 		}
@@ -63,9 +63,9 @@ func (p *Parent) advance(ctx context.Context, packer *Packer, choice Choice) err
 	return nil
 }
 
-// Choice says how a snapshot backs up one table, and why.
-type Choice struct {
-	Way Way
+// TableChoice says how a snapshot backs up one table, and why.
+type TableChoice struct {
+	Way TableMethod
 	// Why says what speaks against the cheaper ways, empty for BySame.
 	Why string
 	// Dirty are the places of the parent's chunks to read again, ascending.
@@ -80,7 +80,7 @@ type Choice struct {
 
 // ChangedRow is a row of a delta.
 type ChangedRow struct {
-	Key   []byte // canonical, see KeyRow
+	Key   []byte // canonical, see AppendKeyRow
 	Now   []byte // nil when it is deleted
 	at    int    // the place of its chunk, -1 when unknown
 	seek  RowKey
@@ -88,37 +88,37 @@ type ChangedRow struct {
 	grows int64 // by so many bytes
 }
 
-// Choose picks the cheapest way to back up a table. parent is nil if the earlier snapshot lacks the table, and change is nil if
+// ChooseMethod picks the cheapest way to back up a table. parent is nil if the earlier snapshot lacks the table, and change is nil if
 // the binary log has no changes to it. An error means that the changes do not fit the table.
-func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
+func ChooseMethod(table Table, parent *ParentTable, change *TableChanges) (TableChoice, error) {
 	switch {
 	case parent == nil:
-		return Choice{Way: ByWhole, Why: "it is new"}, nil
+		return TableChoice{Way: ByWhole, Why: "it is new"}, nil
 	case !sameDefinition(parent.Table, table):
-		return Choice{Way: ByWhole, Why: "its definition changed"}, nil
+		return TableChoice{Way: ByWhole, Why: "its definition changed"}, nil
 	case parent.unchecked:
-		return Choice{Way: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
+		return TableChoice{Way: ByWhole, Why: "its deltas are of an earlier release, and were never checked"}, nil
 	case change == nil:
 		change = &TableChanges{}
 	case change.Whole != "":
-		return Choice{Way: ByWhole, Why: change.Whole}, nil
+		return TableChoice{Way: ByWhole, Why: change.Whole}, nil
 	}
 	settled := parent.settled
-	choice := Choice{Way: cmp.Or(settled.Way, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true, Summary: parent.Summary}
-	added, err := choice.gather(table, parent, change)
+	choice := TableChoice{Way: cmp.Or(settled.Way, BySame), Why: settled.Why, Dirty: settled.Dirty, Expected: true, Summary: parent.Summary}
+	added, err := choice.collectRows(table, parent, change)
 	if err != nil {
-		return Choice{}, err
+		return TableChoice{}, err
 	}
 	if len(choice.Rows) == 0 || settled.Way == ByWhole {
 		choice.Rows = nil
 		return choice, nil
 	}
 	choice.Way, choice.Dirty = ByWhole, nil
-	best := readCost*(parent.Summary.Bytes+max(0, grown(choice.Rows))) + rangeCost
+	best := readCost*(parent.Summary.Bytes+max(0, netGrowth(choice.Rows))) + rangeCost
 	if dirty, cost, possible := dirtyChunks(table, parent, choice.Rows); possible && cost < best {
 		choice.Way, choice.Dirty, best = ByChunks, dirty, cost
 	}
-	switch why := againstDelta(table, parent, added); {
+	switch why := whyNoDelta(table, parent, added); {
 	case settled.Way == ByChunks: // the earlier rows are forgotten
 	case why != "":
 		choice.Why = why
@@ -131,8 +131,8 @@ func Choose(table Table, parent *Parent, change *TableChanges) (Choice, error) {
 	return choice, nil
 }
 
-// gather fills c.Rows with the rows that really changed, in key order, and updates c.Summary. It returns their approximate bytes.
-func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (added int64, err error) {
+// collectRows fills c.Rows with the rows that really changed, in key order, and updates c.Summary. It returns their approximate bytes.
+func (c *TableChoice) collectRows(table Table, parent *ParentTable, change *TableChanges) (added int64, err error) {
 	for _, row := range change.Added {
 		c.Summary.Sum.Add(row)
 		c.Summary.Rows++
@@ -150,7 +150,7 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 		if row.Was == (row.Now != nil) && row.Sum == now {
 			continue // it is as it was
 		}
-		c.Summary.Sum.Part(row.Sum)
+		c.Summary.Sum.Subtract(row.Sum)
 		c.Summary.Sum.Join(now)
 		c.Summary.Bytes += int64(len(row.Now)) - row.Size
 		if row.Was {
@@ -165,7 +165,7 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 			if changed.seek, err = isKey.KeyOf(changed.Key); err != nil {
 				return 0, err
 			}
-			changed.at = placeOf(parent.Data.Chunks, changed.seek)
+			changed.at = chunkIndexOf(parent.Data.Chunks, changed.seek)
 		}
 		c.Rows = append(c.Rows, changed)
 	}
@@ -178,8 +178,8 @@ func (c *Choice) gather(table Table, parent *Parent, change *TableChanges) (adde
 	return added, nil
 }
 
-// grown returns by how many bytes the changed rows make their table larger.
-func grown(rows []ChangedRow) (bytes int64) {
+// netGrowth returns by how many bytes the changed rows make their table larger.
+func netGrowth(rows []ChangedRow) (bytes int64) {
 	for _, row := range rows {
 		bytes += row.grows
 	}
@@ -196,8 +196,8 @@ func keyTable(t Table) Table {
 	return out
 }
 
-// placeOf returns the index of the chunk whose range holds key, or -1 if there are no chunks.
-func placeOf(chunks []Chunk, key RowKey) int {
+// chunkIndexOf returns the index of the chunk whose range holds key, or -1 if there are no chunks.
+func chunkIndexOf(chunks []Chunk, key RowKey) int {
 	at, _ := slices.BinarySearchFunc(chunks, key, func(c Chunk, key RowKey) int {
 		if c.Upto == nil {
 			return 1
@@ -212,7 +212,7 @@ func placeOf(chunks []Chunk, key RowKey) int {
 
 // dirtyChunks returns the indexes of the chunks that must be read again, and the cost of that. They include the chunks that the parent's
 // deltas touch, because reading chunks again drops the deltas.
-func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
+func dirtyChunks(table Table, parent *ParentTable, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
 	if !table.Seekable() || len(parent.Data.Chunks) == 0 {
 		return nil, 0, false
 	}
@@ -247,8 +247,8 @@ func dirtyChunks(table Table, parent *Parent, rows []ChangedRow) (dirty []int, c
 	return dirty, cost, true
 }
 
-// againstDelta returns why the table must not get another delta of added bytes, or "" if it may.
-func againstDelta(table Table, parent *Parent, added int64) string {
+// whyNoDelta returns why the table must not get another delta of added bytes, or "" if it may.
+func whyNoDelta(table Table, parent *ParentTable, added int64) string {
 	if len(table.Key) == 0 {
 		return "" // its new rows are chunks
 	}
@@ -273,11 +273,12 @@ func againstDelta(table Table, parent *Parent, added int64) string {
 	return ""
 }
 
-// autoIncrement matches the AUTO_INCREMENT=n table option in SHOW CREATE TABLE.
-var autoIncrement = regexp.MustCompile(`(?m)(^\).*?) AUTO_INCREMENT=\d+`)
+// autoIncrementOption matches the AUTO_INCREMENT=n table option in SHOW CREATE TABLE.
+var autoIncrementOption = regexp.MustCompile(`(?m)(^\).*?) AUTO_INCREMENT=\d+`)
 
 // sameDefinition reports whether two tables have the same definition. It ignores the AUTO_INCREMENT counter, which affects no row.
 func sameDefinition(a, b Table) bool {
-	return (a.Create == b.Create || autoIncrement.ReplaceAllString(a.Create, "$1") == autoIncrement.ReplaceAllString(b.Create, "$1")) &&
+	return (a.Create == b.Create || autoIncrementOption.ReplaceAllString(a.Create, "$1") == autoIncrementOption.ReplaceAllString(b.Create,
+		"$1")) &&
 		slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)
 }

@@ -32,12 +32,12 @@ type tableWorld struct {
 	store  object.Store
 	codec  *Codec
 	rows   map[int]string
-	parent *Parent
+	parent *ParentTable
 	change *TableChanges
 	serial int
 	// remembers is how many changed rows fit into memory.
 	remembers int
-	ways      map[Way]int
+	ways      map[TableMethod]int
 }
 
 func (w *tableWorld) set(id int, note string, there bool) {
@@ -61,13 +61,13 @@ func (w *tableWorld) set(id int, note string, there bool) {
 }
 
 // settle takes the changes so far into the parent.
-func (w *tableWorld) settle(ctx context.Context) Choice {
+func (w *tableWorld) settle(ctx context.Context) TableChoice {
 	w.serial++
 	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/", w.serial))
-	choice, err := Choose(w.table, w.parent, w.change)
+	choice, err := ChooseMethod(w.table, w.parent, w.change)
 	require.NoError(w.t, err)
 	if choice.Expected {
-		require.NoError(w.t, w.parent.advance(ctx, packer, choice))
+		require.NoError(w.t, w.parent.applyChoice(ctx, packer, choice))
 	}
 	require.NoError(w.t, packer.Flush(ctx))
 	w.change = &TableChanges{}
@@ -107,15 +107,15 @@ func (w *tableWorld) read(ctx context.Context, p *Packer, r Range) (chunks []Chu
 }
 
 // snapshot takes the table and returns how.
-func (w *tableWorld) snapshot(ctx context.Context) Choice {
+func (w *tableWorld) snapshot(ctx context.Context) TableChoice {
 	choice := w.settle(ctx)
 	packer := NewPacker(w.store, w.codec, fmt.Sprintf("data/%d/read-", w.serial))
-	next := &Parent{Table: w.table}
+	next := &ParentTable{Table: w.table}
 	switch choice.Way {
 	case BySame, ByDelta:
 		next.Data = w.parent.Data
 	case ByChunks:
-		plan := tablePlan{Pieces: piecesOf(w.parent.Data.Chunks, choice.Dirty)}
+		plan := tablePlan{Pieces: planRanges(w.parent.Data.Chunks, choice.Dirty)}
 		fresh := make([][]Chunk, len(plan.Pieces))
 		for i, p := range plan.Pieces {
 			if p.Read != nil {
@@ -124,7 +124,7 @@ func (w *tableWorld) snapshot(ctx context.Context) Choice {
 				}
 			}
 		}
-		next.Data.Chunks = assemble(w.table, plan, fresh)
+		next.Data.Chunks = assembleChunks(w.table, plan, fresh)
 	case ByWhole:
 		next.Data.Chunks = w.read(ctx, packer, Range{})
 	}
@@ -182,8 +182,8 @@ func (w *tableWorld) restored(ctx context.Context) map[int]string {
 	return out
 }
 
-func TestEveryWayGivesTheRowsThereAre(t *testing.T) {
-	seen := map[Way]int{}
+func TestEveryIncrementalMethodYieldsCurrentRows(t *testing.T) {
+	seen := map[TableMethod]int{}
 	for seed := range uint64(25) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		codec, err := NewCodec()
@@ -235,12 +235,12 @@ func TestEveryWayGivesTheRowsThereAre(t *testing.T) {
 		}
 	}
 	t.Log(seen)
-	for _, way := range []Way{BySame, ByDelta, ByChunks, ByWhole} {
+	for _, way := range []TableMethod{BySame, ByDelta, ByChunks, ByWhole} {
 		assert.NotZero(t, seen[way], way)
 	}
 }
 
-func TestChoiceNamesItsReason(t *testing.T) {
+func TestTableMethodChoiceGivesItsReason(t *testing.T) {
 	chunk := func(raw int64, upto string) Chunk {
 		c := Chunk{Raw: raw}
 		if upto != "" {
@@ -248,7 +248,7 @@ func TestChoiceNamesItsReason(t *testing.T) {
 		}
 		return c
 	}
-	big := &Parent{Table: accountTable, Summary: TableSummary{Rows: 1000, Bytes: 100 << 20},
+	big := &ParentTable{Table: accountTable, Summary: TableSummary{Rows: 1000, Bytes: 100 << 20},
 		Data: TableData{Chunks: []Chunk{chunk(50<<20, "100"), chunk(50<<20, "")}}}
 	changed := func(notes ...int) *TableChanges {
 		c := &TableChanges{}
@@ -266,9 +266,9 @@ func TestChoiceNamesItsReason(t *testing.T) {
 	counted.Create = "CREATE TABLE `account` (\n  `id` int\n) ENGINE=InnoDB AUTO_INCREMENT=7"
 	cases := map[string]struct {
 		table  Table
-		parent *Parent
+		parent *ParentTable
 		change *TableChanges
-		way    Way
+		way    TableMethod
 		why    string
 	}{
 		"new":              {accountTable, nil, nil, ByWhole, "it is new"},
@@ -282,7 +282,7 @@ func TestChoiceNamesItsReason(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		c := cases[name]
-		choice, err := Choose(c.table, c.parent, c.change)
+		choice, err := ChooseMethod(c.table, c.parent, c.change)
 		require.NoError(t, err)
 		assert.Equal(t, c.way, choice.Way, name)
 		if c.why != "" {
@@ -291,7 +291,7 @@ func TestChoiceNamesItsReason(t *testing.T) {
 	}
 }
 
-func TestKeysAreOrderedAsNumbers(t *testing.T) {
+func TestRowKeysSortNumerically(t *testing.T) {
 	ordered := []string{"-9223372036854775808", "-100", "-99", "-1", "0", "7", "10", "99", "18446744073709551615"}
 	for i, a := range ordered {
 		for j, b := range ordered {

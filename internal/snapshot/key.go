@@ -16,15 +16,15 @@ func (t Table) KeyOf(row []byte) (RowKey, error) {
 	}
 	key := make(RowKey, len(t.Key))
 	for i, place := range t.Key {
-		if key[i], err = decimal(fields[place], t.Columns[place].Unsigned); err != nil {
+		if key[i], err = formatInteger(fields[place], t.Columns[place].Unsigned); err != nil {
 			return nil, fmt.Errorf("%s: key column %s: %w", t.ID(), t.Columns[place].Name, err)
 		}
 	}
 	return key, nil
 }
 
-// decimal formats an integer of MySQL's binary protocol as decimal text.
-func decimal(field []byte, unsigned bool) (string, error) {
+// formatInteger formats an integer of MySQL's binary protocol as decimal text.
+func formatInteger(field []byte, unsigned bool) (string, error) {
 	var wide [8]byte
 	switch len(field) {
 	case 1, 2, 4, 8:

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeyOf(t *testing.T) {
+func TestKeyOfExtractsIntegerKeyFromRow(t *testing.T) {
 	table := Table{Database: "shop", Name: "t", Key: []int{3, 1, 2, 0}, Columns: []Column{
 		{Name: "tiny", Wire: WireTiny}, {Name: "long", Wire: WireLong},
 		{Name: "big", Wire: WireLongLong, Unsigned: true}, {Name: "year", Wire: WireYear, Unsigned: true}, {Name: "name", Wire: 253},
@@ -20,7 +20,7 @@ func TestKeyOf(t *testing.T) {
 	assert.Equal(t, RowKey{"2155", "-2", "18446744073709551615", "-128"}, key)
 
 	_, err = table.KeyOf(row[:len(row)-1])
-	require.ErrorIs(t, err, errRow)
+	require.ErrorIs(t, err, errMalformedRow)
 	row = JoinRow(nil, table.Wires(), [][]byte{nil, {0, 0, 0, 0}, make([]byte, 8), {0, 0}, nil})
 	_, err = table.KeyOf(row)
 	require.ErrorContains(t, err, "key column tiny", "a key has no NULL")

@@ -30,13 +30,13 @@ type Lease struct {
 }
 
 const (
-	// leaseLife is for how long a lease holds that is not renewed, by the store's clock.
-	leaseLife  = 15 * time.Minute
-	leaseRenew = 2 * time.Minute
+	// leaseTTL is for how long a lease holds that is not renewed, by the store's clock.
+	leaseTTL        = 15 * time.Minute
+	leaseRenewEvery = 2 * time.Minute
 	// leaseTimeout bounds one renewal, and the end.
 	leaseTimeout = 30 * time.Second
-	// leaseAsk is how often a process that waits for another's lease asks again.
-	leaseAsk = time.Second
+	// leasePollEvery is how often a process that waits for another's lease asks again.
+	leasePollEvery = time.Second
 )
 
 // The kinds of leases.
@@ -49,9 +49,9 @@ const (
 // ErrBusy means that another process is working in the store. Try again later.
 var ErrBusy = errors.New("the store is in use")
 
-// Hold takes a lease that keeps a snapshot from being swept until End, even if it expires. what labels the lease. The error is
+// LeaseSnapshot takes a lease that keeps a snapshot from being swept until End, even if it expires. what labels the lease. The error is
 // object.ErrNotFound if the snapshot is gone. After any other, such as a denied write, the caller may go on without a lease.
-func Hold(ctx context.Context, store object.Store, product, id, what string) (*Lease, error) {
+func LeaseSnapshot(ctx context.Context, store object.Store, product, id, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseReader, id), what)
 	if err != nil {
 		return nil, err
@@ -65,10 +65,10 @@ func Hold(ctx context.Context, store object.Store, product, id, what string) (*L
 	return l, nil
 }
 
-// HoldAll keeps every object of a product from being swept until End. A process needs it before it refers to existing
+// LeaseAll keeps every object of a product from being swept until End. A process needs it before it refers to existing
 // objects that perhaps nothing else refers to. It waits for a running sweep, and returns ErrBusy when ctx ends
 // meanwhile.
-func HoldAll(ctx context.Context, store object.Store, product, what string) (*Lease, error) {
+func LeaseAll(ctx context.Context, store object.Store, product, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseWriter), what)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (l *Lease) awaitSweeps(ctx context.Context, product string) error {
 			return err
 		}
 		busy = busy || err == nil
-		if !retry.Sleep(ctx, leaseAsk) {
+		if !retry.Sleep(ctx, leasePollEvery) {
 			if busy {
 				return fmt.Errorf("a clean-up of the store is running: %w", ErrBusy)
 			}
@@ -119,14 +119,14 @@ func takeLease(ctx context.Context, store object.Store, key, what string) (*Leas
 		return nil, fmt.Errorf("take a lease: %w", err)
 	}
 	ctx, l.end = context.WithCancel(context.WithoutCancel(ctx))
-	go l.keep(ctx)
+	go l.renewLoop(ctx)
 	return l, nil
 }
 
-// keep renews the lease until End. A failed renewal is retried before the lease expires.
-func (l *Lease) keep(ctx context.Context) {
+// renewLoop renews the lease until End. A failed renewal is retried before the lease expires.
+func (l *Lease) renewLoop(ctx context.Context) {
 	defer close(l.done)
-	tick := time.NewTicker(leaseRenew)
+	tick := time.NewTicker(leaseRenewEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -152,11 +152,11 @@ func (l *Lease) renew(ctx context.Context) error {
 	return nil
 }
 
-// holds reports whether the lease is valid, with half of its lifetime as a margin.
-func (l *Lease) holds() bool {
+// isValid reports whether the lease is valid, with half of its lifetime as a margin.
+func (l *Lease) isValid() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.Since(l.renewed) < leaseLife/2
+	return time.Since(l.renewed) < leaseTTL/2
 }
 
 // End releases the lease. If its object cannot be deleted, it expires by itself.
@@ -178,15 +178,15 @@ func liveLeases(ctx context.Context, store object.Store, product, ours string) (
 	if err != nil {
 		return nil, err
 	}
-	now, err := timeAt(entries, ours)
+	now, err := modifiedAt(entries, ours)
 	if err != nil {
 		return nil, err
 	}
-	return leasesIn(entries, product, ours, now), nil
+	return liveLeasesIn(entries, product, ours, now), nil
 }
 
-// timeAt returns when the object with that key was written, by the store's clock.
-func timeAt(entries []object.Entry, key string) (time.Time, error) {
+// modifiedAt returns when the object with that key was written, by the store's clock.
+func modifiedAt(entries []object.Entry, key string) (time.Time, error) {
 	for _, e := range entries {
 		if e.Key == key {
 			return e.Modified, nil
@@ -195,21 +195,21 @@ func timeAt(entries []object.Entry, key string) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("the store does not list %s, which was just written", key)
 }
 
-// leasesIn returns the unexpired leases in a listing, by kind, except the one with the key ours.
-func leasesIn(entries []object.Entry, product, ours string, now time.Time) map[string][]string {
+// liveLeasesIn returns the unexpired leases in a listing, by kind, except the one with the key ours.
+func liveLeasesIn(entries []object.Entry, product, ours string, now time.Time) map[string][]string {
 	live := map[string][]string{}
 	for _, e := range entries {
 		rest, isLease := strings.CutPrefix(e.Key, Prefix(product)+"leases/")
 		kind, name, _ := strings.Cut(rest, "/")
-		if isLease && e.Key != ours && now.Sub(e.Modified) < leaseLife {
+		if isLease && e.Key != ours && now.Sub(e.Modified) < leaseTTL {
 			live[kind] = append(live[kind], name)
 		}
 	}
 	return live
 }
 
-// readersOf returns the IDs of the snapshots that have a reader's lease.
-func readersOf(live map[string][]string) map[string]bool {
+// leasedSnapshots returns the IDs of the snapshots that have a reader's lease.
+func leasedSnapshots(live map[string][]string) map[string]bool {
 	ids := map[string]bool{}
 	for _, name := range live[leaseReader] {
 		id, _, _ := strings.Cut(name, "/")

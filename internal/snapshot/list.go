@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// loadAhead is how many manifests are read at once.
-const loadAhead = 4
+// parallelLoads is how many manifests are read at once.
+const parallelLoads = 4
 
 // List returns the snapshots of a product, the oldest first. An unreadable or invalid manifest is left out, with an error that names its
 // key. A snapshot that expires during the listing is no error.
@@ -23,18 +23,18 @@ func List(ctx context.Context, store object.Store, codec *Codec, product string)
 	if err != nil {
 		return nil, []error{err}
 	}
-	found, bad := loadAll(ids, func(id string) (Manifest, error) { return Load(ctx, store, codec, product, id) })
+	found, bad := loadManifests(ids, func(id string) (Manifest, error) { return LoadManifest(ctx, store, codec, product, id) })
 	for _, err := range bad {
-		if of := (*unreadError)(nil); !errors.As(err, &of) || !expired(ctx, store, product, of.id, err) {
+		if of := (*manifestError)(nil); !errors.As(err, &of) || !wasDeleted(ctx, store, product, of.id, err) {
 			strange = append(strange, err)
 		}
 	}
 	return found, strange
 }
 
-// expired reports whether a listed manifest failed to load with err because it was deleted meanwhile. "Not found" is not trusted
+// wasDeleted reports whether a listed manifest failed to load with err because it was deleted meanwhile. "Not found" is not trusted
 // while the store still lists it.
-func expired(ctx context.Context, store object.Store, product, id string, err error) bool {
+func wasDeleted(ctx context.Context, store object.Store, product, id string, err error) bool {
 	if !errors.Is(err, object.ErrNotFound) {
 		return false
 	}
@@ -42,11 +42,11 @@ func expired(ctx context.Context, store object.Store, product, id string, err er
 	return err == nil && len(entries) == 0
 }
 
-// loadAll reads the manifests of these IDs, in their order. Each error is an unreadError.
-func loadAll(ids []string, load func(id string) (Manifest, error)) (found []Manifest, bad []error) {
+// loadManifests reads the manifests of these IDs, in their order. Each error is an manifestError.
+func loadManifests(ids []string, load func(id string) (Manifest, error)) (found []Manifest, bad []error) {
 	loaded, errs := make([]Manifest, len(ids)), make([]error, len(ids))
 	var group errgroup.Group
-	group.SetLimit(loadAhead)
+	group.SetLimit(parallelLoads)
 	for i, id := range ids {
 		group.Go(func() error {
 			loaded[i], errs[i] = load(id)
@@ -56,7 +56,7 @@ func loadAll(ids []string, load func(id string) (Manifest, error)) (found []Mani
 	_ = group.Wait() // it has none
 	for i, err := range errs {
 		if err != nil {
-			bad = append(bad, &unreadError{id: ids[i], err: err})
+			bad = append(bad, &manifestError{id: ids[i], err: err})
 			continue
 		}
 		found = append(found, loaded[i])
@@ -64,14 +64,14 @@ func loadAll(ids []string, load func(id string) (Manifest, error)) (found []Mani
 	return found, bad
 }
 
-// unreadError is the failure to read the manifest of one snapshot.
-type unreadError struct {
+// manifestError is the failure to read the manifest of one snapshot.
+type manifestError struct {
 	id  string
 	err error
 }
 
-func (e *unreadError) Error() string { return e.err.Error() }
-func (e *unreadError) Unwrap() error { return e.err }
+func (e *manifestError) Error() string { return e.err.Error() }
+func (e *manifestError) Unwrap() error { return e.err }
 
 // listIDs returns the IDs of a product's snapshots, the oldest first, without reading any manifest. It also returns an error for each
 // object with an invalid name.
@@ -80,12 +80,12 @@ func listIDs(ctx context.Context, store object.Store, product string) (ids []str
 	if err != nil {
 		return nil, nil, fmt.Errorf("list the snapshots of %s: %w", product, err)
 	}
-	ids, strange = idsOf(entries, product)
+	ids, strange = snapshotIDsIn(entries, product)
 	return ids, strange, nil
 }
 
-// idsOf returns the IDs of the manifests in a listing, and an error for each one with an invalid name.
-func idsOf(entries []object.Entry, product string) (ids []string, strange []error) {
+// snapshotIDsIn returns the IDs of the manifests in a listing, and an error for each one with an invalid name.
+func snapshotIDsIn(entries []object.Entry, product string) (ids []string, strange []error) {
 	for _, e := range entries {
 		name, isManifest := strings.CutPrefix(e.Key, Prefix(product)+"snapshots/")
 		if !isManifest {
@@ -101,9 +101,9 @@ func idsOf(entries []object.Entry, product string) (ids []string, strange []erro
 	return ids, strange
 }
 
-// Load reads the manifest of a snapshot. The error names the object, and wraps object.ErrNotFound if there is no such snapshot,
-// ErrSealed if it is encrypted for other keys, or ErrDamaged if it is invalid or inconsistent.
-func Load(ctx context.Context, store object.Store, codec *Codec, product, id string) (Manifest, error) {
+// LoadManifest reads the manifest of a snapshot. The error names the object, and wraps object.ErrNotFound if there is no such snapshot,
+// ErrNoIdentity if it is encrypted for other keys, or ErrDamaged if it is invalid or inconsistent.
+func LoadManifest(ctx context.Context, store object.Store, codec *Codec, product, id string) (Manifest, error) {
 	key := ManifestKey(product, id)
 	if _, err := TimeOfID(id); err != nil {
 		return Manifest{}, err
@@ -130,10 +130,10 @@ func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manife
 		err = m.check(m.Product, m.ID)
 	}
 	if err == nil && codec.Encrypts() {
-		body, err = sealManifest(codec, m, body)
+		body, err = encryptManifest(codec, m, body)
 	}
 	if err == nil {
-		_, err = putOnce(ctx, store, ManifestKey(m.Product, m.ID), body)
+		_, err = putIfAbsent(ctx, store, ManifestKey(m.Product, m.ID), body)
 	}
 	if err != nil {
 		return fmt.Errorf("manifest of %s: %w", m.ID, err)
@@ -143,7 +143,7 @@ func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manife
 
 func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	encrypted := !json.Valid(body)
-	if _, sealed, _ := cutOutline(body); encrypted {
+	if _, sealed, _ := splitOutline(body); encrypted {
 		if body, err = codec.Open(sealed); err != nil {
 			return Manifest{}, err
 		}
@@ -180,7 +180,7 @@ func (m Manifest) check(product, id string) error {
 		return wrong("it does not say when it was taken")
 	}
 	for name, ref := range map[string]Ref{"schema": m.Schema, "catalog": m.Catalog} {
-		if err := ref.checkPlace(product); err != nil {
+		if err := ref.validate(product); err != nil {
 			return wrong("its %s: %w", name, err)
 		}
 	}
@@ -197,9 +197,9 @@ func (m Manifest) check(product, id string) error {
 	return nil
 }
 
-// checkPlace verifies that the reference is well formed and points into the product's data. A forged manifest must not cause other
+// validate verifies that the reference is well formed and points into the product's data. A forged manifest must not cause other
 // objects to be read, kept or used as rows.
-func (r Ref) checkPlace(product string) error {
+func (r Ref) validate(product string) error {
 	sum, err := hex.DecodeString(r.SHA256)
 	switch {
 	case object.CheckKey(r.Key) != nil || !strings.HasPrefix(r.Key, Prefix(product)+"data/"):

@@ -36,7 +36,7 @@ func TestSnapshotsAreListedOldestFirst(t *testing.T) {
 	assert.Empty(t, other)
 }
 
-func TestWhatIsWrongWithOneManifestHidesNoOther(t *testing.T) {
+func TestListReturnsOtherSnapshotsDespiteBadManifest(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	good := makeCopy{store: store, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	body, err := store.Get(ctx, ManifestKey(madeProduct, good.ID))
@@ -83,7 +83,7 @@ func TestWhatIsWrongWithOneManifestHidesNoOther(t *testing.T) {
 	assert.Equal(t, good.ID, found[0].ID)
 	require.Len(t, errs, len(bad)+1)
 	for id, b := range bad {
-		_, err := Load(ctx, store, codec, madeProduct, id)
+		_, err := LoadManifest(ctx, store, codec, madeProduct, id)
 		require.ErrorContains(t, err, b.want)
 		assert.ErrorContains(t, err, ManifestKey(madeProduct, id))
 		listed := false
@@ -94,7 +94,7 @@ func TestWhatIsWrongWithOneManifestHidesNoOther(t *testing.T) {
 	}
 }
 
-func TestAListingThatFailsIsAnError(t *testing.T) {
+func TestListReturnsErrorOfStore(t *testing.T) {
 	store := objecttest.NewMemory()
 	store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
 		return objecttest.Fault{Err: object.ErrUnavailable}
@@ -105,15 +105,15 @@ func TestAListingThatFailsIsAnError(t *testing.T) {
 	assert.ErrorIs(t, errs[0], object.ErrUnavailable)
 }
 
-func TestASnapshotThatIsNotThereIsNotFound(t *testing.T) {
+func TestLoadingMissingSnapshotReturnsNotFound(t *testing.T) {
 	store := objecttest.NewMemory()
-	_, err := Load(t.Context(), store, plainCodec(t), madeProduct, NewID(noon, 1))
+	_, err := LoadManifest(t.Context(), store, plainCodec(t), madeProduct, NewID(noon, 1))
 	require.ErrorIs(t, err, object.ErrNotFound)
-	_, err = Load(t.Context(), store, plainCodec(t), madeProduct, "../config")
+	_, err = LoadManifest(t.Context(), store, plainCodec(t), madeProduct, "../config")
 	require.ErrorContains(t, err, "not the name of a snapshot")
 }
 
-func TestAnEncryptedManifestSaysNothing(t *testing.T) {
+func TestEncryptedManifestHidesItsContents(t *testing.T) {
 	ctx, store := t.Context(), objecttest.NewMemory()
 	recipient, identity := newKeys(t)
 	codec := encryptedCodec(t, []string{recipient}, identity)
@@ -123,23 +123,23 @@ func TestAnEncryptedManifestSaysNothing(t *testing.T) {
 	for _, e := range entries {
 		o, err := store.Get(ctx, e.Key)
 		require.NoError(t, err)
-		outline, sealed, is := cutOutline(o.Body)
+		outline, sealed, is := splitOutline(o.Body)
 		assert.Equal(t, e.Key == ManifestKey(madeProduct, m.ID), is)
 		assert.True(t, bytes.HasPrefix(sealed, []byte(ageMagic)), e.Key)
 		assert.NotContains(t, string(outline), madeTable.Name)
 	}
-	loaded, err := Load(ctx, store, codec, madeProduct, m.ID)
+	loaded, err := LoadManifest(ctx, store, codec, madeProduct, m.ID)
 	require.NoError(t, err)
 	assert.Equal(t, m.Totals, loaded.Totals)
-	_, err = Load(ctx, store, plainCodec(t), madeProduct, m.ID)
-	require.ErrorIs(t, err, ErrSealed)
+	_, err = LoadManifest(ctx, store, plainCodec(t), madeProduct, m.ID)
+	require.ErrorIs(t, err, ErrNoIdentity)
 	outline, err := loadSummary(ctx, store, plainCodec(t), madeProduct, m.ID, false)
 	require.NoError(t, err)
 	assert.Equal(t, m.Point, outline.Point)
 	assert.True(t, outline.Full)
 }
 
-func TestAManifestIsWrittenOnce(t *testing.T) {
+func TestManifestCannotBeOverwritten(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	m := makeCopy{store: store, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	require.NoError(t, PutManifest(ctx, store, codec, m.Manifest), "the very same, as after a lost reply")
@@ -149,7 +149,7 @@ func TestAManifestIsWrittenOnce(t *testing.T) {
 	require.ErrorIs(t, PutManifest(ctx, store, codec, m.Manifest), ErrDamaged)
 }
 
-func TestACatalogMustBeItsManifests(t *testing.T) {
+func TestCatalogMustMatchManifest(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	m := makeCopy{store: store, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	_, err := LoadCatalog(ctx, store, codec, m.Manifest)

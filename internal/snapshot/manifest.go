@@ -159,7 +159,7 @@ type Delta struct {
 }
 
 // Raw returns the uncompressed size of the delta's rows and keys, in bytes.
-func (d Delta) Raw() int64 { return deref(d.Deletes).Raw + deref(d.Upserts).Raw }
+func (d Delta) Raw() int64 { return chunkOrZero(d.Deletes).Raw + chunkOrZero(d.Upserts).Raw }
 
 // RowKey is a value of a Seekable table's key: a decimal number for each of its columns.
 type RowKey []string

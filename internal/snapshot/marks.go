@@ -10,26 +10,26 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Marks caches which objects each catalog refers to, because that never changes and catalogs are large. It is safe for concurrent
+// RefCache caches which objects each catalog refers to, because that never changes and catalogs are large. It is safe for concurrent
 // use, and its zero value is empty.
-type Marks struct {
+type RefCache struct {
 	mu      sync.Mutex
 	objects map[string][]string // by the SHA-256 of the catalog
 	names   map[string]string   // one copy of each name
 }
 
-// add adds to marked the keys of all objects that snapshot m refers to.
-func (k *Marks) add(ctx context.Context, store object.Store, codec *Codec, m Manifest, marked map[string]bool) error {
+// markReferenced adds to marked the keys of all objects that snapshot m refers to.
+func (k *RefCache) markReferenced(ctx context.Context, store object.Store, codec *Codec, m Manifest, marked map[string]bool) error {
 	marked[m.Schema.Key], marked[m.Catalog.Key] = true, true
-	objects, err := k.of(ctx, store, codec, m)
+	objects, err := k.dataKeys(ctx, store, codec, m)
 	for _, key := range objects {
 		marked[key] = true
 	}
 	return err
 }
 
-// of returns the keys of the objects that hold the snapshot's rows.
-func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Manifest) ([]string, error) {
+// dataKeys returns the keys of the objects that hold the snapshot's rows.
+func (k *RefCache) dataKeys(ctx context.Context, store object.Store, codec *Codec, m Manifest) ([]string, error) {
 	k.mu.Lock()
 	objects, known := k.objects[m.Catalog.SHA256]
 	k.mu.Unlock()
@@ -38,7 +38,7 @@ func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Mani
 	}
 	plain, err := Read(ctx, store, codec, m.Catalog)
 	if err == nil {
-		objects, err = keysIn(plain)
+		objects, err = catalogKeys(plain)
 	}
 	if err == nil && len(objects) == 0 && m.Totals.Bytes > 0 {
 		err = fmt.Errorf("%w: it names no object", ErrDamaged)
@@ -61,9 +61,9 @@ func (k *Marks) of(ctx context.Context, store object.Store, codec *Codec, m Mani
 	return objects, nil
 }
 
-// keysIn returns the key of each object that a stored catalog refers to, once. It does not parse the rest, which takes
+// catalogKeys returns the key of each object that a stored catalog refers to, once. It does not parse the rest, which takes
 // long for thousands of tables. A catalog is compact JSON, and within a string a quotation mark is escaped, so only a Ref has this text.
-func keysIn(catalog []byte) (keys []string, err error) {
+func catalogKeys(catalog []byte) (keys []string, err error) {
 	const member = `"key":`
 	seen := map[string]bool{}
 	for {
@@ -88,8 +88,8 @@ func keysIn(catalog []byte) (keys []string, err error) {
 	}
 }
 
-// forget drops all cache entries except those of the kept snapshots.
-func (k *Marks) forget(kept []Manifest) {
+// retainOnly drops all cache entries except those of the kept snapshots.
+func (k *RefCache) retainOnly(kept []Manifest) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	objects, names := map[string][]string{}, map[string]string{}

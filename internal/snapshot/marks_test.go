@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheKeysOfACatalogAreThoseOfItsPieces(t *testing.T) {
+func TestCatalogKeysListsObjectsOfAllChunks(t *testing.T) {
 	piece := func(key string) Chunk { return Chunk{Ref: Ref{Key: key, Bytes: 1}} }
 	deletes, upserts := piece("d/<deletes>"), piece("d/upserts")
 	plain, err := json.Marshal(Catalog{Tables: []TableData{
@@ -16,7 +16,7 @@ func TestTheKeysOfACatalogAreThoseOfItsPieces(t *testing.T) {
 		{TableID: TableID{Database: "key", Name: "key"}, Deltas: []Delta{{Deletes: &deletes, Upserts: &upserts}}},
 	}})
 	require.NoError(t, err)
-	keys, err := keysIn(plain)
+	keys, err := catalogKeys(plain)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"d/1", "d/2", "d/<deletes>", "d/upserts"}, keys)
 }

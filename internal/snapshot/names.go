@@ -43,29 +43,29 @@ func IsImmutable(key string) bool {
 	return len(area) == 4 && area[0] == "copies" && slices.Contains([]string{"snapshots", "data", "binlog", "cuts"}, area[2])
 }
 
-const idTime = "20060102T150405Z"
+const idTimeLayout = "20060102T150405Z"
 
 // NewID returns a new snapshot ID: the start time, the chain's epoch, and six hex digits. Two are the fraction of the second, so that
 // IDs sort by time. Four are random, so that independent services never share an ID.
 func NewID(at time.Time, epoch uint64) string {
 	digits := [3]byte{byte(int64(at.Nanosecond()) * 256 / int64(time.Second))}
 	_, _ = rand.Read(digits[1:]) // never fails (documentation of crypto/rand)
-	return fmt.Sprintf("%s-e%d-%s", at.UTC().Format(idTime), epoch, hex.EncodeToString(digits[:]))
+	return fmt.Sprintf("%s-e%d-%s", at.UTC().Format(idTimeLayout), epoch, hex.EncodeToString(digits[:]))
 }
 
-var idForm = regexp.MustCompile(`^\d{8}T\d{6}Z-e\d+-[0-9a-f]{6}$`)
+var snapshotIDPattern = regexp.MustCompile(`^\d{8}T\d{6}Z-e\d+-[0-9a-f]{6}$`)
 
 // TimeOfID returns the start time that a snapshot ID encodes. The error shows an example of a valid ID.
 func TimeOfID(id string) (time.Time, error) {
-	if !idForm.MatchString(id) {
+	if !snapshotIDPattern.MatchString(id) {
 		return time.Time{}, fmt.Errorf("%q is not the name of a snapshot, such as 20261128T190000Z-e3-1f2e3d", id)
 	}
 	at, _, _ := strings.Cut(id, "-")
-	return time.Parse(idTime, at)
+	return time.Parse(idTimeLayout, at)
 }
 
-// TablesText lists the first few table names for a message, and counts the others.
-func TablesText(tables []TableID) string {
+// DescribeTables lists the first few table names for a message, and counts the others.
+func DescribeTables(tables []TableID) string {
 	names := make([]string, len(tables))
 	for i, id := range tables {
 		names[i] = id.String()

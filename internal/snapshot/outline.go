@@ -32,10 +32,10 @@ type Outline struct {
 	Checked  bool      `json:"checked,omitempty"`
 }
 
-// sealedHow names the encryption of a manifest. outlineMagic is the start of every encrypted manifest.
+// encryptionScheme names the encryption of a manifest. outlineMagic is the start of every encrypted manifest.
 const (
-	sealedHow    = "age"
-	outlineMagic = `{"sealed":"age",`
+	encryptionScheme = "age"
+	outlineMagic     = `{"sealed":"age",`
 )
 
 // Sealed reports whether the manifest could not be decrypted, so that it has only the fields of its Outline.
@@ -50,7 +50,7 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 	if err != nil {
 		return Manifest{}, err
 	}
-	line, _, is := cutOutline(body)
+	line, _, is := splitOutline(body)
 	if !is {
 		return Manifest{}, fmt.Errorf("%w: it has no outline", ErrDamaged)
 	}
@@ -65,9 +65,9 @@ func decodeOutline(body []byte, product, id string) (Manifest, error) {
 		Role: outline.Role, GTIDs: outline.GTIDs}, nil
 }
 
-// OwnData lists the objects that a full snapshot wrote, without decrypting it. Their checksums are encrypted but their total size is
+// ListOwnData lists the objects that a full snapshot wrote, without decrypting it. Their checksums are encrypted but their total size is
 // known: the error is ErrDamaged if they are smaller.
-func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
+func ListOwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entry, error) {
 	prefix := DataPrefix(m.Product, m.ID)
 	entries, err := store.List(ctx, prefix)
 	if err != nil {
@@ -83,9 +83,9 @@ func OwnData(ctx context.Context, store object.Store, m Manifest) ([]object.Entr
 	return entries, nil
 }
 
-// sealManifest encrypts a manifest, and puts its unencrypted Outline before it.
-func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
-	outline, err := json.Marshal(Outline{Sealed: sealedHow, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
+// encryptManifest encrypts a manifest, and puts its unencrypted Outline before it.
+func encryptManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
+	outline, err := json.Marshal(Outline{Sealed: encryptionScheme, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
 		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
 		Timeline: m.Timeline, UUID: m.UUID, Role: m.Role, GTIDs: m.GTIDs, Checked: m.Checked})
 	if err != nil {
@@ -94,8 +94,8 @@ func sealManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	return codec.Seal(append(outline, '\n'), body)
 }
 
-// cutOutline splits an encrypted manifest into its unencrypted first line and the encrypted remainder.
-func cutOutline(body []byte) (outline, sealed []byte, is bool) {
+// splitOutline splits an encrypted manifest into its unencrypted first line and the encrypted remainder.
+func splitOutline(body []byte) (outline, sealed []byte, is bool) {
 	if !bytes.HasPrefix(body, []byte(outlineMagic)) {
 		return nil, body, false
 	}

@@ -66,7 +66,7 @@ func (p *Packer) add(ctx context.Context, plain []byte) (Ref, error) {
 	if err := p.upload.Write(ctx, sealed); err != nil {
 		return Ref{}, err
 	}
-	p.last = refTo(p.key(), sealed)
+	p.last = newRef(p.key(), sealed)
 	p.last.Offset = p.bytes
 	p.bytes += p.last.Bytes
 	p.stored += p.last.Bytes
@@ -78,7 +78,7 @@ func (p *Packer) Flush(ctx context.Context) error {
 	if p.upload == nil {
 		return nil
 	}
-	if err := commit(ctx, p.store, p.upload, p.last); err != nil {
+	if err := commitUpload(ctx, p.store, p.upload, p.last); err != nil {
 		p.Close()
 		return fmt.Errorf("pack %s: %w", p.key(), err)
 	}
@@ -93,41 +93,41 @@ func (p *Packer) Close() {
 	if p.upload == nil {
 		return
 	}
-	abort(p.upload)
+	abortUpload(p.upload)
 	p.upload, p.bytes = nil, 0
 }
 
 func (p *Packer) key() string { return fmt.Sprintf("%s%06d", p.prefix, p.number) }
 
-// PutSealed compresses and encrypts plain, and writes it as a new object under key.
-func PutSealed(ctx context.Context, store object.Store, codec *Codec, key string, plain []byte) (Ref, error) {
+// PutEncoded compresses and encrypts plain, and writes it as a new object under key.
+func PutEncoded(ctx context.Context, store object.Store, codec *Codec, key string, plain []byte) (Ref, error) {
 	sealed, err := codec.Seal(nil, plain)
 	if err != nil {
 		return Ref{}, err
 	}
-	return putOnce(ctx, store, key, sealed)
+	return putIfAbsent(ctx, store, key, sealed)
 }
 
-// putOnce writes a new object. It is no error if the same object exists already.
-func putOnce(ctx context.Context, store object.Store, key string, body []byte) (Ref, error) {
-	ref := refTo(key, body)
+// putIfAbsent writes a new object. It is no error if the same object exists already.
+func putIfAbsent(ctx context.Context, store object.Store, key string, body []byte) (Ref, error) {
+	ref := newRef(key, body)
 	upload, err := store.Upload(ctx, key)
 	if err != nil {
 		return Ref{}, err
 	}
 	if err = upload.Write(ctx, body); err == nil {
-		err = commit(ctx, store, upload, ref)
+		err = commitUpload(ctx, store, upload, ref)
 	}
 	if err != nil {
-		abort(upload)
+		abortUpload(upload)
 		return Ref{}, err
 	}
 	return ref, nil
 }
 
-// commit completes an upload. A lost reply can make a successful commit look like a conflict or an outage, so it then reads the
+// commitUpload completes an upload. A lost reply can make a successful commit look like a conflict or an outage, so it then reads the
 // last piece back to see whether the object is ours.
-func commit(ctx context.Context, store object.Store, upload object.Upload, last Ref) error {
+func commitUpload(ctx context.Context, store object.Store, upload object.Upload, last Ref) error {
 	err := upload.Commit(ctx, object.IfAbsent)
 	if !errors.Is(err, object.ErrConflict) && !errors.Is(err, object.ErrUnavailable) {
 		return err
@@ -135,21 +135,21 @@ func commit(ctx context.Context, store object.Store, upload object.Upload, last 
 	if last.Bytes == 0 {
 		return err
 	}
-	if _, readErr := readSealed(ctx, store, last); readErr != nil {
+	if _, readErr := readRaw(ctx, store, last); readErr != nil {
 		return err
 	}
 	return nil
 }
 
-// abort cancels an upload and ignores errors: a later sweep removes what is left.
-func abort(upload object.Upload) {
+// abortUpload cancels an upload and ignores errors: a later sweep removes what is left.
+func abortUpload(upload object.Upload) {
 	ctx, cancel := context.WithTimeout(context.Background(), abortTimeout)
 	defer cancel()
 	_ = upload.Abort(ctx)
 }
 
-// refTo returns the reference to a whole object with these stored bytes.
-func refTo(key string, sealed []byte) Ref {
+// newRef returns the reference to a whole object with these stored bytes.
+func newRef(key string, sealed []byte) Ref {
 	sum := sha256.Sum256(sealed)
 	return Ref{Key: key, Bytes: int64(len(sealed)), SHA256: hex.EncodeToString(sum[:])}
 }
@@ -161,35 +161,35 @@ func Read(ctx context.Context, store object.Store, codec *Codec, ref Ref) ([]byt
 
 // ReadInto is Read that reuses the memory of buffer.
 func ReadInto(ctx context.Context, buffer []byte, store object.Store, codec *Codec, ref Ref) ([]byte, error) {
-	sealed, err := readSealed(ctx, store, ref)
+	sealed, err := readRaw(ctx, store, ref)
 	if err != nil {
 		return nil, err
 	}
-	plain, err := codec.open(buffer[:0], sealed)
+	plain, err := codec.appendOpened(buffer[:0], sealed)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ref, err)
 	}
 	return plain, nil
 }
 
-// readSealed reads the bytes at ref as they are stored, and verifies their checksum.
-func readSealed(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
+// readRaw reads the bytes at ref as they are stored, and verifies their checksum.
+func readRaw(ctx context.Context, store object.Store, ref Ref) ([]byte, error) {
 	if several, ok := store.(*fallbackStore); ok {
-		return several.readSealed(ctx, ref)
+		return several.readRaw(ctx, ref)
 	}
 	sealed, err := store.GetRange(ctx, ref.Key, ref.Offset, ref.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ref, err)
 	}
-	if err := ref.check(sealed); err != nil {
+	if err := ref.verify(sealed); err != nil {
 		return nil, err
 	}
 	return sealed, nil
 }
 
-// check returns ErrDamaged unless the stored bytes have the reference's size and SHA-256.
-func (r Ref) check(sealed []byte) error {
-	if got := refTo(r.Key, sealed); got.Bytes != r.Bytes || got.SHA256 != r.SHA256 {
+// verify returns ErrDamaged unless the stored bytes have the reference's size and SHA-256.
+func (r Ref) verify(sealed []byte) error {
+	if got := newRef(r.Key, sealed); got.Bytes != r.Bytes || got.SHA256 != r.SHA256 {
 		return fmt.Errorf("%s: %w", r, ErrDamaged)
 	}
 	return nil

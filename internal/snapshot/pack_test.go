@@ -21,7 +21,7 @@ func incompressible(size int, seed byte) []byte {
 	return body
 }
 
-func TestPacksHoldWhatWasAdded(t *testing.T) {
+func TestPackerStoresEveryAddedPiece(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	p := NewPacker(store, codec, "copies/p/data/id/w0-")
 	var refs []Ref
@@ -45,7 +45,7 @@ func TestPacksHoldWhatWasAdded(t *testing.T) {
 	}
 }
 
-func TestAPackThatFailsIsNamedAndRemoved(t *testing.T) {
+func TestFailedPackUploadIsReportedAndRemoved(t *testing.T) {
 	for _, method := range []string{"upload", "write", "commit"} {
 		t.Run(method, func(t *testing.T) {
 			ctx, store := t.Context(), objecttest.NewMemory()
@@ -67,7 +67,7 @@ func TestAPackThatFailsIsNamedAndRemoved(t *testing.T) {
 	}
 }
 
-func TestAPackerThatIsGivenUpLeavesNothing(t *testing.T) {
+func TestPackerCloseDiscardsUnflushedUpload(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	store := objecttest.NewMemory()
 	p := NewPacker(store, plainCodec(t), "w-")
@@ -83,7 +83,7 @@ func TestAPackerThatIsGivenUpLeavesNothing(t *testing.T) {
 
 // A commit takes, and its reply is lost: either the store says nothing, or the second
 // attempt finds the object of the first.
-func TestALostReplyIsNoFailure(t *testing.T) {
+func TestUploadSucceedsDespiteLostReply(t *testing.T) {
 	for name, err := range map[string]error{"no answer": object.ErrUnavailable, "the echo of itself": object.ErrConflict} {
 		t.Run(name, func(t *testing.T) {
 			ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
@@ -100,21 +100,21 @@ func TestALostReplyIsNoFailure(t *testing.T) {
 			plain, err := Read(ctx, store, codec, ref)
 			require.NoError(t, err)
 			assert.Equal(t, "piece", string(plain))
-			_, err = PutSealed(ctx, store, codec, "whole", []byte("content"))
+			_, err = PutEncoded(ctx, store, codec, "whole", []byte("content"))
 			require.NoError(t, err)
 		})
 	}
 }
 
-func TestAnotherObjectUnderThatNameIsAFailure(t *testing.T) {
+func TestUploadFailsIfKeyHoldsDifferentObject(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	_, err := store.Put(ctx, "whole", incompressible(100, 1), object.Always)
 	require.NoError(t, err)
-	_, err = PutSealed(ctx, store, codec, "whole", []byte("content"))
+	_, err = PutEncoded(ctx, store, codec, "whole", []byte("content"))
 	require.ErrorIs(t, err, object.ErrConflict)
 }
 
-func TestReadNamesWhatIsWrong(t *testing.T) {
+func TestReadErrorNamesMissingOrDamagedObject(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	p := NewPacker(store, codec, "w-")
 	_, err := p.Add(ctx, []byte("first"))

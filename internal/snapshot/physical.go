@@ -25,7 +25,7 @@ type Cloner interface {
 
 // Clone is the data directory of a server that was shut down cleanly and replicates from nobody.
 type Clone struct {
-	About  About
+	About  PointInfo
 	Schema Schema
 	Dir    string
 	// Remove removes the directory.
@@ -35,8 +35,8 @@ type Clone struct {
 const (
 	// fileChunkBytes is how much of a file one chunk holds. A terabyte then has a catalog of about 30 MB.
 	fileChunkBytes = 8 << 20
-	// mostPackers bounds the memory of a physical base: each takes about five chunks.
-	mostPackers = 3
+	// maxPackers bounds the memory of a physical base: each takes about five chunks.
+	maxPackers = 3
 )
 
 // Logical reports whether the snapshot holds rows, not files. Any server can load it, and an incremental snapshot can build on it.
@@ -60,13 +60,13 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	// The bytes pass twice, from the server to the disk and from there to the store. Each pass counts half.
 	clone, err := cloner.Clone(ctx, r.DisabledEvents, func(bytes, of int64) { tell(min(bytes, of)/2, of) })
 	if err != nil {
-		return m, caused(ctx, err)
+		return m, causeOr(ctx, err)
 	}
 	defer func() { err = errors.Join(err, clone.Remove()) }()
 	about := clone.About
 	m.UUID, m.Version, m.GTIDs, m.Warnings = about.UUID, about.Version, about.GTIDs, about.Warnings
 	m.Point, m.FullAt = about.At.UTC(), about.At.UTC()
-	m.Diverged, m.Role = r.judge(about)
+	m.Diverged, m.Role = r.divergedAndRole(about)
 	catalog, err := listFiles(clone.Dir)
 	if err != nil {
 		return m, err
@@ -89,22 +89,22 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 		tell((m.Totals.Bytes+m.Totals.ReadBytes)/2, m.Totals.Bytes)
 	})
 	if err != nil {
-		return m, caused(ctx, err)
+		return m, causeOr(ctx, err)
 	}
 	for i, file := range catalog.Tables {
 		for at := range file.Chunks {
-			file.Chunks[at].Sum = file.placeSum(at)
+			file.Chunks[at].Sum = file.fileChunkSum(at)
 			m.Tables[i].Sum.Join(file.Chunks[at].Sum)
 		}
 	}
-	err = finish(ctx, r, nil, &m, clone.Schema, catalog)
+	err = writeMetadata(ctx, r, nil, &m, clone.Schema, catalog)
 	return m, err
 }
 
-// placeSum returns the Sum of a chunk of a physical base, which ties its stored bytes to its file and position. Releases up to 0.3.0
+// fileChunkSum returns the Sum of a chunk of a physical base, which ties its stored bytes to its file and position. Releases up to 0.3.0
 // left it zero.
-func (t TableData) placeSum(at int) Sum {
-	return sumOf(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
+func (t TableData) fileChunkSum(at int) Sum {
+	return hashRow(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
 
 // listFiles returns the catalog of a data directory. Its chunks have sizes, but no location in a store yet.
@@ -162,7 +162,7 @@ func packFiles(ctx context.Context, r TakeRequest, prefix, dir string, catalog C
 	}
 	close(pieces)
 	group, ctx := errgroup.WithContext(ctx)
-	for worker := range min(max(r.Workers, 1), mostPackers) {
+	for worker := range min(max(r.Workers, 1), maxPackers) {
 		group.Go(func() (err error) {
 			packer := NewPacker(r.Store, r.Codec, fmt.Sprintf("%sf%d-", prefix, worker))
 			defer packer.Close()

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestABaseTakesThePlaceOfNoSnapshot(t *testing.T) {
+func TestRetentionKeepsLogicalSnapshotsBesidePhysicalOnes(t *testing.T) {
 	day := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 	manifests := []Manifest{
 		{ID: "first base", Point: day, Physical: true},
@@ -16,8 +16,8 @@ func TestABaseTakesThePlaceOfNoSnapshot(t *testing.T) {
 		{ID: "newest", Point: day.Add(3 * time.Minute)},
 		{ID: "second base", Point: day.Add(4 * time.Minute), Physical: true},
 	}
-	expire := Keep(DefaultRetention, Holdings{Manifests: manifests}, day.Add(10*24*time.Hour)).Expired
+	expire := ApplyRetention(DefaultRetention, StoreContents{Manifests: manifests}, day.Add(10*24*time.Hour)).Expired
 	assert.Equal(t, []string{"second", "second base"}, expire)
-	expire = Keep(DefaultRetention, Holdings{Manifests: manifests}, day.Add(100*24*time.Hour)).Expired
+	expire = ApplyRetention(DefaultRetention, StoreContents{Manifests: manifests}, day.Add(100*24*time.Hour)).Expired
 	assert.Equal(t, []string{"first base", "first", "second", "second base"}, expire)
 }

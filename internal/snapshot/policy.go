@@ -50,8 +50,8 @@ type ObjectLock struct {
 // policyFormat is the version of the policy's objects. A reader refuses a higher one.
 const policyFormat = 1
 
-// summed is the stored form of an object that is overwritten. No manifest has its checksum, so it carries its own.
-type summed struct {
+// checksummedJSON is the stored form of an object that is overwritten. No manifest has its checksum, so it carries its own.
+type checksummedJSON struct {
 	Format  int             `json:"format"`
 	SHA256  string          `json:"sha256"` // of Content in its compact form, hexadecimal
 	Content json.RawMessage `json:"content"`
@@ -63,12 +63,12 @@ func PolicyKey(product string) string { return Prefix(product) + "policy.json" }
 // ReadPolicy reads one store's copy of the policy. The error names the object. It is ErrDamaged, or object.ErrNotFound if there is
 // none: releases up to 0.3.0 wrote none, and their backups may be encrypted all the same (see FindPolicy).
 func ReadPolicy(ctx context.Context, store object.Store, product string) (Policy, error) {
-	return getSummed[Policy](ctx, store, PolicyKey(product))
+	return getChecksummed[Policy](ctx, store, PolicyKey(product))
 }
 
 // WritePolicy replaces one store's copy of the policy.
 func WritePolicy(ctx context.Context, store object.Store, product string, p Policy) error {
-	return putSummed(ctx, store, PolicyKey(product), p)
+	return putChecksummed(ctx, store, PolicyKey(product), p)
 }
 
 // productPolicyKey returns the key of the backup of the product's inventory policy, which would otherwise be lost with the watchers.
@@ -76,12 +76,12 @@ func productPolicyKey(product string) string { return Prefix(product) + "product
 
 // ReadProductPolicy reads the policy that the product had in the inventory. Its errors are those of ReadPolicy.
 func ReadProductPolicy(ctx context.Context, store object.Store, product string) (topology.Policy, error) {
-	return getSummed[topology.Policy](ctx, store, productPolicyKey(product))
+	return getChecksummed[topology.Policy](ctx, store, productPolicyKey(product))
 }
 
 // WriteProductPolicy writes the product's inventory policy to one store, replacing the earlier copy.
 func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
-	return putSummed(ctx, store, productPolicyKey(product), p)
+	return putChecksummed(ctx, store, productPolicyKey(product), p)
 }
 
 // Address is a record in the watchers' store that points to a product's separate backup store. A new dump host reads it.
@@ -95,12 +95,12 @@ func addressKey(product string) string { return Prefix(product) + "address.json"
 
 // ReadAddress reads the Address of a product's backups. Its errors are those of ReadPolicy.
 func ReadAddress(ctx context.Context, store object.Store, product string) (Address, error) {
-	return getSummed[Address](ctx, store, addressKey(product))
+	return getChecksummed[Address](ctx, store, addressKey(product))
 }
 
 // WriteAddress writes the Address of a product's backups, replacing the earlier one.
 func WriteAddress(ctx context.Context, store object.Store, product string, a Address) error {
-	return putSummed(ctx, store, addressKey(product), a)
+	return putChecksummed(ctx, store, addressKey(product), a)
 }
 
 // String describes the policy in one line.
@@ -159,25 +159,25 @@ func FindPolicy(ctx context.Context, store object.Store, product string) (found 
 	return found
 }
 
-func putSummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string, content T) error {
+func putChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string, content T) error {
 	compact, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
 	sum := sha256.Sum256(compact)
-	body, err := json.MarshalIndent(summed{Format: policyFormat, SHA256: hex.EncodeToString(sum[:]), Content: compact}, "", " ")
+	body, err := json.MarshalIndent(checksummedJSON{Format: policyFormat, SHA256: hex.EncodeToString(sum[:]), Content: compact}, "", " ")
 	if err == nil {
 		_, err = store.Put(ctx, key, append(body, '\n'), object.Always)
 	}
 	return err
 }
 
-func getSummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
+func getChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
 	stored, err := store.Get(ctx, key)
 	if err != nil {
 		return content, err
 	}
-	var s summed
+	var s checksummedJSON
 	var compact bytes.Buffer
 	parsed := json.Unmarshal(stored.Body, &s) == nil && json.Compact(&compact, s.Content) == nil
 	switch sum := sha256.Sum256(compact.Bytes()); {

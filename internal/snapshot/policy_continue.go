@@ -54,18 +54,18 @@ type Continuation struct {
 	Provisional bool
 }
 
-// ContinuePolicy merges the configured backup policy with the stored one. found is keyed by store URL, and includes all configured
+// ResolvePolicy merges the configured backup policy with the stored one. found is keyed by store URL, and includes all configured
 // stores. last is the policy that this process has followed so far, or nil.
-func ContinuePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Policy, now time.Time) Continuation {
-	k := continuing{ConfiguredPolicy: c, found: found, stored: MergePolicies(found, last)}
+func ResolvePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Policy, now time.Time) Continuation {
+	k := policyResolver{ConfiguredPolicy: c, found: found, stored: MergePolicies(found, last)}
 	var was Policy
 	if k.stored != nil {
 		was = *k.stored
 	}
 	k.Policy = Policy{Changed: was.Changed, Weakened: was.Weakened}
-	k.stores(was)
-	k.retention(was)
-	k.encryption(was)
+	k.resolveStores(was)
+	k.resolveRetention(was)
+	k.resolveEncryption(was)
 	// Each time is later than the stored one, whatever this machine's clock says.
 	if len(c.Weaken) > 0 {
 		k.Policy.Weakened = slices.MaxFunc([]time.Time{now.UTC(), was.Weakened.Add(time.Second)}, time.Time.Compare)
@@ -73,37 +73,37 @@ func ContinuePolicy(c ConfiguredPolicy, found map[string]FoundPolicy, last *Poli
 	if !k.Policy.Equal(was) {
 		k.Policy.Changed = slices.MaxFunc([]time.Time{now.UTC(), was.Changed.Add(time.Second)}, time.Time.Compare)
 	}
-	if k.stored == nil && !slices.ContainsFunc(c.Stores, func(s PolicyStore) bool { return found[s.URL].answered() }) {
-		k.Halt = fmt.Errorf("read the backups' policy: %w", k.unread())
+	if k.stored == nil && !slices.ContainsFunc(c.Stores, func(s PolicyStore) bool { return found[s.URL].wasReachable() }) {
+		k.Halt = fmt.Errorf("read the backups' policy: %w", k.readErrors())
 	}
-	k.Provisional = k.Halt != nil || k.stored == nil && len(c.Weaken) == 0 && errors.Is(k.unread(), ErrDamaged)
+	k.Provisional = k.Halt != nil || k.stored == nil && len(c.Weaken) == 0 && errors.Is(k.readErrors(), ErrDamaged)
 	return k.Continuation
 }
 
-// answered reports whether the store could be read, even if its policy is damaged.
-func (f FoundPolicy) answered() bool { return f.Err == nil || errors.Is(f.Err, ErrDamaged) }
+// wasReachable reports whether the store could be read, even if its policy is damaged.
+func (f FoundPolicy) wasReachable() bool { return f.Err == nil || errors.Is(f.Err, ErrDamaged) }
 
-// ErrWouldBePlain stops backups when no encryption is configured, but the earlier backups are or may be encrypted.
-var ErrWouldBePlain = errors.New("no unencrypted backup is written")
+// ErrUnencrypted stops backups when no encryption is configured, but the earlier backups are or may be encrypted.
+var ErrUnencrypted = errors.New("no unencrypted backup is written")
 
-// continuing holds the state of one call of ContinuePolicy.
-type continuing struct {
+// policyResolver holds the state of one call of ResolvePolicy.
+type policyResolver struct {
 	ConfiguredPolicy
 	Continuation
 	found  map[string]FoundPolicy
 	stored *Policy // nil if no copy can be read
 }
 
-// weakens reports whether the operator allows this part of the stored policy to be weakened.
-func (k *continuing) weakens(part PolicyPart) bool { return slices.Contains(k.Weaken, part) }
+// mayWeaken reports whether the operator allows this part of the stored policy to be weakened.
+func (k *policyResolver) mayWeaken(part PolicyPart) bool { return slices.Contains(k.Weaken, part) }
 
-// keep records that a configured value is ignored because the stored one is stronger.
-func (k *continuing) keep(part PolicyPart, format string, args ...any) {
+// warnWeaker records that a configured value is ignored because the stored one is stronger.
+func (k *policyResolver) warnWeaker(part PolicyPart, format string, args ...any) {
 	k.Weaker = append(k.Weaker, fmt.Sprintf(format, args...)+". The stored value stays in force. "+weakenCommand(part)+" accepts the change")
 }
 
-// unread returns the errors of the configured stores whose policy is not known.
-func (k *continuing) unread() (errs error) {
+// readErrors returns the errors of the configured stores whose policy is not known.
+func (k *policyResolver) readErrors() (errs error) {
 	for _, s := range k.Stores {
 		if err := k.found[s.URL].Err; err != nil {
 			errs = errors.Join(errs, fmt.Errorf("store %s: %w", s.Name, err))
@@ -112,9 +112,9 @@ func (k *continuing) unread() (errs error) {
 	return errs
 }
 
-// stores sets the policy's stores: the configured ones, each with the stronger object lock, then the stored ones that the
+// resolveStores sets the policy's stores: the configured ones, each with the stronger object lock, then the stored ones that the
 // configuration omits. A copied store looks like a moved one, so the stores that either names stay unconfirmed until configured.
-func (k *continuing) stores(was Policy) {
+func (k *policyResolver) resolveStores(was Policy) {
 	stores, left := slices.Clone(k.Stores), slices.Concat(was.Stores, was.Unconfirmed)
 	matched := make([]bool, len(stores))
 	for _, same := range []func(configured, stored PolicyStore) bool{
@@ -124,16 +124,16 @@ func (k *continuing) stores(was Policy) {
 	} {
 		for i, c := range stores {
 			if at := slices.IndexFunc(left, func(s PolicyStore) bool { return same(c, s) }); at >= 0 && !matched[i] {
-				stores[i].Lock, matched[i] = k.lock(c, left[at].Lock), true
+				stores[i].Lock, matched[i] = k.resolveLock(c, left[at].Lock), true
 				left = slices.Delete(left, at, at+1)
 			}
 		}
 	}
-	if !k.weakens(PartStores) {
+	if !k.mayWeaken(PartStores) {
 		copied := slices.ContainsFunc(k.Stores, func(s PolicyStore) bool { return k.found[s.URL].Copied })
 		for _, s := range left {
 			if copied || hasStore(was.Unconfirmed, s) {
-				k.withhold(s)
+				k.addUnconfirmed(s)
 				continue
 			}
 			for slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.Name == s.Name }) {
@@ -145,8 +145,8 @@ func (k *continuing) stores(was Policy) {
 	k.Policy.Stores = stores
 }
 
-// withhold lists a store as unconfirmed, so that it gets no backups, and warns about it.
-func (k *continuing) withhold(s PolicyStore) {
+// addUnconfirmed lists a store as unconfirmed, so that it gets no backups, and warns about it.
+func (k *policyResolver) addUnconfirmed(s PolicyStore) {
 	k.Policy.Unconfirmed = append(k.Policy.Unconfirmed, s)
 	k.Warnings = append(k.Warnings, fmt.Sprintf("store %s (%s) gets no backups: only the policy of a copied or moved store names it. "+
 		"If this host replaces the original dump host, add the store to dump.yaml. Otherwise, as in a rehearsal, %s gives it up",
@@ -157,35 +157,35 @@ func hasStore(stores []PolicyStore, s PolicyStore) bool {
 	return slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.URL == s.URL })
 }
 
-// lock returns the stronger of a store's configured and stored object locks, unless the operator has weakened it.
-func (k *continuing) lock(s PolicyStore, stored ObjectLock) ObjectLock {
-	if k.weakens(PartObjectLock) || !strings.HasPrefix(s.URL, "s3:") { // a directory has no lock
+// resolveLock returns the stronger of a store's configured and stored object locks, unless the operator has weakened it.
+func (k *policyResolver) resolveLock(s PolicyStore, stored ObjectLock) ObjectLock {
+	if k.mayWeaken(PartObjectLock) || !strings.HasPrefix(s.URL, "s3:") { // a directory has no lock
 		return s.Lock
 	}
 	lock := s.Lock.stronger(stored)
 	if s.Lock != (ObjectLock{}) && lock != s.Lock {
-		k.keep(PartObjectLock, "objectLock of store %s is %s, and the stored policy has %s", s.Name, s.Lock, stored)
+		k.warnWeaker(PartObjectLock, "objectLock of store %s is %s, and the stored policy has %s", s.Name, s.Lock, stored)
 	}
 	return lock
 }
 
-// retention sets the policy's retention. It is never shorter than the stored one unless the operator has weakened it.
-func (k *continuing) retention(was Policy) {
+// resolveRetention sets the policy's retention. It is never shorter than the stored one unless the operator has weakened it.
+func (k *policyResolver) resolveRetention(was Policy) {
 	named := k.Retention != PartialRetention{}
 	switch {
 	case was.Retention != nil:
 		wanted := k.Retention.Over(*was.Retention)
-		if longer := wanted.Longer(*was.Retention); longer != wanted && !k.weakens(PartRetention) {
-			k.keep(PartRetention, "retention is %s, and the stored policy has %s", wanted, *was.Retention)
+		if longer := wanted.Longer(*was.Retention); longer != wanted && !k.mayWeaken(PartRetention) {
+			k.warnWeaker(PartRetention, "retention is %s, and the stored policy has %s", wanted, *was.Retention)
 			wanted = longer
 		}
 		k.Policy.Retention = &wanted
-	case k.weakens(PartRetention):
+	case k.mayWeaken(PartRetention):
 		k.Policy.Retention = new(k.Retention.Over(DefaultRetention))
-	case k.unread() != nil:
+	case k.readErrors() != nil:
 		k.Unread = true
 		k.Unknown = fmt.Sprintf("the stored retention cannot be read (%s). If it is lost for good, %s stores the configured one",
-			oneLine(k.unread()), weakenCommand(PartRetention))
+			oneLine(k.readErrors()), weakenCommand(PartRetention))
 	case !named && slices.ContainsFunc(k.Stores, func(s PolicyStore) bool { return k.found[s.URL].Outlived }):
 		k.Unknown = "the stores do not record their retention, and hold older snapshots than the default keeps. Set retention in dump.yaml"
 	default:
@@ -193,13 +193,13 @@ func (k *continuing) retention(was Policy) {
 	}
 }
 
-// encryption sets the policy's recipients, or halts backups that would be unencrypted by mistake.
-func (k *continuing) encryption(was Policy) {
+// resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake.
+func (k *policyResolver) resolveEncryption(was Policy) {
 	p := &k.Policy
 	switch {
 	case len(k.Recipients) > 0:
 		p.Recipients = k.Recipients
-	case k.weakens(PartEncryption), was.Plain: // an identity only opens the older backups then
+	case k.mayWeaken(PartEncryption), was.Plain: // an identity only opens the older backups then
 	default:
 		p.Recipients = was.RecipientsWith(k.OfIdentity)
 		if len(k.OfIdentity) > 0 && len(p.Recipients) > 1 {
@@ -211,13 +211,13 @@ func (k *continuing) encryption(was Policy) {
 	if len(p.Recipients) > 0 {
 		return
 	}
-	if p.Plain = was.Plain || k.weakens(PartEncryption); !p.Plain {
-		k.Halt = k.whyNotPlain()
+	if p.Plain = was.Plain || k.mayWeaken(PartEncryption); !p.Plain {
+		k.Halt = k.refuseUnencrypted()
 	}
 }
 
-// whyNotPlain returns an error if the earlier backups are encrypted, or if that cannot be found out.
-func (k *continuing) whyNotPlain() error {
+// refuseUnencrypted returns an error if the earlier backups are encrypted, or if that cannot be found out.
+func (k *policyResolver) refuseUnencrypted() error {
 	var newest FoundPolicy
 	for _, f := range k.found {
 		if f.Newest > newest.Newest {
@@ -229,11 +229,11 @@ func (k *continuing) whyNotPlain() error {
 	preferred := k.found[k.Stores[0].URL]
 	switch {
 	case newest.Encrypted:
-		return fmt.Errorf("%w: snapshot %s is encrypted, and the stores do not say for whom. "+help, ErrWouldBePlain, newest.Newest,
+		return fmt.Errorf("%w: snapshot %s is encrypted, and the stores do not say for whom. "+help, ErrUnencrypted, newest.Newest,
 			weakenCommand(PartEncryption))
-	case k.stored == nil && newest.Newest == "" && (preferred.Err != nil || errors.Is(k.unread(), ErrDamaged)):
-		return fmt.Errorf("%w while the stored policy cannot be read (%s). "+help, ErrWouldBePlain,
-			oneLine(k.unread()), weakenCommand(PartEncryption))
+	case k.stored == nil && newest.Newest == "" && (preferred.Err != nil || errors.Is(k.readErrors(), ErrDamaged)):
+		return fmt.Errorf("%w while the stored policy cannot be read (%s). "+help, ErrUnencrypted,
+			oneLine(k.readErrors()), weakenCommand(PartEncryption))
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 var aYear = Retention{All: 48 * time.Hour, Hourly: 14 * 24 * time.Hour, Daily: 365 * 24 * time.Hour}
 
-func TestPolicyWithAChangedDigitIsDamaged(t *testing.T) {
+func TestPolicyChecksumDetectsChangedDigit(t *testing.T) {
 	store, policy := objecttest.NewMemory(), Policy{Retention: &aYear, Recipients: []string{"age1a"}, Changed: noon,
 		Stores: []PolicyStore{{Name: "aws", URL: "s3://b?region=x&pathStyle=true", Lock: ObjectLock{"compliance", 30}}}}
 	require.NoError(t, WritePolicy(t.Context(), store, madeProduct, policy))
@@ -32,7 +32,7 @@ func TestPolicyWithAChangedDigitIsDamaged(t *testing.T) {
 	}
 }
 
-func TestContinuePolicy(t *testing.T) {
+func TestResolvePolicyMergesConfiguredAndStoredPolicy(t *testing.T) {
 	near, far := PolicyStore{Name: "near", URL: "s3://near"}, PolicyStore{Name: "far", URL: "s3://far"}
 	locked := func(s PolicyStore, mode string, days int) PolicyStore { s.Lock = ObjectLock{mode, days}; return s }
 	stored := Policy{Retention: &aYear, Recipients: []string{"host", "safe"}, Stores: []PolicyStore{locked(near, "compliance", 30), far},
@@ -92,7 +92,7 @@ func TestContinuePolicy(t *testing.T) {
 			halts: true, provisional: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := ContinuePolicy(c.file, c.found, nil, noon)
+			got := ResolvePolicy(c.file, c.found, nil, noon)
 			assert.Equal(t, c.halts, got.Halt != nil, "%v", got.Halt)
 			assert.Equal(t, c.provisional, got.Provisional)
 			assert.Len(t, got.Weaker, c.weaker)

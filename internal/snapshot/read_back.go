@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// readBack checks a new snapshot before its manifest is written: each table's pieces add up to its sum, and the store returns what
+// verifyWritten checks a new snapshot before its manifest is written: each table's pieces add up to its sum, and the store returns what
 // was written. It needs no private key.
-func readBack(ctx context.Context, store object.Store, m Manifest, catalog Catalog) error {
+func verifyWritten(ctx context.Context, store object.Store, m Manifest, catalog Catalog) error {
 	if err := catalog.check(m); err != nil {
 		return err
 	}
@@ -19,7 +19,7 @@ func readBack(ctx context.Context, store object.Store, m Manifest, catalog Catal
 	written := slices.DeleteFunc(refsOf(m, catalog), func(r Ref) bool { return !strings.HasPrefix(r.Key, own) })
 	return readPieces(ctx, store, written, func(i int, _ []byte, err error) error {
 		if err != nil {
-			return fmt.Errorf("%s: %w", written[i], asDamage(err))
+			return fmt.Errorf("%s: %w", written[i], notFoundAsDamage(err))
 		}
 		return nil
 	})
@@ -27,7 +27,7 @@ func readBack(ctx context.Context, store object.Store, m Manifest, catalog Catal
 
 // missingObject returns the key of an object that snapshot m refers to and that is missing or truncated, or "".
 func missingObject(ctx context.Context, store object.Store, m Manifest, catalog Catalog) (string, error) {
-	sizes, err := sizesIn(ctx, store, m.Product)
+	sizes, err := dataSizes(ctx, store, m.Product)
 	if err != nil {
 		return "", err
 	}

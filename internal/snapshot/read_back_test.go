@@ -45,7 +45,7 @@ func withDeltas(t *testing.T, codec *Codec) TakeRequest {
 	r.Codec = codec
 	first, err := Take(t.Context(), r)
 	require.NoError(t, err)
-	var changed Changed
+	var changed ChangeSet
 	schema, err := source.Schema(t.Context())
 	require.NoError(t, err)
 	table := schema.Tables[1]
@@ -64,19 +64,19 @@ func withDeltas(t *testing.T, codec *Codec) TakeRequest {
 func TestSnapshotIsNotListedUnlessItsPiecesAddUp(t *testing.T) {
 	r := withDeltas(t, plainCodec(t))
 	catalog := catalogOf(t, r, *r.Parent)
-	require.NoError(t, readBack(t.Context(), r.Store, *r.Parent, catalog))
+	require.NoError(t, verifyWritten(t.Context(), r.Store, *r.Parent, catalog))
 	catalog.Tables[1].Deltas = catalog.Tables[1].Deltas[1:]
-	assert.ErrorIs(t, readBack(t.Context(), r.Store, *r.Parent, catalog), ErrDamaged)
+	assert.ErrorIs(t, verifyWritten(t.Context(), r.Store, *r.Parent, catalog), ErrDamaged)
 }
 
-func TestSnapshotBuildsOnlyOnSoundParent(t *testing.T) {
+func TestIncrementalSnapshotRequiresIntactParent(t *testing.T) {
 	oldRecipient, oldIdentity := newKeys(t)
 	newRecipient, newIdentity := newKeys(t)
 	old, both := encryptedCodec(t, []string{oldRecipient}, oldIdentity), oldIdentity+"\n"+newIdentity
 	for fact, c := range map[string]struct {
 		first  *Codec
 		meddle func(*TakeRequest)
-		way    Way
+		way    TableMethod
 	}{
 		"it is sound":                {old, func(*TakeRequest) {}, BySame},
 		"its deltas are unchecked":   {old, func(r *TakeRequest) { r.Parent.Checked = false }, ByWhole},

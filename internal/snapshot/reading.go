@@ -15,17 +15,17 @@ import (
 
 // tablePlan says which parts of a table a snapshot reuses and which it reads. Without pieces, the table is read in full.
 type tablePlan struct {
-	Way Way
+	Way TableMethod
 	Why string
 	// Pieces are, in the order of the key, chunks to keep and ranges to read.
-	Pieces []piece
+	Pieces []planPiece
 	Deltas []Delta
 	// Total is what the table holds where chunks do not tell, because of deltas.
 	Total *TableSummary
 }
 
-// reads counts the ranges that are read.
-func (p tablePlan) reads() (n int) {
+// rangesToRead counts the ranges that are read.
+func (p tablePlan) rangesToRead() (n int) {
 	for _, piece := range p.Pieces {
 		if piece.Read != nil {
 			n++
@@ -34,15 +34,15 @@ func (p tablePlan) reads() (n int) {
 	return n
 }
 
-// piece is one part of a tablePlan: either chunks to reuse from an earlier snapshot, or a key range to read.
-type piece struct {
+// planPiece is one part of a tablePlan: either chunks to reuse from an earlier snapshot, or a key range to read.
+type planPiece struct {
 	Keep []Chunk
 	Read *Range
 }
 
-// reading is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
+// tableReader is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
 // goroutines hash, compress and store them. A fixed number of buffers passes between the two.
-type reading struct {
+type tableReader struct {
 	request TakeRequest
 	point   Point
 	tables  []Table
@@ -63,17 +63,17 @@ type reading struct {
 const (
 	chunkBytes    = 1 << 20
 	maxChunkBytes = 16 << 20
-	// mostChunks bounds what a snapshot has of them, for each costs memory until the
+	// maxChunks bounds what a snapshot has of them, for each costs memory until the
 	// catalog is written: of 64 GB and more the chunks are larger.
-	mostChunks = 1 << 16
+	maxChunks = 1 << 16
 	// rangeBytes is about how much of a table makes a range of its own: much less than
 	// would leave one worker reading when the others are done.
 	rangeBytes = 24 << 20
-	mostRanges = 256
+	maxRanges  = 256
 )
 
-func newReading(r TakeRequest, id string, point Point, schema Schema) *reading {
-	d := &reading{
+func newTableReader(r TakeRequest, id string, point Point, schema Schema) *tableReader {
+	d := &tableReader{
 		request: r, point: point, tables: schema.Tables, prefix: DataPrefix(r.Product, id),
 		sealers: min(r.Workers, runtime.GOMAXPROCS(0)),
 		chunks:  make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
@@ -86,7 +86,7 @@ func newReading(r TakeRequest, id string, point Point, schema Schema) *reading {
 	for _, t := range schema.Tables {
 		d.progress.Estimate += point.Estimate(t)
 	}
-	d.chunk = int(min(max(chunkBytes, d.progress.Estimate/mostChunks), maxChunkBytes))
+	d.chunk = int(min(max(chunkBytes, d.progress.Estimate/maxChunks), maxChunkBytes))
 	d.free = make(chan []byte, r.Workers+2*d.sealers)
 	for range cap(d.free) {
 		d.free <- nil
@@ -94,15 +94,15 @@ func newReading(r TakeRequest, id string, point Point, schema Schema) *reading {
 	return d
 }
 
-// job is one key range of a table for a worker to read.
-type job struct {
+// readJob is one key range of a table for a worker to read.
+type readJob struct {
 	table, piece int
 	read         Range
 }
 
-// filled is a chunk that was read and not yet stored.
-type filled struct {
-	job
+// pendingChunk is a chunk that was read and not yet stored.
+type pendingChunk struct {
+	readJob
 	place int
 	last  bool  // of its range
 	chunk Chunk // but for its hash, its place in the store, and where it begins
@@ -110,13 +110,13 @@ type filled struct {
 }
 
 // run reads and stores the ranges that the plans name, and returns the snapshot's catalog.
-func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
+func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 	all, ctx := errgroup.WithContext(ctx)
-	jobs := make(chan job)
-	read := make(chan filled)
+	jobs := make(chan readJob)
+	read := make(chan pendingChunk)
 	all.Go(func() error {
 		defer close(jobs)
-		return d.order(ctx, plans, jobs)
+		return d.dispatch(ctx, plans, jobs)
 	})
 	var readers sync.WaitGroup
 	for worker := range d.request.Workers {
@@ -124,10 +124,10 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 		all.Go(func() error {
 			defer readers.Done()
 			for j := range jobs {
-				if err := d.read(ctx, worker, j, read); err != nil {
+				if err := d.readRange(ctx, worker, j, read); err != nil {
 					return err
 				}
-				if err := d.sent(ctx, j.table); err != nil {
+				if err := d.finishRange(ctx, j.table); err != nil {
 					return err
 				}
 			}
@@ -141,26 +141,26 @@ func (d *reading) run(ctx context.Context, plans []tablePlan) (Catalog, error) {
 	})
 	for i := range d.sealers {
 		packer := NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%sp%d-", d.prefix, i))
-		all.Go(func() error { return d.seal(ctx, packer, read) })
+		all.Go(func() error { return d.storeChunks(ctx, packer, read) })
 	}
 	if err := all.Wait(); err != nil {
 		return Catalog{}, err
 	}
 	catalog := Catalog{Tables: make([]TableData, len(plans))}
 	for i, plan := range plans {
-		catalog.Tables[i] = TableData{TableID: d.tables[i].ID(), Chunks: assemble(d.tables[i], plan, d.chunks[i]), Deltas: plan.Deltas}
+		catalog.Tables[i] = TableData{TableID: d.tables[i].ID(), Chunks: assembleChunks(d.tables[i], plan, d.chunks[i]), Deltas: plan.Deltas}
 	}
 	return catalog, nil
 }
 
-// order sends the ranges to the workers. Non-InnoDB tables go first, because they keep the applier waiting. Then come the largest
+// dispatch sends the ranges to the workers. Non-InnoDB tables go first, because they keep the applier waiting. Then come the largest
 // tables, so that none is left to a single worker at the end.
-func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job) error {
+func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan<- readJob) error {
 	var order []int
 	for i, plan := range plans {
-		if plan.Way == ByWhole || plan.reads() > 0 {
+		if plan.Way == ByWhole || plan.rangesToRead() > 0 {
 			order = append(order, i)
-		} else if err := d.begin(ctx, i, plan); err != nil { // the server may change it from now on
+		} else if err := d.startTable(ctx, i, plan); err != nil { // the server may change it from now on
 			return err
 		}
 	}
@@ -176,16 +176,16 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 	for _, i := range order {
 		plan := &plans[i]
 		if plan.Way == ByWhole {
-			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, mostRanges)
+			n := min(d.point.Estimate(d.tables[i])/rangeBytes+1, maxRanges)
 			ranges, err := d.point.Ranges(ctx, d.tables[i], int(n))
 			if err != nil {
 				return err
 			}
 			for _, r := range ranges {
-				plan.Pieces = append(plan.Pieces, piece{Read: &r})
+				plan.Pieces = append(plan.Pieces, planPiece{Read: &r})
 			}
 		}
-		if err := d.begin(ctx, i, *plan); err != nil {
+		if err := d.startTable(ctx, i, *plan); err != nil {
 			return err
 		}
 		for k, p := range plan.Pieces {
@@ -193,7 +193,7 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 				continue
 			}
 			select {
-			case jobs <- job{table: i, piece: k, read: *p.Read}:
+			case jobs <- readJob{table: i, piece: k, read: *p.Read}:
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}
@@ -202,9 +202,9 @@ func (d *reading) order(ctx context.Context, plans []tablePlan, jobs chan<- job)
 	return nil
 }
 
-// begin records how many ranges of a table will be read, and releases the table if there are none.
-func (d *reading) begin(ctx context.Context, table int, plan tablePlan) error {
-	reads := plan.reads()
+// startTable records how many ranges of a table will be read, and releases the table if there are none.
+func (d *tableReader) startTable(ctx context.Context, table int, plan tablePlan) error {
+	reads := plan.rangesToRead()
 	d.mu.Lock()
 	d.chunks[table], d.left[table], d.unsent[table] = make([][]Chunk, len(plan.Pieces)), reads, reads
 	if reads == 0 {
@@ -217,8 +217,8 @@ func (d *reading) begin(ctx context.Context, table int, plan tablePlan) error {
 	return d.point.Done(ctx, d.tables[table])
 }
 
-// sent records that the server has sent a whole range, and releases the table after its last range.
-func (d *reading) sent(ctx context.Context, table int) error {
+// finishRange records that the server has sent a whole range, and releases the table after its last range.
+func (d *tableReader) finishRange(ctx context.Context, table int) error {
 	d.mu.Lock()
 	d.unsent[table]--
 	last := d.unsent[table] == 0
@@ -229,11 +229,11 @@ func (d *reading) sent(ctx context.Context, table int) error {
 	return d.point.Done(ctx, d.tables[table])
 }
 
-// read reads one key range and splits its rows into chunks. Each chunk but the last ends at the key of its last row, so that it can
+// readRange reads one key range and splits its rows into chunks. Each chunk but the last ends at the key of its last row, so that it can
 // be read again by itself.
-func (d *reading) read(ctx context.Context, worker int, j job, out chan<- filled) error {
+func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out chan<- pendingChunk) error {
 	t := d.tables[j.table]
-	next := filled{job: j}
+	next := pendingChunk{readJob: j}
 	var last int // bytes of the last row
 	send := func(upto RowKey) error {
 		next.chunk.Upto = upto
@@ -243,7 +243,7 @@ func (d *reading) read(ctx context.Context, worker int, j job, out chan<- filled
 			return context.Cause(ctx)
 		}
 		raw := next.chunk.Raw
-		next = filled{job: j, place: next.place + 1}
+		next = pendingChunk{readJob: j, place: next.place + 1}
 		return throttle(ctx, d.limiter, int(raw))
 	}
 	err := d.point.Read(ctx, worker, t, j.read, func(row []byte) error {
@@ -261,7 +261,7 @@ func (d *reading) read(ctx context.Context, worker int, j job, out chan<- filled
 		}
 		if next.plain == nil {
 			var err error
-			if next.plain, err = d.buffer(ctx); err != nil {
+			if next.plain, err = d.acquireBuffer(ctx); err != nil {
 				return err
 			}
 		}
@@ -278,8 +278,8 @@ func (d *reading) read(ctx context.Context, worker int, j job, out chan<- filled
 	return send(j.read.Upto)
 }
 
-// buffer waits for a buffer to be free.
-func (d *reading) buffer(ctx context.Context) ([]byte, error) {
+// acquireBuffer waits for a buffer to be free.
+func (d *tableReader) acquireBuffer(ctx context.Context) ([]byte, error) {
 	select {
 	case b := <-d.free:
 		if b == nil {
@@ -291,8 +291,8 @@ func (d *reading) buffer(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// seal hashes, compresses and stores chunks.
-func (d *reading) seal(ctx context.Context, packer *Packer, in <-chan filled) error {
+// storeChunks hashes, compresses and stores chunks.
+func (d *tableReader) storeChunks(ctx context.Context, packer *Packer, in <-chan pendingChunk) error {
 	defer packer.Close()
 	for f := range in {
 		var stored int64
@@ -312,7 +312,7 @@ func (d *reading) seal(ctx context.Context, packer *Packer, in <-chan filled) er
 				d.free <- f.plain[:0]
 			}
 		}
-		d.stored(f, stored)
+		d.recordChunk(f, stored)
 	}
 	if err := packer.Flush(ctx); err != nil {
 		return fmt.Errorf("store rows: %w", err)
@@ -320,8 +320,8 @@ func (d *reading) seal(ctx context.Context, packer *Packer, in <-chan filled) er
 	return nil
 }
 
-// stored records a stored chunk, and reports the progress.
-func (d *reading) stored(f filled, bytes int64) {
+// recordChunk records a stored chunk, and reports the progress.
+func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	places := d.chunks[f.table][f.piece]
@@ -355,9 +355,9 @@ func sumRows(plain []byte) (Sum, error) {
 	return sum, err
 }
 
-// assemble returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
+// assembleChunks returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
 // range so that no gap remains.
-func assemble(t Table, plan tablePlan, read [][]Chunk) []Chunk {
+func assembleChunks(t Table, plan tablePlan, read [][]Chunk) []Chunk {
 	var out []Chunk
 	var after RowKey
 	for i, p := range plan.Pieces {

@@ -25,7 +25,7 @@ type NamedStore struct {
 // never change.
 type Repository struct {
 	Product string
-	Places  []NamedStore
+	Stores  []NamedStore
 	Codec   *Codec
 	// Warn is told of each damaged or missing object that a reader did without. It may be nil.
 	Warn func(error)
@@ -33,40 +33,40 @@ type Repository struct {
 	mu        sync.Mutex
 	known     map[string]map[string]Manifest // by store and ID
 	drills    map[string]DrillReport         // by key
-	timelines map[string]readTimelinesOf     // by store
+	timelines map[string]cachedTimelines     // by store
 }
 
 // StoredSnapshot is a snapshot and the names of the stores that have it.
 type StoredSnapshot struct {
 	Manifest
-	Places []string // in the order of the repository's
+	Stores []string // in the order of the repository's
 }
 
 // List returns the snapshots in all stores, the oldest first, and the read errors, each with the name of its store.
 func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 	var all []StoredSnapshot
 	var errs []error
-	manifests, wrong := make([][]Manifest, len(d.Places)), make([][]error, len(d.Places))
-	d.sideBySide(func(i int, p NamedStore) { manifests[i], wrong[i] = d.ListIn(ctx, p) })
-	for i, p := range d.Places {
+	manifests, wrong := make([][]Manifest, len(d.Stores)), make([][]error, len(d.Stores))
+	d.eachStore(func(i int, p NamedStore) { manifests[i], wrong[i] = d.ListIn(ctx, p) })
+	for i, p := range d.Stores {
 		for _, err := range wrong[i] {
 			errs = append(errs, fmt.Errorf("store %s: %w", p.Name, err))
 		}
-		all = WithListed(all, p.Name, manifests[i])
+		all = MergeListing(all, p.Name, manifests[i])
 	}
 	return all, errs
 }
 
-// WithListed adds one store's manifests to the list of all snapshots, and keeps the oldest first.
-func WithListed(all []StoredSnapshot, place string, manifests []Manifest) []StoredSnapshot {
+// MergeListing adds one store's manifests to the list of all snapshots, and keeps the oldest first.
+func MergeListing(all []StoredSnapshot, place string, manifests []Manifest) []StoredSnapshot {
 	for _, m := range manifests {
 		at := slices.IndexFunc(all, func(h StoredSnapshot) bool { return h.ID == m.ID })
 		if at < 0 {
 			all = append(all, StoredSnapshot{Manifest: m})
 			at = len(all) - 1
 		}
-		all[at].joinDamage(m)
-		all[at].Places = append(all[at].Places, place)
+		all[at].mergeDamage(m)
+		all[at].Stores = append(all[at].Stores, place)
 	}
 	slices.SortStableFunc(all, func(a, b StoredSnapshot) int { return a.Point.Compare(b.Point) })
 	return all
@@ -96,8 +96,8 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 		m, known := old[id]
 		if !known {
 			if m, err = loadSummary(ctx, p.Store, d.Codec, d.Product, id, id == ids[len(ids)-1]); err != nil {
-				if !expired(ctx, p.Store, d.Product, id, err) {
-					errs = append(errs, &unreadError{id: id, err: err})
+				if !wasDeleted(ctx, p.Store, d.Product, id, err) {
+					errs = append(errs, &manifestError{id: id, err: err})
 				}
 				continue
 			}
@@ -145,9 +145,9 @@ func (d *Repository) Find(ctx context.Context, id string, before time.Time) (Nam
 	}
 	switch {
 	case len(fit) == 0 && len(errs) > 0:
-		return NamedStore{}, Manifest{}, fmt.Errorf("%w, and not everything can be read: %w", d.none(id, before), errors.Join(errs...))
+		return NamedStore{}, Manifest{}, fmt.Errorf("%w, and not everything can be read: %w", d.noSnapshotError(id, before), errors.Join(errs...))
 	case len(fit) == 0:
-		return NamedStore{}, Manifest{}, d.none(id, before)
+		return NamedStore{}, Manifest{}, d.noSnapshotError(id, before)
 	case id != "" && len(fit) > 1 && fit[0].ID != id:
 		return NamedStore{}, Manifest{}, fmt.Errorf("%w: %q is the beginning of %d names", ErrNoSnapshot, id, len(fit))
 	}
@@ -157,24 +157,24 @@ func (d *Repository) Find(ctx context.Context, id string, before time.Time) (Nam
 	return d.Load(ctx, fit[len(fit)-1])
 }
 
-func (d *Repository) none(id string, before time.Time) error {
+func (d *Repository) noSnapshotError(id string, before time.Time) error {
 	switch {
 	case id != "":
 		return fmt.Errorf("%w: %s has none of the name %q", ErrNoSnapshot, d.Product, id)
 	case !before.IsZero():
-		return fmt.Errorf("%w: %s has none from before %s", ErrNoSnapshot, d.Product, topology.Clock(before))
+		return fmt.Errorf("%w: %s has none from before %s", ErrNoSnapshot, d.Product, topology.FormatTime(before))
 	}
 	return fmt.Errorf("%w: %s has none yet", ErrNoSnapshot, d.Product)
 }
 
 // Only returns a repository that reads from store p alone.
 func (d *Repository) Only(p NamedStore) *Repository {
-	return &Repository{Product: d.Product, Places: []NamedStore{p}, Codec: d.Codec}
+	return &Repository{Product: d.Product, Stores: []NamedStore{p}, Codec: d.Codec}
 }
 
-// Place returns the store with that name. It panics if there is none.
-func (d *Repository) Place(name string) NamedStore {
-	return d.Places[slices.IndexFunc(d.Places, func(p NamedStore) bool { return p.Name == name })]
+// StoreNamed returns the store with that name. It panics if there is none.
+func (d *Repository) StoreNamed(name string) NamedStore {
+	return d.Stores[slices.IndexFunc(d.Stores, func(p NamedStore) bool { return p.Name == name })]
 }
 
 // Drills returns the drill reports in a store, the oldest first.

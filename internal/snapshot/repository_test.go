@@ -17,21 +17,21 @@ func twoPlaces(t *testing.T) (*Repository, *objecttest.Memory, *objecttest.Memor
 	codec, err := NewCodec()
 	require.NoError(t, err)
 	near, far := objecttest.NewMemory(), objecttest.NewMemory()
-	return &Repository{Product: madeProduct, Codec: codec, Places: []NamedStore{{"near", near}, {"far", far}}}, near, far
+	return &Repository{Product: madeProduct, Codec: codec, Stores: []NamedStore{{"near", near}, {"far", far}}}, near, far
 }
 
-func TestARepositoryFindsWhatAnyOfItsStoresHas(t *testing.T) {
+func TestRepositoryFindsSnapshotInAnyStore(t *testing.T) {
 	d, near, far := twoPlaces(t)
 	now := time.Now().UTC().Truncate(time.Second)
 	old := makeCopy{store: near, codec: d.Codec, at: now.Add(-2 * time.Hour), chunks: twoChunks("a")}.make(t)
-	require.NoError(t, Replicate(t.Context(), near, far, d.Codec, madeProduct, old.ID))
+	require.NoError(t, CopySnapshot(t.Context(), near, far, d.Codec, madeProduct, old.ID))
 	young := makeCopy{store: far, codec: d.Codec, at: now.Add(-time.Hour), chunks: twoChunks("b")}.make(t)
 
 	held, errs := d.List(t.Context())
 	require.Empty(t, errs)
 	require.Len(t, held, 2)
-	assert.Equal(t, []string{"near", "far"}, held[0].Places)
-	assert.Equal(t, []string{"far"}, held[1].Places)
+	assert.Equal(t, []string{"near", "far"}, held[0].Stores)
+	assert.Equal(t, []string{"far"}, held[1].Stores)
 
 	place, m, err := d.Find(t.Context(), "", time.Time{})
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestARepositoryFindsWhatAnyOfItsStoresHas(t *testing.T) {
 	assert.ErrorIs(t, err, ErrNoSnapshot)
 }
 
-func TestWhatDidNotSurviveALaterPromotionIsDiverged(t *testing.T) {
+func TestSnapshotWithGTIDsLostInLaterPromotionIsDiverged(t *testing.T) {
 	d, near, _ := twoPlaces(t)
 	made := makeCopy{store: near, codec: d.Codec, at: time.Now().UTC().Add(-time.Hour), chunks: twoChunks("a"),
 		unlike: func(m *Manifest) {

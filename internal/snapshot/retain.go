@@ -24,8 +24,8 @@ var DefaultRetention = Retention{All: 24 * time.Hour, Hourly: 7 * 24 * time.Hour
 // UnknownRetention keeps everything. It stands in for a retention that cannot be found out.
 var UnknownRetention = Retention{All: math.MaxInt64, Hourly: math.MaxInt64, Daily: math.MaxInt64}
 
-// window returns how long the binary log is kept, so that every moment in that period can be restored.
-func (r Retention) window() time.Duration { return max(r.All, r.Hourly) }
+// logRetention returns how long the binary log is kept, so that every moment in that period can be restored.
+func (r Retention) logRetention() time.Duration { return max(r.All, r.Hourly) }
 
 // Longer returns the retention that keeps what either keeps.
 func (r Retention) Longer(other Retention) Retention {
@@ -33,7 +33,7 @@ func (r Retention) Longer(other Retention) Retention {
 }
 
 func (r Retention) String() string {
-	return fmt.Sprintf("{all: %s, hourly: %s, daily: %s}", inWords(r.All), inWords(r.Hourly), inWords(r.Daily))
+	return fmt.Sprintf("{all: %s, hourly: %s, daily: %s}", formatDuration(r.All), formatDuration(r.Hourly), formatDuration(r.Daily))
 }
 
 // PartialRetention is a Retention in which only some periods are configured. The others are nil.
@@ -45,8 +45,8 @@ func (p PartialRetention) Over(base Retention) Retention {
 		DefaultRetention)
 }
 
-// Holdings describes the backups in a store, as the input of the retention decision.
-type Holdings struct {
+// StoreContents describes the backups in a store, as the input of the retention decision.
+type StoreContents struct {
 	Manifests []Manifest
 	// Timelines may be nil for a store that has only the first.
 	Timelines Timelines
@@ -74,10 +74,10 @@ type Retained struct {
 	LogFrom time.Time
 }
 
-// Keep decides which snapshots are kept and which expire. These always stay: the newest usable one, the last trusted one, the
+// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last trusted one, the
 // last drilled one, those that point-in-time restores need, and any dated in the future by a wrong clock. Diverged and damaged snapshots
 // represent no hour or day, because no restore picks them by itself; they are kept as long as hourly ones, for inspection.
-func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
+func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retained) {
 	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
 	if h.Timelines == nil {
 		h.Timelines = Timelines{{Number: FirstTimeline}}
@@ -89,13 +89,13 @@ func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 			lastDrilled = m.ID
 		}
 		for _, period := range []string{hourOf(m), dayOf(m)} {
-			if _, seen := firstOf[period]; !seen && sound(m) {
+			if _, seen := firstOf[period]; !seen && isUsable(m) {
 				firstOf[period] = m.ID
 			}
 		}
 	}
 	newest, _ := h.newest(func(Manifest) bool { return true })
-	starts := h.starts(now.Add(-policy.window()))
+	starts := h.neededForRestores(now.Add(-policy.logRetention()))
 	for _, m := range h.Manifests {
 		age := now.Sub(m.Point)
 		why := ""
@@ -109,7 +109,7 @@ func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 		case policy == UnknownRetention:
 			why = "the retention is not known"
 		case age < policy.All:
-			why = fmt.Sprintf("younger than %s", inWords(policy.All))
+			why = fmt.Sprintf("younger than %s", formatDuration(policy.All))
 		case !m.Diverged.Empty() && age < policy.Hourly:
 			why = "diverged, for a person to look at"
 		case m.Damage != "" && age < policy.Hourly, m.marked && age < policy.Daily: // its other tables may be the only ones of that day
@@ -131,15 +131,15 @@ func Keep(policy Retention, h Holdings, now time.Time) (r Retained) {
 	return r
 }
 
-// sound reports whether a snapshot is neither diverged nor damaged.
-func sound(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
+// isUsable reports whether a snapshot is neither diverged nor damaged.
+func isUsable(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
 
 // mayBeDamaged reports whether a snapshot may have lost deltas, which cannot be checked without the private key.
 func mayBeDamaged(m Manifest) bool { return m.Encrypted && m.Sealed() && !m.Full && !m.Checked }
 
-// starts returns the snapshots that point-in-time restores start from, as a map from ID to reason. from is the earliest time
+// neededForRestores returns the snapshots that point-in-time restores start from, as a map from ID to reason. from is the earliest time
 // that must stay restorable.
-func (h Holdings) starts(from time.Time) map[string]string {
+func (h StoreContents) neededForRestores(from time.Time) map[string]string {
 	why := map[string]string{}
 	need := func(reason string) func(Manifest, bool) {
 		return func(m Manifest, found bool) {
@@ -149,7 +149,7 @@ func (h Holdings) starts(from time.Time) map[string]string {
 		}
 	}
 	for _, t := range slices.Backward(h.Timelines) {
-		if m, found := h.newestOn(t.Number, h.trusted); found && t.Doubt == "" {
+		if m, found := h.newestOn(t.Number, h.isTrusted); found && t.Doubt == "" {
 			why[m.ID] = "the last trusted one"
 			break
 		}
@@ -161,7 +161,7 @@ func (h Holdings) starts(from time.Time) map[string]string {
 	}
 	for _, gap := range h.Gaps {
 		at := slices.IndexFunc(h.Manifests, func(m Manifest) bool {
-			return m.Logical() && sound(m) && m.Timeline == gap.Timeline && m.GTIDs.Contains(gap.Needs)
+			return m.Logical() && isUsable(m) && m.Timeline == gap.Timeline && m.GTIDs.Contains(gap.Needs)
 		})
 		if at >= 0 {
 			need("the first after a gap in the binary log")(h.Manifests[at], h.Manifests[at].Point.After(from))
@@ -176,22 +176,22 @@ func (h Holdings) starts(from time.Time) map[string]string {
 		case m.Damage != "":
 			need("restores go around a damaged one by it")(h.newestOn(m.Timeline, before))
 		case len(m.Drifted) > 0:
-			need("it has changes that the binary log lacks")(m, sound(m))
+			need("it has changes that the binary log lacks")(m, isUsable(m))
 		}
 	}
 	return why
 }
 
-// trusted reports whether a snapshot was taken before the watchers suspected its server of lacking rows.
-func (h Holdings) trusted(m Manifest) bool {
+// isTrusted reports whether a snapshot was taken before the watchers suspected its server of lacking rows.
+func (h StoreContents) isTrusted(m Manifest) bool {
 	line, err := h.Timelines.Lineage(max(m.Timeline, FirstTimeline))
 	return err == nil && line.Last().Doubt == "" && line.Holds(m)
 }
 
 // newest returns the newest logical snapshot that fits and is neither diverged nor damaged.
-func (h Holdings) newest(fits func(Manifest) bool) (Manifest, bool) {
+func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	for _, m := range slices.Backward(h.Manifests) {
-		if m.Logical() && sound(m) && fits(m) {
+		if m.Logical() && isUsable(m) && fits(m) {
 			return m, true
 		}
 	}
@@ -199,7 +199,7 @@ func (h Holdings) newest(fits func(Manifest) bool) (Manifest, bool) {
 }
 
 // newestOn returns the newest usable logical snapshot that fits, on a timeline or on its ancestors before the fork.
-func (h Holdings) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
+func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
 	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
 	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })
 }
@@ -209,11 +209,11 @@ func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
 
 // periodOf returns the retention bucket (hour or day) of a snapshot. Each timeline has its own buckets, and so do physical bases.
 func periodOf(m Manifest, layout string) string {
-	return fmt.Sprint(TimelinePart(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
+	return fmt.Sprint(TimelinePrefix(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
 }
 
-// inWords formats a duration for messages, such as "7 days" or "24 h".
-func inWords(d time.Duration) string {
+// formatDuration formats a duration for messages, such as "7 days" or "24 h".
+func formatDuration(d time.Duration) string {
 	day := 24 * time.Hour
 	switch {
 	case d > 0 && d%day == 0 && d > day:

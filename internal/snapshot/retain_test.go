@@ -12,7 +12,7 @@ import (
 // aged is a manifest of that age at noon, named so.
 func aged(name string, age time.Duration) Manifest { return Manifest{ID: name, Point: noon.Add(-age)} }
 
-func TestKeep(t *testing.T) {
+func TestRetentionDecidesWhichSnapshotsExpire(t *testing.T) {
 	const day = 24 * time.Hour
 	diverged := func(m Manifest) Manifest { m.Diverged = gtids(t); return m }
 	for name, c := range map[string]struct {
@@ -72,7 +72,7 @@ func TestKeep(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			retained := Keep(DefaultRetention, Holdings{Manifests: c.manifests, Drilled: c.drilled}, noon)
+			retained := ApplyRetention(DefaultRetention, StoreContents{Manifests: c.manifests, Drilled: c.drilled}, noon)
 			assert.Equal(t, c.keep, retained.Kept)
 			assert.Equal(t, c.expire, retained.Expired)
 		})
@@ -81,7 +81,7 @@ func TestKeep(t *testing.T) {
 
 // Whatever there is and whenever it is looked at: the newest whole one stays, nothing is
 // lost or counted twice, and what has once expired does not stay because time goes on.
-func TestKeepAlwaysKeepsTheNewest(t *testing.T) {
+func TestRetentionAlwaysKeepsNewestSnapshot(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var manifests []Manifest
 		for i := range rapid.IntRange(1, 60).Draw(t, "manifests") {
@@ -91,7 +91,7 @@ func TestKeepAlwaysKeepsTheNewest(t *testing.T) {
 			}
 			manifests = append(manifests, m)
 		}
-		retained := Keep(DefaultRetention, Holdings{Manifests: manifests, Logged: true}, noon)
+		retained := ApplyRetention(DefaultRetention, StoreContents{Manifests: manifests, Logged: true}, noon)
 		keep, expire := retained.Kept, retained.Expired
 		require.Len(t, manifests, len(keep)+len(expire))
 		kept := map[string]bool{}
@@ -116,6 +116,6 @@ func TestKeepAlwaysKeepsTheNewest(t *testing.T) {
 			}
 			require.True(t, anyOfThen, "the newest expired")
 		}
-		require.Empty(t, Keep(DefaultRetention, Holdings{Manifests: left, Logged: true}, noon).Expired)
+		require.Empty(t, ApplyRetention(DefaultRetention, StoreContents{Manifests: left, Logged: true}, noon).Expired)
 	})
 }

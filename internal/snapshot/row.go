@@ -61,14 +61,14 @@ func (w Wire) Integer() bool {
 // IsString says whether values are sent as strings: a length and bytes.
 func (w Wire) IsString() bool { return w.width() == -2 }
 
-var errRow = errors.New("row does not fit its table's columns")
+var errMalformedRow = errors.New("row does not fit its table's columns")
 
 // SplitRow splits a canonical row (MySQL's binary protocol) into its values: fixed-width ones in little endian, dates, times and strings
 // without their length, and nil for NULL. The values share the row's memory. The result reuses fields.
 func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 	nulls := (len(wires) + 9) / 8
 	if len(row) < nulls {
-		return nil, fmt.Errorf("%w: %d bytes, %d columns", errRow, len(row), len(wires))
+		return nil, fmt.Errorf("%w: %d bytes, %d columns", errMalformedRow, len(row), len(wires))
 	}
 	bitmap, rest := row[:nulls], row[nulls:]
 	fields = fields[:0]
@@ -82,20 +82,20 @@ func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 		case size == -1 && len(rest) > 0:
 			size, rest = int(rest[0]), rest[1:]
 		case size == -2:
-			length, used := LengthEncoded(rest)
+			length, used := ReadLengthEncoded(rest)
 			if used == 0 || length > uint64(len(rest)-used) {
-				return nil, fmt.Errorf("%w: column %d of %d is cut off", errRow, i+1, len(wires))
+				return nil, fmt.Errorf("%w: column %d of %d is cut off", errMalformedRow, i+1, len(wires))
 			}
 			size, rest = int(length), rest[used:]
 		}
 		if size < 0 || size > len(rest) {
-			return nil, fmt.Errorf("%w: column %d of %d is cut off", errRow, i+1, len(wires))
+			return nil, fmt.Errorf("%w: column %d of %d is cut off", errMalformedRow, i+1, len(wires))
 		}
 		fields = append(fields, rest[:size:size])
 		rest = rest[size:]
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("%w: %d bytes are left after %d columns", errRow, len(rest), len(wires))
+		return nil, fmt.Errorf("%w: %d bytes are left after %d columns", errMalformedRow, len(rest), len(wires))
 	}
 	return fields, nil
 }
@@ -114,15 +114,15 @@ func JoinRow(dst []byte, wires []Wire, fields [][]byte) []byte {
 		case -1:
 			dst = append(dst, byte(len(value)))
 		case -2:
-			dst = appendLength(dst, uint64(len(value)))
+			dst = appendLengthEncoded(dst, uint64(len(value)))
 		}
 		dst = append(dst, value...)
 	}
 	return dst
 }
 
-// LengthEncoded decodes a length-encoded integer of the MySQL protocol ("Protocol::LengthEncodedInteger"). used is 0 if b is too short.
-func LengthEncoded(b []byte) (n uint64, used int) {
+// ReadLengthEncoded decodes a length-encoded integer of the MySQL protocol ("Protocol::LengthEncodedInteger"). used is 0 if b is too short.
+func ReadLengthEncoded(b []byte) (n uint64, used int) {
 	if len(b) == 0 {
 		return 0, 0
 	}
@@ -145,7 +145,7 @@ func LengthEncoded(b []byte) (n uint64, used int) {
 	return binary.LittleEndian.Uint64(word[:]), 1 + size
 }
 
-func appendLength(dst []byte, n uint64) []byte {
+func appendLengthEncoded(dst []byte, n uint64) []byte {
 	switch {
 	case n < 0xfb:
 		return append(dst, byte(n))

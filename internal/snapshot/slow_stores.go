@@ -17,10 +17,10 @@ const ProbeTimeout = 3 * time.Second
 // ErrSlow is the error of a store that was not waited for. It wraps object.ErrUnavailable.
 var ErrSlow = fmt.Errorf("%w: it takes more than %s to answer, while another store answers", object.ErrUnavailable, ProbeTimeout)
 
-// sideBySide calls ask for all stores in parallel, and waits for all calls.
-func (d *Repository) sideBySide(ask func(at int, p NamedStore)) {
+// eachStore calls ask for all stores in parallel, and waits for all calls.
+func (d *Repository) eachStore(ask func(at int, p NamedStore)) {
 	var asking sync.WaitGroup
-	for at, p := range d.Places {
+	for at, p := range d.Stores {
 		asking.Go(func() { ask(at, p) })
 	}
 	asking.Wait()
@@ -30,16 +30,16 @@ func (d *Repository) sideBySide(ask func(at int, p NamedStore)) {
 func (d *Repository) Probe(ctx context.Context, request func(context.Context, object.Store) error) []error {
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
-	errs := make([]error, len(d.Places))
-	d.sideBySide(func(at int, p NamedStore) {
-		_, errs[at] = object.Abandoning(ctx, func() (struct{}, error) { return struct{}{}, request(ctx, p.Store) })
+	errs := make([]error, len(d.Stores))
+	d.eachStore(func(at int, p NamedStore) {
+		_, errs[at] = object.RunCancelable(ctx, func() (struct{}, error) { return struct{}{}, request(ctx, p.Store) })
 	})
 	return errs
 }
 
 // SlowStores probes the stores, and returns the names of the slow ones. None is slow unless another one answers in time.
 func (d *Repository) SlowStores(ctx context.Context) (slow []string) {
-	if len(d.Places) < 2 {
+	if len(d.Stores) < 2 {
 		return nil
 	}
 	errs := d.Probe(ctx, func(ctx context.Context, store object.Store) error {
@@ -48,7 +48,7 @@ func (d *Repository) SlowStores(ctx context.Context) (slow []string) {
 		}
 		return nil
 	})
-	for at, p := range d.Places {
+	for at, p := range d.Stores {
 		if errors.Is(errs[at], context.DeadlineExceeded) && slices.Contains(errs, nil) {
 			slow = append(slow, p.Name)
 		}
@@ -63,10 +63,10 @@ func (d *Repository) WithoutSlow(ctx context.Context) *Repository {
 	if len(slow) == 0 {
 		return d
 	}
-	without := &Repository{Product: d.Product, Places: slices.Clone(d.Places), Codec: d.Codec, Warn: d.Warn}
-	for at, p := range d.Places {
+	without := &Repository{Product: d.Product, Stores: slices.Clone(d.Stores), Codec: d.Codec, Warn: d.Warn}
+	for at, p := range d.Stores {
 		if slices.Contains(slow, p.Name) {
-			without.Places[at].Store = object.Refusing{Err: ErrSlow}
+			without.Stores[at].Store = object.Refusing{Err: ErrSlow}
 			d.Tell(fmt.Errorf("store %s is left out: %w. It may hold newer backups than the others, and a restore then ends earlier "+
 				"without it. A command waits for it if --store names it alone", p.Name, ErrSlow))
 		}

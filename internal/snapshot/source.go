@@ -19,7 +19,7 @@ type Source interface {
 // Point is a consistent read view of a server at one GTID set. It does not change, however long it is read.
 type Point interface {
 	// About may say more of Stall and Warnings once the tables are read.
-	About() About
+	About() PointInfo
 	// Schema is everything but the rows, at the same point.
 	Schema(ctx context.Context) (Schema, error)
 	// Estimate is about how large a table is, bytes: good enough to begin with the
@@ -39,9 +39,9 @@ type Point interface {
 	Close() error
 }
 
-// ErrGaveWay means that a snapshot was abandoned, because the server was waiting for a table that could not be read in time. A
+// ErrBlocksServer means that a snapshot was abandoned, because the server was waiting for a table that could not be read in time. A
 // Source does that only a few times in a row for one table.
-var ErrGaveWay = errors.New("the snapshot gave way")
+var ErrBlocksServer = errors.New("the snapshot gave way")
 
 // Staleness says that a replica was behind its source when a snapshot was taken.
 type Staleness struct {
@@ -51,8 +51,8 @@ type Staleness struct {
 	Current time.Time
 }
 
-// About describes a consistent read view: its GTID set, server, time and warnings.
-type About struct {
+// PointInfo describes a consistent read view: its GTID set, server, time and warnings.
+type PointInfo struct {
 	// GTIDs is exactly what the point holds.
 	GTIDs topology.GTIDSet
 	// UUID and Version are the server's.

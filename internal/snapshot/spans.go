@@ -14,8 +14,8 @@ import (
 const (
 	// spanBytes is about how much is read of an object at once.
 	spanBytes = 8 << 20
-	// spansAhead is how many requests are under way.
-	spansAhead = 4
+	// parallelSpans is how many requests are under way.
+	parallelSpans = 4
 )
 
 // span is a byte range of one object that covers adjacent pieces, so that one request reads them. pieces are indexes of Refs.
@@ -25,8 +25,8 @@ type span struct {
 	pieces        []int
 }
 
-// spansOf merges adjacent references into byte ranges, so that few requests read them. Each is in exactly one span.
-func spansOf(refs []Ref) []span {
+// groupIntoSpans merges adjacent references into byte ranges, so that few requests read them. Each is in exactly one span.
+func groupIntoSpans(refs []Ref) []span {
 	order := make([]int, len(refs))
 	for i := range order {
 		order[i] = i
@@ -51,11 +51,11 @@ func spansOf(refs []Ref) []span {
 	return spans
 }
 
-// cut returns the bytes of ref from the span's body, which may be truncated. The error is ErrDamaged if their checksum differs.
-func (s span) cut(body []byte, ref Ref) ([]byte, error) {
+// extract returns the bytes of ref from the span's body, which may be truncated. The error is ErrDamaged if their checksum differs.
+func (s span) extract(body []byte, ref Ref) ([]byte, error) {
 	from := min(ref.Offset-s.offset, int64(len(body)))
 	sealed := body[from:min(from+ref.Bytes, int64(len(body)))]
-	if ref.check(sealed) != nil {
+	if ref.verify(sealed) != nil {
 		return sealed, ErrDamaged
 	}
 	return sealed, nil
@@ -65,8 +65,8 @@ func (s span) cut(body []byte, ref Ref) ([]byte, error) {
 // for a damaged or missing piece. Any other error of the store ends it.
 func readPieces(ctx context.Context, store object.Store, refs []Ref, use func(i int, sealed []byte, err error) error) error {
 	group, working := errgroup.WithContext(ctx)
-	group.SetLimit(spansAhead)
-	for _, s := range spansOf(refs) {
+	group.SetLimit(parallelSpans)
+	for _, s := range groupIntoSpans(refs) {
 		if working.Err() != nil {
 			break
 		}
@@ -78,7 +78,7 @@ func readPieces(ctx context.Context, store object.Store, refs []Ref, use func(i 
 			for _, i := range s.pieces {
 				sealed, pieceErr := []byte(nil), object.ErrNotFound
 				if err == nil {
-					sealed, pieceErr = s.cut(body, refs[i])
+					sealed, pieceErr = s.extract(body, refs[i])
 				}
 				if err := use(i, sealed, pieceErr); err != nil {
 					return err

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// copyAhead is how many objects are copied at once. Each takes about 24 MiB of memory.
-const copyAhead = 2
+// parallelCopies is how many objects are copied at once. Each takes about 24 MiB of memory.
+const parallelCopies = 2
 
 // ProbeKey returns the key of the object that tests whether a store answers and accepts writes. It does not block a sweep.
 func ProbeKey(product string) string { return Prefix(product) + "leases/probes/store.json" }
@@ -22,7 +22,7 @@ func ProbeKey(product string) string { return Prefix(product) + "leases/probes/s
 // would expire at once. It goes on after a damaged snapshot, but stops at an unavailable or full store.
 func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	tell func(id, from string, took time.Duration)) (failed error) {
-	if len(d.Places) == 1 {
+	if len(d.Stores) == 1 {
 		return nil
 	}
 	held, _ := d.List(ctx) // a store that cannot be read is in the survey
@@ -35,17 +35,18 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 		all = append(all, h.Manifest)
 	}
 	timelines, _ := d.Timelines(ctx) // likewise
-	keep := Keep(policy, Holdings{Manifests: all, Timelines: timelines}, time.Now()).Kept
+	keep := ApplyRetention(policy, StoreContents{Manifests: all, Timelines: timelines}, time.Now()).Kept
 	for _, k := range slices.Backward(keep) {
 		h := held[slices.IndexFunc(held, func(h StoredSnapshot) bool { return h.ID == k.ID })]
 		// Without the identity it is not known what an incremental snapshot consists of.
 		has := slices.ContainsFunc(here, func(m Manifest) bool { return m.ID == h.ID })
-		if has || slices.Contains(h.Places, p.Name) || h.Sealed() && !h.Full || h.Damage != "" || slices.ContainsFunc(errs, unreadOf(h.ID)) {
+		if has || slices.Contains(h.Stores, p.Name) || h.Sealed() && !h.Full || h.Damage != "" ||
+			slices.ContainsFunc(errs, isManifestErrorOf(h.ID)) {
 			continue
 		}
 		began := time.Now()
 		to := &object.Observed{Store: p.Store}
-		from, err := d.bring(ctx, h, NamedStore{Name: p.Name, Store: to})
+		from, err := d.copySnapshot(ctx, h, NamedStore{Name: p.Name, Store: to})
 		if err == nil {
 			tell(h.ID, from, time.Since(began))
 			continue
@@ -58,18 +59,18 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	return failed
 }
 
-// unreadOf returns a predicate for the listing error which says that this snapshot exists but cannot be read.
-func unreadOf(id string) func(error) bool {
+// isManifestErrorOf returns a predicate for the listing error which says that this snapshot exists but cannot be read.
+func isManifestErrorOf(id string) func(error) bool {
 	return func(err error) bool {
-		unread, ok := errors.AsType[*unreadError](err)
+		unread, ok := errors.AsType[*manifestError](err)
 		return ok && unread.id == id
 	}
 }
 
-// bring copies a snapshot into a store, from the first other store in which it is not damaged.
-func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore) (from string, failed error) {
-	for _, from := range s.Places {
-		err := Replicate(ctx, d.Place(from).Store, to.Store, d.Codec, d.Product, s.ID)
+// copySnapshot copies a snapshot into a store, from the first other store in which it is not damaged.
+func (d *Repository) copySnapshot(ctx context.Context, s StoredSnapshot, to NamedStore) (from string, failed error) {
+	for _, from := range s.Stores {
+		err := CopySnapshot(ctx, d.StoreNamed(from).Store, to.Store, d.Codec, d.Product, s.ID)
 		if err == nil {
 			if failed != nil {
 				d.Tell(fmt.Errorf("%w; it was read from store %s", failed, from))
@@ -84,18 +85,18 @@ func (d *Repository) bring(ctx context.Context, s StoredSnapshot, to NamedStore)
 	return "", failed
 }
 
-// Replicate copies a snapshot from one store to another, the manifest last, and skips objects that are there already. All stores of a
+// CopySnapshot copies a snapshot from one store to another, the manifest last, and skips objects that are there already. All stores of a
 // product hold the same bytes, encrypted for the same recipients. Damage is never copied: the error then wraps ErrDamaged and names the
 // object.
-func Replicate(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
-	if err := replicate(ctx, from, to, codec, product, id); err != nil {
+func CopySnapshot(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
+	if err := copyWithLeases(ctx, from, to, codec, product, id); err != nil {
 		return fmt.Errorf("copy snapshot %s to another store: %w", id, err)
 	}
 	return nil
 }
 
-// replicate does the work of CopySnapshot, with a lease in both stores.
-func replicate(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
+// copyWithLeases does the work of CopySnapshot, with a lease in both stores.
+func copyWithLeases(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
 	key := ManifestKey(product, id)
 	switch _, err := to.GetRange(ctx, key, 0, 1); {
 	case err == nil:
@@ -103,12 +104,12 @@ func replicate(ctx context.Context, from, to object.Store, codec *Codec, product
 	case !errors.Is(err, object.ErrNotFound):
 		return err
 	}
-	reading, err := Hold(ctx, from, product, id, "copy to another store")
+	reading, err := LeaseSnapshot(ctx, from, product, id, "copy to another store")
 	if errors.Is(err, object.ErrNotFound) {
 		return err
 	}
 	defer reading.End() // it may be nil, for the store may be one that cannot be written
-	writing, err := HoldAll(ctx, to, product, "copy from another store")
+	writing, err := LeaseAll(ctx, to, product, "copy from another store")
 	if err != nil {
 		return err
 	}
@@ -117,34 +118,34 @@ func replicate(ctx context.Context, from, to object.Store, codec *Codec, product
 	if err != nil {
 		return err
 	}
-	m, err := Load(ctx, from, codec, product, id)
+	m, err := LoadManifest(ctx, from, codec, product, id)
 	switch {
-	case errors.Is(err, ErrSealed):
-		err = copySealed(ctx, from, to, manifest.Body, product, id)
+	case errors.Is(err, ErrNoIdentity):
+		err = copyWithoutKey(ctx, from, to, manifest.Body, product, id)
 	case err == nil:
 		var catalog Catalog
 		if catalog, err = LoadCatalog(ctx, from, codec, m); err != nil {
-			return asDamage(err)
+			return notFoundAsDamage(err)
 		}
 		err = copyObjects(ctx, from, to, product, refsOf(m, catalog))
 	}
 	if err != nil {
 		return err
 	}
-	_, err = putOnce(ctx, to, key, manifest.Body)
+	_, err = putIfAbsent(ctx, to, key, manifest.Body)
 	return err
 }
 
-// copySealed copies the data of a full snapshot that cannot be decrypted here. No checksum is compared on the way.
-func copySealed(ctx context.Context, from, to object.Store, manifest []byte, product, id string) error {
+// copyWithoutKey copies the data of a full snapshot that cannot be decrypted here. No checksum is compared on the way.
+func copyWithoutKey(ctx context.Context, from, to object.Store, manifest []byte, product, id string) error {
 	m, err := decodeOutline(manifest, product, id)
 	if err != nil {
 		return err
 	}
 	if !m.Full {
-		return fmt.Errorf("it refers to other snapshots: %w", ErrSealed)
+		return fmt.Errorf("it refers to other snapshots: %w", ErrNoIdentity)
 	}
-	entries, err := OwnData(ctx, from, m)
+	entries, err := ListOwnData(ctx, from, m)
 	if err != nil {
 		return err
 	}
@@ -155,8 +156,8 @@ func copySealed(ctx context.Context, from, to object.Store, manifest []byte, pro
 	return copyMissing(ctx, from, to, product, spans, nil)
 }
 
-// asDamage wraps ErrDamaged around a "not found" error, for an object that a snapshot refers to.
-func asDamage(err error) error {
+// notFoundAsDamage wraps ErrDamaged around a "not found" error, for an object that a snapshot refers to.
+func notFoundAsDamage(err error) error {
 	if errors.Is(err, object.ErrNotFound) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
@@ -166,7 +167,7 @@ func asDamage(err error) error {
 // copyObjects copies the objects that hold the pieces, if they are not there yet.
 func copyObjects(ctx context.Context, from, to object.Store, product string, refs []Ref) error {
 	spans := map[string][]span{}
-	for _, s := range spansOf(refs) {
+	for _, s := range groupIntoSpans(refs) {
 		spans[s.key] = append(spans[s.key], s)
 	}
 	return copyMissing(ctx, from, to, product, spans, refs)
@@ -174,11 +175,11 @@ func copyObjects(ctx context.Context, from, to object.Store, product string, ref
 
 // copyMissing copies the objects in spans that the destination lacks, and verifies the checksums of their pieces.
 func copyMissing(ctx context.Context, from, to object.Store, product string, spans map[string][]span, refs []Ref) error {
-	ours, err := sizesIn(ctx, from, product)
+	ours, err := dataSizes(ctx, from, product)
 	if err != nil {
 		return err
 	}
-	theirs, err := sizesIn(ctx, to, product)
+	theirs, err := dataSizes(ctx, to, product)
 	if err != nil {
 		return err
 	}
@@ -188,7 +189,7 @@ func copyMissing(ctx context.Context, from, to object.Store, product string, spa
 		}
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(copyAhead)
+	group.SetLimit(parallelCopies)
 	for key, pieces := range spans {
 		size := ours[key]
 		there, is := theirs[key]
@@ -204,8 +205,8 @@ func copyMissing(ctx context.Context, from, to object.Store, product string, spa
 	return group.Wait()
 }
 
-// sizesIn returns the size of each snapshot data object of a product, by key.
-func sizesIn(ctx context.Context, store object.Store, product string) (map[string]int64, error) {
+// dataSizes returns the size of each snapshot data object of a product, by key.
+func dataSizes(ctx context.Context, store object.Store, product string) (map[string]int64, error) {
 	entries, err := store.List(ctx, Prefix(product)+"data/")
 	if err != nil {
 		return nil, err
@@ -224,12 +225,12 @@ func copyObject(ctx context.Context, from, to object.Store, key string, size int
 		return err
 	}
 	if err := copySpans(ctx, from, upload, key, size, spans, refs); err != nil {
-		abort(upload)
+		abortUpload(upload)
 		return err
 	}
 	// A concurrent copy has the same content.
 	if err := upload.Commit(ctx, cond); err != nil {
-		abort(upload)
+		abortUpload(upload)
 		if !errors.Is(err, object.ErrConflict) {
 			return err
 		}
@@ -259,10 +260,10 @@ func copySpans(ctx context.Context, from object.Store, upload object.Upload, key
 		}
 		body, err := from.GetRange(ctx, key, s.offset, s.bytes)
 		if err != nil {
-			return asDamage(err)
+			return notFoundAsDamage(err)
 		}
 		for _, i := range s.pieces {
-			if _, err := s.cut(body, refs[i]); err != nil {
+			if _, err := s.extract(body, refs[i]); err != nil {
 				return fmt.Errorf("%s: %w", refs[i], err)
 			}
 		}

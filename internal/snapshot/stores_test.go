@@ -17,29 +17,29 @@ import (
 func requireWhole(t *testing.T, store object.Store, codec *Codec, ids ...string) {
 	t.Helper()
 	for _, id := range ids {
-		m, err := Load(t.Context(), store, codec, madeProduct, id)
+		m, err := LoadManifest(t.Context(), store, codec, madeProduct, id)
 		require.NoError(t, err)
 		_, err = Verify(t.Context(), store, codec, m, true)
 		require.NoError(t, err)
 	}
 }
 
-func TestASnapshotIsBroughtToAnotherStore(t *testing.T) {
+func TestSnapshotIsCopiedToAnotherStore(t *testing.T) {
 	recipient, identity := newKeys(t)
 	for name, codec := range map[string]*Codec{"plain": plainCodec(t), "encrypted": encryptedCodec(t, []string{recipient}, identity)} {
 		t.Run(name, func(t *testing.T) {
 			ctx, from, to := t.Context(), objecttest.NewMemory(), objecttest.NewMemory()
 			full := makeCopy{store: from, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 			next := makeCopy{store: from, codec: codec, at: noon.Add(time.Minute), parent: &full, changed: map[int]string{2: "two"}}.make(t)
-			require.NoError(t, Replicate(ctx, from, to, codec, madeProduct, next.ID))
+			require.NoError(t, CopySnapshot(ctx, from, to, codec, madeProduct, next.ID))
 			requireWhole(t, to, codec, next.ID)
-			_, err := Load(ctx, to, codec, madeProduct, full.ID)
+			_, err := LoadManifest(ctx, to, codec, madeProduct, full.ID)
 			require.ErrorIs(t, err, object.ErrNotFound, "only its data came along")
 
 			writes := to.Writes()
-			require.NoError(t, Replicate(ctx, from, to, codec, madeProduct, next.ID), "again")
+			require.NoError(t, CopySnapshot(ctx, from, to, codec, madeProduct, next.ID), "again")
 			assert.Equal(t, writes, to.Writes())
-			require.NoError(t, Replicate(ctx, from, to, codec, madeProduct, full.ID))
+			require.NoError(t, CopySnapshot(ctx, from, to, codec, madeProduct, full.ID))
 			requireWhole(t, to, codec, full.ID, next.ID)
 			ours, err := from.List(ctx, "")
 			require.NoError(t, err)
@@ -50,7 +50,7 @@ func TestASnapshotIsBroughtToAnotherStore(t *testing.T) {
 				assert.Equal(t, ours[i].Key, theirs[i].Key)
 				assert.Equal(t, ours[i].Size, theirs[i].Size)
 			}
-			require.ErrorIs(t, Replicate(ctx, from, to, codec, madeProduct, NewID(noon, 1)), object.ErrNotFound)
+			require.ErrorIs(t, CopySnapshot(ctx, from, to, codec, madeProduct, NewID(noon, 1)), object.ErrNotFound)
 		})
 	}
 }
@@ -76,7 +76,7 @@ func TestLargePacksAreCopiedWhole(t *testing.T) {
 	assert.Equal(t, ours.ETag, theirs.ETag)
 }
 
-func TestDamageDoesNotSpread(t *testing.T) {
+func TestDamagedSnapshotIsNotCopiedToOtherStore(t *testing.T) {
 	ctx, from, to, codec := t.Context(), objecttest.NewMemory(), objecttest.NewMemory(), plainCodec(t)
 	m := makeCopy{store: from, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	ref := m.Data.Chunks[1].Ref
@@ -90,7 +90,7 @@ func TestDamageDoesNotSpread(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, spoil())
-			err := Replicate(ctx, from, to, codec, madeProduct, m.ID)
+			err := CopySnapshot(ctx, from, to, codec, madeProduct, m.ID)
 			require.ErrorIs(t, err, ErrDamaged)
 			require.ErrorContains(t, err, ref.Key)
 			entries, err := to.List(ctx, Prefix(madeProduct)+"snapshots/")
@@ -106,12 +106,12 @@ func TestDamageDoesNotSpread(t *testing.T) {
 // bringAll fills the second of two stores from the first.
 func bringAll(t *testing.T, from, to object.Store, codec *Codec) (brought []string, err error) {
 	t.Helper()
-	d := &Repository{Product: madeProduct, Codec: codec, Places: []NamedStore{{"from", from}, {"to", to}}}
-	err = d.Fill(t.Context(), d.Places[1], DefaultRetention, func(id, _ string, _ time.Duration) { brought = append(brought, id) })
+	d := &Repository{Product: madeProduct, Codec: codec, Stores: []NamedStore{{"from", from}, {"to", to}}}
+	err = d.Fill(t.Context(), d.Stores[1], DefaultRetention, func(id, _ string, _ time.Duration) { brought = append(brought, id) })
 	return brought, err
 }
 
-func TestAStoreThatWasAwayIsFilled(t *testing.T) {
+func TestStoreReceivesMissedSnapshotsAfterOutage(t *testing.T) {
 	ctx, from, to, codec := t.Context(), objecttest.NewMemory(), objecttest.NewMemory(), plainCodec(t)
 	began := time.Now().Add(-10 * time.Hour).UTC().Truncate(time.Second)
 	var last *madeCopy
@@ -158,7 +158,7 @@ func TestAStoreThatWasAwayIsFilled(t *testing.T) {
 	assert.Empty(t, left)
 }
 
-func TestOneThatIsDamagedKeepsNoOtherBack(t *testing.T) {
+func TestDamagedSnapshotDoesNotBlockCopyOfOthers(t *testing.T) {
 	ctx, from, to, codec := t.Context(), objecttest.NewMemory(), objecttest.NewMemory(), plainCodec(t)
 	now := time.Now().UTC().Truncate(time.Second)
 	good := makeCopy{store: from, codec: codec, at: now.Add(-time.Hour), chunks: twoChunks("n")}.make(t)
@@ -171,7 +171,7 @@ func TestOneThatIsDamagedKeepsNoOtherBack(t *testing.T) {
 }
 
 // A disaster's copies may be in a store that can only be read.
-func TestAStoreThatCanOnlyBeReadIsReadFrom(t *testing.T) {
+func TestSnapshotIsCopiedFromReadOnlyStore(t *testing.T) {
 	ctx, from, to, codec := t.Context(), objecttest.NewMemory(), objecttest.NewMemory(), plainCodec(t)
 	m := makeCopy{store: from, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	from.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
@@ -180,6 +180,6 @@ func TestAStoreThatCanOnlyBeReadIsReadFrom(t *testing.T) {
 		}
 		return objecttest.Fault{}
 	})
-	require.NoError(t, Replicate(ctx, from, to, codec, madeProduct, m.ID))
+	require.NoError(t, CopySnapshot(ctx, from, to, codec, madeProduct, m.ID))
 	requireWhole(t, to, codec, m.ID)
 }

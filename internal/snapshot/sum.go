@@ -14,13 +14,13 @@ import (
 type Sum [4]uint64
 
 // Add adds a row to the hash.
-func (s *Sum) Add(row []byte) { s.Join(sumOf(row)) }
+func (s *Sum) Add(row []byte) { s.Join(hashRow(row)) }
 
 // Remove removes a row from the hash.
-func (s *Sum) Remove(row []byte) { s.Part(sumOf(row)) }
+func (s *Sum) Remove(row []byte) { s.Subtract(hashRow(row)) }
 
-// Part removes all rows of another hash from s.
-func (s *Sum) Part(other Sum) {
+// Subtract removes all rows of another hash from s.
+func (s *Sum) Subtract(other Sum) {
 	borrow := uint64(0)
 	for i := range s {
 		s[i], borrow = bits.Sub64(s[i], other[i], borrow)
@@ -35,7 +35,7 @@ func (s *Sum) Join(other Sum) {
 	}
 }
 
-func sumOf(row []byte) Sum {
+func hashRow(row []byte) Sum {
 	var s Sum
 	hash := sha256.Sum256(row)
 	for i := range s {

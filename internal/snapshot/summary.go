@@ -14,7 +14,7 @@ import (
 func loadSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
 	m, err := readSummary(ctx, store, codec, product, id, thorough)
 	if err == nil {
-		m.Damage, err = listedDamage(ctx, store, codec, m)
+		m.Damage, err = findLostDeltas(ctx, store, codec, m)
 	}
 	return m, err
 }
@@ -33,7 +33,7 @@ func readSummary(ctx context.Context, store object.Store, codec *Codec, product,
 		}
 	}
 	m, err := decodeManifest(codec, o.Body)
-	if errors.Is(err, ErrSealed) {
+	if errors.Is(err, ErrNoIdentity) {
 		m, err = decodeOutline(o.Body, product, id)
 	} else if err == nil {
 		err = m.check(product, id)
@@ -48,7 +48,7 @@ func readSummary(ctx context.Context, store object.Store, codec *Codec, product,
 // decodeSummary decodes a manifest without parsing its tables. PutManifest indents its JSON, and no string of JSON holds a line
 // break: so two lines mark where they begin and end. ok is false for anything else, of which decodeManifest tells the fault.
 func decodeSummary(codec *Codec, body []byte, product, id string) (m Manifest, ok bool) {
-	_, sealed, encrypted := cutOutline(body)
+	_, sealed, encrypted := splitOutline(body)
 	if encrypted {
 		var err error
 		if body, err = codec.Open(sealed); err != nil {

@@ -33,7 +33,7 @@ type SweepRequest struct {
 	// DryRun has nothing written or removed.
 	DryRun bool
 	// Marks, if given, remembers from one sweep to the next what snapshots refer to.
-	Marks *Marks
+	Marks *RefCache
 }
 
 // DefaultGrace is how long an unfinished snapshot may write nothing before a sweep treats its data as garbage.
@@ -58,8 +58,8 @@ type SweepReport struct {
 	Garbage []string
 }
 
-// removeAhead is how many objects are removed at once.
-const removeAhead = 8
+// parallelDeletes is how many objects are removed at once.
+const parallelDeletes = 8
 
 // Sweep removes expired snapshots and unreferenced data from a store, except what a lease protects. It removes manifests first, so that
 // no listed snapshot lacks data. It removes nothing if a listing fails or a listed manifest or catalog cannot be read, for any reason
@@ -69,9 +69,9 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
 	if r.Marks == nil {
-		r.Marks = &Marks{}
+		r.Marks = &RefCache{}
 	}
-	s := sweeping{SweepRequest: r, key: leaseKey(r.Product, leaseSweep)}
+	s := sweeper{SweepRequest: r, key: leaseKey(r.Product, leaseSweep)}
 	if !r.DryRun {
 		s.tryLease(ctx)
 		defer func() { s.lease.End() }()
@@ -80,8 +80,8 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	return s.report, err
 }
 
-// sweeping holds the state of one call of Sweep.
-type sweeping struct {
+// sweeper holds the state of one call of Sweep.
+type sweeper struct {
 	SweepRequest
 	key    string   // of the lease
 	lease  *Lease   // nil in a dry run, and while the store takes none
@@ -90,17 +90,17 @@ type sweeping struct {
 }
 
 // run lists the store, decides what is kept, and removes everything else.
-func (s *sweeping) run(ctx context.Context) error {
-	entries, now, err := s.look(ctx)
+func (s *sweeper) run(ctx context.Context) error {
+	entries, now, err := s.listAll(ctx)
 	if err != nil {
 		return err
 	}
-	live := leasesIn(entries, s.Product, s.key, now)
+	live := liveLeasesIn(entries, s.Product, s.key, now)
 	if len(live[leaseSweep]) > 0 {
 		return fmt.Errorf("another clean-up of the store is running: %w", ErrBusy)
 	}
-	ids, bad := idsOf(entries, s.Product)
-	manifests, unread := loadAll(ids, func(id string) (Manifest, error) {
+	ids, bad := snapshotIDsIn(entries, s.Product)
+	manifests, unread := loadManifests(ids, func(id string) (Manifest, error) {
 		return loadSummary(ctx, s.Store, s.Codec, s.Product, id, id == ids[len(ids)-1])
 	})
 	if err := ctx.Err(); err != nil {
@@ -108,15 +108,16 @@ func (s *sweeping) run(ctx context.Context) error {
 	}
 	bad = append(bad, unread...)
 	s.listed = ids
-	holdings, err := s.holdings(ctx, entries, manifests)
+	holdings, err := s.readContents(ctx, entries, manifests)
 	if err != nil {
 		bad = append(bad, err)
 	}
-	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Retention.window(), marked: map[string]bool{}}
-	view.expired, view.logFrom = s.decide(holdings, readersOf(live))
+	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Retention.logRetention(),
+		marked: map[string]bool{}}
+	view.expired, view.logFrom = s.applyRetention(holdings, leasedSnapshots(live))
 	kept := slices.DeleteFunc(manifests, func(m Manifest) bool { return slices.Contains(s.report.Expired, m.ID) })
 	for _, m := range kept {
-		if err := s.mark(ctx, m, view); err != nil {
+		if err := s.markReferenced(ctx, m, view); err != nil {
 			bad = append(bad, err)
 		}
 	}
@@ -126,24 +127,24 @@ func (s *sweeping) run(ctx context.Context) error {
 	for _, err := range bad {
 		s.report.Warnings = append(s.report.Warnings, err.Error())
 	}
-	s.hold(len(bad) > 0, "not all of what is kept can be read")
-	s.hold(view.logFrom.IsZero(), "there is no whole snapshot")
-	s.hold(len(live[leaseWriter]) > 0, "a snapshot that is being written may refer to it")
+	s.blockIf(len(bad) > 0, "not all of what is kept can be read")
+	s.blockIf(view.logFrom.IsZero(), "there is no whole snapshot")
+	s.blockIf(len(live[leaseWriter]) > 0, "a snapshot that is being written may refer to it")
 	if len(bad) > 0 || view.logFrom.IsZero() {
 		view.expired, s.report.Expired = nil, nil
 	}
 	if !view.logFrom.IsZero() { // points are of this machine's clock, objects of the store's
 		view.logFrom = now.Add(-time.Since(view.logFrom))
 	}
-	s.Marks.forget(kept)
+	s.Marks.retainOnly(kept)
 	return s.sweep(ctx, view)
 }
 
-// mark marks the objects that a kept snapshot refers to. If it cannot be decrypted, a full snapshot marks all that it wrote,
+// markReferenced marks the objects that a kept snapshot refers to. If it cannot be decrypted, a full snapshot marks all that it wrote,
 // and an incremental one also all earlier data, by name or by the store's clock.
-func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
+func (s *sweeper) markReferenced(ctx context.Context, m Manifest, view sweepView) error {
 	if !m.Sealed() {
-		return s.Marks.add(ctx, s.Store, s.Codec, m, view.marked)
+		return s.Marks.markReferenced(ctx, s.Store, s.Codec, m, view.marked)
 	}
 	own := DataPrefix(s.Product, m.ID)
 	var written time.Time
@@ -161,12 +162,13 @@ func (s *sweeping) mark(ctx context.Context, m Manifest, view sweepView) error {
 	return nil
 }
 
-// holdings reads the timelines, and combines them with the manifests into the input of the retention decision.
-func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifests []Manifest) (h Holdings, err error) {
+// readContents reads the timelines, and combines them with the manifests into the input of the retention decision.
+func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, manifests []Manifest) (h StoreContents, err error) {
 	below := func(prefix string) []object.Entry {
 		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })
 	}
-	h = Holdings{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps, Logged: len(below(Prefix(s.Product)+"binlog/")) > 0}
+	h = StoreContents{Manifests: slices.Clone(manifests), Drilled: s.Drilled, Gaps: s.Gaps,
+		Logged: len(below(Prefix(s.Product)+"binlog/")) > 0}
 	h.Timelines, err = readTimelines(ctx, s.Store, s.Product, below(cutPrefix(s.Product)))
 	marks := damageMarksIn(entries, s.Product)
 	for i, m := range h.Manifests {
@@ -175,9 +177,9 @@ func (s *sweeping) holdings(ctx context.Context, entries []object.Entry, manifes
 	return h, err
 }
 
-// decide fills in the report's kept and expired snapshots. It returns the expired manifests' keys, and Retained.LogFrom.
-func (s *sweeping) decide(h Holdings, read map[string]bool) (expired []string, logFrom time.Time) {
-	retained := Keep(s.Retention, h, time.Now())
+// applyRetention fills in the report's kept and expired snapshots. It returns the expired manifests' keys, and Retained.LogFrom.
+func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired []string, logFrom time.Time) {
+	retained := ApplyRetention(s.Retention, h, time.Now())
 	s.report.Kept = retained.Kept
 	for _, id := range retained.Expired {
 		if read[id] {
@@ -190,53 +192,53 @@ func (s *sweeping) decide(h Holdings, read map[string]bool) (expired []string, l
 	return expired, retained.LogFrom
 }
 
-// hold stops the sweep from removing data if the condition is true. The report keeps the first reason.
-func (s *sweeping) hold(holds bool, why string) {
+// blockIf stops the sweep from removing data if the condition is true. The report keeps the first reason.
+func (s *sweeper) blockIf(holds bool, why string) {
 	if holds && s.report.Held == "" {
 		s.report.Held = why
 	}
 }
 
-// look lists all objects of the product, and returns the store's current time.
-func (s *sweeping) look(ctx context.Context) (entries []object.Entry, now time.Time, err error) {
+// listAll lists all objects of the product, and returns the store's current time.
+func (s *sweeper) listAll(ctx context.Context) (entries []object.Entry, now time.Time, err error) {
 	if entries, err = s.Store.List(ctx, Prefix(s.Product)); err != nil {
 		return nil, time.Time{}, err
 	}
-	now, err = s.timeOf(entries)
+	now, err = s.storeTime(entries)
 	return entries, now, err
 }
 
-// timeOf returns the store's current time, from the sweep's lease. Without a lease it uses this machine's clock.
-func (s *sweeping) timeOf(entries []object.Entry) (time.Time, error) {
+// storeTime returns the store's current time, from the sweep's lease. Without a lease it uses this machine's clock.
+func (s *sweeper) storeTime(entries []object.Entry) (time.Time, error) {
 	if s.lease == nil {
 		return time.Now(), nil
 	}
-	return timeAt(entries, s.key)
+	return modifiedAt(entries, s.key)
 }
 
-// others returns the valid leases of other processes, by kind.
-func (s *sweeping) others(ctx context.Context) (map[string][]string, error) {
+// otherLeases returns the valid leases of other processes, by kind.
+func (s *sweeper) otherLeases(ctx context.Context) (map[string][]string, error) {
 	entries, err := s.Store.List(ctx, Prefix(s.Product)+"leases/")
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.timeOf(entries)
-	return leasesIn(entries, s.Product, s.key, now), err
+	now, err := s.storeTime(entries)
+	return liveLeasesIn(entries, s.Product, s.key, now), err
 }
 
 // tryLease tries to write the sweep's lease, and ignores a failure.
-func (s *sweeping) tryLease(ctx context.Context) {
+func (s *sweeper) tryLease(ctx context.Context) {
 	s.lease, _ = takeLease(ctx, s.Store, s.key, "sweep") // a store that is away fails the next call too
 }
 
 // makeRoom deletes objects until a full store accepts the sweep's lease, and returns the remaining ones. Without the lease no writer
 // waits for the sweep, so it checks for writers before each deletion.
-func (s *sweeping) makeRoom(ctx context.Context, entries []object.Entry) ([]object.Entry, error) {
+func (s *sweeper) makeRoom(ctx context.Context, entries []object.Entry) ([]object.Entry, error) {
 	for ; s.lease == nil && len(entries) > 0; entries = entries[1:] {
 		if n := s.report.Removed; n > 0 && n&(n-1) == 0 { // after 1, 2, 4, … objects: a refusal may take seconds
 			s.tryLease(ctx)
 		}
-		live, err := s.others(ctx)
+		live, err := s.otherLeases(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -258,35 +260,35 @@ func (s *sweeping) makeRoom(ctx context.Context, entries []object.Entry) ([]obje
 }
 
 // sweep removes the manifests first, checks whether anything came into use meanwhile, and then removes the rest.
-func (s *sweeping) sweep(ctx context.Context, view sweepView) error {
+func (s *sweeper) sweep(ctx context.Context, view sweepView) error {
 	garbage := view.garbage()
-	if err := s.remove(ctx, view.manifests()); err != nil {
+	if err := s.remove(ctx, view.expiredManifests()); err != nil {
 		return err
 	}
 	if !s.DryRun {
-		live, err := s.others(ctx)
+		live, err := s.otherLeases(ctx)
 		if err != nil {
 			return err
 		}
 		// Writers wait for the end of this sweep. But a reader may have begun with a snapshot just before its manifest
 		// was removed, now or in an earlier sweep.
-		read := readersOf(live)
+		read := leasedSnapshots(live)
 		for _, kept := range s.report.Kept {
 			delete(read, kept.ID)
 		}
-		s.hold(len(read) > 0, "a restore reads a snapshot that has expired")
+		s.blockIf(len(read) > 0, "a restore reads a snapshot that has expired")
 	}
 	if s.report.Held == "" {
-		if err := s.unlisted(ctx, garbage, view); err != nil {
+		if err := s.checkNoHiddenManifest(ctx, garbage, view); err != nil {
 			s.report.Warnings = append(s.report.Warnings, err.Error())
-			s.hold(true, "a snapshot may be there that the store does not list")
+			s.blockIf(true, "a snapshot may be there that the store does not list")
 		}
 	}
 	if s.report.Held == "" {
 		if err := s.remove(ctx, garbage); err != nil {
 			return err
 		}
-		if err := s.discard(ctx, view.now); err != nil {
+		if err := s.discardStaleUploads(ctx, view.now); err != nil {
 			s.report.Warnings = append(s.report.Warnings, err.Error())
 		}
 	}
@@ -299,14 +301,14 @@ func (s *sweeping) sweep(ctx context.Context, view sweepView) error {
 	return nil
 }
 
-// unlisted verifies that data without a listed manifest really has none. The error names a manifest that exists, or may exist.
-func (s *sweeping) unlisted(ctx context.Context, garbage []object.Entry, view sweepView) error {
+// checkNoHiddenManifest verifies that data without a listed manifest really has none. The error names a manifest that exists, or may exist.
+func (s *sweeper) checkNoHiddenManifest(ctx context.Context, garbage []object.Entry, view sweepView) error {
 	asked := map[string]bool{}
 	for _, e := range view.entries {
 		asked[e.Key] = true
 	}
 	for _, e := range garbage {
-		area, rest := view.place(e)
+		area, rest := view.splitKey(e)
 		id, _, _ := strings.Cut(rest, "/")
 		key := ManifestKey(s.Product, id)
 		if area != "data" || asked[key] {
@@ -323,7 +325,7 @@ func (s *sweeping) unlisted(ctx context.Context, garbage []object.Entry, view sw
 }
 
 // remove removes objects while this sweep's own lease is valid.
-func (s *sweeping) remove(ctx context.Context, entries []object.Entry) (err error) {
+func (s *sweeper) remove(ctx context.Context, entries []object.Entry) (err error) {
 	if !s.DryRun {
 		if entries, err = s.makeRoom(ctx, entries); err != nil {
 			return err
@@ -331,11 +333,11 @@ func (s *sweeping) remove(ctx context.Context, entries []object.Entry) (err erro
 	}
 	var mu sync.Mutex
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(removeAhead)
+	group.SetLimit(parallelDeletes)
 	for _, e := range entries {
 		group.Go(func() error {
 			if !s.DryRun {
-				if !s.lease.holds() {
+				if !s.lease.isValid() {
 					return errors.New("the sweep was held up for too long, and ends")
 				}
 				if err := s.Store.Delete(ctx, e.Key); err != nil {
@@ -357,8 +359,8 @@ func (s *sweeping) remove(ctx context.Context, entries []object.Entry) (err erro
 	return err
 }
 
-// discard aborts the unfinished uploads that killed processes left behind.
-func (s *sweeping) discard(ctx context.Context, now time.Time) error {
+// discardStaleUploads aborts the unfinished uploads that killed processes left behind.
+func (s *sweeper) discardStaleUploads(ctx context.Context, now time.Time) error {
 	unfinished, err := s.Store.Unfinished(ctx, Prefix(s.Product))
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 		}
 	}
 	r.Store, r.Codec, r.Product = p.Store, d.Codec, d.Product
-	if r.Drilled, err = d.drilled(ctx, p); err != nil {
+	if r.Drilled, err = d.passedDrills(ctx, p); err != nil {
 		return report, err
 	}
 	report, err = Sweep(ctx, r)
@@ -32,8 +32,8 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 	return report, err
 }
 
-// drilled returns the time of the last passed drill of each snapshot, by ID.
-func (d *Repository) drilled(ctx context.Context, p NamedStore) (map[string]time.Time, error) {
+// passedDrills returns the time of the last passed drill of each snapshot, by ID.
+func (d *Repository) passedDrills(ctx context.Context, p NamedStore) (map[string]time.Time, error) {
 	drills, err := d.Drills(ctx, p)
 	passed := map[string]time.Time{}
 	for _, r := range drills {
@@ -54,15 +54,18 @@ func (d *Repository) Outlived(ctx context.Context, p NamedStore) (bool, error) {
 	if err != nil || len(ids) == 0 {
 		return false, err
 	}
-	var h Holdings
-	if h.Drilled, err = d.drilled(ctx, p); err != nil {
+	var h StoreContents
+	if h.Drilled, err = d.passedDrills(ctx, p); err != nil {
 		return false, err
 	}
 	var unread []error
-	h.Manifests, unread = loadAll(ids, func(id string) (Manifest, error) { return readSummary(ctx, p.Store, d.Codec, d.Product, id, false) })
+	h.Manifests, unread = loadManifests(ids, func(id string) (Manifest,
+		error) {
+		return readSummary(ctx, p.Store, d.Codec, d.Product, id, false)
+	})
 	if at := slices.IndexFunc(unread, func(err error) bool { return !IsDamage(err) }); at >= 0 {
 		return false, unread[at]
 	}
 	newest, _ := TimeOfID(ids[len(ids)-1]) // listIDs has checked it
-	return len(unread) > 0 || len(Keep(DefaultRetention, h, newest.Add(-sweepDelay)).Expired) > 0, nil
+	return len(unread) > 0 || len(ApplyRetention(DefaultRetention, h, newest.Add(-sweepDelay)).Expired) > 0, nil
 }

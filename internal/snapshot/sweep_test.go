@@ -78,7 +78,7 @@ func (b sweepBench) put(key string) {
 	require.NoError(b.t, err)
 }
 
-func TestWhatExpiredGoesAndWhatIsReferredToStays(t *testing.T) {
+func TestSweepRemovesExpiredSnapshotsAndKeepsReferencedData(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		full := b.full()
 		time.Sleep(15 * time.Minute)
@@ -103,7 +103,7 @@ func TestWhatExpiredGoesAndWhatIsReferredToStays(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatIsBeingTakenIsNoGarbage(t *testing.T) {
+func TestSweepKeepsDataOfRunningSnapshot(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		b.full()
 		began := time.Now()
@@ -126,7 +126,7 @@ func TestASnapshotThatIsBeingTakenIsNoGarbage(t *testing.T) {
 	})
 }
 
-func TestADryRunChangesNothing(t *testing.T) {
+func TestSweepDryRunChangesNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		b.put("data/20000101T000000Z-e1-aaaaaa/w0-000001")
@@ -151,7 +151,7 @@ func TestADryRunChangesNothing(t *testing.T) {
 }
 
 // What could not be seen may refer to anything.
-func TestNothingIsRemovedThatCouldBeReferredTo(t *testing.T) {
+func TestSweepKeepsDataThatMayBeReferenced(t *testing.T) {
 	for name, c := range map[string]struct {
 		spoil func(b sweepBench, newest madeCopy)
 		held  string
@@ -184,7 +184,7 @@ func TestNothingIsRemovedThatCouldBeReferredTo(t *testing.T) {
 	}
 }
 
-func TestASweepThatCannotSeeEndsWithoutEffect(t *testing.T) {
+func TestSweepRemovesNothingIfStoreCannotBeRead(t *testing.T) {
 	for _, c := range []struct{ method, key string }{
 		{"list", ""}, {"get", "snapshots/"}, {"get", "catalog"},
 	} {
@@ -226,7 +226,7 @@ func (h hiding) List(ctx context.Context, prefix string) ([]object.Entry, error)
 }
 
 // A store with drives away says "not found" of what is there, or does not list it.
-func TestASnapshotThatTheStoreDeniesForAMomentKeepsItsData(t *testing.T) {
+func TestSweepKeepsDataOfSnapshotBrieflyReportedMissing(t *testing.T) {
 	for name, deny := range map[string]func(store *objecttest.Memory, key string) object.Store{
 		"listed and not found": func(store *objecttest.Memory, key string) object.Store {
 			store.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
@@ -267,12 +267,12 @@ func TestASnapshotThatTheStoreDeniesForAMomentKeepsItsData(t *testing.T) {
 	}
 }
 
-func TestWhatIsReadStaysAlthoughItExpires(t *testing.T) {
+func TestSweepKeepsExpiredSnapshotWhileItIsRead(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * 24 * time.Hour)
 		b.full()
-		lease, err := Hold(b.t.Context(), b.store, madeProduct, old.ID, "test")
+		lease, err := LeaseSnapshot(b.t.Context(), b.store, madeProduct, old.ID, "test")
 		require.NoError(t, err)
 		time.Sleep(48 * time.Hour) // it is renewed
 		report := b.sweep()
@@ -281,7 +281,7 @@ func TestWhatIsReadStaysAlthoughItExpires(t *testing.T) {
 		lease.End()
 		report = b.sweep()
 		assert.Equal(t, []string{old.ID}, report.Expired)
-		_, err = Hold(b.t.Context(), b.store, madeProduct, old.ID, "test")
+		_, err = LeaseSnapshot(b.t.Context(), b.store, madeProduct, old.ID, "test")
 		require.ErrorIs(t, err, object.ErrNotFound)
 		assert.Empty(t, b.keys("leases/"))
 	})
@@ -289,7 +289,7 @@ func TestWhatIsReadStaysAlthoughItExpires(t *testing.T) {
 
 // A reader begins when the sweep has decided, just before the manifest is removed: its lease is seen in time, this time
 // and the next.
-func TestWhoBeginsToReadInTheMidstOfASweepCanGoOn(t *testing.T) {
+func TestSweepKeepsDataForReaderThatStartsMidSweep(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * 24 * time.Hour)
@@ -298,7 +298,7 @@ func TestWhoBeginsToReadInTheMidstOfASweepCanGoOn(t *testing.T) {
 		b.store.Inject(func(ctx context.Context, call objecttest.Call) objecttest.Fault {
 			if call.Method == "delete" && call.Key == ManifestKey(madeProduct, old.ID) && lease == nil {
 				var err error
-				lease, err = Hold(ctx, b.store, madeProduct, old.ID, "test")
+				lease, err = LeaseSnapshot(ctx, b.store, madeProduct, old.ID, "test")
 				assert.NoError(t, err)
 			}
 			return objecttest.Fault{}
@@ -320,28 +320,28 @@ func TestWhoBeginsToReadInTheMidstOfASweepCanGoOn(t *testing.T) {
 	})
 }
 
-func TestADeadReaderHoldsNothingForLong(t *testing.T) {
+func TestLeaseOfDeadReaderExpires(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * 24 * time.Hour)
 		b.full()
 		b.put("leases/readers/" + old.ID + "/0000.json")
 		assert.Empty(t, b.sweep().Expired)
-		time.Sleep(leaseLife)
+		time.Sleep(leaseTTL)
 		assert.Equal(t, []string{old.ID}, b.sweep().Expired)
 		assert.NotEmpty(t, b.keys("leases/"))
-		time.Sleep(leasesKept)
+		time.Sleep(deadLeaseRetention)
 		b.sweep()
 		assert.Empty(t, b.keys("leases/"))
 	})
 }
 
-func TestOneWhoWritesAndOneWhoSweepsNeverMeet(t *testing.T) {
+func TestWriterAndSweepExcludeEachOther(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		b.put("data/20000101T000000Z-e1-aaaaaa/w0-000001")
 		b.full()
 		time.Sleep(48 * time.Hour)
-		writing, err := HoldAll(b.t.Context(), b.store, madeProduct, "test")
+		writing, err := LeaseAll(b.t.Context(), b.store, madeProduct, "test")
 		require.NoError(t, err)
 		report := b.sweep()
 		assert.Contains(t, report.Held, "is being written")
@@ -354,13 +354,13 @@ func TestOneWhoWritesAndOneWhoSweepsNeverMeet(t *testing.T) {
 		require.ErrorIs(t, err, ErrBusy, "two sweeps")
 		waits, cancel := context.WithTimeout(b.t.Context(), time.Hour)
 		defer cancel()
-		_, err = HoldAll(waits, b.store, madeProduct, "test")
+		_, err = LeaseAll(waits, b.store, madeProduct, "test")
 		require.ErrorIs(t, err, ErrBusy)
 		go func() {
 			time.Sleep(10 * time.Second)
 			sweeping.End()
 		}()
-		writing, err = HoldAll(b.t.Context(), b.store, madeProduct, "test")
+		writing, err = LeaseAll(b.t.Context(), b.store, madeProduct, "test")
 		require.NoError(t, err)
 		writing.End()
 		assert.Empty(t, b.keys("leases/"))
@@ -369,7 +369,7 @@ func TestOneWhoWritesAndOneWhoSweepsNeverMeet(t *testing.T) {
 
 // A snapshot that refers to otherwise unused objects is finished, and its writer gone, when the sweep looks for the
 // second time: the sweep's listing does not have that snapshot.
-func TestWhoEndsWritingInTheMidstOfASweepLosesNothing(t *testing.T) {
+func TestSweepKeepsDataOfWriterThatFinishesMidSweep(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * 24 * time.Hour)
@@ -377,7 +377,7 @@ func TestWhoEndsWritingInTheMidstOfASweepLosesNothing(t *testing.T) {
 		body, err := b.store.Get(b.t.Context(), ManifestKey(madeProduct, old.ID))
 		require.NoError(t, err)
 		require.NoError(t, b.store.Delete(b.t.Context(), ManifestKey(madeProduct, old.ID))) // as an earlier sweep did
-		writing, err := HoldAll(b.t.Context(), b.store, madeProduct, "test")
+		writing, err := LeaseAll(b.t.Context(), b.store, madeProduct, "test")
 		require.NoError(t, err)
 		b.store.Inject(func(ctx context.Context, call objecttest.Call) objecttest.Fault {
 			if call.Method == "get" && strings.HasSuffix(call.Key, "catalog") && writing != nil {
@@ -395,7 +395,7 @@ func TestWhoEndsWritingInTheMidstOfASweepLosesNothing(t *testing.T) {
 }
 
 // A sweep that was frozen must not go on to remove what it decided long ago.
-func TestASweepThatCouldNotRenewItsLeaseEnds(t *testing.T) {
+func TestSweepStopsIfLeaseCannotBeRenewed(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * 24 * time.Hour)
@@ -406,19 +406,19 @@ func TestASweepThatCouldNotRenewItsLeaseEnds(t *testing.T) {
 				return objecttest.Fault{Err: object.ErrUnavailable}
 			}
 			if call.Method == "get" && strings.HasSuffix(call.Key, "catalog") {
-				time.Sleep(leaseLife)
+				time.Sleep(leaseTTL)
 			}
 			return objecttest.Fault{}
 		})
 		_, err := Sweep(b.t.Context(), b.request())
 		require.ErrorContains(t, err, "held up")
 		b.store.Inject(nil)
-		_, err = Load(b.t.Context(), b.store, b.codec, madeProduct, old.ID)
+		_, err = LoadManifest(b.t.Context(), b.store, b.codec, madeProduct, old.ID)
 		require.NoError(t, err)
 	})
 }
 
-func TestTheBinaryLogIsKeptFromTheNewestSnapshotOn(t *testing.T) {
+func TestSweepKeepsBinlogAfterNewestSnapshot(t *testing.T) {
 	const day = 24 * time.Hour
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		segment := func(n string) { b.put("binlog/0000000001/00000000000" + n) }
@@ -448,7 +448,7 @@ func TestTheBinaryLogIsKeptFromTheNewestSnapshotOn(t *testing.T) {
 }
 
 // A machine may store snapshots and be able to open none of them.
-func TestASweepWithoutIdentity(t *testing.T) {
+func TestSweepWorksWithoutPrivateKey(t *testing.T) {
 	recipient, identity := newKeys(t)
 	can := encryptedCodec(t, []string{recipient}, identity)
 	keys, err := ParseKeys([]string{recipient}, nil)
@@ -495,24 +495,24 @@ func TestASweepWithoutIdentity(t *testing.T) {
 	})
 }
 
-func TestReportsOfDrillsAndCutsStay(t *testing.T) {
+func TestSweepKeepsDrillReportsAndPromotionRecords(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
-		for i := range leastDrillsKept + 5 {
+		for i := range minDrillsKept + 5 {
 			b.put("drills/20000101T0000" + string(rune('a'+i)) + ".json")
 		}
 		require.NoError(t, PutTimelines(t.Context(), b.store, madeProduct, Timelines{{Number: FirstTimeline, Cuts: []Cut{{Epoch: 2}}}}))
 		b.put("something else")
-		time.Sleep(drillsKept)
+		time.Sleep(drillRetention)
 		b.full()
 		b.sweep()
-		assert.Len(t, b.keys("drills/"), leastDrillsKept)
+		assert.Len(t, b.keys("drills/"), minDrillsKept)
 		assert.Equal(t, "drills/20000101T0000f.json", b.keys("drills/")[0])
 		assert.Len(t, b.keys("cuts/"), 1)
 		assert.Len(t, b.keys("something"), 1)
 	})
 }
 
-func TestMarksRememberCatalogs(t *testing.T) {
+func TestSweepCachesCatalogReferences(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		full := b.full()
 		time.Sleep(time.Minute)
@@ -525,7 +525,7 @@ func TestMarksRememberCatalogs(t *testing.T) {
 			return objecttest.Fault{}
 		})
 		r := b.request()
-		r.Marks = &Marks{}
+		r.Marks = &RefCache{}
 		for range 3 {
 			_, err := Sweep(b.t.Context(), r)
 			require.NoError(t, err)
@@ -566,14 +566,14 @@ func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
 		old := b.full()
 		time.Sleep(40 * aDay)
 		b.full()
-		d := &Repository{Product: madeProduct, Codec: b.codec, Places: []NamedStore{{"one", b.store}}}
+		d := &Repository{Product: madeProduct, Codec: b.codec, Stores: []NamedStore{{"one", b.store}}}
 		expired := func(r SweepRequest) []string {
 			r.DryRun = true
-			report, err := d.Sweep(t.Context(), d.Places[0], r)
+			report, err := d.Sweep(t.Context(), d.Stores[0], r)
 			require.NoError(t, err)
 			return report.Expired
 		}
-		outlived, err := d.Outlived(t.Context(), d.Places[0])
+		outlived, err := d.Outlived(t.Context(), d.Stores[0])
 		require.NoError(t, err)
 		assert.True(t, outlived)
 		require.NoError(t, WritePolicy(t.Context(), b.store, madeProduct, Policy{Retention: &aYear}))
@@ -584,7 +584,7 @@ func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
 	})
 }
 
-func TestSweepWorksInAStoreWithoutRoom(t *testing.T) {
+func TestSweepWorksInFullStore(t *testing.T) {
 	for name, writer := range map[string]bool{"alone": false, "until a writer comes": true} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b sweepBench) {

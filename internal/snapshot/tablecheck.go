@@ -39,7 +39,7 @@ type PieceReader func(pieces []Chunk, use func(piece Chunk, plain []byte) error)
 // NewTableCheck returns the check of a table whose rows are in data.
 func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
 	rows := int64(0)
-	for _, piece := range (TableData{Deltas: data.Deltas}).pieces() {
+	for _, piece := range (TableData{Deltas: data.Deltas}).allChunks() {
 		rows += max(piece.Rows, 0)
 	}
 	return &TableCheck{table: t, wires: t.Wires(), data: data, want: want, passes: uint64(rows/keysPerPass) + 1,
@@ -71,7 +71,7 @@ func (c *TableCheck) ReadDeltas(read PieceReader) error {
 		if gone {
 			layout = keys
 		}
-		return c.add(piece, plain, layout.Wires(), layout.Key, func(key keyHash) bool {
+		return c.addPiece(piece, plain, layout.Wires(), layout.Key, func(key keyHash) bool {
 			_, later := c.changed[key]
 			c.changed[key] = struct{}{}
 			return !later && !gone
@@ -89,9 +89,9 @@ func (c *TableCheck) Count(chunk Chunk, plain []byte) error {
 		return chunk.CheckRows(plain)
 	}
 	if len(c.data.Deltas) == 0 {
-		return c.add(chunk, plain, c.wires, nil, nil)
+		return c.addPiece(chunk, plain, c.wires, nil, nil)
 	}
-	return c.add(chunk, plain, c.wires, c.table.Key, func(key keyHash) bool {
+	return c.addPiece(chunk, plain, c.wires, c.table.Key, func(key keyHash) bool {
 		_, changed := c.changed[key]
 		return !changed
 	})
@@ -110,7 +110,7 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 		switch listed[chunk.Ref] = true; {
 		case c.counted[chunk.Ref]:
 		case len(c.data.Deltas) == 0: // all of its rows count
-			c.have.join(TableSummary{Rows: chunk.Rows, Bytes: chunk.Raw, Sum: chunk.Sum})
+			c.have.addTotals(TableSummary{Rows: chunk.Rows, Bytes: chunk.Raw, Sum: chunk.Sum})
 		default:
 			left = append(left, chunk)
 		}
@@ -129,8 +129,8 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 	return c.have.Rows, err
 }
 
-// add verifies a piece, and adds the rows of this pass for whose key counts is true. Without key columns it adds all rows.
-func (c *TableCheck) add(piece Chunk, plain []byte, wires []Wire, keyColumns []int, counts func(keyHash) bool) error {
+// addPiece verifies a piece, and adds the rows of this pass for whose key counts is true. Without key columns it adds all rows.
+func (c *TableCheck) addPiece(piece Chunk, plain []byte, wires []Wire, keyColumns []int, counts func(keyHash) bool) error {
 	var have TableSummary
 	var fields [][]byte
 	var key []byte
@@ -147,16 +147,16 @@ func (c *TableCheck) add(piece Chunk, plain []byte, wires []Wire, keyColumns []i
 				return nil
 			}
 		}
-		have.join(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
+		have.addTotals(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
 		return nil
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.have.join(have)
+	c.have.addTotals(have)
 	return err
 }
 
-func (s *TableSummary) join(more TableSummary) {
+func (s *TableSummary) addTotals(more TableSummary) {
 	s.Rows += more.Rows
 	s.Bytes += more.Bytes
 	s.Sum.Join(more.Sum)
@@ -171,8 +171,8 @@ func (c Chunk) CheckRows(plain []byte) error {
 func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) error {
 	var have TableSummary
 	err := EachRow(plain, func(row []byte) error {
-		sum := sumOf(row)
-		have.join(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
+		sum := hashRow(row)
+		have.addTotals(TableSummary{Rows: 1, Bytes: int64(len(row)), Sum: sum})
 		return yield(row, sum)
 	})
 	if err == nil && (have.Rows != c.Rows || have.Bytes != c.Raw || have.Sum != c.Sum) {

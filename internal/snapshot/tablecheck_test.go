@@ -31,7 +31,7 @@ func TestTableCheckGivesTheSameSumInAnyNumberOfPasses(t *testing.T) {
 		Deltas: []Delta{{Upserts: piece(40, 120, b)}, {Deletes: piece(30, 60), Upserts: piece(50, 70, c)}}}
 	var want TableSummary
 	for _, left := range []*Chunk{piece(0, 30, a), piece(50, 70, c), piece(70, 120, b)} {
-		want.join(TableSummary{Rows: left.Rows, Bytes: left.Raw, Sum: left.Sum})
+		want.addTotals(TableSummary{Rows: left.Rows, Bytes: left.Raw, Sum: left.Sum})
 	}
 	for _, passes := range []uint64{1, 2, 5} {
 		check := NewTableCheck(table, data, want)

@@ -30,13 +30,13 @@ type TakeRequest struct {
 	// Parent is the snapshot before, in the same store, and Changes what the server's log
 	// says of the time since: with both, only what changed is read. Nil: everything is.
 	Parent  *Manifest
-	Changes Changes
+	Changes ChangeReader
 	// Full reads everything all the same, and holds it against Parent and Changes.
 	Full bool
 	// Diverged says which of the point's transactions the chain does not have. May be nil.
-	Diverged func(point About) topology.GTIDSet
+	Diverged func(point PointInfo) topology.GTIDSet
 	// Role says what the server was at the point. It is called after Diverged. May be nil.
-	Role func(point About) Role
+	Role func(point PointInfo) Role
 	// DisabledEvents are those that are switched off at the master, as database.name. A replica does not know this. Nil:
 	// not known.
 	DisabledEvents []string
@@ -44,8 +44,8 @@ type TakeRequest struct {
 	Progress func(Progress)
 }
 
-// judge calls the request's Diverged and Role functions, if they are set.
-func (r TakeRequest) judge(point About) (diverged topology.GTIDSet, role Role) {
+// divergedAndRole calls the request's Diverged and Role functions, if they are set.
+func (r TakeRequest) divergedAndRole(point PointInfo) (diverged topology.GTIDSet, role Role) {
 	if r.Diverged != nil {
 		diverged = r.Diverged(point)
 	}
@@ -76,15 +76,15 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	var earlier []string
 	for {
 		m, err := takeOnce(ctx, r, earlier)
-		if !errors.Is(err, ErrGaveWay) || len(earlier) == mostRetakes {
+		if !errors.Is(err, ErrBlocksServer) || len(earlier) == maxRestarts {
 			return m, err
 		}
 		earlier = append(earlier, "it was begun again: "+err.Error())
 	}
 }
 
-// mostRetakes limits how often a snapshot is restarted at once after ErrGaveWay.
-const mostRetakes = 6
+// maxRestarts limits how often a snapshot is restarted at once after ErrBlocksServer.
+const maxRestarts = 6
 
 // takeOnce makes one attempt at a snapshot. warnings describe the earlier attempts.
 func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, error) {
@@ -98,20 +98,20 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	about := point.About()
 	m.UUID, m.Version, m.GTIDs = about.UUID, about.Version, about.GTIDs
 	m.Point = about.At.UTC()
-	m.Diverged, m.Role = r.judge(about)
+	m.Diverged, m.Role = r.divergedAndRole(about)
 	schema, err := point.Schema(ctx)
 	if err != nil {
 		return m, fmt.Errorf("read the schema: %w", err)
 	}
-	noteEvents(schema.Objects, r.DisabledEvents)
-	before, why, err := findBase(ctx, r, about)
+	setEventStatus(schema.Objects, r.DisabledEvents)
+	before, why, err := loadParent(ctx, r, about)
 	if err != nil {
-		return m, caused(ctx, err)
+		return m, causeOr(ctx, err)
 	}
 	if why != "" {
 		warnings = append(warnings, "everything was read: "+why)
 	}
-	reading := newReading(r, m.ID, point, schema)
+	reading := newTableReader(r, m.ID, point, schema)
 	plans := make([]tablePlan, len(schema.Tables))
 	for i := range plans {
 		plans[i].Way = ByWhole
@@ -120,23 +120,23 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	deltas := NewPacker(r.Store, r.Codec, reading.prefix+"d-")
 	defer deltas.Close()
 	if before != nil {
-		if err := before.choose(ctx, r, deltas, about, schema); err != nil {
-			return m, caused(ctx, err)
+		if err := before.chooseMethods(ctx, r, deltas, about, schema); err != nil {
+			return m, causeOr(ctx, err)
 		}
 		warnings = append(warnings, before.warnings...)
 	}
 	if before != nil && !r.Full {
 		m.Full, m.Parent, m.FullAt = false, before.manifest.ID, before.manifest.FullAt
-		plans = before.plans(schema)
-		reading.progress.Estimate = before.estimate(point, schema.Tables)
+		plans = before.tablePlans(schema)
+		reading.progress.Estimate = before.estimateReadBytes(point, schema.Tables)
 	}
 	catalog, err := reading.run(ctx, plans)
 	if err != nil {
-		return m, caused(ctx, err)
+		return m, causeOr(ctx, err)
 	}
-	m.sum(catalog, plans)
+	m.fillTotals(catalog, plans)
 	if before != nil {
-		m.Drifted = before.drifted(m.Tables)
+		m.Drifted = before.driftedTables(m.Tables)
 	}
 	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored+deltas.stored
 	about = point.About()
@@ -144,13 +144,13 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	if about.Stale != nil {
 		m.backdate(*about.Stale, before)
 	}
-	err = finish(ctx, r, before, &m, schema, catalog)
+	err = writeMetadata(ctx, r, before, &m, schema, catalog)
 	return m, err
 }
 
 // backdate moves the Point of a replica that was behind to when the master had its data, and warns. The Point is never before a
 // transaction of the snapshot: a restore to a time between them would have too much. before may be nil.
-func (m *Manifest) backdate(stale Staleness, before *base) {
+func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
 	current := stale.Current
 	if before != nil && (!current.IsZero() || !before.latest.IsZero() || m.GTIDs.Equal(before.manifest.GTIDs)) {
 		afterParent := before.manifest.Point.Add(time.Millisecond) // snapshots are ordered by their Points
@@ -161,14 +161,14 @@ func (m *Manifest) backdate(stale Staleness, before *base) {
 		if current.Before(m.Point) {
 			m.Point = current.UTC()
 		}
-		age = "as of " + topology.Clock(m.Point)
+		age = "as of " + topology.FormatTime(m.Point)
 	}
 	m.Warnings = append(m.Warnings, fmt.Sprintf("the data is %s and may lack later changes, because %s was behind the master: %s", age,
 		m.Server, stale.Why))
 }
 
-// noteEvents records, for each scheduled event that replication disabled on this replica, its status at the master.
-func noteEvents(objects []Object, disabled []string) {
+// setEventStatus records, for each scheduled event that replication disabled on this replica, its status at the master.
+func setEventStatus(objects []Object, disabled []string) {
 	for i, o := range objects {
 		switch {
 		case o.Kind != "event" || !o.Asleep:
@@ -182,16 +182,16 @@ func noteEvents(objects []Object, disabled []string) {
 	}
 }
 
-// caused returns the context's cause if ctx has ended, and otherwise err.
-func caused(ctx context.Context, err error) error {
+// causeOr returns the context's cause if ctx has ended, and otherwise err.
+func causeOr(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return err
 }
 
-// finish stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes.
-func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schema Schema, catalog Catalog) error {
+// writeMetadata stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes.
+func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m *Manifest, schema Schema, catalog Catalog) error {
 	schemaPlain, err := json.Marshal(schema)
 	if err != nil {
 		return err
@@ -202,10 +202,10 @@ func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schem
 	}
 	hasSchema, hasCatalog := false, false
 	if before != nil && !m.Full {
-		hasSchema, hasCatalog = before.reuse(m, schemaPlain)
+		hasSchema, hasCatalog = before.reuseMetadata(m, schemaPlain)
 	}
 	put := func(name string, plain []byte) (Ref, error) {
-		ref, err := PutSealed(ctx, r.Store, r.Codec, DataPrefix(m.Product, m.ID)+name, plain)
+		ref, err := PutEncoded(ctx, r.Store, r.Codec, DataPrefix(m.Product, m.ID)+name, plain)
 		m.Totals.StoredBytes += ref.Bytes
 		return ref, err
 	}
@@ -220,15 +220,15 @@ func finish(ctx context.Context, r TakeRequest, before *base, m *Manifest, schem
 		}
 	}
 	m.Checked, m.Encrypted, m.Recipients = true, r.Codec.Encrypts(), r.Codec.Recipients()
-	if err := readBack(ctx, r.Store, *m, catalog); err != nil {
-		return caused(ctx, fmt.Errorf("check what was stored: %w", err))
+	if err := verifyWritten(ctx, r.Store, *m, catalog); err != nil {
+		return causeOr(ctx, fmt.Errorf("check what was stored: %w", err))
 	}
 	m.Finished = time.Now().UTC()
 	return PutManifest(ctx, r.Store, r.Codec, *m)
 }
 
-// sum computes the manifest's table summaries and totals from the catalog.
-func (m *Manifest) sum(catalog Catalog, plans []tablePlan) {
+// fillTotals computes the manifest's table summaries and totals from the catalog.
+func (m *Manifest) fillTotals(catalog Catalog, plans []tablePlan) {
 	m.Tables = make([]TableSummary, len(catalog.Tables))
 	for i, t := range catalog.Tables {
 		s := TableSummary{TableID: t.TableID, Way: string(plans[i].Way), Why: plans[i].Why}

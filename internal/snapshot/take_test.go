@@ -46,8 +46,8 @@ func (s *fakeSource) Open(context.Context, int) (Point, error) {
 
 func (s *fakeSource) Done(context.Context, Table) error { return nil }
 
-func (s *fakeSource) About() About {
-	return About{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4", At: time.Unix(1, 0),
+func (s *fakeSource) About() PointInfo {
+	return PointInfo{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-9"), UUID: "u", Version: "9.7.4", At: time.Unix(1, 0),
 		Stall: 20 * time.Millisecond, Warnings: []string{"a warning"}}
 }
 
@@ -132,7 +132,7 @@ func catalogOf(t *testing.T, r TakeRequest, m Manifest) Catalog {
 	return c
 }
 
-func TestTake(t *testing.T) {
+func TestTakeStoresAllRowsAndManifest(t *testing.T) {
 	source := &fakeSource{rows: 90_000, size: 100}
 	store := objecttest.NewMemory()
 	r := request(t, source, store)
@@ -148,7 +148,7 @@ func TestTake(t *testing.T) {
 	assert.EqualValues(t, 90_003, m.Totals.Rows)
 	assert.Equal(t, m.Totals.Bytes, m.Totals.ReadBytes)
 
-	read, err := Load(t.Context(), store, r.Codec, "shop", m.ID)
+	read, err := LoadManifest(t.Context(), store, r.Codec, "shop", m.ID)
 	require.NoError(t, err)
 	assert.Equal(t, m, read)
 	_, err = Verify(t.Context(), store, r.Codec, m, true)
@@ -198,7 +198,7 @@ func TestTake(t *testing.T) {
 	assert.Equal(t, map[string]int{"empty": 1, "numbered": 1, "plain": 1}, source.reads)
 }
 
-func TestTakeReadsRangesSideBySide(t *testing.T) {
+func TestTakeReadsKeyRangesInParallel(t *testing.T) {
 	source := &fakeSource{rows: 60_000, size: 500} // about 30 MB: it is cut
 	r := request(t, source, objecttest.NewMemory())
 	m, err := Take(t.Context(), r)
@@ -212,7 +212,7 @@ func TestTakeReadsRangesSideBySide(t *testing.T) {
 	}
 }
 
-func TestTakeLeavesNoManifestBehind(t *testing.T) {
+func TestFailedSnapshotLeavesNoManifest(t *testing.T) {
 	broken := errors.New("disk full")
 	for name, plan := range map[string]struct {
 		source *fakeSource
@@ -261,7 +261,7 @@ func faultAt(c objecttest.Call, part string, err error) objecttest.Fault {
 	return objecttest.Fault{}
 }
 
-func TestTheManifestsLostAnswer(t *testing.T) {
+func TestSnapshotSucceedsDespiteLostReplyToManifestWrite(t *testing.T) {
 	store := objecttest.NewMemory()
 	store.Inject(func(_ context.Context, c objecttest.Call) objecttest.Fault {
 		if c.Method == "commit" && strings.Contains(c.Key, "/snapshots/") {
@@ -275,7 +275,7 @@ func TestTheManifestsLostAnswer(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestTakeGivesWay(t *testing.T) {
+func TestCancelledSnapshotReturnsCause(t *testing.T) {
 	cause := errors.New("a failover begins")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r := request(t, &fakeSource{rows: 1_000_000, size: 1000}, objecttest.NewMemory())
@@ -284,8 +284,8 @@ func TestTakeGivesWay(t *testing.T) {
 	require.ErrorIs(t, err, cause)
 }
 
-// TestTakesMemoryIsBounded: a table of many times its size goes through it.
-func TestTakesMemoryIsBounded(t *testing.T) {
+// TestSnapshotMemoryIsBounded: a table of many times its size goes through it.
+func TestSnapshotMemoryIsBounded(t *testing.T) {
 	most := uint64(0)
 	r := request(t, &fakeSource{rows: 400_000, size: 1000}, objecttest.NewMemory())
 	r.Progress = func(Progress) {
@@ -299,15 +299,15 @@ func TestTakesMemoryIsBounded(t *testing.T) {
 	assert.Less(t, most, uint64(160<<20))
 }
 
-func TestTakeNamesWhatTheChainLacks(t *testing.T) {
+func TestSnapshotRecordsDivergedGTIDs(t *testing.T) {
 	r := request(t, &fakeSource{rows: 5, size: 10}, objecttest.NewMemory())
-	r.Diverged = func(point About) topology.GTIDSet { return point.GTIDs }
+	r.Diverged = func(point PointInfo) topology.GTIDSet { return point.GTIDs }
 	m, err := Take(t.Context(), r)
 	require.NoError(t, err)
 	assert.Equal(t, m.GTIDs, m.Diverged)
 }
 
-func TestAssemble(t *testing.T) {
+func TestAssembleChunksLeavesNoKeyGap(t *testing.T) {
 	table := Table{Key: []int{0}, Columns: []Column{{Wire: WireLong}}}
 	chunk := func(rows int64, after, upto string) Chunk {
 		c := Chunk{Rows: rows}
@@ -319,21 +319,21 @@ func TestAssemble(t *testing.T) {
 		}
 		return c
 	}
-	plan := tablePlan{Pieces: []piece{
+	plan := tablePlan{Pieces: []planPiece{
 		{Read: &Range{Upto: RowKey{"1"}}}, {Keep: []Chunk{chunk(5, "1", "2"), chunk(6, "2", "3")}},
 		{Read: &Range{After: RowKey{"3"}, Upto: RowKey{"4"}}}, {Read: &Range{After: RowKey{"4"}}},
 	}}
 	read := [][]Chunk{{chunk(0, "", "1")}, nil, {chunk(1, "3", "35"), chunk(0, "35", "4")}, {chunk(0, "4", "")}}
-	assert.Equal(t, []Chunk{chunk(5, "", "2"), chunk(6, "2", "3"), chunk(1, "3", "")}, assemble(table, plan, read))
-	assert.Empty(t, assemble(table, tablePlan{Pieces: []piece{{Read: &Range{}}}}, [][]Chunk{{chunk(0, "", "")}}))
+	assert.Equal(t, []Chunk{chunk(5, "", "2"), chunk(6, "2", "3"), chunk(1, "3", "")}, assembleChunks(table, plan, read))
+	assert.Empty(t, assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &Range{}}}}, [][]Chunk{{chunk(0, "", "")}}))
 	table.Key = nil
-	assert.Equal(t, []Chunk{chunk(2, "", ""), chunk(1, "", "")}, assemble(table, tablePlan{Pieces: []piece{{Read: &Range{}}}},
+	assert.Equal(t, []Chunk{chunk(2, "", ""), chunk(1, "", "")}, assembleChunks(table, tablePlan{Pieces: []planPiece{{Read: &Range{}}}},
 		[][]Chunk{{chunk(2, "", ""), chunk(1, "", "")}}))
 }
 
-func TestTheReadRateIsLimited(t *testing.T) {
+func TestSnapshotReadRateIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limiter := newReading(TakeRequest{BytesPerSecond: 1000}, "id", nil, Schema{}).limiter
+		limiter := newTableReader(TakeRequest{BytesPerSecond: 1000}, "id", nil, Schema{}).limiter
 		time.Sleep(time.Hour)
 		began := time.Now()
 		require.NoError(t, throttle(t.Context(), limiter, 5050))
@@ -346,7 +346,7 @@ func TestTheReadRateIsLimited(t *testing.T) {
 	})
 }
 
-func TestIDsOfOneSecondSortByTime(t *testing.T) {
+func TestSnapshotIDsWithinOneSecondSortByTime(t *testing.T) {
 	for after := 10 * time.Millisecond; after <= time.Second; after += 10 * time.Millisecond {
 		assert.Less(t, NewID(noon.Add(after-10*time.Millisecond), 1), NewID(noon.Add(after), 1))
 	}

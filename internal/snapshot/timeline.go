@@ -118,18 +118,18 @@ func (l Lineage) Holds(m Manifest) bool {
 	return at >= 0 && l.Inherited(at, m.GTIDs).Equal(m.GTIDs)
 }
 
-// TimelinePart returns the part of an object key that names a timeline, such as "t000002-". It is "" for the first.
-func TimelinePart(number uint64) string {
+// TimelinePrefix returns the part of an object key that names a timeline, such as "t000002-". It is "" for the first.
+func TimelinePrefix(number uint64) string {
 	if number <= FirstTimeline {
 		return ""
 	}
 	return fmt.Sprintf("t%06d-", number)
 }
 
-// CutTimelinePart splits a name into its timeline number and the remainder. Without a prefix it is on the first timeline.
-func CutTimelinePart(name string) (number uint64, rest string) {
+// CutTimelinePrefix splits a name into its timeline number and the remainder. Without a prefix it is on the first timeline.
+func CutTimelinePrefix(name string) (number uint64, rest string) {
 	if _, err := fmt.Sscanf(name, "t%d-", &number); err == nil && number > FirstTimeline {
-		if rest, ok := strings.CutPrefix(name, TimelinePart(number)); ok {
+		if rest, ok := strings.CutPrefix(name, TimelinePrefix(number)); ok {
 			return number, rest
 		}
 	}
@@ -139,7 +139,7 @@ func CutTimelinePart(name string) (number uint64, rest string) {
 // TimelineKey is the key of a timeline's record. It lies among the cuts, where releases without timelines stop at it
 // instead of mixing two histories.
 func TimelineKey(product string, number uint64) string {
-	return cutPrefix(product) + TimelinePart(number) + "timeline.json"
+	return cutPrefix(product) + TimelinePrefix(number) + "timeline.json"
 }
 
 // PutTimelines writes the records and cuts that the store lacks.
@@ -186,7 +186,7 @@ func readTimelines(ctx context.Context, store object.Store, product string, entr
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", e.Key, err)
 		}
-		number, _ := CutTimelinePart(strings.TrimPrefix(e.Key, cutPrefix(product)))
+		number, _ := CutTimelinePrefix(strings.TrimPrefix(e.Key, cutPrefix(product)))
 		var t Timeline
 		var c Cut
 		switch {
@@ -223,14 +223,14 @@ func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.timelines == nil {
-		d.timelines = map[string]readTimelinesOf{}
+		d.timelines = map[string]cachedTimelines{}
 	}
-	d.timelines[p.Name] = readTimelinesOf{all, len(entries)}
+	d.timelines[p.Name] = cachedTimelines{all, len(entries)}
 	return all, nil
 }
 
-// readTimelinesOf holds the timelines of one store, and the number of objects that they were read from.
-type readTimelinesOf struct {
+// cachedTimelines holds the timelines of one store, and the number of objects that they were read from.
+type cachedTimelines struct {
 	all     Timelines
 	objects int
 }
@@ -238,8 +238,8 @@ type readTimelinesOf struct {
 // Timelines returns the merged timelines of all readable stores. It fails if no store is readable.
 func (d *Repository) Timelines(ctx context.Context) (Timelines, error) {
 	var all Timelines
-	found, errs := make([]Timelines, len(d.Places)), make([]error, len(d.Places))
-	d.sideBySide(func(i int, p NamedStore) {
+	found, errs := make([]Timelines, len(d.Stores)), make([]error, len(d.Stores))
+	d.eachStore(func(i int, p NamedStore) {
 		if found[i], errs[i] = d.TimelinesIn(ctx, p); errs[i] != nil {
 			errs[i] = fmt.Errorf("store %s: %w", p.Name, errs[i])
 		}
@@ -264,7 +264,7 @@ func (d *Repository) Lineage(ctx context.Context, number uint64) (Lineage, error
 
 // NewestName returns the name of the newest snapshot in any store, whether it can be read or not; "" if there is none.
 func (d *Repository) NewestName(ctx context.Context) (newest string) {
-	for _, p := range d.Places {
+	for _, p := range d.Stores {
 		if ids, _, _ := listIDs(ctx, p.Store, d.Product); len(ids) > 0 {
 			newest = max(newest, ids[len(ids)-1])
 		}

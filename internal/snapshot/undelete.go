@@ -18,17 +18,17 @@ type Undeleted struct {
 	Objects   int      // of all kinds
 }
 
-// ErrNotKept means that a store keeps no versions of deleted objects.
-var ErrNotKept = errors.New("this store keeps no versions of what is deleted")
+// ErrNoVersions means that a store keeps no versions of deleted objects.
+var ErrNoVersions = errors.New("this store keeps no versions of what is deleted")
 
 // Undelete recovers the product's deleted or overwritten immutable objects from a versioned store. Manifests come last, so that every
 // listed snapshot is complete. The next sweep removes again what had expired.
 func (d *Repository) Undelete(ctx context.Context, p NamedStore) (Undeleted, error) {
-	keeper, ok := p.Store.(object.Keeper)
+	keeper, ok := p.Store.(object.Undeleter)
 	if !ok {
-		return Undeleted{}, ErrNotKept
+		return Undeleted{}, ErrNoVersions
 	}
-	lease, err := HoldAll(ctx, p.Store, d.Product, "undelete") // no manifest refers to the data until all of it is back
+	lease, err := LeaseAll(ctx, p.Store, d.Product, "undelete") // no manifest refers to the data until all of it is back
 	if err != nil {
 		return Undeleted{}, err
 	}
@@ -40,9 +40,9 @@ func (d *Repository) Undelete(ctx context.Context, p NamedStore) (Undeleted, err
 	var back Undeleted
 	for _, manifests := range []bool{false, true} {
 		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(removeAhead)
+		group.SetLimit(parallelDeletes)
 		for _, o := range deleted {
-			id, isManifest := snapshotOf(d.Product, o.Key)
+			id, isManifest := parseManifestKey(d.Product, o.Key)
 			if !IsImmutable(o.Key) || isManifest != manifests {
 				continue
 			}
@@ -63,8 +63,8 @@ func (d *Repository) Undelete(ctx context.Context, p NamedStore) (Undeleted, err
 // unreadable data. No sweep does that. It returns nil if there are none, or if the stores do not list versions.
 func (d *Repository) Hidden(ctx context.Context) error {
 	var found []error
-	for _, p := range d.Places {
-		keeper, ok := p.Store.(object.Keeper)
+	for _, p := range d.Stores {
+		keeper, ok := p.Store.(object.Undeleter)
 		if !ok {
 			continue
 		}
@@ -78,11 +78,11 @@ func (d *Repository) Hidden(ctx context.Context) error {
 		}
 		newer, overwritten := 0, 0
 		for _, o := range deleted {
-			id, ok := snapshotOf(d.Product, o.Key)
+			id, ok := parseManifestKey(d.Product, o.Key)
 			switch {
 			case !ok:
 			case slices.Contains(ids, id):
-				if _, err := Load(ctx, p.Store, d.Codec, d.Product, id); err != nil {
+				if _, err := LoadManifest(ctx, p.Store, d.Codec, d.Product, id); err != nil {
 					overwritten++
 				}
 			case len(ids) == 0 || id > ids[len(ids)-1]:
@@ -102,8 +102,8 @@ func (d *Repository) Hidden(ctx context.Context) error {
 	return errors.Join(found...)
 }
 
-// snapshotOf returns the snapshot ID in the key of a manifest.
-func snapshotOf(product, key string) (id string, ok bool) {
+// parseManifestKey returns the snapshot ID in the key of a manifest.
+func parseManifestKey(product, key string) (id string, ok bool) {
 	name, ok := strings.CutPrefix(key, Prefix(product)+"snapshots/")
 	if !ok {
 		return "", false

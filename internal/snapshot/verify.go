@@ -49,19 +49,19 @@ func (d Damage) String() string {
 // content hash of every piece and of every table after its deltas. The error is ErrDamaged if the report lists damage; any other error
 // means that the check is incomplete.
 func Verify(ctx context.Context, store object.Store, codec *Codec, m Manifest, deep bool) (VerifyReport, error) {
-	v := verifying{codec: codec, report: VerifyReport{ID: m.ID, Deep: deep}}
+	v := verifier{codec: codec, report: VerifyReport{ID: m.ID, Deep: deep}}
 	schema, err := LoadSchema(ctx, store, codec, m)
-	if err = v.found(m.Schema, "schema", err); err != nil {
+	if err = v.recordMetadata(m.Schema, "schema", err); err != nil {
 		return v.report, err
 	}
 	catalog, err := LoadCatalog(ctx, store, codec, m)
-	if err = v.found(m.Catalog, "catalog", err); err != nil {
+	if err = v.recordMetadata(m.Catalog, "catalog", err); err != nil {
 		return v.report, err
 	}
 	if deep && m.Logical() {
-		err = v.deep(ctx, store, m, schema, catalog)
+		err = v.verifyRows(ctx, store, m, schema, catalog)
 	} else {
-		err = v.shallow(ctx, store, catalog)
+		err = v.verifyChecksums(ctx, store, catalog)
 	}
 	if err == nil && len(v.report.Damages) > 0 {
 		err = fmt.Errorf("snapshot %s: %d things are not as they were written, the first: %s: %w",
@@ -70,16 +70,16 @@ func Verify(ctx context.Context, store object.Store, codec *Codec, m Manifest, d
 	return v.report, err
 }
 
-// verifying holds the state of one call of Verify.
-type verifying struct {
+// verifier holds the state of one call of Verify.
+type verifier struct {
 	codec *Codec
 
 	mu     sync.Mutex
 	report VerifyReport
 }
 
-// found records the result of reading the schema or the catalog. It returns err unless that is damage.
-func (v *verifying) found(ref Ref, name string, err error) error {
+// recordMetadata records the result of reading the schema or the catalog. It returns err unless that is damage.
+func (v *verifier) recordMetadata(ref Ref, name string, err error) error {
 	if err == nil {
 		v.report.Pieces++
 		v.report.Bytes += ref.Bytes
@@ -88,7 +88,7 @@ func (v *verifying) found(ref Ref, name string, err error) error {
 	if !IsDamage(err) {
 		return err
 	}
-	v.damage(Damage{Place: ref, What: fmt.Sprintf("%s: %v", name, err)})
+	v.addDamage(Damage{Place: ref, What: fmt.Sprintf("%s: %v", name, err)})
 	return nil
 }
 
@@ -97,14 +97,14 @@ func IsDamage(err error) bool {
 	return errors.Is(err, ErrDamaged) || errors.Is(err, object.ErrNotFound)
 }
 
-func (v *verifying) damage(d Damage) {
+func (v *verifier) addDamage(d Damage) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.report.Damages = append(v.report.Damages, d)
 }
 
-// part is a chunk to verify, and the table that it belongs to.
-type part struct {
+// tableChunk is a chunk to verify, and the table that it belongs to.
+type tableChunk struct {
 	table *verifiedTable
 	chunk Chunk
 }
@@ -117,45 +117,48 @@ type verifiedTable struct {
 	spoiled atomic.Bool
 }
 
-// shallow verifies the checksum of every piece, and counts no rows. In a deep verification of a physical base it also decodes them.
-func (v *verifying) shallow(ctx context.Context, store object.Store, catalog Catalog) error {
-	var parts []part
+// verifyChecksums verifies the checksum of every piece, and counts no rows. In a deep verification of a physical base it also decodes them.
+func (v *verifier) verifyChecksums(ctx context.Context, store object.Store, catalog Catalog) error {
+	var parts []tableChunk
 	for _, t := range catalog.Tables {
-		for _, c := range t.pieces() {
-			parts = append(parts, part{table: &verifiedTable{id: t.TableID}, chunk: c})
+		for _, c := range t.allChunks() {
+			parts = append(parts, tableChunk{table: &verifiedTable{id: t.TableID}, chunk: c})
 		}
 	}
-	return v.read(ctx, store, parts, func(p part, plain []byte) error { return p.chunk.CheckFileBytes(plain) })
+	return v.readChunks(ctx, store, parts, func(p tableChunk, plain []byte) error { return p.chunk.CheckFileBytes(plain) })
 }
 
-// deep verifies the row count and hash of every table. It reads the deltas first, since they say which rows of the chunks count.
-func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, schema Schema, catalog Catalog) error {
+// verifyRows verifies the row count and hash of every table. It reads the deltas first, since they say which rows of the chunks count.
+func (v *verifier) verifyRows(ctx context.Context, store object.Store, m Manifest, schema Schema, catalog Catalog) error {
 	tables := make(map[TableID]Table, len(schema.Tables))
 	for _, t := range schema.Tables {
 		tables[t.ID()] = t
 	}
 	summaries := m.Summaries()
 	var checked []*verifiedTable
-	var chunks []part
+	var chunks []tableChunk
 	for _, data := range catalog.Tables {
 		table, known := tables[data.TableID]
 		if !known {
-			v.damage(Damage{Table: data.TableID, What: "it is not in the schema"})
+			v.addDamage(Damage{Table: data.TableID, What: "it is not in the schema"})
 			continue
 		}
 		t := &verifiedTable{id: data.TableID, check: NewTableCheck(table, data, summaries[data.TableID])}
 		checked = append(checked, t)
-		if err := v.foundIn(t, t.check.ReadDeltas(v.reader(ctx, store, t))); err != nil {
+		if err := v.recordTableError(t, t.check.ReadDeltas(v.reader(ctx, store, t))); err != nil {
 			return err
 		}
-		if what := gapIn(table, data.Chunks); what != "" {
-			v.damage(Damage{Table: data.TableID, What: what})
+		if what := describeRangeGap(table, data.Chunks); what != "" {
+			v.addDamage(Damage{Table: data.TableID, What: what})
 		}
 		for _, c := range data.Chunks {
-			chunks = append(chunks, part{table: t, chunk: c})
+			chunks = append(chunks, tableChunk{table: t, chunk: c})
 		}
 	}
-	if err := v.read(ctx, store, chunks, func(p part, plain []byte) error { return p.table.check.Count(p.chunk, plain) }); err != nil {
+	if err := v.readChunks(ctx, store, chunks, func(p tableChunk,
+		plain []byte) error {
+		return p.table.check.Count(p.chunk, plain)
+	}); err != nil {
 		return err
 	}
 	for _, t := range checked {
@@ -163,7 +166,7 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 			continue
 		}
 		rows, err := t.check.Finish(v.reader(ctx, store, t))
-		if err := v.foundIn(t, err); err != nil {
+		if err := v.recordTableError(t, err); err != nil {
 			return err
 		}
 		v.report.Rows += rows
@@ -171,22 +174,23 @@ func (v *verifying) deep(ctx context.Context, store object.Store, m Manifest, sc
 	return nil
 }
 
-// foundIn records err as damage to a whole table. It returns err unless that is damage.
-func (v *verifying) foundIn(t *verifiedTable, err error) error {
+// recordTableError records err as damage to a whole table. It returns err unless that is damage.
+func (v *verifier) recordTableError(t *verifiedTable, err error) error {
 	if !IsDamage(err) {
 		return err
 	}
 	if !t.spoiled.Swap(true) {
-		v.damage(Damage{Table: t.id, What: err.Error()})
+		v.addDamage(Damage{Table: t.id, What: err.Error()})
 	}
 	return nil
 }
 
 // reader reads pieces of a table one after the other. It notes those that are damaged, and goes on.
-func (v *verifying) reader(ctx context.Context, store object.Store, t *verifiedTable) PieceReader {
+func (v *verifier) reader(ctx context.Context, store object.Store, t *verifiedTable) PieceReader {
 	return func(pieces []Chunk, use func(Chunk, []byte) error) error {
 		for _, piece := range pieces {
-			if err := v.read(ctx, store, []part{{t, piece}}, func(p part, plain []byte) error { return use(p.chunk, plain) }); err != nil {
+			if err := v.readChunks(ctx, store, []tableChunk{{t, piece}},
+				func(p tableChunk, plain []byte) error { return use(p.chunk, plain) }); err != nil {
 				return err
 			}
 		}
@@ -194,15 +198,16 @@ func (v *verifying) reader(ctx context.Context, store object.Store, t *verifiedT
 	}
 }
 
-func deref(c *Chunk) Chunk {
+func chunkOrZero(c *Chunk) Chunk {
 	if c == nil {
 		return Chunk{}
 	}
 	return *c
 }
 
-// read reads the chunks and records damaged ones. In a deep verification it calls use with the content of each intact one.
-func (v *verifying) read(ctx context.Context, store object.Store, parts []part, use func(p part, plain []byte) error) error {
+// readChunks reads the chunks and records damaged ones. In a deep verification it calls use with the content of each intact one.
+func (v *verifier) readChunks(ctx context.Context, store object.Store, parts []tableChunk,
+	use func(p tableChunk, plain []byte) error) error {
 	refs := make([]Ref, len(parts))
 	for i, p := range parts {
 		refs[i] = p.chunk.Ref
@@ -226,13 +231,13 @@ func (v *verifying) read(ctx context.Context, store object.Store, parts []part, 
 		if !IsDamage(err) {
 			return fmt.Errorf("table %s: %s: %w", p.table.id, p.chunk.Ref, err)
 		}
-		v.damage(Damage{Table: p.table.id, Place: p.chunk.Ref, What: err.Error()})
+		v.addDamage(Damage{Table: p.table.id, Place: p.chunk.Ref, What: err.Error()})
 		return nil
 	})
 }
 
-// gapIn describes where the key ranges of a table's chunks leave a gap or overlap, or returns "".
-func gapIn(t Table, chunks []Chunk) string {
+// describeRangeGap describes where the key ranges of a table's chunks leave a gap or overlap, or returns "".
+func describeRangeGap(t Table, chunks []Chunk) string {
 	if !t.Seekable() || len(chunks) == 0 {
 		return ""
 	}

@@ -23,7 +23,7 @@ func withDelta(t *testing.T, store object.Store, codec *Codec) madeCopy {
 		changed: map[int]string{2: "", 9: "again", 10: "TEN"}}.make(t)
 }
 
-func TestAWholeSnapshotIsFoundWhole(t *testing.T) {
+func TestVerifyPassesIntactSnapshot(t *testing.T) {
 	recipient, identity := newKeys(t)
 	for name, codec := range map[string]*Codec{"plain": plainCodec(t), "encrypted": encryptedCodec(t, []string{recipient}, identity)} {
 		t.Run(name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestAWholeSnapshotIsFoundWhole(t *testing.T) {
 }
 
 // Every byte of every object is flipped in turn.
-func TestEveryDamageIsFound(t *testing.T) {
+func TestVerifyDetectsEveryDamage(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	m := withDelta(t, store, codec)
 	catalog, err := LoadCatalog(ctx, store, codec, m.Manifest)
@@ -69,7 +69,7 @@ func TestEveryDamageIsFound(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestAMissingPackIsFoundAndNamed(t *testing.T) {
+func TestVerifyNamesMissingPack(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	m := withDelta(t, store, codec)
 	gone := m.Data.Chunks[0].Key
@@ -86,7 +86,7 @@ func TestAMissingPackIsFoundAndNamed(t *testing.T) {
 }
 
 // The bytes are those that the catalog names, but the rows are not those that were read.
-func TestRowsThatAreNotThoseOfTheManifestAreFound(t *testing.T) {
+func TestVerifyDetectsRowsThatDifferFromManifest(t *testing.T) {
 	ctx, codec := t.Context(), plainCodec(t)
 	sumOfTable := func(m *Manifest) { // in a checked snapshot the catalog shows it already
 		m.Checked = false
@@ -114,7 +114,7 @@ func TestRowsThatAreNotThoseOfTheManifestAreFound(t *testing.T) {
 	}
 }
 
-func TestChunksThatLeaveAGapAreFound(t *testing.T) {
+func TestVerifyDetectsKeyGapBetweenChunks(t *testing.T) {
 	chunk := func(after, upto RowKey) Chunk { return Chunk{After: after, Upto: upto} }
 	for name, c := range map[string]struct {
 		chunks []Chunk
@@ -128,12 +128,12 @@ func TestChunksThatLeaveAGapAreFound(t *testing.T) {
 		"the last lacks":   {[]Chunk{chunk(nil, RowKey{"3"})}, true},
 		"one ends nowhere": {[]Chunk{chunk(nil, nil), chunk(nil, nil)}, true},
 	} {
-		assert.Equal(t, c.gap, gapIn(madeTable, c.chunks) != "", name)
+		assert.Equal(t, c.gap, describeRangeGap(madeTable, c.chunks) != "", name)
 	}
-	assert.Empty(t, gapIn(Table{}, []Chunk{chunk(nil, nil), chunk(nil, nil)}), "no key to be cut by")
+	assert.Empty(t, describeRangeGap(Table{}, []Chunk{chunk(nil, nil), chunk(nil, nil)}), "no key to be cut by")
 }
 
-func TestAStoreThatIsAwayIsNoDamage(t *testing.T) {
+func TestVerifyDoesNotReportStoreOutageAsDamage(t *testing.T) {
 	store, codec := objecttest.NewMemory(), plainCodec(t)
 	m := withDelta(t, store, codec)
 	var asked atomic.Int32
@@ -149,7 +149,7 @@ func TestAStoreThatIsAwayIsNoDamage(t *testing.T) {
 	assert.Empty(t, report.Damages)
 }
 
-func TestSpansHoldEveryPieceOnce(t *testing.T) {
+func TestMergedReadRangesCoverEveryPieceOnce(t *testing.T) {
 	var refs []Ref
 	for _, key := range []string{"b", "a"} {
 		for i := range int64(20) {
@@ -159,7 +159,7 @@ func TestSpansHoldEveryPieceOnce(t *testing.T) {
 	refs = append(refs, Ref{Key: "a", Offset: 100 << 20, Bytes: 5}, Ref{Key: "a", Offset: 2 << 20, Bytes: 1 << 20},
 		Ref{Key: "c", Bytes: 50 << 20})
 	seen := map[int]int{}
-	spans := spansOf(refs)
+	spans := groupIntoSpans(refs)
 	for _, s := range spans {
 		for _, i := range s.pieces {
 			seen[i]++

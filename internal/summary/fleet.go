@@ -10,23 +10,23 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Named is the summary of one product of a fleet.
-type Named struct {
+// ProductSummary is the summary of one product of a fleet.
+type ProductSummary struct {
 	Product string
 	Summary
 }
 
 // The limits that keep the answers for a large fleet on one screen.
 const (
-	mostAnswers = 4  // different ones to a question
-	mostNames   = 12 // of products with one answer
+	maxAnswers = 4  // different ones to a question
+	maxNames   = 12 // of products with one answer
 )
 
 // FleetLines returns the four questions with their answers for several products, the most urgent products first. A question may have
 // several lines: only the first has the Question.
-func FleetLines(products []Named, now time.Time) []Line {
+func FleetLines(products []ProductSummary, now time.Time) []Line {
 	products = slices.Clone(products)
-	slices.SortStableFunc(products, func(a, b Named) int { return cmp.Compare(b.Urgency(), a.Urgency()) })
+	slices.SortStableFunc(products, func(a, b ProductSummary) int { return cmp.Compare(b.Urgency(), a.Urgency()) })
 	return slices.Concat(
 		fleetAnswers(products, AskHappened, "No failover or switchover in the last 24 hours", func(s Summary) (string, bool) {
 			return s.HappenedText(now), len(s.Happened) == 0
@@ -39,7 +39,7 @@ func FleetLines(products []Named, now time.Time) []Line {
 }
 
 // fleetAnswers puts products with the same answer on one line. Those whose answer is the usual one are only counted.
-func fleetAnswers(products []Named, question, usual string, answer func(Summary) (text string, isUsual bool)) []Line {
+func fleetAnswers(products []ProductSummary, question, usual string, answer func(Summary) (text string, isUsual bool)) []Line {
 	var texts, others []string
 	names, usuals := map[string][]string{}, 0
 	for _, p := range products {
@@ -48,7 +48,7 @@ func fleetAnswers(products []Named, question, usual string, answer func(Summary)
 			usuals++
 		case names[text] != nil:
 			names[text] = append(names[text], p.Product)
-		case len(texts) < mostAnswers:
+		case len(texts) < maxAnswers:
 			texts, names[text] = append(texts, text), []string{p.Product}
 		default:
 			others = append(others, p.Product)
@@ -56,16 +56,16 @@ func fleetAnswers(products []Named, question, usual string, answer func(Summary)
 	}
 	var lines []Line
 	for _, text := range texts {
-		lines = append(lines, Line{Answer: printable.List(names[text], mostNames) + ": " + text})
+		lines = append(lines, Line{Answer: printable.List(names[text], maxNames) + ": " + text})
 	}
 	if len(others) > 0 {
-		lines = append(lines, Line{Answer: printable.List(others, mostNames) + `: see "failoverd status PRODUCT".`})
+		lines = append(lines, Line{Answer: printable.List(others, maxNames) + `: see "failoverd status PRODUCT".`})
 	}
 	switch {
 	case len(lines) == 0:
 		lines = []Line{{Answer: fmt.Sprintf("all %d products: %s.", usuals, usual)}}
 	case usuals > 0:
-		lines = append(lines, Line{Answer: fmt.Sprintf("%s: %s.", count(int64(usuals), "other product"), usual)})
+		lines = append(lines, Line{Answer: fmt.Sprintf("%s: %s.", plural(int64(usuals), "other product"), usual)})
 	}
 	lines[0].Question = question
 	return lines

@@ -14,39 +14,39 @@ import (
 
 // happened answers "What happened": trouble at the master first, then the latest event and the latest failover, then trouble at other
 // servers.
-func (s Situation) happened(past, recent story) []Happening {
+func (s Situation) happened(past, recent history) []Happening {
 	out := []Happening{}
-	open, serious := s.promoting(), s.Verdict.Row().Severity == topology.Critical
+	open, serious := s.openPromotion(), s.Verdict.Row().Severity == topology.Critical
 	switch {
 	case open != nil:
-		out = append(out, Happening{Kind: Underway, At: s.Product.OpenedAt, Plan: open.Plan.ID, Text: underwayText(*open)})
-	case s.blind():
+		out = append(out, Happening{Kind: Underway, At: s.Product.OpenedAt, Plan: open.Plan.ID, Text: describeOpenPlan(*open)})
+	case s.lacksViews():
 		out = append(out, Happening{Kind: Trouble, Text: "The watchers cannot tell how the servers are now."})
 	case serious:
-		out = append(out, s.trouble())
+		out = append(out, s.describeTrouble())
 	case s.Seen.Missed(s.Seen.Chain.Master()): // the verdict is about what has to come before a failover
 		out = append(out, Happening{Kind: Trouble, Text: fmt.Sprintf("Master %s does not answer.", s.Seen.Chain.Master())})
 	}
-	for _, e := range s.told(past, recent) {
+	for _, e := range s.reportedEntries(past, recent) {
 		h := happeningOf(e)
-		if before := len(recent.only(true)) - 1; e.FailedOver() && before > 0 {
-			h.Text += fmt.Sprintf(" %s came shortly before it.", count(int64(before), "other failover"))
+		if before := len(recent.filterFailovers(true)) - 1; e.FailedOver() && before > 0 {
+			h.Text += fmt.Sprintf(" %s came shortly before it.", plural(int64(before), "other failover"))
 		}
 		out = append(out, h)
 	}
 	wrong := s.Verdict.Action != topology.None && s.Verdict.Action != topology.Wait && s.Verdict.Action != topology.Publish
-	if open == nil && !s.blind() && !serious && wrong && !s.missesFailedMaster(s.Verdict, past, recent) {
+	if open == nil && !s.lacksViews() && !serious && wrong && !s.repeatsFailover(s.Verdict, past, recent) {
 		out = append(out, Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)})
 	}
 	return out
 }
 
-// told returns the history entries that Summary.Happened reports: the latest event, and the latest failover.
-func (s Situation) told(past, recent story) (out story) {
+// reportedEntries returns the history entries that Summary.Happened reports: the latest event, and the latest failover.
+func (s Situation) reportedEntries(past, recent history) (out history) {
 	news := slices.DeleteFunc(slices.Clone(recent), func(e *journal.Entry) bool {
 		// A failover that was not done is old news once one is due, under way or done.
 		return past.failoverBefore(e) != nil || e.What == string(promote.Failover) && !e.Promoted() &&
-			(s.promoting() != nil || s.failoverDue() || slices.ContainsFunc(past.after(e), (*journal.Entry).FailedOver))
+			(s.openPromotion() != nil || s.failoverDue() || slices.ContainsFunc(past.after(e), (*journal.Entry).FailedOver))
 	})
 	if len(news) > 0 && !news[0].FailedOver() {
 		out = append(out, news[0])
@@ -57,15 +57,15 @@ func (s Situation) told(past, recent story) (out story) {
 	return out
 }
 
-// missesFailedMaster reports whether the verdict only says that the old master of a recent failover does not answer.
-func (s Situation) missesFailedMaster(v topology.Verdict, past, recent story) bool {
+// repeatsFailover reports whether the verdict only says that the old master of a recent failover does not answer.
+func (s Situation) repeatsFailover(v topology.Verdict, past, recent history) bool {
 	return v.Rule == topology.RuleServerMissing && slices.ContainsFunc(recent, func(e *journal.Entry) bool {
-		return e.FailedOver() && e.From == v.Server && past.returnOf(e) == nil
+		return e.FailedOver() && e.From == v.Server && past.rejoinEntry(e) == nil
 	})
 }
 
-// trouble describes a verdict by which writes have stopped or are at risk.
-func (s Situation) trouble() Happening {
+// describeTrouble describes a verdict by which writes have stopped or are at risk.
+func (s Situation) describeTrouble() Happening {
 	h, master := Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)}, s.Seen.Chain.Master()
 	if lasted := s.Seen.TroubleFor(); lasted > 0 {
 		h.At = s.Seen.Now.Add(-lasted.Std()).Round(time.Second)
@@ -100,7 +100,7 @@ func (s Situation) whyNoFailover() string {
 	return "a failover is about to begin"
 }
 
-func underwayText(open promote.Progress) string {
+func describeOpenPlan(open promote.Progress) string {
 	plan := open.Plan
 	switch {
 	case open.Undoing:
@@ -122,7 +122,7 @@ func happeningOf(e *journal.Entry) Happening {
 		if e.Actor != "" && e.Actor != "failoverd" {
 			h.Text += " on the order of " + e.Actor
 		}
-		h.Text += "." + outageText(e)
+		h.Text += "." + describeOutage(e)
 	case e.Promoted() && e.Purpose == promote.RecordsMove:
 		h.Kind, h.Text = Switchover, fmt.Sprintf("Somebody made %s the master by hand, in place of %s.", e.To, e.From)
 	case e.Promoted():
@@ -130,7 +130,7 @@ func happeningOf(e *journal.Entry) Happening {
 		if e.Actor != "" {
 			h.Text += " by " + e.Actor
 		}
-		h.Text += "." + outageText(e)
+		h.Text += "." + describeOutage(e)
 	case kind.Promotes() && e.Result == journal.ResultSkipped:
 		h.Kind, h.Text = NotDone, sentence(fmt.Sprintf("A %s was due and was %s", kind, e.Outcome))
 	case kind.Promotes():
@@ -138,18 +138,19 @@ func happeningOf(e *journal.Entry) Happening {
 	case kind == promote.Reopen && e.Result == journal.ResultDone:
 		h.Text = fmt.Sprintf("Master %s was read-only, as after a restart, and failoverd opened it again.", e.To)
 	case e.Saved() != nil:
-		h.Text = fmt.Sprintf("%s had %s that the master lacks.", e.Saved().Server, count(e.Saved().Count, "transaction"))
+		h.Text = fmt.Sprintf("%s had %s that the master lacks.", e.Saved().Server, plural(e.Saved().Count, "transaction"))
 	default:
 		h.Text = sentence(fmt.Sprintf("%s by %s: %s", e.Title(), e.Actor, e.Why))
 	}
 	return h
 }
 
-// betweenSteps is how much of a plan's time may lie outside its steps. A plan with more has waited, and its steps do not show how long.
-const betweenSteps = 2 * time.Second
+// maxTimeBetweenSteps is how much of a plan's time may lie outside its steps. A plan with more has waited, and its steps do not show how
+// long.
+const maxTimeBetweenSteps = 2 * time.Second
 
-func outageText(e *journal.Entry) string {
-	if e.Result == journal.ResultOvertaken {
+func describeOutage(e *journal.Entry) string {
+	if e.Result == journal.ResultSuperseded {
 		return fmt.Sprintf(" Then %s failed too.", e.To)
 	}
 	steps, unexplained := e.Timeline(), e.Ms
@@ -157,9 +158,9 @@ func outageText(e *journal.Entry) string {
 		unexplained -= note.Ms
 	}
 	switch before, outage := promote.StoppedBefore(e.Seen), promote.Outage(promote.Kind(e.What), steps, e.Seen); {
-	case unexplained > betweenSteps.Milliseconds() && before >= time.Second:
+	case unexplained > maxTimeBetweenSteps.Milliseconds() && before >= time.Second:
 		return fmt.Sprintf(" That took %s, and writes had stopped %s before it began.", console.Took(e.Ms), console.Took(before.Milliseconds()))
-	case unexplained > betweenSteps.Milliseconds():
+	case unexplained > maxTimeBetweenSteps.Milliseconds():
 		return fmt.Sprintf(" That took %s.", console.Took(e.Ms))
 	case outage > 0:
 		return fmt.Sprintf(" Writes stopped for about %s.", console.Took(outage.Milliseconds()))

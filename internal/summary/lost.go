@@ -12,25 +12,25 @@ import (
 
 // lost answers whether writes were lost: for the present if the master is lost, else for the worst reported entry, preferring a failover.
 // A loss in another entry of the last day is added as a sentence.
-func (s Situation) lost(past, recent story) topology.Claim {
-	claim, about := s.lostInNews(past, s.told(past, recent))
+func (s Situation) lost(past, recent history) topology.Claim {
+	claim, about := s.lostInReported(past, s.reportedEntries(past, recent))
 	for _, e := range recent {
 		if e != about && e.Plan != 0 && !slices.Contains(recent, past.failoverBefore(e)) && s.lostBy(e, past).Answer == topology.Yes {
 			claim.Text += fmt.Sprintf(" Apart from that, plan %d (%s) lost writes: \"failoverd history %s\".", e.Plan,
-				topology.Clock(e.At), e.Product)
+				topology.FormatTime(e.At), e.Product)
 			break
 		}
 	}
 	return claim
 }
 
-// lostInNews says whether the reported entries lost writes, and returns the entry that the answer is about, or nil.
-func (s Situation) lostInNews(past, told story) (worst topology.Claim, about *journal.Entry) {
+// lostInReported says whether the reported entries lost writes, and returns the entry that the answer is about, or nil.
+func (s Situation) lostInReported(past, told history) (worst topology.Claim, about *journal.Entry) {
 	if now, found := s.lostNow(); found {
 		return now, nil
 	}
-	for _, e := range slices.Concat(told.only(true), told.only(false)) {
-		if claim := s.lostBy(e, past); about == nil || gravity(claim) > gravity(worst) {
+	for _, e := range slices.Concat(told.filterFailovers(true), told.filterFailovers(false)) {
+		if claim := s.lostBy(e, past); about == nil || lossRank(claim) > lossRank(worst) {
 			worst, about = claim, e
 		}
 	}
@@ -41,29 +41,30 @@ func (s Situation) lostInNews(past, told story) (worst topology.Claim, about *jo
 		}
 		return worst, about
 	case len(past) > 0 && past[0].AddsProduct() && s.Seen.Now.Sub(past[0].At) < shownFor: // its data may come from a backup
-		return topology.Claim{Answer: topology.No, Text: "No, not since failoverd began to watch it (" + topology.Clock(past[0].At) + ")."}, nil
+		return topology.Claim{Answer: topology.No, Text: "No, not since failoverd began to watch it (" + topology.FormatTime(past[0].At) + ")."},
+			nil
 	}
 	return nothingLost, nil
 }
 
 var nothingLost = topology.Claim{Answer: topology.No, Text: "No."}
 
-func gravity(c topology.Claim) int {
+func lossRank(c topology.Claim) int {
 	return slices.Index([]topology.Answer{topology.No, topology.Unknown, topology.Yes}, c.Answer)
 }
 
-// only returns only the failovers, or, if failovers is false, only the other entries.
-func (past story) only(failovers bool) story {
+// filterFailovers returns only the failovers, or, if failovers is false, only the other entries.
+func (past history) filterFailovers(failovers bool) history {
 	return slices.DeleteFunc(slices.Clone(past), func(e *journal.Entry) bool { return e.FailedOver() != failovers })
 }
 
 // lostNow says whether writes are lost while the master is down or cannot be probed. found is false for any other master.
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
-	master, open := s.Seen.Chain.Master(), s.promoting()
+	master, open := s.Seen.Chain.Master(), s.openPromotion()
 	switch {
 	case open != nil && open.Plan.Kind == promote.Failover:
-		return OfOpenPlan(open.Plan), true
-	case s.blind():
+		return LossOfOpenPlan(open.Plan), true
+	case s.lacksViews():
 		return topology.Claimf(topology.Unknown, "The watchers cannot tell what the servers hold now."), true
 	case s.Seen.Up(master) && !s.failoverDue():
 		return topology.Claim{}, false
@@ -73,7 +74,7 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	switch missing := s.Seen.HeldNowhere(); {
 	case s.failoverDue() && !missing.Empty():
 		return topology.Claimf(topology.Unknown, "No server that answers has %s that %s had committed.",
-			count(missing.Count(), "transaction"), master), true
+			plural(missing.Count(), "transaction"), master), true
 	case !protection.Held:
 		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", master, protection.Why), true
 	case heir == "" && s.failoverDue() && !s.Seen.MissingEverywhere().Empty():
@@ -84,40 +85,41 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	return topology.Claimf(topology.No, "Every acknowledged write is also on a server that answers."), true
 }
 
-// OfOpenPlan says whether a failover or a switchover that has begun loses writes.
-func OfOpenPlan(plan promote.Plan) topology.Claim {
+// LossOfOpenPlan says whether a failover or a switchover that has begun loses writes.
+func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 	switch {
 	case plan.Purpose == promote.RecordsMove:
-		return movedByHand(plan.Target)
+		return lossAfterManualMove(plan.Target)
 	case plan.Kind != promote.Failover:
 		return topology.Claimf(topology.No, "%s becomes the master only when it has every write.", plan.Target)
 	case plan.Loss != nil:
 		return topology.Claimf(topology.Unknown, "%s has accepted that the failover may lose writes.", plan.Actor)
 	case plan.Protection == nil:
-		return topology.Claimf(topology.Unknown, notRecorded)
+		return topology.Claimf(topology.Unknown, protectionNotRecorded)
 	case !plan.Protection.Held:
 		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", plan.From, plan.Protection.Why)
 	}
 	return topology.Claimf(topology.No, "%s becomes the master only when it has every acknowledged write.", plan.Target)
 }
 
-const notRecorded = "The history does not say whether the product was protected: an earlier release of failoverd made the failover."
+const protectionNotRecorded = "The history does not say whether the product was protected: " +
+	"an earlier release of failoverd made the failover."
 
-func movedByHand(master string) topology.Claim {
+func lossAfterManualMove(master string) topology.Claim {
 	return topology.Claimf(topology.Unknown, "failoverd did not move the master. %s had every write that the watchers had seen.", master)
 }
 
 // lostBy says whether a history entry lost writes, taking into account the errant transactions of a failed master that answers again.
-func (s Situation) lostBy(e *journal.Entry, past story) topology.Claim {
+func (s Situation) lostBy(e *journal.Entry, past history) topology.Claim {
 	claim := past.lostBy(e)
-	if !e.FailedOver() || past.returnOf(e) != nil || past.savedAfter(e) != nil || s.blind() || !s.Seen.Up(e.From) {
+	if !e.FailedOver() || past.rejoinEntry(e) != nil || past.savedAfter(e) != nil || s.lacksViews() || !s.Seen.Up(e.From) {
 		return claim
 	}
 	errant := s.Seen.Errant(e.From).Count()
 	if errant == 0 {
 		return claim
 	}
-	text := fmt.Sprintf("%s holds %s that the master lacks.", e.From, count(errant, "transaction"))
+	text := fmt.Sprintf("%s holds %s that the master lacks.", e.From, plural(errant, "transaction"))
 	if claim.Answer == topology.Unknown && wasUnprotected(e) {
 		return topology.Claimf(topology.Yes, "%s", text)
 	}
@@ -126,7 +128,7 @@ func (s Situation) lostBy(e *journal.Entry, past story) topology.Claim {
 }
 
 // lostBy says whether an entry lost writes, from the history alone.
-func (past story) lostBy(e *journal.Entry) topology.Claim {
+func (past history) lostBy(e *journal.Entry) topology.Claim {
 	if failover := past.failoverBefore(e); failover != nil {
 		e = failover
 	}
@@ -135,7 +137,7 @@ func (past story) lostBy(e *journal.Entry) topology.Claim {
 	case e.FailedOver():
 		return past.lostInFailover(e)
 	case e.Promoted() && e.Purpose == promote.RecordsMove:
-		return movedByHand(e.To)
+		return lossAfterManualMove(e.To)
 	case e.Promoted():
 		return topology.Claimf(topology.No, "%s had every write before it became the master.", e.To)
 	case promote.Kind(e.What).Promotes():
@@ -148,9 +150,9 @@ func (past story) lostBy(e *journal.Entry) topology.Claim {
 		return topology.Claimf(answer, "%s", sentence(fmt.Sprintf("%s accepted a loss in the rebuild of %s: %s", e.Actor, e.To,
 			strings.Join(e.Loss.Reasons, "; "))))
 	case saved != nil && e.Purpose == promote.Rewinds:
-		return topology.Claimf(topology.No, "%s", savedText(e))
+		return topology.Claimf(topology.No, "%s", describeSaved(e))
 	case saved != nil:
-		return topology.Claimf(topology.Yes, "%s", savedText(e))
+		return topology.Claimf(topology.Yes, "%s", describeSaved(e))
 	}
 	return nothingLost
 }
@@ -160,7 +162,7 @@ func wasUnprotected(e *journal.Entry) bool {
 	return e.Loss != nil || e.Protection != nil && !e.Protection.Held
 }
 
-func (past story) lostInFailover(e *journal.Entry) topology.Claim {
+func (past history) lostInFailover(e *journal.Entry) topology.Claim {
 	var why string
 	switch {
 	case e.Loss != nil && past.promotedFromBackup(e):
@@ -168,7 +170,7 @@ func (past story) lostInFailover(e *journal.Entry) topology.Claim {
 	case e.Loss != nil:
 		why = fmt.Sprintf("%s accepted that the failover may lose writes.", e.Actor)
 	case e.Protection == nil:
-		why = notRecorded
+		why = protectionNotRecorded
 	case !e.Protection.Held:
 		why = fmt.Sprintf("The product was not proved to be protected when %s failed: %s.", e.From, e.Protection.Why)
 	}
@@ -176,12 +178,12 @@ func (past story) lostInFailover(e *journal.Entry) topology.Claim {
 	if e.Protection == nil && e.Loss != nil { // an earlier release made the entry
 		missing = e.Loss.Known
 	}
-	saving, back := past.savedAfter(e), past.returnOf(e)
+	saving, back := past.savedAfter(e), past.rejoinEntry(e)
 	var claim topology.Claim
 	switch {
 	case !missing.Empty():
 		claim = topology.Claimf(topology.Yes, "%s lacks at least %s that %s had committed (%s). %s", e.To,
-			count(missing.Count(), "transaction"), e.From, missing, why)
+			plural(missing.Count(), "transaction"), e.From, missing, why)
 	case why == "":
 		claim = topology.Claimf(topology.No, "Semi-sync protected the product, and %s has every acknowledged write.", e.To)
 	case saving != nil && saving.Purpose != promote.Rewinds && wasUnprotected(e):
@@ -192,14 +194,14 @@ func (past story) lostInFailover(e *journal.Entry) topology.Claim {
 		claim = topology.Claimf(topology.Unknown, "%s %s may lack the last writes.", why, e.To)
 	}
 	if saving != nil {
-		claim.Text += " " + savedText(saving)
+		claim.Text += " " + describeSaved(saving)
 	}
 	return claim
 }
 
-func savedText(e *journal.Entry) string {
+func describeSaved(e *journal.Entry) string {
 	saved := e.Saved()
-	what := fmt.Sprintf("%s that only %s had", count(saved.Count, "transaction"), saved.Server)
+	what := fmt.Sprintf("%s that only %s had", plural(saved.Count, "transaction"), saved.Server)
 	if e.Purpose == promote.Rewinds {
 		what += " and nobody acknowledged"
 	}

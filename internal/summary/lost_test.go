@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestLostIsAboutTheEventThatHappenedTells(t *testing.T) {
+func TestDataLossAnswerRefersToTheReportedEvent(t *testing.T) {
 	s := newShop(t, "")
 	s.takeBack(promote.Rebuild, "d") // somebody wrote at the dump slave
 	s.run(promote.ForSwitchover(s.now(), "", "ann", "kernel"))

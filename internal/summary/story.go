@@ -9,16 +9,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// story is the journal entries of one product, oldest first.
-type story []*journal.Entry
+// history is the journal entries of one product, oldest first.
+type history []*journal.Entry
 
 // shownFor is how long a summary keeps reporting an event that is over.
 const shownFor = 24 * time.Hour
 
-// story returns the product's journal entries, with what the open plan has done so far.
-func (s Situation) story() story {
-	past := story(slices.Clip(s.Past))
-	if e := s.Product.OpenEntry(); e != nil && s.promoting() == nil {
+// history returns the product's journal entries, with what the open plan has done so far.
+func (s Situation) history() history {
+	past := history(slices.Clip(s.Past))
+	if e := s.Product.OpenEntry(); e != nil && s.openPromotion() == nil {
 		if s.Product.Open.Opened() {
 			e.Result = journal.ResultDone
 		}
@@ -39,10 +39,10 @@ func (s Situation) story() story {
 }
 
 // recent returns the entries that a summary still reports, newest first.
-func (past story) recent(chain topology.Chain, now time.Time) story {
-	var out story
+func (past history) recent(chain topology.Chain, now time.Time) history {
+	var out history
 	for _, e := range slices.Backward(past) {
-		if !isNews(e) {
+		if !isNotable(e) {
 			continue
 		}
 		over := e.At
@@ -56,16 +56,16 @@ func (past story) recent(chain topology.Chain, now time.Time) story {
 	return out
 }
 
-// isNews reports whether the entry is about the master, or about data that the chain may lack.
-func isNews(e *journal.Entry) bool {
+// isNotable reports whether the entry is about the master, or about data that the chain may lack.
+func isNotable(e *journal.Entry) bool {
 	kind := promote.Kind(e.What)
 	return kind == promote.Failover || kind == promote.Switchover && (e.Plan != 0 || e.Result != "") ||
 		kind == promote.Reopen && e.Result == journal.ResultDone || e.Saved() != nil || e.Loss != nil
 }
 
 // healedAt returns when the master that failed was back in rotation, and now while it is not.
-func (past story) healedAt(failover *journal.Entry, chain topology.Chain, now time.Time) time.Time {
-	if back := past.returnOf(failover); back != nil {
+func (past history) healedAt(failover *journal.Entry, chain topology.Chain, now time.Time) time.Time {
+	if back := past.rejoinEntry(failover); back != nil {
 		return back.At
 	}
 	if s, known := chain.Server(failover.From); known && s.Standing != topology.In && failover.Protection != nil ||
@@ -76,10 +76,10 @@ func (past story) healedAt(failover *journal.Entry, chain topology.Chain, now ti
 }
 
 // after returns the entries that follow e.
-func (past story) after(e *journal.Entry) story { return past[slices.Index(past, e)+1:] }
+func (past history) after(e *journal.Entry) history { return past[slices.Index(past, e)+1:] }
 
-// returnOf returns the entry with which the master that failed came back into rotation, nil if there is none.
-func (past story) returnOf(failover *journal.Entry) *journal.Entry {
+// rejoinEntry returns the entry with which the master that failed came back into rotation, nil if there is none.
+func (past history) rejoinEntry(failover *journal.Entry) *journal.Entry {
 	for _, e := range past.after(failover) {
 		if e.Returned == failover.From {
 			return e
@@ -89,7 +89,7 @@ func (past story) returnOf(failover *journal.Entry) *journal.Entry {
 }
 
 // savedAfter returns the latest entry that saved what only the failed master had, before that server came back. It is nil if there is none.
-func (past story) savedAfter(failover *journal.Entry) (found *journal.Entry) {
+func (past history) savedAfter(failover *journal.Entry) (found *journal.Entry) {
 	for _, e := range past.after(failover) {
 		if saved := e.Saved(); saved != nil && saved.Server == failover.From {
 			found = e
@@ -102,7 +102,7 @@ func (past story) savedAfter(failover *journal.Entry) (found *journal.Entry) {
 }
 
 // failoverBefore returns the failover whose old master's transactions e saved, or nil if e did something else.
-func (past story) failoverBefore(e *journal.Entry) *journal.Entry {
+func (past history) failoverBefore(e *journal.Entry) *journal.Entry {
 	saved := e.Saved()
 	if saved == nil {
 		return nil
@@ -119,7 +119,7 @@ func (past story) failoverBefore(e *journal.Entry) *journal.Entry {
 }
 
 // promotedFromBackup reports whether a failover's target was restored from a backup, and had no master to catch up with since.
-func (past story) promotedFromBackup(failover *journal.Entry) bool {
+func (past history) promotedFromBackup(failover *journal.Entry) bool {
 	for _, e := range slices.Backward(past[:max(slices.Index(past, failover), 0)]) {
 		if e.Returned == failover.To || e.Promoted() {
 			return false

@@ -89,7 +89,7 @@ type Situation struct {
 // Of returns the summary of a product.
 func Of(s Situation) Summary {
 	s = s.sincePromotion()
-	past := s.story()
+	past := s.history()
 	recent := past.recent(s.Seen.Chain, s.Seen.Now)
 	return Summary{Happened: s.happened(past, recent), Writes: s.writes(), Lost: s.lost(past, recent),
 		Do: s.withChannels(s.task(past, recent))}
@@ -99,8 +99,8 @@ func Of(s Situation) Summary {
 // are about the present, and so are taken from present. That is nil if the product was not examined since the plan ended.
 func OfPlan(e *journal.Entry, past []*journal.Entry, present *Summary) Summary {
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined afterwards.")
-	out := Summary{Happened: []Happening{happeningOf(e)}, Writes: unknown, Lost: story(past).lostBy(e),
-		Do: run("status "+e.Product, "See how the product is now: %s.")}
+	out := Summary{Happened: []Happening{happeningOf(e)}, Writes: unknown, Lost: history(past).lostBy(e),
+		Do: commandTask("status "+e.Product, "See how the product is now: %s.")}
 	if present != nil {
 		out.Writes, out.Do = present.Writes, present.Do
 	}
@@ -134,16 +134,16 @@ func (s Summary) Urgency() int {
 	return 0
 }
 
-// probesLast is the age after which no status probe counts any more.
-const probesLast = 10 * time.Second
+// maxProbeAge is the age after which no status probe counts any more.
+const maxProbeAge = 10 * time.Second
 
 // sincePromotion returns the situation without what is from before the latest promotion: status probes, and the leader's verdict.
 func (s Situation) sincePromotion() Situation {
 	c, open := s.Seen.Case, s.Product.Open
-	if c.Chain.Last == nil || !s.judged() {
+	if c.Chain.Last == nil || !s.hasLeaderVerdict() {
 		return s
 	}
-	if age := c.Now.Sub(c.Chain.Last.At).Abs(); age < probesLast {
+	if age := c.Now.Sub(c.Chain.Last.At).Abs(); age < maxProbeAge {
 		c.Settled = topology.Duration(max(age, 1))
 		s.Seen = c.Digest()
 		s.Also = s.Seen.Alerts()
@@ -154,16 +154,16 @@ func (s Situation) sincePromotion() Situation {
 	return s
 }
 
-// judged reports whether the verdict is a leader's.
-func (s Situation) judged() bool { return s.Verdict.Row().Name != "" }
+// hasLeaderVerdict reports whether the verdict is a leader's.
+func (s Situation) hasLeaderVerdict() bool { return s.Verdict.Row().Name != "" }
 
-// blind reports whether the watchers cannot tell how the servers are.
-func (s Situation) blind() bool {
-	return !s.judged() || s.Verdict.Rule == topology.RuleTooFewViews || s.Seen.TooFewViews()
+// lacksViews reports whether the watchers cannot tell how the servers are.
+func (s Situation) lacksViews() bool {
+	return !s.hasLeaderVerdict() || s.Verdict.Rule == topology.RuleTooFewViews || s.Seen.TooFewViews()
 }
 
-// promoting returns the open failover or switchover while it has not made its target the master, and nil otherwise.
-func (s Situation) promoting() *promote.Progress {
+// openPromotion returns the open failover or switchover while it has not made its target the master, and nil otherwise.
+func (s Situation) openPromotion() *promote.Progress {
 	if open := s.Product.Open; open != nil && open.Plan.Kind.Promotes() && !open.Opened() {
 		return open
 	}
@@ -176,10 +176,10 @@ func (s Situation) failoverDue() bool {
 }
 
 func (s Situation) writes() topology.Claim {
-	if !s.judged() {
+	if !s.hasLeaderVerdict() {
 		return topology.Claimf(topology.Unknown, "No leading watcher has examined the servers.")
 	}
-	if open := s.promoting(); open != nil && open.HandsOver() && !s.blind() {
+	if open := s.openPromotion(); open != nil && open.HandsOver() && !s.lacksViews() {
 		if open.Undoing {
 			return topology.Claimf(topology.Unknown, "The %s is being taken back.", open.Plan.Kind)
 		}

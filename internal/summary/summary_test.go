@@ -110,7 +110,8 @@ func (s *shop) steps(n int) {
 		case promote.Saved:
 			note.Saved = &promote.SavedTransactions{Server: step.Server, Count: 3, Where: "s3://bucket/errant/1.sql"}
 		}
-		s.do(journal.Command{Done: &journal.Done{Product: "shop", Plan: p.Open.Plan.ID, Index: p.Open.Next, Undoing: p.Open.Undoing, Note: note}})
+		s.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: p.Open.Plan.ID, Index: p.Open.Next, Undoing: p.Open.Undoing,
+			Note: note}})
 	}
 }
 
@@ -145,7 +146,7 @@ func (s *shop) summary() summary.Summary {
 	s.Helper()
 	seen := s.now().Digest()
 	situation := summary.Situation{Seen: seen, Verdict: seen.Headline(seen.Judge(), ""), Also: seen.Alerts(),
-		Product: s.state.Products["shop"], Past: s.state.Pasts()["shop"],
+		Product: s.state.Products["shop"], Past: s.state.HistoryByProduct()["shop"],
 		Readiness: promote.Rehearse(seen, promote.Conditions{Watchers: []promote.Watcher{{Leads: true, Stores: topology.Yes}}})}
 	if s.change != nil {
 		s.change(&situation)
@@ -165,7 +166,7 @@ func (s *shop) async() {
 	s.chain().Policy.Durability, s.facts("a").Source = topology.Async, topology.SourceSemiSync{Installed: true}
 }
 
-func TestTheFourAnswers(t *testing.T) {
+func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 	const start, promoteNow = "systemctl start mysql", "failoverd failover shop --reason TEXT"
 	for _, c := range []struct {
 		fact, begins string
@@ -237,7 +238,7 @@ func TestTheFourAnswers(t *testing.T) {
 			[]string{"Master a handed over to b in a switchover by ann"}},
 		{"a switchover that was taken back", "", func(s *shop) {
 			s.accept(promote.ForSwitchover(s.now(), "", "ann", "kernel"))
-			s.do(journal.Command{Abort: &journal.End{Product: "shop", Plan: 1, Why: "b is too slow"}})
+			s.do(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: 1, Why: "b is too slow"}})
 			s.steps(100)
 		}, yes, no, "", []string{"a stayed the master. The switchover to b was taken back: b is too slow."}},
 		{"a switchover does not hide the loss before it", masterDead, func(s *shop) {
@@ -307,7 +308,7 @@ func TestTheFourAnswers(t *testing.T) {
 	}
 }
 
-func TestNoCaseOfTheRuleTableMisleads(t *testing.T) {
+func TestSummaryIsConsistentForEveryRuleCase(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		s := newShop(t, name)
 		got, seen := s.summary(), s.now().Digest()
@@ -334,13 +335,13 @@ func TestNoCaseOfTheRuleTableMisleads(t *testing.T) {
 	}
 }
 
-func TestAFailoverStaysForADayAfterTheChainIsWholeAgain(t *testing.T) {
+func TestFailoverIsReportedForADayAfterTheOldMasterRejoins(t *testing.T) {
 	s := newShop(t, masterDead)
 	s.failOver()
 	// A busy fleet pushes the entries out of the history, and the watchers restart from a snapshot.
 	pass := func(d time.Duration) {
 		s.c.Now = s.c.Now.Add(d)
-		for range journal.HistoryKept/2 + 1 {
+		for range journal.MaxHistory/2 + 1 {
 			s.do(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 			s.do(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Auto}})
 		}
@@ -361,37 +362,37 @@ func TestAFailoverStaysForADayAfterTheChainIsWholeAgain(t *testing.T) {
 	assert.Empty(t, s.state.Earlier)
 }
 
-func TestAFailoverThatWasGivenUpSaysNothingOfLossWhileTheMasterIsDead(t *testing.T) {
+func TestAbortedFailoverLeavesLossUnknownWhileTheMasterIsDead(t *testing.T) {
 	s := newShop(t, masterDead)
 	s.async()
 	s.accept(s.duePlan())
-	s.do(journal.Command{Abort: &journal.End{Product: "shop", Plan: 1, Why: "b is gone"}})
-	past := s.state.Pasts()["shop"]
+	s.do(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: 1, Why: "b is gone"}})
+	past := s.state.HistoryByProduct()["shop"]
 	assert.Equal(t, unknown, summary.OfPlan(past[0], past, nil).Lost.Answer)
 	assert.Equal(t, unknown, summary.OfPlan(past[0], past, new(s.summary())).Lost.Answer)
 	s.seeAllWell()
 	assert.Equal(t, no, summary.OfPlan(past[0], past, new(s.summary())).Lost.Answer)
 }
 
-func TestAProductThatIsAddedAgainHasNoPast(t *testing.T) {
+func TestReaddedProductHasNoHistory(t *testing.T) {
 	s := newShop(t, masterDead)
 	first := *s.chain()
 	s.failOver()
-	s.do(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
-	s.do(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{first}}})
+	s.do(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
+	s.do(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{first}}})
 	s.chain().Servers = first.Servers
 	s.seeAllWell()
 	assert.Nil(t, s.summary().Failover())
 	assert.Contains(t, s.text(), "No, not since failoverd began to watch it")
 }
 
-func TestAFleetFitsOnAScreenWithTheWorstFirst(t *testing.T) {
+func TestFleetSummaryFitsOneScreenWithTheWorstFirst(t *testing.T) {
 	well, over, dead := newShop(t, ""), newShop(t, masterDead), newShop(t, masterDead)
 	over.failOver()
 	dead.chain().Mode = topology.Observe
-	var fleet []summary.Named
+	var fleet []summary.ProductSummary
 	for i := range 200 {
-		fleet = append(fleet, summary.Named{Product: fmt.Sprint("p", i), Summary: well.summary()})
+		fleet = append(fleet, summary.ProductSummary{Product: fmt.Sprint("p", i), Summary: well.summary()})
 	}
 	assert.Equal(t, summary.Line{Question: summary.AskWrites, Answer: "all 200 products: Yes."}, summary.FleetLines(fleet, well.c.Now)[1])
 
@@ -408,10 +409,10 @@ func TestAFleetFitsOnAScreenWithTheWorstFirst(t *testing.T) {
 	assert.Contains(t, lines, summary.Line{Answer: "199 other products: Yes."})
 }
 
-func TestTheHistoryNamesWhatAPlanWasFor(t *testing.T) {
+func TestHistoryNamesThePurposeOfAPlan(t *testing.T) {
 	s := newShop(t, "")
 	s.run(promote.ForMaintenance(s.now(), "c", "ann", "disk", time.Time{}))
-	s.run(promote.ForReturn(s.now(), "c", "ann", "done"))
+	s.run(promote.ForEndMaintenance(s.now(), "c", "ann", "done"))
 	s.run(promote.RewindPlan(*s.chain(), "c", promote.Rewind{Cut: s.gtids("101")}, "a file", "c"), nil)
 	var titles []string
 	for _, e := range s.state.History {
@@ -432,12 +433,12 @@ func BenchmarkAFleet(b *testing.B) {
 		state.Products[name] = &journal.Product{Chain: chain}
 		seen[name] = topology.Case{Chain: chain, Watchers: 1, Views: []topology.View{view}, Now: now}.Digest()
 	}
-	for i := range journal.HistoryKept {
+	for i := range journal.MaxHistory {
 		e := journal.Entry{At: now, Product: fmt.Sprint("p", i%200), What: "failover", Result: journal.ResultDone, From: "b", To: "a"}
 		state.History, state.Earlier = append(state.History, e), append(state.Earlier, e)
 	}
 	for b.Loop() {
-		pasts := state.Pasts()
+		pasts := state.HistoryByProduct()
 		for name, p := range state.Products {
 			summary.Of(summary.Situation{Seen: seen[name], Verdict: topology.Verdict{Rule: topology.RuleHealthy, Action: topology.None},
 				Product: p, Past: pasts[name]})

@@ -13,12 +13,12 @@ import (
 )
 
 // task returns the operator's most urgent task: what is wrong now, then a data loss, then what weakens the next failover or restore.
-func (s Situation) task(past, recent story) Task {
+func (s Situation) task(past, recent history) Task {
 	now := s.taskNow(past, recent)
 	if now.Needed {
 		return now
 	}
-	if s.promoting() != nil || s.failoverDue() {
+	if s.openPromotion() != nil || s.failoverDue() {
 		return now
 	}
 	for _, e := range recent {
@@ -29,10 +29,11 @@ func (s Situation) task(past, recent story) Task {
 	ready, backups := s.taskForReadiness(), s.taskForBackups()
 	switch {
 	case s.Seen.LockedOutAtMaster() != "":
-		return run("doctor "+s.Seen.Chain.Product, "%[2]s. Load the plugin, give these accounts another one, or drop them: %[1]s has the SQL.",
+		return commandTask("doctor "+s.Seen.Chain.Product,
+			"%[2]s. Load the plugin, give these accounts another one, or drop them: %[1]s has the SQL.",
 			s.Seen.LockedOutAtMaster())
 	case s.SilentWatchers != "":
-		return run("watchers", "%[2]s. Start or repair it, and check with %[1]s.", s.SilentWatchers)
+		return commandTask("watchers", "%[2]s. Start or repair it, and check with %[1]s.", s.SilentWatchers)
 	case ready.Needed && !ready.Chosen:
 		return ready
 	case len(s.LowDisks) > 0:
@@ -52,8 +53,8 @@ func (s Situation) task(past, recent story) Task {
 	if ready.Text != "" {
 		now.Text += " " + ready.Text
 	}
-	if !now.Needed && s.Seen.Mix() != "" && s.Product.Open == nil && s.Verdict.Action == topology.None {
-		now.Text += " To go on with the upgrade of MySQL, " + nextStep(s.Seen) + "."
+	if !now.Needed && s.Seen.VersionMix() != "" && s.Product.Open == nil && s.Verdict.Action == topology.None {
+		now.Text += " To go on with the upgrade of MySQL, " + nextUpgradeStep(s.Seen) + "."
 	}
 	return now
 }
@@ -61,40 +62,40 @@ func (s Situation) task(past, recent story) Task {
 // nothingNow starts the text of a task that is not urgent.
 const nothingNow = "Nothing now."
 
-// accepted returns the first request whose dry run passes now, or nil.
-func (s Situation) accepted(candidates ...promote.Request) *promote.Request {
-	return promote.Accepted(s.Seen.Case, s.Product.Open, candidates...)
+// firstAccepted returns the first request whose dry run passes now, or nil.
+func (s Situation) firstAccepted(candidates ...promote.Request) *promote.Request {
+	return promote.FirstAccepted(s.Seen.Case, s.Product.Open, candidates...)
 }
 
-// ask returns the task of making an accepted request. The format's first argument is its command, in quotes.
-func ask(r *promote.Request, format string, args ...any) Task {
-	t := run(strings.TrimPrefix(r.Command(), "failoverd "), format, args...)
+// requestTask returns the task of making an accepted request. The format's first argument is its command, in quotes.
+func requestTask(r *promote.Request, format string, args ...any) Task {
+	t := commandTask(strings.TrimPrefix(r.Command(), "failoverd "), format, args...)
 	t.Request = r
 	return t
 }
 
-// repairs reports whether the verdict asks for a plan.
-func repairs(v topology.Verdict) bool {
+// needsPlan reports whether the verdict asks for a plan.
+func needsPlan(v topology.Verdict) bool {
 	return !slices.Contains([]topology.Action{topology.None, topology.Wait, topology.Alert}, v.Action)
 }
 
-// run returns the task of running a command of failoverd. The format's first argument is that command, in quotes.
-func run(command, format string, args ...any) Task {
+// commandTask returns the task of running a command of failoverd. The format's first argument is that command, in quotes.
+func commandTask(command, format string, args ...any) Task {
 	command = "failoverd " + command
 	return Task{Needed: true, Command: command, Text: fmt.Sprintf(format, append([]any{`"` + command + `"`}, args...)...)}
 }
 
-// shortRepair is the longest that a plan takes if it neither waits nor copies data.
-const shortRepair = 10 * time.Second
+// maxShortRepair is the longest that a plan takes if it neither waits nor copies data.
+const maxShortRepair = 10 * time.Second
 
-func (s Situation) taskNow(past, recent story) Task {
+func (s Situation) taskNow(past, recent history) Task {
 	product, open := s.Seen.Chain.Product, s.Product.Open
 	switch {
-	case s.blind():
-		return run("watchers", "Check that the watchers run and reach each other: %s.")
-	case s.Waiting != "" && s.promoting() != nil:
-		return run("explain "+product, "The %[2]s waits. See for which server, and what helps: %[1]s.", open.Plan.Kind)
-	case s.promoting() != nil:
+	case s.lacksViews():
+		return commandTask("watchers", "Check that the watchers run and reach each other: %s.")
+	case s.Waiting != "" && s.openPromotion() != nil:
+		return commandTask("explain "+product, "The %[2]s waits. See for which server, and what helps: %[1]s.", open.Plan.Kind)
+	case s.openPromotion() != nil:
 		return Task{Text: fmt.Sprintf("Nothing. failoverd finishes the %s by itself.", open.Plan.Kind)}
 	}
 	first := s.taskFor(s.Verdict, past, recent)
@@ -102,26 +103,26 @@ func (s Situation) taskNow(past, recent story) Task {
 		return first
 	}
 	// A repair is likely to end the alerts beside it. One that takes long must not hide those by which writes are at risk.
-	repairing := open != nil || repairs(s.Verdict)
-	lasts := open != nil && s.Seen.Now.Sub(s.Product.OpenedAt) > shortRepair
+	repairing := open != nil || needsPlan(s.Verdict)
+	lasts := open != nil && s.Seen.Now.Sub(s.Product.OpenedAt) > maxShortRepair
 	for _, v := range s.Also {
 		if t := s.taskFor(v, past, recent); t.Needed && (!repairing || lasts && v.Row().Severity == topology.Critical) {
 			return t
 		}
 	}
 	if s.Waiting != "" {
-		return run("explain "+product, "A repair does not get on. See why: %s.")
+		return commandTask("explain "+product, "A repair does not get on. See why: %s.")
 	}
 	return first
 }
 
-func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
+func (s Situation) taskFor(v topology.Verdict, past, recent history) Task {
 	chain := s.Seen.Chain
 	product, master := chain.Product, chain.Master()
 	allowed, _ := chain.MayAct(s.Seen.Now, v.Action)
 	switch {
 	case v.Action == topology.None && s.writes().Answer == topology.No:
-		return run("explain "+product, "Remove what stops the writes at %[2]s, then check with %[1]s.", master)
+		return commandTask("explain "+product, "Remove what stops the writes at %[2]s, then check with %[1]s.", master)
 	case v.Action == topology.None && s.writes().Answer == topology.Yes:
 		return Task{Text: "Nothing."}
 	case v.Row().BlocksFailover != "", v.Action == topology.Failover && (!allowed || s.Braked):
@@ -132,7 +133,7 @@ func (s Situation) taskFor(v topology.Verdict, past, recent story) Task {
 			t.Command, master, product)
 		return t
 	case v.Rule == topology.RuleServerMissing:
-		return s.taskForMissing(v, s.missesFailedMaster(v, past, recent))
+		return s.taskForMissing(v, s.repeatsFailover(v, past, recent))
 	case v.Action == topology.Wait, v.Action == topology.None:
 		return Task{Text: "Nothing yet. Look again in a few seconds. " + cmp.Or(v.Advice(product),
 			fmt.Sprintf("If it lasts: \"failoverd explain %s\".", product))}
@@ -151,9 +152,9 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 	}
 	switch v.Rule {
 	case topology.RuleAccountRefused, topology.RuleMasterClosedToProbes, topology.RuleMasterUnfit, topology.RuleFailoverSlow:
-		return run("doctor "+product, "See what is wrong, and what repairs it: %s.")
+		return commandTask("doctor "+product, "See what is wrong, and what repairs it: %s.")
 	case topology.RuleDurabilityWeak:
-		return run("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
+		return commandTask("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
 	case topology.RuleCommitsStalled, topology.RuleWritesStalled:
 		return s.taskForStall()
 	case topology.RuleCommitsHanging:
@@ -164,7 +165,7 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 		if t := s.taskToRebuild(v.Server, v.Server+" is quarantined."); t.Needed {
 			return t
 		}
-		return run("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
+		return commandTask("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
 	case topology.RuleServerUnfit:
 		if s.Seen.Untrusted(v.Server) == nil {
 			break
@@ -174,18 +175,18 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 			return t
 		}
 	case topology.RuleMasterUnlogged:
-		if r := s.accepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
-			return ask(r, "When the load at the master has ended, replace the data of %[2]s: %[1]s.", v.Server)
+		if r := s.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
+			return requestTask(r, "When the load at the master has ended, replace the data of %[2]s: %[1]s.", v.Server)
 		}
-		return run("explain "+product, "%[2]s must be rebuilt, and that is not possible yet: %[1]s.", v.Server)
+		return commandTask("explain "+product, "%[2]s must be rebuilt, and that is not possible yet: %[1]s.", v.Server)
 	case topology.RuleReplicaBroken:
-		if r := s.accepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
-			return ask(r, "Repair the cause of the applier's error at %[2]s, or replace its data: %[1]s.", v.Server)
+		if r := s.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: v.Server}); r != nil {
+			return requestTask(r, "Repair the cause of the applier's error at %[2]s, or replace its data: %[1]s.", v.Server)
 		}
 	case topology.RuleReplicaStopped:
 		t := Task{Needed: true, Command: "START REPLICA"}
 		t.Text = fmt.Sprintf("To start replication now, run %q at %s.", t.Command, v.Server)
-		if r := s.accepted(promote.Request{Verb: promote.VerbMaintenance, Server: v.Server}); r != nil {
+		if r := s.firstAccepted(promote.Request{Verb: promote.VerbMaintenance, Server: v.Server}); r != nil {
 			t.Text += fmt.Sprintf(" For longer work: %q.", r.Command())
 		}
 		return t
@@ -193,19 +194,19 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 	if v.Row().AboutMaster { // its advice is about another server
 		v.Server = ""
 	}
-	return run("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
+	return commandTask("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
 }
 
 // taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Needed is false if every rebuild would be
 // refused.
 func (s Situation) taskToRebuild(name, why string) Task {
-	r := s.accepted(promote.Request{Verb: promote.VerbRebuild, Server: name},
+	r := s.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: name},
 		promote.Request{Verb: promote.VerbRebuild, Server: name, AcceptLoss: true})
 	switch cloning, _ := s.Seen.OtherClone(""); {
 	case r == nil || cloning == name:
 		return Task{}
 	case !r.AcceptLoss:
-		return ask(r, "%[2]s Save what only it has, and replace its data: %[1]s.", why)
+		return requestTask(r, "%[2]s Save what only it has, and replace its data: %[1]s.", why)
 	}
 	return Task{Needed: true, Command: r.DryRun(), Request: r,
 		Text: fmt.Sprintf("%s See what its rebuild puts at risk: %q. To go on: %q.", why, r.DryRun(), r.Command())}
@@ -225,10 +226,10 @@ func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
 	if (protected || s.Seen.Chain.Policy.Durability != topology.SemiSync) && !s.serversAtFault() {
 		return Task{Text: fmt.Sprintf(nothingNow+" Later, %s, and start it: it rejoins by itself.", what)}
 	}
-	return startServer(s.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")
+	return startServerTask(s.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")
 }
 
-func startServer(chain topology.Chain, name, why string) Task {
+func startServerTask(chain topology.Chain, name, why string) Task {
 	server, _ := chain.Server(name)
 	t := Task{Needed: true, Command: "systemctl start mysql"}
 	t.Text = fmt.Sprintf("Start %s again, for example with %q on %s. %s", name, t.Command, server.Host, why)
@@ -236,7 +237,7 @@ func startServer(chain topology.Chain, name, why string) Task {
 }
 
 // taskAfterLoss says how to get back writes that an entry lost, or may have.
-func (s Situation) taskAfterLoss(e *journal.Entry, past story) Task {
+func (s Situation) taskAfterLoss(e *journal.Entry, past history) Task {
 	chain, saving := s.Seen.Chain, e
 	if e.FailedOver() {
 		saving = past.savedAfter(e)
@@ -247,12 +248,12 @@ func (s Situation) taskAfterLoss(e *journal.Entry, past story) Task {
 	case answer == topology.No:
 		return Task{}
 	case saving != nil && saving.Saved() != nil && answer == topology.Yes:
-		return run("history "+chain.Product, "Read the saved transactions in %[2]s, and repeat at the master those that you need. "+
+		return commandTask("history "+chain.Product, "Read the saved transactions in %[2]s, and repeat at the master those that you need. "+
 			"%[1]s has the details.", strings.TrimSuffix(saving.Saved().Where, "."))
-	case e.FailedOver() && wasUnprotected(e) && known && !s.Seen.Up(e.From) && past.returnOf(e) == nil:
-		return startServer(chain, e.From, "Keep its disk: it may hold writes that no other server has.")
+	case e.FailedOver() && wasUnprotected(e) && known && !s.Seen.Up(e.From) && past.rejoinEntry(e) == nil:
+		return startServerTask(chain, e.From, "Keep its disk: it may hold writes that no other server has.")
 	case answer == topology.Yes:
-		return run("history "+chain.Product, "Tell the owners of the data. %s has the details.")
+		return commandTask("history "+chain.Product, "Tell the owners of the data. %s has the details.")
 	}
 	return Task{}
 }

@@ -10,13 +10,13 @@ import (
 // withChannels adds to a task the outside replication channels that a promotion left behind. No other task hides them, because the master
 // receives nothing from them until an operator acts. They are held back only while there is no master.
 func (s Situation) withChannels(other Task) Task {
-	if s.blind() || s.promoting() != nil || s.failoverDue() {
+	if s.lacksViews() || s.openPromotion() != nil || s.failoverDue() {
 		return other
 	}
 	var t Task
 	first := ""
 	for _, c := range s.Seen.ChannelsLeft() {
-		first += s.channelFirst(c)
+		first += s.channelWarning(c)
 		next := s.taskForChannel(c)
 		if t.Needed {
 			t.Text += " " + next.Text
@@ -39,9 +39,9 @@ func (s Situation) withChannels(other Task) Task {
 	return t
 }
 
-// channelFirst returns what the operator must know about a channel at an old master before starting or rebuilding it, with a trailing
+// channelWarning returns what the operator must know about a channel at an old master before starting or rebuilding it, with a trailing
 // space. MySQL starts every channel at startup, even on a read-only server. failoverd starts only the default one.
-func (s Situation) channelFirst(c topology.OutsideChannel) string {
+func (s Situation) channelWarning(c topology.OutsideChannel) string {
 	server, _ := s.Seen.Chain.Server(c.Server)
 	switch {
 	case server.Seat == topology.Master || s.Seen.ChannelLost(c):
@@ -58,21 +58,22 @@ func (s Situation) channelFirst(c topology.OutsideChannel) string {
 func (s Situation) taskForChannel(c topology.OutsideChannel) Task {
 	master, lost := s.Seen.Chain.Master(), s.Seen.ChannelLost(c)
 	if c.Server == master && !lost {
-		return Task{Needed: true, Command: c.Start(), Text: fmt.Sprintf(`Master %s has %s, and does not receive from it. There, run "%s", `+
-			`and look at SHOW REPLICA STATUS. If it is no longer needed: "%s".`, master, c, c.Start(), c.Remove())}
+		return Task{Needed: true, Command: c.StartSQL(), Text: fmt.Sprintf(`Master %s has %s, and does not receive from it. There, run "%s", `+
+			`and look at SHOW REPLICA STATUS. If it is no longer needed: "%s".`, master, c, c.StartSQL(), c.RemoveSQL())}
 	}
 	if c.Replaced {
-		return Task{Needed: true, Command: c.Remove(), Text: fmt.Sprintf(`%s still has %s. There, run "%s". If its host is lost, remove %[1]s `+
-			`from the inventory.`, c.Server, c, c.Remove())}
+		return Task{Needed: true, Command: c.RemoveSQL(),
+			Text: fmt.Sprintf(`%s still has %s. There, run "%s". If its host is lost, remove %[1]s `+
+				`from the inventory.`, c.Server, c, c.RemoveSQL())}
 	}
-	t := Task{Needed: true, Command: c.Setup + "; " + c.Start()}
+	t := Task{Needed: true, Command: c.Setup + "; " + c.StartSQL()}
 	t.Text = fmt.Sprintf(`Master %s does not replicate from outside as %s did: %s was left behind. To attach it, fill in the words in <> and `+
 		`run at %[1]s: "%[4]s". `, master, c.Server, c, t.Command)
 	if lost {
 		t.Text += "If it is no longer needed, run only the first statement: status then says how to remove it."
 	} else {
 		t.Text += fmt.Sprintf(`Afterwards, or if it is no longer needed, run at %s: "%s". If its host is lost, remove %[1]s from the inventory.`,
-			c.Server, c.Remove())
+			c.Server, c.RemoveSQL())
 	}
 	return t
 }

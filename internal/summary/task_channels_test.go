@@ -26,7 +26,7 @@ func (s *shop) seeChannel(name string, c topology.Channel, receives bool) {
 // noteFindings does what the leader does at each tick.
 func (s *shop) noteFindings() {
 	if findings, news := s.now().Digest().Findings(); news {
-		s.do(journal.Command{Found: &journal.Found{Product: "shop", Epoch: s.chain().Epoch, Findings: findings}})
+		s.do(journal.Command{Found: &journal.SetFindings{Product: "shop", Epoch: s.chain().Epoch, Findings: findings}})
 	}
 	_, news := s.now().Digest().Findings()
 	require.False(s, news, "the findings come to rest")
@@ -53,7 +53,7 @@ func leaveBehind(t *testing.T, c topology.Channel) *shop {
 	return dead
 }
 
-func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
+func TestChannelLeftAtOldMasterIsReportedUntilAnOperatorActs(t *testing.T) {
 	const attach, start, remove = "To attach it", "does not receive from it", "a still has"
 	unnamed := topology.Channel{SourceAddr: feed.SourceAddr, Setup: "CHANGE …"}
 	for _, c := range []struct {
@@ -75,7 +75,7 @@ func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
 		}, "run only the first statement"},
 		{"its default channel became its link", unnamed, func(s *shop) { s.seeAllWell() }, "run only the first statement"},
 		{"an older leader notes its findings", feed, func(s *shop) {
-			s.do(journal.Command{Found: &journal.Found{Product: "shop", Epoch: s.chain().Epoch}})
+			s.do(journal.Command{Found: &journal.SetFindings{Product: "shop", Epoch: s.chain().Epoch}})
 		}, attach},
 		{"the master has it, stopped", feed, func(s *shop) { s.seeChannel("b", feed, false) }, start},
 		{"the master receives from it", feed, func(s *shop) { s.seeChannel("b", feed, true) }, remove},
@@ -125,6 +125,6 @@ func TestChannelLeftBehindIsNamedUntilAPersonActs(t *testing.T) {
 	}
 }
 
-func TestOldMasterIsStartedWithoutItsChannel(t *testing.T) {
+func TestAdviceStartsTheOldMasterWithoutItsOutsideChannel(t *testing.T) {
 	assert.Regexp(t, "^Before a starts, put skip_replica_start = ON", leaveBehind(t, feed).summary().Do.Text)
 }

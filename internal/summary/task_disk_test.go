@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/summary"
 )
 
-func TestLowDiskIsATask(t *testing.T) {
+func TestLowDiskSpaceGivesTheOperatorATask(t *testing.T) {
 	s := newShop(t, "healthy/all-well")
 	s.change = func(situation *summary.Situation) { situation.LowDisks = []string{"a"} }
 	do := s.summary().Do

@@ -11,15 +11,15 @@ import (
 // taskForLostMaster advises the way to a new master that loses the least.
 func (s Situation) taskForLostMaster() Task {
 	chain := s.Seen.Chain
-	if r := s.accepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
-		return ask(r, "Bring %[2]s back, or promote another server: %[1]s.", chain.Master())
+	if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
+		return requestTask(r, "Bring %[2]s back, or promote another server: %[1]s.", chain.Master())
 	}
-	if r := s.accepted(promote.AwaitedAckers(s.Seen)...); r != nil {
-		return ask(r, "Bring %[2]s or %[3]s back. If mysqld on %[3]s will never run again, let the failover go on without it: %[1]s.",
+	if r := s.firstAccepted(promote.AwaitedAckers(s.Seen)...); r != nil {
+		return requestTask(r, "Bring %[2]s or %[3]s back. If mysqld on %[3]s will never run again, let the failover go on without it: %[1]s.",
 			chain.Master(), r.Server)
 	}
-	t := run("explain "+chain.Product, "Bring back %[2]s or the servers that %[1]s names.", chain.Master())
-	if t.Request = s.accepted(promote.Request{Verb: promote.VerbFailover, AcceptLoss: true}); t.Request != nil {
+	t := commandTask("explain "+chain.Product, "Bring back %[2]s or the servers that %[1]s names.", chain.Master())
+	if t.Request = s.firstAccepted(promote.Request{Verb: promote.VerbFailover, AcceptLoss: true}); t.Request != nil {
 		t.Text += fmt.Sprintf(" If that is impossible, see what a failover would lose: %q.", t.Request.DryRun())
 	}
 	return t
@@ -27,19 +27,20 @@ func (s Situation) taskForLostMaster() Task {
 
 func (s Situation) taskForHanging() Task {
 	chain := s.Seen.Chain
-	if r := s.accepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
-		return ask(r, "Check whether the disk of %[2]s is full or stuck. To go on at another master, without loss: %[1]s.", chain.Master())
+	if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
+		return requestTask(r, "Check whether the disk of %[2]s is full or stuck. To go on at another master, without loss: %[1]s.",
+			chain.Master())
 	}
-	return run("explain "+chain.Product, "Check whether the disk of %[2]s is full or stuck. %[1]s has the details.", chain.Master())
+	return commandTask("explain "+chain.Product, "Check whether the disk of %[2]s is full or stuck. %[1]s has the details.", chain.Master())
 }
 
 // taskForDispute returns the task for a second writable server that an operator may have made the master.
 func (s Situation) taskForDispute(v topology.Verdict) Task {
-	t := run("explain "+s.Seen.Chain.Product, "Decide which server is the master. %s has the details.")
+	t := commandTask("explain "+s.Seen.Chain.Product, "Decide which server is the master. %s has the details.")
 	if master, _ := s.Seen.Facts(s.Seen.Chain.Master()); master != nil && master.Open() && s.Seen.Up(s.Seen.Chain.Master()) {
 		return t
 	}
-	if t.Request = s.accepted(promote.Request{Verb: promote.VerbFailover, Server: v.Server, AcceptLoss: true}); t.Request != nil {
+	if t.Request = s.firstAccepted(promote.Request{Verb: promote.VerbFailover, Server: v.Server, AcceptLoss: true}); t.Request != nil {
 		t.Text += fmt.Sprintf(" To keep %s, see what that would lose: %q.", v.Server, t.Request.DryRun())
 	}
 	return t
@@ -48,17 +49,18 @@ func (s Situation) taskForDispute(v topology.Verdict) Task {
 // taskForStall advises how to get an acker back when the master's commits wait.
 func (s Situation) taskForStall() Task {
 	chain, open := s.Seen.Chain, s.Product.Open
-	if due := s.Seen.Due(); repairs(due) {
+	if due := s.Seen.Due(); needsPlan(due) {
 		if may, _ := chain.MayAct(s.Seen.Now, due.Action); !may {
 			return s.taskToAllow("Commits wait for a repair.")
 		}
 	}
 	if name := s.Seen.AwaitsRebuild(); name != "" && (s.Seen.CloneBegun(name) || open != nil) {
-		return s.orUnprotected(run("status "+chain.Product, "%[2]s is being rebuilt, and writes go on when that is done. %[1]s shows it.", name))
+		return s.orUnprotected(commandTask("status "+chain.Product, "%[2]s is being rebuilt, and writes go on when that is done. %[1]s shows it.",
+			name))
 	}
 	if s.Seen.FailoverHelps() {
-		if r := s.accepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
-			return ask(r, "To go on at another master, without loss: %s.")
+		if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
+			return requestTask(r, "To go on at another master, without loss: %s.")
 		}
 	}
 	for _, server := range chain.Servers {
@@ -66,15 +68,15 @@ func (s Situation) taskForStall() Task {
 			return t
 		}
 	}
-	away := s.awayReplica()
+	away := s.missingReplica()
 	switch {
 	case away == "":
-		return s.orUnprotected(run("explain "+chain.Product, "Find out why no replica acknowledges: %s."))
+		return s.orUnprotected(commandTask("explain "+chain.Product, "Find out why no replica acknowledges: %s."))
 	case promote.LacksAloneAfter(chain):
-		return startServer(chain, away,
-			fmt.Sprintf("If that is impossible, let %s go on alone, unprotected: %s.", chain.Master(), promote.SetAloneAfter))
+		return startServerTask(chain, away,
+			fmt.Sprintf("If that is impossible, let %s go on alone, unprotected: %s.", chain.Master(), promote.AloneAfterAdvice))
 	}
-	return s.orUnprotected(startServer(chain, away, "Commits wait until a replica acknowledges."))
+	return s.orUnprotected(startServerTask(chain, away, "Commits wait until a replica acknowledges."))
 }
 
 // taskToReturn advises bringing back a server that answers, is out of rotation and could acknowledge. Needed is false for any other
@@ -85,15 +87,15 @@ func (s Situation) taskToReturn(server topology.Server) Task {
 	case server.Standing == topology.Quarantined:
 		return s.taskToRebuild(server.Name, fmt.Sprintf("Commits wait until %s can acknowledge.", server.Name))
 	case server.Standing == topology.Maintenance:
-		if r := s.accepted(promote.Request{Verb: promote.VerbEndMaintenance, Server: server.Name}); r != nil {
-			return ask(r, "End the maintenance of %[2]s, so that it can acknowledge: %[1]s.", server.Name)
+		if r := s.firstAccepted(promote.Request{Verb: promote.VerbEndMaintenance, Server: server.Name}); r != nil {
+			return requestTask(r, "End the maintenance of %[2]s, so that it can acknowledge: %[1]s.", server.Name)
 		}
 	}
 	return Task{}
 }
 
-// awayReplica is a replica that does not answer, an acker if there is one. It is empty if all answer.
-func (s Situation) awayReplica() string {
+// missingReplica is a replica that does not answer, an acker if there is one. It is empty if all answer.
+func (s Situation) missingReplica() string {
 	chain := s.Seen.Chain
 	names := slices.Clone(chain.Ackers)
 	for _, server := range chain.Servers {
@@ -111,6 +113,6 @@ func (s Situation) awayReplica() string {
 func (s Situation) orUnprotected(t Task) Task {
 	master := s.Seen.Chain.Master()
 	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s%s.",
-		s.Seen.Chain.Product, s.Seen.Spell(master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"), master, s.Seen.SpellingDoubt(master))
+		s.Seen.Chain.Product, s.Seen.Spell(master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF"), master, s.Seen.SpellingHint(master))
 	return t
 }

@@ -39,24 +39,24 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 		if s.Voters > 0 && s.Voters < EnoughWatchers {
 			return s.taskForFewWatchers()
 		}
-		return run("watchers", "%[2]s Repair or move that watcher, and check with %[1]s.", why)
+		return commandTask("watchers", "%[2]s Repair or move that watcher, and check with %[1]s.", why)
 	case "":
 		return Task{}
 	}
 	prompt := slices.DeleteFunc(slices.Clone(chain.Servers), func(s topology.Server) bool { return s.Delay > 0 })
-	switch away := s.awayReplica(); {
-	case s.Product.Open != nil || repairs(s.Verdict) || s.Verdict.Action == topology.Wait: // the servers are about to change
+	switch away := s.missingReplica(); {
+	case s.Product.Open != nil || needsPlan(s.Verdict) || s.Verdict.Action == topology.Wait: // the servers are about to change
 		return Task{}
 	case away != "":
-		return startServer(chain, away, "Until it is back, the product may not survive another failure.")
+		return startServerTask(chain, away, "Until it is back, the product may not survive another failure.")
 	case r.Obstacle == promote.ObstacleNoAcker && promote.LacksAloneAfter(chain):
 		return Task{Needed: true, Command: "failoverd inventory", Text: "Writes stop when one of the two servers is lost. Add a third server, " +
-			"or let the remaining one go on alone, unprotected: " + promote.SetAloneAfter + "."}
+			"or let the remaining one go on alone, unprotected: " + promote.AloneAfterAdvice + "."}
 	case r.Obstacle == promote.ObstacleNoAcker && len(prompt) == 2 && len(chain.Servers) > 2:
-		return run("inventory", "%[2]s A delayed replica never acknowledges. Add a server, or remove the delay in what %[1]s prints, "+
+		return commandTask("inventory", "%[2]s A delayed replica never acknowledges. Add a server, or remove the delay in what %[1]s prints, "+
 			"and apply that.", why)
 	}
-	return run("doctor "+chain.Product, "%[2]s Find the cause: %[1]s.", why)
+	return commandTask("doctor "+chain.Product, "%[2]s Find the cause: %[1]s.", why)
 }
 
 // serversAtFault reports whether the servers would keep writes from returning after the loss of some host.
@@ -70,21 +70,22 @@ func (s Situation) serversAtFault() bool {
 func (s Situation) taskToAllow(why string) Task {
 	chain := s.Seen.Chain
 	if chain.Mode == topology.Auto {
-		return ask(s.accepted(promote.Request{Verb: promote.VerbResume}), "%[2]s To end the pause: %[1]s.", why)
+		return requestTask(s.firstAccepted(promote.Request{Verb: promote.VerbResume}), "%[2]s To end the pause: %[1]s.", why)
 	}
-	if r := s.accepted(promote.Request{Verb: promote.VerbModeAuto}); r != nil {
-		return ask(r, "%[2]s To let failoverd act: %[1]s.", why)
+	if r := s.firstAccepted(promote.Request{Verb: promote.VerbModeAuto}); r != nil {
+		return requestTask(r, "%[2]s To let failoverd act: %[1]s.", why)
 	}
-	return run("doctor "+chain.Product, "%[2]s The servers are not fit for mode auto. See what they lack: %[1]s.", why)
+	return commandTask("doctor "+chain.Product, "%[2]s The servers are not fit for mode auto. See what they lack: %[1]s.", why)
 }
 
 func (s Situation) taskForBrake() Task {
 	if s.BrakedBy != "" {
-		return ask(s.accepted(promote.Request{Verb: promote.VerbBrakeWatch}),
+		return requestTask(s.firstAccepted(promote.Request{Verb: promote.VerbBrakeWatch}),
 			"No failover is automatic: %[2]s has put the global brake on. To release it: %[1]s.", s.BrakedBy)
 	}
-	return ask(s.accepted(promote.Request{Verb: promote.VerbBrakeOff}), "No failover is automatic: many products failed over at once, "+
-		"so the global brake holds. If the watchers are not at fault: %s.")
+	return requestTask(s.firstAccepted(promote.Request{Verb: promote.VerbBrakeOff}),
+		"No failover is automatic: many products failed over at once, "+
+			"so the global brake holds. If the watchers are not at fault: %s.")
 }
 
 func (s Situation) taskForFewWatchers() Task {
@@ -92,7 +93,7 @@ func (s Situation) taskForFewWatchers() Task {
 	if s.Voters > 1 {
 		has = fmt.Sprintf("are only %d watchers", s.Voters)
 	}
-	return run("watchers", "There %[2]s, and no failover is possible after the loss of one. "+
+	return commandTask("watchers", "There %[2]s, and no failover is possible after the loss of one. "+
 		"Add watchers on other hosts until %[1]s lists %[3]d.", has, EnoughWatchers)
 }
 
@@ -121,7 +122,7 @@ func (s Situation) taskForBackups() Task {
 		return Task{Needed: true, Command: command,
 			Text: fmt.Sprintf("The backups fail or are behind. Find the cause with %q beside %s.", command, s.Backups.Server)}
 	case BackupsNoSnapshot:
-		return run("backup now "+s.Seen.Chain.Product, "There is no backup yet. Take the first one: %s.")
+		return commandTask("backup now "+s.Seen.Chain.Product, "There is no backup yet. Take the first one: %s.")
 	case BackupsNoService:
 		const command = "systemctl status failoverd-dump"
 		where := "a replica"

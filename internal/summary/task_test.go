@@ -81,7 +81,7 @@ func TestAdviceAndRefusalsNameOnlyAcceptedCommands(t *testing.T) {
 			}
 			for _, r := range s.requests() {
 				if _, err := r.Plan(s.now(), "ann", "asked"); err != nil {
-					s.assertAccepted(where+": the refusal of "+r.Line(), err.Error()+" "+r.Instead(s.now(), nil))
+					s.assertAccepted(where+": the refusal of "+r.Line(), err.Error()+" "+r.Alternative(s.now(), nil))
 				}
 			}
 		}
@@ -112,7 +112,7 @@ func (s *shop) loseMasterWith(standing topology.Standing) {
 	s.facts("c").Executed, s.facts("b").Purged = s.gtids("1-50"), s.gtids("1-80")
 }
 
-func TestTaskNamesWhatHelps(t *testing.T) {
+func TestTaskNamesTheCommandThatFixesTheProblem(t *testing.T) {
 	with := func(change func(*summary.Situation)) func(*shop) { return func(s *shop) { s.change = change } }
 	backups := func(state summary.BackupState) func(*shop) {
 		return with(func(in *summary.Situation) { in.Backups = summary.Backups{State: state, Server: "d"} })
@@ -182,11 +182,11 @@ func TestRefusedMarkDeadInChainOfTwoNamesAloneAfter(t *testing.T) {
 	s.keep("a", "b")
 	s.seeAllWell("b")
 	r := promote.Request{Verb: promote.VerbMarkDead, Server: "b"}
-	require.Nil(t, promote.Accepted(s.now(), nil, r))
-	assert.Contains(t, r.Instead(s.now(), nil), "aloneAfter")
+	require.Nil(t, promote.FirstAccepted(s.now(), nil, r))
+	assert.Contains(t, r.Alternative(s.now(), nil), "aloneAfter")
 }
 
-func TestAdviceNamesNoRequestThatAnOpenPlanHoldsUp(t *testing.T) {
+func TestAdviceNamesNoRequestThatAnOpenPlanBlocks(t *testing.T) {
 	s := newShop(t, "")
 	s.loseMasterWith(topology.Quarantined)
 	s.accept(&promote.Plan{Product: "shop", Kind: promote.Publish, Epoch: s.chain().Epoch,

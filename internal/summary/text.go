@@ -46,7 +46,7 @@ func (h Happening) Dated(now time.Time) string {
 	if h.At.IsZero() {
 		return h.Text
 	}
-	when := topology.Clock(h.At)
+	when := topology.FormatTime(h.At)
 	if !now.IsZero() {
 		when += fmt.Sprintf(" (%s ago)", console.Age(max(now.Sub(h.At).Milliseconds(), 0))) // the clocks of two machines differ
 	}
@@ -59,8 +59,8 @@ func (h Happening) Dated(now time.Time) string {
 // sentence ends a text with a full stop.
 func sentence(text string) string { return strings.TrimRight(text, ". ") + "." }
 
-// count formats a count with its noun: "1 transaction", "2 transactions".
-func count(n int64, what string) string {
+// plural formats a count with its noun: "1 transaction", "2 transactions".
+func plural(n int64, what string) string {
 	if n == 1 {
 		return "1 " + what
 	}

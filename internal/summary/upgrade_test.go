@@ -46,7 +46,7 @@ func TestStatusNamesTheNextStepOfAnUpgrade(t *testing.T) {
 	assert.Contains(t, s.versions(), "Which accounts can log in is unknown at b")
 }
 
-func TestStoppedFallbackIsUpgradedAndNotRebuilt(t *testing.T) {
+func TestStoppedOlderSeriesReplicaIsUpgradedAndNotRebuilt(t *testing.T) {
 	s := upgrading(t, "d")
 	link := s.facts("d").Link
 	link.SQL, link.SQLError, link.SourceAddr = topology.Off, "syntax error", s.chain().Servers[1].Addr()
@@ -61,14 +61,14 @@ func TestStoppedFallbackIsUpgradedAndNotRebuilt(t *testing.T) {
 	assert.Contains(t, s.summary().Do.Text, "install the master's 9.7.4 there first")
 }
 
-func TestLockedOutAccountsNeedAPerson(t *testing.T) {
+func TestLockedOutAccountsNeedAnOperator(t *testing.T) {
 	s := upgrading(t, "")
 	s.facts("a").Logins = &topology.Logins{NoPlugin: []string{"app@%"}}
 	assert.True(t, s.summary().Do.Needed)
 	assert.Contains(t, s.summary().Do.Text, "app@% cannot log in at master a")
 }
 
-func TestDryRunWarnsOfAFallbackThatMustAcknowledge(t *testing.T) {
+func TestDryRunWarnsIfAnOlderSeriesReplicaMustAcknowledge(t *testing.T) {
 	for older, unprotected := range map[string]bool{"a": false, "acd": true} {
 		c := upgrading(t, older).now()
 		plan, err := promote.ForSwitchover(c, "", "ann", "")

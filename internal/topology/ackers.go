@@ -15,8 +15,8 @@ type AckerChange struct {
 	Acks int
 }
 
-// Set returns the acker set after the change.
-func (r AckerChange) Set(before []string) []string {
+// Apply returns the acker set after the change.
+func (r AckerChange) Apply(before []string) []string {
 	var out []string
 	for _, name := range before {
 		if !slices.Contains(r.Drop, name) {
@@ -39,50 +39,50 @@ func (p Policy) WantsAcker(seat Seat) bool {
 	return slices.Contains(p.Ackers, seat)
 }
 
-// wanted reports whether the server should be in the acker set.
-func (p *Assessment) wanted(s Server) bool {
+// shouldAck reports whether the server should be in the acker set.
+func (p *Assessment) shouldAck(s Server) bool {
 	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name) && !p.IsStopping(s.Name)
 }
 
 // mayAck reports whether no requirement keeps the server from acknowledging.
 func (p *Assessment) mayAck(name string) bool { return p.Barred(name, AsAcker) == nil }
 
-// fit returns the servers of the set that may acknowledge.
-func (p *Assessment) fit(set []string) []string {
+// eligibleAckers returns the servers of the set that may acknowledge.
+func (p *Assessment) eligibleAckers(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
 }
 
-// relief returns the server that replaces an acker which fails a requirement. It is empty if none is needed or available.
-func (p *Assessment) relief() string {
-	fit := p.fit(p.Chain.Ackers)
-	if len(fit) == len(p.Chain.Ackers) || len(p.Counted(fit, nil)) >= p.Chain.AcksNeeded() {
+// reliefAcker returns the server that replaces an acker which fails a requirement. It is empty if none is needed or available.
+func (p *Assessment) reliefAcker() string {
+	fit := p.eligibleAckers(p.Chain.Ackers)
+	if len(fit) == len(p.Chain.Ackers) || len(p.ActiveAckers(fit, nil)) >= p.Chain.AcksNeeded() {
 		return ""
 	}
-	return p.nextOf(func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersAstray, name) })
+	return p.bestAcker(func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersAstray, name) })
 }
 
-// acks reports whether the acker answers and is up to date, so that it acknowledges now or in a moment. Writes stall meanwhile, so
+// isLiveAcker reports whether the acker answers and is up to date, so that it acknowledges now or in a moment. Writes stall meanwhile, so
 // the timeout is short.
-func (p *Assessment) acks(name string) bool {
+func (p *Assessment) isLiveAcker(name string) bool {
 	a := p.seen[name]
-	if a == nil || a.server.Standing != In || p.behind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
+	if a == nil || a.server.Standing != In || p.isFarBehind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
 		return false
 	}
-	if a.jammed() {
+	if a.isReceiverStuck() {
 		return p.Stalled() == 0 // a server that is too busy for status probes may still acknowledge
 	}
-	return a.missed() < p.quorum() || (!p.refusedByAll(a) && a.unanswered < ackerTimeout)
+	return a.missed() < p.quorum() || (!p.refusedByMajority(a) && a.unanswered < ackerTimeout)
 }
 
-// receives reports whether the replica receives from the master and is not far behind, so that it could acknowledge now.
-func (p *Assessment) receives(s *seen) bool {
+// isReceiving reports whether the replica receives from the master and is not far behind, so that it could acknowledge now.
+func (p *Assessment) isReceiving(s *serverState) bool {
 	return s.up() && s.facts != nil && s.facts.Link != nil && s.facts.Link.IO == On &&
-		s.facts.Link.SourceAddr == p.master.Addr() && !p.behind(s)
+		s.facts.Link.SourceAddr == p.master.Addr() && !p.isFarBehind(s)
 }
 
 // keepsUp reports whether the replica has all that the master had at some watcher's latest probe. A replica whose disk hangs still
 // answers, but falls behind.
-func (p *Assessment) keepsUp(s *seen) bool {
+func (p *Assessment) keepsUp(s *serverState) bool {
 	held := s.facts.Held()
 	for _, v := range p.fresh {
 		m := v.Sightings[p.master.Name]
@@ -93,11 +93,11 @@ func (p *Assessment) keepsUp(s *seen) bool {
 	return false
 }
 
-// proven reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
+// isProvenDead reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
 // account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until it is armed.
-func (p *Assessment) proven(name string) bool {
+func (p *Assessment) isProvenDead(name string) bool {
 	a, mf := p.seen[name], p.masterFacts()
-	if a == nil || mf == nil || !p.refusedByAll(a) || a.alive > 0 {
+	if a == nil || mf == nil || !p.refusedByMajority(a) || a.alive > 0 {
 		return false
 	}
 	others := 0
@@ -113,15 +113,15 @@ func (p *Assessment) proven(name string) bool {
 	return mf.Source.Clients <= others
 }
 
-// rescue returns the acker change that unblocks waiting commits: another server takes over, or the master waits for fewer. The
+// rescueChange returns the acker change that unblocks waiting commits: another server takes over, or the master waits for fewer. The
 // string is the reason, empty if no change is needed or possible.
-func (p *Assessment) rescue() (AckerChange, string) {
-	live, outsiders := 0, p.outsiders()
+func (p *Assessment) rescueChange() (AckerChange, string) {
+	live, outsiders := 0, p.ackersOutOfRotation()
 	for _, acker := range p.Chain.Ackers {
-		if outsiders > 0 && (p.seen[acker].blind() || p.seen[acker].jammed()) {
+		if outsiders > 0 && (p.seen[acker].probesStale() || p.seen[acker].isReceiverStuck()) {
 			continue // a server out of rotation acknowledges in its place: one in rotation is to take over
 		}
-		if acker != p.master.Name && p.acks(acker) {
+		if acker != p.master.Name && p.isLiveAcker(acker) {
 			live++
 		}
 	}
@@ -130,55 +130,56 @@ func (p *Assessment) rescue() (AckerChange, string) {
 	if live >= need && !stalled {
 		return AckerChange{}, ""
 	}
-	if acker := p.transfer(); acker != nil {
-		return p.relieve(acker)
+	if acker := p.slowestTransfer(); acker != nil {
+		return p.rescueFromTransfer(acker)
 	}
-	if stand := p.ackerFor(); stand != "" {
-		return AckerChange{Grow: []string{stand}, Acks: need}, p.lost(live, need, stalled, stand+" takes over acknowledging")
+	if stand := p.extraAcker(); stand != "" {
+		return AckerChange{Grow: []string{stand}, Acks: need}, p.describeAckerLoss(live, need, stalled, stand+" takes over acknowledging")
 	}
 	if p.Chain.Alone() {
 		return AckerChange{}, ""
 	}
-	if other := p.goesAlone(); other != "" {
+	if other := p.absentPeer(); other != "" {
 		return AckerChange{Grow: []string{p.master.Name}, Acks: need},
 			fmt.Sprintf("%s cannot acknowledge for %s, and there is no third server: %s goes on alone, unprotected, "+
 				"as the policy says (aloneAfter %s)",
 				other, p.master.Name, p.master.Name, p.Chain.Policy.AloneAfter)
 	}
 	if live >= need && need > 1 { // they answer, and too few of them acknowledge
-		return AckerChange{Acks: need - 1}, p.lost(live, need, stalled, "no server can take over, so it waits for fewer")
+		return AckerChange{Acks: need - 1}, p.describeAckerLoss(live, need, stalled, "no server can take over, so it waits for fewer")
 	}
 	if live == 0 {
 		live = outsiders
 	}
 	if live > 0 && live < need {
-		return AckerChange{Acks: live}, p.lost(live, need, stalled, "no server can take over, so it waits for fewer")
+		return AckerChange{Acks: live}, p.describeAckerLoss(live, need, stalled, "no server can take over, so it waits for fewer")
 	}
 	if last := p.lateAcker(); last != "" && (live == 0 || stalled) {
 		then := last + " receives again and acknowledges, because no other server can; its applier stays as it is"
-		return AckerChange{Grow: []string{last}, Acks: need}, p.lost(live, need, stalled, then)
+		return AckerChange{Grow: []string{last}, Acks: need}, p.describeAckerLoss(live, need, stalled, then)
 	}
 	if last := p.barredAcker(); last != "" && (live == 0 || stalled) {
 		then := fmt.Sprintf("%s acknowledges because no other server can, in spite of %s", last, p.Barred(last, AsAcker))
-		return AckerChange{Grow: []string{last}, Acks: need}, p.lost(live, need, stalled, then)
+		return AckerChange{Grow: []string{last}, Acks: need}, p.describeAckerLoss(live, need, stalled, then)
 	}
-	if last := p.lastResort(); live == 0 && last != "" {
+	if last := p.quarantinedAcker(); live == 0 && last != "" {
 		return AckerChange{Grow: []string{last}, Acks: need},
-			p.lost(live, need, stalled, last+" acknowledges although it is quarantined, because no other server can")
+			p.describeAckerLoss(live, need, stalled, last+" acknowledges although it is quarantined, because no other server can")
 	}
 	return AckerChange{}, ""
 }
 
-// tidy returns the acker change that restores the policy's acker set and compensates for silent ackers, as far as is possible now.
-func (p *Assessment) tidy() AckerChange {
+// policyChange returns the acker change that restores the policy's acker set and compensates for silent ackers, as far as is possible now.
+func (p *Assessment) policyChange() AckerChange {
 	r := AckerChange{}
-	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.cover()
+	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.silentCover()
 	for _, s := range p.Chain.Servers {
-		if s.Name == c.spare || (p.wanted(s) && !p.Chain.IsAcker(s.Name) && p.receives(p.seen[s.Name]) && !p.backsOff(RuleAckersAstray, s.Name)) {
+		if s.Name == c.spare || (p.shouldAck(s) && !p.Chain.IsAcker(s.Name) && p.isReceiving(p.seen[s.Name]) &&
+			!p.inBackoff(RuleAckersAstray, s.Name)) {
 			r.Grow = append(r.Grow, s.Name)
 		}
 	}
-	if relief := p.relief(); relief != "" && len(r.Grow) == 0 {
+	if relief := p.reliefAcker(); relief != "" && len(r.Grow) == 0 {
 		r.Grow = []string{relief}
 	}
 	if want < need && len(c.silent) == 0 && !c.unexamined {
@@ -195,19 +196,19 @@ func (p *Assessment) tidy() AckerChange {
 				continue
 			}
 			switch {
-			case gone && !p.proven(acker):
+			case gone && !p.isProvenDead(acker):
 				continue
-			case !gone && (a == nil || p.wanted(a.server) || !a.up()):
+			case !gone && (a == nil || p.shouldAck(a.server) || !a.up()):
 				continue // the ackers that leave must answer, because they are switched off first
 			}
 			drop := AckerChange{Grow: r.Grow, Drop: append(slices.Clone(r.Drop), acker)}
-			left := drop.Set(p.Chain.Ackers)
-			enough := p.whole(left, r.Grow) >= keep
+			left := drop.Apply(p.Chain.Ackers)
+			enough := p.countInSync(left, r.Grow) >= keep
 			if !gone && p.mayAck(acker) { // it does not make room for one that fails a requirement
-				enough = p.whole(p.fit(left), r.Grow) >= keep
+				enough = p.countInSync(p.eligibleAckers(left), r.Grow) >= keep
 			}
 			if acker == p.master.Name { // any other is better, also one that lacks a commit: the plan waits until it has it
-				enough = len(p.Counted(left, r.Grow)) >= need
+				enough = len(p.ActiveAckers(left, r.Grow)) >= need
 			}
 			if !enough {
 				continue
@@ -218,7 +219,7 @@ func (p *Assessment) tidy() AckerChange {
 			}
 		}
 	}
-	r.Acks = min(max(want, c.acks), len(p.Counted(r.Set(p.Chain.Ackers), r.Grow)))
+	r.Acks = min(max(want, c.acks), len(p.ActiveAckers(r.Apply(p.Chain.Ackers), r.Grow)))
 	if r.Acks < need { // lowering for want of ackers is for a rescue
 		r.Acks = need
 	}
@@ -228,10 +229,10 @@ func (p *Assessment) tidy() AckerChange {
 	return r
 }
 
-// whole counts the servers of the set that acknowledge for the master and keep up, or will once they are armed.
-func (p *Assessment) whole(set, arming []string) int {
+// countInSync counts the servers of the set that acknowledge for the master and keep up, or will once they are armed.
+func (p *Assessment) countInSync(set, arming []string) int {
 	n := 0
-	for _, name := range p.Counted(set, arming) {
+	for _, name := range p.ActiveAckers(set, arming) {
 		if slices.Contains(arming, name) || p.keepsUp(p.seen[name]) {
 			n++
 		}
@@ -239,38 +240,38 @@ func (p *Assessment) whole(set, arming []string) int {
 	return n
 }
 
-// Counted returns the servers of the set that receive from the master with semi-sync on, or will once they are armed. They need not
+// ActiveAckers returns the servers of the set that receive from the master with semi-sync on, or will once they are armed. They need not
 // keep up: under load a replica lacks a commit at most probes, until the master waits for it.
-func (p *Assessment) Counted(set, arming []string) []string {
+func (p *Assessment) ActiveAckers(set, arming []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool {
 		s := p.seen[name]
-		return s == nil || s.server.Standing != In || !p.receives(s) || !slices.Contains(arming, name) && !s.facts.ReplicaSemiSync
+		return s == nil || s.server.Standing != In || !p.isReceiving(s) || !slices.Contains(arming, name) && !s.facts.ReplicaSemiSync
 	})
 }
 
 // AckerChange returns the change of the acker set that a rule asks for.
 func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	if rule == RuleAckersLost || rule == RuleLoginsBlocked {
-		change, _ := p.rescue()
+		change, _ := p.rescueChange()
 		return change
 	}
-	return p.tidy()
+	return p.policyChange()
 }
 
-// Without returns the change that removes one acker, with a substitute if one is needed. It returns false if commits would then wait.
-func (p *Assessment) Without(name string) (AckerChange, bool) {
+// DropAcker returns the change that removes one acker, with a substitute if one is needed. It returns false if commits would then wait.
+func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	change := AckerChange{Drop: []string{name}, Acks: p.Chain.AcksNeeded()}
 	if s := p.seen[name]; !s.up() {
-		if !p.proven(name) {
+		if !p.isProvenDead(name) {
 			return AckerChange{Acks: change.Acks}, true // it may acknowledge when it is back, so the set keeps it
 		}
 		change.Gone = change.Drop
 	}
-	left := p.whole(change.Set(p.Chain.Ackers), nil)
+	left := p.countInSync(change.Apply(p.Chain.Ackers), nil)
 	if left >= change.Acks {
 		return change, true
 	}
-	stand := p.standIn(name)
+	stand := p.substituteAcker(name)
 	if stand == "" && !p.mayAck(name) { // one that fails a requirement is no worse, and lets this one be cured
 		stand = p.barredAcker()
 	}
@@ -285,10 +286,10 @@ func (p *Assessment) Without(name string) (AckerChange, bool) {
 	return change, left > 0
 }
 
-// Proven reports whether an acker's mysqld is certainly dead.
-func (p *Assessment) Proven(name string) bool { return p.proven(name) }
+// IsProvenDead reports whether an acker's mysqld is certainly dead.
+func (p *Assessment) IsProvenDead(name string) bool { return p.isProvenDead(name) }
 
-// Whole returns the servers of the set that acknowledge for the master and keep up with it.
-func (p *Assessment) Whole(set []string) []string {
-	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return p.whole([]string{name}, nil) == 0 })
+// InSync returns the servers of the set that acknowledge for the master and keep up with it.
+func (p *Assessment) InSync(set []string) []string {
+	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return p.countInSync([]string{name}, nil) == 0 })
 }

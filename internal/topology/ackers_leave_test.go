@@ -7,7 +7,7 @@ import (
 )
 
 // A complete server replaces an acker that leaves. A server that does not keep up is not counted.
-func TestWhoLeavesIsReplacedByWhoKeepsUp(t *testing.T) {
+func TestLeavingAckerIsReplacedByAReplicaThatKeepsUp(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	c.Chain.Ackers, c.Chain.Acks = []string{"b", "c"}, 2
 	for _, v := range c.Views {
@@ -15,7 +15,7 @@ func TestWhoLeavesIsReplacedByWhoKeepsUp(t *testing.T) {
 			f.Link.IO = Off
 		}
 	}
-	change, ok := c.Digest().Without("c")
+	change, ok := c.Digest().DropAcker("c")
 	assert.True(t, ok)
 	assert.Equal(t, []string{"d"}, change.Grow)
 	assert.Equal(t, 1, change.Acks, "b receives nothing")

@@ -10,8 +10,8 @@ import (
 // zones. better is empty if there is no such policy, or no need for one.
 func (c Chain) AckerAdvice() (now, better string) {
 	need := max(c.Policy.Acks, 1)
-	standing, _ := c.mayAckIn(Candidate, Slave, Dump)
-	switch wanted, _ := c.mayAckIn(slices.DeleteFunc([]Seat{Candidate, Slave, Dump}, func(s Seat) bool {
+	standing, _ := c.ackersInSeats(Candidate, Slave, Dump)
+	switch wanted, _ := c.ackersInSeats(slices.DeleteFunc([]Seat{Candidate, Slave, Dump}, func(s Seat) bool {
 		return !c.Policy.WantsAcker(s)
 	})...); {
 	case c.Policy.Durability != SemiSync:
@@ -26,7 +26,7 @@ func (c Chain) AckerAdvice() (now, better string) {
 		seats []Seat
 		acks  int
 	}{{[]Seat{Candidate, Slave, Dump}, 2}, {[]Seat{Candidate, Slave}, 1}, {[]Seat{Candidate, Dump}, 1}} {
-		ackers, near := c.mayAckIn(choice.seats...)
+		ackers, near := c.ackersInSeats(choice.seats...)
 		if len(ackers) <= choice.acks || near >= choice.acks || choice.acks < need {
 			continue
 		}
@@ -37,13 +37,13 @@ func (c Chain) AckerAdvice() (now, better string) {
 			}
 		}
 		return now, fmt.Sprintf(`"ackers: [%s]" and "acks: %d" in the inventory end that; a failover then needs %d of these %d servers%s`,
-			strings.Join(seats, ", "), choice.acks, len(ackers)-choice.acks+1, len(ackers), c.zonesUnknown(choice.acks))
+			strings.Join(seats, ", "), choice.acks, len(ackers)-choice.acks+1, len(ackers), c.missingZonesHint(choice.acks))
 	}
 	return now + ", and a further acker would be in the master's zone or leave too few", ""
 }
 
-// mayAckIn returns the servers in these seats that may acknowledge, and how many of them share the master's zone.
-func (c Chain) mayAckIn(seats ...Seat) (servers []Server, near int) {
+// ackersInSeats returns the servers in these seats that may acknowledge, and how many of them share the master's zone.
+func (c Chain) ackersInSeats(seats ...Seat) (servers []Server, near int) {
 	master, _ := c.At(Master)
 	for _, s := range c.Servers {
 		if slices.Contains(seats, s.Seat) && s.Promote != PromoteNever {
@@ -56,7 +56,7 @@ func (c Chain) mayAckIn(seats ...Seat) (servers []Server, near int) {
 	return servers, near
 }
 
-func (c Chain) zonesUnknown(acks int) string {
+func (c Chain) missingZonesHint(acks int) string {
 	if !slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Zone == "" }) {
 		return ""
 	}

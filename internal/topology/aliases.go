@@ -3,18 +3,18 @@ package topology
 import "strings"
 
 // Spell rewrites the variable names in advice, such as SQL to run, to the names that this server uses (the old semi-sync plugins differ).
-func (f *Facts) Spell(text string) string { return spell(text, f.Aliases) }
+func (f *Facts) Spell(text string) string { return applyAliases(text, f.Aliases) }
 
 // Spell is Facts.Spell for the named server as it was last seen. For a server that was never seen, the text keeps the new names: see
-// SpellingDoubt.
+// SpellingHint.
 func (f *Fitness) Spell(server, text string) string {
-	if e := f.of(server); e != nil {
-		return spell(text, e.lasting.aliases)
+	if e := f.byName(server); e != nil {
+		return applyAliases(text, e.lasting.aliases)
 	}
 	return text
 }
 
-func spell(text string, aliases map[string]string) string {
+func applyAliases(text string, aliases map[string]string) string {
 	for name, alias := range aliases {
 		text = strings.ReplaceAll(text, name, alias)
 	}
@@ -24,8 +24,8 @@ func spell(text string, aliases map[string]string) string {
 // oldPluginRemark is appended to SQL advice for a server whose semi-sync plugins are not known.
 const oldPluginRemark = ". The old semi-sync plugins have master for source, and slave for replica, in their variables"
 
-// SpellingDoubt returns a hint about the old semi-sync variable names if the named server was never seen, and "" otherwise.
-func (f *Fitness) SpellingDoubt(server string) string {
+// SpellingHint returns a hint about the old semi-sync variable names if the named server was never seen, and "" otherwise.
+func (f *Fitness) SpellingHint(server string) string {
 	if f.version(server) == "" {
 		return oldPluginRemark
 	}

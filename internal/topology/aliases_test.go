@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAdviceNamesVariablesAsItsServerDoes(t *testing.T) {
+func TestAdviceUsesTheServersOwnVariableNames(t *testing.T) {
 	oldPlugin := func(f *Facts) {
 		f.Aliases = map[string]string{"rpl_semi_sync_replica_enabled": "rpl_semi_sync_slave_enabled"}
 	}
@@ -24,16 +24,16 @@ func TestAdviceNamesVariablesAsItsServerDoes(t *testing.T) {
 	assert.Contains(t, why, "slave for replica", "the plugins of an outsider are not known")
 }
 
-func TestAdviceForUnseenServerHasLastKnownNamesOrBoth(t *testing.T) {
+func TestAdviceForUnseenServerUsesLastKnownVariableNamesOrBoth(t *testing.T) {
 	const name, alias = "rpl_semi_sync_source_enabled", "rpl_semi_sync_master_enabled"
 	lost := changed(t, at("a", func(f *Facts) { f.Aliases = map[string]string{name: alias} }),
 		sighted("a", func(s *Sighting) { s.Contact, s.FactsAge = Refused, Duration(time.Hour) }),
 		func(c *Case) { c.Settled = Duration(time.Minute) })
 	facts, _ := lost.Facts("a")
 	require.Nil(t, facts, "they are from before the last plan")
-	assert.Equal(t, alias, lost.Spell("a", name)+lost.SpellingDoubt("a"))
+	assert.Equal(t, alias, lost.Spell("a", name)+lost.SpellingHint("a"))
 
 	never := changed(t, sighted("a", func(s *Sighting) { s.Contact, s.Facts = Refused, nil }))
 	assert.Equal(t, name, never.Spell("a", name))
-	assert.Contains(t, never.SpellingDoubt("a"), "master for source")
+	assert.Contains(t, never.SpellingHint("a"), "master for source")
 }

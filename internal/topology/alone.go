@@ -7,10 +7,10 @@ import "fmt"
 // acknowledges may be nowhere else, so nothing is promoted without it, and the set shrinks
 // again only once the other server has everything.
 
-// goesAlone returns the other server of a chain of two if its absence lets the master commit alone now (aloneAfter). A replica that only
+// absentPeer returns the other server of a chain of two if its absence lets the master commit alone now (aloneAfter). A replica that only
 // the watchers miss still acknowledges. One that must be rebuilt counts as absent: its clone would wait for the master's commits, and they
 // for the clone.
-func (p *Assessment) goesAlone() string {
+func (p *Assessment) absentPeer() string {
 	mf := p.masterFacts()
 	if p.Chain.Policy.AloneAfter == 0 || len(p.Chain.Servers) != 2 || mf == nil {
 		return ""
@@ -29,12 +29,12 @@ func (p *Assessment) goesAlone() string {
 	return ""
 }
 
-// ackedElsewhere returns why no server may be promoted if the master acknowledged alone, or through a replica that no failover can
+// whyAcksUnreachable returns why no server may be promoted if the master acknowledged alone, or through a replica that no failover can
 // stop or query. Otherwise it is empty.
-func (p *Assessment) ackedElsewhere() string {
+func (p *Assessment) whyAcksUnreachable() string {
 	if hosts := p.unknownAckers(); len(hosts) > 0 {
 		return fmt.Sprintf("%s had acknowledgements from %s, which is none of its ackers, and those writes may be nowhere else",
-			p.master.Name, join(hosts))
+			p.master.Name, joinNames(hosts))
 	}
 	if !p.Chain.Alone() {
 		return ""

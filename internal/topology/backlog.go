@@ -14,8 +14,8 @@ type Backlog struct {
 	wholeAt  time.Time // the latest state that the replica held all of, or the first probe
 }
 
-// Heed records what the master had executed at a time and what the replica holds now, and returns how far the replica is behind.
-func (b *Backlog) Heed(master GTIDSet, at time.Time, held GTIDSet) Duration {
+// Observe records what the master had executed at a time and what the replica holds now, and returns how far the replica is behind.
+func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
 	switch {
 	case b.markedAt.IsZero() || held.Contains(master):
 		b.wholeAt, b.mark, b.markedAt = at, master, at
@@ -32,8 +32,8 @@ type Backlogs struct {
 	of     map[string]*Backlog
 }
 
-// Heed updates the backlogs from the view, and sets Sighting.Lacks for each replica in it.
-func (b *Backlogs) Heed(chain Chain, v View, now time.Time) {
+// Observe updates the backlogs from the view, and sets Sighting.Lacks for each replica in it.
+func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
 	if chain.Policy.Durability != Async {
 		return
 	}
@@ -51,18 +51,18 @@ func (b *Backlogs) Heed(chain Chain, v View, now time.Time) {
 		if b.of[name] == nil {
 			b.of[name] = &Backlog{}
 		}
-		s.Lacks = b.of[name].Heed(master.Facts.Executed, now.Add(-master.FactsAge.Std()), s.Facts.Held())
+		s.Lacks = b.of[name].Observe(master.Facts.Executed, now.Add(-master.FactsAge.Std()), s.Facts.Held())
 		v.Sightings[name] = s
 	}
 }
 
-// usualLoss applies when the policy sets no MaxLoss.
-const usualLoss = Duration(time.Minute)
+// defaultMaxLoss applies when the policy sets no MaxLoss.
+const defaultMaxLoss = Duration(time.Minute)
 
-// dropsTooMuch describes the loss if an async failover would lose more than MaxLoss, counting all that the target can be fed. Otherwise it
+// excessLoss describes the loss if an async failover would lose more than MaxLoss, counting all that the target can be fed. Otherwise it
 // is empty.
-func (p *Assessment) dropsTooMuch() string {
-	target, _ := p.target()
+func (p *Assessment) excessLoss() string {
+	target, _ := p.chooseTarget()
 	if p.Chain.Policy.Durability != Async || target == nil || target.facts == nil {
 		return ""
 	}
@@ -70,16 +70,16 @@ func (p *Assessment) dropsTooMuch() string {
 	for _, o := range p.feeders(target) {
 		lacks = min(lacks, o.lacks)
 	}
-	if limit := cmp.Or(p.Chain.Policy.MaxLoss, usualLoss); lacks <= limit {
+	if limit := cmp.Or(p.Chain.Policy.MaxLoss, defaultMaxLoss); lacks <= limit {
 		return ""
 	}
 	return fmt.Sprintf("%s lacks what %s committed in its last %s (%d transactions), and no other server that answers has it",
-		target.server.Name, p.master.Name, lasting(lacks), p.Unreceived(target.server.Name).Count())
+		target.server.Name, p.master.Name, formatLong(lacks), p.Unreceived(target.server.Name).Count())
 }
 
 // feeders returns the surviving replicas from which the promotion target can fetch missing transactions.
-func (p *Assessment) feeders(target *seen) []*seen {
-	var out []*seen
+func (p *Assessment) feeders(target *serverState) []*serverState {
+	var out []*serverState
 	for _, s := range p.Chain.Servers {
 		o := p.seen[s.Name]
 		if s.Standing == In && s.Name != p.master.Name && o != target && o.up() && o.facts != nil && p.Untrusted(s.Name) == nil &&
@@ -104,14 +104,15 @@ func (p *Assessment) Unreceived(target string) GTIDSet {
 	return missing
 }
 
-// DropsTooMuch describes the loss if a failover now would lose more than MaxLoss. Otherwise it is empty.
-func (p *Assessment) DropsTooMuch() string { return p.dropsTooMuch() }
+// ExcessLoss describes the loss if a failover now would lose more than MaxLoss. Otherwise it is empty.
+func (p *Assessment) ExcessLoss() string { return p.excessLoss() }
 
-// farBehind matches if an async failover would lose more than MaxLoss.
-func farBehind(p *Assessment) (found, bool) {
-	why := p.dropsTooMuch()
+// targetFarBehind matches if an async failover would lose more than MaxLoss.
+func targetFarBehind(p *Assessment) (ruleMatch, bool) {
+	why := p.excessLoss()
 	if why == "" {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{cause: why, why: fmt.Sprintf("%s. That is more than maxLoss (%s)", why, cmp.Or(p.Chain.Policy.MaxLoss, usualLoss))}, true
+	return ruleMatch{cause: why, why: fmt.Sprintf("%s. That is more than maxLoss (%s)", why, cmp.Or(p.Chain.Policy.MaxLoss, defaultMaxLoss))},
+		true
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestBacklog(t *testing.T) {
+func TestBacklogMeasuresTheAgeOfUnreceivedWrites(t *testing.T) {
 	var b Backlog
 	start := time.Unix(1000, 0)
 	heed := func(seconds int, master, held int64) time.Duration {
-		return b.Heed(GTIDSpan(uuidOf(0), 1, master), start.Add(time.Duration(seconds)*time.Second), GTIDSpan(uuidOf(0), 1, held)).Std()
+		return b.Observe(GTIDSpan(uuidOf(0), 1, master), start.Add(time.Duration(seconds)*time.Second), GTIDSpan(uuidOf(0), 1, held)).Std()
 	}
 	assert.Zero(t, heed(0, 100, 90), "nothing is known from before")
 	assert.Equal(t, time.Second, heed(1, 200, 190), "under load it is always a little behind")
@@ -23,24 +23,24 @@ func TestBacklog(t *testing.T) {
 	assert.Zero(t, heed(7200, 900, 900), "nobody writes")
 }
 
-func TestBacklogsAreKeptWhereTheMasterAcknowledgesAlone(t *testing.T) {
+func TestBacklogsAreTrackedOnlyWithAsyncDurability(t *testing.T) {
 	c := caseOf(t, "healthy/async-by-choice")
 	var b Backlogs
 	now := time.Unix(1000, 0)
 	v := c.Views[0]
-	b.Heed(c.Chain, v, now)
+	b.Observe(c.Chain, v, now)
 	master := *v.Sightings["a"].Facts
 	master.Executed = master.Executed.Union(GTIDSpan(uuidOf(0), 1, 100_000))
 	s := v.Sightings["a"]
 	s.Facts = &master
 	v.Sightings["a"] = s
-	b.Heed(c.Chain, v, now.Add(time.Hour))
+	b.Observe(c.Chain, v, now.Add(time.Hour))
 	assert.Equal(t, Duration(time.Hour), v.Sightings["b"].Lacks)
-	b.Heed(c.Chain.Promoted("b", Out, ""), v, now.Add(2*time.Hour))
+	b.Observe(c.Chain.Promoted("b", Out, ""), v, now.Add(2*time.Hour))
 	assert.Zero(t, v.Sightings["a"].Lacks, "another master, another measure")
 }
 
-func TestWhatAFailoverMayDropUnasked(t *testing.T) {
+func TestAsyncFailoverIsAutomaticOnlyWithinMaxLoss(t *testing.T) {
 	verdict := func(change func(*Case)) string {
 		c := caseOf(t, "master-dead-far-behind/nothing-received-for-hours")
 		change(&c)

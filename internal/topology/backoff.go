@@ -26,7 +26,7 @@ type Backoff struct {
 	Server string   `json:"server"`
 }
 
-// backsOff reports whether the rule's repair of this server failed a moment ago.
-func (p *Assessment) backsOff(rule RuleName, server string) bool {
+// inBackoff reports whether the rule's repair of this server failed a moment ago.
+func (p *Assessment) inBackoff(rule RuleName, server string) bool {
 	return slices.Contains(p.Backoffs.Repairs, Backoff{rule, server})
 }

@@ -21,7 +21,7 @@ func drains(name string, d time.Duration) change {
 	return at(name, func(f *Facts) { f.Link.Drain = Duration(d) })
 }
 
-func TestAnAckerVouchesWhileItsProcessRuns(t *testing.T) {
+func TestAckerIsTrustedWithItsRelayLogUntilItRestarts(t *testing.T) {
 	synced := set("b", "sync_relay_log", "1")
 	alwaysSynced := together(synced, listed("b", func(s *Server) { s.Unsynced = false }))
 	for name, c := range map[string]struct {
@@ -42,7 +42,7 @@ func TestAnAckerVouchesWhileItsProcessRuns(t *testing.T) {
 	}
 }
 
-func TestARestartedAckerIsOneThatIsLost(t *testing.T) {
+func TestRestartedAckerCountsAsLost(t *testing.T) {
 	twoOfThree := together(unsynced, allAck, func(c *Case) { c.Chain.Acks, c.Chain.Policy.Acks = 2, 2 }, masterKilled,
 		at("c", func(f *Facts) { f.Link.IO = Connecting }))
 	assert.Equal(t, RuleMasterDead, changed(t, twoOfThree, restarted("d")).Judge().Rule)
@@ -51,7 +51,7 @@ func TestARestartedAckerIsOneThatIsLost(t *testing.T) {
 	assert.Contains(t, v.Why, "restarted and may have lost the end of its relay log")
 }
 
-func TestTheJournalTakesANewProcessOnlyWhenItOwesNothing(t *testing.T) {
+func TestJournalAcceptsARestartedAckerOnlyOnceItHasCaughtUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		server string
 		change change
@@ -66,17 +66,17 @@ func TestTheJournalTakesANewProcessOnlyWhenItOwesNothing(t *testing.T) {
 		p := changed(t, unsynced, restarted(c.server), c.change)
 		server, _ := p.Chain.Server(c.server)
 		facts, _ := p.Facts(c.server)
-		process, _ := p.receipts(server, *facts)
+		process, _ := p.vouchingProcess(server, *facts)
 		assert.Equal(t, c.want, process, name)
 	}
 }
 
-func TestAnAckerThatBeginsToSyncCountsAsSyncedOnceItsRelayLogIsExecuted(t *testing.T) {
+func TestSyncRelayLogCountsOnlyOnceTheOldRelayLogIsExecuted(t *testing.T) {
 	isUnsynced := func(changes ...change) bool {
 		p := changed(t, unsynced, set("b", "sync_relay_log", "1"), together(changes...))
 		server, _ := p.Chain.Server("b")
 		facts, _ := p.Facts("b")
-		_, is := p.receipts(server, *facts)
+		_, is := p.vouchingProcess(server, *facts)
 		return is
 	}
 	assert.False(t, isUnsynced())
@@ -84,7 +84,7 @@ func TestAnAckerThatBeginsToSyncCountsAsSyncedOnceItsRelayLogIsExecuted(t *testi
 	assert.True(t, isUnsynced(restarted("b")))
 }
 
-func TestThePromiseIsThatOfTheAckers(t *testing.T) {
+func TestDurabilityPromiseFollowsTheAckersSyncRelayLog(t *testing.T) {
 	demanded := func(c *Case) { c.Chain.Policy.SyncRelayLog = true }
 	assert.Equal(t, InMemory, changed(t, unsynced).Promise())
 	assert.Equal(t, OnDisk, changed(t, unsynced, set("b", "sync_relay_log", "1")).Promise())
@@ -93,7 +93,7 @@ func TestThePromiseIsThatOfTheAckers(t *testing.T) {
 	assert.False(t, protected)
 }
 
-func TestFailoverTime(t *testing.T) {
+func TestFailoverTimeIsEstimatedFromApplierBacklog(t *testing.T) {
 	took, server := changed(t, drains("b", 4*time.Second), drains("d", time.Hour)).FailoverTime()
 	assert.Equal(t, "b", server)
 	assert.Equal(t, 4200*time.Millisecond, took.Std())
@@ -107,7 +107,7 @@ func TestFailoverTime(t *testing.T) {
 	assert.Equal(t, RuleFailoverSlow, changed(t, drains("b", 15*time.Second), limited).Judge().Rule)
 }
 
-func TestSyncsAreRelaxedOnlyForALongDrainAndBreakNoPromise(t *testing.T) {
+func TestSyncsAreRelaxedOnlyForALongDrainOfAnUnsyncedRelayLog(t *testing.T) {
 	long := together(unsynced, drains("b", time.Minute))
 	assert.True(t, changed(t, long).MayRelax("b"))
 	for name, but := range map[string]change{
@@ -120,13 +120,13 @@ func TestSyncsAreRelaxedOnlyForALongDrainAndBreakNoPromise(t *testing.T) {
 	}
 }
 
-func TestAServerThatRestartedWhileRelaxedIsDoubted(t *testing.T) {
+func TestServerThatRestartedWithRelaxedSyncsIsDoubted(t *testing.T) {
 	left := together(unsynced, listed("c", func(s *Server) { s.Relaxed = "first" }))
 	assert.Nil(t, changed(t, left).Barred("c", AsMaster))
 	assert.NotNil(t, changed(t, left, restarted("c")).Barred("c", AsMaster))
 }
 
-func TestAckerAdviceGoesByServersAndZones(t *testing.T) {
+func TestAckerAdviceDependsOnServersAndZones(t *testing.T) {
 	zones := func(names ...string) change {
 		return func(c *Case) {
 			c.Chain.Servers = c.Chain.Servers[:len(names)]
@@ -154,7 +154,7 @@ func TestAckerAdviceGoesByServersAndZones(t *testing.T) {
 	}
 }
 
-func TestWhomAPersonPromotedBesideARestartedAckerIsNotTakenOnTrust(t *testing.T) {
+func TestManualPromotionIsNotAcceptedAfterAnAckerRestarted(t *testing.T) {
 	moved := caseOf(t, "master-moved/candidate-and-all-follow-it")
 	acker := moved.Chain.Ackers[0]
 	together(unsynced, restarted(acker))(&moved)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// LeftAlone is how long failoverd does not undo an operator's manual change: a master made read-only, or a replica stopped.
-const LeftAlone = Duration(5 * time.Minute)
+// ManualGrace is how long failoverd does not undo an operator's manual change: a master made read-only, or a replica stopped.
+const ManualGrace = Duration(5 * time.Minute)
 
 // ByHand reports whether an operator made this master read-only or stopped this replica, by comparing two probes that are this far apart.
 // was is the previous result. A restart does not count, although it leaves a server read-only and may stop replication.
@@ -28,57 +28,57 @@ func (l Link) ApplierStopped() bool { return l.SQL == Off && l.SQLError == "" }
 // HoldsBack reports whether the replica is deliberately not executing its relay log: it is delayed, or its applier was stopped.
 func (l Link) HoldsBack() bool { return l.Delay > 0 || l.ApplierStopped() }
 
-// leftAlone returns until when an operator's manual change at the server is respected. A master that failoverd made read-only does
+// manualGraceEnd returns until when an operator's manual change at the server is respected. A master that failoverd made read-only does
 // not count: it was not seen writable after the last plan ended.
-func (p *Assessment) leftAlone(s *seen) (until time.Time, ok bool) {
-	if s.byHand == 0 || s.byHand >= LeftAlone {
+func (p *Assessment) manualGraceEnd(s *serverState) (until time.Time, ok bool) {
+	if s.byHand == 0 || s.byHand >= ManualGrace {
 		return time.Time{}, false
 	}
-	return p.Now.Add((LeftAlone - s.byHand).Std()).UTC().Round(time.Second), true
+	return p.Now.Add((ManualGrace - s.byHand).Std()).UTC().Round(time.Second), true
 }
 
 // masterClosedByHand matches a master that an operator made read-only, for as long as that is respected.
-func masterClosedByHand(p *Assessment) (found, bool) {
+func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() || mf.Link != nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	until, ok := p.leftAlone(p.seen[p.master.Name])
-	return found{server: p.master.Name,
+	until, ok := p.manualGraceEnd(p.seen[p.master.Name])
+	return ruleMatch{server: p.master.Name,
 		why: fmt.Sprintf("somebody made master %s read-only: it is left so until %s, then it is opened. To open it now, "+
 			"run SET GLOBAL read_only=OFF there. To keep it closed, run \"failoverd pause %s --reason TEXT\"",
-			p.master.Name, Clock(until), p.Chain.Product)}, ok
+			p.master.Name, FormatTime(until), p.Chain.Product)}, ok
 }
 
 // stoppedByHand reports whether an operator stopped the replica's applier, and until when that is respected. For an acker it is respected
 // only while it acknowledges, or writes would wait.
-func (p *Assessment) stoppedByHand(s *seen) (time.Time, bool) {
+func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 	if s.facts == nil || s.facts.Link == nil || !s.facts.Link.ApplierStopped() {
 		return time.Time{}, false
 	}
 	if p.Chain.IsAcker(s.server.Name) && (s.facts.Link.IO == Off || !p.follows(s, p.master)) {
 		return time.Time{}, false
 	}
-	var stopped seen // unlike s.byHand, it outlasts the plans since then: none of them leaves an applier stopped
+	var stopped serverState // unlike s.byHand, it outlasts the plans since then: none of them leaves an applier stopped
 	for _, v := range p.fresh {
 		if since := v.Sightings[s.server.Name].ByHand; since > 0 {
 			stopped.byHand = max(stopped.byHand, since+v.Age)
 		}
 	}
-	return p.leftAlone(&stopped)
+	return p.manualGraceEnd(&stopped)
 }
 
-func replicaStopped(p *Assessment) (found, bool) {
+func replicaStopped(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() {
 			continue
 		}
 		if until, ok := p.stoppedByHand(seen); ok {
-			return found{server: s.Name, why: fmt.Sprintf("somebody stopped the replication of %s: it is left so until %s, then it is started. "+
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("somebody stopped the replication of %s: it is left so until %s, then it is started. "+
 				"To start it now, run START REPLICA there. To keep it stopped, put it into maintenance",
-				s.Name, Clock(until))}, true
+				s.Name, FormatTime(until))}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

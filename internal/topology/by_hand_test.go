@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestByHand tells a statement from a restart, and a person from failoverd.
-func TestByHand(t *testing.T) {
+// TestManualReadOnlyAndStopReplicaAreDetected tells a statement from a restart, and a person from failoverd.
+func TestManualReadOnlyAndStopReplicaAreDetected(t *testing.T) {
 	const minute = Duration(time.Minute)
 	open := Facts{UUID: "a", Uptime: minute}
 	closed := Facts{UUID: "a", Uptime: minute + Duration(time.Second), SuperReadOnly: true, ReadOnly: true}

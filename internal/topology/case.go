@@ -51,8 +51,8 @@ type Case struct {
 	Restarting []string `json:"-"`
 }
 
-// ViewTooOld is the age above which a watcher's view is ignored.
-const ViewTooOld = Duration(1500 * time.Millisecond)
+// MaxViewAge is the age above which a watcher's view is ignored.
+const MaxViewAge = Duration(1500 * time.Millisecond)
 
 // Assessment is a Case with the fresh views of all watchers merged, server by server. Rules and planners query it.
 type Assessment struct {
@@ -61,11 +61,11 @@ type Assessment struct {
 	fresh  []View
 	master Server
 	// servers, by name, in rotation or not
-	seen map[string]*seen
+	seen map[string]*serverState
 }
 
-// seen is one server's state, merged from the fresh views of all watchers.
-type seen struct {
+// serverState is one server's state, merged from the fresh views of all watchers.
+type serverState struct {
 	server                                   Server
 	answered, refused, silent, alive, absent int
 	// offline are those of alive that reported offline mode.
@@ -85,7 +85,7 @@ type seen struct {
 	// facts are the youngest of all views, and facts Age is their age.
 	facts    *Facts
 	factsAge Duration
-	lasting  lastingFacts
+	lasting  stableFacts
 	// examined is the age of the youngest probe of it, however often the chain changed since, 0 when there was none.
 	examined Duration
 	lastErr  string
@@ -106,15 +106,15 @@ type seen struct {
 
 // Digest merges the fresh views of the case into an Assessment.
 func (c Case) Digest() *Assessment {
-	p := &Assessment{Case: c, seen: make(map[string]*seen, len(c.Chain.Servers)), fresh: make([]View, 0, len(c.Views))}
+	p := &Assessment{Case: c, seen: make(map[string]*serverState, len(c.Chain.Servers)), fresh: make([]View, 0, len(c.Views))}
 	p.master, _ = c.Chain.At(Master)
-	all := make([]seen, len(c.Chain.Servers))
+	all := make([]serverState, len(c.Chain.Servers))
 	for i, s := range c.Chain.Servers {
 		all[i].server = s
 		p.seen[s.Name] = &all[i]
 	}
 	for _, v := range c.Views {
-		if v.Age <= ViewTooOld {
+		if v.Age <= MaxViewAge {
 			p.fresh = append(p.fresh, v)
 		}
 	}
@@ -122,7 +122,7 @@ func (c Case) Digest() *Assessment {
 	for _, s := range c.Chain.Servers {
 		seen := p.seen[s.Name]
 		for _, v := range p.fresh {
-			seen.add(v, c.Settled)
+			seen.addView(v, c.Settled)
 		}
 		if n := len(seen.misses); n > 0 {
 			slices.SortFunc(seen.misses, func(a, b Duration) int { return cmp.Compare(b, a) })
@@ -141,16 +141,16 @@ func (c Case) Digest() *Assessment {
 			facts.Denied, seen.facts = seen.denied, &facts
 		}
 	}
-	p.Fitness = newFitness(&p.Chain, func(name string) (*Facts, lastingFacts) { return p.seen[name].facts, p.seen[name].lasting })
+	p.Fitness = newFitness(&p.Chain, func(name string) (*Facts, stableFacts) { return p.seen[name].facts, p.seen[name].lasting })
 	if c.Restarting != nil {
-		p.excuse(c.Restarting)
+		p.dropCuredByRestart(c.Restarting)
 	}
-	p.exclude()
+	p.hideExcluded()
 	p.hideStuck()
 	return p
 }
 
-func (s *seen) add(v View, settled Duration) {
+func (s *serverState) addView(v View, settled Duration) {
 	sighting, ok := v.Sightings[s.server.Name]
 	if !ok {
 		s.absent++
@@ -207,22 +207,22 @@ func (s *seen) add(v View, settled Duration) {
 }
 
 // missed counts the watchers whose probe was refused or got no answer.
-func (s *seen) missed() int { return s.refused + s.silent }
+func (s *serverState) missed() int { return s.refused + s.silent }
 
 // up reports whether some watcher can talk to the server.
-func (s *seen) up() bool { return s != nil && s.answered > 0 }
+func (s *serverState) up() bool { return s != nil && s.answered > 0 }
 
 // blindTimeout is how long a server may answer pings without a finished status probe. It is long, to allow for an overloaded watcher.
 const blindTimeout = Duration(30 * time.Second)
 
-// blind reports whether the server answers pings but no status probe has finished for blindTimeout. Its disk may hang.
-func (s *seen) blind() bool { return s.up() && s.examined >= blindTimeout }
+// probesStale reports whether the server answers pings but no status probe has finished for blindTimeout. Its disk may hang.
+func (s *serverState) probesStale() bool { return s.up() && s.examined >= blindTimeout }
 
 func (p *Assessment) quorum() int { return p.Watchers/2 + 1 }
 
 // factsBeforeMaster returns the newest facts of a server that were read no later than the master's, so that their GTID sets can be
 // compared.
-func (p *Assessment) factsBeforeMaster(s *seen) *Facts {
+func (p *Assessment) factsBeforeMaster(s *serverState) *Facts {
 	limit := p.seen[p.master.Name].factsAge
 	if s.facts == nil || s.factsAge >= limit {
 		return s.facts
@@ -252,8 +252,8 @@ func (p *Assessment) masterRefused() bool {
 }
 
 // directReplicas returns the servers in rotation whose source is the master, or should be.
-func (p *Assessment) directReplicas() []*seen {
-	var out []*seen
+func (p *Assessment) directReplicas() []*serverState {
+	var out []*serverState
 	for _, s := range p.Chain.Servers {
 		if s.Standing == In && s.Name != p.master.Name && (p.Chain.SourceOf(s.Name) == p.master.Name || p.follows(p.seen[s.Name], p.master)) {
 			out = append(out, p.seen[s.Name])
@@ -264,13 +264,13 @@ func (p *Assessment) directReplicas() []*seen {
 
 // follows reports whether the server was last seen to replicate from source: a slave whose candidate is lost follows the master
 // for a while.
-func (p *Assessment) follows(s *seen, source Server) bool {
+func (p *Assessment) follows(s *serverState, source Server) bool {
 	return s.facts != nil && s.facts.Link != nil && s.facts.Link.SourceAddr == source.Addr()
 }
 
-// stillHears reports whether the replica received from the master after the watchers lost the master. known is false without a probe
+// hearsSinceOutage reports whether the replica received from the master after the watchers lost the master. known is false without a probe
 // since then.
-func (p *Assessment) stillHears(r *seen, timeout Duration) (hears, known bool) {
+func (p *Assessment) hearsSinceOutage(r *serverState, timeout Duration) (hears, known bool) {
 	if !r.up() || r.facts == nil || r.factsAge >= p.seen[p.master.Name].unanswered {
 		return false, false
 	}
@@ -281,31 +281,31 @@ func (p *Assessment) stillHears(r *seen, timeout Duration) (hears, known bool) {
 	return link.Silence < timeout, true
 }
 
-// tellsLate reports whether the replica's heartbeat period is so long that its silence proves nothing yet. MySQL's default is 30 s.
-func (s *seen) tellsLate(timeout Duration) bool {
+// heartbeatTooRare reports whether the replica's heartbeat period is so long that its silence proves nothing yet. MySQL's default is 30 s.
+func (s *serverState) heartbeatTooRare(timeout Duration) bool {
 	link := s.facts.Link
 	return link != nil && link.IO == On && (link.Heartbeat == 0 || link.Heartbeat > timeout && link.Silence < link.Heartbeat+timeout)
 }
 
-// replicasAgree reports whether all reachable direct replicas, and at least one, have lost the master too. The string gives the
+// replicasLostMaster reports whether all reachable direct replicas, and at least one, have lost the master too. The string gives the
 // evidence.
-func (p *Assessment) replicasAgree(timeout Duration) (bool, string) {
+func (p *Assessment) replicasLostMaster(timeout Duration) (bool, string) {
 	agreed := 0
 	late := ""
 	for _, r := range p.directReplicas() {
 		if !r.up() {
 			continue
 		}
-		hears, known := p.stillHears(r, timeout)
+		hears, known := p.hearsSinceOutage(r, timeout)
 		switch {
-		case !known && r.blind(): // else a failover would wait for its disk for ever
+		case !known && r.probesStale(): // else a failover would wait for its disk for ever
 			late = fmt.Sprintf("%s answers, and no status probe of it ends: its disk may stand still", r.server.Name)
 			continue
 		case !known:
 			return false, fmt.Sprintf("no status probe of %s since the master went away", r.server.Name)
 		case hears:
 			return false, fmt.Sprintf("%s still hears the master (%s ago)", r.server.Name, r.facts.Link.Silence.Std().Round(time.Millisecond))
-		case r.tellsLate(timeout):
+		case r.heartbeatTooRare(timeout):
 			late = fmt.Sprintf("%s hears an idle master only every %s, so its silence says nothing", r.server.Name, r.facts.Link.Heartbeat)
 			continue
 		}
@@ -320,7 +320,7 @@ func (p *Assessment) replicasAgree(timeout Duration) (bool, string) {
 // missingEverywhere returns the transactions below the high-water mark that no server in rotation that answers holds.
 func (p *Assessment) missingEverywhere() GTIDSet {
 	var held GTIDSet
-	last := p.NeedsOutsider()
+	last := p.NeedsServerOutOfRotation()
 	for _, s := range p.seen {
 		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || (last && p.Sound(s.server.Name))) {
 			held = held.Union(s.facts.Held())
@@ -352,8 +352,8 @@ func (p *Assessment) masterFacts() *Facts {
 	return m.facts
 }
 
-// contacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers".
-func (s *seen) contacts(watchers int) string {
+// describeContacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers".
+func (s *serverState) describeContacts(watchers int) string {
 	var parts []string
 	for _, part := range []struct {
 		n    int
@@ -366,7 +366,7 @@ func (s *seen) contacts(watchers int) string {
 	if s.excluded != nil {
 		return "unable to take part"
 	}
-	if s.jammed() {
+	if s.isReceiverStuck() {
 		return "stuck: it " + s.jam
 	}
 	if len(parts) == 0 {
@@ -419,11 +419,11 @@ func (p *Assessment) Contacts(name string) string {
 	if s == nil {
 		return "not in the chain"
 	}
-	return s.contacts(p.Watchers)
+	return s.describeContacts(p.Watchers)
 }
 
-// As returns an assessment of the same facts for another chain, such as the one that a plan will leave.
-func (p *Assessment) As(chain Chain) *Assessment {
+// WithChain returns an assessment of the same facts for another chain, such as the one that a plan will leave.
+func (p *Assessment) WithChain(chain Chain) *Assessment {
 	c := p.Case
 	c.Chain = chain
 	return c.Digest()

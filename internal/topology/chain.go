@@ -46,9 +46,9 @@ type Server struct {
 	Until time.Time `json:"until,omitzero" yaml:"-"`
 	// UUID is the server's server_uuid as last seen, for the published file.
 	UUID string `json:"uuid,omitempty" yaml:"-"`
-	// Doubt are transactions that this server may have with another content than its chain: their GTIDs were used again
+	// ReusedGTIDs are transactions that this server may have with another content than its chain: their GTIDs were used again
 	// while it could not be asked.
-	Doubt GTIDSet `json:"doubt,omitzero" yaml:"-"`
+	ReusedGTIDs GTIDSet `json:"doubt,omitzero" yaml:"-"`
 	// Harmless are transactions that this server was read to have, and its chain not,
 	// which hold neither rows nor definitions; Real are others that it was read to have.
 	Harmless GTIDSet `json:"harmless,omitzero" yaml:"-"`
@@ -91,7 +91,7 @@ const (
 
 // WithFindingsOf returns s with the fields copied from known that the journal keeps about a server's data and replication link.
 func (s Server) WithFindingsOf(known Server) Server {
-	s.Doubt, s.Harmless, s.Real, s.CloneMark = known.Doubt, known.Harmless, known.Real, known.CloneMark
+	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
 	s.Barred, s.Suspect, s.LinkTLS = known.Barred, known.Suspect, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
@@ -191,7 +191,7 @@ func DefaultPolicy() Policy {
 	}
 }
 
-// Pause is an operator's pause of one chain: no server changes its seat meanwhile. See Action.goesOnPaused.
+// Pause is an operator's pause of one chain: no server changes its seat meanwhile. See Action.runsWhilePaused.
 type Pause struct {
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason"`
@@ -323,7 +323,7 @@ func (c Chain) AcksAtMaster() int {
 // another zone. It is armed ahead of time, so that a promotion need not wait for it. Empty when there is none.
 func (c Chain) NextAcker() string {
 	candidate, _ := c.At(Candidate)
-	next, _ := c.second(candidate)
+	next, _ := c.candidateFor(candidate)
 	return next.Name
 }
 
@@ -373,7 +373,7 @@ func (c Chain) Promoted(target string, oldMaster Standing, why string) Chain {
 	}
 	if !candidateTaken {
 		master, _ := out.Server(target)
-		second, found := out.second(master)
+		second, found := out.candidateFor(master)
 		for i, s := range out.Servers {
 			if found && s.Name == second.Name {
 				out.Servers[i].Seat, candidateTaken = Candidate, true

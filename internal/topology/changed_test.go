@@ -208,7 +208,7 @@ var changedCases = []struct {
 	})},
 }
 
-func TestChangedChains(t *testing.T) {
+func TestJudgeGivesTheRightVerdictForEachFault(t *testing.T) {
 	for _, c := range changedCases {
 		t.Run(c.name, func(t *testing.T) {
 			v := changed(t, c.change).Judge()
@@ -218,7 +218,7 @@ func TestChangedChains(t *testing.T) {
 	}
 }
 
-func TestAStallIsShownOverAnyVerdict(t *testing.T) {
+func TestStalledWritesOverrideAnyOtherVerdictInTheHeadline(t *testing.T) {
 	repair := Verdict{Rule: RuleAckersLost, Action: Reform}
 	assert.Equal(t, repair, changed(t, stalledFor(9*time.Second)).Headline(repair, ""))
 	v := changed(t, stalledFor(10*time.Second)).Headline(repair, "")

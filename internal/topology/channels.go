@@ -34,15 +34,15 @@ type OutsideChannel struct {
 	Replaced bool `json:"replaced,omitempty"`
 }
 
-// Start returns the statement that starts the channel.
-func (c Channel) Start() string { return "START REPLICA" + c.forChannel() }
+// StartSQL returns the statement that starts the channel.
+func (c Channel) StartSQL() string { return "START REPLICA" + c.forChannelClause() }
 
-// Remove returns the statements that remove the channel.
-func (c Channel) Remove() string {
-	return "STOP REPLICA" + c.forChannel() + "; RESET REPLICA ALL" + c.forChannel()
+// RemoveSQL returns the statements that remove the channel.
+func (c Channel) RemoveSQL() string {
+	return "STOP REPLICA" + c.forChannelClause() + "; RESET REPLICA ALL" + c.forChannelClause()
 }
 
-func (c Channel) forChannel() string {
+func (c Channel) forChannelClause() string {
 	return " FOR CHANNEL '" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(c.Name) + "'"
 }
 
@@ -69,7 +69,7 @@ func (f Facts) dataID() string {
 
 // ChannelsLeft returns the outside channels of earlier masters that no person has removed, and their replacements that do not receive yet.
 func (p *Assessment) ChannelsLeft() []OutsideChannel {
-	return slices.DeleteFunc(p.channels(), func(c OutsideChannel) bool { return !p.left(c) })
+	return slices.DeleteFunc(p.currentChannels(), func(c OutsideChannel) bool { return !p.isLeftBehind(c) })
 }
 
 // ChannelLost reports whether the channel's server no longer has it, and no person removed it: the server's data was
@@ -79,21 +79,21 @@ func (p *Assessment) ChannelLost(c OutsideChannel) bool {
 	return s.up() && s.facts != nil && (s.facts.dataID() != c.Data || c.Name == "" && p.Chain.sourceIndex(s.facts.Link) >= 0)
 }
 
-// left reports whether an outside channel needs an operator: it is at a former master, does not receive yet, or was lost.
-func (p *Assessment) left(c OutsideChannel) bool {
+// isLeftBehind reports whether an outside channel needs an operator: it is at a former master, does not receive yet, or was lost.
+func (p *Assessment) isLeftBehind(c OutsideChannel) bool {
 	return c.Server != p.master.Name || c.Pending || p.ChannelLost(c)
 }
 
-// channels returns Chain.Channels, updated from the newest facts. It is never nil.
-func (p *Assessment) channels() []OutsideChannel {
+// currentChannels returns Chain.Channels, updated from the newest facts. It is never nil.
+func (p *Assessment) currentChannels() []OutsideChannel {
 	out := []OutsideChannel{}
-	known := slices.DeleteFunc(slices.Clone(p.Chain.Channels), p.removed)
+	known := slices.DeleteFunc(slices.Clone(p.Chain.Channels), p.isChannelRemoved)
 	if mf := p.masterFacts(); mf != nil {
 		for _, now := range mf.Sources {
 			if now.Name == "" && !p.Chain.FedFromOutside(p.master, mf) {
 				continue
 			}
-			due := slices.ContainsFunc(known, func(c OutsideChannel) bool { return now.replaces(c.Channel) && p.left(c) && !c.Replaced })
+			due := slices.ContainsFunc(known, func(c OutsideChannel) bool { return now.replaces(c.Channel) && p.isLeftBehind(c) && !c.Replaced })
 			out = append(out, OutsideChannel{Channel: now.Channel, Server: p.master.Name, Data: mf.dataID(), Pending: due && !now.Receives})
 		}
 	}
@@ -108,8 +108,8 @@ func (p *Assessment) channels() []OutsideChannel {
 	return out
 }
 
-// removed reports whether an operator has removed the channel from its server, or the server from the inventory.
-func (p *Assessment) removed(c OutsideChannel) bool {
+// isChannelRemoved reports whether an operator has removed the channel from its server, or the server from the inventory.
+func (p *Assessment) isChannelRemoved(c OutsideChannel) bool {
 	switch s := p.seen[c.Server]; {
 	case s == nil:
 		return true

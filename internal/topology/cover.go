@@ -6,10 +6,10 @@ import "time"
 // of the acker set reconnects a replica.
 const coverTimeout = Duration(5 * time.Second)
 
-// cover describes how to compensate for silent ackers. They cannot leave the acker set: they may be cut off from the watchers only,
+// ackerCover describes how to compensate for silent ackers. They cannot leave the acker set: they may be cut off from the watchers only,
 // and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that answer hold every
 // acknowledged write, and revoking them is enough.
-type cover struct {
+type ackerCover struct {
 	// silent are the ackers that do not answer or are stuck: those that answer and are out of rotation are switched off instead.
 	silent []string
 	// unexamined says that an acker answers and has no facts yet: it may be stuck.
@@ -20,26 +20,26 @@ type cover struct {
 	spare string
 }
 
-func (p *Assessment) cover() cover {
-	c, lately := cover{}, false
+func (p *Assessment) silentCover() ackerCover {
+	c, lately := ackerCover{}, false
 	for _, name := range p.Chain.Ackers {
 		s := p.seen[name]
-		if p.seen[name].up() || p.proven(name) {
+		if p.seen[name].up() || p.isProvenDead(name) {
 			c.unexamined = c.unexamined || s.up() && s.facts == nil
 			continue
 		}
 		c.silent = append(c.silent, name)
-		lately = lately || s != nil && !s.jammed() && s.unanswered < coverTimeout
+		lately = lately || s != nil && !s.isReceiverStuck() && s.unanswered < coverTimeout
 	}
 	need := len(c.silent) + 1
 	if len(c.silent) == 0 || (lately && need > p.Chain.AcksNeeded()) {
 		return c
 	}
-	whole := p.whole(p.Chain.Ackers, nil)
-	fresh := func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersAstray, name) }
+	whole := p.countInSync(p.Chain.Ackers, nil)
+	fresh := func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersAstray, name) }
 	able := whole
 	for _, s := range p.Chain.Servers {
-		if p.able(s) && fresh(s.Name) {
+		if p.canAck(s) && fresh(s.Name) {
 			able++
 		}
 	}
@@ -47,7 +47,7 @@ func (p *Assessment) cover() cover {
 		return c
 	}
 	if c.acks = need; whole < need {
-		c.spare = p.nextOf(fresh)
+		c.spare = p.bestAcker(fresh)
 	}
 	return c
 }

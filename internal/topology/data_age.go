@@ -2,8 +2,8 @@ package topology
 
 import "time"
 
-// looksTooOld is the age above which a status probe says nothing about a server's lag. Servers are probed every second.
-const looksTooOld = Duration(5 * time.Second)
+// maxProbeAge is the age above which a status probe says nothing about a server's lag. Servers are probed every second.
+const maxProbeAge = Duration(5 * time.Second)
 
 // DataAge returns how much older than the master's the data of the named server is at most, over all links in between. It is not
 // known while a server in between cannot be asked, or its applier does not run.
@@ -13,7 +13,7 @@ func (p *Assessment) DataAge(name string) (age Duration, known bool) {
 			return age, true
 		}
 		s := p.seen[name]
-		if !s.up() || s.facts == nil || s.factsAge > looksTooOld || s.facts.Link == nil || s.facts.Link.SQL != On {
+		if !s.up() || s.facts == nil || s.factsAge > maxProbeAge || s.facts.Link == nil || s.facts.Link.SQL != On {
 			return 0, false
 		}
 		link := s.facts.Link
@@ -21,7 +21,7 @@ func (p *Assessment) DataAge(name string) (age Duration, known bool) {
 		if link.IO != On || link.Silence > 2*link.Heartbeat { // an idle source is heard only so often
 			age += link.Silence
 		}
-		source := p.at(link.SourceAddr)
+		source := p.byAddr(link.SourceAddr)
 		if source == nil {
 			return 0, false
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestDelayOfTheInventoryIsNoFault(t *testing.T) {
+func TestReplicaDelaySetInTheInventoryIsNoFault(t *testing.T) {
 	const hour = Duration(time.Hour)
 	p := changed(t, listed("d", func(s *Server) { *s = s.WithDelay(hour) }), at("d", func(f *Facts) { f.Link.Delay = hour }))
 	for _, u := range p.Unmet("d") {
@@ -17,9 +17,9 @@ func TestDelayOfTheInventoryIsNoFault(t *testing.T) {
 	assert.Empty(t, p.Alerts())
 }
 
-func TestAckerGetsItsDelayWhenItIsRelieved(t *testing.T) {
+func TestAckerIsDelayedOnlyAfterAnotherTakesOver(t *testing.T) {
 	p := changed(t, listed("b", func(s *Server) { *s = s.WithDelay(Duration(time.Hour)) }))
 	_, fits := delayAstray(p)
 	assert.False(t, fits)
-	assert.NotEmpty(t, p.relief())
+	assert.NotEmpty(t, p.reliefAcker())
 }

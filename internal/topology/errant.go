@@ -6,7 +6,7 @@ package topology
 // and, at a server of the chain or one with a fresh copy of its data, the GTIDs that are being taken out of use, unless it has
 // given a retired one of its own again. Transactions that were read and changed nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
-	errant := c.notImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
+	errant := c.withoutImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
 	if s.Standing == In || copied {
 		errant = errant.Minus(c.Burning.WithoutServer(facts.UUID).Union(c.Harmless()))
@@ -14,7 +14,7 @@ func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	if copied {
 		return errant
 	}
-	return errant.Union(facts.Executed.Common(s.Doubt)).Minus(s.Harmless)
+	return errant.Union(facts.Executed.Common(s.ReusedGTIDs)).Minus(s.Harmless)
 }
 
 // Surplus returns the transactions in the server's relay log that would be errant once executed.
@@ -24,8 +24,8 @@ func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
 	return c.Errant(s, drained, master).Minus(facts.Executed)
 }
 
-// Unsaved reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.
-type Unsaved struct {
+// UnsavedError reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.
+type UnsavedError struct {
 	// Set are those that are not saved.
 	Set GTIDSet
 	// Where names the place of the others, and how many these are.
@@ -33,7 +33,7 @@ type Unsaved struct {
 }
 
 // Error implements error.
-func (u *Unsaved) Error() string { return u.Where }
+func (u *UnsavedError) Error() string { return u.Where }
 
 // Replaced reports whether a clone has completed at the server since its rebuild began.
 func (s Server) Replaced(facts Facts) bool {
@@ -46,9 +46,9 @@ func (c Chain) GivenAgain(f Facts) GTIDSet {
 	return f.Executed.Minus(f.Purged).OfServer(f.UUID).Common(c.Retired)
 }
 
-// notImported removes from set the transactions that the master replicates from outside the chain. Like its own, they can reach a
+// withoutImported removes from set the transactions that the master replicates from outside the chain. Like its own, they can reach a
 // replica before the master shows them.
-func (c Chain) notImported(set GTIDSet, master Facts) GTIDSet {
+func (c Chain) withoutImported(set GTIDSet, master Facts) GTIDSet {
 	if set.Empty() {
 		return set
 	}

@@ -14,7 +14,7 @@ const (
 	handsUUID   = "0d000000-0000-4000-8000-00000000000d"
 )
 
-func TestErrant(t *testing.T) {
+func TestErrantFindsTransactionsThatTheMasterLacks(t *testing.T) {
 	burned := GTIDSpan(handsUUID, 1, 2)
 	copied := &Clone{State: CloneCompleted, Begun: "second"}
 	for _, c := range []struct {
@@ -38,11 +38,12 @@ func TestErrant(t *testing.T) {
 			burning: burned, errant: burned},
 		{name: "unless that has a fresh copy", server: Server{Standing: Quarantined, CloneMark: "first"}, clone: copied, executed: burned,
 			burning: burned},
-		{name: "what is doubted is, whatever the master has", server: Server{Standing: Out, Doubt: GTIDSpan(formerUUID, 3, 4)},
+		{name: "what is doubted is, whatever the master has", server: Server{Standing: Out, ReusedGTIDs: GTIDSpan(formerUUID, 3, 4)},
 			executed: GTIDSpan(formerUUID, 1, 10), errant: GTIDSpan(formerUUID, 3, 4)},
-		{name: "a copy since then ends the doubt", server: Server{Standing: Quarantined, CloneMark: "first", Doubt: GTIDSpan(formerUUID, 3, 4)},
+		{name: "a copy since then ends the doubt", server: Server{Standing: Quarantined, CloneMark: "first",
+			ReusedGTIDs: GTIDSpan(formerUUID, 3, 4)},
 			clone: copied, executed: GTIDSpan(formerUUID, 1, 10)},
-		{name: "an earlier copy does not", server: Server{Standing: Quarantined, CloneMark: "second", Doubt: GTIDSpan(formerUUID, 3, 4)},
+		{name: "an earlier copy does not", server: Server{Standing: Quarantined, CloneMark: "second", ReusedGTIDs: GTIDSpan(formerUUID, 3, 4)},
 			clone: copied, executed: GTIDSpan(formerUUID, 1, 10), errant: GTIDSpan(formerUUID, 3, 4)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -54,9 +55,9 @@ func TestErrant(t *testing.T) {
 	}
 }
 
-// TestErrantIsToldByTheYoungestLook: the master's look is older than every look that shows a person's write, and still
+// TestErrantTransactionsAreFoundFromTheNewestProbe: the master's look is older than every look that shows a person's write, and still
 // the server is found.
-func TestErrantIsToldByTheYoungestLook(t *testing.T) {
+func TestErrantTransactionsAreFoundFromTheNewestProbe(t *testing.T) {
 	chain := Chain{Product: "shop", Policy: DefaultPolicy(), Epoch: 1, Servers: []Server{
 		{Name: "b", Host: "b", Port: 3306, Seat: Master, Standing: In}, {Name: "d", Host: "d", Port: 3306, Seat: Dump, Standing: In}}}
 	common := GTIDSpan(mastersUUID, 1, 5)
@@ -75,7 +76,7 @@ func TestErrantIsToldByTheYoungestLook(t *testing.T) {
 	assert.Equal(t, GTIDSpan(handsUUID, 1, 1).String(), p.Errant("d").String())
 }
 
-func TestARetiredGTIDThatItsServerGivesAgainIsErrant(t *testing.T) {
+func TestReusedRetiredGTIDIsErrant(t *testing.T) {
 	taken := GTIDSpan(uuidOf(1), 5, 5)
 	chain, in, master := Chain{Retired: taken, Burning: taken}, Server{Standing: In}, Facts{UUID: uuidOf(0)}
 	assert.Equal(t, taken, chain.Errant(in, Facts{UUID: uuidOf(1), Executed: taken}, master))

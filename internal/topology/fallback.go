@@ -14,8 +14,8 @@ const fallbackBars = AsAcker | AsSource
 
 // olderThanMaster is the check of ReqOlderSeries: it fails for a server of an older MySQL series than the master's.
 var olderThanMaster = check{
-	met: func(s subject) bool { return !olderSeries(s.lasting.version, s.masterVersion()) },
-	found: func(s subject) string {
+	met: func(s checkTarget) bool { return !olderSeries(s.lasting.version, s.masterVersion()) },
+	found: func(s checkTarget) string {
 		if master := s.masterVersion(); olderSeries(s.lasting.version, master) {
 			return fmt.Sprintf("MySQL %s, and the master has %s", SeriesOf(s.lasting.version), SeriesOf(master))
 		}
@@ -25,7 +25,7 @@ var olderThanMaster = check{
 
 // masterVersion returns the master's MySQL version, or "" if unknown. Watchers that started after the master's death infer it from the
 // barred roles in the journal.
-func (s subject) masterVersion() string {
+func (s checkTarget) masterVersion() string {
 	version := s.fitness.master.version
 	if version != "" || s.server.Seat == Master || s.server.Barred&fallbackBars != fallbackBars {
 		return version
@@ -38,11 +38,11 @@ func (f *Fitness) IsFallback(name string) bool { return f.Fails(name, ReqOlderSe
 
 // BarredUnder reports whether the named server would be denied one of these roles if master were the master.
 func (f *Fitness) BarredUnder(master, name string, roles Role) bool {
-	return f.barredButForSeries(name, roles) || roles.Has(fallbackBars) && f.Older(name, master)
+	return f.barredIgnoringSeries(name, roles) || roles.Has(fallbackBars) && f.Older(name, master)
 }
 
-func (f *Fitness) barredButForSeries(name string, roles Role) bool {
-	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.Requirement != ReqOlderSeries }) != nil
+func (f *Fitness) barredIgnoringSeries(name string, roles Role) bool {
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.Requirement != ReqOlderSeries }) != nil
 }
 
 // Promoted is Chain.Promoted, and also works out which servers are fallbacks under the new master.
@@ -67,13 +67,13 @@ func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Cha
 func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (best string) {
 	source, _ := p.Chain.Server(master)
 	for _, s := range p.Chain.Servers {
-		if !p.Older(s.Name, master) || !p.ready(s) || p.barredButForSeries(s.Name, AsAcker) || !may(s.Name) {
+		if !p.Older(s.Name, master) || !p.isReadyReplica(s) || p.barredIgnoringSeries(s.Name, AsAcker) || !may(s.Name) {
 			continue
 		}
 		switch seen := p.seen[s.Name]; {
 		case p.follows(seen, source):
 			return s.Name
-		case best == "" && !seen.pinned():
+		case best == "" && !seen.pinnedToSource():
 			best = s.Name
 		}
 	}
@@ -82,39 +82,39 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 
 // spareFallback returns a fallback that could be added to the present master's ackers, or "".
 func (p *Assessment) spareFallback() string {
-	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.backsOff(RuleAckersLost, name) })
+	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersLost, name) })
 }
 
-// properSource is Chain.SourceOf, except that a fallback whose applier has stopped replicates from the candidate, whatever its seat. It
+// intendedSource is Chain.SourceOf, except that a fallback whose applier has stopped replicates from the candidate, whatever its seat. It
 // could not pass on what it alone received from the master, and then could not acknowledge for the next master.
-func (p *Assessment) properSource(name string) string {
+func (p *Assessment) intendedSource(name string) string {
 	candidate, ok := p.Chain.At(Candidate)
 	s := p.seen[name]
 	if !ok || candidate.Standing != In || candidate.Name == name || p.Chain.IsAcker(name) || !p.IsFallback(name) || s.facts == nil {
 		return p.Chain.SourceOf(name)
 	}
 	// An applier that was just started again shows no error for a moment.
-	if s.broken() || p.follows(s, candidate) && !s.facts.Executed.Contains(s.facts.Held()) {
+	if s.applierFailed() || p.follows(s, candidate) && !s.facts.Executed.Contains(s.facts.Held()) {
 		return candidate.Name
 	}
 	return p.Chain.SourceOf(name)
 }
 
-// GoesBack returns a warning if promoting target takes the chain back to an older MySQL series, and "" otherwise.
-func (f *Fitness) GoesBack(target string) string {
+// DowngradeNote returns a warning if promoting target takes the chain back to an older MySQL series, and "" otherwise.
+func (f *Fitness) DowngradeNote(target string) string {
 	if !f.IsFallback(target) {
 		return ""
 	}
 	return fmt.Sprintf("The master goes back to MySQL %s", SeriesOf(f.version(target)))
 }
 
-// WayBackEnded describes the error at which the named fallback's applier has stopped. It is empty while it replicates, and for any other
+// FallbackError describes the error at which the named fallback's applier has stopped. It is empty while it replicates, and for any other
 // server.
-func (f *Fitness) WayBackEnded(name string) string {
+func (f *Fitness) FallbackError(name string) string {
 	if !f.IsFallback(name) {
 		return ""
 	}
-	e := f.of(name)
+	e := f.byName(name)
 	link := e.facts.Link
 	if link == nil || link.SQLError == "" {
 		return ""

@@ -18,18 +18,18 @@ func olderAt(names string) change {
 	return together(changes...)
 }
 
-func TestIdleFallbackIsNoFault(t *testing.T) {
+func TestOlderSeriesReplicaWithoutDutyIsNoFault(t *testing.T) {
 	assert.Equal(t, RuleHealthy, changed(t, olderAt("d")).Judge().Rule)
 	assert.Nil(t, changed(t, olderAt("d")).Untrusted("d"), "a failover may be fed from it")
 }
 
-func TestFallbackGivesUpTheCandidatesSeat(t *testing.T) {
+func TestOlderSeriesReplicaLosesTheCandidateSeat(t *testing.T) {
 	f, due := candidateLost(changed(t, olderAt("b")))
 	assert.True(t, due)
 	assert.Equal(t, "c", f.server)
 }
 
-func TestStoppedFallbackFollowsTheCandidate(t *testing.T) {
+func TestStoppedOlderSeriesReplicaFollowsTheCandidate(t *testing.T) {
 	assert.Equal(t, "a", changed(t, olderAt("d")).SourceFor("d").Name)
 	stopped := at("d", func(f *Facts) { f.Link.SQL, f.Link.SQLError, f.Executed = Off, "1064", GTIDSet{} })
 	p := changed(t, olderAt("d"), stopped)
@@ -38,14 +38,14 @@ func TestStoppedFallbackFollowsTheCandidate(t *testing.T) {
 	assert.Equal(t, "b", changed(t, olderAt("d"), retrying).SourceFor("d").Name, "it does not move back while its error is cleared")
 }
 
-func TestFallbackIsTheLastHeir(t *testing.T) {
+func TestOlderSeriesReplicaIsPromotedLast(t *testing.T) {
 	heir, _ := changed(t, olderAt("b"), masterKilled).Target()
 	assert.Equal(t, "c", heir)
 	heir, _ = changed(t, olderAt("bc"), masterKilled).Target()
 	assert.Equal(t, "b", heir)
 }
 
-func TestFallbackIsKnownWithoutTheMastersFacts(t *testing.T) {
+func TestOlderSeriesReplicaIsRecognisedWithoutProbingTheMaster(t *testing.T) {
 	unseen := func(c *Case) {
 		for _, v := range c.Views {
 			s := v.Sightings["a"]

@@ -34,7 +34,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		was := ServerFindings{Barred: e.server.Barred, LinkTLS: e.server.LinkTLS,
 			Process: e.server.Process, Unsynced: e.server.Unsynced, CommitDelay: e.server.CommitDelay}
 		now := ServerFindings{LinkTLS: was.LinkTLS, CommitDelay: was.CommitDelay}
-		now.Process, now.Unsynced = p.receipts(*e.server, *e.facts)
+		now.Process, now.Unsynced = p.vouchingProcess(*e.server, *e.facts)
 		if e.facts.Process != "" && e.facts.CommitDelay.Throttle() == 0 { // watchers of earlier releases tell neither
 			now.CommitDelay = e.facts.CommitDelay
 		}
@@ -54,7 +54,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 			out.Servers[e.server.Name] = now
 		}
 	}
-	if channels := p.channels(); !slices.Equal(channels, p.Chain.Channels) {
+	if channels := p.currentChannels(); !slices.Equal(channels, p.Chain.Channels) {
 		out.Channels = channels
 	}
 	return out, len(out.Servers) > 0 || out.Channels != nil || !slices.Equal(out.UnknownAckers, p.Chain.UnknownAckers) ||
@@ -79,14 +79,14 @@ func (p *Assessment) outsiderNames() []string {
 func (p *Assessment) LeftOutside() string {
 	text := ""
 	if names := p.outsiderNames(); len(names) > 0 {
-		text += ". Not in the inventory, and neither moved nor checked for rows that the new master lacks: " + join(names)
+		text += ". Not in the inventory, and neither moved nor checked for rows that the new master lacks: " + joinNames(names)
 	}
 	if p.Difference != nil && p.Difference.FormerMaster {
 		text += ". " + p.Difference.Replicas[0] + " differs from the other servers" + p.Difference.Where
 	} else if p.Difference != nil {
 		text += ". The replicas differ from " + p.master.Name + p.Difference.Where
 	}
-	for _, c := range p.channels() {
+	for _, c := range p.currentChannels() {
 		if c.Server == p.master.Name {
 			text += ". The new master does not get " + c.String() + " of " + c.Server
 		}

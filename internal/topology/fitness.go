@@ -10,13 +10,13 @@ import (
 // Fitness records which requirements each server of a chain fails. Rules, steps and doctor all query it.
 type Fitness struct {
 	chain   *Chain
-	servers []examined
-	master  lastingFacts
+	servers []checkedServer
+	master  stableFacts
 }
 
-// examined is a server with the requirements that it fails.
-type examined struct {
-	subject
+// checkedServer is a server with the requirements that it fails.
+type checkedServer struct {
+	checkTarget
 	unmet []Unmet
 }
 
@@ -59,7 +59,7 @@ var noFacts = &Facts{}
 
 // Fitness checks the chain's servers against the requirements. facts is keyed by server name.
 func (c Chain) Fitness(facts map[string]Facts) *Fitness {
-	return newFitness(&c, func(name string) (_ *Facts, lasting lastingFacts) {
+	return newFitness(&c, func(name string) (_ *Facts, lasting stableFacts) {
 		if f, known := facts[name]; known {
 			lasting.add(&f, 0)
 			return &f, lasting
@@ -68,12 +68,12 @@ func (c Chain) Fitness(facts map[string]Facts) *Fitness {
 	})
 }
 
-func newFitness(c *Chain, factsOf func(name string) (*Facts, lastingFacts)) *Fitness {
-	f := &Fitness{chain: c, servers: make([]examined, len(c.Servers))}
+func newFitness(c *Chain, factsOf func(name string) (*Facts, stableFacts)) *Fitness {
+	f := &Fitness{chain: c, servers: make([]checkedServer, len(c.Servers))}
 	for i := range c.Servers {
 		s := &c.Servers[i]
 		facts, lasting := factsOf(s.Name)
-		f.servers[i].subject = subject{fitness: f, server: s, facts: noFacts, lasting: lasting}
+		f.servers[i].checkTarget = checkTarget{fitness: f, server: s, facts: noFacts, lasting: lasting}
 		if facts != nil {
 			f.servers[i].facts = facts
 		}
@@ -86,16 +86,16 @@ func newFitness(c *Chain, factsOf func(name string) (*Facts, lastingFacts)) *Fit
 		e.suspect = f.suspicion(e, len(f.servers))
 		for j := range Requirements {
 			r := &Requirements[j]
-			if r.Bars|r.Weakens != 0 && (!r.SemiSync || c.Policy.Durability == SemiSync) && !r.check.met(e.subject) {
-				e.unmet = append(e.unmet, e.failing(r))
+			if r.Bars|r.Weakens != 0 && (!r.SemiSync || c.Policy.Durability == SemiSync) && !r.check.met(e.checkTarget) {
+				e.unmet = append(e.unmet, e.newUnmet(r))
 			}
 		}
 	}
 	return f
 }
 
-func (e *examined) failing(r *Requirement) Unmet {
-	u := Unmet{Requirement: r.Name, Found: e.facts.Spell(r.check.found(e.subject)),
+func (e *checkedServer) newUnmet(r *Requirement) Unmet {
+	u := Unmet{Requirement: r.Name, Found: e.facts.Spell(r.check.found(e.checkTarget)),
 		Mend: e.facts.Spell(r.MendAt(e.fitness.chain.Product, e.server.Name)), Bars: r.Bars, Weakens: r.Weakens, row: r}
 	if r.Name == ReqCompleteData {
 		if i := slices.IndexFunc(Requirements, func(cause Requirement) bool { return cause.Name == e.suspect.Requirement }); i >= 0 {
@@ -112,7 +112,7 @@ func (r Requirement) MendAt(product, server string) string {
 
 // suspicion returns why the server may lack rows, or nil. It follows the replication links upstream for at most hops. The master's data is
 // right by definition.
-func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
+func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 	switch {
 	case e.server.Seat == Master || hops == 0:
 		return nil
@@ -125,16 +125,16 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 	case e.facts.Link == nil:
 		return nil
 	}
-	if r := e.skips(InApplier); r != nil {
-		return &Suspicion{Requirement: r.Name, Why: "it replicated with " + r.check.found(e.subject)}
+	if r := e.skipsRowsAt(InApplier); r != nil {
+		return &Suspicion{Requirement: r.Name, Why: "it replicated with " + r.check.found(e.checkTarget)}
 	}
 	source := f.sourceOf(e.facts)
 	if source == nil {
 		return nil
 	}
-	if r := source.skips(InBinaryLog); r != nil {
+	if r := source.skipsRowsAt(InBinaryLog); r != nil {
 		return &Suspicion{Requirement: r.Name, Why: fmt.Sprintf("it replicated from %s, which had %s", source.server.Name,
-			r.check.found(source.subject))}
+			r.check.found(source.checkTarget))}
 	}
 	if theirs := f.suspicion(source, hops-1); theirs != nil {
 		return theirs.Inherited("it replicated from " + source.server.Name)
@@ -144,7 +144,7 @@ func (f *Fitness) suspicion(e *examined, hops int) *Suspicion {
 
 // joinsWithBurned reports whether a new server has replicated GTIDs that the chain burned, and so may have their rows. A server that was
 // just restored does not count: it has them from the backup, in no binary log.
-func (e *examined) joinsWithBurned() bool {
+func (e *checkedServer) joinsWithBurned() bool {
 	if e.server.UUID != "" || e.server.Standing != Out {
 		return false
 	}
@@ -152,10 +152,10 @@ func (e *examined) joinsWithBurned() bool {
 	return !burned.Empty() && (e.facts.Link != nil || !e.facts.Purged.Contains(burned))
 }
 
-// skips returns the failed requirement that makes the server drop rows in that place, or nil.
-func (e *examined) skips(where Skipping) *Requirement {
+// skipsRowsAt returns the failed requirement that makes the server drop rows in that place, or nil.
+func (e *checkedServer) skipsRowsAt(where SkipPoint) *Requirement {
 	for i := range Requirements {
-		if r := &Requirements[i]; r.Skips == where && !r.check.met(e.subject) {
+		if r := &Requirements[i]; r.Skips == where && !r.check.met(e.checkTarget) {
 			return r
 		}
 	}
@@ -163,14 +163,14 @@ func (e *examined) skips(where Skipping) *Requirement {
 }
 
 // sourceOf returns the server of the chain that a replica with these facts replicates from, or nil.
-func (f *Fitness) sourceOf(facts *Facts) *examined {
+func (f *Fitness) sourceOf(facts *Facts) *checkedServer {
 	if i := f.chain.sourceIndex(facts.Link); i >= 0 {
 		return &f.servers[i]
 	}
 	return nil
 }
 
-func (f *Fitness) of(name string) *examined {
+func (f *Fitness) byName(name string) *checkedServer {
 	for i := range f.servers {
 		if f.servers[i].server.Name == name {
 			return &f.servers[i]
@@ -181,22 +181,22 @@ func (f *Fitness) of(name string) *examined {
 
 // Check tests one requirement at the named server, even one that bars no role. known is false if the facts cannot decide it.
 func (f *Fitness) Check(r Requirement, name string) (found string, met, known bool) {
-	e := f.of(name)
+	e := f.byName(name)
 	if e == nil || r.check.met == nil {
 		return "", false, false
 	}
-	return r.check.found(e.subject), r.check.met(e.subject), true
+	return r.check.found(e.checkTarget), r.check.met(e.checkTarget), true
 }
 
 // Unmet returns the requirements with roles that the named server fails.
 func (f *Fitness) Unmet(name string) []Unmet {
-	if e := f.of(name); e != nil {
+	if e := f.byName(name); e != nil {
 		return e.unmet
 	}
 	return nil
 }
 
-func (f *Fitness) first(name string, fits func(Unmet) bool) *Unmet {
+func (f *Fitness) firstUnmet(name string, fits func(Unmet) bool) *Unmet {
 	unmet := f.Unmet(name)
 	if i := slices.IndexFunc(unmet, fits); i >= 0 {
 		return &unmet[i]
@@ -206,41 +206,41 @@ func (f *Fitness) first(name string, fits func(Unmet) bool) *Unmet {
 
 // Barred returns the failed requirement that denies the named server one of these roles, or nil.
 func (f *Fitness) Barred(name string, roles Role) *Unmet {
-	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) })
 }
 
 // Unable is Barred for strict requirements only: those that are not waived even as a last resort.
 func (f *Fitness) Unable(name string, roles Role) *Unmet {
-	return f.first(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
 }
 
-// Offers reports whether the named server should have semi-sync on while it replicates from source. A server that is unable to be
+// ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. A server that is unable to be
 // an acker is not armed; if it is armed already, another takes over first.
-func (f *Fitness) Offers(name, source string) bool {
-	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.of(name).facts.ReplicaSemiSync)
+func (f *Fitness) ShouldOfferAcks(name, source string) bool {
+	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.byName(name).facts.ReplicaSemiSync)
 }
 
 // Fails reports whether the named server fails the named requirement.
-func (f *Fitness) Fails(name, requirement string) bool { return f.failed(name, requirement) != nil }
+func (f *Fitness) Fails(name, requirement string) bool { return f.unmetNamed(name, requirement) != nil }
 
-func (f *Fitness) failed(name, requirement string) *Unmet {
-	return f.first(name, func(u Unmet) bool { return u.Requirement == requirement })
+func (f *Fitness) unmetNamed(name, requirement string) *Unmet {
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Requirement == requirement })
 }
 
-// weak returns the failed requirement that leaves the product unprotected while the named server has one of these roles, or nil.
-func (f *Fitness) weak(name string, roles Role) *Unmet {
-	return f.first(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && !u.Chosen() })
+// weakness returns the failed requirement that leaves the product unprotected while the named server has one of these roles, or nil.
+func (f *Fitness) weakness(name string, roles Role) *Unmet {
+	return f.firstUnmet(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && !u.Chosen() })
 }
 
 // Skipping returns the requirement by which the named server leaves rows out of its data or its binary log, nil for none.
 func (f *Fitness) Skipping(name string) *Unmet {
-	return f.first(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
 }
 
 // Untrusted returns why no transaction may be fetched from the named server, even in a failover, or nil. It may have GTIDs without their
 // rows, or not log them. A delay is no reason.
 func (f *Fitness) Untrusted(name string) *Unmet {
-	return f.first(name, func(u Unmet) bool { return u.Bars&inChain == inChain && !u.Chosen() })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars&relayRoles == relayRoles && !u.Chosen() })
 }
 
 // Refusal says in a sentence that the server may not have the role, why, and what helps.

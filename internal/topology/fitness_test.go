@@ -48,8 +48,8 @@ var breaches = map[string]change{
 	"clone":                set("b", "clone_valid_donor_list", "-"),
 }
 
-// TestEveryChoiceAsksTheTable is generated from the table: a new row with roles needs a breach.
-func TestEveryChoiceAsksTheTable(t *testing.T) {
+// TestEveryChoiceOfAServerChecksTheRequirements is generated from the table: a new row with roles needs a breach.
+func TestEveryChoiceOfAServerChecksTheRequirements(t *testing.T) {
 	protected, why := changed(t, set("abcd")).Protection()
 	require.True(t, protected, why)
 	for _, r := range Requirements {
@@ -62,9 +62,9 @@ func TestEveryChoiceAsksTheTable(t *testing.T) {
 			p := changed(t, breach)
 			require.True(t, p.Fails("b", r.Name))
 			protected, _ := p.Protection()
-			assert.Equal(t, (r.Bars|r.Weakens).Has(commits) && !Unmet{Requirement: r.Name}.Chosen(), !protected, "unprotected")
+			assert.Equal(t, (r.Bars|r.Weakens).Has(commitRoles) && !Unmet{Requirement: r.Name}.Chosen(), !protected, "unprotected")
 			assert.Equal(t, r.Bars.Has(AsSource), p.SourceFor("c").Name != "b", "no source")
-			assert.Equal(t, r.Bars.Has(AsAcker), !p.able(p.seen["b"].server), "no acker")
+			assert.Equal(t, r.Bars.Has(AsAcker), !p.canAck(p.seen["b"].server), "no acker")
 			donor, _ := changed(t, breach, missed("c", Refused, time.Second)).Donor("d")
 			assert.Equal(t, r.Bars.Has(AsDonor), donor != "b", "no donor")
 			if stale, _ := p.Stale(); r.Bars.Has(AsReader) {
@@ -98,13 +98,13 @@ func TestEverySemiSyncClientIsAccountedFor(t *testing.T) {
 	assert.Contains(t, reader.LeftOutside(), "10.9.9.9")
 }
 
-func TestAckersInTheMastersZoneAreWarnedOf(t *testing.T) {
+func TestAckersInTheMastersZoneCauseAWarning(t *testing.T) {
 	assert.Empty(t, changed(t).Warnings())
 	assert.Len(t, changed(t, allAck).Warnings(), 1)
 	assert.Empty(t, changed(t, allAck, func(c *Case) { c.Chain.Acks = 2 }).Warnings(), "the second comes from another zone")
 }
 
-func TestWhichHeirComesFirst(t *testing.T) {
+func TestPromotionTargetsAreRanked(t *testing.T) {
 	written := at("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(f.UUID, 1, 1)) })
 	for name, against := range map[string]change{"preferred slave": promotes("c", PromotePrefer),
 		"errant candidate": together(allAck, written)} {
@@ -115,7 +115,7 @@ func TestWhichHeirComesFirst(t *testing.T) {
 	assert.Equal(t, "a", candidate.Name)
 }
 
-func TestWhatARewindSavedCountsAsSaved(t *testing.T) {
+func TestRebuildCountsRewoundTransactionsAsSaved(t *testing.T) {
 	cut := GTIDSpan(changed(t).Chain.Servers[2].UUID, 1, 1)
 	committed := together(listed("c", func(s *Server) { s.Standing = Quarantined }),
 		at("c", func(f *Facts) { f.Executed, f.Purged, f.ReplicaSemiSync = f.Executed.Union(cut), cut, false }))
@@ -123,7 +123,7 @@ func TestWhatARewindSavedCountsAsSaved(t *testing.T) {
 	assert.Equal(t, RuleServerRebuild, changed(t, committed, func(c *Case) { c.Chain.Retired = cut }).Judge().Rule)
 }
 
-func TestAServerThatJoinsWithBurnedGTIDsIsDoubted(t *testing.T) {
+func TestNewServerWithBurnedGTIDsIsDoubted(t *testing.T) {
 	added := listed("d", func(s *Server) { s.Standing, s.UUID = Out, "" })
 	burned := func(c *Case) { c.Chain.Burned = GTIDSpan(c.Chain.Servers[0].UUID, 7, 7) }
 	restored := at("d", func(f *Facts) { f.Link, f.Purged = nil, f.Executed })

@@ -16,12 +16,12 @@ type CommitDelay struct {
 // whichever leader set it and whenever, and does not mistake it for an operator's setting.
 const throttleMark = 37
 
-// LongestThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
-const LongestThrottle = 500 * time.Millisecond
+// MaxThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
+const MaxThrottle = 500 * time.Millisecond
 
 // Throttled returns the setting that delays commits by about so long, and no less than an operator has set.
 func (d CommitDelay) Throttled(by time.Duration) CommitDelay {
-	micros := min(max(int(min(by, LongestThrottle).Microseconds()), d.Micros), int(time.Second.Microseconds())-100)
+	micros := min(max(int(min(by, MaxThrottle).Microseconds()), d.Micros), int(time.Second.Microseconds())-100)
 	return CommitDelay{Micros: micros/100*100 + throttleMark}
 }
 
@@ -58,14 +58,14 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// Paced returns the facts, and their age, of the candidate that flow control keeps within MaxApplyLag. They are nil if slower
+// PacedCandidate returns the facts, and their age, of the candidate that flow control keeps within MaxApplyLag. They are nil if slower
 // commits would not help, or failoverd may not act.
-func (p *Assessment) Paced() (*Facts, Duration) {
+func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
 	switch {
 	case p.Chain.Policy.MaxApplyLag == 0 || p.Chain.Mode != Auto || p.Chain.Paused(p.Now):
-	case mf == nil || !mf.Open() || candidate.Standing != In || !s.recent() || !p.follows(s, p.master):
+	case mf == nil || !mf.Open() || candidate.Standing != In || !s.hasRecentFacts() || !p.follows(s, p.master):
 	case s.facts.Link.IO == On && s.facts.Link.SQL == On && !s.delayed():
 		return s.facts, s.factsAge
 	}
@@ -101,8 +101,8 @@ const (
 	flowHorizon = 2 * time.Second
 )
 
-// Heed updates Delay from a probe of the candidate, taken at that time. It aims at half of the lag limit, which leaves room for bursts.
-func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
+// Observe updates Delay from a probe of the candidate, taken at that time. It aims at half of the lag limit, which leaves room for bursts.
+func (f *Flow) Observe(candidate *Facts, at time.Time, limit time.Duration) {
 	now := flowSample{at, candidate.Held().Count(), candidate.Executed.Count()}
 	if len(f.samples) == 0 || now.executed < f.samples[0].executed {
 		*f = Flow{samples: []flowSample{now}, movedAt: at}
@@ -138,5 +138,5 @@ func (f *Flow) Heed(candidate *Facts, at time.Time, limit time.Duration) {
 	}
 	// Each probe shows the effect of the last changes only in part, so it makes up for a part of the difference.
 	factor := math.Pow(min(max(received/wanted, 0.25), 4), min(at.Sub(last.at).Seconds()/window, 1))
-	f.Delay = min(max(time.Duration(float64(f.Delay+flowUnit)*factor)-flowUnit, 0), LongestThrottle)
+	f.Delay = min(max(time.Duration(float64(f.Delay+flowUnit)*factor)-flowUnit, 0), MaxThrottle)
 }

@@ -35,12 +35,12 @@ func (m *mill) run(lasts, look, limit time.Duration) (rate float64, worst time.D
 		m.received += m.clients / (m.commit + m.flow.Delay).Seconds() * look.Seconds()
 		m.executed = min(m.executed+m.applies*look.Seconds(), m.received)
 		m.now, worst = m.now.Add(look), max(worst, m.lag())
-		m.flow.Heed(m.facts(), m.now, limit)
+		m.flow.Observe(m.facts(), m.now, limit)
 	}
 	return (m.received - before) / lasts.Seconds(), worst
 }
 
-func TestFlowHoldsTheLagAndCostsLittle(t *testing.T) {
+func TestFlowControlLimitsLagAndCostsLittleThroughput(t *testing.T) {
 	for _, m := range []mill{
 		{clients: 64, commit: 80 * time.Millisecond, applies: 450},
 		{clients: 64, commit: 5 * time.Millisecond, applies: 3000},
@@ -59,13 +59,13 @@ func TestFlowHoldsTheLagAndCostsLittle(t *testing.T) {
 	}
 }
 
-func TestFlowLeavesAMasterAloneWhoseCandidateKeepsUp(t *testing.T) {
+func TestFlowControlDoesNotThrottleWhileTheCandidateKeepsUp(t *testing.T) {
 	m := mill{clients: 64, commit: 80 * time.Millisecond, applies: 1000}
 	rate, _ := m.run(time.Minute, time.Second, time.Second)
 	assert.InDelta(t, 800, rate, 1)
 }
 
-func TestFlowIsBoundedAndEndsWithItsReason(t *testing.T) {
+func TestFlowControlThrottleIsBoundedAndEndsWithItsCause(t *testing.T) {
 	for name, reason := range map[string]func(*mill){
 		"the candidate is stuck":  func(m *mill) { m.applies = 0 },
 		"the candidate is faster": func(m *mill) { m.applies = 5000 },
@@ -73,7 +73,7 @@ func TestFlowIsBoundedAndEndsWithItsReason(t *testing.T) {
 	} {
 		m := mill{clients: 64, commit: 80 * time.Millisecond, applies: 10}
 		m.run(20*time.Second, 250*time.Millisecond, time.Second)
-		assert.Equal(t, LongestThrottle, m.flow.Delay, name)
+		assert.Equal(t, MaxThrottle, m.flow.Delay, name)
 		reason(&m)
 		m.run(10*time.Second, 250*time.Millisecond, time.Second)
 		assert.Zero(t, m.flow.Delay, name)
@@ -81,18 +81,18 @@ func TestFlowIsBoundedAndEndsWithItsReason(t *testing.T) {
 	}
 }
 
-func TestAThrottleIsToldFromAPersonsDelay(t *testing.T) {
+func TestThrottleIsDistinguishedFromAnOperatorsCommitDelay(t *testing.T) {
 	own := CommitDelay{Micros: 2000, Count: 10}
 	assert.Zero(t, own.Throttle())
 	assert.Equal(t, CommitDelay{Micros: 2037}, own.Throttled(time.Millisecond), "never less than a person has set")
 	assert.Equal(t, 500037*time.Microsecond, own.Throttled(time.Hour).Throttle())
 }
 
-func TestPaceTellsHowLongADrainTakes(t *testing.T) {
+func TestPaceEstimatesRelayLogDrainTime(t *testing.T) {
 	m := mill{clients: 64, commit: 80 * time.Millisecond, applies: 400}
 	look := func() (rate int, drain Duration) {
 		m.run(time.Second, time.Second, time.Hour)
-		return m.pace.Heed(m.facts(), m.now)
+		return m.pace.Observe(m.facts(), m.now)
 	}
 	for range 9 {
 		look()

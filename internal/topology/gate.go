@@ -43,33 +43,33 @@ type Objection struct {
 // fewer copies.
 func (r Replacement) Objections() []Objection {
 	if r.Stored {
-		return r.stored()
+		return r.restoreObjections()
 	}
-	if against := r.master(); len(against) > 0 {
+	if against := r.masterObjections(); len(against) > 0 {
 		return against // the rest is not known then
 	}
 	// What a person agreed to is no objection any more; transactions that were not named then are.
-	return slices.DeleteFunc(slices.Concat(r.source(), r.target(), r.copies()), func(o Objection) bool {
+	return slices.DeleteFunc(slices.Concat(r.donorObjections(), r.targetObjections(), r.redundancyObjections()), func(o Objection) bool {
 		return o.Ask && r.Agreed && r.Lost.Contains(o.Lost)
 	})
 }
 
-// never returns an objection that no operator can override.
-func never(format string, args ...any) Objection {
+// hardObjection returns an objection that no operator can override.
+func hardObjection(format string, args ...any) Objection {
 	return Objection{Text: fmt.Sprintf(format, args...)}
 }
 
-// ask returns an objection that an operator may override.
-func ask(format string, args ...any) Objection {
+// softObjection returns an objection that an operator may override.
+func softObjection(format string, args ...any) Objection {
 	return Objection{Text: fmt.Sprintf(format, args...), Ask: true}
 }
 
-// Owed returns the GTIDs that the master must have before other servers are compared with it: the high-water mark, what it had
+// MasterMustHold returns the GTIDs that the master must have before other servers are compared with it: the high-water mark, what it had
 // at its promotion and, if its UUID has changed, what others hold of its old UUID. Only it created those, and a new UUID means a new data
 // directory.
-func (c Chain) Owed(facts map[string]Facts) GTIDSet {
+func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
 	master, _ := c.At(Master)
-	owed := c.known()
+	owed := c.knownOnMaster()
 	if theirs, answers := facts[master.Name]; !answers || master.UUID == "" || theirs.UUID == master.UUID {
 		return owed
 	}
@@ -81,13 +81,13 @@ func (c Chain) Owed(facts map[string]Facts) GTIDSet {
 	return owed
 }
 
-// known returns the GTIDs that the master has according to the journal.
-func (c Chain) known() GTIDSet { return c.Mark().Union(c.Opened) }
+// knownOnMaster returns the GTIDs that the master has according to the journal.
+func (c Chain) knownOnMaster() GTIDSet { return c.Mark().Union(c.Opened) }
 
 // HasNothing reports whether a server holds no transaction of the chain, because its data directory is new. Its own transactions, such as
 // a script's CREATE USER, do not count: the others may have copied them.
 func (c Chain) HasNothing(name string, f Facts) bool {
-	known, held := c.known(), f.Held()
+	known, held := c.knownOnMaster(), f.Held()
 	if s, _ := c.Server(name); s.UUID != "" && s.UUID != f.UUID {
 		held = held.WithoutServer(f.UUID)
 	}
@@ -109,21 +109,21 @@ func (c Chain) Mark() GTIDSet {
 	return c.HighWater
 }
 
-// master objects unless the master answers and has all that the chain committed. Otherwise it cannot show that others are
+// masterObjections objects unless the master answers and has all that the chain committed. Otherwise it cannot show that others are
 // errant.
-func (r Replacement) master() []Objection {
+func (r Replacement) masterObjections() []Objection {
 	name := r.Chain.Master()
 	facts, answers := r.Facts[name]
 	_, known := r.Chain.Server(r.Target)
-	switch missing := r.Chain.Owed(r.Facts).Minus(facts.Executed); {
+	switch missing := r.Chain.MasterMustHold(r.Facts).Minus(facts.Executed); {
 	case r.Target == name || !known:
-		return []Objection{never("%s is the master of epoch %d: its data is not replaced", r.Target, r.Chain.Epoch)}
+		return []Objection{hardObjection("%s is the master of epoch %d: its data is not replaced", r.Target, r.Chain.Epoch)}
 	case !answers:
-		return []Objection{never("master %s does not answer: it is not known what only %s holds", name, r.Target)}
-	case facts.losesData():
-		return []Objection{never("the data of master %s is being replaced itself, or was by a clone that was not completed", name)}
+		return []Objection{hardObjection("master %s does not answer: it is not known what only %s holds", name, r.Target)}
+	case facts.cloneUnfinished():
+		return []Objection{hardObjection("the data of master %s is being replaced itself, or was by a clone that was not completed", name)}
 	case !missing.Empty():
-		return []Objection{never("master %s lacks %d transactions that it had committed (%s): no server is replaced while it does. "+
+		return []Objection{hardObjection("master %s lacks %d transactions that it had committed (%s): no server is replaced while it does. "+
 			"See \"failoverd explain %s\"",
 			name, missing.Count(), missing, r.Chain.Product)}
 	}
@@ -133,93 +133,94 @@ func (r Replacement) master() []Objection {
 // Needed returns the GTIDs that the donor must have executed: the high-water mark, and all that both the target and the master hold. The
 // master resends what it has not committed yet.
 func (r Replacement) Needed() GTIDSet {
-	if r.gone() {
+	if r.targetEmptied() {
 		return r.Chain.Mark()
 	}
 	return r.Chain.Mark().Union(r.Facts[r.Target].Held().Common(r.Facts[r.Chain.Master()].Executed))
 }
 
-// alone returns the transactions that the target holds and the chain does not: executed, or received and impossible to apply.
-func (r Replacement) alone() GTIDSet {
+// onlyOnTarget returns the transactions that the target holds and the chain does not: executed, or received and impossible to apply.
+func (r Replacement) onlyOnTarget() GTIDSet {
 	facts, master := r.Facts[r.Target], r.Facts[r.Chain.Master()]
-	errant := r.errant(r.Target)
+	errant := r.errantOn(r.Target)
 	if facts.Link == nil || facts.Link.SQLError == "" {
 		return errant
 	}
 	return errant.Union(facts.Held().Minus(facts.Executed).WithoutServer(master.UUID).Minus(master.Held()))
 }
 
-func (r Replacement) errant(name string) GTIDSet {
+func (r Replacement) errantOn(name string) GTIDSet {
 	server, _ := r.Chain.Server(name)
 	return r.Chain.Errant(server, r.Facts[name], r.Facts[r.Chain.Master()])
 }
 
-// gone reports whether an unfinished clone has already erased the target's data, whatever its GTID set says.
-func (r Replacement) gone() bool {
+// targetEmptied reports whether an unfinished clone has already erased the target's data, whatever its GTID set says.
+func (r Replacement) targetEmptied() bool {
 	clone := r.Facts[r.Target].Clone
 	return clone != nil && clone.Emptied
 }
 
-func (r Replacement) source() []Objection {
+func (r Replacement) donorObjections() []Objection {
 	server, known := r.Chain.Server(r.Source)
 	facts, answers := r.Facts[r.Source]
 	switch {
 	case !known || r.Source == r.Target:
-		return []Objection{never("no server can be cloned")}
+		return []Objection{hardObjection("no server can be cloned")}
 	case server.Standing != In:
-		return []Objection{never("%s is %s: only a server in rotation is cloned", r.Source, server.Standing)}
+		return []Objection{hardObjection("%s is %s: only a server in rotation is cloned", r.Source, server.Standing)}
 	case !answers:
-		return []Objection{never("%s does not answer and cannot be cloned", r.Source)}
-	case facts.losesData():
-		return []Objection{never("the data of %s is being replaced itself, or was by a clone that was not completed", r.Source)}
+		return []Objection{hardObjection("%s does not answer and cannot be cloned", r.Source)}
+	case facts.cloneUnfinished():
+		return []Objection{hardObjection("the data of %s is being replaced itself, or was by a clone that was not completed", r.Source)}
 	}
 	var out []Objection
 	if missing := r.Needed().Minus(facts.Executed); missing.Count() > r.Lag {
-		out = append(out, never("%s lacks %d transactions that a clone must have: %s", r.Source, missing.Count(), missing))
+		out = append(out, hardObjection("%s lacks %d transactions that a clone must have: %s", r.Source, missing.Count(), missing))
 	}
-	if errant := r.errant(r.Source); r.Source != r.Chain.Master() && !errant.Empty() {
-		out = append(out, never("%s holds %d errant transactions itself: %s", r.Source, errant.Count(), errant))
+	if errant := r.errantOn(r.Source); r.Source != r.Chain.Master() && !errant.Empty() {
+		out = append(out, hardObjection("%s holds %d errant transactions itself: %s", r.Source, errant.Count(), errant))
 	}
 	if ours := r.Facts[r.Target].Version; ours != "" && !ParseVersion(facts.Version).ClonesWith(ParseVersion(ours)) {
-		out = append(out, never("%s runs MySQL %s and %s runs %s: CLONE needs the same series, and before 8.0.37 the same version",
+		out = append(out, hardObjection("%s runs MySQL %s and %s runs %s: CLONE needs the same series, and before 8.0.37 the same version",
 			r.Source, facts.Version, r.Target, ours))
 	}
 	if r.Source == r.Chain.Master() {
 		return out // its data is the chain's, whatever it keeps out of its binary log
 	}
 	if u := r.Chain.Fitness(r.Facts).Barred(r.Source, AsDonor); u != nil {
-		out = append(out, never("%s may not be donor (%s): clone another server", r.Source, u))
+		out = append(out, hardObjection("%s may not be donor (%s): clone another server", r.Source, u))
 	}
 	return out
 }
 
-// target objects if data that only the target has would be lost.
-func (r Replacement) target() []Objection {
+// targetObjections objects if data that only the target has would be lost.
+func (r Replacement) targetObjections() []Objection {
 	var out []Objection
 	theirs, answers := r.Facts[r.Target]
 	ours := r.Facts[r.Source]
 	if !answers {
-		return []Objection{never("%s does not answer: it is not known what it holds", r.Target)}
+		return []Objection{hardObjection("%s does not answer: it is not known what it holds", r.Target)}
 	}
-	if !r.gone() {
-		if lost := r.alone().Minus(r.Saved); !lost.Empty() {
-			o := ask("%d transactions are at %s alone and cannot be saved, for its binary log does not hold them: %s", lost.Count(), r.Target, lost)
+	if !r.targetEmptied() {
+		if lost := r.onlyOnTarget().Minus(r.Saved); !lost.Empty() {
+			o := softObjection("%d transactions are at %s alone and cannot be saved, for its binary log does not hold them: %s", lost.Count(),
+				r.Target, lost)
 			o.Lost = lost
 			out = append(out, o)
 		}
 		server, _ := r.Chain.Server(r.Target)
 		if r.Chain.Fitness(r.Facts).Fails(r.Target, ReqForeignData) {
-			out = append(out, ask("%s shares no history with this chain: its databases (%s) may be somebody else's", r.Target,
-				join(theirs.Databases)))
+			out = append(out, softObjection("%s shares no history with this chain: its databases (%s) may be somebody else's", r.Target,
+				joinNames(theirs.Databases)))
 		}
 		if channels := r.Chain.outsideChannels(server, &theirs); channels != "" && !server.Replaced(theirs) {
-			out = append(out, ask("%s replicates from other sources too (%s): what came from there may be nowhere else in this chain",
+			out = append(out, softObjection("%s replicates from other sources too (%s): what came from there may be nowhere else in this chain",
 				r.Target, channels))
 		}
 	}
 	// The source may be a clone itself, and have them empty.
 	if tables := union(union(theirs.ForeignTables, ours.ForeignTables), r.Facts[r.Chain.Master()].ForeignTables); len(tables) > 0 {
-		empty := ask("CLONE copies only InnoDB, and these tables would be empty at %s: %s. A backup has their rows",
+		empty := softObjection("CLONE copies only InnoDB, and these tables would be empty at %s: %s. A backup has their rows",
 			r.Target, strings.Join(tables, ", "))
 		empty.Store = true
 		out = append(out, empty)
@@ -227,10 +228,10 @@ func (r Replacement) target() []Objection {
 	return out
 }
 
-// copies objects unless this is the only rebuild under way, and two other servers hold the target's share of the chain's
+// redundancyObjections objects unless this is the only rebuild under way, and two other servers hold the target's share of the chain's
 // data.
-func (r Replacement) copies() []Objection {
-	if target, _ := r.Chain.Server(r.Target); r.gone() || target.Replaced(r.Facts[r.Target]) {
+func (r Replacement) redundancyObjections() []Objection {
+	if target, _ := r.Chain.Server(r.Target); r.targetEmptied() || target.Replaced(r.Facts[r.Target]) {
 		return nil // there is nothing more to lose at it, and others may wait for it to come back
 	}
 	var out []Objection
@@ -240,11 +241,11 @@ func (r Replacement) copies() []Objection {
 		if s.Name == r.Target {
 			continue
 		}
-		if s.Standing != In && s.CloneMark != "" && (!answers || s.Replaced(facts) || facts.losesData()) {
-			out = append(out, ask("%s has not come back after its own rebuild: one server at a time", s.Name))
+		if s.Standing != In && s.CloneMark != "" && (!answers || s.Replaced(facts) || facts.cloneUnfinished()) {
+			out = append(out, softObjection("%s has not come back after its own rebuild: one server at a time", s.Name))
 			continue
 		}
-		if answers && r.hasToo(s, facts, goes) {
+		if answers && r.holdsCopy(s, facts, goes) {
 			others = append(others, s.Name)
 		} else {
 			lacking = append(lacking, s.Name)
@@ -255,20 +256,20 @@ func (r Replacement) copies() []Objection {
 		need = 1
 	}
 	if len(others) < need {
-		out = append(out, ask("%d other servers must have what %s has while its data is replaced: {%s} do, {%s} do not",
+		out = append(out, softObjection("%d other servers must have what %s has while its data is replaced: {%s} do, {%s} do not",
 			need, r.Target, strings.Join(others, ", "), strings.Join(lacking, ", ")))
 	}
 	return out
 }
 
-// hasToo reports whether s is a reliable holder of the transactions that the rebuild erases. It must be in rotation, or quarantined for
+// holdsCopy reports whether s is a reliable holder of the transactions that the rebuild erases. It must be in rotation, or quarantined for
 // extra transactions. The latter counts only if the journal knows the master's GTIDs: otherwise the master may be what lacks some.
-func (r Replacement) hasToo(s Server, facts Facts, goes GTIDSet) bool {
+func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
 	if s.Name == r.Chain.Master() {
 		return true
 	}
-	trusted := s.Standing == In || (s.Standing == Quarantined && !r.Chain.known().Empty())
-	if !trusted || facts.Link == nil || facts.losesData() || r.Chain.Fitness(r.Facts).Untrusted(s.Name) != nil {
+	trusted := s.Standing == In || (s.Standing == Quarantined && !r.Chain.knownOnMaster().Empty())
+	if !trusted || facts.Link == nil || facts.cloneUnfinished() || r.Chain.Fitness(r.Facts).Untrusted(s.Name) != nil {
 		return false
 	}
 	lag := r.Lag
@@ -278,8 +279,8 @@ func (r Replacement) hasToo(s Server, facts Facts, goes GTIDSet) bool {
 	return goes.Minus(facts.Held()).Count() <= lag
 }
 
-// losesData reports whether a clone is replacing the server's data, or erased it and did not complete.
-func (f Facts) losesData() bool {
+// cloneUnfinished reports whether a clone is replacing the server's data, or erased it and did not complete.
+func (f Facts) cloneUnfinished() bool {
 	return f.Clone != nil && (f.Clone.Emptied || f.Clone.State == CloneInProgress)
 }
 

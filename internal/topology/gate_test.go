@@ -65,9 +65,9 @@ func drawReplacement(t *rapid.T) Replacement {
 	return r
 }
 
-// TestNoTransactionGetsRarer: whatever the chain is like, an order that nothing speaks
+// TestRebuildNeverReducesTheCopiesOfATransaction: whatever the chain is like, an order that nothing speaks
 // against leaves every transaction where it is to be had, and rows as well.
-func TestNoTransactionGetsRarer(t *testing.T) {
+func TestRebuildNeverReducesTheCopiesOfATransaction(t *testing.T) {
 	allowed := 0
 	rapid.Check(t, func(t *rapid.T) {
 		r := drawReplacement(t)
@@ -118,7 +118,7 @@ func calm() Replacement {
 		Facts: map[string]Facts{"a": {UUID: uuidOf(0), Version: "9.7.4", Executed: mark}, "b": replica, "c": c}}
 }
 
-func TestWhatSpeaksAgainstAReplacement(t *testing.T) {
+func TestUnsafeRebuildGetsObjections(t *testing.T) {
 	require.Empty(t, calm().Objections())
 	change := func(name string, change func(*Facts)) func(*Replacement) {
 		return func(r *Replacement) {
@@ -165,7 +165,7 @@ func TestWhatSpeaksAgainstAReplacement(t *testing.T) {
 			}
 		}},
 		{"2 other servers must have what c has while its data is replaced: {a} do, {b} do not", true, func(r *Replacement) {
-			r.Source, r.Lag = "a", AckerBehind
+			r.Source, r.Lag = "a", MaxAckerBacklog
 			change("b", func(f *Facts) { f.Executed, f.Link.IO = GTIDSpan(uuidOf(0), 1, 8), Off })(r)
 		}},
 		{"b has not come back after its own rebuild", true, func(r *Replacement) {
@@ -178,7 +178,7 @@ func TestWhatSpeaksAgainstAReplacement(t *testing.T) {
 			c.change(&r)
 			against := r.Objections()
 			require.NotEmpty(t, against)
-			assert.Contains(t, Texts(against), c.says)
+			assert.Contains(t, JoinObjections(against), c.says)
 			assert.Equal(t, c.ask, against[0].Ask)
 			r.Agreed = true
 			for _, o := range against {
@@ -189,18 +189,18 @@ func TestWhatSpeaksAgainstAReplacement(t *testing.T) {
 	}
 }
 
-// TestWhoAgreesAgreesToWhatWasNamed: transactions that came to the server since then need a new consent.
-func TestWhoAgreesAgreesToWhatWasNamed(t *testing.T) {
+// TestAcceptedLossCoversOnlyTheListedTransactions: transactions that came to the server since then need a new consent.
+func TestAcceptedLossCoversOnlyTheListedTransactions(t *testing.T) {
 	r := calm()
 	r.Saved, r.Agreed, r.Lost = GTIDSet{}, true, GTIDSpan(uuidOf(2), 1, 1)
-	assert.Contains(t, Texts(r.Objections()), "cannot be saved")
+	assert.Contains(t, JoinObjections(r.Objections()), "cannot be saved")
 	r.Lost = GTIDSpan(uuidOf(2), 1, 2)
 	assert.Empty(t, r.Objections())
 }
 
-// TestTwoCopiesDoNotWaitForEachOther: two servers lost their data to copies, as when the
+// TestTwoRebuildsDoNotWaitForEachOther: two servers lost their data to copies, as when the
 // first one broke off and a person asked for the second. One has come to its end and is let in.
-func TestTwoCopiesDoNotWaitForEachOther(t *testing.T) {
+func TestTwoRebuildsDoNotWaitForEachOther(t *testing.T) {
 	r := calm()
 	r.Source = "a"
 	for i, clone := range map[int]*Clone{1: {State: CloneFailed, Emptied: true}, 2: {State: CloneCompleted, Begun: "then"}} {

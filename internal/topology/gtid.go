@@ -237,14 +237,14 @@ func (s GTIDSet) Each() iter.Seq[string] {
 
 // Last returns the highest transaction number of one origin, 0 when there is none.
 func (s GTIDSet) Last(origin string) int64 {
-	runs := s.runs(origin)
+	runs := s.spansOf(origin)
 	if len(runs) == 0 {
 		return 0
 	}
 	return runs[len(runs)-1].last
 }
 
-func (s GTIDSet) runs(origin string) []gtidSpan {
+func (s GTIDSet) spansOf(origin string) []gtidSpan {
 	for _, line := range s.lines {
 		if line.origin == origin {
 			return line.runs
@@ -256,7 +256,7 @@ func (s GTIDSet) runs(origin string) []gtidSpan {
 // Contains reports whether every transaction of other is in s.
 func (s GTIDSet) Contains(other GTIDSet) bool {
 	for _, line := range other.lines {
-		have := s.runs(line.origin)
+		have := s.spansOf(line.origin)
 		i := 0
 		for _, run := range line.runs {
 			for i < len(have) && have[i].last < run.first {
@@ -305,7 +305,7 @@ func (s GTIDSet) Union(other GTIDSet) GTIDSet {
 func (s GTIDSet) Minus(other GTIDSet) GTIDSet {
 	var out GTIDSet
 	for _, line := range s.lines {
-		if runs := minusSpans(line.runs, other.runs(line.origin)); len(runs) > 0 {
+		if runs := minusSpans(line.runs, other.spansOf(line.origin)); len(runs) > 0 {
 			out.lines = append(out.lines, gtidLine{line.origin, runs})
 		}
 	}

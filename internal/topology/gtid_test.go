@@ -36,7 +36,7 @@ func TestParseGTIDSet(t *testing.T) {
 	}
 }
 
-func TestParseGTIDSetRefuses(t *testing.T) {
+func TestParseGTIDSetRejectsInvalidText(t *testing.T) {
 	for _, text := range []string{
 		"x", uuidA, uuidA + ":", uuidA + ":0", uuidA + ":-1", uuidA + ":5-3", uuidA + ":1-2-3", uuidA + ":blue", uuidA + ":9blue:1",
 		uuidA + ":" + strings.Repeat("a", 33) + ":1", "0-1-7", uuidA[1:] + ":1", uuidA + ":99999999999999999999",
@@ -85,7 +85,7 @@ func modelOf(s GTIDSet) model {
 	return m
 }
 
-func TestGTIDSetIsASet(t *testing.T) {
+func TestGTIDSetObeysSetAlgebra(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, ma := drawSet(t, "a")
 		b, mb := drawSet(t, "b")

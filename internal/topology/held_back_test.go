@@ -7,29 +7,29 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestStoppedReplicaTakesOverFromTheLastAcker(t *testing.T) {
-	committed := at("ab", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*AckerBehind)) })
+func TestStoppedReplicaReplacesTheLastAcker(t *testing.T) {
+	committed := at("ab", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	stopped := at("cd", func(f *Facts) { f.Link.IO, f.Link.SQL = Off, Off })
-	change, why := changed(t, committed, stopped, stalledFor(3*time.Second)).rescue()
+	change, why := changed(t, committed, stopped, stalledFor(3*time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)
 
 	purged := at("a", func(f *Facts) { f.Purged = f.Executed })
-	change, _ = changed(t, committed, stopped, purged, stalledFor(3*time.Second)).rescue()
+	change, _ = changed(t, committed, stopped, purged, stalledFor(3*time.Second)).rescueChange()
 	assert.Empty(t, change.Grow, "the master cannot send what they lack")
 }
 
-func TestLineOfAStoppedReplicaIsNotTried(t *testing.T) {
+func TestStoppedReplicaIsNotTriedAsAFasterAcker(t *testing.T) {
 	_, tried := ackerSlow(changed(t, stalledFor(time.Minute), receivesAt("b", 1<<20), at("c", func(f *Facts) { f.Link.SQL = Off })))
 	assert.False(t, tried, "the plan would start its applier")
 }
 
-func TestReplicaWithABadLineIsNotTheFirstToTakeOver(t *testing.T) {
-	assert.Equal(t, "d", changed(t).ackerFor(), "the dump slave follows the master already")
-	assert.Equal(t, "c", changed(t, at("d", func(f *Facts) { f.Link.Silence = Duration(4 * time.Second) })).ackerFor())
+func TestReplicaWithABadNetworkIsNotTheFirstChoiceAsAcker(t *testing.T) {
+	assert.Equal(t, "d", changed(t).extraAcker(), "the dump slave follows the master already")
+	assert.Equal(t, "c", changed(t, at("d", func(f *Facts) { f.Link.Silence = Duration(4 * time.Second) })).extraAcker())
 }
 
-func TestSlaveOfALaggingCandidateTakesOverFromIt(t *testing.T) {
-	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*AckerBehind)) })
-	change, why := changed(t, committed, missed("bd", Refused, time.Second)).rescue()
+func TestSlaveOfALaggingCandidateReplacesItAsAcker(t *testing.T) {
+	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
+	change, why := changed(t, committed, missed("bd", Refused, time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)
 }

@@ -60,7 +60,7 @@ func (p *Assessment) After(loss HostLoss) *Assessment {
 
 // replicaAfter returns the facts of a replica after the loss.
 func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
-	source := p.at(f.Link.SourceAddr)
+	source := p.byAddr(f.Link.SourceAddr)
 	if source == nil || !slices.Contains(loss.Servers, source.server.Name) {
 		return f
 	}
@@ -78,7 +78,7 @@ func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 
 // AcksLeft returns how many ackers would still acknowledge after the loss of these servers.
 func (p *Assessment) AcksLeft(lost []string) int {
-	return len(p.Counted(without(p.Chain.Ackers, lost), nil))
+	return len(p.ActiveAckers(without(p.Chain.Ackers, lost), nil))
 }
 
 // ReceiveTime estimates how long the named replica needs to receive what the master has committed, as over a slow network. It acknowledges
@@ -93,7 +93,7 @@ func (p *Assessment) ReceiveTime(name string) Duration {
 	if missing == 0 || missing-between <= 1+float64(m.facts.Rate)/4 { // so much is on its way over any line
 		return 0
 	}
-	return Duration(min((missing-between)/float64(max(s.facts.Rate, 1)), unheard.Seconds()) * float64(time.Second))
+	return Duration(min((missing-between)/float64(max(s.facts.Rate, 1)), maxMeasured.Seconds()) * float64(time.Second))
 }
 
 // queueTime estimates how long the named acker needs to receive the commits that wait at the master, as when the whole network is slow.
@@ -108,7 +108,7 @@ func (p *Assessment) queueTime(name string) Duration {
 // AckTime returns how long commits would wait for the ackers that are left without these servers. There must be enough: see AcksLeft.
 func (p *Assessment) AckTime(lost []string) Duration {
 	times := []Duration{0}
-	for _, acker := range p.Counted(without(p.Chain.Ackers, lost), nil) {
+	for _, acker := range p.ActiveAckers(without(p.Chain.Ackers, lost), nil) {
 		times = append(times, p.ReceiveTime(acker)+p.queueTime(acker))
 	}
 	slices.Sort(times)
@@ -130,12 +130,12 @@ func (p *Assessment) RevokeTime(silent Duration) (longest Duration) {
 	return longest
 }
 
-// Horizons returns the times after a server's loss at which the verdict can change, earliest first.
-func (p *Assessment) Horizons(server string) []Duration {
+// VerdictTimes returns the times after a server's loss at which the verdict can change, earliest first.
+func (p *Assessment) VerdictTimes(server string) []Duration {
 	policy := p.Chain.Policy
 	if server == p.master.Name {
 		dead := max(policy.DeadAfter, policy.LinkDeadAfter)
-		return []Duration{dead, max(dead, looksTooOld), max(dead, candidateTimeout)}
+		return []Duration{dead, max(dead, maxProbeAge), max(dead, candidateTimeout)}
 	}
 	return []Duration{ackerTimeout, stallTimeout, max(stallTimeout, policy.AloneAfter)}
 }
@@ -147,7 +147,7 @@ func (p *Assessment) Recovery(lost string) (v Verdict, due bool) {
 		if !slices.Contains([]Action{Failover, Record, Wait, Alert}, rule.Action) && rule.Name != RuleAckersLost {
 			continue
 		}
-		if f, ok := rule.when(p); ok && !p.backsOff(rule.Name, f.server) {
+		if f, ok := rule.when(p); ok && !p.inBackoff(rule.Name, f.server) {
 			v = rule.verdict(f)
 			return v, v.Action == Failover || v.Rule == RuleAckersLost && lost != p.master.Name
 		}
@@ -158,7 +158,7 @@ func (p *Assessment) Recovery(lost string) (v Verdict, due bool) {
 // Unprobed names a server in rotation that answers and has no status probe since the chain last changed. It is empty if there is none.
 func (p *Assessment) Unprobed() string {
 	for _, s := range p.Chain.Servers {
-		if seen := p.seen[s.Name]; s.Standing == In && seen.up() && seen.facts == nil && !seen.blind() {
+		if seen := p.seen[s.Name]; s.Standing == In && seen.up() && seen.facts == nil && !seen.probesStale() {
 			return s.Name
 		}
 	}

@@ -71,7 +71,7 @@ type Rule struct {
 	Why, Do string
 	Action  Action
 	// when returns the subject and the sentence, or ok = false.
-	when func(p *Assessment) (found, bool)
+	when func(p *Assessment) (ruleMatch, bool)
 }
 
 // Severity says how soon an operator must hear of a verdict.
@@ -88,8 +88,8 @@ func (p *Assessment) WritesAtRisk(v Verdict) bool {
 	return v.Row().Severity == Critical || v.Action == Fence || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked || p.Stalled() > 0
 }
 
-// found is the result of a rule's condition when it holds: the server concerned, and the reason.
-type found struct {
+// ruleMatch is the result of a rule's condition when it holds: the server concerned, and the reason.
+type ruleMatch struct {
 	server string
 	why    string
 	cause  string
@@ -102,7 +102,7 @@ func Judge(c Case) Verdict { return c.Digest().Judge() }
 // Judge returns the verdict of an existing assessment. Making the assessment costs more than judging it.
 func (p *Assessment) Judge() Verdict {
 	for _, rule := range Rules {
-		if f, ok := rule.when(p); ok && !p.backsOff(rule.Name, f.server) {
+		if f, ok := rule.when(p); ok && !p.inBackoff(rule.Name, f.server) {
 			return rule.verdict(f)
 		}
 	}
@@ -123,7 +123,7 @@ func (p *Assessment) Alerts() []Verdict {
 	return out
 }
 
-func (r Rule) verdict(f found) Verdict {
+func (r Rule) verdict(f ruleMatch) Verdict {
 	return Verdict{Rule: r.Name, Action: r.Action, Server: f.server, Why: f.why, Cause: f.cause, Errant: f.errant}
 }
 

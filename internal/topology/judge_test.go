@@ -17,9 +17,9 @@ import (
 
 var update = flag.Bool("update", false, "write the golden verdicts anew")
 
-// TestJudge plays every case of testdata/RULE/CASE. changes.json says how the case differs from a healthy chain (see
-// package rulecase), and verdict.json is the expected verdict.
-func TestJudge(t *testing.T) {
+// TestJudgeGivesTheExpectedVerdictForEachCaseFile plays every case of testdata/RULE/CASE. changes.json says how the case differs from a
+// healthy chain (see package rulecase), and verdict.json is the expected verdict.
+func TestJudgeGivesTheExpectedVerdictForEachCaseFile(t *testing.T) {
 	covered := map[RuleName]bool{}
 	for _, name := range rulecase.Names(t) {
 		rule := RuleName(path.Dir(name))
@@ -55,8 +55,8 @@ func golden(t *testing.T, file string, got []byte) {
 	assert.Equal(t, string(want), string(got), "go test -update writes it anew")
 }
 
-// TestJudgeDoesNotMindTheOrderOfViews: the order of the views changes nothing.
-func TestJudgeDoesNotMindTheOrderOfViews(t *testing.T) {
+// TestJudgeIgnoresTheOrderOfViews: the order of the views changes nothing.
+func TestJudgeIgnoresTheOrderOfViews(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		var c Case
 		rulecase.Read(t, name, &c)

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// last reports whether commits would wait without this server's acknowledgements. It then stays an acker, errant or not, until
+// isLastAcker reports whether commits would wait without this server's acknowledgements. It then stays an acker, errant or not, until
 // another has taken over. Of several out of rotation, only as many stay as are needed.
-func (p *Assessment) last(name string) bool {
+func (p *Assessment) isLastAcker(name string) bool {
 	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
 	}
 	others := slices.DeleteFunc(slices.Clone(p.Chain.Ackers), func(other string) bool { return other == name })
-	missing := p.Chain.AcksNeeded() - p.whole(others, nil)
+	missing := p.Chain.AcksNeeded() - p.countInSync(others, nil)
 	for _, s := range p.Chain.Servers {
 		if s.Name == name {
 			break
@@ -27,28 +27,28 @@ func (p *Assessment) last(name string) bool {
 // acknowledges reports whether the server is a committed acker, in rotation or not, that receives from the master with semi-sync on.
 func (p *Assessment) acknowledges(name string) bool {
 	s := p.seen[name]
-	return p.Chain.IsAcker(name) && p.receives(s) && s.facts.ReplicaSemiSync
+	return p.Chain.IsAcker(name) && p.isReceiving(s) && s.facts.ReplicaSemiSync
 }
 
-// outsiders counts the servers that acknowledge although they are out of rotation, because no other server can.
-func (p *Assessment) outsiders() int {
+// ackersOutOfRotation counts the servers that acknowledge although they are out of rotation, because no other server can.
+func (p *Assessment) ackersOutOfRotation() int {
 	n := 0
 	for _, s := range p.Chain.Servers {
-		if s.Standing != In && p.last(s.Name) {
+		if s.Standing != In && p.isLastAcker(s.Name) {
 			n++
 		}
 	}
 	return n
 }
 
-// Last reports whether commits at the master would wait without this server's acknowledgements.
-func (p *Assessment) Last(name string) bool { return p.last(name) }
+// IsLastAcker reports whether commits at the master would wait without this server's acknowledgements.
+func (p *Assessment) IsLastAcker(name string) bool { return p.isLastAcker(name) }
 
-// lastResort returns a quarantined server that can acknowledge when no server in rotation can, or "". Otherwise commits would wait
+// quarantinedAcker returns a quarantined server that can acknowledge when no server in rotation can, or "". Otherwise commits would wait
 // for its rebuild, and its clone for the commits. It prefers one that already receives from the master. It returns "" if the master has
 // lost commits: two servers without that data would continue together.
-func (p *Assessment) lastResort() string {
-	if p.measure() == nil {
+func (p *Assessment) quarantinedAcker() string {
+	if p.referenceFacts() == nil {
 		return ""
 	}
 	best, attached := "", false
@@ -56,8 +56,8 @@ func (p *Assessment) lastResort() string {
 		if s.Standing != Quarantined || s.Name == p.master.Name || p.uselessAcker(s.Name) {
 			continue
 		}
-		receives := p.receives(p.seen[s.Name])
-		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.backsOff(RuleAckersLost, s.Name) {
+		receives := p.isReceiving(p.seen[s.Name])
+		if (best == "" || receives && !attached) && (receives || p.attachable(p.seen[s.Name])) && !p.inBackoff(RuleAckersLost, s.Name) {
 			best, attached = s.Name, receives
 		}
 	}
@@ -67,9 +67,9 @@ func (p *Assessment) lastResort() string {
 // uselessAcker reports whether the server cannot acknowledge even as a last resort. An emptied server can, unless it is about to be
 // cloned.
 func (p *Assessment) uselessAcker(name string) bool {
-	return p.first(name, func(u Unmet) bool {
+	return p.firstUnmet(name, func(u Unmet) bool {
 		if u.Requirement == ReqHasData {
-			return p.rebuildFrom(name) != ""
+			return p.autoRebuildDonor(name) != ""
 		}
 		return u.Bars.Has(AsAcker) && u.row.Strict
 	}) != nil
@@ -82,7 +82,8 @@ func (p *Assessment) barredAcker() string {
 		return fallback
 	}
 	for _, s := range p.Chain.Servers {
-		if p.ready(s) && !p.mayAck(s.Name) && !p.uselessAcker(s.Name) && !p.Chain.IsAcker(s.Name) && !p.backsOff(RuleAckersLost, s.Name) {
+		if p.isReadyReplica(s) && !p.mayAck(s.Name) && !p.uselessAcker(s.Name) && !p.Chain.IsAcker(s.Name) &&
+			!p.inBackoff(RuleAckersLost, s.Name) {
 			return s.Name
 		}
 	}
@@ -98,10 +99,10 @@ func (p *Assessment) lateAcker() string {
 		if mf == nil || s.Standing != In || !seen.up() || p.Missed(s.Name) || seen.facts == nil || seen.facts.Link == nil {
 			continue
 		}
-		source := p.at(seen.facts.Link.SourceAddr)
+		source := p.byAddr(seen.facts.Link.SourceAddr)
 		orphaned := source != nil && source.server.Name != p.master.Name && p.Missed(source.server.Name)
-		if (orphaned || seen.facts.Link.ApplierStopped()) && p.behind(seen) && seen.facts.Held().Contains(mf.Purged) &&
-			!p.barredButForSeries(s.Name, AsAcker) && !p.Chain.IsAcker(s.Name) && !p.IsStopping(s.Name) && !p.backsOff(RuleAckersLost, s.Name) {
+		if (orphaned || seen.facts.Link.ApplierStopped()) && p.isFarBehind(seen) && seen.facts.Held().Contains(mf.Purged) &&
+			!p.barredIgnoringSeries(s.Name, AsAcker) && !p.Chain.IsAcker(s.Name) && !p.IsStopping(s.Name) && !p.inBackoff(RuleAckersLost, s.Name) {
 			return s.Name
 		}
 	}
@@ -110,19 +111,19 @@ func (p *Assessment) lateAcker() string {
 
 // attachable reports whether a quarantined server can be made to replicate from the master, as after its link ended with a rebuild or an
 // aborted failover. MySQL refuses a replica that has more of the source's own transactions than the source.
-func (p *Assessment) attachable(s *seen) bool {
+func (p *Assessment) attachable(s *serverState) bool {
 	mf := p.masterFacts()
-	if mf == nil || !s.up() || s.facts == nil || s.facts.Open() || s.facts.losesData() || p.behind(s) || s.stuck() > 0 {
+	if mf == nil || !s.up() || s.facts == nil || s.facts.Open() || s.facts.cloneUnfinished() || p.isFarBehind(s) || s.unappliable() > 0 {
 		return false
 	}
 	held := s.facts.Held()
 	return held.Contains(mf.Purged) && mf.Executed.Contains(held.OfServer(mf.UUID))
 }
 
-// HoldsUp returns why the server must not be rebuilt now, or "": it is the last acker, so commits would wait for the clone, and
+// RebuildDeadlock returns why the server must not be rebuilt now, or "": it is the last acker, so commits would wait for the clone, and
 // the clone for them.
-func (p *Assessment) HoldsUp(name string) string {
-	if !p.last(name) || p.cloned(name) {
+func (p *Assessment) RebuildDeadlock(name string) string {
+	if !p.isLastAcker(name) || p.isCloned(name) {
 		return ""
 	}
 	return fmt.Sprintf("%s acknowledges for %s, and no other server can", name, p.master.Name)

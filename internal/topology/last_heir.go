@@ -2,10 +2,10 @@ package topology
 
 import "slices"
 
-// lastHeir returns the server to promote when a promotion needs a server that is out of rotation, or nil. That server is promoted
+// lastResortHeir returns the server to promote when a promotion needs a server that is out of rotation, or nil. That server is promoted
 // itself or feeds the heir, and its extra transactions become the chain's. A regular heir that is away is waited for first.
-func (p *Assessment) lastHeir() *seen {
-	if p.ackedElsewhere() != "" {
+func (p *Assessment) lastResortHeir() *serverState {
+	if p.whyAcksUnreachable() != "" {
 		return nil
 	}
 	able := 0
@@ -14,14 +14,14 @@ func (p *Assessment) lastHeir() *seen {
 			able++
 		}
 	}
-	var best *seen
+	var best *serverState
 	for _, heir := range p.Chain.heirs() {
 		s := p.seen[heir.Name]
 		switch {
 		case heir.Standing == In && (!s.up() && s.unanswered < candidateTimeout || s.up() && s.facts == nil):
 			return nil
 		case !s.up() || !p.Sound(heir.Name) || p.Barred(heir.Name, AsMaster) != nil ||
-			slices.Contains(p.Backoffs.FailedTargets, heir.Name) || s.doubted() || p.incomplete(s) != "":
+			slices.Contains(p.Backoffs.FailedTargets, heir.Name) || s.hasReusedGTIDs() || p.whyCannotCatchUp(s) != "":
 		case best == nil || best.server.Standing != In && heir.Standing == In:
 			best = s
 		}
@@ -32,10 +32,10 @@ func (p *Assessment) lastHeir() *seen {
 	return best
 }
 
-// NeedsOutsider reports whether no promotion is possible without a server that is out of rotation.
-func (p *Assessment) NeedsOutsider() bool {
-	s, _ := p.heir()
-	return s == nil && p.masterGone() && p.lastHeir() != nil
+// NeedsServerOutOfRotation reports whether no promotion is possible without a server that is out of rotation.
+func (p *Assessment) NeedsServerOutOfRotation() bool {
+	s, _ := p.bestHeir()
+	return s == nil && p.masterGone() && p.lastResortHeir() != nil
 }
 
 // masterGone reports whether a majority of the watchers cannot reach the master, or the master has lost its data.
@@ -52,12 +52,13 @@ func (p *Assessment) Sound(name string) bool {
 		return true
 	case s.server.Standing == Maintenance || s.server.Standing == Out && s.facts.Open(): // a person's, or one that thawed
 		return false
-	case s.server.CloneMark != "" || s.stuck() > 0 || p.Untrusted(name) != nil || s.facts.Executed.Empty() ||
+	case s.server.CloneMark != "" || s.unappliable() > 0 || p.Untrusted(name) != nil || s.facts.Executed.Empty() ||
 		p.Chain.HasNothing(s.server.Name, *s.facts):
 		return false
 	case s.facts.Clone != nil && (s.facts.Clone.Emptied || s.facts.Clone.State == CloneInProgress):
 		return false
 	}
 	held := s.facts.Held()
-	return held.Common(s.server.Doubt).Empty() && held.Common(p.Chain.Burning.Minus(p.Chain.Harmless())).Empty() && !p.Reusable(name)
+	return held.Common(s.server.ReusedGTIDs).Empty() && held.Common(p.Chain.Burning.Minus(p.Chain.Harmless())).Empty() &&
+		!p.WouldReuseGTIDs(name)
 }

@@ -36,7 +36,7 @@ func (p *Assessment) gapAtLastProbe() string {
 		return "durability was " + string(p.Chain.Policy.Durability)
 	case p.Chain.Alone():
 		return master + " acknowledged alone (aloneAfter)"
-	case f == nil || m.factsAge > m.unanswered+looksTooOld:
+	case f == nil || m.factsAge > m.unanswered+maxProbeAge:
 		return "the watchers have no status probe of " + master + " from its last seconds"
 	case !f.Open() && !f.Source.On:
 		return master + " had restarted before its last status probe"
@@ -48,13 +48,13 @@ func (p *Assessment) gapAtLastProbe() string {
 		return "too few ackers were attached to " + master
 	case len(p.Chain.UnknownAckers) > 0 || f.Source.Clients > max(len(p.Chain.Ackers), len(f.Replicas)) ||
 		slices.ContainsFunc(f.Replicas, p.acksFromOutside):
-		return fmt.Sprintf("a replica other than {%s} acknowledged for %s", join(p.Chain.Ackers), master)
+		return fmt.Sprintf("a replica other than {%s} acknowledged for %s", joinNames(p.Chain.Ackers), master)
 	}
-	return cmp.Or(p.ackersVouch(), p.rolesMet())
+	return cmp.Or(p.restartedAckerGap(), p.requirementGap())
 }
 
 // acksFromOutside reports whether a replica of the master has semi-sync on and is not in the acker set.
 func (p *Assessment) acksFromOutside(r Replica) bool {
-	s := p.member(r)
+	s := p.memberFor(r)
 	return r.SemiSync && (s == nil || !p.Chain.IsAcker(s.Name))
 }

@@ -1,8 +1,8 @@
 package topology
 
-// lastingFacts are the facts that no plan changes, such as the version. They count however old the probe is, so a dead master still has
+// stableFacts are the facts that no plan changes, such as the version. They count however old the probe is, so a dead master still has
 // them.
-type lastingFacts struct {
+type stableFacts struct {
 	version               string
 	aliases               map[string]string
 	logins                *Logins // watchers of earlier releases do not tell them
@@ -10,7 +10,7 @@ type lastingFacts struct {
 }
 
 // add merges in the facts of a probe of this age, where they are newer.
-func (l *lastingFacts) add(f *Facts, age Duration) {
+func (l *stableFacts) add(f *Facts, age Duration) {
 	if f == nil {
 		return
 	}

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// MostAccounts limits each list of Logins: watchers send them to each other.
-const MostAccounts = 200
+// MaxAccounts limits each list of Logins: watchers send them to each other.
+const MaxAccounts = 200
 
 // Logins are a server's accounts as user@host, without MySQL's own. Each list is sorted, and may lack some at a server with very many.
 type Logins struct {
@@ -36,8 +36,8 @@ func (l Logins) After(before *Logins) *Logins {
 	return &l
 }
 
-// open returns those of the accounts that can log in at this server.
-func (l *Logins) open(accounts []string) (out []string) {
+// filterOpen returns those of the accounts that can log in at this server.
+func (l *Logins) filterOpen(accounts []string) (out []string) {
 	for _, account := range accounts {
 		if _, found := slices.BinarySearch(l.Open, account); found {
 			out = append(out, account)
@@ -55,12 +55,12 @@ func (l *Logins) concurrent(other *Logins) bool {
 // missingAccounts returns those that can log in at the master and do not exist at the named server, as far as that is known. They
 // bar nothing: a site may keep accounts for one host, or not replicate them.
 func (f *Fitness) missingAccounts(name string) []string {
-	e, master := f.of(name), f.master.logins
+	e, master := f.byName(name), f.master.logins
 	if e == nil || master == nil || e.lasting.logins == nil || !e.lasting.logins.concurrent(master) {
 		return nil
 	}
 	here := e.lasting.logins
-	if max(len(here.Open), len(here.Locked), len(here.NoPlugin)) >= MostAccounts {
+	if max(len(here.Open), len(here.Locked), len(here.NoPlugin)) >= MaxAccounts {
 		return nil
 	}
 	all := slices.Concat(here.Open, here.Locked, here.NoPlugin)
@@ -69,45 +69,46 @@ func (f *Fitness) missingAccounts(name string) []string {
 
 // MissingAccounts says which of the master's accounts do not exist at target. It is empty for none.
 func (f *Fitness) MissingAccounts(target string) string {
-	return f.missingText(target, f.missingAccounts(target))
+	return f.describeMissing(target, f.missingAccounts(target))
 }
 
-func (f *Fitness) missingText(name string, accounts []string) string {
+func (f *Fitness) describeMissing(name string, accounts []string) string {
 	if len(accounts) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s lacks accounts of master %s, which cannot log in after its promotion: %s", name, f.chain.Master(), someOf(accounts))
+	return fmt.Sprintf("%s lacks accounts of master %s, which cannot log in after its promotion: %s", name, f.chain.Master(),
+		joinFirstFew(accounts))
 }
 
-func hostLocal(account string) bool {
+func isLocalAccount(account string) bool {
 	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, account[strings.LastIndex(account, "@")+1:])
 }
 
 // lockedOut names the master's accounts that cannot log in at the server. What is not known bars nothing.
-func (s subject) lockedOut() string {
+func (s checkTarget) lockedOut() string {
 	here, master := s.lasting.logins, s.fitness.master.logins
 	if here == nil || master == nil || s.server.Seat == Master {
 		return ""
 	}
-	if accounts := master.open(here.NoPlugin); len(accounts) > 0 {
-		return "the authentication plugin of " + someOf(accounts) + " is not active"
+	if accounts := master.filterOpen(here.NoPlugin); len(accounts) > 0 {
+		return "the authentication plugin of " + joinFirstFew(accounts) + " is not active"
 	}
-	if accounts := master.open(here.Locked); len(accounts) > 0 && here.concurrent(master) {
-		return "ACCOUNT LOCK for " + someOf(accounts) + ", unlike at the master"
+	if accounts := master.filterOpen(here.Locked); len(accounts) > 0 && here.concurrent(master) {
+		return "ACCOUNT LOCK for " + joinFirstFew(accounts) + ", unlike at the master"
 	}
 	return ""
 }
 
-func (s subject) nativeAccounts() string {
+func (s checkTarget) describeNativeAccounts() string {
 	if s.lasting.logins == nil {
 		return ""
 	}
-	return someOf(s.lasting.logins.Native)
+	return joinFirstFew(s.lasting.logins.Native)
 }
 
 // LoginsKnown reports whether the accounts of the named server could be read.
 func (f *Fitness) LoginsKnown(name string) bool {
-	e := f.of(name)
+	e := f.byName(name)
 	return e != nil && e.lasting.logins != nil
 }
 
@@ -116,13 +117,13 @@ func (f *Fitness) LockedOutAtMaster() string {
 	if f.master.logins == nil || len(f.master.logins.NoPlugin) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s cannot log in at master %s: the authentication plugin is not active", someOf(f.master.logins.NoPlugin),
+	return fmt.Sprintf("%s cannot log in at master %s: the authentication plugin is not active", joinFirstFew(f.master.logins.NoPlugin),
 		f.chain.Master())
 }
 
 // LockedOutBy says which of the master's accounts could not log in after the promotion of target. It is empty for none.
 func (f *Fitness) LockedOutBy(target string) string {
-	if u := f.failed(target, ReqLogins); u != nil {
+	if u := f.unmetNamed(target, ReqLogins); u != nil {
 		return fmt.Sprintf("accounts cannot log in at %s: %s", target, u.Found)
 	}
 	if f.Older(f.chain.Master(), target) && !(f.LoginsKnown(target) && f.LoginsKnown(f.chain.Master())) {
@@ -132,10 +133,10 @@ func (f *Fitness) LockedOutBy(target string) string {
 	return ""
 }
 
-func someOf(names []string) string {
+func joinFirstFew(names []string) string {
 	const most = 5
 	if len(names) > most {
-		return join(names[:most]) + " and more"
+		return joinNames(names[:most]) + " and more"
 	}
-	return join(names)
+	return joinNames(names)
 }

@@ -11,14 +11,14 @@ var app = []string{"app@%"}
 
 func withLogins(name string, l Logins) change { return at(name, func(f *Facts) { f.Logins = &l }) }
 
-func TestUnknownLoginsBarNothing(t *testing.T) {
+func TestUnreadableAccountsDoNotBarAServer(t *testing.T) {
 	assert.False(t, changed(t, withLogins("b", Logins{NoPlugin: app})).Fails("b", ReqLogins))
 	p := changed(t, olderAt("a"), withLogins("a", Logins{Open: app}))
 	assert.False(t, p.Fails("b", ReqLogins))
 	assert.Contains(t, p.LockedOutBy("b"), "unknown")
 }
 
-func TestAccountLockBarsOnlyWhenBothReadingsAreOfOneTime(t *testing.T) {
+func TestLockedAccountBarsAServerOnlyIfBothReadingsAreConcurrent(t *testing.T) {
 	upTo := func(n int64) GTIDSet { return GTIDSpan(changed(t).Chain.Servers[0].UUID, 1, n) }
 	read := func(before *Logins, l Logins, n int64) *Logins { l.Until = upTo(n); return l.After(before) }
 	open, locked := Logins{Open: app}, Logins{Locked: app}
@@ -32,7 +32,7 @@ func TestAccountLockBarsOnlyWhenBothReadingsAreOfOneTime(t *testing.T) {
 	assert.True(t, barred(read(read(wasLocked, open, 20), open, 40), read(wasLocked, locked, 30)))
 }
 
-func TestAccountsWithoutPluginAtTheMasterAreWarnedOf(t *testing.T) {
+func TestMasterAccountsWithoutAuthPluginCauseAWarning(t *testing.T) {
 	p := changed(t, withLogins("a", Logins{NoPlugin: app}), withLogins("b", Logins{NoPlugin: app}))
 	assert.False(t, p.Fails("b", ReqLogins), "it is no worse")
 	if assert.Len(t, p.Warnings(), 1) {
@@ -40,7 +40,7 @@ func TestAccountsWithoutPluginAtTheMasterAreWarnedOf(t *testing.T) {
 	}
 }
 
-func TestAccountThatOnlyTheMasterHasIsWarnedOfAndBarsNothing(t *testing.T) {
+func TestAccountMissingAtAReplicaOnlyCausesAWarning(t *testing.T) {
 	master := Logins{Open: []string{"app@%", "billing@%", "monitor@localhost"}}
 	p := changed(t, withLogins("a", master), withLogins("b", Logins{Open: app}))
 	assert.Nil(t, p.Barred("b", AsMaster|AsReader))
@@ -48,7 +48,7 @@ func TestAccountThatOnlyTheMasterHasIsWarnedOfAndBarsNothing(t *testing.T) {
 	assert.Equal(t, []Warning{{"missing-accounts", "b", "b lacks accounts of master a, which cannot log in after its promotion: billing@%"}},
 		p.Warnings())
 
-	cut := Logins{Open: slices.Repeat(app, MostAccounts)}
+	cut := Logins{Open: slices.Repeat(app, MaxAccounts)}
 	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", cut)).Warnings(), "the replica's list is cut short")
 	master.Since = GTIDSpan(p.Chain.Servers[0].UUID, 1, 10)
 	assert.Empty(t, changed(t, withLogins("a", master), withLogins("b", Logins{Open: app})).Warnings(), "it was read before CREATE USER")

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// goesOnPaused says whether an action is carried out while the chain is paused. A pause keeps every server in its seat
+// runsWhilePaused says whether an action is carried out while the chain is paused. A pause keeps every server in its seat
 // and leaves people's work at them alone. It must not make writes wait:
 //   - Reform and Protect: with an acker gone, every commit waits for another one.
 //   - Publish: web servers must hear of every change, whoever made it.
 //
 // All others wait. Failover, Record, Raise and Rejoin change the seats. Reopen and Fence would undo the work of a person
 // who moves the master manually. Mend, Quarantine and Rebuild touch servers that a person may be working at.
-func (a Action) goesOnPaused() bool { return a == Reform || a == Protect || a == Publish }
+func (a Action) runsWhilePaused() bool { return a == Reform || a == Protect || a == Publish }
 
 // MayAct says whether failoverd may carry out this action on this chain by itself
 // at this time, and if not, why.
@@ -20,10 +20,10 @@ func (c Chain) MayAct(now time.Time, action Action) (bool, string) {
 	if c.Mode != Auto {
 		return false, fmt.Sprintf("mode is %s, and failoverd acts only in mode auto", c.Mode)
 	}
-	if c.Paused(now) && !action.goesOnPaused() {
+	if c.Paused(now) && !action.runsWhilePaused() {
 		until := "until it is resumed"
 		if !c.Pause.Until.IsZero() {
-			until = "until " + Clock(c.Pause.Until)
+			until = "until " + FormatTime(c.Pause.Until)
 		}
 		return false, fmt.Sprintf("paused by %s (%s) %s: run \"failoverd resume %s\" to end that", c.Pause.Actor, c.Pause.Reason,
 			until, c.Product)
@@ -52,19 +52,19 @@ func (p *Assessment) DueAfter(first Verdict) Verdict {
 	}
 	for _, rule := range Rules {
 		f, ok := rule.when(p)
-		if !ok || p.backsOff(rule.Name, f.server) {
+		if !ok || p.inBackoff(rule.Name, f.server) {
 			continue
 		}
 		switch rule.Action {
 		case Failover, Reopen, Wait, Alert, None:
 			return first
 		}
-		if rule.Action.goesOnPaused() {
+		if rule.Action.runsWhilePaused() {
 			return rule.verdict(f)
 		}
 	}
 	return first
 }
 
-// Clock formats a time in UTC for status messages.
-func Clock(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }
+// FormatTime formats a time in UTC for status messages.
+func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 MST") }

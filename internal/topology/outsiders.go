@@ -28,7 +28,7 @@ func (f *Fitness) Outsiders() []Outsider {
 	var out []Outsider
 	for _, e := range f.servers {
 		for _, r := range e.facts.Replicas {
-			if f.member(r) == nil && !f.Fails(e.server.Name, ReqForeignData) {
+			if f.memberFor(r) == nil && !f.Fails(e.server.Name, ReqForeignData) {
 				out = append(out, Outsider{r, e.server.Name})
 			}
 		}
@@ -36,8 +36,8 @@ func (f *Fitness) Outsiders() []Outsider {
 	return out
 }
 
-// member returns the chain's server that a connected replica is, or nil.
-func (f *Fitness) member(r Replica) *Server {
+// memberFor returns the chain's server that a connected replica is, or nil.
+func (f *Fitness) memberFor(r Replica) *Server {
 	for _, e := range f.servers {
 		unseen := e.server.UUID == "" && e.facts == noFacts
 		if r.UUID != "" && (r.UUID == e.server.UUID || r.UUID == e.facts.UUID) || unseen && r.Host == e.server.Host {
@@ -73,7 +73,7 @@ func (c *Chain) FedFromOutside(s Server, f *Facts) bool {
 func (c *Chain) outsideChannels(s Server, f *Facts) string {
 	switch {
 	case len(f.Channels) > 0:
-		return "channel " + join(f.Channels)
+		return "channel " + joinNames(f.Channels)
 	case c.FedFromOutside(s, f):
 		return "a channel from " + f.Link.SourceAddr
 	}
@@ -82,7 +82,7 @@ func (c *Chain) outsideChannels(s Server, f *Facts) string {
 
 // OutsideChannels names the master's channels from servers outside the chain, empty for none.
 func (f *Fitness) OutsideChannels() string {
-	master := f.of(f.chain.Master())
+	master := f.byName(f.chain.Master())
 	if master == nil {
 		return ""
 	}
@@ -90,26 +90,26 @@ func (f *Fitness) OutsideChannels() string {
 }
 
 // unknownAcker matches a semi-sync replica that no failover could stop, such as one that is not in the inventory.
-func unknownAcker(p *Assessment) (found, bool) {
+func unknownAcker(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	for _, o := range p.Outsiders() {
 		if s := p.seen[o.Source]; o.SemiSync && s.up() && s.server.Standing == In && s.server.Seat != Dump {
-			return found{server: o.Source, why: fmt.Sprintf("%s has semi-sync on and is not in the inventory: a write that only it "+
+			return ruleMatch{server: o.Source, why: fmt.Sprintf("%s has semi-sync on and is not in the inventory: a write that only it "+
 				"acknowledged would be lost in a failover. Add it to the inventory, or %s", o, o.Remedy())}, true
 		}
 	}
 	if names := p.armedInMaintenance(); len(names) > 0 {
-		return found{server: names[0], why: fmt.Sprintf("%s is in maintenance and acknowledges for %s: there, run %s", names[0],
+		return ruleMatch{server: names[0], why: fmt.Sprintf("%s is in maintenance and acknowledges for %s: there, run %s", names[0],
 			p.master.Name, p.Spell(names[0], disarmSQL))}, true
 	}
 	// The count is all that watchers of earlier releases tell.
 	if mf := p.masterFacts(); mf != nil && mf.Source.Clients > max(len(p.Chain.Ackers), len(mf.Replicas)) {
-		return found{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only {%s} may acknowledge: "+
-			"SHOW REPLICAS there lists them", p.master.Name, mf.Source.Clients, join(p.Chain.Ackers))}, true
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s has %d semi-sync clients, and only {%s} may acknowledge: "+
+			"SHOW REPLICAS there lists them", p.master.Name, mf.Source.Clients, joinNames(p.Chain.Ackers))}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // unknownAckers returns the hosts outside the acker set that acknowledged for the master when it was last seen.

@@ -18,8 +18,8 @@ type Pace struct {
 // paceWindow is the shortest time that a rate is measured over: commits come in groups.
 const paceWindow = 700 * time.Millisecond
 
-// Heed records a probe, and returns the values for its Facts.Rate and Link.Drain.
-func (p *Pace) Heed(f *Facts, at time.Time) (rate int, drain Duration) {
+// Observe records a probe, and returns the values for its Facts.Rate and Link.Drain.
+func (p *Pace) Observe(f *Facts, at time.Time) (rate int, drain Duration) {
 	executed, held := f.Executed.Count(), f.Held()
 	pending := held.Count() - executed
 	if executed != p.executed || pending == 0 || p.movedAt.IsZero() {
@@ -31,14 +31,14 @@ func (p *Pace) Heed(f *Facts, at time.Time) (rate int, drain Duration) {
 	case apart >= paceWindow:
 		p.rate = float64(executed-p.executed) / apart.Seconds()
 		if p.rate > 0 && !f.Executed.Contains(p.held) {
-			p.flatOut = smoothed(p.flatOut, p.rate)
+			p.flatOut = movingAverage(p.flatOut, p.rate)
 		}
 		p.at, p.executed, p.held = at, executed, held
 	}
 	if pending == 0 {
 		return int(p.rate), 0
 	}
-	return int(p.rate), max(p.drain(pending, f.Link.Behind), Duration(at.Sub(p.movedAt))) // a long transaction may take as long again
+	return int(p.rate), max(p.drainTime(pending, f.Link.Behind), Duration(at.Sub(p.movedAt))) // a long transaction may take as long again
 }
 
 // standstillAfter is how long an applier that has work may finish no transaction before it stands still.
@@ -47,9 +47,9 @@ const standstillAfter = 2 * time.Second
 // Standstill reports whether the applier has had work and finished no transaction for standstillAfter.
 func (p *Pace) Standstill(at time.Time) bool { return at.Sub(p.movedAt) >= standstillAfter }
 
-// drain estimates how long the applier needs for the pending transactions, from its rate under full load. An applier that keeps up
+// drainTime estimates how long the applier needs for the pending transactions, from its rate under full load. An applier that keeps up
 // could go faster than measured, and needs about as long as the master did.
-func (p *Pace) drain(pending int64, behind Duration) Duration {
+func (p *Pace) drainTime(pending int64, behind Duration) Duration {
 	rate := p.flatOut
 	if rate == 0 || behind < Duration(paceWindow) {
 		rate = max(rate, p.rate)
@@ -57,14 +57,14 @@ func (p *Pace) drain(pending int64, behind Duration) Duration {
 	if rate == 0 {
 		return behind
 	}
-	drain := Duration(min(float64(pending)/rate, unheard.Seconds()) * float64(time.Second))
+	drain := Duration(min(float64(pending)/rate, maxMeasured.Seconds()) * float64(time.Second))
 	if behind < Duration(paceWindow) && rate == p.rate {
 		return min(drain, 2*behind)
 	}
 	return drain
 }
 
-func smoothed(was, now float64) float64 {
+func movingAverage(was, now float64) float64 {
 	if was == 0 {
 		return now
 	}
@@ -85,7 +85,7 @@ func (p *Assessment) PromotionTime(target string) (took Duration, server string)
 		took = took * 2 / 3 // it will neither receive nor sync then
 	}
 	// What only its source or another acker has, the target gets as that server executes it.
-	givers := []*seen{p.at(heir.facts.Link.SourceAddr)}
+	givers := []*serverState{p.byAddr(heir.facts.Link.SourceAddr)}
 	for _, acker := range p.Chain.Ackers {
 		givers = append(givers, p.seen[acker])
 	}
@@ -107,8 +107,8 @@ func (p *Assessment) AtLongTransaction(name string) bool {
 // FailoverTime is PromotionTime for the server that would be promoted. The server is empty when there is none, or when its facts are
 // not recent.
 func (p *Assessment) FailoverTime() (took Duration, server string) {
-	heir, _ := p.heir()
-	if heir == nil || !heir.recent() || heir.facts.Link == nil || p.masterFacts() == nil {
+	heir, _ := p.bestHeir()
+	if heir == nil || !heir.hasRecentFacts() || heir.facts.Link == nil || p.masterFacts() == nil {
 		return 0, ""
 	}
 	return p.PromotionTime(heir.server.Name)
@@ -122,14 +122,14 @@ func (p Policy) slowFailover() Duration {
 	return Duration(30 * time.Second)
 }
 
-func failoverSlow(p *Assessment) (found, bool) {
+func failoverSlow(p *Assessment) (ruleMatch, bool) {
 	took, server := p.FailoverTime()
 	if server == "" || took < p.Chain.Policy.slowFailover() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	facts := p.seen[server].facts
-	return found{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %d transactions still to execute",
-		lasting(took), server, facts.Held().Minus(facts.Executed).Count())}, true
+	return ruleMatch{server: server, why: fmt.Sprintf("a failover would stop writes for about %s: %s has %d transactions still to execute",
+		formatLong(took), server, facts.Held().Minus(facts.Executed).Count())}, true
 }
 
 // Draining names the server whose running applier a failover to the target waits for: the target, or else an acker that has received
@@ -152,7 +152,7 @@ func (p *Assessment) Draining(target string) string {
 // what is being drained.
 func (p *Assessment) KeepsTarget(target, other string) bool {
 	draining := p.Draining(target)
-	return p.NoHeir(target) == "" && p.drawback(p.seen[target]) <= p.drawback(p.seen[other]) &&
+	return p.WhyNotHeir(target) == "" && p.drawback(p.seen[target]) <= p.drawback(p.seen[other]) &&
 		!p.seen[other].facts.Executed.Contains(p.seen[draining].facts.Held())
 }
 
@@ -164,5 +164,5 @@ func (p *Assessment) Advances(draining string, before GTIDSet) bool {
 		return false
 	}
 	return !before.Contains(s.facts.Executed) ||
-		!s.facts.Executed.Contains(s.facts.Link.Received) && s.facts.Executed.Contains(p.executed(s).Common(s.facts.Link.Received))
+		!s.facts.Executed.Contains(s.facts.Link.Received) && s.facts.Executed.Contains(p.feedableGTIDs(s).Common(s.facts.Link.Received))
 }

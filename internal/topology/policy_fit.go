@@ -1,17 +1,17 @@
 package topology
 
-// Fit reduces a policy to what the chain's servers allow: no more acknowledgements than ackers, and AloneAfter only with two
+// ClampPolicy reduces a policy to what the chain's servers allow: no more acknowledgements than ackers, and AloneAfter only with two
 // servers.
-func (c Chain) Fit(p Policy) Policy {
+func (c Chain) ClampPolicy(p Policy) Policy {
 	if len(c.Servers) != 2 {
 		p.AloneAfter = 0
 	}
-	p.Acks = min(p.Acks, c.acking(p))
+	p.Acks = min(p.Acks, c.countAckerSeats(p))
 	return p
 }
 
-// acking counts the servers in the seats that acknowledge under a policy.
-func (c Chain) acking(p Policy) (servers int) {
+// countAckerSeats counts the servers in the seats that acknowledge under a policy.
+func (c Chain) countAckerSeats(p Policy) (servers int) {
 	for _, s := range c.Servers {
 		if p.WantsAcker(s.Seat) {
 			servers++
@@ -22,7 +22,7 @@ func (c Chain) acking(p Policy) (servers int) {
 
 // Validate returns a *ValidationError for a policy that no chain can have.
 func (p Policy) Validate() error {
-	if wrong := p.misfit(); wrong != nil {
+	if wrong := p.validateFields(); wrong != nil {
 		return wrong
 	}
 	return nil

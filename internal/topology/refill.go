@@ -20,8 +20,8 @@ type Refill struct {
 	Prepare bool `json:"prepare,omitempty"`
 }
 
-// Refill returns the first server that needs a restore from a backup, if any. It returns none unless the policy says rebuild: auto.
-func (p *Assessment) Refill() (Refill, bool) {
+// AutoRestore returns the first server that needs a restore from a backup, if any. It returns none unless the policy says rebuild: auto.
+func (p *Assessment) AutoRestore() (Refill, bool) {
 	if p.Chain.Policy.Rebuild != RebuildAuto {
 		return Refill{}, false
 	}
@@ -30,8 +30,8 @@ func (p *Assessment) Refill() (Refill, bool) {
 		if s.Name == p.master.Name || s.Standing == Maintenance || !seen.up() || seen.facts == nil {
 			continue
 		}
-		empty := p.Chain.isNew(s, *seen.facts)
-		if s.Standing != Quarantined && (!empty || p.measure() != nil) { // with a master the rules say whether its data has to be replaced
+		empty := p.Chain.hasNewDataDir(s, *seen.facts)
+		if s.Standing != Quarantined && (!empty || p.referenceFacts() != nil) { // with a master the rules say whether its data has to be replaced
 			continue
 		}
 		donor, why := p.Donor(s.Name)
@@ -42,8 +42,8 @@ func (p *Assessment) Refill() (Refill, bool) {
 		order := p.Replacement(s.Name, "")
 		order.Stored = true
 		_, forbidden := p.Chain.MayAct(p.Now, Rebuild)
-		forbidden = cmp.Or(forbidden, p.HoldsUp(s.Name))
-		r.Against = cmp.Or(forbidden, Texts(order.Objections()))
+		forbidden = cmp.Or(forbidden, p.RebuildDeadlock(s.Name))
+		r.Against = cmp.Or(forbidden, JoinObjections(order.Objections()))
 		order.Begun = true
 		r.Resumes = !empty && forbidden == "" && len(order.Objections()) == 0
 		return r, true
@@ -70,49 +70,49 @@ type Backups struct {
 }
 
 const (
-	// refillAfter is how long there must have been no donor before a backup, which is older, takes its place. A failover
+	// restoreAfter is how long there must have been no donor before a backup, which is older, takes its place. A failover
 	// and most restarts are over by then.
-	refillAfter = Duration(15 * time.Second)
-	// RestoreOrderLasts is longer than a dump service goes on with a restore after it last heard the order.
-	RestoreOrderLasts = Duration(8 * time.Second)
+	restoreAfter = Duration(15 * time.Second)
+	// RestoreRequestTTL is longer than a dump service goes on with a restore after it last heard the order.
+	RestoreRequestTTL = Duration(8 * time.Second)
 )
 
-// RefillStage is how far an automatic restore is.
-type RefillStage int
+// RestoreStage is how far an automatic restore is.
+type RestoreStage int
 
-// The stages, in their order. The rule server-refill fits at RefillDue and at RefillDone.
+// The stages, in their order. The rule server-refill fits at RestoreDue and at RestoreDone.
 const (
-	RefillNone    RefillStage = iota
-	RefillDue                 // a plan takes the server out of rotation and puts the order into the journal
-	RefillOrdered             // the dump service gets the order
-	RefillDone                // a plan ends the quarantine, and the server rejoins like any that was away
+	RestoreNone      RestoreStage = iota
+	RestoreDue                    // a plan takes the server out of rotation and puts the order into the journal
+	RestoreRequested              // the dump service gets the order
+	RestoreDone                   // a plan ends the quarantine, and the server rejoins like any that was away
 )
 
-// RefillStage returns the server that is being restored automatically from a backup, and the stage of that restore.
-func (p *Assessment) RefillStage() (Refill, RefillStage) {
+// RestoreStage returns the server that is being restored automatically from a backup, and the stage of that restore.
+func (p *Assessment) RestoreStage() (Refill, RestoreStage) {
 	b := p.Backups
 	if b.Restored != "" && p.restoreReported(b.Server) {
 		seen := p.seen[b.Server]
 		may, _ := p.Chain.MayAct(p.Now, Rebuild)
 		if f := seen.facts; may && !f.Open() && f.Link == nil && !f.Executed.Empty() && seen.server.Restoring == f.UUID {
-			return Refill{Server: b.Server}, RefillDone
+			return Refill{Server: b.Server}, RestoreDone
 		}
-		return Refill{}, RefillNone
+		return Refill{}, RestoreNone
 	}
-	if !b.Ready || b.NoDonorFor < refillAfter {
-		return Refill{}, RefillNone
+	if !b.Ready || b.NoDonorFor < restoreAfter {
+		return Refill{}, RestoreNone
 	}
-	r, found := p.Refill()
+	r, found := p.AutoRestore()
 	if !found || r.Against != "" && !r.Resumes {
-		return Refill{}, RefillNone
+		return Refill{}, RestoreNone
 	}
 	switch seen := p.seen[r.Server]; {
 	case !r.Prepare && seen.server.Restoring == seen.facts.UUID:
-		return r, RefillOrdered
+		return r, RestoreRequested
 	case r.Against == "" || p.restoreReported(r.Server): // a leader of an earlier release gave its order without the journal
-		return r, RefillDue
+		return r, RestoreDue
 	}
-	return Refill{}, RefillNone
+	return Refill{}, RestoreNone
 }
 
 // restoreReported reports whether the dump service reports on the present data directory of this quarantined server.
@@ -122,18 +122,18 @@ func (p *Assessment) restoreReported(name string) bool {
 		seen.server.Standing == Quarantined
 }
 
-func serverRefill(p *Assessment) (found, bool) {
-	switch r, stage := p.RefillStage(); stage {
-	case RefillDue:
-		return found{server: r.Server, why: fmt.Sprintf("%s has no data and is restored from a backup: %s", r.Server, r.Why)}, true
-	case RefillDone:
-		return found{server: r.Server, why: fmt.Sprintf("the dump service restored snapshot %s into %s", p.Backups.Restored, r.Server)}, true
+func serverNeedsRestore(p *Assessment) (ruleMatch, bool) {
+	switch r, stage := p.RestoreStage(); stage {
+	case RestoreDue:
+		return ruleMatch{server: r.Server, why: fmt.Sprintf("%s has no data and is restored from a backup: %s", r.Server, r.Why)}, true
+	case RestoreDone:
+		return ruleMatch{server: r.Server, why: fmt.Sprintf("the dump service restored snapshot %s into %s", p.Backups.Restored, r.Server)}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-// OrdersRestore reports whether the journal requests a restore of a backup into one of the servers.
-func (c Chain) OrdersRestore() bool {
+// RequestsRestore reports whether the journal requests a restore of a backup into one of the servers.
+func (c Chain) RequestsRestore() bool {
 	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Restoring != "" })
 }
 
@@ -153,29 +153,29 @@ func (c Case) BeingRestored() string {
 	return ""
 }
 
-// isNew reports whether the server has a new data directory: it holds nothing but what it wrote there itself, such as accounts.
-func (c Chain) isNew(s Server, f Facts) bool {
+// hasNewDataDir reports whether the server has a new data directory: it holds nothing but what it wrote there itself, such as accounts.
+func (c Chain) hasNewDataDir(s Server, f Facts) bool {
 	renewed := s.UUID != "" && s.UUID != f.UUID
 	return f.Held().WithoutServer(f.UUID).Empty() && (renewed || c.HasNothing(s.Name, f))
 }
 
-// stored returns the objections to restoring a backup into the target. A backup lacks the latest commits, so it never
+// restoreObjections returns the objections to restoring a backup into the target. A backup lacks the latest commits, so it never
 // overwrites transactions. The restore itself checks for existing tables before it creates the first.
-func (r Replacement) stored() []Objection {
+func (r Replacement) restoreObjections() []Objection {
 	server, known := r.Chain.Server(r.Target)
 	facts, answers := r.Facts[r.Target]
 	again := fmt.Sprintf("start %s on an empty data directory, and it is restored from a backup", r.Target)
 	switch {
 	case !known || server.Seat == Master:
-		return []Objection{never("%s is the master of epoch %d: its data is not replaced", r.Target, r.Chain.Epoch)}
+		return []Objection{hardObjection("%s is the master of epoch %d: its data is not replaced", r.Target, r.Chain.Epoch)}
 	case !answers:
-		return []Objection{never("%s does not answer: it is not known what it holds", r.Target)}
+		return []Objection{hardObjection("%s does not answer: it is not known what it holds", r.Target)}
 	case facts.Open():
-		return []Objection{never("%s is writable", r.Target)}
-	case facts.losesData():
-		return []Objection{never("the clone of another server in %s was not completed, and MySQL remembers that: %s", r.Target, again)}
-	case !r.Begun && !r.Chain.isNew(server, facts):
-		return []Objection{never("%s holds %d transactions, and a backup is restored only into an empty server: %s", r.Target,
+		return []Objection{hardObjection("%s is writable", r.Target)}
+	case facts.cloneUnfinished():
+		return []Objection{hardObjection("the clone of another server in %s was not completed, and MySQL remembers that: %s", r.Target, again)}
+	case !r.Begun && !r.Chain.hasNewDataDir(server, facts):
+		return []Objection{hardObjection("%s holds %d transactions, and a backup is restored only into an empty server: %s", r.Target,
 			facts.Held().Count(), again)}
 	}
 	return nil

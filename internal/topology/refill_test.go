@@ -30,7 +30,7 @@ func seeing(c *Case, name string, s Sighting) {
 	}
 }
 
-func TestRefill(t *testing.T) {
+func TestAutoRestoreChoosesAnEmptyServerWithoutDonor(t *testing.T) {
 	mark := GTIDSpan(uuidOf(0), 1, 9)
 	holds := func(change func(*Facts)) func(*Case) {
 		return func(c *Case) {
@@ -88,7 +88,7 @@ func TestRefill(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			situation := deserted()
 			c.change(&situation)
-			r, found := situation.Digest().Refill()
+			r, found := situation.Digest().AutoRestore()
 			require.Equal(t, !c.none, found, "%+v", r)
 			if c.none {
 				return
@@ -102,38 +102,38 @@ func TestRefill(t *testing.T) {
 	}
 }
 
-func TestRefillStage(t *testing.T) {
+func TestAutoRestoreGoesThroughItsStages(t *testing.T) {
 	ordered := func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(7) }
 	hasData := func(c *Case) { c.Views[0].Sightings["c"].Facts.Executed = GTIDSpan(uuidOf(0), 1, 5) }
 	reported := func(c *Case) { c.Backups.Server, c.Backups.UUID = "c", uuidOf(7) }
 	restored := func(c *Case) { hasData(c); reported(c); c.Backups.Restored = "S" }
 	newDisk := func(c *Case) { c.Views[0].Sightings["c"].Facts.UUID = uuidOf(8) }
 	paused := func(c *Case) { c.Chain.Pause = &Pause{} }
-	expect := func(name string, want RefillStage, changes ...func(*Case)) {
+	expect := func(name string, want RestoreStage, changes ...func(*Case)) {
 		c := deserted()
-		c.Backups = Backups{Ready: true, NoDonorFor: refillAfter}
+		c.Backups = Backups{Ready: true, NoDonorFor: restoreAfter}
 		for _, change := range changes {
 			change(&c)
 		}
-		_, got := c.Digest().RefillStage()
+		_, got := c.Digest().RestoreStage()
 		assert.Equal(t, want, got, name)
-		assert.Equal(t, want == RefillDue || want == RefillDone, Judge(c).Rule == RuleServerRefill, name)
+		assert.Equal(t, want == RestoreDue || want == RestoreDone, Judge(c).Rule == RuleServerRefill, name)
 	}
-	expect("the journal comes first", RefillDue)
-	expect("there is no backup", RefillNone, func(c *Case) { c.Backups.Ready = false })
-	expect("a donor may be back soon", RefillNone, func(c *Case) { c.Backups.NoDonorFor-- })
-	expect("the journal has the order", RefillOrdered, ordered)
-	expect("the order was for another disk", RefillDue, func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(6) })
-	expect("a pause stops it", RefillNone, ordered, paused)
-	expect("it goes on while the binary log is replayed", RefillOrdered, ordered, hasData)
-	expect("data that no restore brought", RefillNone, hasData)
-	expect("an earlier release began it", RefillDue, hasData, reported)
-	expect("it is restored", RefillDone, ordered, restored)
-	expect("a report ends no quarantine without an order", RefillNone, restored)
-	expect("the report is about another disk", RefillNone, ordered, restored, newDisk)
+	expect("the journal comes first", RestoreDue)
+	expect("there is no backup", RestoreNone, func(c *Case) { c.Backups.Ready = false })
+	expect("a donor may be back soon", RestoreNone, func(c *Case) { c.Backups.NoDonorFor-- })
+	expect("the journal has the order", RestoreRequested, ordered)
+	expect("the order was for another disk", RestoreDue, func(c *Case) { c.Chain.Servers[2].Restoring = uuidOf(6) })
+	expect("a pause stops it", RestoreNone, ordered, paused)
+	expect("it goes on while the binary log is replayed", RestoreRequested, ordered, hasData)
+	expect("data that no restore brought", RestoreNone, hasData)
+	expect("an earlier release began it", RestoreDue, hasData, reported)
+	expect("it is restored", RestoreDone, ordered, restored)
+	expect("a report ends no quarantine without an order", RestoreNone, restored)
+	expect("the report is about another disk", RestoreNone, ordered, restored, newDisk)
 }
 
-func TestACloneWaitsUntilARestoreHasEnded(t *testing.T) {
+func TestCloneWaitsUntilARestoreHasEnded(t *testing.T) {
 	c := deserted()
 	c.Chain.Servers[2].Restoring, c.Backups.MayHaveOrder = uuidOf(7), true
 	assert.Empty(t, c.BeingRestored(), "a person may do what the dump service does not")

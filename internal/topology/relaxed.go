@@ -9,14 +9,15 @@ import (
 // happens (Server.Relaxed), and forgets it once all is on disk again. A power loss in between can leave rows and binary
 // log at odds, so a server that restarts meanwhile is doubted.
 
-// relaxFrom is the shortest drain time for which syncs are relaxed. Making the server durable again also takes some milliseconds.
-const relaxFrom = Duration(500 * time.Millisecond)
+// minDrainToRelax is the shortest drain time for which syncs are relaxed. Making the server durable again also takes some milliseconds.
+const minDrainToRelax = Duration(500 * time.Millisecond)
 
 // MayRelax reports whether relaxed syncs would shorten the server's drain, and break no promise. A synced relay log is promised to
 // survive a power loss, and MySQL deletes it as it is executed.
 func (p *Assessment) MayRelax(name string) bool {
 	f, _ := p.Facts(name)
-	return f != nil && f.Link != nil && f.Link.Drain >= relaxFrom && f.Process != "" && !f.SyncsRelayLog() && !p.Chain.Policy.SyncRelayLog &&
+	return f != nil && f.Link != nil && f.Link.Drain >= minDrainToRelax && f.Process != "" && !f.SyncsRelayLog() &&
+		!p.Chain.Policy.SyncRelayLog &&
 		f.Settings["sync_binlog"] == "1" && f.Settings["innodb_flush_log_at_trx_commit"] == "1"
 }
 
@@ -30,11 +31,12 @@ func (s Server) RelaxedDoubt(process string) *Suspicion {
 }
 
 // serverRelaxed matches a server that an aborted failover left without a sync for each commit.
-func serverRelaxed(p *Assessment) (found, bool) {
+func serverRelaxed(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Relaxed != "" && p.Up(s.Name) && !p.backsOff(RuleServerRelaxed, s.Name) {
-			return found{server: s.Name, why: fmt.Sprintf("a failover that was given up has left %s without a sync for each commit", s.Name)}, true
+		if s.Relaxed != "" && p.Up(s.Name) && !p.inBackoff(RuleServerRelaxed, s.Name) {
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("a failover that was given up has left %s without a sync for each commit", s.Name)},
+				true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

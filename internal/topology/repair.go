@@ -25,10 +25,10 @@ const (
 	CreateHeartbeatTable
 )
 
-var needsRestart = manual("it needs my.cnf and a restart")
+var needsRestart = manualRepair("it needs my.cnf and a restart")
 
-func manual(reason string) Repair { return Repair{Kind: Manual, Note: reason} }
+func manualRepair(reason string) Repair { return Repair{Kind: Manual, Note: reason} }
 
-func persist(variable, value string) Repair {
+func persistRepair(variable, value string) Repair {
 	return Repair{Kind: Persist, Variable: variable, Value: value}
 }

@@ -10,51 +10,51 @@ import (
 
 // check tests one requirement at a server. It runs at every tick, so the description is a separate function, called only when needed.
 type check struct {
-	met   func(subject) bool
-	found func(subject) string
+	met   func(checkTarget) bool
+	found func(checkTarget) string
 }
 
-// subject is the server that a check examines, with its facts.
-type subject struct {
+// checkTarget is the server that a check examines, with its facts.
+type checkTarget struct {
 	fitness *Fitness
 	server  *Server
 	facts   *Facts
-	lasting lastingFacts
+	lasting stableFacts
 	suspect *Suspicion
 }
 
 // hasSettings reports whether the facts have all variables that exist at the server.
-func (s subject) hasSettings() bool { return s.facts.Settings["gtid_mode"] != "" }
+func (s checkTarget) hasSettings() bool { return s.facts.Settings["gtid_mode"] != "" }
 
-// variable returns a check of a system variable's value. It passes if the facts do not have the variable.
-func variable(name string, good func(value string) bool) check {
+// variableCheck returns a check of a system variable's value. It passes if the facts do not have the variable.
+func variableCheck(name string, good func(value string) bool) check {
 	return check{
-		met: func(s subject) bool {
+		met: func(s checkTarget) bool {
 			value, known := s.facts.Settings[name]
 			return !known || good(value)
 		},
-		found: func(s subject) string { return name + " = " + s.facts.Settings[name] },
+		found: func(s checkTarget) string { return name + " = " + s.facts.Settings[name] },
 	}
 }
 
-func setting(name string, right ...string) check {
-	return variable(name, func(value string) bool { return slices.Contains(right, strings.ToUpper(value)) })
+func variableIs(name string, right ...string) check {
+	return variableCheck(name, func(value string) bool { return slices.Contains(right, strings.ToUpper(value)) })
 }
 
-func number(name string, good func(uint64) bool) check {
-	return variable(name, func(value string) bool {
+func numericCheck(name string, good func(uint64) bool) check {
+	return variableCheck(name, func(value string) bool {
 		n, err := strconv.ParseUint(value, 10, 64)
 		return err == nil && good(n)
 	})
 }
 
-// lacks returns a check that passes when fault returns "".
-func lacks(fault func(subject) string) check {
-	return check{func(s subject) bool { return fault(s) == "" }, func(s subject) string { return cmp.Or(fault(s), "none") }}
+// noFault returns a check that passes when fault returns "".
+func noFault(fault func(checkTarget) string) check {
+	return check{func(s checkTarget) bool { return fault(s) == "" }, func(s checkTarget) string { return cmp.Or(fault(s), "none") }}
 }
 
-func not(fault string, has func(*Facts) bool) check {
-	return lacks(func(s subject) string {
+func failsIf(fault string, has func(*Facts) bool) check {
+	return noFault(func(s checkTarget) string {
 		if has(s.facts) {
 			return fault
 		}
@@ -62,14 +62,14 @@ func not(fault string, has func(*Facts) bool) check {
 	})
 }
 
-// demanded returns a check that applies c only if the policy asks for it.
-func demanded(by func(Policy) bool, c check) check {
-	return check{func(s subject) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
+// ifPolicy returns a check that applies c only if the policy asks for it.
+func ifPolicy(by func(Policy) bool, c check) check {
+	return check{func(s checkTarget) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
 }
 
-// whileWaiting returns a check that applies these checks only to a server whose commits wait for acknowledgements.
-func whileWaiting(all ...check) check {
-	return lacks(func(s subject) string {
+// ifSemiSyncSource returns a check that applies these checks only to a server whose commits wait for acknowledgements.
+func ifSemiSyncSource(all ...check) check {
+	return noFault(func(s checkTarget) string {
 		for _, c := range all {
 			if s.facts.Source.Enabled && !c.met(s) {
 				return c.found(s)
@@ -79,13 +79,13 @@ func whileWaiting(all ...check) check {
 	})
 }
 
-// plugin returns a check that passes if the plugin's system variable exists.
-func plugin(name string) check {
-	met := func(s subject) bool {
+// pluginCheck returns a check that passes if the plugin's system variable exists.
+func pluginCheck(name string) check {
+	met := func(s checkTarget) bool {
 		_, installed := s.facts.Settings[name]
 		return installed || !s.hasSettings()
 	}
-	return check{met, func(s subject) string {
+	return check{met, func(s checkTarget) string {
 		if met(s) {
 			return "installed"
 		}
@@ -93,9 +93,9 @@ func plugin(name string) check {
 	}}
 }
 
-// ofLink returns a check of the replication link. It passes for a server without a source.
-func ofLink(met func(*Link) bool, found func(*Link) string) check {
-	return check{func(s subject) bool { return s.facts.Link == nil || met(s.facts.Link) }, func(s subject) string {
+// linkCheck returns a check of the replication link. It passes for a server without a source.
+func linkCheck(met func(*Link) bool, found func(*Link) string) check {
+	return check{func(s checkTarget) bool { return s.facts.Link == nil || met(s.facts.Link) }, func(s checkTarget) string {
 		if s.facts.Link == nil {
 			return "no source"
 		}
@@ -103,15 +103,15 @@ func ofLink(met func(*Link) bool, found func(*Link) string) check {
 	}}
 }
 
-// distinct returns a check that no two servers have the same value. Of two that do, the less important one fails.
-func distinct[T comparable](name string, of func(*Facts) T) check {
+// uniqueCheck returns a check that no two servers have the same value. Of two that do, the less important one fails.
+func uniqueCheck[T comparable](name string, of func(*Facts) T) check {
 	rank := func(s *Server) int {
 		if s.Standing != In {
 			return len(seatOrder)
 		}
 		return slices.Index(seatOrder, s.Seat)
 	}
-	return lacks(func(s subject) string {
+	return noFault(func(s checkTarget) string {
 		var unknown T
 		value := of(s.facts)
 		for _, other := range s.fitness.servers {
@@ -128,9 +128,9 @@ func distinct[T comparable](name string, of func(*Facts) T) check {
 
 var seatOrder = []Seat{Master, Candidate, Slave, Dump}
 
-// suspected returns a check that fails if the server's data is proved to differ (differs) or only doubted (!differs).
-func suspected(differs bool) check {
-	return lacks(func(s subject) string {
+// notDoubted returns a check that fails if the server's data is proved to differ (differs) or only doubted (!differs).
+func notDoubted(differs bool) check {
+	return noFault(func(s checkTarget) string {
 		if s.suspect == nil || s.suspect.Differs != differs {
 			return ""
 		}
@@ -138,9 +138,9 @@ func suspected(differs bool) check {
 	})
 }
 
-// lostData describes a replica that has a new data directory or has skipped transactions, or returns "". The master has its own
+// lostByMaster describes a replica that has a new data directory or has skipped transactions, or returns "". The master has its own
 // rules.
-func (s subject) lostData() string {
+func (s checkTarget) describeLostData() string {
 	chain := s.fitness.chain
 	switch {
 	case s.server.Seat == Master || s.facts == noFacts:
@@ -150,36 +150,36 @@ func (s subject) lostData() string {
 	case s.server.Standing != In:
 		return ""
 	}
-	if gaps := chain.gaps(s.facts.Held()); !gaps.Empty() {
+	if gaps := chain.gtidGaps(s.facts.Held()); !gaps.Empty() {
 		return fmt.Sprintf("it passed over %d transactions and has later ones: %s", gaps.Count(), gaps)
 	}
 	return ""
 }
 
-// gaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
+// gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
 // for a while. Fetched again, they would be applied out of order.
-func (c *Chain) gaps(held GTIDSet) (gaps GTIDSet) {
+func (c *Chain) gtidGaps(held GTIDSet) (gaps GTIDSet) {
 	master, _ := c.At(Master)
-	runs := held.runs(master.UUID)
+	runs := held.spansOf(master.UUID)
 	if len(runs) <= 1 && held.Contains(c.Opened) {
 		return gaps
 	}
 	outOfOrder := c.Burned.Union(c.Burning).Union(c.Retired)
 	own := c.HighWater.OfServer(master.UUID).Minus(outOfOrder)
 	later := held.Common(own).Minus(c.Opened)
-	if later.Empty() || len(c.HighWater.runs(master.UUID)) > 1 { // a master with gaps of its own fills them
+	if later.Empty() || len(c.HighWater.spansOf(master.UUID)) > 1 { // a master with gaps of its own fills them
 		return gaps
 	}
 	return c.Opened.Union(own.Common(GTIDSpan(master.UUID, 1, later.Last(master.UUID)))).Minus(held)
 }
 
-// foreign describes a server that has databases but shares no transaction and no source with the chain, or returns "".
-func (s subject) foreign() string {
+// describeForeignData describes a server that has databases but shares no transaction and no source with the chain, or returns "".
+func (s checkTarget) describeForeignData() string {
 	f, chain := s.facts, s.fitness.chain
-	if s.server.Seat == Master || len(f.Databases) == 0 && !f.Unsurveyed || s.fitness.sourceOf(f) != nil || f.losesData() {
+	if s.server.Seat == Master || len(f.Databases) == 0 && !f.Unsurveyed || s.fitness.sourceOf(f) != nil || f.cloneUnfinished() {
 		return ""
 	}
-	held, master := f.Held(), s.fitness.of(chain.Master())
+	held, master := f.Held(), s.fitness.byName(chain.Master())
 	if master == nil || s.server.Standing == Quarantined && !f.Open() && held.WithoutServer(f.UUID).Empty() { // a restore is under way
 		return ""
 	}
@@ -191,5 +191,5 @@ func (s subject) foreign() string {
 	if len(f.Databases) == 0 {
 		return "it has no transaction of this chain, and its databases are not known yet"
 	}
-	return "it has the databases " + join(f.Databases) + " and no transaction of this chain"
+	return "it has the databases " + joinNames(f.Databases) + " and no transaction of this chain"
 }

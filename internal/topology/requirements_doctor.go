@@ -12,10 +12,10 @@ var doctorRequirements = []Requirement{
 		Why:  "failoverd can only look after servers at which it can log in",
 		Mend: `correct the accounts' passwords in the configuration, or create the accounts: "failoverd grants" prints the statements`},
 	{Name: "probe-account", Error: true,
-		Repair: manual("only root can grant"),
+		Repair: manualRepair("only root can grant"),
 		Why:    "watchers observe with the probe account",
 		Mend:   `"failoverd doctor PRODUCT" prints the SQL that repairs it`},
-	expiry("probe-account"), expiry("control-account"), expiry("replication-account"),
+	passwordExpiry("probe-account"), passwordExpiry("control-account"), passwordExpiry("replication-account"),
 	{Name: "facts", Error: true,
 		Why:  "without facts nothing can be decided",
 		Mend: "grant the accounts' privileges, then examine again"},
@@ -33,30 +33,30 @@ var doctorRequirements = []Requirement{
 
 	// What servers are to each other.
 	{Name: "closed", Error: true,
-		Repair: manual("failoverd makes it read-only itself, in auto mode"),
+		Repair: manualRepair("failoverd makes it read-only itself, in auto mode"),
 		Why:    "a write anywhere but on the master is lost for the chain",
 		Mend:   "SET GLOBAL super_read_only = ON"},
 	{Name: "source", Error: true,
-		Repair: manual("failoverd corrects the links itself, in auto mode"),
+		Repair: manualRepair("failoverd corrects the links itself, in auto mode"),
 		Why:    "the seats say who replicates from whom",
 		Mend:   "failoverd repairs this in auto mode; else correct the seats"},
 	{Name: "errant", Error: true,
-		Repair: manual("failoverd saves and rebuilds itself, in auto mode"),
+		Repair: manualRepair("failoverd saves and rebuilds itself, in auto mode"),
 		Why:    "a server with transactions of its own must not be promoted, nor feed others",
 		Mend:   "save them (mysqlbinlog --include-gtids), then rebuild the server with CLONE INSTANCE"},
 	{Name: "first-copy", Error: true,
-		Repair: manual("failoverd clones a server itself, in auto mode"),
+		Repair: manualRepair("failoverd clones a server itself, in auto mode"),
 		Why:    "a new server needs the chain's data",
 		Mend:   `restore a backup from the object store: "failoverd server add --snapshot newest"`},
 	{Name: "event-scheduler",
-		Repair: manual("events would begin to run"),
+		Repair: manualRepair("events would begin to run"),
 		Why:    "scheduled events that run on the master must run here after a promotion",
 		Mend:   "as at the master: SET PERSIST event_scheduler = ON"},
 	{Name: "one-version",
 		Why:  "a server that is promoted may leave behind those that run an older MySQL, and CLONE copies only within one series",
 		Mend: `end the upgrade, the master last: "failoverd status PRODUCT" names the next step`},
 	{Name: "link-tls",
-		Repair: manual("failoverd corrects the links itself, in auto mode"),
+		Repair: manualRepair("failoverd corrects the links itself, in auto mode"),
 		Why:    "every link carries all data",
 		Mend: "watcher.yaml: set mysql.replicationTLS, or mysql.ca with that file at the same path on every server; " +
 			"mode auto corrects the links"},
@@ -121,8 +121,8 @@ var doctorRequirements = []Requirement{
 		Mend: "GRANT REPLICATION SLAVE ON *.* TO <the replication account>"},
 }
 
-func expiry(account string) Requirement {
-	return Requirement{Name: account + "-expiry", Repair: manual("only root can alter accounts"),
+func passwordExpiry(account string) Requirement {
+	return Requirement{Name: account + "-expiry", Repair: manualRepair("only root can alter accounts"),
 		Why:  "when a password expires, sessions that exist go on, and no new one can be made",
 		Mend: "ALTER USER <account> PASSWORD EXPIRE NEVER"}
 }

@@ -2,10 +2,10 @@ package topology
 
 import "slices"
 
-// excuse removes the failed requirements that restarting these servers can fix. A doubt is removed with its cause, because a
+// dropCuredByRestart removes the failed requirements that restarting these servers can fix. A doubt is removed with its cause, because a
 // comparison can settle it afterwards. A filter on the master's binary log stays: the switchover before its restart would lose the
 // filtered rows.
-func (f *Fitness) excuse(restarting []string) {
+func (f *Fitness) dropCuredByRestart(restarting []string) {
 	for i := range f.servers {
 		e := &f.servers[i]
 		e.unmet = slices.DeleteFunc(e.unmet, func(u Unmet) bool {
@@ -17,20 +17,20 @@ func (f *Fitness) excuse(restarting []string) {
 	}
 }
 
-// Cured returns the assessment without the failed requirements that restarting these servers can fix.
-func (p *Assessment) Cured(restarting []string) *Assessment {
+// AfterRestarts returns the assessment without the failed requirements that restarting these servers can fix.
+func (p *Assessment) AfterRestarts(restarting []string) *Assessment {
 	c := p.Case
 	c.Restarting = append([]string{}, restarting...)
 	return c.Digest()
 }
 
-// JudgeCured is Judge without the alerts that restarting these servers can fix. Repairs still go by the servers' present state.
-func (p *Assessment) JudgeCured(restarting []string) Verdict {
+// JudgeAfterRestarts is Judge without the alerts that restarting these servers can fix. Repairs still go by the servers' present state.
+func (p *Assessment) JudgeAfterRestarts(restarting []string) Verdict {
 	v := p.Judge()
 	if v.Rule != RuleDurabilityWeak && v.Rule != RuleServerUnfit && v.Rule != RuleProtectionUnproved {
 		return v
 	}
-	cured := p.Cured(restarting)
+	cured := p.AfterRestarts(restarting)
 	for _, rule := range Rules[slices.IndexFunc(Rules, func(r Rule) bool { return r.Name == v.Rule }):] {
 		if f, ok := rule.when(cured); ok {
 			return rule.verdict(f)

@@ -33,7 +33,7 @@ func (r Role) String() string {
 			names = append(names, name)
 		}
 	}
-	return join(names)
+	return joinNames(names)
 }
 
 // MarshalText writes what String returns.

@@ -26,14 +26,14 @@ var Rules = []Rule{
 	{Name: RuleServerRefill, Action: Restore,
 		Why: "A server is empty, and for 15 seconds no server could be cloned. It leaves rotation, the dump service restores " +
 			"the newest backup into it, and then it may rejoin.",
-		when: serverRefill},
+		when: serverNeedsRestore},
 	{Name: RuleMasterMissingData, Action: Alert, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, writes are missing",
 		BlocksFailover: "acknowledged writes would be lost",
 		Why: "The master is dead, and no server that answers has all the writes that the master had committed. " +
 			"A promotion would lose acknowledged writes.",
 		Do:   "Bring back the server that the verdict names. If that is impossible, `failoverd status PRODUCT` names the way on.",
-		when: deadBut(func(p *Assessment) (found, bool) { return noWholeTarget(p) })},
+		when: ifMasterDead(func(p *Assessment) (ruleMatch, bool) { return noCompleteTarget(p) })},
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
 		BlocksFailover: "acknowledged writes would be lost",
@@ -41,14 +41,14 @@ var Rules = []Rule{
 			"or an acker that may have acknowledged writes is gone or has restarted, or no direct replica can confirm the death.",
 		Do: "Bring the master or a named server back; failoverd then continues by itself. If its host is lost, " +
 			"`failoverd status PRODUCT` names the way on.",
-		when: deadBut(noTarget)},
+		when: ifMasterDead(noTarget)},
 	{Name: RuleMasterDeadFarBehind, Action: Alert, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, the others are far behind",
 		BlocksFailover: "more writes than maxLoss allows would be lost",
 		Why: "The master is dead. It acknowledged writes alone (`durability: async`), and every server that could be promoted lacks " +
 			"more of them than `maxLoss` allows.",
 		Do:   "Bring the master back, or accept the loss: `failoverd status PRODUCT` names the command.",
-		when: deadBut(farBehind)},
+		when: ifMasterDead(targetFarBehind)},
 	{Name: RuleMasterFrozen, Action: Failover, Severity: Critical, AboutMaster: true,
 		Why: "The master was silent for `killAfter` (within the hold-down: for 10 s), and its replicas lost it too. Its guard kills it, " +
 			"and another server is promoted.",
@@ -60,7 +60,7 @@ var Rules = []Rule{
 		Why: "The master does not answer or commits nothing, but it is not proven dead, and the last promotion was a short time " +
 			"ago. Moving back and forth is worse than waiting.",
 		Do:   "Look at the master. `failoverd status PRODUCT` says whether another server can be promoted at once.",
-		when: heldDown},
+		when: masterHeldDown},
 	{Name: RuleMasterDead, Action: Failover, Severity: Critical, AboutMaster: true,
 		Why:  "The master's host refuses connections from a majority of the watchers, and the master's direct replicas lost it too.",
 		Do:   "Afterwards, find out why it died. It rejoins by itself when it starts again.",
@@ -294,22 +294,22 @@ var Rules = []Rule{
 		when: protectionUnproved},
 	{Name: RuleHealthy, Action: None,
 		Why: "Everything is as it should be.",
-		when: func(*Assessment) (found, bool) {
-			return found{why: "all servers answer and replicate as they should"}, true
+		when: func(*Assessment) (ruleMatch, bool) {
+			return ruleMatch{why: "all servers answer and replicate as they should"}, true
 		}},
 }
 
-func tooFewViews(p *Assessment) (found, bool) {
+func tooFewViews(p *Assessment) (ruleMatch, bool) {
 	views := len(p.fresh) - p.seen[p.master.Name].absent // one that has not asked the master yet is none
 	if views >= p.quorum() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{why: fmt.Sprintf("%d of %d watchers have a fresh view, %d are needed", views, p.Watchers, p.quorum())}, true
+	return ruleMatch{why: fmt.Sprintf("%d of %d watchers have a fresh view, %d are needed", views, p.Watchers, p.quorum())}, true
 }
 
 // publishBehind matches if the published file does not show the present chain.
-func publishBehind(p *Assessment) (found, bool) {
-	return found{why: fmt.Sprintf("the published file does not show epoch %d as it is", p.Chain.Epoch)}, !p.Published
+func publishBehind(p *Assessment) (ruleMatch, bool) {
+	return ruleMatch{why: fmt.Sprintf("the published file does not show epoch %d as it is", p.Chain.Epoch)}, !p.Published
 }
 
-func join(names []string) string { return strings.Join(names, ", ") }
+func joinNames(names []string) string { return strings.Join(names, ", ") }

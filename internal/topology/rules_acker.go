@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// ackerFor returns the best server to add to the present master's ackers, or "".
-func (p *Assessment) ackerFor() string { return p.standIn("") }
+// extraAcker returns the best server to add to the present master's ackers, or "".
+func (p *Assessment) extraAcker() string { return p.substituteAcker("") }
 
-// standIn returns the best server to take over acknowledging from the leaving one, or "".
-func (p *Assessment) standIn(leaving string) string {
-	return p.nextOf(func(name string) bool {
-		return name != leaving && (!p.Chain.IsAcker(name) || !p.acks(name)) && !p.backsOff(RuleAckersLost, name)
+// substituteAcker returns the best server to take over acknowledging from the leaving one, or "".
+func (p *Assessment) substituteAcker(leaving string) string {
+	return p.bestAcker(func(name string) bool {
+		return name != leaving && (!p.Chain.IsAcker(name) || !p.isLiveAcker(name)) && !p.inBackoff(RuleAckersLost, name)
 	})
 }
 
-// nextOf returns the best new acker among the servers that may accepts, or "".
-func (p *Assessment) nextOf(may func(name string) bool) string {
+// bestAcker returns the best new acker among the servers that may accepts, or "".
+func (p *Assessment) bestAcker(may func(name string) bool) string {
 	best, bestRank := "", 0
 	for _, s := range p.Chain.Servers {
-		if !p.able(s) || !may(s.Name) {
+		if !p.canAck(s) || !may(s.Name) {
 			continue
 		}
 		rank := map[Seat]int{Candidate: 3, Slave: 2, Dump: 1}[s.Seat]
@@ -31,7 +31,7 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 		if link == nil || !link.HoldsBack() && link.SQLError == "" && link.Drain < p.Chain.Policy.slowFailover() {
 			rank += 6 // else a failover would wait for its relay log
 		}
-		if p.weak(s.Name, AsAcker) == nil {
+		if p.weakness(s.Name, AsAcker) == nil {
 			rank += 12
 		}
 		if rank > bestRank {
@@ -43,56 +43,57 @@ func (p *Assessment) nextOf(may func(name string) bool) string {
 
 // hearsMaster reports whether the replica receives from the master and has missed no heartbeat. A missed one may mean a bad network: the
 // receiver then keeps reconnecting, and cannot be stopped meanwhile.
-func (p *Assessment) hearsMaster(s *seen) bool {
+func (p *Assessment) hearsMaster(s *serverState) bool {
 	link, timeout := s.facts.Link, p.Chain.Policy.LinkDeadAfter
-	return p.follows(s, p.master) && link.IO == On && (link.Silence < timeout || s.tellsLate(timeout) || p.fetches(s))
+	return p.follows(s, p.master) && link.IO == On && (link.Silence < timeout || s.heartbeatTooRare(timeout) || p.receivesLargeTx(s))
 }
 
-// able reports whether the server could acknowledge for the master once it follows it.
-func (p *Assessment) able(s Server) bool { return p.ready(s) && p.mayAck(s.Name) }
+// canAck reports whether the server could acknowledge for the master once it follows it.
+func (p *Assessment) canAck(s Server) bool { return p.isReadyReplica(s) && p.mayAck(s.Name) }
 
-// ready reports whether the server is a replica in rotation that answers, is up to date and is not about to stop. A majority
+// isReadyReplica reports whether the server is a replica in rotation that answers, is up to date and is not about to stop. A majority
 // decides whether it answers, because the last view of a watcher that died with its host still counts for a while.
-func (p *Assessment) ready(s Server) bool {
+func (p *Assessment) isReadyReplica(s Server) bool {
 	seen := p.seen[s.Name]
-	return s.Name != p.master.Name && s.Standing == In && seen.up() && !p.Missed(s.Name) && seen.facts != nil && !p.behind(seen) &&
+	return s.Name != p.master.Name && s.Standing == In && seen.up() && !p.Missed(s.Name) && seen.facts != nil && !p.isFarBehind(seen) &&
 		!p.IsStopping(s.Name)
 }
 
 // ackersLost matches if too few ackers work, and a change of the acker set would let commits go on.
-func ackersLost(p *Assessment) (found, bool) {
+func ackersLost(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.loginsBlocked() != "" { // the next acker cannot log in
-		return found{}, false
+	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.whyLoginsBlocked() != "" { // the next acker cannot log in
+		return ruleMatch{}, false
 	}
-	r, why := p.rescue()
+	r, why := p.rescueChange()
 	switch {
 	case why == "":
-		return found{}, false
+		return ruleMatch{}, false
 	case len(r.Grow) > 0:
-		return found{server: r.Grow[0], why: why}, true
+		return ruleMatch{server: r.Grow[0], why: why}, true
 	}
-	return found{server: p.master.Name, why: why}, true
+	return ruleMatch{server: p.master.Name, why: why}, true
 }
 
-func (p *Assessment) lost(live, need int, stalled bool, then string) string {
+func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string) string {
 	if live >= need && stalled {
 		return fmt.Sprintf("commits at %s wait for %s, although the ackers {%s} answer: %s",
-			p.master.Name, p.seen[p.master.Name].stalled.Std().Round(100*time.Millisecond), join(p.Chain.Ackers), then)
+			p.master.Name, p.seen[p.master.Name].stalled.Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers), then)
 	}
 	waits := fmt.Sprintf("commits at %s wait", p.master.Name)
-	if p.outsiders() > 0 {
+	if p.ackersOutOfRotation() > 0 {
 		waits = "only a server out of rotation acknowledges"
 	}
-	return fmt.Sprintf("%d of the ackers {%s} answer and are up to date, %d are needed, %s: %s", live, join(p.Chain.Ackers), need, waits, then)
+	return fmt.Sprintf("%d of the ackers {%s} answer and are up to date, %d are needed, %s: %s", live, joinNames(p.Chain.Ackers), need, waits,
+		then)
 }
 
-// AckerBehind is how many transactions an acker may still have to receive before it counts as lost: new commits queue behind all of
+// MaxAckerBacklog is how many transactions an acker may still have to receive before it counts as lost: new commits queue behind all of
 // them.
-const AckerBehind = 1000
+const MaxAckerBacklog = 1000
 
-// behind reports whether the server has yet to receive more than AckerBehind of the master's transactions.
-func (p *Assessment) behind(s *seen) bool {
+// isFarBehind reports whether the server has yet to receive more than MaxAckerBacklog of the master's transactions.
+func (p *Assessment) isFarBehind(s *serverState) bool {
 	return p.masterFacts() != nil && p.Lags(s.server.Name, p.master.Name)
 }
 
@@ -103,8 +104,8 @@ func (p *Assessment) Lags(name, other string) bool {
 	if s == nil || o == nil || s.facts == nil || o.facts == nil {
 		return false
 	}
-	between := 2 * float64(o.facts.Rate) * min(max(s.factsAge-o.factsAge, 0), looksTooOld).Std().Seconds()
-	return o.facts.Executed.Minus(s.facts.Held()).Count() > AckerBehind+int64(between)
+	between := 2 * float64(o.facts.Rate) * min(max(s.factsAge-o.factsAge, 0), maxProbeAge).Std().Seconds()
+	return o.facts.Executed.Minus(s.facts.Held()).Count() > MaxAckerBacklog+int64(between)
 }
 
 // ackerTimeout is how long failoverd waits for a silent acker. It is much shorter than DeadAfter, because writes stall
@@ -115,85 +116,90 @@ const ackerTimeout = Duration(900 * time.Millisecond)
 // that hangs under an acker shows only in this.
 const stallTimeout = Duration(1200 * time.Millisecond)
 
-func (p *Assessment) refusedByAll(s *seen) bool { return s.refused >= p.quorum() && s.answered == 0 }
+func (p *Assessment) refusedByMajority(s *serverState) bool {
+	return s.refused >= p.quorum() && s.answered == 0
+}
 
 // masterUnprotected matches if semi-sync is not set as the durability policy asks.
-func masterUnprotected(p *Assessment) (found, bool) {
+func masterUnprotected(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf != nil && p.Chain.Policy.Durability == Async && mf.Source.Enabled {
-		return found{server: p.master.Name, why: fmt.Sprintf("%s waits for acknowledgements that the policy does not ask for and no server gives",
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s waits for acknowledgements that the policy does not ask for and "+
+			"no server gives",
 			p.master.Name)}, true
 	}
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || p.closedForClone() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	if alone := p.Chain.Alone(); alone && mf.Source.Enabled {
-		return found{server: p.master.Name,
+		return ruleMatch{server: p.master.Name,
 			why: fmt.Sprintf("%s waits for acknowledgements that no server can give: the policy lets it go on alone", p.master.Name)}, true
 	} else if !alone && (!mf.Source.Enabled || !mf.Source.On) {
-		return found{server: p.master.Name, why: fmt.Sprintf("%s does not wait for acknowledgements", p.master.Name)}, true
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s does not wait for acknowledgements", p.master.Name)}, true
 	}
 	if need := p.Chain.AcksNeeded(); mf.Source.Enabled && mf.Source.Acks > 0 && mf.Source.Acks != need {
-		return found{server: p.master.Name, why: fmt.Sprintf("%s waits for %d acknowledgements instead of %d", p.master.Name,
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s waits for %d acknowledgements instead of %d", p.master.Name,
 			mf.Source.Acks, need)}, true
 	}
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
-		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.backsOff(RuleMasterUnprotected, acker) ||
+		if a == nil || !a.up() || a.facts == nil || a.server.Standing != In || p.inBackoff(RuleMasterUnprotected, acker) ||
 			p.Unable(acker, AsAcker) != nil {
 			continue
 		}
 		if !a.facts.ReplicaSemiSync && p.Chain.SourceOf(acker) == p.master.Name {
-			return found{server: acker, why: fmt.Sprintf("acker %s does not offer acknowledgements", acker)}, true
+			return ruleMatch{server: acker, why: fmt.Sprintf("acker %s does not offer acknowledgements", acker)}, true
 		}
 		if link := a.facts.Link; link != nil && link.IO == Off && p.Stalled() >= stallTimeout { // no other server could take over
-			return found{server: acker, why: fmt.Sprintf("acker %s does not receive, and commits at %s wait for it", acker, p.master.Name)}, true
+			return ruleMatch{server: acker, why: fmt.Sprintf("acker %s does not receive, and commits at %s wait for it", acker, p.master.Name)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // ackersAstray matches if the acker set differs from what the policy wants.
-func ackersAstray(p *Assessment) (found, bool) {
+func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	r := p.tidy()
-	say := func(name, format string, args ...any) (found, bool) {
-		return found{server: name, why: fmt.Sprintf(format, args...)}, true
+	r := p.policyChange()
+	say := func(name, format string, args ...any) (ruleMatch, bool) {
+		return ruleMatch{server: name, why: fmt.Sprintf(format, args...)}, true
 	}
-	silent := p.cover().silent
+	silent := p.silentCover().silent
 	switch {
-	case len(r.Grow) > 0 && r.Grow[0] == p.relief():
-		unfit := without(p.Chain.Ackers, p.fit(p.Chain.Ackers))[0]
+	case len(r.Grow) > 0 && r.Grow[0] == p.reliefAcker():
+		unfit := without(p.Chain.Ackers, p.eligibleAckers(p.Chain.Ackers))[0]
 		return say(r.Grow[0], "%s may not be acker (%s): %s takes over acknowledging", unfit, p.Barred(unfit, AsAcker), r.Grow[0])
-	case len(r.Grow) > 0 && !p.wanted(p.seen[r.Grow[0]].server):
+	case len(r.Grow) > 0 && !p.shouldAck(p.seen[r.Grow[0]].server):
 		return say(r.Grow[0], "{%s} may still acknowledge and cannot be asked: %s acknowledges too, so that a failover does not depend on "+
-			"silent servers", join(silent), join(r.Grow))
+			"silent servers", joinNames(silent), joinNames(r.Grow))
 	case len(r.Grow) > 0:
-		return say(r.Grow[0], "%s is whole and should acknowledge for %s as well as {%s}", join(r.Grow), p.master.Name, join(p.Chain.Ackers))
+		return say(r.Grow[0], "%s is whole and should acknowledge for %s as well as {%s}", joinNames(r.Grow), p.master.Name,
+			joinNames(p.Chain.Ackers))
 	case len(r.Gone) > 0:
-		return say(r.Gone[0], "acker %s is dead and cannot acknowledge before it is armed again: {%s} do without it", join(r.Gone),
-			join(r.Set(p.Chain.Ackers)))
+		return say(r.Gone[0], "acker %s is dead and cannot acknowledge before it is armed again: {%s} do without it", joinNames(r.Gone),
+			joinNames(r.Apply(p.Chain.Ackers)))
 	case len(r.Drop) > 0 && p.Stalled() > 0:
-		return found{}, false // some acker answers and acknowledges nothing: it may be one of those that would stay
+		return ruleMatch{}, false // some acker answers and acknowledges nothing: it may be one of those that would stay
 	case slices.Contains(r.Drop, p.master.Name):
-		return say(p.master.Name, "%s no longer has to go on alone: {%s} acknowledge for it again", p.master.Name, join(r.Set(p.Chain.Ackers)))
+		return say(p.master.Name, "%s no longer has to go on alone: {%s} acknowledge for it again", p.master.Name,
+			joinNames(r.Apply(p.Chain.Ackers)))
 	case len(r.Drop) > 0:
-		return say(r.Drop[0], "%s need not acknowledge any more: {%s} do", join(r.Drop), join(r.Set(p.Chain.Ackers)))
+		return say(r.Drop[0], "%s need not acknowledge any more: {%s} do", joinNames(r.Drop), joinNames(r.Apply(p.Chain.Ackers)))
 	case r.Acks > p.Chain.AcksNeeded() && r.Acks > p.Chain.Policy.Acks:
 		return say(p.master.Name, "{%s} may still acknowledge and cannot be asked: %s waits for %d acknowledgements, "+
-			"so that a failover does not depend on silent servers", join(silent), p.master.Name, r.Acks)
+			"so that a failover does not depend on silent servers", joinNames(silent), p.master.Name, r.Acks)
 	case r.Acks != p.Chain.AcksNeeded():
 		return say(p.master.Name, "%s can wait for %d acknowledgements again", p.master.Name, r.Acks)
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // durabilityWeak matches if the master, an acker or a server that may automatically become one fails a requirement that protects writes.
-func durabilityWeak(p *Assessment) (found, bool) {
+func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	next := p.Chain.NextAcker()
 	for _, s := range p.Chain.Servers {
@@ -204,28 +210,29 @@ func durabilityWeak(p *Assessment) (found, bool) {
 		var role Role
 		if s.Name == p.master.Name {
 			role = AsMaster
-		} else if p.Chain.IsAcker(s.Name) || p.wanted(s) || s.Name == next {
+		} else if p.Chain.IsAcker(s.Name) || p.shouldAck(s) || s.Name == next {
 			role = AsAcker
 		}
-		if u := p.weak(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
-			return found{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.row.Why, u.Mend)}, true
+		if u := p.weakness(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.row.Why, u.Mend)},
+				true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // commitsStalled matches if commits wait for an acknowledgement and no server can take over.
-func commitsStalled(p *Assessment) (found, bool) {
+func commitsStalled(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	if !slices.ContainsFunc(p.Chain.Ackers, p.acks) && !slices.ContainsFunc(p.Chain.Ackers, p.last) {
+	if !slices.ContainsFunc(p.Chain.Ackers, p.isLiveAcker) && !slices.ContainsFunc(p.Chain.Ackers, p.isLastAcker) {
 		var others []string
 		for _, s := range p.Chain.Servers {
 			if s.Name == p.master.Name {
 				continue
 			}
-			how := p.seen[s.Name].contacts(p.Watchers)
+			how := p.seen[s.Name].describeContacts(p.Watchers)
 			if s.Standing != In {
 				how = string(s.Standing)
 			} else if u := p.Unable(s.Name, AsAcker); u != nil {
@@ -237,36 +244,36 @@ func commitsStalled(p *Assessment) (found, bool) {
 		if !p.masterFacts().Source.Enabled { // as while the candidate of a new product is cloned
 			waits = "would wait for one if semi-sync were on"
 		}
-		return found{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s %s: %s",
-			p.master.Name, waits, join(others))}, true
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no server can acknowledge, every write at %s %s: %s",
+			p.master.Name, waits, joinNames(others))}, true
 	}
 	if p.Stalled() < stallTimeout {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	if acker := p.transfer(); acker != nil {
-		return found{server: p.master.Name, why: p.transferring(acker) + ". Writes go on when it has arrived"}, true
+	if acker := p.slowestTransfer(); acker != nil {
+		return ruleMatch{server: p.master.Name, why: p.describeTransfer(acker) + ". Writes go on when it has arrived"}, true
 	}
-	return found{server: p.master.Name,
+	return ruleMatch{server: p.master.Name,
 		why: fmt.Sprintf("commits at %s wait for %s: {%s} answer and acknowledge nothing, and no other server can take over",
-			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), join(p.Chain.Ackers))}, true
+			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers))}, true
 }
 
 // ackerBehind matches if commits wait for an acker that is far behind. It does not while enough other ackers keep up.
-func ackerBehind(p *Assessment) (found, bool) {
+func ackerBehind(p *Assessment) (ruleMatch, bool) {
 	late, enough := "", 0
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
 		switch {
 		case a == nil || !a.up() || a.server.Standing != In:
-		case !p.behind(a):
+		case !p.isFarBehind(a):
 			enough++
 		case late == "":
 			late = acker
 		}
 	}
 	if late == "" || enough >= p.Chain.AcksAtMaster() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: late, why: fmt.Sprintf("acker %s has more than %d transactions still to receive: commits at %s wait for it",
-		late, AckerBehind, p.master.Name)}, true
+	return ruleMatch{server: late, why: fmt.Sprintf("acker %s has more than %d transactions still to receive: commits at %s wait for it",
+		late, MaxAckerBacklog, p.master.Name)}, true
 }

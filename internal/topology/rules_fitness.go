@@ -25,20 +25,20 @@ func (p *Assessment) NotManageable() string {
 }
 
 // masterUnfit matches if a failed requirement keeps failoverd from managing the chain at all.
-func masterUnfit(p *Assessment) (found, bool) {
+func masterUnfit(p *Assessment) (ruleMatch, bool) {
 	why := p.NotManageable()
-	return found{server: p.master.Name, why: why}, why != "" && p.Up(p.master.Name)
+	return ruleMatch{server: p.master.Name, why: why}, why != "" && p.Up(p.master.Name)
 }
 
 // Foreign reports whether the named server has data and shares no history with the chain.
 func (p *Assessment) Foreign(name string) bool { return p.Fails(name, ReqForeignData) }
 
-// exclude hides the replicas that fail an essential requirement. The rules see them as alive but unreachable, so no plan has a step
+// hideExcluded hides the replicas that fail an essential requirement. The rules see them as alive but unreachable, so no plan has a step
 // for them.
-func (p *Assessment) exclude() {
+func (p *Assessment) hideExcluded() {
 	for _, e := range p.servers {
 		name := e.server.Name
-		u := p.first(name, func(u Unmet) bool { return u.row.Essential && (u.Requirement != ReqForeignData || name != p.Overwrite) })
+		u := p.firstUnmet(name, func(u Unmet) bool { return u.row.Essential && (u.Requirement != ReqForeignData || name != p.Overwrite) })
 		if s := p.seen[name]; u != nil && name != p.master.Name && s.up() {
 			s.excluded, s.lastErr, s.facts = u, u.String(), nil
 			s.alive, s.answered, s.offline = s.alive+s.answered, 0, 0
@@ -47,36 +47,37 @@ func (p *Assessment) exclude() {
 }
 
 // serverUnfit matches a server that a failed requirement bars from a role that the inventory expects of it.
-func serverUnfit(p *Assessment) (found, bool) {
+func serverUnfit(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if u := seen.excluded; u != nil && s.Standing != Maintenance {
-			return found{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)}, true
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)},
+				true
 		}
-		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.Policy.Durability == SemiSync && p.weak(s.Name, AsMaster) != nil {
+		if s.Standing != In || !seen.up() || s.Seat == Master && p.Chain.Policy.Durability == SemiSync && p.weakness(s.Name, AsMaster) != nil {
 			continue
 		}
-		expected := commits
+		expected := commitRoles
 		if s.Seat == Dump {
 			expected = AsAcker
 		}
-		u := p.first(s.Name, func(u Unmet) bool { // a reporting replica may have filters; the backups come from the dump slave
+		u := p.firstUnmet(s.Name, func(u Unmet) bool { // a reporting replica may have filters; the backups come from the dump slave
 			chosen := u.Chosen() || s.Promote == PromoteNever && s.Seat == Slave && u.Requirement != ReqSameData
 			idle := u.Requirement == ReqOlderSeries && !p.Chain.IsAcker(s.Name) // a fallback is a fault only while it has a duty
 			return u.Bars.Has(expected) && !chosen && !idle
 		})
 		if u != nil {
-			return found{server: s.Name, why: u.Refusal(s.Name, u.Bars)}, true
+			return ruleMatch{server: s.Name, why: u.Refusal(s.Name, u.Bars)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // protectionUnproved matches if recent facts do not prove protection. It comes before healthy: the absence of known faults is not enough.
-func protectionUnproved(p *Assessment) (found, bool) {
+func protectionUnproved(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.AcksAtMaster() == 0 {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	protected, why := p.Protection()
-	return found{why: why}, !protected
+	return ruleMatch{why: why}, !protected
 }

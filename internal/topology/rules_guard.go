@@ -13,9 +13,9 @@ const (
 	heldDownKillAfter = Duration(10 * time.Second)
 )
 
-// earlyKill returns how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
+// killTimeout returns how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
 // Timeouts that an operator set win over the default.
-func (p Policy) earlyKill() Duration {
+func (p Policy) killTimeout() Duration {
 	usual := DefaultPolicy()
 	switch {
 	case p.Durability != SemiSync || p.KillAfter >= p.DeadAfter:
@@ -28,28 +28,29 @@ func (p Policy) earlyKill() Duration {
 
 // Killable reports whether a guard waits at the server, and the server has no table which a kill would leave half written.
 func (p *Assessment) Killable(name string) bool {
-	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers, func(e examined) bool { return len(e.facts.ForeignTables) > 0 })
+	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers,
+		func(e checkedServer) bool { return len(e.facts.ForeignTables) > 0 })
 }
 
 // masterFrozen matches a silent master that its guard should kill, but only if a failover can follow at once. A master that refuses
 // connections is dead or shutting down, and is never killed.
-func masterFrozen(p *Assessment) (found, bool) {
+func masterFrozen(p *Assessment) (ruleMatch, bool) {
 	m, policy := p.seen[p.master.Name], p.Chain.Policy
 	if m.silent < p.quorum() || m.refused > 0 || !slices.Contains(p.Guarded, p.master.Name) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	after := policy.earlyKill()
+	after := policy.killTimeout()
 	if p.inHoldDown() {
 		after = max(policy.DeadAfter, heldDownKillAfter)
-	} else if _, _, dead := p.dead(); dead || after == 0 || !p.Killable(p.master.Name) {
-		return found{}, false
+	} else if _, _, dead := p.masterDeath(); dead || after == 0 || !p.Killable(p.master.Name) {
+		return ruleMatch{}, false
 	}
-	agree, how := p.replicasAgree(min(policy.LinkDeadAfter, after))
+	agree, how := p.replicasLostMaster(min(policy.LinkDeadAfter, after))
 	if m.unanswered < after || !agree || !p.canFailOver() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: its guard is asked to kill it",
-		p.master.Name, m.contacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s: its guard is asked to kill it",
+		p.master.Name, m.describeContacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 
 // SignOfLife says how the master is known to answer again after it was silent. It is empty when it is not.
@@ -58,7 +59,7 @@ func (p *Assessment) SignOfLife() string {
 	if p.masterMissed() || m.answered+m.alive == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s answers again: it is %s", p.master.Name, m.contacts(p.Watchers))
+	return fmt.Sprintf("%s answers again: it is %s", p.master.Name, m.describeContacts(p.Watchers))
 }
 
 // MayBeBack reports whether a master that still answers on its own host should be spared the kill: its network may be back before the

@@ -3,18 +3,18 @@ package topology
 import "fmt"
 
 // loginsBlocked matches a deadlock: a new acker must log in at the master, and no login succeeds until a commit is acknowledged.
-func loginsBlocked(p *Assessment) (found, bool) {
+func loginsBlocked(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.loginsBlocked() == "" {
-		return found{}, false
+	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.whyLoginsBlocked() == "" {
+		return ruleMatch{}, false
 	}
-	who := p.keptOut()
-	return found{server: p.master.Name, why: fmt.Sprintf("nobody can log in at %s: %s. %s would acknowledge and cannot log in either",
-		p.master.Name, mf.loginsBlocked(), who)}, who != ""
+	who := p.lockedOutAcker()
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("nobody can log in at %s: %s. %s would acknowledge and cannot log in either",
+		p.master.Name, mf.whyLoginsBlocked(), who)}, who != ""
 }
 
-// loginsBlocked says how waiting commits keep everybody from logging in, empty when they do not.
-func (f *Facts) loginsBlocked() string {
+// whyLoginsBlocked says how waiting commits keep everybody from logging in, empty when they do not.
+func (f *Facts) whyLoginsBlocked() string {
 	switch {
 	case f.LoginsHeldBy != "":
 		return f.LoginsHeldBy + " waits for an acknowledgement and holds the lock of the privilege tables"
@@ -24,9 +24,9 @@ func (f *Facts) loginsBlocked() string {
 	return ""
 }
 
-// keptOut returns the server that could acknowledge for the master if it could log in there, empty while others acknowledge.
-func (p *Assessment) keptOut() string {
-	if r, _ := p.rescue(); len(r.Grow) > 0 {
+// lockedOutAcker returns the server that could acknowledge for the master if it could log in there, empty while others acknowledge.
+func (p *Assessment) lockedOutAcker() string {
+	if r, _ := p.rescueChange(); len(r.Grow) > 0 {
 		return r.Grow[0]
 	}
 	if p.Stalled() < stallTimeout {

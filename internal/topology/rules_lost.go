@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// markTimeout is how much newer than the high-water mark a probe of the master must be before the two are compared. It allows for the time
+// markMargin is how much newer than the high-water mark a probe of the master must be before the two are compared. It allows for the time
 // that a view takes to reach the leader, which no age includes.
-const markTimeout = Duration(time.Second)
+const markMargin = Duration(time.Second)
 
-// measure returns the master's facts if other servers can be compared with them. It is nil if the master does not answer, or lacks
+// referenceFacts returns the master's facts if other servers can be compared with them. It is nil if the master does not answer, or lacks
 // what it had committed: such a master shows neither errant nor missing transactions at others.
-func (p *Assessment) measure() *Facts {
+func (p *Assessment) referenceFacts() *Facts {
 	mf := p.masterFacts()
-	if mf == nil || !mf.Executed.Contains(p.owed()) {
+	if mf == nil || !mf.Executed.Contains(p.masterMustHold()) {
 		return nil
 	}
 	return mf
@@ -22,15 +22,15 @@ func (p *Assessment) measure() *Facts {
 // SameMaster reports whether the master has the same data as before, whatever its UUID is now. It has the transactions of its
 // known UUID, or no server has any of them.
 func (p *Assessment) SameMaster() bool {
-	mf := p.measure()
+	mf := p.referenceFacts()
 	if mf == nil || p.master.UUID == "" || mf.UUID == p.master.UUID || !mf.Executed.OfServer(p.master.UUID).Empty() {
 		return mf != nil
 	}
-	return len(p.unasked()) == 0
+	return len(p.unprobedServers()) == 0
 }
 
-// unasked describes each server in rotation whose GTID set is not known.
-func (p *Assessment) unasked() []string {
+// unprobedServers describes each server in rotation whose GTID set is not known.
+func (p *Assessment) unprobedServers() []string {
 	var out []string
 	for _, s := range p.Chain.Servers {
 		if s.Standing == In && (!p.Up(s.Name) || p.seen[s.Name].facts == nil) {
@@ -40,22 +40,22 @@ func (p *Assessment) unasked() []string {
 	return out
 }
 
-func (p *Assessment) owed() GTIDSet {
+func (p *Assessment) masterMustHold() GTIDSet {
 	if mf := p.masterFacts(); mf == nil || mf.UUID == p.master.UUID {
-		return p.Chain.known()
+		return p.Chain.knownOnMaster()
 	}
-	return p.Chain.Owed(p.allFacts())
+	return p.Chain.MasterMustHold(p.allFacts())
 }
 
-// lostData returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the high-water
+// lostByMaster returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the high-water
 // mark are ignored.
-func (p *Assessment) lostData() GTIDSet {
+func (p *Assessment) lostByMaster() GTIDSet {
 	var lost GTIDSet
-	owed := p.owed()
+	owed := p.masterMustHold()
 	for _, v := range p.fresh {
 		m := v.Sightings[p.master.Name]
 		age := m.FactsAge + v.Age
-		if m.Contact != Answered || m.Facts == nil || (p.Settled > 0 && age >= p.Settled) || (p.MarkAge > 0 && age+markTimeout > p.MarkAge) {
+		if m.Contact != Answered || m.Facts == nil || (p.Settled > 0 && age >= p.Settled) || (p.MarkAge > 0 && age+markMargin > p.MarkAge) {
 			continue
 		}
 		if lost = owed.Minus(m.Facts.Executed); lost.Empty() {
@@ -68,46 +68,46 @@ func (p *Assessment) lostData() GTIDSet {
 // LostData reports whether the master answers and lacks what it had committed: it is open, or its data directory is a new one.
 func (p *Assessment) LostData() bool {
 	mf := p.masterFacts()
-	return mf != nil && (mf.Open() || mf.UUID != p.master.UUID) && !p.lostData().Empty()
+	return mf != nil && (mf.Open() || mf.UUID != p.master.UUID) && !p.lostByMaster().Empty()
 }
 
-func masterLostData(p *Assessment) (found, bool) {
+func masterLostData(p *Assessment) (ruleMatch, bool) {
 	if !p.LostData() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	heir, _ := p.target()
+	heir, _ := p.chooseTarget()
 	if heir == nil || (p.Chain.Policy.Durability == SemiSync && !p.missingEverywhere().Empty()) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	lost := p.lostData()
-	return found{server: p.master.Name,
+	lost := p.lostByMaster()
+	return ruleMatch{server: p.master.Name,
 		why: fmt.Sprintf("%s answers and lacks %d transactions that it had committed, as after the loss of its disk: %s takes over",
 			p.master.Name, lost.Count(), heir.server.Name)}, true
 }
 
-func masterBelowHighWater(p *Assessment) (found, bool) {
+func masterBelowHighWater(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	missing := p.Chain.HighWater.Union(p.owed()).Minus(mf.Executed)
+	missing := p.Chain.HighWater.Union(p.masterMustHold()).Minus(mf.Executed)
 	switch {
 	case mf.Open():
-		missing = p.lostData()
+		missing = p.lostByMaster()
 	case missing.Empty() && !p.SameMaster():
-		return found{server: p.master.Name,
+		return ruleMatch{server: p.master.Name,
 			why: fmt.Sprintf("%s has a new data directory (server_uuid %s, it was %s) and nothing of what it gave before: "+
 				"it is not opened before it is known what %s holds",
-				p.master.Name, mf.UUID, p.master.UUID, join(p.unasked()))}, true
+				p.master.Name, mf.UUID, p.master.UUID, joinNames(p.unprobedServers()))}, true
 	}
 	if missing.Empty() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	why := fmt.Sprintf("%s lacks %d transactions that it had committed: %s", p.master.Name, missing.Count(), missing)
 	if absent := p.tooFewToRevoke(); absent != "" {
 		why += "; " + absent
-	} else if silent := p.unasked(); len(silent) > 0 {
-		why += ". They may be at " + join(silent)
+	} else if silent := p.unprobedServers(); len(silent) > 0 {
+		why += ". They may be at " + joinNames(silent)
 	}
-	return found{server: p.master.Name, why: why}, true
+	return ruleMatch{server: p.master.Name, why: why}, true
 }

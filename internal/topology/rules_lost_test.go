@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 )
 
-// TestALookFromBeforeTheMarkIsNotHeldAgainstTheMaster: the newest look of one watcher may
+// TestProbeOlderThanTheHighWaterMarkShowsNoDataLoss: the newest look of one watcher may
 // be some milliseconds older than what another's had shown.
-func TestALookFromBeforeTheMarkIsNotHeldAgainstTheMaster(t *testing.T) {
+func TestProbeOlderThanTheHighWaterMarkShowsNoDataLoss(t *testing.T) {
 	var c Case
 	rulecase.Read(t, "master-lost-data/disk-lost-and-boots-open", &c)
 	require.EqualValues(t, "master-lost-data", Judge(c).Rule)
@@ -36,8 +36,8 @@ func TestNoQuarantinedServerAcknowledgesForAnEmptiedMaster(t *testing.T) {
 	assert.NotEqualValues(t, "ackers-lost", Judge(c).Rule)
 }
 
-// TestAMasterThatWasNotFencedAfterAllIsLeftAlone: its fence was given up before it began.
-func TestAMasterThatWasNotFencedAfterAllIsLeftAlone(t *testing.T) {
+// TestMasterIsLeftAloneIfItsFenceNeverTookEffect: its fence was given up before it began.
+func TestMasterIsLeftAloneIfItsFenceNeverTookEffect(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	c.Chain.Fencing = c.Chain.Master()
 	assert.EqualValues(t, "healthy", Judge(c).Rule)

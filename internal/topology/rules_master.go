@@ -7,73 +7,73 @@ import (
 )
 
 // secondMaster matches a writable server that is not the master, and must be fenced.
-func secondMaster(p *Assessment) (found, bool) {
+func secondMaster(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.backsOff(RuleSecondMaster, s.Name) || !seen.up() || seen.facts == nil ||
-			p.mayBeMaster(seen) || !seen.facts.Open() {
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.inBackoff(RuleSecondMaster, s.Name) || !seen.up() || seen.facts == nil ||
+			p.mayBeManualMaster(seen) || !seen.facts.Open() {
 			continue
 		}
-		return found{server: s.Name, why: fmt.Sprintf("%s is writable, but %s is the master of epoch %d", s.Name, p.master.Name,
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is writable, but %s is the master of epoch %d", s.Name, p.master.Name,
 			p.Chain.Epoch)}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // fenceUnfinished matches a server that a fence left in offline mode. It comes before the rules for a dead master, because a failover may
 // need that server. A failover that does not need it goes first.
-func fenceUnfinished(p *Assessment) (found, bool) {
-	f, ok := p.halfFenced()
-	if _, _, dead := p.dead(); ok && dead {
-		heir, _ := p.target()
+func fenceUnfinished(p *Assessment) (ruleMatch, bool) {
+	f, ok := p.findHalfFenced()
+	if _, _, dead := p.masterDeath(); ok && dead {
+		heir, _ := p.chooseTarget()
 		return f, heir == nil
 	}
 	return f, ok
 }
 
-func (p *Assessment) halfFenced() (found, bool) {
+func (p *Assessment) findHalfFenced() (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.backsOff(RuleFenceUnfinished, s.Name) {
+		if (s.Name == p.master.Name && s.Name != p.Chain.Fencing) || s.Standing == Maintenance || p.inBackoff(RuleFenceUnfinished, s.Name) {
 			continue
 		}
 		if seen.offline > 0 && !seen.up() {
-			return found{server: s.Name, why: fmt.Sprintf("%s is in offline mode: its fence was not finished", s.Name)}, true
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is in offline mode: its fence was not finished", s.Name)}, true
 		}
 		if f := seen.facts; seen.up() && f != nil && f.Offline && !f.SuperReadOnly {
-			return found{server: s.Name, why: fmt.Sprintf("%s is in offline mode and not closed: its fence was not finished", s.Name)}, true
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is in offline mode and not closed: its fence was not finished", s.Name)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // refusedTimeout is how recently a replica must have heard the master to contradict watchers whose connections are refused: a little over
 // two heartbeats. A link breaks when mysqld dies, so a live one means that only the watchers are locked out.
 const refusedTimeout = Duration(1200 * time.Millisecond)
 
-// dead reports in ok whether the master counts as dead, with the evidence. certain is true if it refuses connections, false if it
+// masterDeath reports in ok whether the master counts as dead, with the evidence. certain is true if it refuses connections, false if it
 // is only silent.
-func (p *Assessment) dead() (certain bool, why string, ok bool) {
+func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 	m := p.seen[p.master.Name]
 	if p.masterRefused() {
-		if agree, how := p.replicasAgree(refusedTimeout); agree {
-			return true, fmt.Sprintf("%s is %s; %s", p.master.Name, m.contacts(p.Watchers), how), true
+		if agree, how := p.replicasLostMaster(refusedTimeout); agree {
+			return true, fmt.Sprintf("%s is %s; %s", p.master.Name, m.describeContacts(p.Watchers), how), true
 		}
 	}
 	if p.masterMissed() && m.unanswered >= p.Chain.Policy.DeadAfter {
-		if agree, how := p.cutOff(); agree {
-			return false, fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.contacts(p.Watchers),
+		if agree, how := p.masterCutOff(); agree {
+			return false, fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.describeContacts(p.Watchers),
 				m.unanswered.Std().Round(10*time.Millisecond), how), true
 		}
 	}
 	return false, "", false
 }
 
-// cutOff reports whether the replicas confirm that a silent master is lost: all of them lost it, or so many ackers that it cannot
+// masterCutOff reports whether the replicas confirm that a silent master is lost: all of them lost it, or so many ackers that it cannot
 // commit, even if others still hear it. An acker with semi-sync off, such as one that was being dropped, acknowledges nothing.
-func (p *Assessment) cutOff() (bool, string) {
+func (p *Assessment) masterCutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
-	agree, how := p.replicasAgree(timeout)
+	agree, how := p.replicasLostMaster(timeout)
 	if agree || p.Chain.AcksAtMaster() == 0 {
 		return agree, how
 	}
@@ -81,12 +81,12 @@ func (p *Assessment) cutOff() (bool, string) {
 	elsewhere := 0 // ackers that replicate from another server, as after a plan that was given up
 	for _, name := range p.Chain.Ackers {
 		a := p.seen[name]
-		_, known := p.stillHears(a, timeout)
+		_, known := p.hearsSinceOutage(a, timeout)
 		switch {
 		case !known:
 		case !p.follows(a, p.master):
 			elsewhere++
-		case a.facts.Link.IO != Off && a.facts.Link.Silence >= timeout && !a.tellsLate(timeout):
+		case a.facts.Link.IO != Off && a.facts.Link.Silence >= timeout && !a.heartbeatTooRare(timeout):
 			lost = append(lost, name)
 		case !a.facts.ReplicaSemiSync:
 			off = append(off, name)
@@ -95,15 +95,15 @@ func (p *Assessment) cutOff() (bool, string) {
 	if len(lost) == 0 || len(lost)+len(off)+elsewhere < p.Chain.RevokeNeeded() {
 		return false, how
 	}
-	how = fmt.Sprintf("its ackers {%s} lost it too", join(lost))
+	how = fmt.Sprintf("its ackers {%s} lost it too", joinNames(lost))
 	if len(off) > 0 {
-		how += fmt.Sprintf(", and {%s} have semi-sync off", join(off))
+		how += fmt.Sprintf(", and {%s} have semi-sync off", joinNames(off))
 	}
 	return true, how
 }
 
-// deadNoReplicas reports whether the watchers have lost the master while no direct replica answers to confirm it.
-func (p *Assessment) deadNoReplicas() (string, bool) {
+// deadUnconfirmed reports whether the watchers have lost the master while no direct replica answers to confirm it.
+func (p *Assessment) deadUnconfirmed() (string, bool) {
 	m := p.seen[p.master.Name]
 	if !p.masterRefused() && (!p.masterMissed() || m.unanswered < p.Chain.Policy.DeadAfter) {
 		return "", false
@@ -113,18 +113,18 @@ func (p *Assessment) deadNoReplicas() (string, bool) {
 			return "", false
 		}
 	}
-	return fmt.Sprintf("%s is %s and no direct replica answers", p.master.Name, m.contacts(p.Watchers)), true
+	return fmt.Sprintf("%s is %s and no direct replica answers", p.master.Name, m.describeContacts(p.Watchers)), true
 }
 
-// deadBut wraps a rule's condition so that it matches only while the master is dead.
-func deadBut(when func(*Assessment) (found, bool)) func(*Assessment) (found, bool) {
-	return func(p *Assessment) (found, bool) {
-		_, how, dead := p.dead()
+// ifMasterDead wraps a rule's condition so that it matches only while the master is dead.
+func ifMasterDead(when func(*Assessment) (ruleMatch, bool)) func(*Assessment) (ruleMatch, bool) {
+	return func(p *Assessment) (ruleMatch, bool) {
+		_, how, dead := p.masterDeath()
 		if !dead {
-			how, dead = p.deadNoReplicas()
+			how, dead = p.deadUnconfirmed()
 		}
 		if !dead {
-			return found{}, false
+			return ruleMatch{}, false
 		}
 		f, ok := when(p)
 		f.server, f.cause = p.master.Name, cmp.Or(f.cause, f.why)
@@ -134,27 +134,27 @@ func deadBut(when func(*Assessment) (found, bool)) func(*Assessment) (found, boo
 }
 
 // noTarget matches if no server can be promoted, or no replica can confirm that the master is dead.
-func noTarget(p *Assessment) (found, bool) {
-	target, why := p.target()
-	cause := cmp.Or(p.ackedElsewhere(), p.awaited(), why)
-	if _, _, confirmed := p.dead(); why == "" && !confirmed {
+func noTarget(p *Assessment) (ruleMatch, bool) {
+	target, why := p.chooseTarget()
+	cause := cmp.Or(p.whyAcksUnreachable(), p.missingAckers(), why)
+	if _, _, confirmed := p.masterDeath(); why == "" && !confirmed {
 		cause = "no replica of " + p.master.Name + " answers, which could confirm that it is dead"
 		why = "only a direct replica can confirm that it is dead. Otherwise " + target.server.Name + " could be promoted"
 	}
-	return found{why: why, cause: cause}, why != ""
+	return ruleMatch{why: why, cause: cause}, why != ""
 }
 
-// noWholeTarget matches if a server could be promoted, but committed transactions are on no server that answers. While a silent server
+// noCompleteTarget matches if a server could be promoted, but committed transactions are on no server that answers. While a silent server
 // may still hold them, noTarget matches instead and waits.
-func noWholeTarget(p *Assessment) (found, bool) {
+func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability == Async {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	if _, why := p.target(); why != "" {
-		return found{}, false
+	if _, why := p.chooseTarget(); why != "" {
+		return ruleMatch{}, false
 	}
 	missing := p.missingEverywhere()
-	return found{why: fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(),
+	return ruleMatch{why: fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(),
 		p.master.Name, missing)}, !missing.Empty()
 }
 
@@ -165,48 +165,48 @@ func (p *Assessment) inHoldDown() bool {
 
 // canFailOver reports whether a server could be promoted now without an operator's consent.
 func (p *Assessment) canFailOver() bool {
-	target, _ := p.target()
-	return target != nil && p.missingEverywhere().Empty() && p.dropsTooMuch() == ""
+	target, _ := p.chooseTarget()
+	return target != nil && p.missingEverywhere().Empty() && p.excessLoss() == ""
 }
 
-// heldDown matches a silent or hanging master during the hold-down that follows a failover.
-func heldDown(p *Assessment) (found, bool) {
+// masterHeldDown matches a silent or hanging master during the hold-down that follows a failover.
+func masterHeldDown(p *Assessment) (ruleMatch, bool) {
 	if !p.inHoldDown() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	certain, how, dead := p.dead()
+	certain, how, dead := p.masterDeath()
 	if !dead {
-		how, dead = p.hangs()
+		how, dead = p.masterHangs()
 	}
 	if !dead || certain {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name,
+	return ruleMatch{server: p.master.Name,
 		why: fmt.Sprintf("%s; the last failover was %s ago, less than the hold-down of %s: kill %s for certain, or wait",
 			how, p.Now.Sub(p.Chain.Last.At).Round(time.Second), p.Chain.Policy.HoldDown, p.master.Name)}, true
 }
 
-func masterDead(p *Assessment) (found, bool) {
-	certain, how, dead := p.dead()
-	return found{server: p.master.Name, why: how}, dead && certain
+func masterDead(p *Assessment) (ruleMatch, bool) {
+	certain, how, dead := p.masterDeath()
+	return ruleMatch{server: p.master.Name, why: how}, dead && certain
 }
 
 // masterSilent matches a master that counts as dead because it does not answer, although it refuses no connection.
-func masterSilent(p *Assessment) (found, bool) {
-	certain, how, dead := p.dead()
-	return found{server: p.master.Name, why: how}, dead && !certain
+func masterSilent(p *Assessment) (ruleMatch, bool) {
+	certain, how, dead := p.masterDeath()
+	return ruleMatch{server: p.master.Name, why: how}, dead && !certain
 }
 
-func masterHanging(p *Assessment) (found, bool) {
-	how, ok := p.hangs()
-	return found{server: p.master.Name, why: how}, ok
+func masterHanging(p *Assessment) (ruleMatch, bool) {
+	how, ok := p.masterHangs()
+	return ruleMatch{server: p.master.Name, why: how}, ok
 }
 
-// hangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
+// masterHangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
 // commit may be waiting for an acknowledgement, since that is not the master's fault.
-func (p *Assessment) hangs() (string, bool) {
+func (p *Assessment) masterHangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
-	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsAlone() {
+	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
 		return "", false
 	}
 	if !p.canFailOver() {
@@ -216,9 +216,9 @@ func (p *Assessment) hangs() (string, bool) {
 		m.hanging.Std().Round(100*time.Millisecond)), true
 }
 
-// hangsAlone reports whether the writable master's commits are not waiting for ackers. A stuck disk can block status probes too,
+// hangsWithoutAckWait reports whether the writable master's commits are not waiting for ackers. A stuck disk can block status probes too,
 // as at a new master whose old link is being stopped. Then it is enough that all ackers receive from it.
-func (p *Assessment) hangsAlone() bool {
+func (p *Assessment) hangsWithoutAckWait() bool {
 	if mf := p.masterFacts(); mf != nil {
 		return mf.Open() && mf.Source.Waiting == 0
 	}
@@ -235,29 +235,29 @@ func (p *Assessment) hangsAlone() bool {
 	return len(p.Chain.Ackers) > 0
 }
 
-func commitsHanging(p *Assessment) (found, bool) {
+func commitsHanging(p *Assessment) (ruleMatch, bool) {
 	how := p.CommitsHang()
 	if how == "" {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	why := how + ": look whether its disk is full or stuck"
 	if p.Chain.Policy.WriteProbe == 0 {
 		why += ". With writeProbe in its policy, failoverd would fail over"
 	}
-	return found{server: p.master.Name, why: why}, true
+	return ruleMatch{server: p.master.Name, why: why}, true
 }
 
-// hangsAfter is the longest that a write probe takes at a healthy master.
-const hangsAfter = Duration(2 * time.Second)
+// maxWriteProbeTime is the longest that a write probe takes at a healthy master.
+const maxWriteProbeTime = Duration(2 * time.Second)
 
 // CommitsHang returns the evidence that commits hang at the master although none waits for an acknowledgement, or "". One session is
 // enough, of a client or a write probe: it stays in its commit after its client has gone.
 func (p *Assessment) CommitsHang() string {
 	m, mf := p.seen[p.master.Name], p.masterFacts()
 	switch {
-	case !m.up(), mf != nil && mf.Source.Waiting > 0 && m.factsAge <= looksTooOld:
+	case !m.up(), mf != nil && mf.Source.Waiting > 0 && m.factsAge <= maxProbeAge:
 		return ""
-	case m.hanging >= min(hangsAfter, cmp.Or(p.Chain.Policy.HangAfter, hangsAfter)):
+	case m.hanging >= min(maxWriteProbeTime, cmp.Or(p.Chain.Policy.HangAfter, maxWriteProbeTime)):
 		return fmt.Sprintf("the write probes have hung at %s for %s", p.master.Name, m.hanging.Std().Round(100*time.Millisecond))
 	case mf == nil || mf.HangingCommits == 0 || mf.Source.Waiting > 0:
 		return ""
@@ -271,44 +271,44 @@ func (p *Assessment) CommitsHang() string {
 func (p *Assessment) Stalled() Duration { return p.seen[p.master.Name].stalled }
 
 // masterSeenByReplicas matches if the watchers have lost the master but a replica still hears it.
-func masterSeenByReplicas(p *Assessment) (found, bool) {
+func masterSeenByReplicas(p *Assessment) (ruleMatch, bool) {
 	m := p.seen[p.master.Name]
 	if !p.masterMissed() || m.unanswered < p.Chain.Policy.DeadAfter {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	for _, r := range p.directReplicas() {
-		if hears, _ := p.stillHears(r, p.Chain.Policy.LinkDeadAfter); hears {
-			return found{server: p.master.Name, why: fmt.Sprintf("%s is %s, but %s hears it: look at the network between the watchers and %s",
-				p.master.Name, m.contacts(p.Watchers), r.server.Name, p.master.Addr())}, true
+		if hears, _ := p.hearsSinceOutage(r, p.Chain.Policy.LinkDeadAfter); hears {
+			return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s, but %s hears it: look at the network between the watchers and %s",
+				p.master.Name, m.describeContacts(p.Watchers), r.server.Name, p.master.Addr())}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // masterSuspect matches a master that some watchers cannot reach, before it counts as dead.
-func masterSuspect(p *Assessment) (found, bool) {
+func masterSuspect(p *Assessment) (ruleMatch, bool) {
 	m := p.seen[p.master.Name]
 	// A minority that stays cut off must not hide the rules below.
 	if m.missed() == 0 || (!p.masterMissed() && m.unanswered > 2*p.Chain.Policy.DeadAfter) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	_, how := p.replicasAgree(p.Chain.Policy.LinkDeadAfter)
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.contacts(p.Watchers),
+	_, how := p.replicasLostMaster(p.Chain.Policy.LinkDeadAfter)
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s for %s; %s", p.master.Name, m.describeContacts(p.Watchers),
 		m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 
 // masterClosedToProbes matches a master that shows signs of life, but that no watcher can query.
-func masterClosedToProbes(p *Assessment) (found, bool) {
+func masterClosedToProbes(p *Assessment) (ruleMatch, bool) {
 	m := p.seen[p.master.Name]
 	if m.answered > 0 || m.alive == 0 {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is %s: %s", p.master.Name, m.contacts(p.Watchers), m.lastErr)}, true
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s: %s", p.master.Name, m.describeContacts(p.Watchers), m.lastErr)}, true
 }
 
 // ackerAhead returns the acker in rotation that has transactions which the closed master lacks and once had: those that it gave
 // itself, and those that the journal names. Others never belonged to the chain, for example writes of an operator at a replica.
-func (p *Assessment) ackerAhead() (*seen, GTIDSet) {
+func (p *Assessment) ackerAhead() (*serverState, GTIDSet) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() {
 		return nil, GTIDSet{}
@@ -324,7 +324,7 @@ func (p *Assessment) ackerAhead() (*seen, GTIDSet) {
 			continue
 		}
 		more := facts.Held().Minus(mf.Executed)
-		if more = more.OfServer(cmp.Or(p.master.UUID, mf.UUID)).Union(more.Common(p.owed())); !more.Empty() {
+		if more = more.OfServer(cmp.Or(p.master.UUID, mf.UUID)).Union(more.Common(p.masterMustHold())); !more.Empty() {
 			return a, more
 		}
 	}
@@ -332,30 +332,31 @@ func (p *Assessment) ackerAhead() (*seen, GTIDSet) {
 }
 
 // masterBehindAcker matches a restarted, read-only master that lacks transactions which an acker holds.
-func masterBehindAcker(p *Assessment) (found, bool) {
+func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 	a, more := p.ackerAhead()
 	if a == nil || p.seen[p.master.Name].ran { // a statement closed it, and it lacks nothing that it had
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	if t, _ := p.target(); t == nil { // any heir: it is fed from that acker
-		return found{}, false
+	if t, _ := p.chooseTarget(); t == nil { // any heir: it is fed from that acker
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is read-only and lacks %d transactions that acker %s holds",
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is read-only and lacks %d transactions that acker %s holds",
 		p.master.Name, more.Count(), a.server.Name)}, true
 }
 
 // masterClosed matches a read-only master, unless it is kept so for a clone.
-func masterClosed(p *Assessment) (found, bool) {
+func masterClosed(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	return found{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() && !p.closedForClone()
+	return ruleMatch{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() &&
+		!p.closedForClone()
 }
 
 // masterAttached matches a master that still has a replication link, other than an operator's from outside the chain.
-func masterAttached(p *Assessment) (found, bool) {
+func masterAttached(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Link == nil || p.Chain.FedFromOutside(p.master, mf) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%s is the master and still replicates from %s", p.master.Name,
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is the master and still replicates from %s", p.master.Name,
 		mf.Link.SourceAddr)}, true
 }

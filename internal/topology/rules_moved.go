@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// apart reports whether the server is in rotation, writable and not replicating. A replica that was only made writable still
+// actsAsMaster reports whether the server is in rotation, writable and not replicating. A replica that was only made writable still
 // replicates; one that was made the master does not. A failed master that thaws is out of rotation, and does not count.
-func (s *seen) apart() bool {
+func (s *serverState) actsAsMaster() bool {
 	return s.server.Standing == In && s.up() && s.facts != nil && s.facts.Open() && (s.facts.Link == nil || s.facts.Link.IO == Off)
 }
 
-// camps splits the replicas in rotation into those that replicate from x, directly or not, and the others. moved counts those of
+// splitBySource splits the replicas in rotation into those that replicate from x, directly or not, and the others. moved counts those of
 // the first that an operator repointed.
-func (p *Assessment) camps(x *seen) (with, against []string, moved int) {
+func (p *Assessment) splitBySource(x *serverState) (with, against []string, moved int) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if seen == x || s.Standing != In || !seen.up() || seen.facts == nil || seen.facts.Link == nil || seen.facts.Link.IO != On {
 			continue
 		}
-		if !p.leadsTo(seen, x) {
+		if !p.isDownstreamOf(seen, x) {
 			against = append(against, s.Name)
 			continue
 		}
@@ -32,8 +32,8 @@ func (p *Assessment) camps(x *seen) (with, against []string, moved int) {
 	return with, against, moved
 }
 
-// leadsTo reports whether s replicates from x, directly or not.
-func (p *Assessment) leadsTo(s, x *seen) bool {
+// isDownstreamOf reports whether s replicates from x, directly or not.
+func (p *Assessment) isDownstreamOf(s, x *serverState) bool {
 	for range p.Chain.Servers {
 		if s.facts == nil || s.facts.Link == nil {
 			return false
@@ -42,7 +42,7 @@ func (p *Assessment) leadsTo(s, x *seen) bool {
 		if addr == x.server.Addr() {
 			return true
 		}
-		s = p.at(addr)
+		s = p.byAddr(addr)
 		if s == nil {
 			return false
 		}
@@ -50,7 +50,7 @@ func (p *Assessment) leadsTo(s, x *seen) bool {
 	return false
 }
 
-func (p *Assessment) at(addr string) *seen {
+func (p *Assessment) byAddr(addr string) *serverState {
 	for _, s := range p.Chain.Servers {
 		if s.Addr() == addr {
 			return p.seen[s.Name]
@@ -59,32 +59,34 @@ func (p *Assessment) at(addr string) *seen {
 	return nil
 }
 
-// mayBeMaster reports whether an operator may have made the server the master. While the journal's master is writable too, only
+// mayBeManualMaster reports whether an operator may have made the server the master. While the journal's master is writable too, only
 // replicas that were repointed count as evidence: a slave always replicates from the candidate.
-func (p *Assessment) mayBeMaster(s *seen) bool {
-	if !s.apart() {
+func (p *Assessment) mayBeManualMaster(s *serverState) bool {
+	if !s.actsAsMaster() {
 		return false
 	}
-	_, against, moved := p.camps(s)
+	_, against, moved := p.splitBySource(s)
 	if mf := p.masterFacts(); mf != nil && mf.Open() {
 		return moved > 0 && len(against) == 0
 	}
 	return moved > 0 || len(against) == 0
 }
 
-// unclear returns why x cannot be accepted as a manually promoted master, or "".
-func (p *Assessment) unclear(x *seen) string { return cmp.Or(p.notSeated(x), p.lacking(x)) }
+// whyNotMaster returns why x cannot be accepted as a manually promoted master, or "".
+func (p *Assessment) whyNotMaster(x *serverState) string {
+	return cmp.Or(p.whyNotSoleWriter(x), p.whyMayLackWrites(x))
+}
 
-// notSeated returns why x is not the only master, or "". The old master must take no writes, and all servers that answer must
+// whyNotSoleWriter returns why x is not the only master, or "". The old master must take no writes, and all servers that answer must
 // replicate from x.
-func (p *Assessment) notSeated(x *seen) string {
+func (p *Assessment) whyNotSoleWriter(x *serverState) string {
 	mf := p.masterFacts()
-	_, _, dead := p.dead()
+	_, _, dead := p.masterDeath()
 	switch {
 	case mf != nil && mf.Open():
 		return fmt.Sprintf("master %s is writable too", p.master.Name)
 	case mf == nil && !dead:
-		return fmt.Sprintf("it is not known what master %s does (%s)", p.master.Name, p.seen[p.master.Name].contacts(p.Watchers))
+		return fmt.Sprintf("it is not known what master %s does (%s)", p.master.Name, p.seen[p.master.Name].describeContacts(p.Watchers))
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -92,18 +94,18 @@ func (p *Assessment) notSeated(x *seen) string {
 		case seen == x || s.Standing != In || !seen.up():
 		case seen.facts == nil:
 			return "it is not known yet what " + s.Name + " does"
-		case seen.apart():
+		case seen.actsAsMaster():
 			return s.Name + " is writable too"
 		}
 	}
-	if _, against, _ := p.camps(x); len(against) > 0 {
-		return join(against) + " replicates from another server"
+	if _, against, _ := p.splitBySource(x); len(against) > 0 {
+		return joinNames(against) + " replicates from another server"
 	}
 	return ""
 }
 
-// lacking returns which acknowledged writes x may lack, or "". It counts ackers as a failover does.
-func (p *Assessment) lacking(x *seen) string {
+// whyMayLackWrites returns which acknowledged writes x may lack, or "". It counts ackers as a failover does.
+func (p *Assessment) whyMayLackWrites(x *serverState) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)
 	}
@@ -130,47 +132,48 @@ func (p *Assessment) lacking(x *seen) string {
 				p.seen[restarted[0]].server.Unvouched())
 		}
 		return fmt.Sprintf("acknowledged writes may be elsewhere: %d of the ackers {%s} answer and follow it, %d are needed",
-			stopped, join(p.Chain.Ackers), need)
+			stopped, joinNames(p.Chain.Ackers), need)
 	}
 	return ""
 }
 
 // masterMoved matches a server that an operator has clearly made the master, outside failoverd.
-func masterMoved(p *Assessment) (found, bool) {
+func masterMoved(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
-		if s.Name == p.master.Name || p.backsOff(RuleMasterMoved, s.Name) || !x.apart() || p.unclear(x) != "" {
+		if s.Name == p.master.Name || p.inBackoff(RuleMasterMoved, s.Name) || !x.actsAsMaster() || p.whyNotMaster(x) != "" {
 			continue
 		}
-		return found{server: s.Name, why: fmt.Sprintf("%s, master %s of epoch %d takes none: somebody made %s the master", p.openAnd(x),
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s, master %s of epoch %d takes none: somebody made %s the master",
+			p.describeWriter(x),
 			p.master.Name, p.Chain.Epoch, s.Name)}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // masterDisputed matches a second writable server that an operator may have made the master, when the evidence is unclear.
-func masterDisputed(p *Assessment) (found, bool) {
+func masterDisputed(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		x := p.seen[s.Name]
-		if s.Name == p.master.Name || !p.mayBeMaster(x) {
+		if s.Name == p.master.Name || !p.mayBeManualMaster(x) {
 			continue
 		}
-		if _, _, dead := p.dead(); dead {
-			if _, _, moved := p.camps(x); moved == 0 {
+		if _, _, dead := p.masterDeath(); dead {
+			if _, _, moved := p.splitBySource(x); moved == 0 {
 				continue // nothing shows that it was made the master, and a master is needed
 			}
 		}
 		keep := fmt.Sprintf("let all others follow it and close %s", p.master.Name)
-		return found{server: s.Name, why: fmt.Sprintf("%s, but %s is the master of epoch %d, and %s. To keep %s, %s. To give it up, "+
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s, but %s is the master of epoch %d, and %s. To keep %s, %s. To give it up, "+
 			"run SET GLOBAL super_read_only=ON there",
-			p.openAnd(x), p.master.Name, p.Chain.Epoch, p.unclear(x), s.Name, keep)}, true
+			p.describeWriter(x), p.master.Name, p.Chain.Epoch, p.whyNotMaster(x), s.Name, keep)}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-// openAnd returns a phrase such as "db2 is writable and db3 follows it".
-func (p *Assessment) openAnd(x *seen) string {
-	with, _, _ := p.camps(x)
+// describeWriter returns a phrase such as "db2 is writable and db3 follows it".
+func (p *Assessment) describeWriter(x *serverState) string {
+	with, _, _ := p.splitBySource(x)
 	switch len(with) {
 	case 0:
 		return x.server.Name + " is writable"

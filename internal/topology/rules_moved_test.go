@@ -8,7 +8,7 @@ import (
 )
 
 // The relay log of a new master goes with its link to the old one, so what is only in there would be lost.
-func TestWhoWasMadeTheMasterHasExecutedWhatWasAcknowledged(t *testing.T) {
+func TestManuallyPromotedMasterMustHaveAllAcknowledgedWrites(t *testing.T) {
 	c := caseOf(t, "master-moved/candidate-and-all-follow-it")
 	v := Judge(c)
 	require.EqualValues(t, "master-moved", v.Rule)

@@ -9,8 +9,8 @@ import (
 
 // Replacement returns the request to replace target's data by a clone of source, with the facts that the watchers already have.
 func (p *Assessment) Replacement(target, source string) Replacement {
-	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: AckerBehind}
-	r.Saved = r.errant(target).Minus(r.Facts[target].Purged).Union(p.Chain.TakenBack(r.Facts[target])) // what can be, and what was
+	r := Replacement{Chain: p.Chain, Target: target, Source: source, Facts: p.allFacts(), Lag: MaxAckerBacklog}
+	r.Saved = r.errantOn(target).Minus(r.Facts[target].Purged).Union(p.Chain.TakenBack(r.Facts[target])) // what can be, and what was
 	return r
 }
 
@@ -46,13 +46,13 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 	for _, seat := range []Seat{Dump, Slave, Candidate, Master} {
 		for _, s := range p.Chain.Servers {
 			seen := p.seen[s.Name]
-			if s.Name == name || s.Seat != seat || s.Standing != In || !seen.up() || seen.facts == nil || seen.broken() {
+			if s.Name == name || s.Seat != seat || s.Standing != In || !seen.up() || seen.facts == nil || seen.applierFailed() {
 				continue
 			}
-			if s.Name != p.master.Name && (seen.facts.Link == nil || seen.facts.Link.IO != On || p.behind(seen) || p.poorDonor(seen)) {
+			if s.Name != p.master.Name && (seen.facts.Link == nil || seen.facts.Link.IO != On || p.isFarBehind(seen) || p.poorDonor(seen)) {
 				continue
 			}
-			if order.Source = s.Name; len(order.source()) > 0 {
+			if order.Source = s.Name; len(order.donorObjections()) > 0 {
 				continue
 			}
 			return s.Name, ""
@@ -61,52 +61,52 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 	return "", cmp.Or(p.NoDonorOfItsVersion(name), "no server in rotation is healthy")
 }
 
-// donorDrain is about how long a rebuild waits for its donor to execute what the clone must have.
-const donorDrain = Duration(5 * time.Second)
+// maxDonorDrain is about how long a rebuild waits for its donor to execute what the clone must have.
+const maxDonorDrain = Duration(5 * time.Second)
 
 // poorDonor reports whether a replica, or the replica that it follows, would not have in time what a clone must have.
-func (p *Assessment) poorDonor(s *seen) bool {
-	source := p.at(s.facts.Link.SourceAddr)
-	return s.executesLate() || source != nil && source.server.Name != p.master.Name && source.executesLate()
+func (p *Assessment) poorDonor(s *serverState) bool {
+	source := p.byAddr(s.facts.Link.SourceAddr)
+	return s.applierLags() || source != nil && source.server.Name != p.master.Name && source.applierLags()
 }
 
-// executesLate reports whether a replica's applier lags by more than donorDrain, or waits for a lock.
-func (s *seen) executesLate() bool {
+// applierLags reports whether a replica's applier lags by more than maxDonorDrain, or waits for a lock.
+func (s *serverState) applierLags() bool {
 	if s.facts == nil || s.facts.Link == nil {
 		return false
 	}
-	return s.facts.Link.Drain > donorDrain || s.facts.WritesHeldBy != "" && !s.facts.Executed.Contains(s.facts.Held())
+	return s.facts.Link.Drain > maxDonorDrain || s.facts.WritesHeldBy != "" && !s.facts.Executed.Contains(s.facts.Held())
 }
 
 // serverRebuild matches a quarantined server that is due for an automatic rebuild and has a donor.
-func serverRebuild(p *Assessment) (found, bool) {
+func serverRebuild(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
-		if donor := p.rebuildFrom(s.Name); donor != "" && !p.backsOff(RuleServerRebuild, s.Name) {
-			return found{server: s.Name, why: fmt.Sprintf("%s is quarantined and is rebuilt from %s", s.Name, donor)}, true
+		if donor := p.autoRebuildDonor(s.Name); donor != "" && !p.inBackoff(RuleServerRebuild, s.Name) {
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is quarantined and is rebuilt from %s", s.Name, donor)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-// rebuildFrom returns the donor for an automatic rebuild of the named server, or "" if none is due. An operator's rebuild that gave
+// autoRebuildDonor returns the donor for an automatic rebuild of the named server, or "" if none is due. An operator's rebuild that gave
 // way to an urgent repair is finished automatically once its clone is complete.
-func (p *Assessment) rebuildFrom(name string) string {
+func (p *Assessment) autoRebuildDonor(name string) string {
 	s := p.seen[name]
 	if s.server.Standing != Quarantined || p.masterFacts() == nil || !s.up() || s.facts == nil || s.facts.Open() || name == p.Refilling {
 		return ""
 	}
-	if p.Chain.Policy.Rebuild != RebuildAuto && !p.cloned(name) {
+	if p.Chain.Policy.Rebuild != RebuildAuto && !p.isCloned(name) {
 		return ""
 	}
 	donor, why := p.Donor(name)
-	if why != "" || len(p.Replacement(name, donor).Objections()) > 0 || p.HoldsUp(name) != "" {
+	if why != "" || len(p.Replacement(name, donor).Objections()) > 0 || p.RebuildDeadlock(name) != "" {
 		return ""
 	}
 	return donor
 }
 
-// cloned reports whether the server's rebuild has replaced its data, and it only has to rejoin.
-func (p *Assessment) cloned(name string) bool {
+// isCloned reports whether the server's rebuild has replaced its data, and it only has to rejoin.
+func (p *Assessment) isCloned(name string) bool {
 	s := p.seen[name]
 	return s.facts != nil && s.server.Replaced(*s.facts) && p.errantAt(s).Empty() && p.Chain.GivenAgain(*s.facts).Empty()
 }
@@ -117,20 +117,20 @@ func (p *Assessment) CloneBegun(name string) bool {
 	if s == nil || s.server.CloneMark == "" {
 		return false
 	}
-	return !s.up() || s.facts != nil && (s.facts.losesData() || s.server.Replaced(*s.facts))
+	return !s.up() || s.facts != nil && (s.facts.cloneUnfinished() || s.server.Replaced(*s.facts))
 }
 
-func serverQuarantined(p *Assessment) (found, bool) {
+func serverQuarantined(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Standing == Quarantined {
-			return found{server: s.Name, why: fmt.Sprintf("%s is quarantined: %s%s", s.Name, s.Why, p.notRebuilt(s.Name))}, true
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is quarantined: %s%s", s.Name, s.Why, p.whyNotRebuilt(s.Name))}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-// notRebuilt returns why the data of a quarantined server is not replaced.
-func (p *Assessment) notRebuilt(name string) string {
+// whyNotRebuilt returns why the data of a quarantined server is not replaced.
+func (p *Assessment) whyNotRebuilt(name string) string {
 	if p.masterFacts() == nil || !p.Up(name) || p.Chain.Policy.Rebuild == RebuildNever {
 		return ""
 	}
@@ -141,17 +141,17 @@ func (p *Assessment) notRebuilt(name string) string {
 	if why != "" {
 		return ". It is not rebuilt: " + why
 	}
-	if why := p.HoldsUp(name); why != "" {
+	if why := p.RebuildDeadlock(name); why != "" {
 		return ". It is not rebuilt: " + why
 	}
 	if against := p.Replacement(name, donor).Objections(); len(against) > 0 {
-		return ". It is not rebuilt: " + Texts(against)
+		return ". It is not rebuilt: " + JoinObjections(against)
 	}
 	return ""
 }
 
-// Texts joins the texts of the objections into one line.
-func Texts(against []Objection) string {
+// JoinObjections joins the texts of the objections into one line.
+func JoinObjections(against []Objection) string {
 	var out []string
 	for _, o := range against {
 		out = append(out, o.Text)

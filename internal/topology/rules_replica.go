@@ -8,71 +8,72 @@ import (
 
 // errantAt returns the server's errant transactions by the newest probes of it and the master. Waiting for a probe of the server that is
 // older than the master's would find them late, or never.
-func (p *Assessment) errantAt(s *seen) GTIDSet {
-	mf := p.measure()
+func (p *Assessment) errantAt(s *serverState) GTIDSet {
+	mf := p.referenceFacts()
 	if mf == nil || !s.up() || s.facts == nil {
 		return GTIDSet{}
 	}
 	return p.Chain.Errant(s.server, *s.facts, *mf)
 }
 
-func serverErrant(p *Assessment) (found, bool) {
+func serverErrant(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Name == p.master.Name || s.Standing == Maintenance || p.backsOff(RuleServerErrant, s.Name) {
+		if s.Name == p.master.Name || s.Standing == Maintenance || p.inBackoff(RuleServerErrant, s.Name) {
 			continue
 		}
 		if s.Standing == Quarantined {
-			if f := p.seen[s.Name].facts; p.seen[s.Name].up() && f != nil && f.ReplicaSemiSync && !p.last(s.Name) {
-				return found{server: s.Name, why: fmt.Sprintf("%s is quarantined and still offers acknowledgements", s.Name)}, true
+			if f := p.seen[s.Name].facts; p.seen[s.Name].up() && f != nil && f.ReplicaSemiSync && !p.isLastAcker(s.Name) {
+				return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is quarantined and still offers acknowledgements", s.Name)}, true
 			}
 			continue
 		}
-		if errant := p.errantAt(p.seen[s.Name]); !errant.Empty() && p.unread(p.seen[s.Name]).Empty() {
-			return found{server: s.Name, errant: errant, why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s",
+		if errant := p.errantAt(p.seen[s.Name]); !errant.Empty() && p.unreadErrant(p.seen[s.Name]).Empty() {
+			return ruleMatch{server: s.Name, errant: errant, why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s",
 				s.Name, errant.Count(), p.master.Name, errant)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // serverLeftBehind matches a replica that cannot catch up by replication: it was emptied, or its source has purged what it lacks.
-func serverLeftBehind(p *Assessment) (found, bool) {
+func serverLeftBehind(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || !seen.up() || seen.facts == nil ||
-			p.backsOff(RuleServerLeftBehind, s.Name) {
+			p.inBackoff(RuleServerLeftBehind, s.Name) {
 			continue
 		}
-		if u := p.failed(s.Name, ReqHasData); s.Standing == In && u != nil && p.measure() != nil {
-			return found{server: s.Name, why: s.Name + " has to be cloned: " + u.Found}, true
+		if u := p.unmetNamed(s.Name, ReqHasData); s.Standing == In && u != nil && p.referenceFacts() != nil {
+			return ruleMatch{server: s.Name, why: s.Name + " has to be cloned: " + u.Found}, true
 		}
 		if seen.facts.Link != nil && seen.facts.Link.IO == On {
 			continue
 		}
-		if s.Standing == Out && (p.Chain.HasNothing(s.Name, *seen.facts) || p.Fails(s.Name, ReqHasData)) && p.measure() != nil {
-			return found{server: s.Name, why: s.Name + " came back without any data of this chain. The binary logs may lack the earliest of it, " +
+		if s.Standing == Out && (p.Chain.HasNothing(s.Name, *seen.facts) || p.Fails(s.Name, ReqHasData)) && p.referenceFacts() != nil {
+			return ruleMatch{server: s.Name, why: s.Name +
+				" came back without any data of this chain. The binary logs may lack the earliest of it, " +
 				"so a clone is needed"}, true
 		}
 		source, _ := p.Facts(p.SourceFor(s.Name).Name)
-		mf := p.measure()
+		mf := p.referenceFacts()
 		if source == nil || mf == nil {
 			continue
 		}
 		kept := p.keptOnMove(seen)
 		// Where the slave's usual source has purged too much, the master may still have it.
 		if missing := source.Purged.Minus(kept); !missing.Empty() && !mf.Purged.Minus(kept).Empty() {
-			return found{server: s.Name, why: fmt.Sprintf("%s lacks %d transactions that its source has purged: %s", s.Name, missing.Count(),
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s lacks %d transactions that its source has purged: %s", s.Name, missing.Count(),
 				missing)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // keptOnMove returns the GTIDs that a replica still has after a change of source. A delayed or stopped replica loses its relay log if that
 // has more than the master.
-func (p *Assessment) keptOnMove(s *seen) GTIDSet {
+func (p *Assessment) keptOnMove(s *serverState) GTIDSet {
 	if link := s.facts.Link; link != nil && link.HoldsBack() {
-		if mf := p.measure(); mf != nil && !p.Chain.Surplus(s.server, *s.facts, *mf).Empty() {
+		if mf := p.referenceFacts(); mf != nil && !p.Chain.Surplus(s.server, *s.facts, *mf).Empty() {
 			return s.facts.Executed
 		}
 	}
@@ -80,41 +81,41 @@ func (p *Assessment) keptOnMove(s *seen) GTIDSet {
 }
 
 // serverReturned matches a server out of rotation that answers again, is read-only and has no errant transactions.
-func serverReturned(p *Assessment) (found, bool) {
-	if p.measure() == nil {
-		return found{}, false
+func serverReturned(p *Assessment) (ruleMatch, bool) {
+	if p.referenceFacts() == nil {
+		return ruleMatch{}, false
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.backsOff(RuleServerReturned, s.Name) ||
+		if s.Standing != Out || !seen.up() || seen.facts == nil || seen.facts.Open() || p.inBackoff(RuleServerReturned, s.Name) ||
 			!p.errantAt(seen).Empty() {
 			continue
 		}
-		return found{server: s.Name, why: fmt.Sprintf("%s is back and holds nothing that master %s lacks", s.Name, p.master.Name)}, true
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is back and holds nothing that master %s lacks", s.Name, p.master.Name)}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // replicaAstray matches a replica whose replication link is wrong. Ackers come first, because commits may wait for them.
-func replicaAstray(p *Assessment) (first found, ok bool) {
+func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 	if p.masterFacts() == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.backsOff(RuleReplicaAstray, s.Name) {
+		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || p.inBackoff(RuleReplicaAstray, s.Name) {
 			continue
 		}
 		if _, ok := p.stoppedByHand(seen); ok || p.Fails(s.Name, ReqHasData) {
 			continue
 		}
 		source := p.SourceFor(s.Name)
-		why := astray(seen.facts, source, p.Offers(s.Name, source.Name))
+		why := describeLinkFault(seen.facts, source, p.ShouldOfferAcks(s.Name, source.Name))
 		if why == "" && seen.facts.Link.UntriedTLS && p.mayEncryptLinks() {
 			why = "replicates without TLS"
 		}
 		if why != "" && (!ok || p.Chain.IsAcker(s.Name) && !p.Chain.IsAcker(first.server)) {
-			first, ok = found{server: s.Name, why: s.Name + " " + why}, true
+			first, ok = ruleMatch{server: s.Name, why: s.Name + " " + why}, true
 		}
 	}
 	return first, ok
@@ -132,17 +133,17 @@ func (p *Assessment) mayEncryptLinks() bool {
 // out of use. Nobody follows a server that the requirements bar as a source, or one whose newer MySQL may send what an older one
 // does not know. Every plan takes its sources from here.
 func (p *Assessment) SourceFor(name string) Server {
-	source, _ := p.Chain.Server(p.properSource(name))
+	source, _ := p.Chain.Server(p.intendedSource(name))
 	s, replica := p.seen[source.Name], p.seen[name]
 	switch {
 	case s == nil:
-	case replica != nil && replica.facts != nil && replica.pinned() && p.follows(replica, p.master):
+	case replica != nil && replica.facts != nil && replica.pinnedToSource() && p.follows(replica, p.master):
 		return p.master
 	case source.Name != p.master.Name && (slices.Contains(p.Backoffs.FailingAppliers, source.Name) || p.Barred(source.Name, AsSource) != nil):
 		return p.master
 	case s.missed() >= p.quorum() && s.unanswered >= p.Chain.Policy.DeadAfter:
 		return p.master
-	case source.Name != p.master.Name && (s.blind() || s.jammed() || p.onTrial(replica)):
+	case source.Name != p.master.Name && (s.probesStale() || s.isReceiverStuck() || p.onTrial(replica)):
 		return p.master
 	case s.facts == nil || replica == nil || replica.facts == nil:
 	case !s.facts.Purged.Minus(p.keptOnMove(replica)).Empty():
@@ -157,7 +158,7 @@ func (p *Assessment) SourceFor(name string) Server {
 	return source
 }
 
-func astray(f *Facts, source Server, mayAck bool) string {
+func describeLinkFault(f *Facts, source Server, mayAck bool) string {
 	switch {
 	case f.Link == nil:
 		return "has no source, should follow " + source.Name
@@ -184,48 +185,49 @@ func astray(f *Facts, source Server, mayAck bool) string {
 }
 
 // eventsAsleep matches a writable master at which scheduled events do not run.
-func eventsAsleep(p *Assessment) (found, bool) {
+func eventsAsleep(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.backsOff(RuleEventsAsleep, p.master.Name) {
-		return found{}, false
+	if mf == nil || !mf.Open() || mf.AsleepEvents == 0 || p.inBackoff(RuleEventsAsleep, p.master.Name) {
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%d scheduled events do not run at master %s", mf.AsleepEvents, p.master.Name)}, true
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%d scheduled events do not run at master %s", mf.AsleepEvents, p.master.Name)},
+		true
 }
 
-func replicaBroken(p *Assessment) (found, bool) {
+func replicaBroken(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
-		if s.Standing != Maintenance && seen.up() && seen.facts != nil && seen.broken() {
-			return found{server: s.Name, why: cmp.Or(p.WayBackEnded(s.Name), s.Name+": "+seen.facts.Link.SQLError)}, true
+		if s.Standing != Maintenance && seen.up() && seen.facts != nil && seen.applierFailed() {
+			return ruleMatch{server: s.Name, why: cmp.Or(p.FallbackError(s.Name), s.Name+": "+seen.facts.Link.SQLError)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-func serverMissing(p *Assessment) (found, bool) {
+func serverMissing(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing == Maintenance {
 			continue
 		}
-		if seen.up() || seen.excluded != nil || seen.jammed() {
+		if seen.up() || seen.excluded != nil || seen.isReceiverStuck() {
 			continue
 		}
-		why := fmt.Sprintf("%s (%s) is %s: %s", s.Name, s.Seat, seen.contacts(p.Watchers), seen.lastErr)
+		why := fmt.Sprintf("%s (%s) is %s: %s", s.Name, s.Seat, seen.describeContacts(p.Watchers), seen.lastErr)
 		if s.Standing == Quarantined {
 			why += fmt.Sprintf("; it is quarantined: %s", s.Why)
 		}
-		return found{server: s.Name, why: why}, true
+		return ruleMatch{server: s.Name, why: why}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // factsMissing matches a server that answers but has had no status probe since the chain last changed.
-func factsMissing(p *Assessment) (found, bool) {
+func factsMissing(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; seen.up() && seen.facts == nil {
-			return found{server: s.Name, why: s.Name + " has not been looked at since the chain was last changed"}, true
+			return ruleMatch{server: s.Name, why: s.Name + " has not been looked at since the chain was last changed"}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAReplicaDoesNotFollowWhoLacksItsOwnGTIDs: MySQL refuses with error 13114, for
+// TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID: MySQL refuses with error 13114, for
 // as long as the rebuilt candidate has not executed what the master burned for it.
-func TestAReplicaDoesNotFollowWhoLacksItsOwnGTIDs(t *testing.T) {
+func TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID(t *testing.T) {
 	common, burned := GTIDSpan(mastersUUID, 1, 5), GTIDSpan(handsUUID, 1, 2)
 	chain := Chain{Product: "shop", Policy: DefaultPolicy(), Epoch: 1, Servers: []Server{
 		{Name: "a", Host: "a", Port: 1, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 1, Seat: Candidate, Standing: In},
@@ -28,9 +28,9 @@ func TestAReplicaDoesNotFollowWhoLacksItsOwnGTIDs(t *testing.T) {
 	assert.Equal(t, "b", sourceOf(GTIDSpan(mastersUUID, 1, 3), common), "what others gave is no obstacle")
 }
 
-// TestNobodyFollowsWhoLeavesThingsOut: what a filter keeps out of the candidate is not
+// TestFilteredServerIsNotUsedAsSource: what a filter keeps out of the candidate is not
 // in its binary log either.
-func TestNobodyFollowsWhoLeavesThingsOut(t *testing.T) {
+func TestFilteredServerIsNotUsedAsSource(t *testing.T) {
 	chain := Chain{Product: "shop", Policy: DefaultPolicy(), Epoch: 1, Servers: []Server{
 		{Name: "a", Host: "a", Port: 1, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 1, Seat: Candidate, Standing: In},
 		{Name: "c", Host: "c", Port: 1, Seat: Slave, Standing: In}}}
@@ -45,7 +45,7 @@ func TestNobodyFollowsWhoLeavesThingsOut(t *testing.T) {
 }
 
 // A candidate whose disk hangs, or whose applier is hours late, delays no other server.
-func TestNobodyFollowsWhoseDataIsStale(t *testing.T) {
+func TestStaleServerIsNotUsedAsSource(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	require.Equal(t, "b", c.Digest().SourceFor("c").Name)
 	c.Chain.Stale = []string{"b"}
@@ -53,7 +53,7 @@ func TestNobodyFollowsWhoseDataIsStale(t *testing.T) {
 }
 
 // A late acker delays no commit while another one acknowledges.
-func TestALateAckerIsNoMatterWhileAnotherAcknowledges(t *testing.T) {
+func TestLaggingAckerIsNoAlertWhileAnotherAcknowledges(t *testing.T) {
 	c := caseOf(t, "acker-behind/candidate-was-away-for-long")
 	f, fits := ackerBehind(c.Digest())
 	assert.True(t, fits, f.why)

@@ -10,88 +10,88 @@ import (
 // seat. Longer than a restart takes.
 const candidateTimeout = Duration(time.Minute)
 
-// raisable returns the best slave that could take the candidate's seat now.
-func (p *Assessment) raisable(rule RuleName) (Server, bool) {
-	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.backsOff(rule, s.Name) })
+// nextCandidate returns the best slave that could take the candidate's seat now.
+func (p *Assessment) nextCandidate(rule RuleName) (Server, bool) {
+	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.inBackoff(rule, s.Name) })
 }
 
-func candidateLost(p *Assessment) (found, bool) {
+func candidateLost(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	why := ""
 	switch s := p.seen[candidate.Name]; {
 	case candidate.Standing != In:
 		why = fmt.Sprintf("candidate %s is %s", candidate.Name, candidate.Standing)
 	case s.missed() >= p.quorum() && s.unanswered >= candidateTimeout:
-		why = fmt.Sprintf("candidate %s is %s for %s", candidate.Name, s.contacts(p.Watchers), s.unanswered.Std().Round(time.Second))
+		why = fmt.Sprintf("candidate %s is %s for %s", candidate.Name, s.describeContacts(p.Watchers), s.unanswered.Std().Round(time.Second))
 	case s.jammedFor >= candidateTimeout:
-		why = fmt.Sprintf("candidate %s %s for %s", candidate.Name, s.jam, lasting(s.jammedFor))
-	case s.blind() && s.examined >= candidateTimeout:
+		why = fmt.Sprintf("candidate %s %s for %s", candidate.Name, s.jam, formatLong(s.jammedFor))
+	case s.probesStale() && s.examined >= candidateTimeout:
 		why = fmt.Sprintf("candidate %s answers and could not be examined for %s: look whether its disk is full or stuck", candidate.Name,
 			s.examined.Std().Round(time.Second))
-	case s.up() && s.facts != nil && s.broken() && slices.Contains(p.Backoffs.FailingAppliers, candidate.Name):
+	case s.up() && s.facts != nil && s.applierFailed() && slices.Contains(p.Backoffs.FailingAppliers, candidate.Name):
 		why = fmt.Sprintf("candidate %s cannot apply what it receives: %s", candidate.Name, s.facts.Link.SQLError)
 	case p.Barred(candidate.Name, AsMaster) != nil:
 		why = fmt.Sprintf("candidate %s may not be master (%s)", candidate.Name, p.Barred(candidate.Name, AsMaster))
 	case p.IsFallback(candidate.Name):
-		why = fmt.Sprintf("candidate %s is a fallback (%s)", candidate.Name, p.failed(candidate.Name, ReqOlderSeries))
+		why = fmt.Sprintf("candidate %s is a fallback (%s)", candidate.Name, p.unmetNamed(candidate.Name, ReqOlderSeries))
 	default:
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	slave, ok := p.raisable(RuleCandidateLost)
-	return found{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
+	slave, ok := p.nextCandidate(RuleCandidateLost)
+	return ruleMatch{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
 }
 
-func candidateSameZone(p *Assessment) (found, bool) {
+func candidateSameZone(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
-	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.receives(p.seen[candidate.Name]) {
-		return found{}, false
+	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.isReceiving(p.seen[candidate.Name]) {
+		return ruleMatch{}, false
 	}
-	s, ok := p.raisable(RuleCandidateSameZone)
-	if !ok || s.Zone == "" || s.Zone == p.master.Zone || s.preference() < candidate.preference() {
-		return found{}, false
+	s, ok := p.nextCandidate(RuleCandidateSameZone)
+	if !ok || s.Zone == "" || s.Zone == p.master.Zone || s.promoteRank() < candidate.promoteRank() {
+		return ruleMatch{}, false
 	}
-	return found{server: s.Name, why: fmt.Sprintf("master %s and candidate %s are both in zone %s, slave %s is in zone %s",
+	return ruleMatch{server: s.Name, why: fmt.Sprintf("master %s and candidate %s are both in zone %s, slave %s is in zone %s",
 		p.master.Name, candidate.Name, p.master.Zone, s.Name, s.Zone)}, true
 }
 
 // gtidsReusable matches a rebuilt server that would, as master, reuse the GTIDs of its old errant transactions.
-func gtidsReusable(p *Assessment) (found, bool) {
+func gtidsReusable(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || !mf.Open() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	for _, s := range p.Chain.Servers {
-		if s.Standing != In || s.Name == p.master.Name || !p.Reusable(s.Name) || !p.seen[s.Name].up() || p.seen[s.Name].blind() ||
-			p.backsOff(RuleGTIDsReusable, s.Name) {
+		if s.Standing != In || s.Name == p.master.Name || !p.WouldReuseGTIDs(s.Name) || !p.seen[s.Name].up() || p.seen[s.Name].probesStale() ||
+			p.inBackoff(RuleGTIDsReusable, s.Name) {
 			continue
 		}
-		set := p.givesAgain(s.Name)
+		set := p.reusableGTIDs(s.Name)
 		if slices.ContainsFunc(p.Chain.Servers, func(o Server) bool {
 			f := p.seen[o.Name].facts
 			return o.Name != s.Name && o.Standing != In && p.seen[o.Name].up() && f != nil && !f.Held().Common(set.Minus(mf.Executed)).Empty()
 		}) {
 			continue // a server that has them too must be rebuilt first
 		}
-		return found{server: s.Name, why: fmt.Sprintf("%s was rewound or rebuilt, and as master would give %d GTIDs again that stood for "+
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("%s was rewound or rebuilt, and as master would give %d GTIDs again that stood for "+
 			"its errant transactions", s.Name, set.Count())}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-func maintenanceOver(p *Assessment) (found, bool) {
+func maintenanceOver(p *Assessment) (ruleMatch, bool) {
 	if p.masterFacts() == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing != Maintenance || s.Until.IsZero() || p.Now.Before(s.Until) || !seen.up() || seen.facts == nil ||
-			p.backsOff(RuleMaintenanceOver, s.Name) {
+			p.inBackoff(RuleMaintenanceOver, s.Name) {
 			continue
 		}
-		return found{server: s.Name, why: fmt.Sprintf("the maintenance of %s was until %s", s.Name, Clock(s.Until))}, true
+		return ruleMatch{server: s.Name, why: fmt.Sprintf("the maintenance of %s was until %s", s.Name, FormatTime(s.Until))}, true
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

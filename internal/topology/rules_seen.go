@@ -10,63 +10,64 @@ import (
 
 // A link that was silent for longer, or an applier that is further behind, is told to
 // people, and readers are sent elsewhere. They are sent there again when it is no more
-// than backAgain behind.
+// than readerReturnLag behind.
 const (
-	silentTooLong = Duration(time.Minute)
-	behindTooMuch = Duration(5 * time.Minute)
-	backAgain     = Duration(time.Minute)
+	maxLinkSilence  = Duration(time.Minute)
+	maxReaderLag    = Duration(5 * time.Minute)
+	readerReturnLag = Duration(time.Minute)
 )
 
-// silentLink reports whether the server's source answers and nothing comes from it.
-func (p *Assessment) silentLink(s *seen) bool {
+// isLinkSilent reports whether the server's source answers and nothing comes from it.
+func (p *Assessment) isLinkSilent(s *serverState) bool {
 	if s.server.Standing != In || s.server.Name == p.master.Name || !s.up() || s.facts == nil || s.facts.Link == nil {
 		return false
 	}
 	link := s.facts.Link
-	return p.at(link.SourceAddr).up() && link.Silence > max(silentTooLong, 3*link.Heartbeat)
+	return p.byAddr(link.SourceAddr).up() && link.Silence > max(maxLinkSilence, 3*link.Heartbeat)
 }
 
-func linkSilent(p *Assessment) (found, bool) {
+func linkSilent(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
-		if seen := p.seen[s.Name]; p.Up(p.master.Name) && p.silentLink(seen) {
+		if seen := p.seen[s.Name]; p.Up(p.master.Name) && p.isLinkSilent(seen) {
 			link := seen.facts.Link
-			why := fmt.Sprintf("%s has received nothing from %s for %s", s.Name, link.SourceAddr, lasting(link.Silence))
+			why := fmt.Sprintf("%s has received nothing from %s for %s", s.Name, link.SourceAddr, formatLong(link.Silence))
 			if link.IOError != "" {
 				why += ": " + link.IOError
 			} else {
 				why += ". Look at the free space of its disk, and at its error log"
 			}
-			return found{server: s.Name, why: why + fmt.Sprintf(". \"failoverd doctor %s\" checks the account; readers are sent to other servers",
-				p.Chain.Product)}, true
+			return ruleMatch{server: s.Name, why: why +
+				fmt.Sprintf(". \"failoverd doctor %s\" checks the account; readers are sent to other servers",
+					p.Chain.Product)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
-// lasting formats a duration in whole seconds, or as "a day or more".
-func lasting(d Duration) string {
-	if d >= Duration(unheard) {
+// formatLong formats a duration in whole seconds, or as "a day or more".
+func formatLong(d Duration) string {
+	if d >= Duration(maxMeasured) {
 		return "a day or more"
 	}
 	return d.Std().Round(time.Second).String()
 }
 
-// unheard caps measured durations: a link that is silent for this long counts as never heard.
-const unheard = 24 * time.Hour
+// maxMeasured caps measured durations: a link that is silent for this long counts as never heard.
+const maxMeasured = 24 * time.Hour
 
-func replicaBehind(p *Assessment) (found, bool) {
+func replicaBehind(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || seen.facts.Link == nil || seen.facts.Link.Delay > 0 {
 			continue
 		}
-		if behind := seen.facts.Link.Behind; behind > behindTooMuch {
-			return found{server: s.Name, why: fmt.Sprintf("%s executes what was committed %s before the newest transaction that it received. "+
+		if behind := seen.facts.Link.Behind; behind > maxReaderLag {
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s executes what was committed %s before the newest transaction that it received. "+
 				"Long transactions, tables without a primary key and replica_parallel_workers = 1 do that; readers are sent to other servers",
-				s.Name, lasting(behind))}, true
+				s.Name, formatLong(behind))}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // Stale returns the servers in rotation that must not serve reads: their data is too old, or they are barred. known is false unless the
@@ -79,27 +80,27 @@ func (p *Assessment) Stale() (names []string, known bool) {
 		if s.Standing != In || s.Name == p.master.Name {
 			continue
 		}
-		seen, limit := p.seen[s.Name], behindTooMuch
+		seen, limit := p.seen[s.Name], maxReaderLag
 		was := slices.Contains(p.Chain.Stale, s.Name)
 		if was {
-			limit = backAgain
+			limit = readerReturnLag
 		}
 		switch {
-		case p.Barred(s.Name, AsReader) != nil, seen.jammed():
+		case p.Barred(s.Name, AsReader) != nil, seen.isReceiverStuck():
 			names = append(names, s.Name)
 		case !seen.up() || seen.facts == nil:
 			if was { // nothing new is known
 				names = append(names, s.Name)
 			}
-		case seen.facts.Link != nil && (p.silentLink(seen) || seen.facts.Link.Behind > limit || seen.facts.Link.Delay > limit):
+		case seen.facts.Link != nil && (p.isLinkSilent(seen) || seen.facts.Link.Behind > limit || seen.facts.Link.Delay > limit):
 			names = append(names, s.Name)
 		}
 	}
 	return names, true
 }
 
-// beatRefused returns why a writable master refuses the write probes, or "". Refused probes cannot show that its commits hang.
-func (p *Assessment) beatRefused(s *seen) (why string) {
+// writeProbeRefusal returns why a writable master refuses the write probes, or "". Refused probes cannot show that its commits hang.
+func (p *Assessment) writeProbeRefusal(s *serverState) (why string) {
 	if s.server.Name != p.master.Name || !s.facts.Open() || p.Chain.Policy.WriteProbe == 0 {
 		return ""
 	}
@@ -109,21 +110,22 @@ func (p *Assessment) beatRefused(s *seen) (why string) {
 	return why
 }
 
-func accountRefused(p *Assessment) (found, bool) {
+func accountRefused(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
 		if !seen.up() || seen.facts == nil {
 			continue
 		}
 		for _, account := range []struct{ name, refusal string }{
-			{"watchers'", cmp.Or(seen.facts.Refuses, p.beatRefused(seen))},
+			{"watchers'", cmp.Or(seen.facts.Refuses, p.writeProbeRefusal(seen))},
 			{"control", seen.denied.Control}, {"replication", seen.denied.Replication},
 		} {
 			if account.refusal != "" {
-				return found{server: s.Name, why: fmt.Sprintf("%s refuses the %s account: %s. \"failoverd doctor %s\" names the statement that helps",
+				return ruleMatch{server: s.Name, why: fmt.Sprintf("%s refuses the %s account: %s. \"failoverd doctor %s\" names the "+
+					"statement that helps",
 					s.Name, account.name, strings.TrimSuffix(account.refusal, "."), p.Chain.Product)}, true
 			}
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestStaleServersComeBackByThemselves(t *testing.T) {
+func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 	link := func(l Link) *Facts {
 		l.SourceAddr, l.IO, l.SQL = "a:3306", On, On
 		return &Facts{UUID: "b", SuperReadOnly: true, Link: &l}

@@ -27,23 +27,23 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
 }
 
-func writesStalled(p *Assessment) (found, bool) {
+func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || p.Stalled() < pageAfter {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	var causes []string
 	for _, name := range p.Chain.Ackers {
-		causes = append(causes, "acker "+name+" "+p.ackerState(name))
+		causes = append(causes, "acker "+name+" "+p.describeAcker(name))
 	}
-	if blocked := mf.loginsBlocked(); blocked != "" {
+	if blocked := mf.whyLoginsBlocked(); blocked != "" {
 		causes = append(causes, blocked)
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s: %s",
-		p.master.Name, lasting(p.Stalled()), join(causes))}, true
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s: %s",
+		p.master.Name, formatLong(p.Stalled()), joinNames(causes))}, true
 }
 
-func (p *Assessment) ackerState(name string) string {
+func (p *Assessment) describeAcker(name string) string {
 	s := p.seen[name]
 	switch {
 	case !s.up() || s.facts == nil:
@@ -52,9 +52,9 @@ func (p *Assessment) ackerState(name string) string {
 		return "does not replicate from it"
 	case s.facts.Link.IO != On:
 		return "cannot connect (" + s.facts.Link.IOError + ")"
-	case p.behind(s):
+	case p.isFarBehind(s):
 		return "is far behind"
-	case p.fetches(s):
+	case p.receivesLargeTx(s):
 		return "receives a large transaction"
 	}
 	return "is connected and acknowledges nothing"
@@ -63,49 +63,50 @@ func (p *Assessment) ackerState(name string) string {
 // FailoverHelps reports whether a server can be promoted without loss, and another could acknowledge for it.
 func (p *Assessment) FailoverHelps() bool {
 	target, _ := p.Target()
-	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.able(s) })
+	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.canAck(s) })
 }
 
 // ackersStuck matches if commits keep waiting although the ackers are connected, so that they must be reconnected.
-func ackersStuck(p *Assessment) (found, bool) {
+func ackersStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < reconnectAfter || slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	connected := p.Counted(p.Chain.Ackers, nil)
-	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s although {%s} are connected: they connect again",
-		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.advances)
+	connected := p.ActiveAckers(p.Chain.Ackers, nil)
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s although {%s} are connected: they "+
+		"connect again",
+		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.ackerAdvances)
 }
 
 // masterStuck matches if commits still wait after the ackers were reconnected. An acker that is receiving a large transaction hears
 // nothing else meanwhile, and is given time.
-func masterStuck(p *Assessment) (found, bool) {
+func masterStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < stuckAfter || !slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	connected := slices.DeleteFunc(p.Counted(p.Chain.Ackers, nil), func(name string) bool {
+	connected := slices.DeleteFunc(p.ActiveAckers(p.Chain.Ackers, nil), func(name string) bool {
 		return p.seen[name].facts.Link.Silence > p.Chain.Policy.LinkDeadAfter
 	})
-	if slices.ContainsFunc(p.Counted(p.Chain.Ackers, nil), p.advances) {
-		return found{}, false
+	if slices.ContainsFunc(p.ActiveAckers(p.Chain.Ackers, nil), p.ackerAdvances) {
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s, although {%s} connected again and hear it",
-		p.master.Name, lasting(p.Stalled()), join(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s, although {%s} connected again and hear it",
+		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) >= max(p.Chain.AcksNeeded(), 1)
 }
 
-// onlyHopeCloning returns the server that is being cloned from the master while no other can acknowledge, or "". CLONE waits for the
+// onlyAckerCloning returns the server that is being cloned from the master while no other can acknowledge, or "". CLONE waits for the
 // master's open commits, and they would wait for the clone. works says which ackers still count.
-func (p *Assessment) onlyHopeCloning(works func(acker *seen) bool) string {
+func (p *Assessment) onlyAckerCloning(works func(acker *serverState) bool) string {
 	name, donor := p.OtherClone(p.master.Name)
-	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.goesAlone() != "" {
+	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.absentPeer() != "" {
 		return ""
 	}
 	for _, s := range p.Chain.Servers {
-		could := p.ready(s) && !p.uselessAcker(s.Name) || p.acknowledges(s.Name)
+		could := p.isReadyReplica(s) && !p.uselessAcker(s.Name) || p.acknowledges(s.Name)
 		if could && (!p.Chain.IsAcker(s.Name) || works(p.seen[s.Name])) {
 			return ""
 		}
 	}
-	if change, _ := p.rescue(); len(change.Grow) > 0 {
+	if change, _ := p.rescueChange(); len(change.Grow) > 0 {
 		return ""
 	}
 	return name
@@ -128,15 +129,15 @@ func (p *Assessment) AwaitsRebuild() string {
 // closedForClone reports whether the master is kept read-only until the clone of its only possible acker is done.
 func (p *Assessment) closedForClone() bool {
 	mf := p.masterFacts()
-	return mf != nil && !mf.Open() && p.onlyHopeCloning(p.keepsUp) != ""
+	return mf != nil && !mf.Open() && p.onlyAckerCloning(p.keepsUp) != ""
 }
 
 // cloneBlocked matches a deadlock: the clone of the only possible acker waits for the master's commits, which wait for that acker.
-func cloneBlocked(p *Assessment) (found, bool) {
+func cloneBlocked(p *Assessment) (ruleMatch, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallTimeout {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	name := p.onlyHopeCloning(func(*seen) bool { return p.Stalled() < reconnectAfter })
-	return found{server: p.master.Name, why: fmt.Sprintf("the clone of %s waits for commits at %s, which wait for %s: "+
+	name := p.onlyAckerCloning(func(*serverState) bool { return p.Stalled() < reconnectAfter })
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("the clone of %s waits for commits at %s, which wait for %s: "+
 		"clients are cut off, and the master is read-only until the clone is done", name, p.master.Name, name)}, name != ""
 }

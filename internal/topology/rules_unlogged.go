@@ -14,12 +14,12 @@ type Difference struct {
 	FormerMaster bool `json:"formerMaster,omitempty"`
 }
 
-// unlogged returns the transactions that the replica will never get because the master has them in no binary log, as after loading
+// missingUnlogged returns the transactions that the replica will never get because the master has them in no binary log, as after loading
 // a dump that sets gtid_purged. An ordinary purge removes only the oldest transactions. So the replica is not merely late if it has a
 // later transaction, or if it has never seen their server UUID.
-func (s subject) unlogged() (never GTIDSet) {
+func (s checkTarget) missingUnlogged() (never GTIDSet) {
 	chain, link := s.fitness.chain, s.facts.Link
-	master := s.fitness.of(chain.Master())
+	master := s.fitness.byName(chain.Master())
 	if link == nil || link.IO != On || master == nil || master.server == s.server || s.server.Standing != In ||
 		s.facts.Executed.Contains(master.facts.Purged) {
 		return never
@@ -38,8 +38,8 @@ func (s subject) unlogged() (never GTIDSet) {
 	return never
 }
 
-func (s subject) lacksUnlogged() string {
-	if set := s.unlogged(); !set.Empty() {
+func (s checkTarget) describeUnlogged() string {
+	if set := s.missingUnlogged(); !set.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that master %s has in no binary log: %s", set.Count(), s.fitness.chain.Master(), set)
 	}
 	return ""
@@ -47,7 +47,7 @@ func (s subject) lacksUnlogged() string {
 
 // masterUnlogged matches replicas that lack transactions which the master has in no binary log. It lists the ackers last: only a rebuilt
 // server can connect to the master and take over from them.
-func masterUnlogged(p *Assessment) (found, bool) {
+func masterUnlogged(p *Assessment) (ruleMatch, bool) {
 	var others, ackers []string
 	for _, s := range p.Chain.Servers {
 		switch {
@@ -60,16 +60,16 @@ func masterUnlogged(p *Assessment) (found, bool) {
 	}
 	order := append(others, ackers...)
 	if len(order) == 0 {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	set := p.of(order[0]).unlogged()
+	set := p.byName(order[0]).missingUnlogged()
 	why := fmt.Sprintf("master %s has %d transactions in no binary log, as after the load of a dump, and replication does not bring "+
 		"them to {%s}: %s. When the load has ended, rebuild these servers in this order",
-		p.master.Name, set.Count(), join(order), set)
-	if _, replaced := p.Without(order[0]); len(others) == 0 && !replaced {
+		p.master.Name, set.Count(), joinNames(order), set)
+	if _, replaced := p.DropAcker(order[0]); len(others) == 0 && !replaced {
 		why += ". No other server can acknowledge: set durability: async for as long as that takes"
 	}
-	return found{server: order[0], why: why}, true
+	return ruleMatch{server: order[0], why: why}, true
 }
 
 // DiffersAlike reports whether the named replica differs from the master as all others do.
@@ -78,15 +78,15 @@ func (p *Assessment) DiffersAlike(name string) bool {
 }
 
 // masterDiffers matches if a data comparison found the same difference from the master at all replicas.
-func masterDiffers(p *Assessment) (found, bool) {
+func masterDiffers(p *Assessment) (ruleMatch, bool) {
 	if p.Difference == nil {
-		return found{}, false
+		return ruleMatch{}, false
 	}
 	if former := p.Difference.Replicas[0]; p.Difference.FormerMaster {
-		return found{server: former, why: fmt.Sprintf("%s differed from all its replicas%s when it was the master, and the data was not "+
+		return ruleMatch{server: former, why: fmt.Sprintf("%s differed from all its replicas%s when it was the master, and the data was not "+
 			"compared since. Rebuild it unless that is done, then run \"failoverd verify %s\"", former, p.Difference.Where, p.Chain.Product)}, true
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("{%s} differ from master %s in the same way%s, as after a write with "+
-		"sql_log_bin = 0. A failover stays possible, and goes on with their data", join(p.Difference.Replicas), p.master.Name,
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("{%s} differ from master %s in the same way%s, as after a write with "+
+		"sql_log_bin = 0. A failover stays possible, and goes on with their data", joinNames(p.Difference.Replicas), p.master.Name,
 		p.Difference.Where)}, true
 }

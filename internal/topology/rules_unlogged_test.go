@@ -56,7 +56,7 @@ func TestFilterBarsOnlyWhenItCanLeaveDataOut(t *testing.T) {
 	}
 }
 
-func TestDoubtedServersLackNoTransactions(t *testing.T) {
+func TestTransactionsOnDoubtedServersDoNotCountAsLost(t *testing.T) {
 	p := changed(t, marked, masterKilled, filterAt("bcd"))
 	assert.False(t, p.MissingEverywhere().Empty())
 	assert.True(t, p.HeldNowhere().Empty())

@@ -299,13 +299,13 @@ type Link struct {
 	Drift string `json:"drift,omitempty"`
 }
 
-// longestHeartbeat is the longest heartbeat period with which a replica can still confirm that its source is silent.
-const longestHeartbeat = Duration(time.Second)
+// maxHeartbeat is the longest heartbeat period with which a replica can still confirm that its source is silent.
+const maxHeartbeat = Duration(time.Second)
 
 // HeartbeatTooLong reports whether the heartbeat period should be shortened now. It is false while the applier is stopped, when the change
 // would discard the relay log.
 func (l Link) HeartbeatTooLong() bool {
-	return (l.Heartbeat > longestHeartbeat || l.Heartbeat == 0) && l.SQL == On // 0: it has none
+	return (l.Heartbeat > maxHeartbeat || l.Heartbeat == 0) && l.SQL == On // 0: it has none
 }
 
 // Drifted reports whether the link differs from the configuration and can be corrected now, which needs a running applier.

@@ -18,5 +18,5 @@ func (p *Assessment) BetterCandidate() (Server, bool) {
 
 // mayBeCandidate reports whether the replica is up to date, applies what it receives, and meets the requirements of a master.
 func (p *Assessment) mayBeCandidate(s Server) bool {
-	return p.ready(s) && !p.seen[s.Name].broken() && p.Barred(s.Name, commits) == nil
+	return p.isReadyReplica(s) && !p.seen[s.Name].applierFailed() && p.Barred(s.Name, commitRoles) == nil
 }

@@ -2,44 +2,45 @@ package topology
 
 import "fmt"
 
-// strayMost is the most errant transactions that failoverd reads to see whether they are harmless. An operator who works on a
+// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. An operator who works on a
 // read-only server leaves more.
-const strayMost = 1000
+const maxErrantToRead = 1000
 
-// unread returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is
+// unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is
 // empty once some are known to. They were read as one set, so if the master has some of them by now, the rest may be harmless.
-func (p *Assessment) unread(s *seen) GTIDSet {
+func (p *Assessment) unreadErrant(s *serverState) GTIDSet {
 	errant, known := p.errantAt(s), s.server.Real
-	if errant.Count() > strayMost || !errant.Common(known).Empty() && known.Minus(errant).Empty() {
+	if errant.Count() > maxErrantToRead || !errant.Common(known).Empty() && known.Minus(errant).Empty() {
 		return GTIDSet{}
 	}
 	return errant
 }
 
 // serverStray matches a replica with errant transactions that must still be read to see whether they are harmless.
-func serverStray(p *Assessment) (found, bool) {
+func serverStray(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
-		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || p.backsOff(RuleServerStray, s.Name) {
+		if s.Name == p.master.Name || (s.Standing != In && s.Standing != Out) || p.inBackoff(RuleServerStray, s.Name) {
 			continue
 		}
-		if unread := p.unread(p.seen[s.Name]); !unread.Empty() {
-			return found{server: s.Name, errant: unread,
+		if unread := p.unreadErrant(p.seen[s.Name]); !unread.Empty() {
+			return ruleMatch{server: s.Name, errant: unread,
 				why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s. They are read first: FLUSH and the like do no harm",
 					s.Name, unread.Count(), p.master.Name, unread)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }
 
 // Harmless returns the GTIDs that the master has yet to burn for errant transactions that changed no rows or definitions.
 func (c Chain) Harmless() GTIDSet { return c.Burning.Minus(c.Retired) }
 
 // gtidsHarmless matches if the master has yet to burn the GTIDs of errant transactions that changed nothing.
-func gtidsHarmless(p *Assessment) (found, bool) {
+func gtidsHarmless(p *Assessment) (ruleMatch, bool) {
 	mf, set := p.masterFacts(), p.Chain.Harmless()
 	if mf == nil || !mf.Open() || set.Empty() {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	return found{server: p.master.Name, why: fmt.Sprintf("%d transactions of replicas changed nothing, and master %s lacks their GTIDs: %s",
+	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%d transactions of replicas changed nothing, and master %s lacks "+
+		"their GTIDs: %s",
 		set.Count(), p.master.Name, set)}, true
 }

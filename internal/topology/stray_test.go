@@ -8,7 +8,7 @@ import (
 )
 
 // What was read together is judged together. When the master has some of it by now, the rest may be harmless.
-func TestWhatIsLeftOfAnErrantSetIsReadAgain(t *testing.T) {
+func TestRemainderOfAnErrantSetIsReadAgain(t *testing.T) {
 	c := caseOf(t, "server-errant/candidate-was-written-to")
 	p := c.Digest()
 	errant := p.errantAt(p.seen["b"])
@@ -20,12 +20,12 @@ func TestWhatIsLeftOfAnErrantSetIsReadAgain(t *testing.T) {
 		want  GTIDSet
 	}{{GTIDSet{}, errant}, {errant, GTIDSet{}}, {errant.Union(other), errant}} {
 		p.seen["b"].server.Real = tt.known
-		assert.Equal(t, tt.want.String(), p.unread(p.seen["b"]).String(), "%s is known to have rows", tt.known)
+		assert.Equal(t, tt.want.String(), p.unreadErrant(p.seen["b"]).String(), "%s is known to have rows", tt.known)
 	}
 }
 
 // A server that flushed its logs holds the chain's data as before, also in quarantine.
-func TestHarmlessTransactionsLeaveAServerSound(t *testing.T) {
+func TestHarmlessErrantTransactionsDoNotBlockPromotion(t *testing.T) {
 	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	for i, s := range c.Chain.Servers {
 		if s.Name == "b" {
@@ -41,7 +41,7 @@ func TestHarmlessTransactionsLeaveAServerSound(t *testing.T) {
 }
 
 // Reading what a replica holds takes a login at the master.
-func TestLoginsComeBeforeStrayTransactions(t *testing.T) {
+func TestBlockedLoginsAreRepairedBeforeErrantTransactions(t *testing.T) {
 	c := caseOf(t, "logins-blocked/create-user-waits-for-a-dead-candidate")
 	for _, v := range c.Views {
 		if facts := v.Sightings["d"].Facts; facts != nil {

@@ -10,8 +10,8 @@ import (
 // that statement. When the write ends, the receiver acknowledges. So such a server is treated like a silent one: it stays in the
 // acker set, no plan has a step for it, and other ackers make up for it (see ackerCover, and docs/design.md).
 
-// writeTimeout is how long one write to the relay log may take.
-const writeTimeout = Duration(3 * time.Second)
+// relayWriteTimeout is how long one write to the relay log may take.
+const relayWriteTimeout = Duration(3 * time.Second)
 
 // hideStuck hides the replicas in rotation whose receiver is stuck. The rules see them as alive but unreachable.
 func (p *Assessment) hideStuck() {
@@ -21,7 +21,7 @@ func (p *Assessment) hideStuck() {
 			continue
 		}
 		switch {
-		case s.facts != nil && s.facts.Link != nil && s.facts.Link.Writing && s.facts.Link.Silence >= writeTimeout:
+		case s.facts != nil && s.facts.Link != nil && s.facts.Link.Writing && s.facts.Link.Silence >= relayWriteTimeout:
 			s.jam, s.jammedFor = "cannot write its relay log", s.facts.Link.Silence
 		case s.probesHang == s.answered && s.answered >= p.quorum():
 			s.jam, s.jammedFor = "answers pings and no status probe", s.examined
@@ -34,18 +34,18 @@ func (p *Assessment) hideStuck() {
 	}
 }
 
-// jammed reports whether the server's receiver is stuck, as hideStuck found.
-func (s *seen) jammed() bool { return s != nil && s.jam != "" }
+// isReceiverStuck reports whether the server's receiver is stuck, as hideStuck found.
+func (s *serverState) isReceiverStuck() bool { return s != nil && s.jam != "" }
 
-// Jammed reports whether the named server answers, and its receiver is stuck.
-func (p *Assessment) Jammed(name string) bool { return p.seen[name].jammed() }
+// ReceiverStuck reports whether the named server answers, and its receiver is stuck.
+func (p *Assessment) ReceiverStuck(name string) bool { return p.seen[name].isReceiverStuck() }
 
-func receiverStuck(p *Assessment) (found, bool) {
+func receiverStuck(p *Assessment) (ruleMatch, bool) {
 	for _, server := range p.Chain.Servers {
-		if s := p.seen[server.Name]; s.jammed() {
-			return found{server: server.Name, why: fmt.Sprintf("%s (%s) %s: its disk is full or stands still. It is not promoted, "+
+		if s := p.seen[server.Name]; s.isReceiverStuck() {
+			return ruleMatch{server: server.Name, why: fmt.Sprintf("%s (%s) %s: its disk is full or stands still. It is not promoted, "+
 				"and no server replicates from it", server.Name, server.Seat, s.jam)}, true
 		}
 	}
-	return found{}, false
+	return ruleMatch{}, false
 }

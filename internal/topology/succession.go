@@ -26,42 +26,42 @@ func (c Chain) heirs() []Server {
 			}
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Server) int { return b.preference() - a.preference() })
+	slices.SortStableFunc(out, func(a, b Server) int { return b.promoteRank() - a.promoteRank() })
 	return out
 }
 
-func (s Server) preference() int {
+func (s Server) promoteRank() int {
 	if s.Promote == PromotePrefer {
 		return 1
 	}
 	return 0
 }
 
-// target returns the server to promote, out of rotation as a last resort, or why there is none.
-func (p *Assessment) target() (*seen, string) {
-	s, why := p.heir()
+// chooseTarget returns the server to promote, out of rotation as a last resort, or why there is none.
+func (p *Assessment) chooseTarget() (*serverState, string) {
+	s, why := p.bestHeir()
 	if s == nil && p.masterGone() {
-		if last := p.lastHeir(); last != nil {
+		if last := p.lastResortHeir(); last != nil {
 			return last, ""
 		}
 	}
 	return s, why
 }
 
-// heir returns the best server in rotation to promote, or why there is none. It must answer, meet the requirements and be able to get
+// bestHeir returns the best server in rotation to promote, or why there is none. It must answer, meet the requirements and be able to get
 // every acknowledged write.
-func (p *Assessment) heir() (*seen, string) {
+func (p *Assessment) bestHeir() (*serverState, string) {
 	if why := p.tooFewToRevoke(); why != "" {
 		return nil, why
 	}
 	var reasons []string
-	var best *seen
+	var best *serverState
 	for _, heir := range p.Chain.heirs() {
 		s := p.seen[heir.Name]
 		if heir.Standing == In && s.up() && s.facts == nil {
 			return nil, fmt.Sprintf("%s %s has not been looked at yet", heir.Seat, heir.Name) // it is only a moment
 		}
-		switch why := p.NoHeir(heir.Name); {
+		switch why := p.WhyNotHeir(heir.Name); {
 		case why != "":
 			reasons = append(reasons, why)
 		case p.drawback(s) == 0:
@@ -73,11 +73,11 @@ func (p *Assessment) heir() (*seen, string) {
 	if best != nil {
 		return best, ""
 	}
-	return nil, cmp.Or(join(reasons), "the chain has neither candidate nor slave")
+	return nil, cmp.Or(joinNames(reasons), "the chain has neither candidate nor slave")
 }
 
-// NoHeir returns why the named candidate or slave cannot be promoted without loss, empty when it can.
-func (p *Assessment) NoHeir(name string) string {
+// WhyNotHeir returns why the named candidate or slave cannot be promoted without loss, empty when it can.
+func (p *Assessment) WhyNotHeir(name string) string {
 	s := p.seen[name]
 	switch u := p.Barred(name, AsMaster); {
 	case s.server.Standing != In:
@@ -87,22 +87,22 @@ func (p *Assessment) NoHeir(name string) string {
 	case !s.up() || s.facts == nil:
 		return fmt.Sprintf("%s %s does not answer either (%s)", s.server.Seat, name, s.lastErr)
 	}
-	return p.incomplete(s)
+	return p.whyCannotCatchUp(s)
 }
 
 // drawback ranks a promotable server by its worst disadvantage. Lower is better, and 0 means none.
-func (p *Assessment) drawback(s *seen) int {
+func (p *Assessment) drawback(s *serverState) int {
 	name := s.server.Name
-	late, failed := s.stuck() > 0 || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
+	late, failed := s.unappliable() > 0 || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
 	worstFirst := []bool{
-		s.doubted() || late && failed,
-		p.strands(name),
+		s.hasReusedGTIDs() || late && failed,
+		p.wouldStrand(name),
 		late,   // its applier may go on when it is started again
 		failed, // it could not be made ready a moment ago
 		p.IsFallback(name),
 		!p.WrittenAtReplicas().Common(s.facts.Held()).Empty(),
-		p.weak(name, AsMaster) != nil && s.server.Relaxed == "",
-		p.Reusable(name), // it has to take GTIDs out of use first, which takes a moment longer
+		p.weakness(name, AsMaster) != nil && s.server.Relaxed == "",
+		p.WouldReuseGTIDs(name), // it has to take GTIDs out of use first, which takes a moment longer
 	}
 	if i := slices.Index(worstFirst, true); i >= 0 {
 		return len(worstFirst) - i
@@ -114,7 +114,7 @@ func (p *Assessment) drawback(s *seen) int {
 // last seen. The master acknowledged none of them.
 func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 	master := p.seen[p.master.Name].facts
-	if master == nil || master.Link != nil || !master.Executed.Contains(p.Chain.known()) || master.UUID != p.master.UUID {
+	if master == nil || master.Link != nil || !master.Executed.Contains(p.Chain.knownOnMaster()) || master.UUID != p.master.UUID {
 		return set
 	}
 	for _, s := range p.Chain.Servers {
@@ -125,25 +125,30 @@ func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 	return set.Minus(p.Chain.Burning).Minus(p.Chain.Burned)
 }
 
-// doubted reports whether the server holds GTIDs that were burned while it was away, and have not been read since. If they
+// hasReusedGTIDs reports whether the server holds GTIDs that were burned while it was away, and have not been read since. If they
 // have rows there, it would as master have data that no other server has.
-func (s *seen) doubted() bool { return !s.facts.Held().Common(s.server.Doubt).Empty() }
+func (s *serverState) hasReusedGTIDs() bool {
+	return !s.facts.Held().Common(s.server.ReusedGTIDs).Empty()
+}
 
-// Doubted reports whether the named server holds GTIDs that were burned while it was away. They must be read before it becomes writable.
-func (p *Assessment) Doubted(name string) bool {
+// HasReusedGTIDs reports whether the named server holds GTIDs that were burned while it was away. They must be read before it becomes
+// writable.
+func (p *Assessment) HasReusedGTIDs(name string) bool {
 	s := p.seen[name]
-	return s != nil && s.facts != nil && s.doubted()
+	return s != nil && s.facts != nil && s.hasReusedGTIDs()
 }
 
 // tooFewToRevoke returns why acknowledged writes may be out of a failover's reach, empty when they are not.
-func (p *Assessment) tooFewToRevoke() string { return cmp.Or(p.ackedElsewhere(), p.awaited()) }
+func (p *Assessment) tooFewToRevoke() string {
+	return cmp.Or(p.whyAcksUnreachable(), p.missingAckers())
+}
 
-// awaited names the ackers that a promotion has to wait for if too few answer, or returns "".
-func (p *Assessment) awaited() string {
+// missingAckers names the ackers that a promotion has to wait for if too few answer, or returns "".
+func (p *Assessment) missingAckers() string {
 	need := p.Chain.RevokeNeeded()
 	var absent []string
 	for _, acker := range p.Chain.Ackers {
-		if how := p.absent(acker); how != "" {
+		if how := p.whyAckerAbsent(acker); how != "" {
 			absent = append(absent, fmt.Sprintf("%s (%s)", acker, how))
 		}
 	}
@@ -158,8 +163,8 @@ func (p *Assessment) awaited() string {
 		need, len(p.Chain.Ackers))
 }
 
-// absent returns why a failover could not stop this acker and fetch from it now, or "".
-func (p *Assessment) absent(acker string) string {
+// whyAckerAbsent returns why a failover could not stop this acker and fetch from it now, or "".
+func (p *Assessment) whyAckerAbsent(acker string) string {
 	s := p.seen[acker]
 	switch {
 	case s == nil:
@@ -167,17 +172,17 @@ func (p *Assessment) absent(acker string) string {
 	case s.server.Standing != In:
 		return string(s.server.Standing)
 	case !s.up():
-		return s.contacts(p.Watchers)
+		return s.describeContacts(p.Watchers)
 	case p.Fails(acker, ReqHasData):
-		return p.failed(acker, ReqHasData).Found
+		return p.unmetNamed(acker, ReqHasData).Found
 	case !p.vouches(acker):
 		return "it " + s.server.Unvouched()
 	}
 	return ""
 }
 
-// incomplete returns why the server cannot get everything that the ackers hold, or "".
-func (p *Assessment) incomplete(s *seen) string {
+// whyCannotCatchUp returns why the server cannot get everything that the ackers hold, or "".
+func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
 		if a == nil || a == s || !a.up() || a.facts == nil || a.server.Standing != In {
@@ -187,13 +192,13 @@ func (p *Assessment) incomplete(s *seen) string {
 		missing := a.facts.Held().Minus(s.facts.Held()).Minus(gone)
 		switch {
 		case missing.Empty():
-		case p.Untrusted(acker) != nil && !missing.Minus(p.executed(s)).Empty():
+		case p.Untrusted(acker) != nil && !missing.Minus(p.feedableGTIDs(s)).Empty():
 			return fmt.Sprintf("%s lacks %d transactions that acker %s cannot pass on (%s)", s.server.Name, missing.Count(), acker,
 				p.Untrusted(acker))
-		case a.broken() && !missing.Minus(p.executed(s)).Empty():
+		case a.applierFailed() && !missing.Minus(p.feedableGTIDs(s)).Empty():
 			return fmt.Sprintf("%s lacks %d transactions that acker %s received and cannot apply: %s", s.server.Name, missing.Count(),
 				acker, a.facts.Link.SQLError)
-		case !a.facts.Purged.Minus(s.facts.Held()).Minus(gone).Empty() && !missing.Minus(p.executed(s, a)).Empty():
+		case !a.facts.Purged.Minus(s.facts.Held()).Minus(gone).Empty() && !missing.Minus(p.feedableGTIDs(s, a)).Empty():
 			return fmt.Sprintf("%s lacks transactions that acker %s has purged from its binary log", s.server.Name, acker)
 		}
 	}
@@ -204,8 +209,8 @@ func (p *Assessment) incomplete(s *seen) string {
 // get them, and none needs to: they were never acknowledged.
 func (c Chain) TakenBack(f Facts) GTIDSet { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
-// executed returns what the survivors that can feed target have executed, leaving out the servers in but.
-func (p *Assessment) executed(target *seen, but ...*seen) GTIDSet {
+// feedableGTIDs returns what the survivors that can feed target have executed, leaving out the servers in but.
+func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) GTIDSet {
 	var set GTIDSet
 	for _, o := range p.feeders(target) {
 		if !slices.Contains(but, o) {
@@ -215,12 +220,12 @@ func (p *Assessment) executed(target *seen, but ...*seen) GTIDSet {
 	return set
 }
 
-// Reusable reports whether the server was rebuilt and would, as master, reuse the GTIDs of its old errant transactions. It must not
+// WouldReuseGTIDs reports whether the server was rebuilt and would, as master, reuse the GTIDs of its old errant transactions. It must not
 // be promoted yet.
-func (p *Assessment) Reusable(name string) bool { return !p.givesAgain(name).Empty() }
+func (p *Assessment) WouldReuseGTIDs(name string) bool { return !p.reusableGTIDs(name).Empty() }
 
-// givesAgain returns the retired GTIDs of the server's own UUID that it has not executed, and so would assign again as master.
-func (p *Assessment) givesAgain(name string) GTIDSet {
+// reusableGTIDs returns the retired GTIDs of the server's own UUID that it has not executed, and so would assign again as master.
+func (p *Assessment) reusableGTIDs(name string) GTIDSet {
 	if facts, _ := p.Facts(name); facts != nil { // the journal may not have heard yet that its UUID is a new one
 		return p.Chain.Retired.OfServer(facts.UUID).Minus(facts.Executed)
 	}
@@ -237,41 +242,41 @@ func (p *Assessment) LacksBurned(name string) bool {
 	return facts != nil && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
 }
 
-// broken reports whether the server's applier stopped with an error.
-func (s *seen) broken() bool { return s.facts.Link != nil && s.facts.Link.SQLError != "" }
+// applierFailed reports whether the server's applier stopped with an error.
+func (s *serverState) applierFailed() bool { return s.facts.Link != nil && s.facts.Link.SQLError != "" }
 
-// stuck counts the transactions that the server received and cannot apply, because its applier failed.
-func (s *seen) stuck() int64 {
-	if !s.broken() {
+// unappliable counts the transactions that the server received and cannot apply, because its applier failed.
+func (s *serverState) unappliable() int64 {
+	if !s.applierFailed() {
 		return 0
 	}
 	return s.facts.Held().Minus(s.facts.Executed).Count()
 }
 
-// pinned reports whether the server would lose its relay log if it changed its source: it can neither execute nor keep it.
-func (s *seen) pinned() bool { return s.stuck() > 0 && !s.facts.Link.Movable() }
+// pinnedToSource reports whether the server would lose its relay log if it changed its source: it can neither execute nor keep it.
+func (s *serverState) pinnedToSource() bool { return s.unappliable() > 0 && !s.facts.Link.Movable() }
 
 // delayed reports whether the replica has a SOURCE_DELAY.
-func (s *seen) delayed() bool { return s.facts.Link != nil && s.facts.Link.Delay > 0 }
+func (s *serverState) delayed() bool { return s.facts.Link != nil && s.facts.Link.Delay > 0 }
 
 // Stuck reports whether the named server received transactions that it cannot apply.
 func (p *Assessment) Stuck(name string) bool {
 	s := p.seen[name]
-	return s != nil && s.facts != nil && s.stuck() > 0
+	return s != nil && s.facts != nil && s.unappliable() > 0
 }
 
 // Target returns the server to promote now, or why there is none.
 func (p *Assessment) Target() (string, string) {
-	s, why := p.target()
+	s, why := p.chooseTarget()
 	if s == nil {
 		return "", why
 	}
 	return s.server.Name, ""
 }
 
-// Fullest chooses the target of a failover that accepts loss: the answering heir with the most transactions. It prefers one in
+// MostCompleteHeir chooses the target of a failover that accepts loss: the answering heir with the most transactions. It prefers one in
 // rotation that meets the requirements, then one that does not, then a quarantined one with sound data. It is "" if none answers.
-func (p *Assessment) Fullest() string {
+func (p *Assessment) MostCompleteHeir() string {
 	best, most, bestRank := "", int64(0), -1
 	for _, heir := range p.Chain.heirs() {
 		s, rank := p.seen[heir.Name], 0
@@ -290,25 +295,28 @@ func (p *Assessment) Fullest() string {
 	return best
 }
 
-// second returns the slave that should be the candidate for this master, by what the journal knows.
-func (c Chain) second(master Server) (Server, bool) {
-	return c.bestSlave(master, func(s Server) bool { return !s.Barred.Has(commits) && s.Suspect == nil && s.Promote != PromoteNever })
+// candidateFor returns the slave that should be the candidate for this master, by what the journal knows.
+func (c Chain) candidateFor(master Server) (Server, bool) {
+	return c.bestSlave(master, func(s Server) bool {
+		return !s.Barred.Has(commitRoles) && s.Suspect == nil && s.Promote != PromoteNever
+	})
 }
 
 // bestSlave returns the best slave in rotation that may accepts: one that the inventory prefers, else one outside the master's zone, else
 // the first.
 func (c Chain) bestSlave(master Server, may func(Server) bool) (best Server, found bool) {
 	for _, s := range c.Servers {
-		if s.Seat == Slave && s.Standing == In && s.Name != master.Name && (!found || s.rankBeside(master) > best.rankBeside(master)) && may(s) {
+		if s.Seat == Slave && s.Standing == In && s.Name != master.Name && (!found || s.candidateRank(master) > best.candidateRank(master)) &&
+			may(s) {
 			best, found = s, true
 		}
 	}
 	return best, found
 }
 
-func (s Server) rankBeside(master Server) int {
+func (s Server) candidateRank(master Server) int {
 	if s.Zone != master.Zone {
-		return 2*s.preference() + 1
+		return 2*s.promoteRank() + 1
 	}
-	return 2 * s.preference()
+	return 2 * s.promoteRank()
 }

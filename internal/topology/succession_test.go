@@ -8,7 +8,7 @@ import (
 
 // A server was away while GTIDs that it has were taken out of use. If it has rows there, it would as master have
 // transactions that no other server has, under GTIDs that all others count as executed.
-func TestADoubtedServerIsTheLastHeir(t *testing.T) {
+func TestServerWithReusedGTIDsIsPromotedLast(t *testing.T) {
 	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	target, _ := c.Digest().Target()
 	assert.Equal(t, "b", target)
@@ -17,7 +17,7 @@ func TestADoubtedServerIsTheLastHeir(t *testing.T) {
 	doubt := func(name string) {
 		for i, s := range c.Chain.Servers {
 			if s.Name == name {
-				c.Chain.Servers[i].Doubt = facts.Held()
+				c.Chain.Servers[i].ReusedGTIDs = facts.Held()
 			}
 		}
 	}
@@ -27,25 +27,25 @@ func TestADoubtedServerIsTheLastHeir(t *testing.T) {
 	doubt("c")
 	target, _ = c.Digest().Target()
 	assert.Equal(t, "b", target)
-	assert.True(t, c.Digest().Doubted("b"))
+	assert.True(t, c.Digest().HasReusedGTIDs("b"))
 }
 
-// TestAServerWithANewUUIDGivesItsOwnAgain: it lost its disk, wrote under a new UUID and was rebuilt. The journal may
+// TestGTIDReuseIsCheckedAgainstTheServersNewUUID: it lost its disk, wrote under a new UUID and was rebuilt. The journal may
 // have its old UUID until the next look.
-func TestAServerWithANewUUIDGivesItsOwnAgain(t *testing.T) {
+func TestGTIDReuseIsCheckedAgainstTheServersNewUUID(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	facts, _ := c.Digest().Facts("b")
 	facts.UUID = "0e000000-0000-4000-8000-00000000000e"
-	assert.False(t, c.Digest().Reusable("b"))
+	assert.False(t, c.Digest().WouldReuseGTIDs("b"))
 	c.Chain.Retired = MustGTIDSet(facts.UUID + ":1-6")
-	assert.True(t, c.Digest().Reusable("b"))
+	assert.True(t, c.Digest().WouldReuseGTIDs("b"))
 	facts.Executed = facts.Executed.Union(c.Chain.Retired)
-	assert.False(t, c.Digest().Reusable("b"), "what it holds, it does not give")
+	assert.False(t, c.Digest().WouldReuseGTIDs("b"), "what it holds, it does not give")
 }
 
-// TestAnHeirMayLackWhatWasTakenOutOfUse: where no commit waits for an acknowledgement, the master that took the GTIDs
+// TestPromotionTargetMayLackBurnedGTIDs: where no commit waits for an acknowledgement, the master that took the GTIDs
 // out of use may have died before anybody received that.
-func TestAnHeirMayLackWhatWasTakenOutOfUse(t *testing.T) {
+func TestPromotionTargetMayLackBurnedGTIDs(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	facts, _ := c.Digest().Facts("b")
 	assert.False(t, c.Digest().LacksBurned("b"))
@@ -56,15 +56,15 @@ func TestAnHeirMayLackWhatWasTakenOutOfUse(t *testing.T) {
 	assert.False(t, c.Digest().LacksBurned("b"))
 }
 
-// TestAnHeirNeedNotHaveWhatAnAckerTookBack: the end of the acker's binary log was cut off, and its engine had committed
+// TestPromotionTargetMayLackWhatAnAckerRewound: the end of the acker's binary log was cut off, and its engine had committed
 // that. The journal has it as errant, and no other server can ever get it.
-func TestAnHeirNeedNotHaveWhatAnAckerTookBack(t *testing.T) {
+func TestPromotionTargetMayLackWhatAnAckerRewound(t *testing.T) {
 	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	c.Chain.Ackers = []string{"b", "c"}
 	facts, _ := c.Digest().Facts("b")
 	own := MustGTIDSet(facts.UUID + ":1")
 	facts.Executed, facts.Purged = facts.Executed.Union(own), facts.Purged.Union(own)
-	assert.Contains(t, c.Digest().incomplete(c.Digest().seen["c"]), "has purged")
+	assert.Contains(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]), "has purged")
 	c.Chain.Retired = own
-	assert.Empty(t, c.Digest().incomplete(c.Digest().seen["c"]))
+	assert.Empty(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]))
 }

@@ -20,37 +20,40 @@ const (
 	fasterBy = 2
 )
 
-// fetches reports whether the server is receiving a large transaction from the master, or began too recently for a rate to be
+// receivesLargeTx reports whether the server is receiving a large transaction from the master, or began too recently for a rate to be
 // measured.
-func (p *Assessment) fetches(s *seen) bool {
-	if !p.receives(s) {
+func (p *Assessment) receivesLargeTx(s *serverState) bool {
+	if !p.isReceiving(s) {
 		return false
 	}
 	link := s.facts.Link
 	return link.Inflow > 0 || link.Bytes > 0 && !link.Writing && link.Silence < TransferPause
 }
 
-// advances reports whether an acker makes progress in receiving: a large transaction, or earlier ones that it lacks.
-func (p *Assessment) advances(name string) bool {
+// ackerAdvances reports whether an acker makes progress in receiving: a large transaction, or earlier ones that it lacks.
+func (p *Assessment) ackerAdvances(name string) bool {
 	s := p.seen[name]
-	return p.fetches(s) || !p.keepsUp(s) && s.facts.Link.Silence < TransferPause
+	return p.receivesLargeTx(s) || !p.keepsUp(s) && s.facts.Link.Silence < TransferPause
 }
 
-// transfer returns the slowest acker if commits wait only because a large transaction is being transferred, and nil otherwise.
-func (p *Assessment) transfer() (slowest *seen) {
+// slowestTransfer returns the slowest acker if commits wait only because a large transaction is being transferred, and nil otherwise.
+func (p *Assessment) slowestTransfer() (slowest *serverState) {
 	if p.Stalled() == 0 {
 		return nil
 	}
-	counted := p.Counted(p.Chain.Ackers, nil)
+	counted := p.ActiveAckers(p.Chain.Ackers, nil)
 	for _, name := range counted {
-		if s := p.seen[name]; p.fetches(s) && (slowest == nil || s.facts.Link.Inflow < slowest.facts.Link.Inflow) {
+		if s := p.seen[name]; p.receivesLargeTx(s) && (slowest == nil || s.facts.Link.Inflow < slowest.facts.Link.Inflow) {
 			slowest = s
 		}
 	}
 	if slowest == nil {
 		return nil
 	}
-	working := slices.DeleteFunc(counted, func(name string) bool { return !p.fetches(p.seen[name]) && !p.overtook(p.seen[name], slowest) })
+	working := slices.DeleteFunc(counted, func(name string) bool {
+		return !p.receivesLargeTx(p.seen[name]) &&
+			!p.overtook(p.seen[name], slowest)
+	})
 	if len(working) < p.Chain.AcksNeeded() {
 		return nil
 	}
@@ -58,48 +61,49 @@ func (p *Assessment) transfer() (slowest *seen) {
 }
 
 // overtook reports whether the server has received from the master the whole transaction that the acker is still receiving.
-func (p *Assessment) overtook(s, acker *seen) bool {
-	return p.receives(s) && !s.facts.Held().Minus(acker.facts.Held()).OfServer(p.master.UUID).Empty()
+func (p *Assessment) overtook(s, acker *serverState) bool {
+	return p.isReceiving(s) && !s.facts.Held().Minus(acker.facts.Held()).OfServer(p.master.UUID).Empty()
 }
 
-// relieve returns the change that adds an acker which already has the large transaction that this acker is still receiving, and
+// rescueFromTransfer returns the change that adds an acker which already has the large transaction that this acker is still receiving, and
 // the reason.
-func (p *Assessment) relieve(acker *seen) (AckerChange, string) {
-	stand := p.nextOf(func(name string) bool {
-		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.backsOff(RuleAckersLost, name)
+func (p *Assessment) rescueFromTransfer(acker *serverState) (AckerChange, string) {
+	stand := p.bestAcker(func(name string) bool {
+		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.inBackoff(RuleAckersLost, name)
 	})
 	if stand == "" {
 		return AckerChange{}, ""
 	}
 	return AckerChange{Grow: []string{stand}, Acks: p.Chain.AcksNeeded()},
-		fmt.Sprintf("%s. %s has it already, and takes over acknowledging", p.transferring(acker), stand)
+		fmt.Sprintf("%s. %s has it already, and takes over acknowledging", p.describeTransfer(acker), stand)
 }
 
-func (p *Assessment) transferring(acker *seen) string {
+func (p *Assessment) describeTransfer(acker *serverState) string {
 	return fmt.Sprintf("commits at %s have waited for %s: acker %s receives a large transaction at %d kB/s", p.master.Name,
-		lasting(p.Stalled()), acker.server.Name, acker.facts.Link.Inflow/1000)
+		formatLong(p.Stalled()), acker.server.Name, acker.facts.Link.Inflow/1000)
 }
 
 // ackerSlow matches if commits wait for a large transaction to reach the acker, and another replica may be faster.
-func ackerSlow(p *Assessment) (found, bool) {
-	acker := p.transfer()
+func ackerSlow(p *Assessment) (ruleMatch, bool) {
+	acker := p.slowestTransfer()
 	if acker == nil || p.Stalled() < trialAfter || slices.Contains(p.Backoffs.AckerTried, p.master.Name) {
-		return found{}, false
+		return ruleMatch{}, false
 	}
-	other := p.nextOf(func(name string) bool {
+	other := p.bestAcker(func(name string) bool {
 		if link := p.seen[name].facts.Link; link != nil && link.ApplierStopped() { // the plan would start it
 			return false
 		}
-		return !p.Chain.IsAcker(name) && !p.follows(p.seen[name], p.master) && !p.backsOff(RuleAckerSlow, name)
+		return !p.Chain.IsAcker(name) && !p.follows(p.seen[name], p.master) && !p.inBackoff(RuleAckerSlow, name)
 	})
-	return found{server: other, why: fmt.Sprintf("%s. %s replicates from %s for as long as it is much faster", p.transferring(acker), other,
+	return ruleMatch{server: other, why: fmt.Sprintf("%s. %s replicates from %s for as long as it is much faster", p.describeTransfer(acker),
+		other,
 		p.master.Name)}, other != ""
 }
 
 // onTrial reports whether a replica that is being tried as a faster acker should stay on the master: it may get the large transaction
 // before the acker does.
-func (p *Assessment) onTrial(s *seen) bool {
-	acker := p.transfer()
+func (p *Assessment) onTrial(s *serverState) bool {
+	acker := p.slowestTransfer()
 	if acker == nil || !s.up() || !p.follows(s, p.master) {
 		return false
 	}

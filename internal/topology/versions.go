@@ -11,7 +11,7 @@ func olderSeries(a, b string) bool { return a != b && ParseVersion(a).OlderSerie
 
 // version returns what the named server ran when it was last seen, empty if it never was.
 func (f *Fitness) version(name string) string {
-	if e := f.of(name); e != nil {
+	if e := f.byName(name); e != nil {
 		return e.lasting.version
 	}
 	return ""
@@ -31,8 +31,8 @@ func (f *Fitness) Older(name, source string) bool {
 	return olderSeries(f.version(name), f.version(source))
 }
 
-// strands reports whether promoting heir would leave replicas with an older MySQL series than their master that do not have one now.
-func (p *Assessment) strands(heir string) bool {
+// wouldStrand reports whether promoting heir would leave replicas with an older MySQL series than their master that do not have one now.
+func (p *Assessment) wouldStrand(heir string) bool {
 	return slices.ContainsFunc(p.Chain.Servers, func(s Server) bool {
 		return p.Older(s.Name, heir) && !p.IsFallback(s.Name)
 	})
@@ -50,11 +50,11 @@ func (p *Assessment) Stranded(master string) string {
 		return ""
 	}
 	return fmt.Sprintf("%s cannot rely on replicating from %s (MySQL %s), which is newer. Such a server is a fallback: "+
-		"it is a way back until a statement stops its applier", join(old), master, p.version(master))
+		"it is a way back until a statement stops its applier", joinNames(old), master, p.version(master))
 }
 
-// Mix describes which MySQL series runs on which servers. It is empty if all run the same.
-func (f *Fitness) Mix() string {
+// VersionMix describes which MySQL series runs on which servers. It is empty if all run the same.
+func (f *Fitness) VersionMix() string {
 	newest, groups := "", []string{}
 	servers := slices.Clone(f.chain.Servers)
 	if !slices.ContainsFunc(servers, func(s Server) bool { return f.AwaitsUpgrade(s.Name) }) {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestClones(t *testing.T) {
+func TestCloneNeedsCompatibleVersions(t *testing.T) {
 	for _, c := range []struct {
 		from, to string
 		want     bool
@@ -36,7 +36,7 @@ func versionsAre(c Case, versions ...string) *Assessment {
 	return c.Digest()
 }
 
-func TestHeirsOfDifferentVersions(t *testing.T) {
+func TestPromotionTargetDependsOnMySQLVersions(t *testing.T) {
 	for _, c := range []struct {
 		name, a, b, c, d string
 		target, stranded string
@@ -62,21 +62,22 @@ func TestHeirsOfDifferentVersions(t *testing.T) {
 	}
 }
 
-func TestAnOlderServerFollowsAndAcknowledgesLast(t *testing.T) {
+func TestOlderSeriesReplicaIsTheLastChoiceAsAcker(t *testing.T) {
 	healthy := caseOf(t, "healthy/all-well")
 	assert.Equal(t, "b", versionsAre(healthy, "8.0.41", "8.0.41", "8.0.41", "8.0.41").SourceFor("c").Name)
 	assert.Equal(t, "a", versionsAre(healthy, "8.0.41", "8.4.3", "8.0.41", "8.0.41").SourceFor("c").Name, "b may send what c does not know")
 	assert.Equal(t, "b", versionsAre(healthy, "8.4.3", "8.4.3", "8.0.41", "8.0.41").SourceFor("c").Name, "so may a")
 
 	lost := caseOf(t, "ackers-lost/candidate-silent")
-	first := versionsAre(lost, "8.4.3", "8.4.3", "8.4.3", "8.4.3").ackerFor()
+	first := versionsAre(lost, "8.4.3", "8.4.3", "8.4.3", "8.4.3").extraAcker()
 	other := map[string]string{"c": "d", "d": "c"}[first]
 	versions := map[string]string{"a": "8.4.3", "b": "8.4.3", first: "8.0.41", other: "8.4.3"}
-	assert.Equal(t, other, versionsAre(lost, versions["a"], versions["b"], versions["c"], versions["d"]).ackerFor())
+	assert.Equal(t, other, versionsAre(lost, versions["a"], versions["b"], versions["c"], versions["d"]).extraAcker())
 }
 
-func TestMixNamesEachSeries(t *testing.T) {
+func TestVersionMixListsEachMySQLSeries(t *testing.T) {
 	healthy := caseOf(t, "healthy/all-well")
-	assert.Empty(t, versionsAre(healthy, "8.0.41", "8.0.42", "", "8.0.36").Mix())
-	assert.Equal(t, "MySQL 8.0 at b, d; MySQL 8.4 at a; MySQL 9.7 at c", versionsAre(healthy, "8.4.3", "8.0.42", "9.7.4", "8.0.36").Mix())
+	assert.Empty(t, versionsAre(healthy, "8.0.41", "8.0.42", "", "8.0.36").VersionMix())
+	assert.Equal(t, "MySQL 8.0 at b, d; MySQL 8.4 at a; MySQL 9.7 at c",
+		versionsAre(healthy, "8.4.3", "8.0.42", "9.7.4", "8.0.36").VersionMix())
 }

@@ -48,12 +48,12 @@ func (p *Assessment) vouches(name string) bool {
 // IsMastersLog reports whether a server with this UUID and these transactions is the master with all of its data.
 func (c Chain) IsMastersLog(uuid string, logged GTIDSet) bool {
 	master, _ := c.At(Master)
-	return uuid == master.UUID && logged.Contains(c.known())
+	return uuid == master.UUID && logged.Contains(c.knownOnMaster())
 }
 
-// receipts returns the values that the journal should have for Server.Process and Server.Unsynced. A server outside the acker set
+// vouchingProcess returns the values that the journal should have for Server.Process and Server.Unsynced. A server outside the acker set
 // has no acknowledgements to vouch for, except during a promotion: the next acker acknowledges before the set names it.
-func (p *Assessment) receipts(s Server, f Facts) (process string, unsynced bool) {
+func (p *Assessment) vouchingProcess(s Server, f Facts) (process string, unsynced bool) {
 	free := !p.Chain.IsAcker(s.Name) && !p.Promoting || s.Seat == Master
 	if f.Process != "" && f.Process != s.Process && (free || s.Vouches(f) || p.CaughtUp[s.Name] == f.Process) {
 		return f.Process, !f.SyncsRelayLog()
@@ -65,8 +65,8 @@ func (p *Assessment) receipts(s Server, f Facts) (process string, unsynced bool)
 	return s.Process, s.Unsynced || f.Process != "" && !f.SyncsRelayLog()
 }
 
-// ackersVouch returns why too few ackers still have all that they acknowledged, or "".
-func (p *Assessment) ackersVouch() string {
+// restartedAckerGap returns why too few ackers still have all that they acknowledged, or "".
+func (p *Assessment) restartedAckerGap() string {
 	restarted := p.Restarted()
 	if len(restarted) == 0 || len(p.Chain.Ackers)-len(restarted) >= p.Chain.RevokeNeeded() {
 		return ""

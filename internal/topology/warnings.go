@@ -36,7 +36,7 @@ func (f *Fitness) Warnings() []Warning {
 	}
 	if need := f.chain.AcksAtMaster(); need > 0 && len(near) >= need {
 		out = append(out, Warning{"acker-zone", near[0], fmt.Sprintf("%s can acknowledge within zone %s of master %s: "+
-			"the loss of that zone can lose acknowledged writes", join(near), master.Zone, master.Name)})
+			"the loss of that zone can lose acknowledged writes", joinNames(near), master.Zone, master.Name)})
 	}
 	return out
 }
@@ -48,7 +48,7 @@ func (f *Fitness) accountWarnings() (out []Warning) {
 		if s.Seat == Dump || s.Promote == PromoteNever || s.Delay > 0 {
 			continue
 		}
-		if text := f.missingText(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), hostLocal)); text != "" {
+		if text := f.describeMissing(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), isLocalAccount)); text != "" {
 			out = append(out, Warning{"missing-accounts", s.Name, text})
 		}
 	}

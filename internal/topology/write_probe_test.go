@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestRefusedWriteProbesAlert(t *testing.T) {
+func TestRefusedWriteProbesRaiseAnAlert(t *testing.T) {
 	probed := func(c *Case) { c.Chain.Policy = c.Chain.Policy.Recommended() }
 	refused := sighted("a", func(s *Sighting) { s.BeatRefused = ErrWriteProbeUnusable.Error() })
 	v := changed(t, probed, refused).Judge()

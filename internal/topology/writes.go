@@ -39,7 +39,7 @@ func (p *Assessment) Writes() Claim {
 		return Claimf(Unknown, "Only %s.", f.why)
 	}
 	for _, s := range p.Chain.Servers {
-		if other := p.seen[s.Name]; other != m && s.Standing != Maintenance && other.recent() && other.facts.Open() &&
+		if other := p.seen[s.Name]; other != m && s.Standing != Maintenance && other.hasRecentFacts() && other.facts.Open() &&
 			(s.Standing == In || p.masterFacts() == nil) {
 			return Claimf(Unknown, "%s is writable, but %s is the master.", s.Name, master)
 		}
@@ -50,7 +50,7 @@ func (p *Assessment) Writes() Claim {
 	if p.CommitsHang() != "" {
 		return Claimf(No, "Commits hang at %s.", master)
 	}
-	if m.facts == nil || m.factsAge > looksTooOld {
+	if m.facts == nil || m.factsAge > maxProbeAge {
 		return Claimf(Unknown, "Master %s answers, but it has no recent status probe.", master)
 	}
 	return p.writesByFacts(m.facts)
@@ -59,8 +59,8 @@ func (p *Assessment) Writes() Claim {
 // writesAtSilentMaster answers for a master that most watchers cannot query. Its clients may still reach it.
 func (p *Assessment) writesAtSilentMaster() Claim {
 	m := p.seen[p.master.Name]
-	_, _, dead := p.dead()
-	_, alone := p.deadNoReplicas()
+	_, _, dead := p.masterDeath()
+	_, alone := p.deadUnconfirmed()
 	switch {
 	case dead:
 		return Claimf(No, "Master %s answers neither the watchers nor its replicas.", p.master.Name)
@@ -69,7 +69,7 @@ func (p *Assessment) writesAtSilentMaster() Claim {
 	case m.offline > 0:
 		return Claimf(No, "Master %s is in offline mode.", p.master.Name)
 	}
-	return Claimf(Unknown, "Master %s is %s. Its clients may still reach it.", p.master.Name, m.contacts(p.Watchers))
+	return Claimf(Unknown, "Master %s is %s. Its clients may still reach it.", p.master.Name, m.describeContacts(p.Watchers))
 }
 
 // writesByFacts says whether writes work at a master with these recent facts.
@@ -102,8 +102,8 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	able := 0
 	for _, s := range p.seen {
-		if s.up() && s.facts != nil && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.of(p.master.Name) && s.facts.Link.IO == On &&
-			!p.behind(s) {
+		if s.up() && s.facts != nil && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.byName(p.master.Name) && s.facts.Link.IO == On &&
+			!p.isFarBehind(s) {
 			able++
 		}
 	}

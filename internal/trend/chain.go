@@ -9,20 +9,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// tooOld is the age at which a status probe no longer counts as current. Servers are probed every second.
-const tooOld = 5 * time.Second
+// maxProbeAge is the age at which a status probe no longer counts as current. Servers are probed every second.
+const maxProbeAge = 5 * time.Second
 
 // Chain records the lag and the commit rate of one product and its servers over the last hour. The zero value is empty.
 type Chain struct {
-	commits commitLog
-	servers map[string]*server
+	commits gtidHistory
+	servers map[string]*serverTrend
 	whole   Trend
 }
 
 // Trend holds the last hour's time series of a server or a product: the lag in seconds, and the transactions per second.
 type Trend struct{ Lag, Commits Series }
 
-type server struct {
+type serverTrend struct {
 	Trend
 	meter rateMeter
 	lag   *Lag // of the latest record, nil when unknown
@@ -41,7 +41,7 @@ func (c *Chain) Record(chain topology.Chain, view topology.View, now time.Time) 
 	if masterAnswers {
 		c.commits.add(master, view)
 	}
-	c.keepOnly(chain)
+	c.syncServers(chain)
 	var highest, commits reading
 	for _, member := range chain.Servers {
 		s := c.servers[member.Name]
@@ -74,25 +74,25 @@ func (c *Chain) Record(chain topology.Chain, view topology.View, now time.Time) 
 func currentProbes(view topology.View, now time.Time) map[string]probe {
 	probes := make(map[string]probe, len(view.Sightings))
 	for name, s := range view.Sightings {
-		if age := (s.FactsAge + view.Age).Std(); s.Contact == topology.Answered && s.Facts != nil && age <= tooOld {
+		if age := (s.FactsAge + view.Age).Std(); s.Contact == topology.Answered && s.Facts != nil && age <= maxProbeAge {
 			probes[name] = probe{s.Facts, now.Add(-age)}
 		}
 	}
 	return probes
 }
 
-// keepOnly adds and drops per-server records, so that they match the servers of the chain.
-func (c *Chain) keepOnly(chain topology.Chain) {
+// syncServers adds and drops per-server records, so that they match the servers of the chain.
+func (c *Chain) syncServers(chain topology.Chain) {
 	if c.servers == nil {
-		c.servers = map[string]*server{}
+		c.servers = map[string]*serverTrend{}
 	}
-	maps.DeleteFunc(c.servers, func(name string, _ *server) bool {
+	maps.DeleteFunc(c.servers, func(name string, _ *serverTrend) bool {
 		_, stays := chain.Server(name)
 		return !stays
 	})
 	for _, member := range chain.Servers {
 		if c.servers[member.Name] == nil {
-			c.servers[member.Name] = &server{}
+			c.servers[member.Name] = &serverTrend{}
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (b *bench) values(s Series) (out []float64) {
 	return out
 }
 
-func TestAnIdleReplicaHasNoLagAndTheFirstCommitAfterwardsMakesNone(t *testing.T) {
+func TestLagIsZeroWhileIdleAndAfterTheNextCommit(t *testing.T) {
 	b := newBench()
 	b.run(600, 0)
 	assert.Equal(t, &Lag{}, b.Lag("b", b.now))
@@ -89,7 +89,7 @@ func TestAnIdleReplicaHasNoLagAndTheFirstCommitAfterwardsMakesNone(t *testing.T)
 	assert.Nil(t, b.Lag("b", b.now.Add(time.Minute)), "nothing was recorded lately")
 }
 
-func TestTheLagOfAStoppedApplierGrowsExactlyAndInBoundedMemory(t *testing.T) {
+func TestLagOfAStoppedApplierIsExactInBoundedMemory(t *testing.T) {
 	b := newBench()
 	b.run(100, 10, "a", "b", "c")
 	for hour := range 3 {
@@ -97,8 +97,8 @@ func TestTheLagOfAStoppedApplierGrowsExactlyAndInBoundedMemory(t *testing.T) {
 		assert.Equal(t, &Lag{Age: time.Duration(hour+1)*time.Hour - time.Second}, b.Lag("c", b.now))
 	}
 	assert.Equal(t, &Lag{}, b.Lag("b", b.now))
-	assert.Len(t, b.commits, maxMarks)
-	assert.Less(t, int(unsafe.Sizeof(server{})), 3200, "bytes for each server")
+	assert.Len(t, b.commits, maxGTIDSamples)
+	assert.Less(t, int(unsafe.Sizeof(serverTrend{})), 3200, "bytes for each server")
 	product := b.Product()
 	assert.Equal(t, new(3*3600-1.0), product.Lag.Current(b.now))
 
@@ -107,7 +107,7 @@ func TestTheLagOfAStoppedApplierGrowsExactlyAndInBoundedMemory(t *testing.T) {
 	assert.InEpsilon(t, 3600, b.Lag("c", b.now).Age.Seconds(), 0.2, "while it catches up")
 }
 
-func TestADelayedReplicaLagsByItsDelayAndHidesNoOther(t *testing.T) {
+func TestDelayedReplicaDoesNotHideTheLagOfOthers(t *testing.T) {
 	b := newBench()
 	b.change("c", func(f *topology.Facts) { f.Link = &topology.Link{Delay: topology.Duration(20 * time.Second)} })
 	b.run(5, 0)
@@ -118,7 +118,7 @@ func TestADelayedReplicaLagsByItsDelayAndHidesNoOther(t *testing.T) {
 	assert.Zero(t, slices.Max(b.values(b.Product().Lag)))
 }
 
-func TestALagFromBeforeTheRecordsIsALowerBound(t *testing.T) {
+func TestLagOlderThanTheRecordingIsALowerBound(t *testing.T) {
 	b := newBench()
 	b.commit(5, "a", "b")
 	b.run(1, 0)
@@ -130,7 +130,7 @@ func TestALagFromBeforeTheRecordsIsALowerBound(t *testing.T) {
 	assert.Equal(t, &Lag{Age: time.Hour, AtLeast: true}, b.Lag("c", b.now))
 }
 
-func TestADeadMasterLeavesGapsAndNoZeros(t *testing.T) {
+func TestSeriesHaveGapsNotZerosWhileTheMasterIsDead(t *testing.T) {
 	b := newBench()
 	b.run(15, 10, "a", "b", "c")
 	b.dead = "a"
@@ -142,7 +142,7 @@ func TestADeadMasterLeavesGapsAndNoZeros(t *testing.T) {
 	assert.Equal(t, []float64{10, -1, -1, 10}, b.values(b.Product().Commits))
 }
 
-func TestASpikeOfOneSecondStaysForAnHour(t *testing.T) {
+func TestSeriesKeepsAOneSecondSpikeForAnHour(t *testing.T) {
 	b := newBench()
 	b.run(7, 10, "a")
 	b.run(1, 900, "a")
@@ -157,7 +157,7 @@ func TestASpikeOfOneSecondStaysForAnHour(t *testing.T) {
 	assert.Equal(t, []float64{20}, b.values(b.Product().Commits))
 }
 
-func TestAFailoverMakesNoSpikeAndLostTransactionsNoLag(t *testing.T) {
+func TestFailoverCausesNoFalseCommitSpikeOrLag(t *testing.T) {
 	b := newBench()
 	b.run(30, 100, "a")
 	b.dead = "a"
@@ -172,7 +172,7 @@ func TestAFailoverMakesNoSpikeAndLostTransactionsNoLag(t *testing.T) {
 	assert.Equal(t, &Lag{}, b.Lag("c", b.now))
 }
 
-func TestReplacedDataMakesNoSpike(t *testing.T) {
+func TestCloneOrRestoreCausesNoCommitRateSpike(t *testing.T) {
 	for name, replace := range map[string]func(*bench){
 		"clone":       func(b *bench) { b.change("c", func(f *topology.Facts) { f.Process = "another" }) },
 		"gtid_purged": func(b *bench) { b.change("c", func(f *topology.Facts) { f.Purged = f.Executed }) },
@@ -187,7 +187,7 @@ func TestReplacedDataMakesNoSpike(t *testing.T) {
 	}
 }
 
-func TestAServerThatLeavesIsForgotten(t *testing.T) {
+func TestSeriesOfARemovedServerAreDropped(t *testing.T) {
 	b := newBench()
 	b.run(2, 0)
 	require.NotEmpty(t, b.values(b.Server("c").Lag))

@@ -16,25 +16,25 @@ type Lag struct {
 	AtLeast bool
 }
 
-// commitLog holds the master's GTID set at the times when it was seen to grow, the oldest first.
-type commitLog []mark
+// gtidHistory holds the master's GTID set at the times when it was seen to grow, the oldest first.
+type gtidHistory []gtidSample
 
-type mark struct {
+type gtidSample struct {
 	at       time.Time
 	executed topology.GTIDSet
 }
 
-// maxMarks limits the number of samples kept of the master's GTID set.
-const maxMarks = 64
+// maxGTIDSamples limits the number of samples kept of the master's GTID set.
+const maxGTIDSamples = 64
 
 // add appends a sample of the master's GTID set. view shows which older samples the replicas still need.
-func (l *commitLog) add(master probe, view topology.View) {
+func (l *gtidHistory) add(master probe, view topology.View) {
 	marks := *l
 	for len(marks) > 0 && !master.Executed.Contains(marks[len(marks)-1].executed) { // a failover or a restore took them back
 		marks = marks[:len(marks)-1]
 	}
 	if len(marks) == 0 || !marks[len(marks)-1].executed.Contains(master.Executed) {
-		marks = append(marks, mark{master.at, master.Executed})
+		marks = append(marks, gtidSample{master.at, master.Executed})
 	}
 	var needed []int
 	for _, s := range view.Sightings {
@@ -44,15 +44,15 @@ func (l *commitLog) add(master probe, view topology.View) {
 	}
 	if everywhere := slices.Min(needed); everywhere > 1 { // of those that all servers have, the newest is enough
 		marks = slices.Delete(marks, 0, everywhere-1)
-	} else if len(marks) > maxMarks {
-		i := marks.leastUseful(needed)
+	} else if len(marks) > maxGTIDSamples {
+		i := marks.sampleToEvict(needed)
 		marks = slices.Delete(marks, i, i+1)
 	}
 	*l = marks
 }
 
 // firstMissing returns the index of the oldest sample that executed does not contain, or the number of samples.
-func (l commitLog) firstMissing(executed topology.GTIDSet) int {
+func (l gtidHistory) firstMissing(executed topology.GTIDSet) int {
 	i := len(l)
 	for i > 0 && !executed.Contains(l[i-1].executed) {
 		i--
@@ -60,9 +60,9 @@ func (l commitLog) firstMissing(executed topology.GTIDSet) int {
 	return i
 }
 
-// leastUseful returns the index of the sample whose removal causes the smallest relative error: old samples may be further apart than new
+// sampleToEvict returns the index of the sample whose removal causes the smallest relative error: old samples may be further apart than new
 // ones. The needed ones stay, so that the lag of a stopped replica is exact.
-func (l commitLog) leastUseful(needed []int) int {
+func (l gtidHistory) sampleToEvict(needed []int) int {
 	found, least := 1, math.Inf(1)
 	newest := l[len(l)-1].at
 	for i := 1; i < len(l)-1; i++ {
@@ -75,7 +75,7 @@ func (l commitLog) leastUseful(needed []int) int {
 }
 
 // lagOf returns the lag of a replica when it was probed, nil when that is unknown.
-func (l commitLog) lagOf(replica probe) *Lag {
+func (l gtidHistory) lagOf(replica probe) *Lag {
 	if replica.Clone != nil && replica.Clone.Emptied {
 		return nil
 	}

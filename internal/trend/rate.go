@@ -6,8 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// shortestWindow is the shortest time that a rate is measured over, because commits come in groups.
-const shortestWindow = 700 * time.Millisecond
+// minRateWindow is the shortest time that a rate is measured over, because commits come in groups.
+const minRateWindow = 700 * time.Millisecond
 
 // rateMeter measures how many transactions per second a server commits, from the growth of its GTID set.
 type rateMeter struct {
@@ -19,25 +19,25 @@ type rateMeter struct {
 // measure returns the commit rate, given the latest probe. That probe may be the same as in the previous call.
 func (m *rateMeter) measure(member topology.Server, p probe) reading {
 	switch apart := p.at.Sub(m.from.at); {
-	case m.from.Facts == nil || apart > tooOld || !sameDuty(m.member, member) || !onlyCommitted(m.from.Facts, p.Facts):
+	case m.from.Facts == nil || apart > maxProbeAge || !isComparableRole(m.member, member) || !grewOnlyByCommits(m.from.Facts, p.Facts):
 		*m = rateMeter{from: p, member: member}
-	case apart >= shortestWindow:
+	case apart >= minRateWindow:
 		m.rate = reading{float64(p.Executed.Count()-m.from.Executed.Count()) / apart.Seconds(), true}
 		m.from = p
 	}
 	return m.rate
 }
 
-// sameDuty reports whether a commit rate between two probes is valid: the server was master both times or neither, and its data
+// isComparableRole reports whether a commit rate between two probes is valid: the server was master both times or neither, and its data
 // counts. What a server executes while it is out of rotation may be the replay of a backup.
-func sameDuty(was, is topology.Server) bool {
+func isComparableRole(was, is topology.Server) bool {
 	serves := func(s topology.Server) bool { return s.Standing == topology.In || s.Standing == topology.Maintenance }
 	return (was.Seat == topology.Master) == (is.Seat == topology.Master) && serves(was) && serves(is)
 }
 
-// onlyCommitted reports whether all that the GTID set gained between two probes are ordinary commits. A restart, a clone or a
+// grewOnlyByCommits reports whether all that the GTID set gained between two probes are ordinary commits. A restart, a clone or a
 // restore changes the set without any, and a promotion executes the whole relay log at once.
-func onlyCommitted(was, is *topology.Facts) bool {
+func grewOnlyByCommits(was, is *topology.Facts) bool {
 	return was.UUID == is.UUID && was.Process == is.Process && was.Open() == is.Open() && (was.Link == nil) == (is.Link == nil) &&
 		is.Executed.Contains(was.Executed) && was.Executed.Contains(is.Purged)
 }

@@ -56,7 +56,7 @@ func (s *Series) Peaks(now time.Time) []*float64 {
 
 // Current returns the present value, nil when it is unknown.
 func (s *Series) Current(now time.Time) *float64 {
-	if !s.latest.known || now.Sub(s.latestAt) > tooOld {
+	if !s.latest.known || now.Sub(s.latestAt) > maxProbeAge {
 		return nil
 	}
 	return new(s.latest.value)

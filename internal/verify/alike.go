@@ -6,10 +6,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// differsAlike reports whether every other compared replica has each of this replica's differences too. The master was then probably
+// sharesDifferences reports whether every other compared replica has each of this replica's differences too. The master was then probably
 // changed outside its binary log. A row difference needs a second replica to confirm it. A missing or extra table does not: a replica that
 // lacked a replicated table would stop at its next change.
-func (r *Replica) differsAlike(all []*Replica) bool {
+func (r *Replica) sharesDifferences(all []*Replica) bool {
 	for name, findings := range r.findings {
 		for _, f := range findings {
 			if f.Kind.Proves() != journal.DataDiffers {
@@ -21,7 +21,7 @@ func (r *Replica) differsAlike(all []*Replica) bool {
 				case other == r:
 				case slices.ContainsFunc(other.findings[name], func(theirs journal.TableFinding) bool { return sameDifference(f, theirs) }):
 					witnessed = true
-				case other.compared(name):
+				case other.isFullyCompared(name):
 					return false
 				}
 			}
@@ -33,8 +33,8 @@ func (r *Replica) differsAlike(all []*Replica) bool {
 	return true
 }
 
-// compared says that the replica's findings about the table are complete.
-func (r *Replica) compared(name Name) bool {
+// isFullyCompared says that the replica's findings about the table are complete.
+func (r *Replica) isFullyCompared(name Name) bool {
 	skipped := func(f journal.TableFinding) bool { return f.Kind == journal.NotCompared }
 	return r.failed == nil && !slices.ContainsFunc(r.findings[name], skipped)
 }

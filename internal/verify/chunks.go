@@ -29,41 +29,41 @@ type chunk struct {
 	unequal []*Replica
 }
 
-// chunks compares a table that has a key, chunk by chunk.
-func (c *Comparison) chunks(ctx context.Context, t Table) {
+// compareChunks compares a table that has a key, chunk by chunk.
+func (c *Comparison) compareChunks(ctx context.Context, t Table) {
 	size := firstChunk
 	var after Key
-	for slices.ContainsFunc(c.Replicas, (*Replica).reads) {
+	for slices.ContainsFunc(c.Replicas, (*Replica).comparesRows) {
 		ch, err := withRetries(ctx, c.Timeout, func() (chunk, error) {
-			ch, err := c.chunk(ctx, t, after, size)
+			ch, err := c.checksumChunk(ctx, t, after, size)
 			if errors.Is(err, ErrBusy) {
 				size = max(1, size/2)
 			}
 			return ch, err
 		})
 		if err != nil {
-			c.each(func(r *Replica) { r.skip(t.Name, err) })
+			c.eachReplica(func(r *Replica) { r.skip(t.Name, err) })
 			return
 		}
 		c.throttle(ctx, ch.took)
 		for _, r := range c.Replicas {
-			if r.reads() && slices.Contains(ch.unequal, r) {
-				r.skip(t.Name, c.rows(ctx, r, t, ch))
+			if r.comparesRows() && slices.Contains(ch.unequal, r) {
+				r.skip(t.Name, c.compareRows(ctx, r, t, ch))
 			} else {
 				r.edge = ""
 			}
 		}
-		c.advance(func(p *Progress) { p.Rows += int64(ch.master.Rows) })
+		c.updateProgress(func(p *Progress) { p.Rows += int64(ch.master.Rows) })
 		if after = ch.UpTo; after == nil {
 			return
 		}
-		size = nextSize(size, ch.took)
+		size = nextChunkSize(size, ch.took)
 	}
 }
 
-// nextSize returns the row count of the next chunk. It shrinks only after a very slow chunk, because the time includes network
+// nextChunkSize returns the row count of the next chunk. It shrinks only after a very slow chunk, because the time includes network
 // latency.
-func nextSize(size int, took time.Duration) int {
+func nextChunkSize(size int, took time.Duration) int {
 	switch {
 	case took < chunkTime:
 		return min(2*size, largestChunk)
@@ -73,9 +73,9 @@ func nextSize(size int, took time.Duration) int {
 	return size
 }
 
-// chunk checksums the next size rows on all servers. The master's rows set the chunk's end, unless a replica has many more rows
+// checksumChunk checksums the next size rows on all servers. The master's rows set the chunk's end, unless a replica has many more rows
 // there.
-func (c *Comparison) chunk(ctx context.Context, t Table, after Key, size int) (chunk, error) {
+func (c *Comparison) checksumChunk(ctx context.Context, t Table, after Key, size int) (chunk, error) {
 	fullest := c.Master
 	for range len(c.Replicas) + 1 {
 		ch := chunk{Range: Range{After: after}, limit: 2*size + firstChunk}
@@ -89,8 +89,8 @@ func (c *Comparison) chunk(ctx context.Context, t Table, after Key, size int) (c
 		}
 		ch.took, fullest = time.Since(began), nil
 		var mu sync.Mutex
-		c.each(func(r *Replica) {
-			if !r.reads() || c.catchUp(ctx, r) != nil {
+		c.eachReplica(func(r *Replica) {
+			if !r.comparesRows() || c.catchUp(ctx, r) != nil {
 				return
 			}
 			sum, err := withRetries(ctx, c.Timeout, func() (Sum, error) { return r.server.Sum(ctx, t, ch.Range, ch.limit) })

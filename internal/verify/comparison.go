@@ -42,19 +42,19 @@ type Progress struct {
 	WaitsFor string `json:"waitsFor,omitempty"`
 }
 
-// passes bounds how often tables are compared that were created, replaced or altered meanwhile.
-const passes = 4
+// maxPasses bounds how often tables are compared that were created, replaced or altered meanwhile.
+const maxPasses = 4
 
 var errAltered = errors.New("the table was created, replaced or altered again and again")
 
 // Run compares every table. After an error, the replicas keep the differences that were found until then.
 func (c *Comparison) Run(ctx context.Context) error {
-	if err := c.check(ctx); err != nil {
+	if err := c.checkServers(ctx); err != nil {
 		return err
 	}
 	done := map[Name]string{} // with Created at the master
 	for pass := 0; ; pass++ {
-		tables, err := c.list(ctx)
+		tables, err := c.listTables(ctx)
 		if err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
@@ -62,24 +62,24 @@ func (c *Comparison) Run(ctx context.Context) error {
 			created, ok := done[name]
 			return ok && created == l.Created
 		})
-		if len(tables) == 0 || pass == passes {
+		if len(tables) == 0 || pass == maxPasses {
 			for name := range tables {
-				c.each(func(r *Replica) { r.findings[name] = []journal.TableFinding{notCompared(name, errAltered)} })
+				c.eachReplica(func(r *Replica) { r.findings[name] = []journal.TableFinding{notCompared(name, errAltered)} })
 			}
 			return context.Cause(ctx)
 		}
-		c.advance(func(p *Progress) {
+		c.updateProgress(func(p *Progress) {
 			p.OfTables, p.OfRows = p.Tables+len(tables), p.Rows
 			for _, l := range tables {
 				p.OfRows += l.Rows
 			}
 		})
-		for _, name := range sorted(tables) {
+		for _, name := range sortedNames(tables) {
 			if !slices.ContainsFunc(c.Replicas, func(r *Replica) bool { return r.failed == nil }) {
 				return context.Cause(ctx)
 			}
-			c.advance(func(p *Progress) { p.Table = name.String() })
-			t, err := c.table(ctx, name)
+			c.updateProgress(func(p *Progress) { p.Table = name.String() })
+			t, err := c.compareTable(ctx, name)
 			switch {
 			case errors.Is(err, errAltered):
 				delete(done, name)
@@ -87,7 +87,7 @@ func (c *Comparison) Run(ctx context.Context) error {
 				return cmp.Or(context.Cause(ctx), err)
 			default:
 				done[name] = t.Created
-				c.advance(func(p *Progress) { p.Tables++ })
+				c.updateProgress(func(p *Progress) { p.Tables++ })
 			}
 		}
 	}
@@ -100,19 +100,19 @@ func (c *Comparison) Progress() Progress {
 	return c.progress
 }
 
-func (c *Comparison) advance(change func(*Progress)) {
+func (c *Comparison) updateProgress(change func(*Progress)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change(&c.progress)
 }
 
-// check makes sure that no table is hidden from the account, and that the master is not compared with itself.
-func (c *Comparison) check(ctx context.Context) error {
+// checkServers makes sure that no table is hidden from the account, and that the master is not compared with itself.
+func (c *Comparison) checkServers(ctx context.Context) error {
 	master, err := withRetries(ctx, c.Timeout, func() (string, error) { return c.Master.Check(ctx) })
 	if err != nil {
 		return err
 	}
-	c.each(func(r *Replica) {
+	c.eachReplica(func(r *Replica) {
 		if c.catchUp(ctx, r) != nil { // a GRANT may be on its way
 			return
 		}
@@ -124,14 +124,14 @@ func (c *Comparison) check(ctx context.Context) error {
 	return nil
 }
 
-// list returns the master's tables, and with an empty listing those that only a replica has.
-func (c *Comparison) list(ctx context.Context) (map[Name]Listing, error) {
+// listTables returns the master's tables, and with an empty listing those that only a replica has.
+func (c *Comparison) listTables(ctx context.Context) (map[Name]Listing, error) {
 	all, err := withRetries(ctx, c.Timeout, func() (map[Name]Listing, error) { return c.Master.Tables(ctx) })
 	if err != nil {
 		return nil, fmt.Errorf("list the tables of the master: %w", err)
 	}
 	var mu sync.Mutex
-	c.each(func(r *Replica) {
+	c.eachReplica(func(r *Replica) {
 		if c.catchUp(ctx, r) != nil {
 			return
 		}
@@ -148,16 +148,16 @@ func (c *Comparison) list(ctx context.Context) (map[Name]Listing, error) {
 	return all, nil
 }
 
-// table compares the definition and the rows of one table. Any error but errAltered ends the run.
-func (c *Comparison) table(ctx context.Context, name Name) (Table, error) {
+// compareTable compares the definition and the rows of one table. Any error but errAltered ends the run.
+func (c *Comparison) compareTable(ctx context.Context, name Name) (Table, error) {
 	t, err := c.describe(ctx, c.Master, name)
 	if err != nil {
 		return t, err
 	}
 	var altered atomic.Bool
-	c.each(func(r *Replica) {
-		r.begin(name)
-		f, err := c.definition(ctx, r, t)
+	c.eachReplica(func(r *Replica) {
+		r.beginTable(name)
+		f, err := c.compareDefinition(ctx, r, t)
 		if r.skip(name, err); errors.Is(err, errAltered) {
 			altered.Store(true)
 		}
@@ -168,13 +168,13 @@ func (c *Comparison) table(ctx context.Context, name Name) (Table, error) {
 	switch {
 	case altered.Load() || !t.exists() || t.NoRows:
 	case len(t.Key) == 0:
-		c.whole(ctx, t)
+		c.compareKeyless(ctx, t)
 	default:
-		c.chunks(ctx, t)
+		c.compareChunks(ctx, t)
 	}
 	later, err := c.describe(ctx, c.Master, name)
 	if err == nil && (altered.Load() || !t.unchanged(later)) {
-		c.each(func(r *Replica) { r.begin(name) })
+		c.eachReplica(func(r *Replica) { r.beginTable(name) })
 		return t, errAltered
 	}
 	return t, err
@@ -196,11 +196,11 @@ func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 			if reached, err = r.server.Await(ctx, set); reached {
 				break
 			}
-			c.advance(func(p *Progress) { p.WaitsFor = r.name })
+			c.updateProgress(func(p *Progress) { p.WaitsFor = r.name })
 		}
 		return reached, err
 	})
-	c.advance(func(p *Progress) { p.WaitsFor = "" })
+	c.updateProgress(func(p *Progress) { p.WaitsFor = "" })
 	if err == nil && !reached {
 		err = fmt.Errorf("it did not catch up with the master within %s", c.Timeout)
 	}
@@ -208,8 +208,8 @@ func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 	return err
 }
 
-// each runs do concurrently for all replicas that have not failed.
-func (c *Comparison) each(do func(*Replica)) {
+// eachReplica runs do concurrently for all replicas that have not failed.
+func (c *Comparison) eachReplica(do func(*Replica)) {
 	var wg sync.WaitGroup
 	for _, r := range c.Replicas {
 		if r.failed == nil {
@@ -219,7 +219,7 @@ func (c *Comparison) each(do func(*Replica)) {
 	wg.Wait()
 }
 
-func sorted[V any](tables map[Name]V) []Name {
+func sortedNames[V any](tables map[Name]V) []Name {
 	return slices.SortedFunc(maps.Keys(tables), func(a, b Name) int {
 		return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Table, b.Table))
 	})

@@ -12,12 +12,12 @@ import (
 // A table that does not exist cannot be locked. So a difference of definitions counts when the master committed nothing
 // meanwhile, or when neither side changes for longer than the second in which MySQL gives the time of a table's creation.
 const (
-	definitionLooks = 15
-	betweenLooks    = 100 * time.Millisecond
+	definitionProbes = 15
+	probeInterval    = 100 * time.Millisecond
 )
 
-// definition returns how the replica's definition differs, nil when it does not.
-func (c *Comparison) definition(ctx context.Context, r *Replica, t Table) (*journal.TableFinding, error) {
+// compareDefinition returns how the replica's definition differs, nil when it does not.
+func (c *Comparison) compareDefinition(ctx context.Context, r *Replica, t Table) (*journal.TableFinding, error) {
 	var first Table
 	for look := 1; ; look++ {
 		before, err := c.Master.Position(ctx)
@@ -25,7 +25,7 @@ func (c *Comparison) definition(ctx context.Context, r *Replica, t Table) (*jour
 			return nil, err
 		}
 		has, err := c.describe(ctx, r.server, t.Name)
-		f := t.against(has)
+		f := t.diff(has)
 		if err != nil || f == nil {
 			return nil, err
 		}
@@ -41,9 +41,9 @@ func (c *Comparison) definition(ctx context.Context, r *Replica, t Table) (*jour
 			return nil, err
 		}
 		// The second look leaves time for a statement that has its GTID and waits for an acknowledgement.
-		if look == definitionLooks || look > 1 && after.Equal(before) {
+		if look == definitionProbes || look > 1 && after.Equal(before) {
 			return f, nil
 		}
-		retry.Sleep(ctx, betweenLooks)
+		retry.Sleep(ctx, probeInterval)
 	}
 }

@@ -16,14 +16,14 @@ const (
 	afterPromotion = 10 * time.Minute
 )
 
-// due is the product whose scheduled comparison has been due for longest, nil for none.
-func due(state *journal.State, now time.Time) (first *journal.Product) {
+// nextDueProduct is the product whose scheduled comparison has been due for longest, nil for none.
+func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {
 		p := state.Products[name]
 		every := time.Duration(p.Chain.Policy.VerifyEvery)
 		paused := p.Chain.Pause != nil && (p.Chain.Pause.Until.IsZero() || now.Before(p.Chain.Pause.Until))
-		if every <= 0 || paused || p.Open != nil || refusal(p) != nil {
+		if every <= 0 || paused || p.Open != nil || checkComparable(p) != nil {
 			continue
 		}
 		if p.Verification == nil && slices.ContainsFunc(p.Chain.Servers, isJoining) { // it would be unknown until the next one
@@ -46,8 +46,8 @@ func due(state *journal.State, now time.Time) (first *journal.Product) {
 // isJoining reports whether failoverd has yet to bring the server into rotation.
 func isJoining(s topology.Server) bool { return s.Standing == topology.Out }
 
-// refusal returns why a comparison of the product cannot start or continue, or nil.
-func refusal(p *journal.Product) error {
+// checkComparable returns why a comparison of the product cannot start or continue, or nil.
+func checkComparable(p *journal.Product) error {
 	switch {
 	case p == nil:
 		return errors.New("the product was removed")

@@ -23,8 +23,8 @@ type observation struct {
 	skips error
 }
 
-// incomplete says why the server cannot count as equal, nil when it can.
-func (o observation) incomplete() error {
+// whyIncomplete says why the server cannot count as equal, nil when it can.
+func (o observation) whyIncomplete() error {
 	if o.data == "" {
 		return errors.New("the watchers cannot examine it")
 	}
@@ -50,7 +50,7 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 			o.void = fmt.Errorf("%s was removed from the inventory, or got another address", s.Name)
 		}
 		if f, seen := facts[s.Name]; seen {
-			o.void = cmp.Or(o.void, o.see(s, f))
+			o.void = cmp.Or(o.void, o.update(s, f))
 		}
 		for _, u := range fitness.Unmet(s.Name) {
 			if u.Requirement == topology.ReqCompleteData {
@@ -66,8 +66,8 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 	}
 }
 
-// see records the identity of the server's data. It returns an error if that data was replaced or the replica is delayed.
-func (o *observation) see(s topology.Server, f topology.Facts) error {
+// update records the identity of the server's data. It returns an error if that data was replaced or the replica is delayed.
+func (o *observation) update(s topology.Server, f topology.Facts) error {
 	data := f.UUID
 	if f.Clone != nil {
 		data += " " + f.Clone.Begun

@@ -38,7 +38,7 @@ func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 		}
 	}
 	for _, proves := range []journal.Equality{journal.DataDiffers, journal.DataUnknown, journal.DataEqual} {
-		for _, name := range sorted(r.findings) {
+		for _, name := range sortedNames(r.findings) {
 			for _, f := range r.findings[name] {
 				if f.Kind.Proves() == proves {
 					out.Result, out.Findings = out.Result.And(proves), append(out.Findings, f)
@@ -51,24 +51,24 @@ func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 	return out
 }
 
-func (r *Replica) begin(name Name) {
+func (r *Replica) beginTable(name Name) {
 	delete(r.findings, name)
 	r.skips, r.edge = false, ""
 }
 
-// reads reports whether the rows of the current table are still being compared.
-func (r *Replica) reads() bool { return r.failed == nil && !r.skips }
+// comparesRows reports whether the rows of the current table are still being compared.
+func (r *Replica) comparesRows() bool { return r.failed == nil && !r.skips }
 
 // skip marks the rest of the current table as not compared, unless err is nil.
 func (r *Replica) skip(name Name, err error) {
-	if err != nil && r.reads() {
+	if err != nil && r.comparesRows() {
 		r.findings[name], r.skips = append(r.findings[name], notCompared(name, err)), true
 	}
 }
 
-// differs records a range of differing rows. It extends the latest range of that kind if joins is set or the table has too many
+// addDifference records a range of differing rows. It extends the latest range of that kind if joins is set or the table has too many
 // findings.
-func (r *Replica) differs(t Table, kind journal.FindingKind, first, last Key, joins bool) {
+func (r *Replica) addDifference(t Table, kind journal.FindingKind, first, last Key, joins bool) {
 	found := r.findings[t.Name]
 	for i, f := range slices.Backward(found) {
 		if f.Kind == kind && (joins || len(found) >= findingsPerTable) {

@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// tries is how often a call may fail: sessions are killed, and repairs stop replication for a moment.
-	tries        = 4
-	betweenTries = 250 * time.Millisecond
+	// maxTries is how often a call may fail: sessions are killed, and repairs stop replication for a moment.
+	maxTries      = 4
+	retryInterval = 250 * time.Millisecond
 )
 
 // withRetries repeats a call after ErrBusy until the timeout, and a few times after other errors.
 func withRetries[T any](ctx context.Context, timeout time.Duration, call func() (T, error)) (T, error) {
 	began := time.Now()
-	for failures := 0; ; retry.Sleep(ctx, betweenTries) {
+	for failures := 0; ; retry.Sleep(ctx, retryInterval) {
 		result, err := call()
 		if !errors.Is(err, ErrBusy) {
 			failures++
@@ -25,7 +25,7 @@ func withRetries[T any](ctx context.Context, timeout time.Duration, call func() 
 		if err != nil && ctx.Err() != nil {
 			return result, context.Cause(ctx)
 		}
-		if err == nil || failures == tries || time.Since(began) > timeout {
+		if err == nil || failures == maxTries || time.Since(began) > timeout {
 			return result, err
 		}
 	}

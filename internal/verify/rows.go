@@ -22,25 +22,25 @@ type mismatch struct {
 // fewRows is the number of mismatches up to which reading them one by one is cheaper than reading their chunk again.
 const fewRows = 20
 
-// rows finds the rows that differ in a chunk whose checksums did not match.
-func (c *Comparison) rows(ctx context.Context, r *Replica, t Table, ch chunk) error {
-	read := func() ([]mismatch, error) { return c.readRows(ctx, r, t, ch) }
+// compareRows finds the rows that differ in a chunk whose checksums did not match.
+func (c *Comparison) compareRows(ctx context.Context, r *Replica, t Table, ch chunk) error {
+	read := func() ([]mismatch, error) { return c.readMismatches(ctx, r, t, ch) }
 	left, err := withRetries(ctx, c.Timeout, read)
 	if err == nil && len(left) > fewRows {
 		var again []mismatch
 		again, err = withRetries(ctx, c.Timeout, read)
-		left = common(left, again)
+		left = intersect(left, again)
 	}
 	if err != nil {
 		return err
 	}
 	edge := r.edge
 	r.edge = ""
-	for _, run := range runs(left) {
-		run, err := c.trim(ctx, r, t, run)
+	for _, run := range groupAdjacent(left) {
+		run, err := c.trimEqualRows(ctx, r, t, run)
 		if len(run) > 0 {
 			first, last := run[0], run[len(run)-1]
-			r.differs(t, first.kind, first.key, last.key, first.place == 0 && first.kind == edge)
+			r.addDifference(t, first.kind, first.key, last.key, first.place == 0 && first.kind == edge)
 			if last.last {
 				r.edge = last.kind
 			}
@@ -52,8 +52,8 @@ func (c *Comparison) rows(ctx context.Context, r *Replica, t Table, ch chunk) er
 	return nil
 }
 
-// readRows reads a chunk's row checksums at the master and the replica, and returns the rows that do not match.
-func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk) ([]mismatch, error) {
+// readMismatches reads a chunk's row checksums at the master and the replica, and returns the rows that do not match.
+func (c *Comparison) readMismatches(ctx context.Context, r *Replica, t Table, ch chunk) ([]mismatch, error) {
 	limit := ch.limit + largestChunk // rows may have been inserted since
 	began := time.Now()
 	master, err := c.Master.Rows(ctx, t, ch.Range, limit)
@@ -66,12 +66,12 @@ func (c *Comparison) readRows(ctx context.Context, r *Replica, t Table, ch chunk
 	if err != nil || max(len(master), len(replica)) == limit {
 		return nil, cmp.Or(err, ErrBusy)
 	}
-	return mismatches(master, replica), nil
+	return findMismatches(master, replica), nil
 }
 
-// trim removes rows that prove equal from both ends of a run of mismatches. The result begins and ends with a proved difference,
+// trimEqualRows removes rows that prove equal from both ends of a run of mismatches. The result begins and ends with a proved difference,
 // even after an error.
-func (c *Comparison) trim(ctx context.Context, r *Replica, t Table, run []mismatch) ([]mismatch, error) {
+func (c *Comparison) trimEqualRows(ctx context.Context, r *Replica, t Table, run []mismatch) ([]mismatch, error) {
 	for ; len(run) > 0; run = run[1:] {
 		differs, err := c.rowDiffers(ctx, r, t, run[0].key)
 		if err != nil {
@@ -104,7 +104,7 @@ func (c *Comparison) rowDiffers(ctx context.Context, r *Replica, t Table, key Ke
 		if err != nil || replica == master {
 			return false, err
 		}
-		err = c.locked(ctx, r, t, key, func(ctx context.Context) (err error) {
+		err = c.readUnderLock(ctx, r, t, key, func(ctx context.Context) (err error) {
 			if master, err = c.Master.Row(ctx, t, key); err == nil {
 				replica, err = r.server.Row(ctx, t, key)
 			}
@@ -118,9 +118,9 @@ func (c *Comparison) rowDiffers(ctx context.Context, r *Replica, t Table, key Ke
 	return differs, nil
 }
 
-// mismatches returns the rows that are missing, different or extra at the replica. It does not rely on key order, which depends on the
+// findMismatches returns the rows that are missing, different or extra at the replica. It does not rely on key order, which depends on the
 // server's collations.
-func mismatches(master, replica []Row) (out []mismatch) {
+func findMismatches(master, replica []Row) (out []mismatch) {
 	hashes := make(map[string]string, len(replica))
 	for _, row := range replica {
 		hashes[row.Key.id()] = row.Hash
@@ -143,8 +143,8 @@ func mismatches(master, replica []Row) (out []mismatch) {
 	return out
 }
 
-// common returns the mismatches that both of two reads found.
-func common(first, second []mismatch) []mismatch {
+// intersect returns the mismatches that both of two reads found.
+func intersect(first, second []mismatch) []mismatch {
 	in := map[string]bool{}
 	for _, m := range first {
 		in[m.key.id()] = true
@@ -152,9 +152,9 @@ func common(first, second []mismatch) []mismatch {
 	return slices.DeleteFunc(second, func(m mismatch) bool { return !in[m.key.id()] })
 }
 
-// runs groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the last of a kind takes
+// groupAdjacent groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the last of a kind takes
 // the rest.
-func runs(all []mismatch) (out [][]mismatch) {
+func groupAdjacent(all []mismatch) (out [][]mismatch) {
 	latest := map[journal.FindingKind]int{}
 	for _, m := range all {
 		i, ok := latest[m.kind]

@@ -18,7 +18,7 @@ type run struct {
 	Comparison
 	watcher Watcher
 	chain   topology.Chain // as it was at the start
-	order   Order
+	request Request
 	began   time.Time
 	stop    context.CancelCauseFunc
 	seen    observations
@@ -26,12 +26,12 @@ type run struct {
 
 const (
 	watchEvery = 100 * time.Millisecond
-	// askTimeout limits a probe of the servers, and the commit of the result.
-	askTimeout = 10 * time.Second
+	// watcherTimeout limits a probe of the servers, and the commit of the result.
+	watcherTimeout = 10 * time.Second
 )
 
-func (r *run) running() *Running {
-	return &Running{Began: r.began, Actor: r.order.Actor, Progress: r.Progress()}
+func (r *run) status() *Running {
+	return &Running{Began: r.began, Actor: r.request.Actor, Progress: r.Progress()}
 }
 
 // compare opens the servers, runs the comparison while it observes the chain, and returns the result.
@@ -66,12 +66,12 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server) jo
 // observe stops the run when the master changes, and notes what happens to the servers.
 func (r *run) observe(ctx context.Context, look bool) {
 	p := r.watcher.State().Products[r.chain.Product]
-	err := refusal(p)
+	err := checkComparable(p)
 	if err == nil && p.Chain.Epoch != r.chain.Epoch {
 		err = fmt.Errorf("%s became the master", p.Chain.Master())
 	}
 	if err == nil {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		ctx, cancel := context.WithTimeout(ctx, watcherTimeout)
 		defer cancel()
 		var c topology.Case
 		if c, err = r.watcher.Case(ctx, r.chain.Product, look); err == nil {
@@ -101,10 +101,10 @@ func (r *run) result(stopped error) journal.Verification {
 	}
 	for _, replica := range r.Replicas {
 		seen := r.seen[replica.name]
-		result := replica.Result(cmp.Or(stopped, seen.incomplete()))
+		result := replica.Result(cmp.Or(stopped, seen.whyIncomplete()))
 		// Replicas that missed rows through one filter are alike too, and they are the ones that are wrong.
 		s, _ := r.chain.Server(replica.name)
-		if result.Result == journal.DataDiffers && s.Suspect == nil && seen.skips == nil && replica.differsAlike(r.Replicas) {
+		if result.Result == journal.DataDiffers && s.Suspect == nil && seen.skips == nil && replica.sharesDifferences(r.Replicas) {
 			result.Result = journal.DataDiffersAlike
 		}
 		v.Replicas = append(v.Replicas, result)
@@ -117,16 +117,16 @@ func (r *run) record(ctx context.Context, v journal.Verification) error {
 	if errors.Is(context.Cause(ctx), ErrNotLeading) {
 		return ErrNotLeading
 	}
-	verified := &journal.Verified{Product: r.chain.Product, Verification: v, Doubts: map[string]topology.Suspicion{}}
+	verified := &journal.SetVerification{Product: r.chain.Product, Verification: v, Doubts: map[string]topology.Suspicion{}}
 	for _, s := range r.chain.Servers {
 		if s.Suspect != nil {
 			verified.Doubts[s.Name] = *s.Suspect
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), watcherTimeout)
 	defer cancel()
-	_, err := withRetries(ctx, askTimeout, func() (uint64, error) {
-		return r.watcher.Propose(ctx, journal.Command{At: v.Ended, Actor: r.order.Actor, Via: r.order.Via, Verified: verified})
+	_, err := withRetries(ctx, watcherTimeout, func() (uint64, error) {
+		return r.watcher.Propose(ctx, journal.Command{At: v.Ended, Actor: r.request.Actor, Via: r.request.Via, Verified: verified})
 	})
 	return err
 }

@@ -23,7 +23,7 @@ type Server interface {
 	Describe(ctx context.Context, name Name) (Table, error)
 	// Position has every transaction whose rows can be seen or locked, and may have some that are about to commit.
 	Position(ctx context.Context) (topology.GTIDSet, error)
-	// Await waits up to LockFor until the set is applied, and says whether it is. It fails when it is not and replication is stopped.
+	// Await waits up to MaxLockTime until the set is applied, and says whether it is. It fails when it is not and replication is stopped.
 	Await(ctx context.Context, set topology.GTIDSet) (bool, error)
 	// Bound is the key of the nth row after a key, nil when there are fewer.
 	Bound(ctx context.Context, t Table, after Key, n int) (Key, error)
@@ -48,8 +48,8 @@ type Snapshot interface {
 	Close()
 }
 
-// LockFor is the longest that a lock at the master is held.
-const LockFor = 500 * time.Millisecond
+// MaxLockTime is the longest that a lock at the master is held.
+const MaxLockTime = 500 * time.Millisecond
 
 // ErrBusy is wrapped when the work of others was in the way. Another try may succeed.
 var ErrBusy = errors.New("the table is too busy")

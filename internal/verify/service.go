@@ -35,8 +35,8 @@ type Watcher interface {
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
-// Order asks for a comparison. Load and Timeout are those of Comparison, the defaults when zero.
-type Order struct {
+// Request asks for a comparison. Load and Timeout are those of Comparison, the defaults when zero.
+type Request struct {
 	Actor, Via string
 	Load       int
 	Timeout    time.Duration
@@ -66,8 +66,8 @@ func (s *Service) Run(ctx context.Context) {
 	for retry.Sleep(ctx, scheduleEvery); ctx.Err() == nil; retry.Sleep(ctx, scheduleEvery) {
 		s.mu.Lock()
 		if len(s.runs) == 0 { // products may share hosts
-			if p := due(s.Watcher.State(), time.Now()); p != nil {
-				s.start(ctx, p.Chain, Order{Actor: "failoverd"})
+			if p := nextDueProduct(s.Watcher.State(), time.Now()); p != nil {
+				s.start(ctx, p.Chain, Request{Actor: "failoverd"})
 			}
 		}
 		s.mu.Unlock()
@@ -82,14 +82,14 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // Start begins a comparison that outlasts ctx. When one is under way, it returns that one, and started is false.
-func (s *Service) Start(ctx context.Context, p *journal.Product, o Order) (_ *Running, started bool, err error) {
+func (s *Service) Start(ctx context.Context, p *journal.Product, o Request) (_ *Running, started bool, err error) {
 	s.mu.Lock()
 	leads := s.runs != nil
 	s.mu.Unlock()
 	if !leads {
 		return nil, false, ErrNotLeading
 	}
-	if err := refusal(p); err != nil {
+	if err := checkComparable(p); err != nil {
 		return nil, false, err
 	}
 	master, _ := p.Chain.At(topology.Master)
@@ -106,13 +106,13 @@ func (s *Service) Start(ctx context.Context, p *journal.Product, o Order) (_ *Ru
 	if started = s.runs[p.Chain.Product] == nil; started {
 		s.start(ctx, p.Chain, o)
 	}
-	return s.runs[p.Chain.Product].running(), started, nil
+	return s.runs[p.Chain.Product].status(), started, nil
 }
 
 // start runs a comparison in the background. The caller holds s.mu.
-func (s *Service) start(ctx context.Context, chain topology.Chain, o Order) {
+func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
 	ctx, stop := context.WithCancelCause(context.WithoutCancel(ctx))
-	r := &run{watcher: s.Watcher, chain: chain, order: o, began: time.Now().UTC(), stop: stop}
+	r := &run{watcher: s.Watcher, chain: chain, request: o, began: time.Now().UTC(), stop: stop}
 	r.Load, r.Timeout = cmp.Or(o.Load, DefaultLoad), cmp.Or(o.Timeout, DefaultTimeout)
 	s.runs[chain.Product] = r
 	log := s.Logger.With("product", chain.Product)
@@ -136,7 +136,7 @@ func (s *Service) Running(product string) *Running {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r := s.runs[product]; r != nil {
-		return r.running()
+		return r.status()
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestOnlyWhatIsProvedCounts(t *testing.T) {
+func TestComparisonReportsUnknownUnlessResultIsProved(t *testing.T) {
 	for name, c := range map[string]struct {
 		given func(*world)
 		want  journal.Equality
@@ -39,14 +39,14 @@ func TestOnlyWhatIsProvedCounts(t *testing.T) {
 				assert.Equal(t, c.want == journal.DataEqual, p.Chain.Servers[1].Suspect == nil)
 				assert.Equal(t, c.locks, len(w.locks) > 0)
 				for _, held := range w.locks {
-					assert.LessOrEqual(t, held, LockFor)
+					assert.LessOrEqual(t, held, MaxLockTime)
 				}
 			})
 		})
 	}
 }
 
-func TestWhatHappensMeanwhileKeepsTheDoubt(t *testing.T) {
+func TestReplicaStaysDoubtedIfChainChangesDuringComparison(t *testing.T) {
 	for why, happens := range map[string]func(*world, *journal.Product){
 		"became the master": func(_ *world, p *journal.Product) { p.Chain.Epoch++ },
 		"a failover has begun": func(_ *world, p *journal.Product) {
@@ -77,17 +77,17 @@ func TestWhatHappensMeanwhileKeepsTheDoubt(t *testing.T) {
 	}
 }
 
-func TestAFormerLeaderComparesNothing(t *testing.T) {
+func TestFormerLeaderRunsNoComparisons(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		p := w.verify(func(*journal.Product) { w.resign() })
 		synctest.Wait()
 		assert.Empty(t, w.State().History)
-		_, _, err := w.Start(t.Context(), p, Order{})
+		_, _, err := w.Start(t.Context(), p, Request{})
 		assert.ErrorIs(t, err, ErrNotLeading)
 	})
 }
 
-func TestTheScheduleWaitsForAPause(t *testing.T) {
+func TestScheduledComparisonWaitsUntilPauseEnds(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		time.Sleep(time.Minute)
 		w.change(func(p *journal.Product) {

@@ -53,8 +53,8 @@ func (t Table) unchanged(later Table) bool {
 	return t.Created == later.Created && slices.Equal(t.Definition, later.Definition) && slices.Equal(t.Indexes, later.Indexes)
 }
 
-// against compares the master's definition with a replica's. It returns nil when they are the same.
-func (t Table) against(replica Table) *journal.TableFinding {
+// diff compares the master's definition with a replica's. It returns nil when they are the same.
+func (t Table) diff(replica Table) *journal.TableFinding {
 	f := &journal.TableFinding{Table: t.Name.String()}
 	switch {
 	case t.exists() && !replica.exists():
@@ -62,17 +62,17 @@ func (t Table) against(replica Table) *journal.TableFinding {
 	case !t.exists() && replica.exists():
 		f.Kind = journal.TableExtra
 	case !slices.Equal(t.Definition, replica.Definition):
-		f.Kind, f.Detail = journal.DefinitionDiffers, contrast(t.Definition, replica.Definition)
+		f.Kind, f.Detail = journal.DefinitionDiffers, describeDiff(t.Definition, replica.Definition)
 	case !slices.Equal(t.Indexes, replica.Indexes):
-		f.Kind, f.Detail = journal.IndexesDiffer, contrast(t.Indexes, replica.Indexes)
+		f.Kind, f.Detail = journal.IndexesDiffer, describeDiff(t.Indexes, replica.Indexes)
 	default:
 		return nil
 	}
 	return f
 }
 
-// contrast describes the first definition line that only the master has, and the first that only the replica has.
-func contrast(master, replica []string) string {
+// describeDiff describes the first definition line that only the master has, and the first that only the replica has.
+func describeDiff(master, replica []string) string {
 	var parts []string
 	alone := func(who string, has, other []string) {
 		if i := slices.IndexFunc(has, func(line string) bool { return !slices.Contains(other, line) }); i >= 0 {
@@ -89,7 +89,7 @@ func (t Table) keyNames() string {
 	for _, c := range t.Key {
 		names = append(names, sqltext.Identifier(c.Name))
 	}
-	return tuple(names)
+	return formatTuple(names)
 }
 
 // Key has a value for each column of a table's key.
@@ -103,7 +103,7 @@ func (k Key) String() string {
 	for _, v := range k {
 		texts = append(texts, v.Text)
 	}
-	return tuple(texts)
+	return formatTuple(texts)
 }
 
 // id returns a map key that is equal for byte-identical keys.
@@ -115,7 +115,7 @@ func (k Key) id() string {
 	return id.String()
 }
 
-func tuple(parts []string) string {
+func formatTuple(parts []string) string {
 	if len(parts) == 1 {
 		return parts[0]
 	}

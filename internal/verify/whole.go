@@ -10,15 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// whole compares a table without a key by one checksum. It may have duplicate rows, so a match proves nothing unless both
+// compareKeyless compares a table without a key by one checksum. It may have duplicate rows, so a match proves nothing unless both
 // snapshots are of the same moment. The lock ends before they are read.
-func (c *Comparison) whole(ctx context.Context, t Table) {
+func (c *Comparison) compareKeyless(ctx context.Context, t Table) {
 	rows := 0
 	for _, r := range c.Replicas {
-		if !r.reads() {
+		if !r.comparesRows() {
 			continue
 		}
-		got, err := withRetries(ctx, c.Timeout, func() (sums, error) { return c.snapshots(ctx, r, t) })
+		got, err := withRetries(ctx, c.Timeout, func() (sums, error) { return c.checksumSnapshots(ctx, r, t) })
 		switch {
 		case err != nil:
 			r.skip(t.Name, fmt.Errorf("it has no primary key, and could not be read in one piece: %w", err))
@@ -28,15 +28,15 @@ func (c *Comparison) whole(ctx context.Context, t Table) {
 		}
 		rows = max(rows, got.master.Rows)
 	}
-	c.advance(func(p *Progress) { p.Rows += int64(rows) })
+	c.updateProgress(func(p *Progress) { p.Rows += int64(rows) })
 }
 
 type sums struct{ master, replica Sum }
 
-// snapshots opens a snapshot of a table on master and replica under one lock, and returns both checksums.
-func (c *Comparison) snapshots(ctx context.Context, r *Replica, t Table) (got sums, err error) {
+// checksumSnapshots opens a snapshot of a table on master and replica under one lock, and returns both checksums.
+func (c *Comparison) checksumSnapshots(ctx context.Context, r *Replica, t Table) (got sums, err error) {
 	var master, replica Snapshot
-	err = c.locked(ctx, r, t, nil, func(ctx context.Context) (err error) {
+	err = c.readUnderLock(ctx, r, t, nil, func(ctx context.Context) (err error) {
 		if master, err = c.Master.Snapshot(ctx, t); err == nil {
 			replica, err = r.server.Snapshot(ctx, t)
 		}

@@ -55,7 +55,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 
 // verify makes a change in the midst of a comparison, and returns the product after its end.
 func (w *world) verify(meanwhile func(*journal.Product)) *journal.Product {
-	_, started, err := w.Start(w.t.Context(), w.State().Products["shop"], Order{Timeout: 10 * time.Second})
+	_, started, err := w.Start(w.t.Context(), w.State().Products["shop"], Request{Timeout: 10 * time.Second})
 	require.NoError(w.t, err)
 	require.True(w.t, started)
 	time.Sleep(550 * time.Millisecond)
@@ -121,8 +121,8 @@ func (f fake) Await(ctx context.Context, _ topology.GTIDSet) (bool, error) {
 	if f.w.locked {
 		lag += f.w.lagUnderLock
 	}
-	retry.Sleep(ctx, min(lag, LockFor))
-	return lag < LockFor, nil
+	retry.Sleep(ctx, min(lag, MaxLockTime))
+	return lag < MaxLockTime, nil
 }
 
 func (f fake) Sum(ctx context.Context, _ Table, _ Range, _ int) (Sum, error) {

@@ -65,24 +65,28 @@ func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, foll
 	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
 
-func (a *around) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }
+func (a *leaderEnv) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }
 
-func (a *around) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
+func (a *leaderEnv) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
 
-func (a *around) RelayLogFull(chain topology.Chain) []string { return a.w.guards.RelayLogFull(chain) }
+func (a *leaderEnv) RelayLogFull(chain topology.Chain) []string {
+	return a.w.guards.RelayLogFull(chain)
+}
 
-func (a *around) GuardFaults(chain topology.Chain) promote.GuardFaults {
+func (a *leaderEnv) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return a.w.guards.GuardFaults(chain)
 }
 
-func (a *around) Backups(product string) topology.Backups { return a.w.dumps.Backups(product, a.Now()) }
+func (a *leaderEnv) Backups(product string) topology.Backups {
+	return a.w.dumps.Backups(product, a.Now())
+}
 
-// guardedEvery is the controller's tick interval while a master that has a guard is silent, and may be frozen.
-const guardedEvery = 50 * time.Millisecond
+// frozenCheckInterval is the controller's tick interval while a master that has a guard is silent, and may be frozen.
+const frozenCheckInterval = 50 * time.Millisecond
 
-// noteSilence speeds up probes and ticks when a master that has a guard stops answering, until the policy's DeadAfter. The rule
+// trackMasterSilence speeds up probes and ticks when a master that has a guard stops answering, until the policy's DeadAfter. The rule
 // master-frozen needs current facts from the replicas.
-func (m *Controller) noteSilence(c *topology.Assessment, v topology.Verdict) {
+func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
 		m.silentSince, m.hurries = time.Time{}, false
@@ -96,10 +100,10 @@ func (m *Controller) noteSilence(c *topology.Assessment, v topology.Verdict) {
 // it.
 func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	if m.hurries {
-		return min(usual, guardedEvery)
+		return min(usual, frozenCheckInterval)
 	}
 	if m.flow.Delay > 0 {
-		return min(usual, flowEvery)
+		return min(usual, throttleTickInterval)
 	}
 	return usual
 }

@@ -15,12 +15,12 @@ var (
 )
 
 const (
-	// personBackoff is the retry delay for a failure that only an operator can fix. Each try costs journal entries.
-	personBackoff = time.Hour
+	// manualFixBackoff is the retry delay for a failure that only an operator can fix. Each try costs journal entries.
+	manualFixBackoff = time.Hour
 	// reconnectBackoff is how long ackers are not reconnected again: a large transaction would never get through.
 	reconnectBackoff = 10 * time.Minute
-	// trialBackoff is how long no other semi-sync replica is tried after a swap for a faster one did not help.
-	trialBackoff = time.Minute
+	// ackerSwapBackoff is how long no other semi-sync replica is tried after a swap for a faster one did not help.
+	ackerSwapBackoff = time.Minute
 )
 
 // backoff records until when a failed action is not retried, and why it failed.
@@ -42,22 +42,23 @@ func newBackoffs() backoffs {
 		map[string]backoff{}, map[string]backoff{}, map[string]backoff{}, map[string]backoff{}, map[string]backoff{}}
 }
 
-// at returns all backoffs that are in force.
-func (b backoffs) at(now time.Time) topology.Backoffs {
+// activeAt returns all backoffs that are in force.
+func (b backoffs) activeAt(now time.Time) topology.Backoffs {
 	all := b.findingsAt(now)
-	all.Repairs, all.FailedTargets, all.AcksLowered = inForce(b.repairs, now), inForce(b.failedTargets, now), inForce(b.acksLowered, now)
+	all.Repairs, all.FailedTargets, all.AcksLowered = activeKeys(b.repairs, now), activeKeys(b.failedTargets, now),
+		activeKeys(b.acksLowered, now)
 	return all
 }
 
 // findingsAt returns only the active backoffs that describe a server's state. A verdict made with these still names a fault whose repair
 // is delayed.
 func (b backoffs) findingsAt(now time.Time) topology.Backoffs {
-	return topology.Backoffs{FailingAppliers: inForce(b.failingAppliers, now), AckersReconnected: inForce(b.ackersReconnected, now),
-		AckerTried: inForce(b.ackerTried, now)}
+	return topology.Backoffs{FailingAppliers: activeKeys(b.failingAppliers, now), AckersReconnected: activeKeys(b.ackersReconnected, now),
+		AckerTried: activeKeys(b.ackerTried, now)}
 }
 
-// inForce returns the keys whose backoff has not ended, in no order.
-func inForce[K comparable](all map[K]backoff, now time.Time) (keys []K) {
+// activeKeys returns the keys whose backoff has not ended, in no order.
+func activeKeys[K comparable](all map[K]backoff, now time.Time) (keys []K) {
 	for key, b := range all {
 		if now.Before(b.until) {
 			keys = append(keys, key)
@@ -88,7 +89,7 @@ func (m *Controller) backOffFailed(plan promote.Plan, why string) {
 		}
 		pause := repairBackoff.Next(last.pause)
 		if m.asks {
-			pause = personBackoff
+			pause = manualFixBackoff
 		}
 		m.backoffs.repairs[repair] = backoff{until: now.Add(pause), pause: pause, why: why}
 	}
@@ -101,7 +102,7 @@ func (m *Controller) backOffAccepted(plan promote.Plan, chain topology.Chain) {
 	case topology.RuleAckersStuck:
 		m.backoffs.ackersReconnected[master] = backoff{until: m.env.Now().Add(reconnectBackoff)}
 	case topology.RuleAckerSlow:
-		m.backoffs.ackerTried[master] = backoff{until: m.env.Now().Add(trialBackoff)}
+		m.backoffs.ackerTried[master] = backoff{until: m.env.Now().Add(ackerSwapBackoff)}
 	case topology.RuleAckersLost:
 		delete(m.backoffs.ackerTried, master)
 		if slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Acks && s.Need < chain.AcksNeeded() }) {

@@ -17,7 +17,7 @@ import (
 )
 
 // jumped is a reading of a clock that was set by d: its wall time differs, its monotonic time does not. The time
-// package has no way to make one, so this reaches into its layout; TestJumpedClock holds that it is right.
+// package has no way to make one, so this reaches into its layout; TestJumpedClockHelperShiftsOnlyWallTime holds that it is right.
 func jumped(t time.Time, d time.Duration) time.Time {
 	// A time with a monotonic reading keeps the seconds of its wall time above 30 bits of nanoseconds.
 	wall := (*uint64)(unsafe.Pointer(&t))
@@ -25,7 +25,7 @@ func jumped(t time.Time, d time.Duration) time.Time {
 	return t
 }
 
-func TestJumpedClock(t *testing.T) {
+func TestJumpedClockHelperShiftsOnlyWallTime(t *testing.T) {
 	now := time.Now()
 	for _, d := range []time.Duration{time.Hour, -time.Hour} {
 		later := jumped(now, d)
@@ -110,8 +110,8 @@ var ofTheClock = map[string][]string{
 	"maintenance-over/an-hour-was-enough":               {"maintenance-over", "maintenance-over", "healthy", "maintenance-over"},
 }
 
-// TestClockThatJumpsChangesNothing plays every case of the rule table to a controller whose wall clock is set while it runs.
-func TestClockThatJumpsChangesNothing(t *testing.T) {
+// TestControllerIgnoresWallClockJumps plays every case of the rule table to a controller whose wall clock is set while it runs.
+func TestControllerIgnoresWallClockJumps(t *testing.T) {
 	seen := map[string]bool{}
 	for _, name := range rulecase.Names(t) {
 		t.Run(name, func(t *testing.T) {

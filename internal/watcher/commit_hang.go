@@ -9,10 +9,10 @@ import (
 // hangingAfter is how long a session must have been committing to count in Facts.HangingCommits.
 const hangingAfter = 5 * time.Second
 
-// withoutPassingCommits returns the facts (is) without hanging commits if the server has committed since the previous probe (was). MySQL
+// ignoreFalseHangs returns the facts (is) without hanging commits if the server has committed since the previous probe (was). MySQL
 // shows only the age of a statement, or of an applier's transaction, so an old one can be caught in an instant commit. Commits that wait
 // for an acknowledgement stay counted: on a slow network, some end while others wait.
-func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
+func ignoreFalseHangs(was, is *topology.Facts) *topology.Facts {
 	if was == nil || is.HangingCommits == 0 || is.Source.Waiting > 0 || was.Executed.Equal(is.Executed) {
 		return is
 	}
@@ -21,15 +21,15 @@ func withoutPassingCommits(was, is *topology.Facts) *topology.Facts {
 	return &moved
 }
 
-// commitHang tracks since when commits hang at a master. It uses status probes alone, so it needs no write probe.
-type commitHang struct {
+// commitHangTracker tracks since when commits hang at a master. It uses status probes alone, so it needs no write probe.
+type commitHangTracker struct {
 	since time.Time // zero while no commit hangs
 	// movedAt is when the latest probe began that saw a new commit.
 	movedAt time.Time
 }
 
-// looked updates the start of the hang from the latest probe (is) and the previous one (was), which is nil at first.
-func (h *commitHang) looked(was, is *topology.Facts, wasAt, at time.Time) {
+// recordProbe updates the start of the hang from the latest probe (is) and the previous one (was), which is nil at first.
+func (h *commitHangTracker) recordProbe(was, is *topology.Facts, wasAt, at time.Time) {
 	moved := was != nil && !was.Executed.Equal(is.Executed)
 	if moved {
 		h.movedAt = at
@@ -50,7 +50,7 @@ func (h *commitHang) looked(was, is *topology.Facts, wasAt, at time.Time) {
 	}
 }
 
-func (h *commitHang) lasted(now time.Time) time.Duration {
+func (h *commitHangTracker) duration(now time.Time) time.Duration {
 	if h.since.IsZero() {
 		return 0
 	}

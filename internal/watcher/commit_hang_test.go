@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestHangIsCountedFromItsFirstCommitWithoutAWriteProbe(t *testing.T) {
+func TestCommitHangIsTimedFromFirstCommitWithoutWriteProbe(t *testing.T) {
 	type look struct {
 		second, executed, hanging, waiting int
 		closed                             bool
@@ -30,7 +30,7 @@ func TestHangIsCountedFromItsFirstCommitWithoutAWriteProbe(t *testing.T) {
 		var o Observation
 		start := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 		for _, l := range c.looks {
-			o.Looked(&topology.Facts{Executed: topology.MustGTIDSet(fmt.Sprint("0a000000-0000-4000-8000-00000000000a:", l.executed)),
+			o.RecordProbe(&topology.Facts{Executed: topology.MustGTIDSet(fmt.Sprint("0a000000-0000-4000-8000-00000000000a:", l.executed)),
 				HangingCommits: l.hanging, Source: topology.SourceSemiSync{Waiting: l.waiting}, ReadOnly: l.closed, SuperReadOnly: l.closed},
 				start.Add(time.Duration(l.second)*time.Second))
 		}
@@ -38,12 +38,13 @@ func TestHangIsCountedFromItsFirstCommitWithoutAWriteProbe(t *testing.T) {
 	}
 }
 
-func TestOldSessionInItsCommitDoesNotHangWhileOthersCommit(t *testing.T) {
+func TestOldCommittingSessionIsNoHangWhileOthersCommit(t *testing.T) {
 	var o Observation
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	hanging := func(executed string, old int) int {
 		at = at.Add(time.Second)
-		o.Looked(&topology.Facts{Executed: topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:" + executed), HangingCommits: old}, at)
+		o.RecordProbe(&topology.Facts{Executed: topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:" + executed), HangingCommits: old},
+			at)
 		return o.Sighting("a", at).Facts.HangingCommits
 	}
 	hanging("1", 0)

@@ -69,30 +69,30 @@ type Controller struct {
 	settled     map[string]bool  // servers where earlier leaders' sessions are ended
 	quietUntil  time.Time        // until then that waits where nothing is to be done
 	status      atomic.Pointer[Status]
-	mark        atomic.Pointer[mark] // highWater, for other goroutines
-	guarded     atomic.Pointer[guarded]
+	mark        atomic.Pointer[highWaterMark] // highWater, for other goroutines
+	guarded     atomic.Pointer[planBaseline]
 
 	began         time.Time
 	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
 	donorSoughtAt time.Time
 	silentSince   time.Time // of a master with a guard, zero while it answers
-	hurries       bool      // see noteSilence
+	hurries       bool      // see trackMasterSilence
 	gaveUp        bool      // a plan was just given up: what is more urgent must not wait for the next status probes
 
-	debts   map[string]debt // of ackers that restarted
+	debts   map[string]catchUpTarget // of ackers that restarted
 	flow    flowControl
 	drained map[string]topology.GTIDSet // what the servers that a failover waits for had executed when they last advanced
 	rolling rollingWait
 }
 
-// guarded holds the backoffs and the settle time with which the running tick judged the open plan, so that Urgent can use the same.
-type guarded struct {
+// planBaseline holds the backoffs and the settle time with which the running tick judged the open plan, so that Urgent can use the same.
+type planBaseline struct {
 	backoffs  topology.Backoffs
 	settledAt time.Time
 }
 
-// mark is the GTID set that the master was seen to have committed, and when it last grew.
-type mark struct {
+// highWaterMark is the GTID set that the master was seen to have committed, and when it last grew.
+type highWaterMark struct {
 	set   topology.GTIDSet
 	since time.Time
 }
@@ -120,24 +120,24 @@ type Status struct {
 // NewController returns a controller for one product.
 func NewController(product string, around Environment, say func(Event)) *Controller {
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(), settled: map[string]bool{},
-		debts: map[string]debt{}}
+		debts: map[string]catchUpTarget{}}
 	m.setHighWater(topology.GTIDSet{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
 	return m
 }
 
-// Settled tells a new controller when the chain last changed, so that later probe results count. It is ignored while a plan is open,
+// SetLastChange tells a new controller when the chain last changed, so that later probe results count. It is ignored while a plan is open,
 // because an earlier leader may have changed the chain at any time.
-func (m *Controller) Settled(at time.Time) {
+func (m *Controller) SetLastChange(at time.Time) {
 	if p, ok := m.env.Product(m.product); ok && p.Open == nil {
 		m.settledAt = at
 	}
 }
 
-// Quiet postpones a new controller's work on a healthy chain: opening sessions and storing the high-water mark. Hundreds of
+// DeferRoutineWork postpones a new controller's work on a healthy chain: opening sessions and storing the high-water mark. Hundreds of
 // controllers doing so at once would make the leader lose its leadership.
-func (m *Controller) Quiet(until time.Time) {
+func (m *Controller) DeferRoutineWork(until time.Time) {
 	m.quietUntil, m.highWaterAt = until, until.Add(-highWaterEvery)
 }
 
@@ -151,76 +151,76 @@ func (m *Controller) Status() Status {
 
 // Tick evaluates the chain once and runs any due plan to its end. It reports whether the next tick should follow at once.
 func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
-	if again, err = m.tend(ctx); again || err != nil { // a failover or a repair always goes first
+	if again, err = m.reconcile(ctx); again || err != nil { // a failover or a repair always goes first
 		return again, err
 	}
-	return m.roll(ctx)
+	return m.advanceRollingRestart(ctx)
 }
 
-// tend continues the open plan, or evaluates the rules and starts the plan that they call for.
-func (m *Controller) tend(ctx context.Context) (again bool, err error) {
+// reconcile continues the open plan, or evaluates the rules and starts the plan that they call for.
+func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok {
 		return false, nil
 	}
 	if p.Open != nil {
 		m.hurries = false
-		return m.resume(ctx, p)
+		return m.resumePlan(ctx, p)
 	}
-	c := m.look(ctx, p, false)
+	c := m.assess(ctx, p, false)
 	v := c.Judge()
-	m.noteSilence(c, v)
+	m.trackMasterSilence(c, v)
 	if m.hurries || m.gaveUp || v.Action != topology.None && v.Action != topology.Alert {
 		// What is worth an effect is worth a fresh look by everybody.
-		c, m.gaveUp = m.look(ctx, p, true), false
+		c, m.gaveUp = m.assess(ctx, p, true), false
 		v = c.Judge()
 	}
 	if v.Action != topology.Failover {
 		m.braked = ""
 	}
-	m.note(m.statusVerdict(c, v))
-	if err := m.raiseHighWater(ctx, c); err != nil {
+	m.updateStatus(m.statusVerdict(c, v))
+	if err := m.storeHighWater(ctx, c); err != nil {
 		return false, err
 	}
-	if noted, err := m.noteFindings(ctx, c, nil); noted || err != nil {
+	if noted, err := m.recordFindings(ctx, c, nil); noted || err != nil {
 		return noted, err // plans are made from the chain as the journal has it
 	}
 	if v.Action != topology.Failover {
-		m.controlFlow(ctx, c, nil)
+		m.applyFlowControl(ctx, c, nil)
 	}
-	if err := errors.Join(m.noteUUIDs(ctx, c), m.noteEvents(ctx, c), m.noteStale(ctx, c)); err != nil {
+	if err := errors.Join(m.recordUUIDs(ctx, c), m.recordDisabledEvents(ctx, c), m.recordStaleReplicas(ctx, c)); err != nil {
 		return false, err
 	}
 	if p.Scheduled != nil {
-		if accepted, err := m.scheduled(ctx, p, c); accepted || err != nil {
+		if accepted, err := m.runScheduledSwitchover(ctx, p, c); accepted || err != nil {
 			return accepted, err
 		}
 	}
 	due := c.DueAfter(v)
 	if may, why := c.Chain.MayAct(c.Now, due.Action); !may {
-		return false, m.skip(ctx, c, v, why, why)
+		return false, m.recordSkippedFailover(ctx, c, v, why, why)
 	}
-	if m.braked != "" && c.Now.Sub(m.brakedAt).Abs() < brakeRest {
+	if m.braked != "" && c.Now.Sub(m.brakedAt).Abs() < brakeBackoff {
 		return false, nil
 	}
 	if due.Action == topology.None && c.Now.Before(m.quietUntil) {
-		return false, m.skip(ctx, c, due, "", "")
+		return false, m.recordSkippedFailover(ctx, c, due, "", "")
 	}
-	if err := m.settleSessions(ctx, c); err != nil {
+	if err := m.killOldLeaderSessions(ctx, c); err != nil {
 		return false, err
 	}
-	if c.Backoffs = m.backoffs.at(c.Now); len(c.Backoffs.Repairs)+len(c.Backoffs.FailedTargets)+len(c.Backoffs.AcksLowered) > 0 {
+	if c.Backoffs = m.backoffs.activeAt(c.Now); len(c.Backoffs.Repairs)+len(c.Backoffs.FailedTargets)+len(c.Backoffs.AcksLowered) > 0 {
 		due = c.Due() // the first verdict did not know of these
 	}
 	plan := promote.For(c.Case, due)
 	if may, _ := c.Chain.MayAct(c.Now, due.Action); !may || plan == nil {
-		return false, m.skip(ctx, c, due, "", "")
+		return false, m.recordSkippedFailover(ctx, c, due, "", "")
 	}
-	switch err := m.accept(ctx, *plan); {
+	switch err := m.commitPlan(ctx, *plan); {
 	case errors.Is(err, journal.ErrBraked):
 		m.braked, m.brakedAt = err.Error(), c.Now
-		m.note(c, due, "")
-		return false, m.skip(ctx, c, due, journal.ErrBraked.Error(), m.braked)
+		m.updateStatus(c, due, "")
+		return false, m.recordSkippedFailover(ctx, c, due, journal.ErrBraked.Error(), m.braked)
 	case err != nil:
 		return false, err
 	}
@@ -229,11 +229,11 @@ func (m *Controller) tend(ctx context.Context) (again bool, err error) {
 	return true, nil
 }
 
-// brakeRest is the delay before a failover that the global brake blocked is proposed again. Each try costs a journal entry.
-const brakeRest = 2 * time.Second
+// brakeBackoff is the delay before a failover that the global brake blocked is proposed again. Each try costs a journal entry.
+const brakeBackoff = 2 * time.Second
 
-// skip records in the history why a due failover was not run, once for each kind of reason.
-func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
+// recordSkippedFailover records in the history why a due failover was not run, once for each kind of reason.
+func (m *Controller) recordSkippedFailover(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
 	switch {
 	case v.Row().BlocksFailover != "":
 		kind, because = "", v.Row().BlocksFailover
@@ -245,8 +245,8 @@ func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topolog
 		return nil
 	}
 	m.skipped = string(v.Rule) + kind
-	m.event("failover skipped", true, "rule", v.Rule, "why", v.Why, "because", because)
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd", Skipped: &journal.Skipped{
+	m.logEvent("failover skipped", true, "rule", v.Rule, "why", v.Why, "because", because)
+	err := m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd", Skipped: &journal.SkippedRecovery{
 		Product: m.product, Action: topology.Failover, Rule: v.Rule, Why: v.Why, Because: because}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return fmt.Errorf("record the skipped failover of %s: %w", m.product, err)
@@ -254,13 +254,13 @@ func (m *Controller) skip(ctx context.Context, c *topology.Assessment, v topolog
 	return nil
 }
 
-// accept commits a plan to the journal. The next tick runs it.
-func (m *Controller) accept(ctx context.Context, plan promote.Plan) error {
+// commitPlan commits a plan to the journal. The next tick runs it.
+func (m *Controller) commitPlan(ctx context.Context, plan promote.Plan) error {
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: plan.Actor, Accept: &plan})
 	if err != nil {
 		return fmt.Errorf("accept %s of %s: %w", plan.Kind, plan.Product, err)
 	}
-	m.event("plan accepted", plan.Kind.Promotes(), "kind", plan.Kind, "epoch", plan.Epoch, "rule", plan.Rule, "why", plan.Why,
+	m.logEvent("plan accepted", plan.Kind.Promotes(), "kind", plan.Kind, "epoch", plan.Epoch, "rule", plan.Rule, "why", plan.Why,
 		"actor", plan.Actor)
 	return nil
 }
@@ -277,15 +277,15 @@ func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (
 		waiting += ". It failed with: " + r.why
 	}
 	without := *c
-	without.Backoffs = m.backoffs.at(c.Now)
+	without.Backoffs = m.backoffs.activeAt(c.Now)
 	if next := without.Judge(); next.Action != topology.None {
 		v = next
 	}
 	return c, v, waiting
 }
 
-// Gather collects everything that the failover rules need to judge a product. With anew, the watchers probe the servers first.
-func Gather(ctx context.Context, around Environment, p journal.Product, anew bool) topology.Case {
+// GatherCase collects everything that the failover rules need to judge a product. With anew, the watchers probe the servers first.
+func GatherCase(ctx context.Context, around Environment, p journal.Product, anew bool) topology.Case {
 	c := topology.Case{
 		Chain:     p.Chain,
 		Watchers:  around.Watchers(),
@@ -301,21 +301,21 @@ func Gather(ctx context.Context, around Environment, p journal.Product, anew boo
 	return c
 }
 
-// gather collects what the failover rules need to judge a product, including the time since settledAt, the chain's last change.
-func gather(ctx context.Context, around Environment, p journal.Product, anew bool, settledAt time.Time) topology.Case {
-	c := Gather(ctx, around, p, anew)
+// gatherCaseSince collects what the failover rules need to judge a product, including the time since settledAt, the chain's last change.
+func gatherCaseSince(ctx context.Context, around Environment, p journal.Product, anew bool, settledAt time.Time) topology.Case {
+	c := GatherCase(ctx, around, p, anew)
 	c.Settled = topology.Duration(max(c.Now.Sub(settledAt), 1))
 	return c
 }
 
-// look collects and evaluates the chain's probe results, with this controller's high-water mark. With anew, it probes first.
-func (m *Controller) look(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
-	gathered := gather(ctx, m.env, p, anew, m.settledAt)
+// assess collects and evaluates the chain's probe results, with this controller's high-water mark. With anew, it probes first.
+func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
+	gathered := gatherCaseSince(ctx, m.env, p, anew, m.settledAt)
 	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)
 	c := gathered.Digest()
 	m.learnHighWater(c)
-	m.noteDonor(c)
-	m.Measure(&c.Case)
+	m.trackDonor(c)
+	m.AddOwnState(&c.Case)
 	return c
 }
 
@@ -328,9 +328,9 @@ func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	if !ok || with == nil || p.Open == nil || !p.Open.Yields() {
 		return false
 	}
-	c := gather(ctx, around, p, false, with.settledAt)
+	c := gatherCaseSince(ctx, around, p, false, with.settledAt)
 	c.Backoffs = with.backoffs
-	m.Measure(&c)
+	m.AddOwnState(&c)
 	course, _ := promote.Resume(c, *p.Open, "")
 	return course != promote.GoOn && course != promote.GiveWay
 }
@@ -349,30 +349,30 @@ func (m *Controller) learnHighWater(c *topology.Assessment) {
 
 func (m *Controller) setHighWater(set topology.GTIDSet) {
 	m.highWater = set
-	m.mark.Store(&mark{set, m.env.Now()})
+	m.mark.Store(&highWaterMark{set, m.env.Now()})
 }
 
-// Measure adds to c what only the controller knows: its newer high-water mark, that mark's age, and the state of restores. Any
+// AddOwnState adds to c what only the controller knows: its newer high-water mark, that mark's age, and the state of restores. Any
 // goroutine may call it.
-func (m *Controller) Measure(c *topology.Case) {
-	m.mark.Load().measure(c)
-	m.measureBackups(c)
+func (m *Controller) AddOwnState(c *topology.Case) {
+	m.mark.Load().addTo(c)
+	m.addRestoreState(c)
 }
 
-func (known *mark) measure(c *topology.Case) {
+func (known *highWaterMark) addTo(c *topology.Case) {
 	c.Chain.HighWater, c.MarkAge = c.Chain.HighWater.Union(known.set), topology.Duration(max(c.Now.Sub(known.since), 1))
 }
 
 // highWaterEvery is how often the high-water mark is stored in the journal, where it protects a new leader that has seen nothing yet.
 const highWaterEvery = 5 * time.Second
 
-func (m *Controller) raiseHighWater(ctx context.Context, c *topology.Assessment) error {
+func (m *Controller) storeHighWater(ctx context.Context, c *topology.Assessment) error {
 	p, ok := m.env.Product(m.product)
 	if !ok || p.Chain.HighWater.Contains(m.highWater) || c.Now.Sub(m.highWaterAt).Abs() < highWaterEvery {
 		return nil
 	}
 	m.highWaterAt = c.Now
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, HighWater: &journal.HighWater{Product: m.product, Epoch: p.Chain.Epoch,
+	err := m.env.Propose(ctx, journal.Command{At: c.Now, HighWater: &journal.RaiseHighWater{Product: m.product, Epoch: p.Chain.Epoch,
 		Set: m.highWater}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return fmt.Errorf("raise the high-water mark of %s: %w", m.product, err)
@@ -380,8 +380,8 @@ func (m *Controller) raiseHighWater(ctx context.Context, c *topology.Assessment)
 	return nil
 }
 
-// note stores the controller's status, and logs the verdict if it has changed.
-func (m *Controller) note(c *topology.Assessment, v topology.Verdict, waiting string) {
+// updateStatus stores the controller's status, and logs the verdict if it has changed.
+func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, waiting string) {
 	would := ""
 	if may, why := c.Chain.MayAct(c.Now, v.Action); !may && v.Action != topology.None && v.Action != topology.Alert &&
 		v.Action != topology.Wait {
@@ -392,11 +392,12 @@ func (m *Controller) note(c *topology.Assessment, v topology.Verdict, waiting st
 	was := m.Status()
 	m.status.Store(&Status{Verdict: v, Would: would, Waiting: waiting, At: c.Now})
 	if was.Verdict.Rule != v.Rule || was.Verdict.Server != v.Server || was.Would != would {
-		m.event("chain judged", v.Action != topology.None, "rule", v.Rule, "action", v.Action, "server", v.Server, "why", v.Why, "would", would)
+		m.logEvent("chain judged", v.Action != topology.None, "rule", v.Rule, "action", v.Action, "server", v.Server, "why", v.Why, "would",
+			would)
 	}
 }
 
-func (m *Controller) event(phrase string, warn bool, fields ...any) {
+func (m *Controller) logEvent(phrase string, warn bool, fields ...any) {
 	var kept []any
 	for i := 0; i+1 < len(fields); i += 2 {
 		if fields[i+1] != "" {

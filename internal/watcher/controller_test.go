@@ -31,9 +31,9 @@ func caseOf(t *testing.T, name string) (c topology.Case) {
 	return c
 }
 
-// TestAPlanThatWaitsSaysWhatIsTrueNow: the verdict is not the one from before the plan. A person's order is cancelled
+// TestBlockedPlanReportsCurrentVerdict: the verdict is not the one from before the plan. A person's order is cancelled
 // when it cannot be done in ten seconds and the old master still works.
-func TestAPlanThatWaitsSaysWhatIsTrueNow(t *testing.T) {
+func TestBlockedPlanReportsCurrentVerdict(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "server-missing/dump-slave-refused"), clock: time.Now()}}
 	after := around.c.Chain.Promoted("b", topology.Out, "")
 	around.open.Plan = promote.Plan{ID: 1, Product: "shop", Kind: promote.Failover, Epoch: after.Epoch, Rule: "operator",
@@ -56,8 +56,8 @@ func TestAPlanThatWaitsSaysWhatIsTrueNow(t *testing.T) {
 	assert.Contains(t, around.proposed[0], "abort")
 }
 
-// TestARepairThatRestsHidesNothing: what else is wrong may be why it failed.
-func TestARepairThatRestsHidesNothing(t *testing.T) {
+// TestRepairInBackoffDoesNotHideOtherFaults: what else is wrong may be why it failed.
+func TestRepairInBackoffDoesNotHideOtherFaults(t *testing.T) {
 	c := caseOf(t, "master-attached/rebooted-with-its-old-link")
 	for _, v := range c.Views {
 		for name, s := range v.Sightings {
@@ -83,16 +83,16 @@ func TestARepairThatRestsHidesNothing(t *testing.T) {
 	assert.Empty(t, controller.Status().Waiting)
 }
 
-// TestWhatIsUrgentIsJudgedAsTheControllerJudges: the tick was ended for a failover which the
+// TestUrgencyCheckAgreesWithControllerTick: the tick was ended for a failover which the
 // controller itself did not judge to be due, before it could give the plan up, again and again.
-func TestWhatIsUrgentIsJudgedAsTheControllerJudges(t *testing.T) {
+func TestUrgencyCheckAgreesWithControllerTick(t *testing.T) {
 	urgent := func(name string, kind promote.Kind, change func(*planned, *Controller)) bool {
 		around := &planned{stillLife: stillLife{c: caseOf(t, name), clock: time.Now()}}
 		around.open.Plan = promote.Plan{ID: 1, Product: "shop", Kind: kind, Epoch: around.c.Chain.Epoch,
 			Steps: []promote.Step{{Goal: "unheard-of"}, {Goal: promote.Writable}, {Goal: promote.Awake, Lenient: true}}, Commit: 1,
 			After: &around.c.Chain}
 		controller := NewController("shop", around, func(Event) {})
-		controller.guarded.Store(&guarded{topology.Backoffs{}, around.clock.Add(-time.Hour)})
+		controller.guarded.Store(&planBaseline{topology.Backoffs{}, around.clock.Add(-time.Hour)})
 		change(around, controller)
 		return controller.Urgent(t.Context(), around)
 	}
@@ -117,13 +117,13 @@ func TestWhatIsUrgentIsJudgedAsTheControllerJudges(t *testing.T) {
 		for _, s := range p.c.Chain.Servers {
 			failed.Repairs = append(failed.Repairs, topology.Backoff{Rule: "ackers-lost", Server: s.Name})
 		}
-		m.guarded.Store(&guarded{failed, p.clock.Add(-time.Hour)})
+		m.guarded.Store(&planBaseline{failed, p.clock.Add(-time.Hour)})
 	}), "whoever could take over rests")
 }
 
-// TestWhatWasSeenBeforeAPromotionSaysNothing: a server that is the master now was
+// TestControllerIgnoresProbesFromBeforePromotion: a server that is the master now was
 // another's replica a moment ago, and what was accepted to be lost is no measure.
-func TestWhatWasSeenBeforeAPromotionSaysNothing(t *testing.T) {
+func TestControllerIgnoresProbesFromBeforePromotion(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "healthy/all-well"), clock: time.Now()}}
 	around.open.Plan = promote.Plan{ID: 1, Product: "shop", Kind: promote.Failover, From: "b", Target: "a", After: &around.c.Chain,
 		Loss:  &promote.Loss{},
@@ -133,7 +133,7 @@ func TestWhatWasSeenBeforeAPromotionSaysNothing(t *testing.T) {
 	step := func(next int) {
 		around.clock = around.clock.Add(time.Minute)
 		around.open.Next = next
-		done, err := controller.step(t.Context(), journal.Product{Chain: around.c.Chain, Open: &around.open})
+		done, err := controller.runStep(t.Context(), journal.Product{Chain: around.c.Chain, Open: &around.open})
 		require.NoError(t, err)
 		require.True(t, done)
 	}
@@ -145,9 +145,9 @@ func TestWhatWasSeenBeforeAPromotionSaysNothing(t *testing.T) {
 	assert.Equal(t, around.Now().Add(-time.Minute), controller.settledAt, "the steps after it change nothing of that")
 }
 
-// TestAnEmptiedMasterRaisesNoMark: it has a new data directory and answers before any server that could show what it
+// TestWipedMasterDoesNotRaiseHighWaterMark: it has a new data directory and answers before any server that could show what it
 // had. A mark of its present data would keep all others from its seat.
-func TestAnEmptiedMasterRaisesNoMark(t *testing.T) {
+func TestWipedMasterDoesNotRaiseHighWaterMark(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	controller := NewController("shop", &stillLife{c: c, clock: time.Now()}, func(Event) {})
 	controller.learnHighWater(c.Digest())
@@ -169,9 +169,9 @@ func TestAnEmptiedMasterRaisesNoMark(t *testing.T) {
 	assert.True(t, controller.highWater.Empty())
 }
 
-// TestTheUUIDOfAServerWithoutDataStays: it tells the rules that the present data was
+// TestWipedServerKeepsOldUUIDUntilRebuilt: it tells the rules that the present data was
 // written in a new data directory.
-func TestTheUUIDOfAServerWithoutDataStays(t *testing.T) {
+func TestWipedServerKeepsOldUUIDUntilRebuilt(t *testing.T) {
 	for _, c := range []struct {
 		fact  string
 		noted int
@@ -183,19 +183,19 @@ func TestTheUUIDOfAServerWithoutDataStays(t *testing.T) {
 			}
 		}
 		controller := NewController("shop", around, func(Event) {})
-		require.NoError(t, controller.noteUUIDs(t.Context(), around.c.Digest()))
+		require.NoError(t, controller.recordUUIDs(t.Context(), around.c.Digest()))
 		assert.Len(t, around.proposed, c.noted, c.fact)
 	}
 }
 
-// TestAFailoverThatIsHeldBackIsInTheHistory: operators will ask why nothing happened.
-func TestAFailoverThatIsHeldBackIsInTheHistory(t *testing.T) {
+// TestBlockedFailoverIsRecordedInHistory: operators will ask why nothing happened.
+func TestBlockedFailoverIsRecordedInHistory(t *testing.T) {
 	for _, name := range []string{"master-dead-far-behind/nothing-received-for-hours", "master-dead-no-target/candidate-refused-too"} {
 		c := caseOf(t, name)
 		c.Chain.Mode, c.Chain.Pause = topology.Auto, nil
 		around := &stillLife{c: c, clock: c.Now}
 		controller := NewController(c.Chain.Product, around, func(Event) {})
-		controller.Settled(c.Now.Add(-time.Hour))
+		controller.SetLastChange(c.Now.Add(-time.Hour))
 		for range 3 {
 			_, err := controller.Tick(t.Context())
 			require.NoError(t, err)

@@ -19,47 +19,47 @@ type Peers interface {
 	Views(ctx context.Context, watcher string, products []string, look bool) ([]topology.View, error)
 }
 
-// exchange polls the other watchers for their views (probe results) while this one leads, and keeps the latest.
-type exchange struct {
+// viewExchange polls the other watchers for their views (probe results) while this one leads, and keeps the latest.
+type viewExchange struct {
 	id    string
 	peers Peers
-	pace  *pace
+	pace  *pacer
 
 	mu    sync.Mutex
-	heard map[string]map[string]heard // by product and watcher
-	looks map[string]*looks           // by watcher
+	heard map[string]map[string]receivedView // by product and watcher
+	looks map[string]*probeQueue             // by watcher
 }
 
-// heard is another watcher's view, with the time at which it arrived.
-type heard struct {
+// receivedView is another watcher's view, with the time at which it arrived.
+type receivedView struct {
 	view topology.View
 	at   time.Time
 }
 
-// made returns when the other watcher made the view, by the local clock.
-func (h heard) made() time.Time { return h.at.Add(-h.view.Age.Std()) }
+// createdAt returns when the other watcher made the view, by the local clock.
+func (h receivedView) createdAt() time.Time { return h.at.Add(-h.view.Age.Std()) }
 
 const (
 	// ExchangeEvery is how often the leader polls each other watcher for its probe results.
 	ExchangeEvery = 250 * time.Millisecond
 	// AnswerTimeout is how long another watcher may take to send its probe results. Its last view ages meanwhile.
 	AnswerTimeout = 700 * time.Millisecond
-	// readAtMost limits reading a watcher's reply that may already be too old. Reading on keeps the connection, and lets the next
+	// viewReadTimeout limits reading a watcher's reply that may already be too old. Reading on keeps the connection, and lets the next
 	// reply be a delta.
-	readAtMost = 3 * AnswerTimeout
+	viewReadTimeout = 3 * AnswerTimeout
 )
 
-func newExchange(id string, peers Peers) *exchange {
-	return &exchange{id: id, peers: peers, pace: &pace{}, heard: map[string]map[string]heard{}, looks: map[string]*looks{}}
+func newExchange(id string, peers Peers) *viewExchange {
+	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{}, looks: map[string]*probeQueue{}}
 }
 
-// open polls all other watchers once, and waits until enough have a view, this one included, or no more will. No chain can be judged
+// awaitViews polls all other watchers once, and waits until enough have a view, this one included, or no more will. No chain can be judged
 // before that.
-func (e *exchange) open(ctx context.Context, enough int) {
+func (e *viewExchange) awaitViews(ctx context.Context, enough int) {
 	others := e.peers.Others()
 	answers := make(chan bool, len(others))
 	for _, other := range others {
-		go func() { answers <- e.ask(ctx, other, nil, false) }()
+		go func() { answers <- e.fetchViews(ctx, other, nil, false) }()
 	}
 	late := time.After(AnswerTimeout)
 	views := 1
@@ -79,7 +79,7 @@ func (e *exchange) open(ctx context.Context, enough int) {
 }
 
 // run polls each other watcher for all its views until ctx ends. A watcher that hangs does not delay the others.
-func (e *exchange) run(ctx context.Context) {
+func (e *viewExchange) run(ctx context.Context) {
 	var mu sync.Mutex
 	asking := map[string]bool{}
 	var wg sync.WaitGroup
@@ -94,31 +94,31 @@ func (e *exchange) run(ctx context.Context) {
 				continue
 			}
 			wg.Go(func() {
-				e.ask(ctx, other, nil, false)
+				e.fetchViews(ctx, other, nil, false)
 				mu.Lock()
 				asking[other] = false
 				mu.Unlock()
 			})
 		}
-		if !retry.Sleep(ctx, e.every()) {
+		if !retry.Sleep(ctx, e.pollInterval()) {
 			return
 		}
-		if wait := e.pace.gives(); wait > 0 {
+		if wait := e.pace.routineDelay(); wait > 0 {
 			retry.Sleep(ctx, wait)
 		}
 	}
 }
 
-// every returns the time between two polls of a watcher. It doubles with many servers, where replies are much of a leader's work.
-func (e *exchange) every() time.Duration {
+// pollInterval returns the time between two polls of a watcher. It doubles with many servers, where replies are much of a leader's work.
+func (e *viewExchange) pollInterval() time.Duration {
 	if e.pace.many.Load() {
 		return 2 * ExchangeEvery
 	}
 	return ExchangeEvery
 }
 
-func (e *exchange) ask(ctx context.Context, other string, products []string, look bool) (answered bool) {
-	timeout := readAtMost
+func (e *viewExchange) fetchViews(ctx context.Context, other string, products []string, look bool) (answered bool) {
+	timeout := viewReadTimeout
 	if look {
 		timeout = AnswerTimeout
 	}
@@ -140,9 +140,10 @@ func (e *exchange) ask(ctx context.Context, other string, products []string, loo
 	for _, v := range views {
 		v.Watcher = other // the name comes from the connection, not from the body
 		if e.heard[v.Product] == nil {
-			e.heard[v.Product] = map[string]heard{}
+			e.heard[v.Product] = map[string]receivedView{}
 		}
-		if h := (heard{v, at}); h.made().After(e.heard[v.Product][other].made()) { // a later question may have been answered first
+		// a later question may have been answered first
+		if h := (receivedView{v, at}); h.createdAt().After(e.heard[v.Product][other].createdAt()) {
 			e.heard[v.Product][other] = h
 		}
 	}
@@ -150,7 +151,7 @@ func (e *exchange) ask(ctx context.Context, other string, products []string, loo
 }
 
 // views returns the latest view of each other watcher, with its age as of now.
-func (e *exchange) views(product string) []topology.View {
+func (e *viewExchange) views(product string) []topology.View {
 	others := e.peers.Others()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -165,21 +166,21 @@ func (e *exchange) views(product string) []topology.View {
 	return out
 }
 
-// fresh returns how many other watchers have a view of the product that is recent enough to use.
-func (e *exchange) fresh(product string) int {
+// countFreshViews returns how many other watchers have a view of the product that is recent enough to use.
+func (e *viewExchange) countFreshViews(product string) int {
 	n := 0
 	for _, v := range e.views(product) {
-		if v.Age <= topology.ViewTooOld {
+		if v.Age <= topology.MaxViewAge {
 			n++
 		}
 	}
 	return n
 }
 
-// silent returns the other watchers that have no recent view of the product.
-func (e *exchange) silent(product string) []string {
+// silentPeers returns the other watchers that have no recent view of the product.
+func (e *viewExchange) silentPeers(product string) []string {
 	views := e.views(product)
 	return slices.DeleteFunc(slices.Clone(e.peers.Others()), func(other string) bool {
-		return slices.ContainsFunc(views, func(v topology.View) bool { return v.Watcher == other && v.Age <= topology.ViewTooOld })
+		return slices.ContainsFunc(views, func(v topology.View) bool { return v.Watcher == other && v.Age <= topology.MaxViewAge })
 	})
 }

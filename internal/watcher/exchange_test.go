@@ -26,7 +26,7 @@ func (f *fakePeers) Views(ctx context.Context, watcher string, products []string
 	return []topology.View{{Watcher: "another process", Product: "shop", Age: topology.Duration(10 * time.Millisecond)}}, nil
 }
 
-func TestAWatcherThatHangsHoldsUpNobodyAndItsViewGrowsOld(t *testing.T) {
+func TestHangingWatcherDelaysNoOtherAndItsViewAges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &fakePeers{members: []string{"w2", "w3"}}
 		e := newExchange("w1", peers)
@@ -42,7 +42,7 @@ func TestAWatcherThatHangsHoldsUpNobodyAndItsViewGrowsOld(t *testing.T) {
 		assert.Empty(t, e.views("another"))
 
 		start := time.Now()
-		e.look(ctx, "shop")
+		e.requestProbes(ctx, "shop")
 		assert.LessOrEqual(t, time.Since(start), AnswerTimeout)
 
 		peers.members = []string{"w3"}
@@ -51,7 +51,7 @@ func TestAWatcherThatHangsHoldsUpNobodyAndItsViewGrowsOld(t *testing.T) {
 		<-done
 		time.Sleep(5 * time.Second)
 		peers.members = []string{"w2"}
-		assert.Greater(t, e.views("shop")[0].Age, topology.ViewTooOld)
+		assert.Greater(t, e.views("shop")[0].Age, topology.MaxViewAge)
 	})
 }
 
@@ -67,20 +67,20 @@ func (l *lateReader) Views(ctx context.Context, watcher string, products []strin
 	return views, err
 }
 
-// TestAnAnswerThatWasReadSlowlyIsAsOldAsItsQuestion: its facts would pass for younger than they are.
-func TestAnAnswerThatWasReadSlowlyIsAsOldAsItsQuestion(t *testing.T) {
+// TestSlowlyReadViewIsDatedFromItsRequest: its facts would pass for younger than they are.
+func TestSlowlyReadViewIsDatedFromItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &lateReader{fakePeers{members: []string{"w2"}}, time.Second}
 		e := newExchange("w1", peers)
-		assert.True(t, e.ask(t.Context(), "w2", nil, false))
+		assert.True(t, e.fetchViews(t.Context(), "w2", nil, false))
 		assert.Greater(t, e.views("shop")[0].Age.Std(), time.Second)
-		assert.Equal(t, 1, e.fresh("shop"), "a busy machine has witnesses, too")
+		assert.Equal(t, 1, e.countFreshViews("shop"), "a busy machine has witnesses, too")
 
 		slow := make(chan bool)
-		go func() { slow <- e.ask(t.Context(), "w2", nil, false) }()
+		go func() { slow <- e.fetchViews(t.Context(), "w2", nil, false) }()
 		synctest.Wait()
 		peers.takes = 0
-		e.ask(t.Context(), "w2", nil, false)
+		e.fetchViews(t.Context(), "w2", nil, false)
 		age := e.views("shop")[0].Age.Std()
 		<-slow
 		assert.Equal(t, age+time.Second, e.views("shop")[0].Age.Std(), "the answer to an earlier question")

@@ -17,21 +17,21 @@ type flowControl struct {
 	set    topology.CommitDelay
 }
 
-// controlFlow throttles the master's commits so that the candidate keeps up, and removes throttles that are not needed, in any mode.
+// applyFlowControl throttles the master's commits so that the candidate keeps up, and removes throttles that are not needed, in any mode.
 // It leaves the throttle to a switchover until that has made the master read-only.
-func (m *Controller) controlFlow(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
+func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
 	if open != nil && open.Plan.Kind.Promotes() && !open.Opened() && !open.Undoing {
 		m.flow.Flow = topology.Flow{}
 		return
 	}
-	candidate, age := c.Paced()
+	candidate, age := c.PacedCandidate()
 	if candidate == nil || m.flow.epoch != c.Chain.Epoch {
 		m.flow.Flow, m.flow.epoch = topology.Flow{}, c.Chain.Epoch
 	}
 	if stuck := m.flow.Stuck; candidate != nil {
-		m.flow.Heed(candidate, c.Now.Add(-age.Std()), c.Chain.Policy.MaxApplyLag.Std())
+		m.flow.Observe(candidate, c.Now.Add(-age.Std()), c.Chain.Policy.MaxApplyLag.Std())
 		if m.flow.Stuck && !stuck {
-			m.event("flow control gives up", true, "why", "the candidate executes nothing")
+			m.logEvent("flow control gives up", true, "why", "the candidate executes nothing")
 		}
 	}
 	for _, s := range c.Chain.Servers {
@@ -51,7 +51,7 @@ func (m *Controller) controlFlow(ctx context.Context, c *topology.Assessment, op
 
 func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master topology.Server, setting topology.CommitDelay) {
 	if m.flow.server == "" {
-		m.event("commits delayed", false, "server", master.Name, "maxApplyLag", chain.Policy.MaxApplyLag)
+		m.logEvent("commits delayed", false, "server", master.Name, "maxApplyLag", chain.Policy.MaxApplyLag)
 	} else if m.flow.server == master.Name && m.flow.set == setting {
 		return
 	}
@@ -64,7 +64,7 @@ func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master 
 func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s topology.Server) {
 	if m.env.World(chain).Server(s).SetCommitDelay(ctx, s.CommitDelay) == nil && m.flow.server == s.Name {
 		m.flow.server = ""
-		m.event("commits no longer delayed", false, "server", s.Name)
+		m.logEvent("commits no longer delayed", false, "server", s.Name)
 	}
 }
 
@@ -81,5 +81,5 @@ func (m *Controller) Resign(ctx context.Context) {
 	}
 }
 
-// flowEvery is the longest time between two ticks while commits are delayed.
-const flowEvery = 250 * time.Millisecond
+// throttleTickInterval is the longest time between two ticks while commits are delayed.
+const throttleTickInterval = 250 * time.Millisecond

@@ -13,16 +13,16 @@ import (
 // own setting, and is the only change that a watcher makes without leading. It runs until ctx ends.
 func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() bool) {
 	var watches map[string]*topology.ThrottleWatch // by address; nil before the first leader, when the journal may be old
-	for retry.Sleep(ctx, LookEvery) {
+	for retry.Sleep(ctx, StatusProbeInterval) {
 		if hearsLeader() {
 			watches = map[string]*topology.ThrottleWatch{}
 		} else if watches != nil {
-			w.endAbandoned(ctx, watches)
+			w.endAbandonedOnce(ctx, watches)
 		}
 	}
 }
 
-func (w *Watcher) endAbandoned(ctx context.Context, watches map[string]*topology.ThrottleWatch) {
+func (w *Watcher) endAbandonedOnce(ctx context.Context, watches map[string]*topology.ThrottleWatch) {
 	for product, p := range w.State().Products {
 		master, _ := p.Chain.At(topology.Master)
 		seen := w.View(ctx, product, false).Sightings[master.Name]

@@ -15,8 +15,8 @@ type heartbeat struct {
 	again context.CancelFunc
 }
 
-// beatEvery starts, changes or, with 0, stops the heartbeat writes. After a stop, only writes already sent can still commit.
-func (s *serverProber) beatEvery(ctx context.Context, every time.Duration) {
+// setHeartbeatInterval starts, changes or, with 0, stops the heartbeat writes. After a stop, only writes already sent can still commit.
+func (s *serverProber) setHeartbeatInterval(ctx context.Context, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.beats.over || every == s.beats.every {
@@ -26,10 +26,10 @@ func (s *serverProber) beatEvery(ctx context.Context, every time.Duration) {
 		s.beats.stop()
 	}
 	s.beats = heartbeat{every: every}
-	s.seen.Beats(every)
+	s.seen.ResetHeartbeats(every)
 	if every > 0 {
 		ctx, s.beats.stop = context.WithCancel(ctx)
-		s.writers.Go(func() { s.beat(ctx, every) })
+		s.writers.Go(func() { s.runHeartbeats(ctx, every) })
 	}
 }
 
@@ -40,13 +40,13 @@ func (s *serverProber) endHeartbeats() {
 		s.beats.stop()
 	}
 	s.beats = heartbeat{over: true}
-	s.seen.Beats(0)
+	s.seen.ResetHeartbeats(0)
 	s.mu.Unlock()
 	s.writers.Wait()
 }
 
-// beat writes heartbeats until ctx ends. It waits without limit for an answer, and repeats a write whose connection was lost.
-func (s *serverProber) beat(ctx context.Context, every time.Duration) {
+// runHeartbeats writes heartbeats until ctx ends. It waits without limit for an answer, and repeats a write whose connection was lost.
+func (s *serverProber) runHeartbeats(ctx context.Context, every time.Duration) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -56,21 +56,21 @@ func (s *serverProber) beat(ctx context.Context, every time.Duration) {
 		case <-timer.C:
 		}
 		write, again := context.WithCancel(ctx)
-		if !s.sent(ctx, again) {
+		if !s.recordHeartbeatSent(ctx, again) {
 			again()
 			return
 		}
 		answered, err := s.probe.Beat(write, s.watcher)
 		again()
 		if answered {
-			s.answered(ctx, err)
+			s.recordHeartbeatReply(ctx, err)
 		}
 		timer.Reset(every)
 	}
 }
 
-// sent records that a heartbeat write is in flight. It returns false if heartbeats were stopped.
-func (s *serverProber) sent(ctx context.Context, again context.CancelFunc) bool {
+// recordHeartbeatSent records that a heartbeat write is in flight. It returns false if heartbeats were stopped.
+func (s *serverProber) recordHeartbeatSent(ctx context.Context, again context.CancelFunc) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
@@ -81,8 +81,8 @@ func (s *serverProber) sent(ctx context.Context, again context.CancelFunc) bool 
 	return true
 }
 
-// answered records that the server has answered all heartbeat writes sent so far.
-func (s *serverProber) answered(ctx context.Context, err error) {
+// recordHeartbeatReply records that the server has answered all heartbeat writes sent so far.
+func (s *serverProber) recordHeartbeatReply(ctx context.Context, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() == nil { // else the note would be about the heartbeats that came after

@@ -10,13 +10,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestOneHeartbeatIsUnderWayAtATimeAndHangsFromWhenItWasSent(t *testing.T) {
+func TestHeartbeatsRunOneAtATimeAndHangIsTimedFromSend(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		pass := func(d time.Duration) { time.Sleep(d); synctest.Wait() }
 		pass(3 * time.Second)
 		beats, _ := probe.sent()
 		assert.Zero(t, beats, "nothing is written unless it is asked for")
-		s.beatEvery(t.Context(), time.Second)
+		s.setHeartbeatInterval(t.Context(), time.Second)
 		for range 5 {
 			pass(500 * time.Millisecond)
 			probe.answers <- true
@@ -45,12 +45,12 @@ func TestOneHeartbeatIsUnderWayAtATimeAndHangsFromWhenItWasSent(t *testing.T) {
 	})
 }
 
-// TestWhatACutNetworkHeldBackIsSentAnew: TCP tries the old connection again only long after
+// TestHeartbeatIsResentAfterNetworkPartition: TCP tries the old connection again only long after
 // the cut, and at the end of one the master does not hang.
-func TestWhatACutNetworkHeldBackIsSentAnew(t *testing.T) {
+func TestHeartbeatIsResentAfterNetworkPartition(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		pass := func(d time.Duration) { time.Sleep(d); synctest.Wait() }
-		s.beatEvery(t.Context(), time.Second)
+		s.setHeartbeatInterval(t.Context(), time.Second)
 		pass(100 * time.Millisecond)
 		probe.be(topology.Silent)
 		pass(15 * time.Second)
@@ -69,12 +69,12 @@ func TestWhatACutNetworkHeldBackIsSentAnew(t *testing.T) {
 	})
 }
 
-func TestHeartbeatsStopAtOnce(t *testing.T) {
+func TestHeartbeatWritesStopImmediately(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
-		s.beatEvery(t.Context(), time.Second)
+		s.setHeartbeatInterval(t.Context(), time.Second)
 		time.Sleep(20 * time.Second)
 		assert.NotZero(t, s.sighting().Hanging)
-		s.beatEvery(t.Context(), 0)
+		s.setHeartbeatInterval(t.Context(), 0)
 		assert.Zero(t, s.sighting().Hanging)
 		synctest.Wait()
 		_, unanswered := probe.sent()
@@ -82,7 +82,7 @@ func TestHeartbeatsStopAtOnce(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		beats, _ := probe.sent()
 		assert.Equal(t, 1, beats)
-		s.beatEvery(t.Context(), time.Second)
+		s.setHeartbeatInterval(t.Context(), time.Second)
 		synctest.Wait()
 		beats, unanswered = probe.sent()
 		assert.Equal(t, 2, beats)
@@ -91,7 +91,7 @@ func TestHeartbeatsStopAtOnce(t *testing.T) {
 }
 
 // A prober learns from the chain whether its server is written to.
-func TestOnlyTheMasterIsWrittenTo(t *testing.T) {
+func TestHeartbeatsAreWrittenOnlyToMaster(t *testing.T) {
 	for _, c := range []struct {
 		fact    string
 		seat    topology.Seat
@@ -107,7 +107,7 @@ func TestOnlyTheMasterIsWrittenTo(t *testing.T) {
 		watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 			chain := topology.Chain{Policy: topology.DefaultPolicy()}
 			chain.Policy.WriteProbe = topology.Duration(c.every)
-			prober := &prober{serverProber: s}
+			prober := &runningProber{serverProber: s}
 			prober.configure(t.Context(), chain, topology.Server{Name: "a", Seat: c.seat})
 			time.Sleep(3 * time.Second)
 			synctest.Wait()
@@ -122,7 +122,7 @@ func TestOnlyTheMasterIsWrittenTo(t *testing.T) {
 	}
 }
 
-func TestAStallIsTheTimeOverWhichTheSameCommitsWereSeenToWait(t *testing.T) {
+func TestCommitStallIsTimedWhileSameCommitsWaitForAck(t *testing.T) {
 	const uuid = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 	waiting := func(sessions int, last int64) topology.Facts {
 		return topology.Facts{Executed: topology.GTIDSpan(uuid, 1, last), Source: topology.SourceSemiSync{Waiting: sessions}}
@@ -159,9 +159,9 @@ func TestAStallIsTheTimeOverWhichTheSameCommitsWereSeenToWait(t *testing.T) {
 	})
 }
 
-// TestASlowMasterDoesNotHang: commits that get on behind a heartbeat, or wait for
+// TestSlowMasterIsNotReportedAsHanging: commits that get on behind a heartbeat, or wait for
 // an acknowledgement, show that the server works.
-func TestASlowMasterDoesNotHang(t *testing.T) {
+func TestSlowMasterIsNotReportedAsHanging(t *testing.T) {
 	for _, slow := range []struct {
 		name  string
 		facts func(second int64) topology.Facts
@@ -173,7 +173,7 @@ func TestASlowMasterDoesNotHang(t *testing.T) {
 	} {
 		t.Run(slow.name, func(t *testing.T) {
 			watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
-				s.beatEvery(t.Context(), time.Second)
+				s.setHeartbeatInterval(t.Context(), time.Second)
 				for second := range int64(20) {
 					probe.show(slow.facts(second + 1))
 					time.Sleep(time.Second)

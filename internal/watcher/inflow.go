@@ -6,9 +6,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// inflow measures how fast a large transaction arrives at a replica. MySQL records only its start and end and sends no heartbeat
+// receiveRateMeter measures how fast a large transaction arrives at a replica. MySQL records only its start and end and sends no heartbeat
 // in between, so the replica itself reports a silent source.
-type inflow struct {
+type receiveRateMeter struct {
 	source   string
 	bytes    int64 // Link.Bytes at the latest look, 0 between large transactions
 	movedAt  time.Time
@@ -17,18 +17,18 @@ type inflow struct {
 	rate     int64
 }
 
-// inflowWindow is the shortest time over which a replica's receive rate is measured, after the first measurement.
-const inflowWindow = time.Second
+// minRateWindow is the shortest time over which a replica's receive rate is measured, after the first measurement.
+const minRateWindow = time.Second
 
-// measured takes a new probe of the replication link. It returns the link with its receive rate, and with Silence counted from the last
+// update takes a new probe of the replication link. It returns the link with its receive rate, and with Silence counted from the last
 // byte.
-func (f *inflow) measured(link *topology.Link, at time.Time) *topology.Link {
+func (f *receiveRateMeter) update(link *topology.Link, at time.Time) *topology.Link {
 	if link == nil || link.IO != topology.On {
-		*f = inflow{}
+		*f = receiveRateMeter{}
 		return link
 	}
 	if link.SourceAddr != f.source || link.Bytes > 0 && link.Bytes < f.bytes { // another connection
-		*f = inflow{source: link.SourceAddr}
+		*f = receiveRateMeter{source: link.SourceAddr}
 	}
 	first := link.Bytes > 0 && f.bytes == 0
 	switch apart := at.Sub(f.fromTime); {
@@ -36,7 +36,7 @@ func (f *inflow) measured(link *topology.Link, at time.Time) *topology.Link {
 		f.from, f.fromTime = link.Bytes, at
 	case link.Bytes > f.bytes:
 		f.movedAt = at
-		if apart >= inflowWindow || f.rate == 0 && apart >= lookEveryStalled {
+		if apart >= minRateWindow || f.rate == 0 && apart >= stalledProbeInterval {
 			f.rate = max(int64(float64(link.Bytes-f.from)/apart.Seconds()), 1)
 			f.from, f.fromTime = link.Bytes, at
 		}

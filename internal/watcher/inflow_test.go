@@ -9,13 +9,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestInflowCountsSilenceFromTheLastByte(t *testing.T) {
-	var f inflow
+func TestSourceSilenceCountsFromLastByteOfLargeTransaction(t *testing.T) {
+	var f receiveRateMeter
 	began := time.Now()
 	look := func(second int, bytes int64) *topology.Link {
 		since := time.Duration(second) * time.Second
 		link := &topology.Link{SourceAddr: "a", IO: topology.On, Silence: topology.Duration(time.Minute + since), Bytes: bytes, Writing: true}
-		return f.measured(link, began.Add(since))
+		return f.update(link, began.Add(since))
 	}
 	assert.False(t, look(0, 1000).Writing, "one look shows no write that hangs")
 	moving := look(1, 6000)

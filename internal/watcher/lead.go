@@ -16,8 +16,8 @@ import (
 
 // lead runs a controller for every product until the term ends.
 func (w *Watcher) lead(term context.Context) {
-	open := func(s topology.Server) promote.Server { return w.cfg.Open(s, w.admit(term)) }
-	world := newWorld(open, w.announceChain, newSavings(term, w.cfg.Save))
+	open := func(s topology.Server) promote.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
+	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
 	defer world.close()
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -35,15 +35,15 @@ func (w *Watcher) lead(term context.Context) {
 		defer w.mu.Unlock()
 		w.controllers, w.wakes = map[string]*Controller{}, map[string]chan struct{}{}
 	}()
-	loop := w.stalls.Loop("the loop that leads", leadTimeout)
+	loop := w.stalls.Loop("the loop that leads", leaderLoopTimeout)
 	defer loop.End()
 	ticker := time.NewTicker(inventoryEvery)
 	defer ticker.Stop()
 	for {
 		loop.Beat()
-		names := w.machine.names()
-		if w.hasNew(names) {
-			w.exchange.open(term, w.node.Voters()/2+1)
+		names := w.machine.productNames()
+		if w.hasNewProduct(names) {
+			w.exchange.awaitViews(term, w.node.Voters()/2+1)
 		}
 		exchange()
 		begun := 0
@@ -52,17 +52,17 @@ func (w *Watcher) lead(term context.Context) {
 			_, running := w.controllers[name]
 			if !running {
 				loop := w.stalls.Loop("the controller of "+name, controllerTimeout)
-				controller := NewController(name, &monitoredEnv{&around{w, world}, loop}, w.logEvent)
-				controller.Settled(w.settledAt(name))
-				controller.Quiet(time.Now().Add(time.Duration(begun) * quietEvery % (2 * highWaterEvery)))
+				controller := NewController(name, &monitoredEnv{&leaderEnv{w, world}, loop}, w.logEvent)
+				controller.SetLastChange(w.lastChangeAt(name))
+				controller.DeferRoutineWork(time.Now().Add(time.Duration(begun) * controllerStagger % (2 * highWaterEvery)))
 				begun++
 				wake := make(chan struct{}, 1)
 				w.controllers[name], w.wakes[name] = controller, wake
-				wg.Go(func() { w.think(term, controller, wake, loop) })
+				wg.Go(func() { w.runController(term, controller, wake, loop) })
 			}
 			w.mu.Unlock()
 		}
-		loop.Rest()
+		loop.Idle()
 		select {
 		case <-term.Done():
 			return
@@ -78,23 +78,23 @@ func (w *Watcher) announceChain(ctx context.Context, product string) error {
 		return err
 	}
 	defer w.announcing.Release(1)
-	if p, ok := w.machine.product(product); ok && shows(w.feed.Head(), p.Chain) {
+	if p, ok := w.machine.product(product); ok && configMatches(w.feed.Head(), p.Chain) {
 		return nil
 	}
-	_, err := w.publisher.Announce(ctx, w.input())
+	_, err := w.publisher.Announce(ctx, w.publishInput())
 	return err
 }
 
-// hasNew reports whether one of the products has no controller yet.
-func (w *Watcher) hasNew(products []string) bool {
+// hasNewProduct reports whether one of the products has no controller yet.
+func (w *Watcher) hasNewProduct(products []string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.ContainsFunc(products, func(name string) bool { return w.controllers[name] == nil })
 }
 
-// admit returns a check, for each new MySQL session, that this watcher still leads in this term. A watcher that was frozen may
+// leadershipCheck returns a check, for each new MySQL session, that this watcher still leads in this term. A watcher that was frozen may
 // resume before it learns that it was deposed. The next leader has ended its sessions, and it must not open new ones.
-func (w *Watcher) admit(term context.Context) func(context.Context) error {
+func (w *Watcher) leadershipCheck(term context.Context) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := w.node.Barrier(ctx); err != nil {
 			return err
@@ -106,24 +106,24 @@ func (w *Watcher) admit(term context.Context) func(context.Context) error {
 func (w *Watcher) setLeading(leading bool) {
 	w.mu.Lock()
 	w.leading = leading
-	w.storesLack(time.Now())
+	w.markStoresBehind(time.Now())
 	w.mu.Unlock()
-	w.storeAll()
+	w.wakeStoreLoops()
 }
 
 const (
 	// inventoryEvery is how often the leader checks for new products.
 	inventoryEvery = 200 * time.Millisecond
-	// quietEvery is the delay between the routine work of two controllers of a new leader, so that they do not all start at once.
-	quietEvery = 20 * time.Millisecond
+	// controllerStagger is the delay between the routine work of two controllers of a new leader, so that they do not all start at once.
+	controllerStagger = 20 * time.Millisecond
 )
 
-// think ticks one controller at the probe rate, and at once when woken. It returns when the term ends or the product is removed.
-func (w *Watcher) think(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
+// runController ticks one controller at the probe rate, and at once when woken. It returns when the term ends or the product is removed.
+func (w *Watcher) runController(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
 	defer loop.End()
 	defer controller.Resign(context.WithoutCancel(term))
-	var waits waits
-	turn := newTurn()
+	var waits suspectBackoff
+	turn := randomPhase()
 	for term.Err() == nil {
 		loop.Beat()
 		p, ok := w.machine.product(controller.product)
@@ -141,13 +141,13 @@ func (w *Watcher) think(term context.Context, controller *Controller, wake chan 
 		if again {
 			continue
 		}
-		loop.Rest()
+		loop.Idle()
 		verdict, every := controller.Status().Verdict, p.Chain.Policy.ProbeEvery.Std()
 		if p, _ = w.machine.product(controller.product); p.Open == nil {
-			every = w.probers.pace.leave(verdict, every)
+			every = w.probers.pace.idleTickInterval(verdict, every)
 		}
 		next := controller.NextTick(waits.next(verdict, every))
-		w.probers.pace.rest(term, wake, w.probers.pace.next(turn, next), waits == 0) // a chain that is suspected is why the others wait
+		w.probers.pace.sleep(term, wake, w.probers.pace.nextDelay(turn, next), waits == 0) // a chain that is suspected is why the others wait
 	}
 }
 
@@ -160,7 +160,7 @@ func (w *Watcher) tick(term context.Context, controller *Controller) (again bool
 	defer cancel(nil)
 	defer time.AfterFunc(urgentEvery, func() {
 		for ctx.Err() == nil {
-			if controller.Urgent(ctx, &around{w, nil}) {
+			if controller.Urgent(ctx, &leaderEnv{w, nil}) {
 				cancel(errUrgent)
 			}
 			retry.Sleep(ctx, urgentEvery)
@@ -180,28 +180,30 @@ func (w *Watcher) logEvent(e Event) {
 	w.log.Info(e.Phrase, e.Fields...)
 }
 
-// around is the Environment of a real watcher, as opposed to the simulator's.
-type around struct {
+// leaderEnv is the Environment of a real watcher, as opposed to the simulator's.
+type leaderEnv struct {
 	w     *Watcher
-	world *world
+	world *serverPool
 }
 
-func (a *around) Now() time.Time { return time.Now() }
+func (a *leaderEnv) Now() time.Time { return time.Now() }
 
-func (a *around) Product(name string) (journal.Product, bool) { return a.w.machine.product(name) }
+func (a *leaderEnv) Product(name string) (journal.Product, bool) { return a.w.machine.product(name) }
 
-func (a *around) Watchers() int { return a.w.node.Voters() }
+func (a *leaderEnv) Watchers() int { return a.w.node.Voters() }
 
-func (a *around) Published(chain topology.Chain) bool { return shows(a.w.feed.Head(), chain) }
+func (a *leaderEnv) Published(chain topology.Chain) bool {
+	return configMatches(a.w.feed.Head(), chain)
+}
 
-func (a *around) Propose(ctx context.Context, c journal.Command) error {
-	if a.w.marks.take(c) {
+func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
+	if a.w.marks.enqueue(c) {
 		return nil
 	}
 	if c.Accept != nil && c.Accept.Kind == promote.Failover {
 		a.w.failovers.Lock() // each counts for the next
 		defer a.w.failovers.Unlock()
-		if err := a.w.machine.braked(*c.Accept, c.At); err != nil {
+		if err := a.w.machine.checkBrake(*c.Accept, c.At); err != nil {
 			return err
 		}
 	}
@@ -209,28 +211,28 @@ func (a *around) Propose(ctx context.Context, c journal.Command) error {
 	return err
 }
 
-func (a *around) Before(ctx context.Context, p journal.Product) error {
+func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 	if a.w.cfg.Before == nil {
 		return nil
 	}
 	return a.w.cfg.Before(ctx, p)
 }
 
-func (a *around) World(chain topology.Chain) promote.World {
+func (a *leaderEnv) World(chain topology.Chain) promote.World {
 	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }
 
 // Views returns each watcher's latest view of the product. With look, all probe the servers first, unless no majority answers the routine
 // polls: then nothing can be judged, and probes for hundreds of chains would only prolong the overload.
-func (a *around) Views(ctx context.Context, product string, look bool) []topology.View {
-	if !look || a.w.exchange.fresh(product)+1 <= a.Watchers()/2 {
+func (a *leaderEnv) Views(ctx context.Context, product string, look bool) []topology.View {
+	if !look || a.w.exchange.countFreshViews(product)+1 <= a.Watchers()/2 {
 		return append([]topology.View{a.w.probers.view(ctx, product, false)}, a.w.exchange.views(product)...)
 	}
 	var own topology.View
 	var taken time.Time
 	var wg sync.WaitGroup
 	wg.Go(func() { own, taken = a.w.probers.view(ctx, product, true), time.Now() })
-	a.w.exchange.look(ctx, product, a.w.exchange.silent(product)...)
+	a.w.exchange.requestProbes(ctx, product, a.w.exchange.silentPeers(product)...)
 	wg.Wait()
 	own.Age = topology.Duration(time.Since(taken)) // the others may have taken longer
 	return append([]topology.View{own}, a.w.exchange.views(product)...)

@@ -21,11 +21,11 @@ type unsure struct {
 
 func (u *unsure) Barrier(context.Context) error { return u.err }
 
-func TestASessionIsAdmittedWhileItsTermLasts(t *testing.T) {
+func TestMySQLSessionIsAllowedOnlyDuringLeadershipTerm(t *testing.T) {
 	node := &unsure{}
 	w := &Watcher{node: node}
 	term, end := context.WithCancelCause(t.Context())
-	admit := w.admit(term)
+	admit := w.leadershipCheck(term)
 	assert.NoError(t, admit(t.Context()))
 
 	node.err = errors.New("another leads")
@@ -42,38 +42,38 @@ type trio struct{ Node }
 
 func (trio) Voters() int { return 3 }
 
-// TestNobodyLooksAnewWhileNothingCanBeJudged: every chain of a new leader was short of
+// TestLeaderRequestsNoFreshProbesWithoutMajorityOfViews: every chain of a new leader was short of
 // views. To have all watchers look at hundreds of chains at once cost it its office.
-func TestNobodyLooksAnewWhileNothingCanBeJudged(t *testing.T) {
+func TestLeaderRequestsNoFreshProbesWithoutMajorityOfViews(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &slowPeers{takes: 10 * time.Millisecond}
 		w := &Watcher{node: trio{}, exchange: newExchange("w1", peers), probers: newProbers("w1", nil, nil)}
-		views := (&around{w, nil}).Views(t.Context(), "shop", true)
+		views := (&leaderEnv{w, nil}).Views(t.Context(), "shop", true)
 		assert.Len(t, views, 1)
 		assert.Empty(t, peers.asked)
 
-		w.exchange.look(t.Context(), "shop")
-		views = (&around{w, nil}).Views(t.Context(), "shop", true)
+		w.exchange.requestProbes(t.Context(), "shop")
+		views = (&leaderEnv{w, nil}).Views(t.Context(), "shop", true)
 		assert.Len(t, views, 3)
 		assert.Len(t, peers.asked, 2)
 	})
 }
 
 // Each failover is followed by messages to people, and each of those by entries in the journal.
-func TestAnEntryWakesOnlyTheChainsThatItIsAbout(t *testing.T) {
+func TestJournalEntryWakesOnlyAffectedControllers(t *testing.T) {
 	for name, c := range map[string]struct {
 		journal.Command
 		woken int
 	}{
-		"a message was sent": {journal.Command{News: &journal.News{}}, 0},
+		"a message was sent": {journal.Command{News: &journal.IncidentChange{}}, 0},
 		"somebody logged in": {journal.Command{SessionChange: &journal.SessionChange{}}, 0},
-		"marks":              {journal.Command{HighWater: &journal.HighWater{More: make([]journal.HighWater, 1)}}, 0},
+		"marks":              {journal.Command{HighWater: &journal.RaiseHighWater{More: make([]journal.RaiseHighWater, 1)}}, 0},
 		"a mode":             {journal.Command{Mode: &journal.SetMode{Product: "shop"}}, 1},
 		"the brake":          {journal.Command{Brake: &journal.Brake{}}, 2},
 	} {
 		w := New(Config{NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return nil }})
 		w.wakes["shop"], w.wakes["blog"] = make(chan struct{}, 1), make(chan struct{}, 1)
-		w.journalMoved(c.Command)
+		w.onJournalChange(c.Command)
 		assert.Equal(t, c.woken, len(w.wakes["shop"])+len(w.wakes["blog"]), name)
 	}
 }

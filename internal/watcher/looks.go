@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// looks queues the requests for fresh probes to one other watcher. Few run at a time, and later callers share the next one: when a
+// probeQueue queues the requests for fresh probes to one other watcher. Few run at a time, and later callers share the next one: when a
 // rack is lost, hundreds of chains want a probe at once.
-type looks struct {
+type probeQueue struct {
 	turns chan struct{} // holds a token for each request that may be under way
-	next  *errand       // waits for its turn, nil when none does
+	next  *probeRequest // waits for its turn, nil when none does
 }
 
-// errand is one request to another watcher for fresh probes of a batch of chains.
-type errand struct {
-	of       *looks
+// probeRequest is one request to another watcher for fresh probes of a batch of chains.
+type probeRequest struct {
+	of       *probeQueue
 	products []string
 	done     chan struct{}
 	waiting  int                // callers; it ends with the last of them
@@ -22,43 +22,43 @@ type errand struct {
 }
 
 const (
-	looksAtOnce = 4
-	// looksPerRequest keeps the URL of a request for fresh probes short enough for any HTTP server.
-	looksPerRequest = 200
+	maxProbeRequests = 4
+	// maxChainsPerRequest keeps the URL of a request for fresh probes short enough for any HTTP server.
+	maxChainsPerRequest = 200
 )
 
-// look makes the other watchers probe one chain again, except the silent ones. Waiting for a watcher that died with the master's
+// requestProbes makes the other watchers probe one chain again, except the silent ones. Waiting for a watcher that died with the master's
 // host would delay the failover until the replicas' I/O threads reconnect, and then they take seconds to stop.
-func (e *exchange) look(ctx context.Context, product string, silent ...string) {
+func (e *viewExchange) requestProbes(ctx context.Context, product string, silent ...string) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
-	for _, errand := range e.send(ctx, product, silent) {
+	for _, errand := range e.enqueueProbe(ctx, product, silent) {
 		select {
 		case <-errand.done:
 		case <-ctx.Done():
 		}
-		e.leave(errand)
+		e.stopWaiting(errand)
 	}
 }
 
-func (e *exchange) leave(errand *errand) {
+func (e *viewExchange) stopWaiting(errand *probeRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if errand.waiting--; errand.waiting == 0 {
 		errand.cancel()
-		errand.taken()
+		errand.closeBatch()
 	}
 }
 
-// taken makes later callers start a new request instead of joining this one. The caller holds the exchange's lock.
-func (e *errand) taken() {
+// closeBatch makes later callers start a new request instead of joining this one. The caller holds the exchange's lock.
+func (e *probeRequest) closeBatch() {
 	if e.of.next == e {
 		e.of.next = nil
 	}
 }
 
-// send adds the product to the next probe request to each other watcher that is not silent, and returns those requests.
-func (e *exchange) send(ctx context.Context, product string, silent []string) (sent []*errand) {
+// enqueueProbe adds the product to the next probe request to each other watcher that is not silent, and returns those requests.
+func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent []string) (sent []*probeRequest) {
 	others := e.peers.Others()
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -68,13 +68,13 @@ func (e *exchange) send(ctx context.Context, product string, silent []string) (s
 		}
 		l := e.looks[other]
 		if l == nil {
-			l = &looks{turns: make(chan struct{}, looksAtOnce)}
+			l = &probeQueue{turns: make(chan struct{}, maxProbeRequests)}
 			e.looks[other] = l
 		}
-		if l.next == nil || len(l.next.products) == looksPerRequest {
+		if l.next == nil || len(l.next.products) == maxChainsPerRequest {
 			work, cancel := context.WithCancel(context.WithoutCancel(ctx)) // others may wait for it, too
-			l.next = &errand{of: l, done: make(chan struct{}), cancel: cancel}
-			go e.do(work, other, l.next)
+			l.next = &probeRequest{of: l, done: make(chan struct{}), cancel: cancel}
+			go e.sendProbeRequest(work, other, l.next)
 		}
 		if !slices.Contains(l.next.products, product) {
 			l.next.products = append(l.next.products, product)
@@ -85,8 +85,8 @@ func (e *exchange) send(ctx context.Context, product string, silent []string) (s
 	return sent
 }
 
-// do waits for a free slot, then sends the probe request to the other watcher.
-func (e *exchange) do(ctx context.Context, other string, errand *errand) {
+// sendProbeRequest waits for a free slot, then sends the probe request to the other watcher.
+func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, errand *probeRequest) {
 	defer close(errand.done)
 	select {
 	case errand.of.turns <- struct{}{}:
@@ -94,9 +94,9 @@ func (e *exchange) do(ctx context.Context, other string, errand *errand) {
 	case <-ctx.Done():
 	}
 	e.mu.Lock()
-	errand.taken()
+	errand.closeBatch()
 	e.mu.Unlock()
 	if ctx.Err() == nil {
-		e.ask(ctx, other, errand.products, true)
+		e.fetchViews(ctx, other, errand.products, true)
 	}
 }

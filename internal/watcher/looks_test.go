@@ -41,7 +41,7 @@ func (s *slowPeers) Views(ctx context.Context, watcher string, products []string
 	return out, nil
 }
 
-func TestManyChainsShareARequestForFreshLooks(t *testing.T) {
+func TestChainsShareOneRequestForFreshProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &slowPeers{takes: 100 * time.Millisecond}
 		e := newExchange("w1", peers)
@@ -50,56 +50,56 @@ func TestManyChainsShareARequestForFreshLooks(t *testing.T) {
 		for i := range 300 {
 			all.Go(func() {
 				product := fmt.Sprint("shop", i)
-				e.look(t.Context(), product)
+				e.requestProbes(t.Context(), product)
 				assert.Len(t, e.views(product), 2)
 			})
 		}
 		all.Wait()
 		assert.LessOrEqual(t, time.Since(start), 2*peers.takes)
-		assert.LessOrEqual(t, len(peers.asked), looksAtOnce+2)
+		assert.LessOrEqual(t, len(peers.asked), maxProbeRequests+2)
 		for _, products := range peers.asked {
-			assert.LessOrEqual(t, len(products), looksPerRequest)
+			assert.LessOrEqual(t, len(products), maxChainsPerRequest)
 		}
 	})
 }
 
-func TestAFreshLookOutlivesWhoAskedFirst(t *testing.T) {
+func TestSharedProbeRequestSurvivesCancellationOfFirstCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newExchange("w1", &slowPeers{takes: 100 * time.Millisecond})
 		first, leave := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer leave()
-		for i := range looksAtOnce {
-			go e.look(t.Context(), fmt.Sprint("other", i))
+		for i := range maxProbeRequests {
+			go e.requestProbes(t.Context(), fmt.Sprint("other", i))
 			synctest.Wait()
 		}
-		go e.look(first, "shop") // waits for its turn
+		go e.requestProbes(first, "shop") // waits for its turn
 		synctest.Wait()
-		e.look(t.Context(), "blog")
+		e.requestProbes(t.Context(), "blog")
 		assert.Len(t, e.views("blog"), 2)
 		assert.Len(t, e.views("shop"), 2)
 	})
 }
 
-func TestAFreshLookDoesNotWaitForASilentWatcher(t *testing.T) {
+func TestFreshProbeDoesNotWaitForSilentWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &Watcher{node: trio{}, exchange: newExchange("w1", &fakePeers{members: []string{"w2", "w3"}}), probers: newProbers("w1", nil, nil)}
-		w.exchange.look(t.Context(), "shop")
+		w.exchange.requestProbes(t.Context(), "shop")
 		start := time.Now()
-		assert.Len(t, (&around{w, nil}).Views(t.Context(), "shop", true), 2)
+		assert.Len(t, (&leaderEnv{w, nil}).Views(t.Context(), "shop", true), 2)
 		assert.Zero(t, time.Since(start))
 	})
 }
 
-func TestATermBeginsWithTheViewsOfAMajority(t *testing.T) {
+func TestNewLeaderWaitsForViewsFromMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newExchange("w1", &fakePeers{members: []string{"w2", "w3"}})
 		start := time.Now()
-		e.open(t.Context(), 2)
+		e.awaitViews(t.Context(), 2)
 		assert.Zero(t, time.Since(start), "w3 hangs and is not waited for")
 		assert.Len(t, e.views("shop"), 1)
 
 		e = newExchange("w1", &fakePeers{members: []string{"w3"}})
-		e.open(t.Context(), 2)
+		e.awaitViews(t.Context(), 2)
 		assert.Equal(t, AnswerTimeout, time.Since(start), "nobody is waited for in vain")
 	})
 }

@@ -35,7 +35,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 	}
 	m.mu.Lock()
 	version := m.state.Head.Version
-	err = m.state.Do(index, c)
+	err = m.state.ApplyCommand(index, c)
 	m.copied = nil
 	head, plan := m.state.Head, m.state.Plans
 	m.mu.Unlock()
@@ -86,11 +86,11 @@ func (m *Machine) product(name string) (journal.Product, bool) {
 	return *p, true
 }
 
-// braked returns journal.ErrBraked if the global brake blocks the plan's failover.
-func (m *Machine) braked(plan promote.Plan, at time.Time) error {
+// checkBrake returns journal.ErrBraked if the global brake blocks the plan's failover.
+func (m *Machine) checkBrake(plan promote.Plan, at time.Time) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.state.Braked(plan, at)
+	return m.state.CheckBrake(plan, at)
 }
 
 // head returns the newest published config.
@@ -100,15 +100,15 @@ func (m *Machine) head() journal.Head {
 	return m.state.Head
 }
 
-// names returns the names of all products, unsorted.
-func (m *Machine) names() []string {
+// productNames returns the names of all products, unsorted.
+func (m *Machine) productNames() []string {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return slices.Collect(maps.Keys(m.state.Products))
 }
 
-// view returns a shallow copy of the whole state. All callers share it until the next command, and must not change it.
-func (m *Machine) view() *journal.State {
+// stateCopy returns a shallow copy of the whole state. All callers share it until the next command, and must not change it.
+func (m *Machine) stateCopy() *journal.State {
 	m.mu.RLock()
 	copied := m.copied
 	m.mu.RUnlock()

@@ -10,34 +10,34 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// marks batches the chains' high-water marks into shared journal entries. Hundreds of chains raise one every few seconds, and
+// highWaterBatcher batches the chains' high-water marks into shared journal entries. Hundreds of chains raise one every few seconds, and
 // nothing waits for the commit.
-type marks struct {
+type highWaterBatcher struct {
 	// together says whether all watchers read an entry with several marks. While one does not, each has its own.
 	together func() bool
 	machine  *Machine
 	propose  func(context.Context, journal.Command) (plan uint64, err error)
 
 	mu      sync.Mutex
-	waiting map[string]journal.HighWater // by product
+	waiting map[string]journal.RaiseHighWater // by product
 }
 
 const (
-	// marksEvery is how long high-water marks are collected before they are committed together.
-	marksEvery = 250 * time.Millisecond
-	// repeatedAtOnce limits the high-water marks that are sent again in one flush, for a downgraded watcher. 1,000 chains make as many.
-	repeatedAtOnce = 50
+	// highWaterFlushInterval is how long high-water marks are collected before they are committed together.
+	highWaterFlushInterval = 250 * time.Millisecond
+	// maxResentMarks limits the high-water marks that are sent again in one flush, for a downgraded watcher. 1,000 chains make as many.
+	maxResentMarks = 50
 )
 
-// take queues the command if it raises a high-water mark, and reports whether it did.
-func (m *marks) take(c journal.Command) bool {
+// enqueue queues the command if it raises a high-water mark, and reports whether it did.
+func (m *highWaterBatcher) enqueue(c journal.Command) bool {
 	if c.HighWater == nil {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.waiting == nil {
-		m.waiting = map[string]journal.HighWater{}
+		m.waiting = map[string]journal.RaiseHighWater{}
 	}
 	m.waiting[c.HighWater.Product] = *c.HighWater
 	return true
@@ -47,8 +47,8 @@ func (m *marks) take(c journal.Command) bool {
 //
 // A watcher that was downgraded has skipped batched entries, also an earlier leader's. So all marks are then sent again: a chain without
 // writes would get no new one.
-func (m *marks) run(ctx context.Context) {
-	ticker := time.NewTicker(marksEvery)
+func (m *highWaterBatcher) run(ctx context.Context) {
+	ticker := time.NewTicker(highWaterFlushInterval)
 	defer ticker.Stop()
 	var repeat []string
 	for shared := true; ; {
@@ -57,17 +57,17 @@ func (m *marks) run(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		due, together := m.due(), m.together()
+		due, together := m.takeQueued(), m.together()
 		if shared && !together {
-			repeat = m.machine.names()
+			repeat = m.machine.productNames()
 		}
 		if shared = together; shared && len(due) > 1 {
 			due[0].More = due[1:]
 			due = due[:1]
 		}
-		n := min(len(repeat), repeatedAtOnce)
+		n := min(len(repeat), maxResentMarks)
 		var all sync.WaitGroup // what is proposed at the same moment is one write to each watcher's disk
-		for _, mark := range slices.Concat(due, m.of(repeat[:n])) {
+		for _, mark := range slices.Concat(due, m.storedMarks(repeat[:n])) {
 			all.Go(func() { _, _ = m.propose(ctx, journal.Command{At: time.Now(), HighWater: &mark}) })
 		}
 		all.Wait()
@@ -75,18 +75,18 @@ func (m *marks) run(ctx context.Context) {
 	}
 }
 
-func (m *marks) due() []journal.HighWater {
+func (m *highWaterBatcher) takeQueued() []journal.RaiseHighWater {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	defer clear(m.waiting)
 	return slices.Collect(maps.Values(m.waiting))
 }
 
-// of returns the high-water marks that the journal has for the products.
-func (m *marks) of(products []string) (all []journal.HighWater) {
+// storedMarks returns the high-water marks that the journal has for the products.
+func (m *highWaterBatcher) storedMarks(products []string) (all []journal.RaiseHighWater) {
 	for _, name := range products {
 		if p, _ := m.machine.product(name); !p.Chain.HighWater.Empty() {
-			all = append(all, journal.HighWater{Product: name, Epoch: p.Chain.Epoch, Set: p.Chain.HighWater})
+			all = append(all, journal.RaiseHighWater{Product: name, Epoch: p.Chain.Epoch, Set: p.Chain.HighWater})
 		}
 	}
 	return all

@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestMarksShareAnEntryWhileAllWatchersReadThat: one that is set back to an earlier release then gets them all again.
-func TestMarksShareAnEntryWhileAllWatchersReadThat(t *testing.T) {
-	const chains = 3*repeatedAtOnce + 1
+// TestHighWaterMarksAreBatchedOnlyIfAllWatchersSupportIt: one that is set back to an earlier release then gets them all again.
+func TestHighWaterMarksAreBatchedOnlyIfAllWatchersSupportIt(t *testing.T) {
+	const chains = 3*maxResentMarks + 1
 	upTo := func(n int64) topology.GTIDSet { return topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, n) }
 	synctest.Test(t, func(t *testing.T) {
 		present, earlier := newMachine(nil, func(journal.Command) {}), newMachine(nil, func(journal.Command) {})
@@ -28,7 +28,7 @@ func TestMarksShareAnEntryWhileAllWatchersReadThat(t *testing.T) {
 		}
 		var together atomic.Bool
 		var entries atomic.Int32
-		m := marks{machine: present, together: together.Load, propose: func(_ context.Context, c journal.Command) (uint64, error) {
+		m := highWaterBatcher{machine: present, together: together.Load, propose: func(_ context.Context, c journal.Command) (uint64, error) {
 			entries.Add(1)
 			present.Apply(0, c.Encode())
 			c.HighWater.More = nil
@@ -36,21 +36,21 @@ func TestMarksShareAnEntryWhileAllWatchersReadThat(t *testing.T) {
 			return 0, nil
 		}}
 		raise := func(n int64) {
-			for _, name := range present.names() {
-				assert.True(t, m.take(journal.Command{HighWater: &journal.HighWater{Product: name, Set: upTo(n)}}))
+			for _, name := range present.productNames() {
+				assert.True(t, m.enqueue(journal.Command{HighWater: &journal.RaiseHighWater{Product: name, Set: upTo(n)}}))
 			}
 		}
 		expect := func(wanted int, of *Machine, n int64) {
 			t.Helper()
 			time.Sleep(time.Minute + time.Millisecond)
 			assert.EqualValues(t, wanted, entries.Swap(0), "entries")
-			for name, p := range of.view().Products {
+			for name, p := range of.stateCopy().Products {
 				require.Equal(t, upTo(n), p.Chain.HighWater, name)
 			}
 		}
 		together.Store(true)
 		go m.run(t.Context())
-		assert.False(t, m.take(journal.Command{Actor: "somebody"}), "others cannot wait")
+		assert.False(t, m.enqueue(journal.Command{Actor: "somebody"}), "others cannot wait")
 		raise(5)
 		raise(7)
 		expect(1, present, 7)

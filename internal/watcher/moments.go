@@ -6,21 +6,21 @@ import (
 	"time"
 )
 
-// moments lets callers with nearly equal deadlines share one timer. Otherwise thousands of servers would each set two for every ping.
-type moments struct {
+// sharedTimers lets callers with nearly equal deadlines share one timer. Otherwise thousands of servers would each set two for every ping.
+type sharedTimers struct {
 	mu     sync.Mutex
 	first  time.Time
 	coming map[time.Duration]context.Context // by their time since the first
 }
 
 // after returns a shared context that ends d from now, or up to timerGranularity later.
-func (m *moments) after(d time.Duration) context.Context {
+func (m *sharedTimers) after(d time.Duration) context.Context {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.coming == nil {
 		m.first, m.coming = time.Now(), map[time.Duration]context.Context{}
 	}
-	at := (time.Since(m.first) + d + together - 1).Truncate(together)
+	at := (time.Since(m.first) + d + timerGranularity - 1).Truncate(timerGranularity)
 	if shared := m.coming[at]; shared != nil {
 		return shared
 	}

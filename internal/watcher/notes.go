@@ -12,16 +12,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// noteFindings stores in the journal those probe findings that must outlast the probes, and reports whether the chain changed.
-func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
+// recordFindings stores in the journal those probe findings that must outlast the probes, and reports whether the chain changed.
+func (m *Controller) recordFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
 	if c.Promoting = open != nil && open.Plan.Kind.Promotes() && open.MayHaveOpened() && !open.Opened(); !c.Promoting {
-		c.CaughtUp = m.caughtUp(ctx, c)
+		c.CaughtUp = m.caughtUpAckers(ctx, c)
 	}
 	findings, news := c.Findings()
 	if !news {
 		return false, nil
 	}
-	found := &journal.Found{Product: m.product, Epoch: c.Chain.Epoch, Findings: findings}
+	found := &journal.SetFindings{Product: m.product, Epoch: c.Chain.Epoch, Findings: findings}
 	err = m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd", Found: found})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return false, fmt.Errorf("note the findings of %s: %w", m.product, err)
@@ -29,9 +29,9 @@ func (m *Controller) noteFindings(ctx context.Context, c *topology.Assessment, o
 	return err == nil, nil
 }
 
-// noteUUIDs stores the servers' UUIDs in the journal, for the published config. It keeps the old UUID of a server that lost its data:
+// recordUUIDs stores the servers' UUIDs in the journal, for the published config. It keeps the old UUID of a server that lost its data:
 // that identifies a master's commits, and the mismatch shows a new data directory until the server is rebuilt.
-func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) error {
+func (m *Controller) recordUUIDs(ctx context.Context, c *topology.Assessment) error {
 	var changed map[string]string
 	for _, s := range c.Chain.Servers {
 		facts, _ := c.Facts(s.Name)
@@ -53,22 +53,22 @@ func (m *Controller) noteUUIDs(ctx context.Context, c *topology.Assessment) erro
 	if len(changed) == 0 {
 		return nil
 	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, UUIDs: &journal.UUIDs{Product: m.product, UUIDs: changed}})
+	err := m.env.Propose(ctx, journal.Command{At: c.Now, UUIDs: &journal.SetUUIDs{Product: m.product, UUIDs: changed}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return fmt.Errorf("note the UUIDs of %s: %w", m.product, err)
 	}
 	return nil
 }
 
-// noteEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while some are
+// recordDisabledEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while some are
 // still disabled as on a replica, because the two cannot be told apart.
-func (m *Controller) noteEvents(ctx context.Context, c *topology.Assessment) error {
+func (m *Controller) recordDisabledEvents(ctx context.Context, c *topology.Assessment) error {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || facts.DisabledEvents == nil || facts.AsleepEvents > 0 ||
 		slices.Equal(facts.DisabledEvents, c.Chain.DisabledEvents) {
 		return nil
 	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, Events: &journal.Events{Product: m.product, Epoch: c.Chain.Epoch,
+	err := m.env.Propose(ctx, journal.Command{At: c.Now, Events: &journal.SetDisabledEvents{Product: m.product, Epoch: c.Chain.Epoch,
 		Disabled: facts.DisabledEvents}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return fmt.Errorf("note the events of %s: %w", m.product, err)
@@ -76,16 +76,16 @@ func (m *Controller) noteEvents(ctx context.Context, c *topology.Assessment) err
 	return nil
 }
 
-// noteStale stores in the journal which replicas lag too much for reads, so that the published config leaves them out.
-func (m *Controller) noteStale(ctx context.Context, c *topology.Assessment) error {
+// recordStaleReplicas stores in the journal which replicas lag too much for reads, so that the published config leaves them out.
+func (m *Controller) recordStaleReplicas(ctx context.Context, c *topology.Assessment) error {
 	stale, known := c.Stale()
 	if !known || slices.Equal(stale, c.Chain.Stale) {
 		return nil
 	}
-	err := m.env.Propose(ctx, journal.Command{At: c.Now, Stale: &journal.Stale{Product: m.product, Servers: stale}})
+	err := m.env.Propose(ctx, journal.Command{At: c.Now, Stale: &journal.SetStaleReplicas{Product: m.product, Servers: stale}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return fmt.Errorf("note who of %s is behind: %w", m.product, err)
 	}
-	m.event("readers changed", len(stale) > 0, "without", strings.Join(stale, ", "))
+	m.logEvent("readers changed", len(stale) > 0, "without", strings.Join(stale, ", "))
 	return nil
 }

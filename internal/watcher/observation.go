@@ -21,9 +21,9 @@ type Observation struct {
 	waitedSince time.Time // the first of the looks in a row that saw the same commits wait, zero when the latest did not
 	handSince   time.Time // the last look before a person closed or stopped it, zero when none did
 	movedAt     time.Time // of the latest look that saw commits get on, or wait for an acknowledgement
-	hang        commitHang
-	hearing     sourceSilence
-	inflow      inflow
+	hang        commitHangTracker
+	hearing     sourceSilenceMeter
+	inflow      receiveRateMeter
 	answeredAt  time.Time // when the latest ping ended
 	timeouts    int       // looks in a row that ran out of time
 	pace        topology.Pace
@@ -35,8 +35,8 @@ type Observation struct {
 // Contact returns how the server answered the latest ping, or "" before the first one has ended.
 func (o *Observation) Contact() topology.Contact { return o.contact }
 
-// Pinged records the result of a ping, and reports whether the contact state changed.
-func (o *Observation) Pinged(contact topology.Contact, err string, sent, now time.Time) (changed bool) {
+// RecordPing records the result of a ping, and reports whether the contact state changed.
+func (o *Observation) RecordPing(contact topology.Contact, err string, sent, now time.Time) (changed bool) {
 	was := o.contact
 	o.contact, o.err, o.pinged, o.answeredAt = contact, err, true, now
 	switch {
@@ -54,27 +54,27 @@ func (o *Observation) Pinged(contact topology.Contact, err string, sent, now tim
 	return was != contact
 }
 
-// LookDue reports whether the next status probe is due. It is due sooner while commits wait for an acknowledgement or a large transaction
+// ProbeDue reports whether the next status probe is due. It is due sooner while commits wait for an acknowledgement or a large transaction
 // arrives.
-func (o *Observation) LookDue(now time.Time, every time.Duration) bool {
+func (o *Observation) ProbeDue(now time.Time, every time.Duration) bool {
 	if f := o.facts; f != nil && (f.Source.Waiting > 0 || f.Link != nil && f.Link.Bytes > 0 && f.Link.Silence < topology.TransferPause) {
-		every = lookEveryStalled
+		every = stalledProbeInterval
 	}
 	return now.Sub(o.lookedAt) >= every
 }
 
-// SparePing reports whether a due status probe may replace the next ping, and records the attempt. A reply within QuickLook shows that
-// the server is alive; otherwise the ping is sent after all. So only pings change the contact, and no two in a row are skipped.
-func (o *Observation) SparePing() bool {
+// TrySkipPing reports whether a due status probe may replace the next ping, and records the attempt. A reply within QuickProbeTimeout shows
+// that the server is alive; otherwise the ping is sent after all. So only pings change the contact, and no two in a row are skipped.
+func (o *Observation) TrySkipPing() bool {
 	spare := o.pinged && o.contact == topology.Answered && o.lookless == 0
 	o.pinged = false
 	return spare
 }
 
-// Looked records the result of a status probe that began at the given time.
-func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
-	facts = withoutPassingCommits(o.facts, facts)
-	o.hang.looked(o.facts, facts, o.factsAt, began)
+// RecordProbe records the result of a status probe that began at the given time.
+func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
+	facts = ignoreFalseHangs(o.facts, facts)
+	o.hang.recordProbe(o.facts, facts, o.factsAt, began)
 	switch {
 	case facts.Source.Waiting == 0:
 		o.waitedSince = time.Time{}
@@ -84,8 +84,8 @@ func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 	if o.facts == nil || facts.Source.Waiting > 0 || !o.facts.Executed.Equal(facts.Executed) {
 		o.movedAt = began
 	}
-	facts.Link = o.inflow.measured(o.hearing.corrected(facts.Link, began), began)
-	facts = o.paced(facts, began)
+	facts.Link = o.inflow.update(o.hearing.corrected(facts.Link, began), began)
+	facts = o.withRates(facts, began)
 	switch apart := began.Sub(o.factsAt); {
 	case !facts.ByHand(o.facts, topology.Duration(apart), !o.handSince.IsZero()):
 		o.handSince = time.Time{}
@@ -95,9 +95,9 @@ func (o *Observation) Looked(facts *topology.Facts, began time.Time) {
 	o.facts, o.factsAt, o.lookedAt, o.lookless, o.timeouts = facts, began, began, 0, 0
 }
 
-// paced returns a copy of the facts with the commit rate and relay log drain time, which take several probes to measure.
-func (o *Observation) paced(facts *topology.Facts, at time.Time) *topology.Facts {
-	rate, drain := o.pace.Heed(facts, at)
+// withRates returns a copy of the facts with the commit rate and relay log drain time, which take several probes to measure.
+func (o *Observation) withRates(facts *topology.Facts, at time.Time) *topology.Facts {
+	rate, drain := o.pace.Observe(facts, at)
 	if rate == 0 && drain == 0 {
 		return facts
 	}
@@ -109,22 +109,22 @@ func (o *Observation) paced(facts *topology.Facts, at time.Time) *topology.Facts
 	return &paced
 }
 
-// LookFailed records that a status probe failed although the ping was answered. A hanging probe delays the pings, so the next
+// RecordProbeFailure records that a status probe failed although the ping was answered. A hanging probe delays the pings, so the next
 // probe does not come with the next ping.
-func (o *Observation) LookFailed(err string, now time.Time) {
+func (o *Observation) RecordProbeFailure(err string, now time.Time) {
 	o.lookedAt, o.err = now, err
 	o.lookless++
-	if o.timeouts++; now.Sub(o.answeredAt) < LookDeadline/2 { // the server refused it
+	if o.timeouts++; now.Sub(o.answeredAt) < StatusProbeTimeout/2 { // the server refused it
 		o.timeouts = 0
 	}
 }
 
-// Hopeless reports whether waiting for a fresh probe is pointless: the server is silent, or three probes in a row failed. Routine
+// Unresponsive reports whether waiting for a fresh probe is pointless: the server is silent, or three probes in a row failed. Routine
 // probes go on.
-func (o *Observation) Hopeless() bool { return o.contact == topology.Silent || o.lookless >= 3 }
+func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent || o.lookless >= 3 }
 
-// Beats restarts the tracking of heartbeat writes with this interval. 0 ends it.
-func (o *Observation) Beats(every time.Duration) {
+// ResetHeartbeats restarts the tracking of heartbeat writes with this interval. 0 ends it.
+func (o *Observation) ResetHeartbeats(every time.Duration) {
 	o.beatEvery, o.beatSince, o.beatRefused = every, time.Time{}, ""
 }
 
@@ -145,9 +145,9 @@ func (o *Observation) BeatAnswered(err error) {
 // BeatPending reports whether a heartbeat write is unanswered.
 func (o *Observation) BeatPending() bool { return !o.beatSince.IsZero() }
 
-// hanging returns how long the oldest unanswered heartbeat has hung, or 0 before the next is due. Time in which other commits
+// heartbeatHangTime returns how long the oldest unanswered heartbeat has hung, or 0 before the next is due. Time in which other commits
 // advanced does not count.
-func (o *Observation) hanging(now time.Time) time.Duration {
+func (o *Observation) heartbeatHangTime(now time.Time) time.Duration {
 	if o.beatSince.IsZero() || now.Sub(o.beatSince) < o.beatEvery {
 		return 0
 	}
@@ -161,8 +161,9 @@ func (o *Observation) hanging(now time.Time) time.Duration {
 // Sighting returns the server's current state as this watcher sees it. Contact is empty before the first ping ends, and an unanswered ping
 // changes it only when it times out.
 func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
-	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts, Hanging: topology.Duration(o.hanging(now))}
-	out.Uncommitted = topology.Duration(o.hang.lasted(now))
+	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts,
+		Hanging: topology.Duration(o.heartbeatHangTime(now))}
+	out.Uncommitted = topology.Duration(o.hang.duration(now))
 	out.ProbesHang, out.BeatRefused = o.timeouts >= 3, o.beatRefused
 	if !o.missedSince.IsZero() {
 		out.Unanswered = topology.Duration(now.Sub(o.missedSince))

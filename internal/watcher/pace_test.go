@@ -13,38 +13,38 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestProbesAreRarerWhileTheMachineCannotKeepUp(t *testing.T) {
+func TestProbesSlowDownUnderCPUOverload(t *testing.T) {
 	var told []bool
-	p := &pace{told: func(slow bool) { told = append(told, slow) }}
-	after := func(d time.Duration) time.Duration { return d * time.Duration(p.now().percent) / 100 }
+	p := &pacer{told: func(slow bool) { told = append(told, slow) }}
+	after := func(d time.Duration) time.Duration { return d * time.Duration(p.clock().percent) / 100 }
 	assert.Equal(t, time.Second, after(time.Second))
-	p.heed(time.Millisecond, 1200)
+	p.adjust(time.Millisecond, 1200)
 	assert.Equal(t, time.Second, after(time.Second))
-	p.heed(20*time.Millisecond, 1200)
+	p.adjust(20*time.Millisecond, 1200)
 	assert.Equal(t, 1500*time.Millisecond, after(time.Second))
 	for range 20 {
-		p.heed(20*time.Millisecond, 1200)
+		p.adjust(20*time.Millisecond, 1200)
 	}
 	assert.Equal(t, 8*time.Second, after(time.Second), "and not for ever rarer")
-	p.heed(6*time.Millisecond, 1200)
+	p.adjust(6*time.Millisecond, 1200)
 	assert.Equal(t, 8*time.Second, after(time.Second))
 	for range 100 {
-		p.heed(0, 1200)
+		p.adjust(0, 1200)
 	}
 	assert.Equal(t, time.Second, after(time.Second))
 	assert.Equal(t, []bool{true, false}, told)
 	for range 20 {
-		p.heed(time.Second, 40)
+		p.adjust(time.Second, 40)
 	}
 	assert.Equal(t, time.Second, after(time.Second), "ten chains keep no machine busy")
 }
 
-func TestASlowPaceHoldsUpNoLookThatIsAskedFor(t *testing.T) {
+func TestSlowdownDoesNotDelayOnDemandProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		probe := &fakeProbe{contact: topology.Answered}
 		s := newServerProber("w1", topology.Server{Name: "a"}, probe, 250*time.Millisecond, func() {})
-		s.pace = &pace{}
-		s.pace.tempo.Store(&tempo{percent: slowestPace, since: time.Now()})
+		s.pace = &pacer{}
+		s.pace.tempo.Store(&scaledClock{percent: maxSlowdownPercent, since: time.Now()})
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); s.run(ctx) }()
@@ -53,7 +53,7 @@ func TestASlowPaceHoldsUpNoLookThatIsAskedFor(t *testing.T) {
 		looks := probe.looked()
 		assert.InDelta(t, 2, looks, 1)
 		start := time.Now()
-		s.ask(ctx)
+		s.probeNow(ctx)
 		assert.Zero(t, time.Since(start))
 		assert.Equal(t, looks+1, probe.looked())
 		cancel()
@@ -61,8 +61,8 @@ func TestASlowPaceHoldsUpNoLookThatIsAskedFor(t *testing.T) {
 	})
 }
 
-// TestWhoWaitsForAProcessorIsSeen: more work than the processors can do at once.
-func TestWhoWaitsForAProcessorIsSeen(t *testing.T) {
+// TestSchedulingDelayRevealsCPUOverload: more work than the processors can do at once.
+func TestSchedulingDelayRevealsCPUOverload(t *testing.T) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -77,11 +77,11 @@ func TestWhoWaitsForAProcessorIsSeen(t *testing.T) {
 			}
 		})
 	}
-	assert.Greater(t, lateness(ctx), tooLate)
+	assert.Greater(t, measureSchedulingDelay(ctx), slowDownDelay)
 }
 
-func TestAChainThatIsSuspectedIsJudgedAnewSoonAndThenLessOften(t *testing.T) {
-	var w waits
+func TestSuspectMasterIsRecheckedSoonThenWithBackoff(t *testing.T) {
+	var w suspectBackoff
 	every := 250 * time.Millisecond
 	after := func(rule string) time.Duration {
 		return w.next(topology.Verdict{Rule: topology.RuleName(rule), Action: topology.Wait}, every)
@@ -91,32 +91,32 @@ func TestAChainThatIsSuspectedIsJudgedAnewSoonAndThenLessOften(t *testing.T) {
 		assert.Equal(t, wanted*time.Millisecond, after("master-suspect"))
 	}
 	assert.Equal(t, every, after("too-few-views"))
-	assert.Equal(t, soon, after("master-suspect"), "it begins anew")
+	assert.Equal(t, firstSuspectDelay, after("master-suspect"), "it begins anew")
 }
 
-func TestWhatIsRoutineMakesWayForAFailover(t *testing.T) {
+func TestRoutineWorkPausesForPossibleFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &pace{}
-		p.makeWay()
-		assert.Zero(t, p.gives(), "with a few servers nobody has to wait")
+		p := &pacer{}
+		p.pauseRoutineWork()
+		assert.Zero(t, p.routineDelay(), "with a few servers nobody has to wait")
 		p.many.Store(true)
-		p.makeWay()
-		time.Sleep(rush - time.Millisecond)
-		assert.Positive(t, p.gives())
+		p.pauseRoutineWork()
+		time.Sleep(priorityPause - time.Millisecond)
+		assert.Positive(t, p.routineDelay())
 		time.Sleep(time.Millisecond)
-		assert.Zero(t, p.gives())
-		p.makeWay()
-		assert.Zero(t, p.gives(), "servers that come and go hold up the others once in a while only")
-		time.Sleep(rushEvery)
-		p.makeWay()
-		assert.Positive(t, p.gives())
+		assert.Zero(t, p.routineDelay())
+		p.pauseRoutineWork()
+		assert.Zero(t, p.routineDelay(), "servers that come and go hold up the others once in a while only")
+		time.Sleep(minPriorityPauseGap)
+		p.pauseRoutineWork()
+		assert.Positive(t, p.routineDelay())
 	})
 }
 
-func TestPingsThatAreDueWaitWhenAServerIsLost(t *testing.T) {
+func TestRoutinePingsPauseWhenServerIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
-		p := &pace{}
+		p := &pacer{}
 		p.many.Store(true)
 		start := func(name string) (*fakeProbe, *serverProber) {
 			probe := &fakeProbe{contact: topology.Answered}
@@ -130,26 +130,26 @@ func TestPingsThatAreDueWaitWhenAServerIsLost(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait() // a ping may be due at this moment
 		master.be(topology.Refused)
-		ofMaster.ask(ctx) // finds it dead
+		ofMaster.probeNow(ctx) // finds it dead
 		before := other.pingCount()
-		time.Sleep(rush - time.Millisecond)
+		time.Sleep(priorityPause - time.Millisecond)
 		assert.Equal(t, before, other.pingCount())
-		ofOther.ask(ctx)
+		ofOther.probeNow(ctx)
 		assert.Equal(t, before+1, other.pingCount(), "what is asked for does not wait")
-		time.Sleep(3 * rush)
+		time.Sleep(3 * priorityPause)
 		assert.Greater(t, other.pingCount(), before+1)
 		cancel()
 		synctest.Wait()
 	})
 }
 
-func TestOfManyChainsThoseThatAreWellAreJudgedLessOften(t *testing.T) {
+func TestHealthyChainsTickLessOftenInLargeFleet(t *testing.T) {
 	const every = 250 * time.Millisecond
 	well, ill := topology.Verdict{Action: topology.None}, topology.Verdict{Action: topology.Wait}
-	p := &pace{}
-	assert.Equal(t, every, p.leave(well, every))
+	p := &pacer{}
+	assert.Equal(t, every, p.idleTickInterval(well, every))
 	p.many.Store(true)
-	assert.Equal(t, LookEvery, p.leave(well, every))
-	assert.Equal(t, 2*LookEvery, p.leave(well, 2*LookEvery))
-	assert.Equal(t, every, p.leave(ill, every))
+	assert.Equal(t, StatusProbeInterval, p.idleTickInterval(well, every))
+	assert.Equal(t, 2*StatusProbeInterval, p.idleTickInterval(well, 2*StatusProbeInterval))
+	assert.Equal(t, every, p.idleTickInterval(ill, every))
 }

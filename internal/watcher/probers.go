@@ -11,47 +11,47 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// probers runs one prober for each server of the inventory.
-type probers struct {
+// proberSet runs one prober for each server of the inventory.
+type proberSet struct {
 	id   string
 	dial func(topology.Server) Probe
 	// changed is called with the product when the contact with one of its servers changed.
 	changed func(product string)
-	pace    *pace
+	pace    *pacer
 	// firsts are the first looks that are asked for.
 	firsts *semaphore.Weighted
 
 	mu     sync.Mutex
-	chains map[string]map[string]*prober // by product and server
-	lacks  map[string]*lacks             // by product
+	chains map[string]map[string]*runningProber // by product and server
+	lacks  map[string]*chainBacklogs            // by product
 	wg     sync.WaitGroup
 }
 
-// lacks tracks what each replica of a chain has not yet received from the master.
-type lacks struct {
+// chainBacklogs tracks what each replica of a chain has not yet received from the master.
+type chainBacklogs struct {
 	chain topology.Chain
 	topology.Backlogs
 }
 
-// prober is a running serverProber with the function that stops it.
-type prober struct {
+// runningProber is a running serverProber with the function that stops it.
+type runningProber struct {
 	*serverProber
 	stop context.CancelFunc
 }
 
-func newProbers(id string, dial func(topology.Server) Probe, changed func(string)) *probers {
-	return &probers{id: id, dial: dial, changed: changed, pace: &pace{}, firsts: semaphore.NewWeighted(firstsAtOnce),
-		chains: map[string]map[string]*prober{}, lacks: map[string]*lacks{}}
+func newProbers(id string, dial func(topology.Server) Probe, changed func(string)) *proberSet {
+	return &proberSet{id: id, dial: dial, changed: changed, pace: &pacer{}, firsts: semaphore.NewWeighted(maxFirstProbes),
+		chains: map[string]map[string]*runningProber{}, lacks: map[string]*chainBacklogs{}}
 }
 
-// follow starts and stops probers, so that there is exactly one for each server of the chains.
-func (s *probers) follow(ctx context.Context, chains []topology.Chain) {
+// syncAll starts and stops probers, so that there is exactly one for each server of the chains.
+func (s *proberSet) syncAll(ctx context.Context, chains []topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	wanted, started := map[string]bool{}, 0
 	for _, chain := range chains {
 		wanted[chain.Product] = true
-		started = s.adapt(ctx, chain, started)
+		started = s.syncChainLocked(ctx, chain, started)
 	}
 	for product, running := range s.chains {
 		if wanted[product] {
@@ -65,16 +65,16 @@ func (s *probers) follow(ctx context.Context, chains []topology.Chain) {
 	}
 }
 
-// followOne starts and stops the probers of one chain after it has changed.
-func (s *probers) followOne(ctx context.Context, chain topology.Chain) {
+// syncChain starts and stops the probers of one chain after it has changed.
+func (s *proberSet) syncChain(ctx context.Context, chain topology.Chain) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.adapt(ctx, chain, 0)
+	s.syncChainLocked(ctx, chain, 0)
 }
 
-// adapt starts and stops one chain's probers. started counts the new ones, to stagger them; it returns the new count. The caller
+// syncChainLocked starts and stops one chain's probers. started counts the new ones, to stagger them; it returns the new count. The caller
 // holds mu.
-func (s *probers) adapt(ctx context.Context, chain topology.Chain, started int) int {
+func (s *proberSet) syncChainLocked(ctx context.Context, chain topology.Chain, started int) int {
 	for name, prober := range s.chains[chain.Product] {
 		server, ok := chain.Server(name)
 		if !ok || server.Addr() != prober.server.Addr() || chain.Policy.ProbeEvery.Std() != prober.every {
@@ -83,12 +83,12 @@ func (s *probers) adapt(ctx context.Context, chain topology.Chain, started int) 
 		}
 	}
 	if s.lacks[chain.Product] == nil {
-		s.lacks[chain.Product] = &lacks{}
+		s.lacks[chain.Product] = &chainBacklogs{}
 	}
 	s.lacks[chain.Product].chain = chain
 	for _, server := range chain.Servers {
 		if s.chains[chain.Product][server.Name] == nil {
-			s.start(ctx, chain, server, time.Duration(started)*startEvery)
+			s.start(ctx, chain, server, time.Duration(started)*proberStagger)
 			started++
 		}
 		s.chains[chain.Product][server.Name].configure(ctx, chain, server)
@@ -97,32 +97,32 @@ func (s *probers) adapt(ctx context.Context, chain topology.Chain, started int) 
 }
 
 // configure adapts the prober to the server's current role. Only the current master gets heartbeat writes.
-func (s *prober) configure(ctx context.Context, chain topology.Chain, server topology.Server) {
+func (s *runningProber) configure(ctx context.Context, chain topology.Chain, server topology.Server) {
 	every := chain.Policy.WriteProbe.Std()
 	isMaster := server.Seat == topology.Master
-	s.showLag(every > 0 && !isMaster)
+	s.setMeasuresLag(every > 0 && !isMaster)
 	if !isMaster {
 		every = 0
 	}
-	s.beatEvery(ctx, every)
+	s.setHeartbeatInterval(ctx, every)
 }
 
-// startEvery is the delay between the first connections to two new servers. Each costs as much as a hundred pings, and hundreds at once
+// proberStagger is the delay between the first connections to two new servers. Each costs as much as a hundred pings, and hundreds at once
 // would make the leader lose its leadership.
-const startEvery = 8 * time.Millisecond
+const proberStagger = 8 * time.Millisecond
 
-// firstsAtOnce limits how many new chains are probed on demand at the same time. The leader asks for all new chains at once.
-const firstsAtOnce = 8
+// maxFirstProbes limits how many new chains are probed on demand at the same time. The leader asks for all new chains at once.
+const maxFirstProbes = 8
 
-func (s *probers) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
+func (s *proberSet) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
 	product := chain.Product
 	ctx, stop := context.WithCancel(ctx)
 	one := newServerProber(s.id, server, s.dial(server), chain.Policy.ProbeEvery.Std(), func() { s.changed(product) })
 	one.pace, one.after = s.pace, after
 	if s.chains[product] == nil {
-		s.chains[product] = map[string]*prober{}
+		s.chains[product] = map[string]*runningProber{}
 	}
-	s.chains[product][server.Name] = &prober{one, stop}
+	s.chains[product][server.Name] = &runningProber{one, stop}
 	s.wg.Add(1)
 	go func() {
 		defer s.wg.Done()
@@ -131,10 +131,10 @@ func (s *probers) start(ctx context.Context, chain topology.Chain, server topolo
 }
 
 // wait returns when all probers have ended.
-func (s *probers) wait() { s.wg.Wait() }
+func (s *proberSet) wait() { s.wg.Wait() }
 
-// servers returns the number of servers that are probed.
-func (s *probers) servers() int {
+// count returns the number of servers that are probed.
+func (s *proberSet) count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := 0
@@ -144,10 +144,10 @@ func (s *probers) servers() int {
 	return n
 }
 
-func (s *probers) of(product string) []*prober {
+func (s *proberSet) ofProduct(product string) []*runningProber {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := make([]*prober, 0, len(s.chains[product]))
+	out := make([]*runningProber, 0, len(s.chains[product]))
 	for _, prober := range s.chains[product] {
 		out = append(out, prober)
 	}
@@ -155,7 +155,7 @@ func (s *probers) of(product string) []*prober {
 }
 
 // facts returns this watcher's latest probe result for a server, or nil.
-func (s *probers) facts(product, server string) *topology.Facts {
+func (s *proberSet) facts(product, server string) *topology.Facts {
 	s.mu.Lock()
 	prober := s.chains[product][server]
 	s.mu.Unlock()
@@ -168,10 +168,10 @@ func (s *probers) facts(product, server string) *topology.Facts {
 }
 
 // view returns this watcher's view of a chain. With look, it probes the servers first.
-func (s *probers) view(ctx context.Context, product string, look bool) topology.View {
-	all := s.of(product)
+func (s *proberSet) view(ctx context.Context, product string, look bool) topology.View {
+	all := s.ofProduct(product)
 	if look {
-		s.look(ctx, all)
+		s.probeNow(ctx, all)
 	}
 	v := topology.View{Watcher: s.id, Product: product, Sightings: map[string]topology.Sighting{}}
 	for _, prober := range all {
@@ -182,17 +182,17 @@ func (s *probers) view(ctx context.Context, product string, look bool) topology.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.lacks[product]; l != nil {
-		l.Heed(l.chain, v, time.Now())
+		l.Observe(l.chain, v, time.Now())
 	}
 	return v
 }
 
-// look probes the given servers at once, and waits up to AskTimeout for the results.
-func (s *probers) look(ctx context.Context, all []*prober) {
-	ctx, cancel := context.WithTimeout(ctx, AskTimeout)
+// probeNow probes the given servers at once, and waits up to FreshProbeTimeout for the results.
+func (s *proberSet) probeNow(ctx context.Context, all []*runningProber) {
+	ctx, cancel := context.WithTimeout(ctx, FreshProbeTimeout)
 	defer cancel()
-	if slices.ContainsFunc(all, func(p *prober) bool { return p.isNew() }) {
-		turn, cancel := context.WithTimeout(ctx, AskTimeout/2) // later there would be no time for an answer
+	if slices.ContainsFunc(all, func(p *runningProber) bool { return p.isNew() }) {
+		turn, cancel := context.WithTimeout(ctx, FreshProbeTimeout/2) // later there would be no time for an answer
 		defer cancel()
 		if s.firsts.Acquire(turn, 1) != nil {
 			return
@@ -201,10 +201,10 @@ func (s *probers) look(ctx context.Context, all []*prober) {
 	}
 	var wg sync.WaitGroup
 	for _, prober := range all {
-		wg.Go(func() { prober.ask(ctx) })
+		wg.Go(func() { prober.probeNow(ctx) })
 	}
 	wg.Wait()
 }
 
-// AskTimeout limits the wait for on-demand probes of a chain. The results that have arrived by then are used.
-const AskTimeout = 400 * time.Millisecond
+// FreshProbeTimeout limits the wait for on-demand probes of a chain. The results that have arrived by then are used.
+const FreshProbeTimeout = 400 * time.Millisecond

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestHeartbeatsMoveWithTheMasterAndThePolicy(t *testing.T) {
+func TestHeartbeatWritesFollowMasterAndPolicyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		probes := map[string]*fakeProbe{}
 		s := newProbers("w1", func(server topology.Server) Probe {
@@ -33,16 +33,16 @@ func TestHeartbeatsMoveWithTheMasterAndThePolicy(t *testing.T) {
 			_, b = probes["b"].sent()
 			return a, b
 		}
-		s.follow(ctx, []topology.Chain{chain})
+		s.syncAll(ctx, []topology.Chain{chain})
 		a, b := beating()
 		assert.Equal(t, []int{1, 0}, []int{a, b})
-		s.follow(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
+		s.syncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
 		a, b = beating()
 		assert.Equal(t, []int{0, 1}, []int{a, b})
 		assert.Zero(t, s.view(ctx, "shop", false).Sightings["a"].Hanging)
 		assert.NotZero(t, s.view(ctx, "shop", false).Sightings["b"].Hanging)
 		chain.Policy.WriteProbe = 0
-		s.follow(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
+		s.syncAll(ctx, []topology.Chain{chain.Promoted("b", topology.In, "")})
 		a, b = beating()
 		assert.Equal(t, []int{0, 0}, []int{a, b})
 		cancel()
@@ -51,8 +51,8 @@ func TestHeartbeatsMoveWithTheMasterAndThePolicy(t *testing.T) {
 	})
 }
 
-// TestHundredsOfNewServersAreNotGreetedAtOnce: that would cost the leader its office.
-func TestHundredsOfNewServersAreNotGreetedAtOnce(t *testing.T) {
+// TestProbersStaggerFirstConnectionsToNewServers: that would cost the leader its office.
+func TestProbersStaggerFirstConnectionsToNewServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many = 400
 		var greeted atomic.Int32
@@ -66,8 +66,8 @@ func TestHundredsOfNewServersAreNotGreetedAtOnce(t *testing.T) {
 				Servers: []topology.Server{{Name: "a", Host: name, Port: 1, Seat: topology.Master}}})
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		s.follow(ctx, chains)
-		time.Sleep(many / 2 * startEvery)
+		s.syncAll(ctx, chains)
+		time.Sleep(many / 2 * proberStagger)
 		synctest.Wait()
 		assert.InDelta(t, many/2, greeted.Load(), 2)
 		seen := 0
@@ -83,8 +83,8 @@ func TestHundredsOfNewServersAreNotGreetedAtOnce(t *testing.T) {
 	})
 }
 
-// TestTheLeaderWantsToSeeHundredsOfNewChains: the leader asks for hundreds at once.
-func TestTheLeaderWantsToSeeHundredsOfNewChains(t *testing.T) {
+// TestProbersLimitConcurrentFirstProbesOfNewChains: the leader asks for hundreds at once.
+func TestProbersLimitConcurrentFirstProbesOfNewChains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many, takes = 400, 90 * time.Millisecond
 		var greeting, most atomic.Int32
@@ -102,7 +102,7 @@ func TestTheLeaderWantsToSeeHundredsOfNewChains(t *testing.T) {
 				Servers: []topology.Server{{Name: "a", Host: name, Port: 1, Seat: topology.Master}}})
 		}
 		ctx, cancel := context.WithCancel(t.Context())
-		s.follow(ctx, chains)
+		s.syncAll(ctx, chains)
 		var seen atomic.Int32
 		var asked sync.WaitGroup
 		began := time.Now()
@@ -110,10 +110,10 @@ func TestTheLeaderWantsToSeeHundredsOfNewChains(t *testing.T) {
 			asked.Go(func() { seen.Add(int32(len(s.view(ctx, chain.Product, true).Sightings))) })
 		}
 		asked.Wait()
-		assert.LessOrEqual(t, time.Since(began), AskTimeout)
-		inTurn := int32(takes/startEvery) + 1
-		assert.LessOrEqual(t, most.Load(), firstsAtOnce+inTurn)
-		assert.GreaterOrEqual(t, seen.Load(), int32(firstsAtOnce*(AskTimeout/2/takes)))
+		assert.LessOrEqual(t, time.Since(began), FreshProbeTimeout)
+		inTurn := int32(takes/proberStagger) + 1
+		assert.LessOrEqual(t, most.Load(), maxFirstProbes+inTurn)
+		assert.GreaterOrEqual(t, seen.Load(), int32(maxFirstProbes*(FreshProbeTimeout/2/takes)))
 		cancel()
 		s.wait()
 	})
@@ -130,7 +130,7 @@ func (f *firstPing) Ping(ctx context.Context) (topology.Contact, error) {
 	return f.fakeProbe.Ping(ctx)
 }
 
-func TestWatchersMeasureWhatReplicasLackWhereTheMasterAcknowledgesAlone(t *testing.T) {
+func TestProbersMeasureReplicaBacklogWithoutSemiSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const uuid = "0a000000-0000-4000-8000-00000000000a"
 		probes := map[string]*fakeProbe{}
@@ -144,7 +144,7 @@ func TestWatchersMeasureWhatReplicasLackWhereTheMasterAcknowledgesAlone(t *testi
 		chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 			{Name: "a", Host: "a", Port: 1, Seat: topology.Master}, {Name: "b", Host: "b", Port: 1, Seat: topology.Candidate}}}
 		chain.Policy.Durability = topology.Async
-		s.follow(ctx, []topology.Chain{chain})
+		s.syncAll(ctx, []topology.Chain{chain})
 		lacks := func() time.Duration {
 			time.Sleep(30 * time.Second)
 			synctest.Wait()

@@ -14,39 +14,39 @@ type ProductFiles struct {
 	*publish.ProductFiles
 }
 
-// shelf is the state of the loop that keeps one store's per-product config files up to date.
-type shelf struct {
+// productFileSync is the state of the loop that keeps one store's per-product config files up to date.
+type productFileSync struct {
 	ProductFiles
 	soon chan struct{} // there is another document
 	err  error         // of the latest try, with the watcher's lock
 }
 
-// shelfEvery is how often all per-product config files are read again from a store. Each costs one request.
-const shelfEvery = 10 * time.Minute
+// productFileRecheck is how often all per-product config files are read again from a store. Each costs one request.
+const productFileRecheck = 10 * time.Minute
 
-// shelve keeps a store's per-product config files up to date while this watcher leads. The global config does not wait for them.
-func (w *Watcher) shelve(ctx context.Context, s *shelf) {
+// syncProductFiles keeps a store's per-product config files up to date while this watcher leads. The global config does not wait for them.
+func (w *Watcher) syncProductFiles(ctx context.Context, s *productFileSync) {
 	stored, looked := uint64(0), time.Now()
 	for ctx.Err() == nil {
-		if time.Since(looked) >= shelfEvery {
+		if time.Since(looked) >= productFileRecheck {
 			s.Forget() // somebody may have altered what is there
 			stored, looked = 0, time.Now()
 		}
-		head, pause := w.feed.Head(), storeEvery
+		head, pause := w.feed.Head(), storeSyncInterval
 		switch {
 		case !w.Leading():
 			s.Forget() // others write
 			stored = 0
 		case head != nil && head.Document.Version > stored:
-			try, cancel := context.WithTimeout(ctx, storeAtom)
+			try, cancel := context.WithTimeout(ctx, storeTimeout)
 			err := s.Store(try, head)
 			cancel()
 			if err == nil {
 				stored = head.Document.Version
 			} else {
-				pause = storeEvery / 2
+				pause = storeSyncInterval / 2
 			}
-			w.noteProductFiles(ctx, s, err)
+			w.recordProductFilesError(ctx, s, err)
 		}
 		select {
 		case <-ctx.Done():
@@ -56,7 +56,7 @@ func (w *Watcher) shelve(ctx context.Context, s *shelf) {
 	}
 }
 
-func (w *Watcher) noteProductFiles(ctx context.Context, s *shelf, err error) {
+func (w *Watcher) recordProductFilesError(ctx context.Context, s *productFileSync, err error) {
 	w.mu.Lock()
 	was := s.err
 	s.err = err
@@ -66,9 +66,9 @@ func (w *Watcher) noteProductFiles(ctx context.Context, s *shelf, err error) {
 	}
 }
 
-// shelfError returns the latest error in writing per-product config files to the store, or nil. The caller holds w.mu.
-func (w *Watcher) shelfError(store string) error {
-	for _, s := range w.shelves {
+// productFilesError returns the latest error in writing per-product config files to the store, or nil. The caller holds w.mu.
+func (w *Watcher) productFilesError(store string) error {
+	for _, s := range w.productSyncs {
 		if s.Of == store && w.leading {
 			return s.err
 		}

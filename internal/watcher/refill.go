@@ -9,8 +9,8 @@ import (
 // donorEvery is how often a controller checks an unhealthy chain for a clone donor.
 const donorEvery = time.Second
 
-// noteDonor records when a clone donor was last available. The rule server-refill restores a backup only some time after that.
-func (m *Controller) noteDonor(c *topology.Assessment) {
+// trackDonor records when a clone donor was last available. The rule server-refill restores a backup only some time after that.
+func (m *Controller) trackDonor(c *topology.Assessment) {
 	now := c.Now
 	if now.Sub(m.donorSoughtAt).Abs() < donorEvery {
 		return
@@ -18,17 +18,17 @@ func (m *Controller) noteDonor(c *topology.Assessment) {
 	m.donorSoughtAt = now
 	if m.Status().Verdict.Action != topology.None {
 		donor, _ := c.Donor("")
-		if _, needed := c.Refill(); needed || donor == "" {
+		if _, needed := c.AutoRestore(); needed || donor == "" {
 			return
 		}
 	}
 	m.donorAt.Store(&now)
 }
 
-// measureBackups adds to c what only the controller knows about automatic restores. Any goroutine may call it.
-func (m *Controller) measureBackups(c *topology.Case) {
+// addRestoreState adds to c what only the controller knows about automatic restores. Any goroutine may call it.
+func (m *Controller) addRestoreState(c *topology.Case) {
 	c.Backups.NoDonorFor = topology.Duration(c.Now.Sub(*m.donorAt.Load()))
-	if c.Now.Sub(m.began) < topology.RestoreOrderLasts.Std() {
+	if c.Now.Sub(m.began) < topology.RestoreRequestTTL.Std() {
 		c.Backups.MayHaveOrder = true // from the leader before
 	}
 	c.Refilling = c.BeingRestored()

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// render returns a chain's entry in the published config. It uses only the journal, so brief probe failures do not change it.
-func render(c topology.Chain) publish.Product {
+// renderProduct returns a chain's entry in the published config. It uses only the journal, so brief probe failures do not change it.
+func renderProduct(c topology.Chain) publish.Product {
 	barred := slices.ContainsFunc(c.Servers, func(s topology.Server) bool { return c.IsAcker(s.Name) && s.Barred.Has(topology.AsAcker) })
 	protected := c.AcksAtMaster() > 0 && len(c.UnknownAckers) == 0 && !barred
 	p := publish.Product{Epoch: c.Epoch, State: "healthy", Protected: protected, Readers: []publish.Server{}}
@@ -47,15 +47,15 @@ func render(c topology.Chain) publish.Product {
 	return p
 }
 
-// input returns what must be published: the products that failoverd manages. An observed product is included only after a
+// publishInput returns what must be published: the products that failoverd manages. An observed product is included only after a
 // promotion.
-func input(s *journal.State, head *publish.Head) publish.Input {
+func publishInput(s *journal.State, head *publish.Head) publish.Input {
 	in := publish.Input{Products: make(map[string]publish.Product, len(s.Products)), LastVersion: s.Head.Version, Last: head,
 		Zones: []string{}}
 	for _, name := range s.Names() {
 		chain := s.Products[name].Chain
 		if chain.Mode == topology.Auto || chain.Epoch > 1 {
-			in.Products[name] = render(chain)
+			in.Products[name] = renderProduct(chain)
 		}
 		for _, server := range chain.Servers {
 			if server.Zone != "" && !slices.Contains(in.Zones, server.Zone) {
@@ -75,12 +75,12 @@ func input(s *journal.State, head *publish.Head) publish.Input {
 	return in
 }
 
-// Publishable returns an error if the config for these chains would exceed nine tenths of publish.MaxBytes, above which web servers
+// CheckConfigSize returns an error if the config for these chains would exceed nine tenths of publish.MaxBytes, above which web servers
 // refuse it. The last tenth is room for names to grow.
-func Publishable(chains []topology.Chain) error {
+func CheckConfigSize(chains []topology.Chain) error {
 	d := publish.Document{Products: map[string]publish.Product{}}
 	for _, chain := range chains {
-		d.Products[chain.Product] = render(chain)
+		d.Products[chain.Product] = renderProduct(chain)
 	}
 	body, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {
@@ -93,11 +93,11 @@ func Publishable(chains []topology.Chain) error {
 	return nil
 }
 
-// shows reports whether the published config shows the chain's current state.
-func shows(head *publish.Head, c topology.Chain) bool {
+// configMatches reports whether the published config shows the chain's current state.
+func configMatches(head *publish.Head, c topology.Chain) bool {
 	if head == nil {
 		return false
 	}
 	p, ok := head.Document.Products[c.Product]
-	return ok && p.Equal(render(c))
+	return ok && p.Equal(renderProduct(c))
 }

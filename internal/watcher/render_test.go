@@ -25,8 +25,8 @@ func chainOf(standing map[string]topology.Standing) topology.Chain {
 	return c
 }
 
-func TestWhatIsPublishedOfAChain(t *testing.T) {
-	p := render(chainOf(nil))
+func TestPublishedConfigListsWriterAndReadersOfChain(t *testing.T) {
+	p := renderProduct(chainOf(nil))
 	assert.Equal(t, uint64(3), p.Epoch)
 	assert.Equal(t, "healthy", p.State)
 	assert.True(t, p.Protected)
@@ -36,24 +36,24 @@ func TestWhatIsPublishedOfAChain(t *testing.T) {
 	assert.Equal(t, "10.0.0.4", p.Dump.Host)
 }
 
-func TestWhoIsOutOrInQuarantineIsNeverPublished(t *testing.T) {
-	p := render(chainOf(map[string]topology.Standing{"slave": topology.Out, "candidate": topology.Quarantined}))
+func TestPublishedConfigOmitsOutOfRotationAndQuarantinedServers(t *testing.T) {
+	p := renderProduct(chainOf(map[string]topology.Standing{"slave": topology.Out, "candidate": topology.Quarantined}))
 	assert.Empty(t, p.Readers)
 	assert.Nil(t, p.Slave)
 	assert.Nil(t, p.Candidate)
 	assert.Equal(t, "degraded", p.State)
 }
 
-func TestUnprotectedIsSaid(t *testing.T) {
+func TestPublishedConfigMarksAsyncChainAsUnprotected(t *testing.T) {
 	c := chainOf(nil)
 	c.Policy.Durability = topology.Async
-	p := render(c)
+	p := renderProduct(c)
 	assert.False(t, p.Protected)
 	assert.Equal(t, "unprotected", p.State)
 }
 
 // Every inventory that is taken can be published: a promotion must not fail at that.
-func TestWhateverValidatesCanBePublished(t *testing.T) {
+func TestEveryValidInventoryCanBePublished(t *testing.T) {
 	key, err := publish.GenerateKey()
 	require.NoError(t, err)
 	state := journal.New()
@@ -62,37 +62,37 @@ func TestWhateverValidatesCanBePublished(t *testing.T) {
 		require.NoError(t, c.Validate())
 		state.Products[c.Product] = &journal.Product{Chain: c}
 	}
-	head, err := publish.Render(nil, input(state, nil), key, time.Unix(1, 0))
+	head, err := publish.Render(nil, publishInput(state, nil), key, time.Unix(1, 0))
 	require.NoError(t, err)
-	assert.True(t, shows(head, state.Products["shop"].Chain))
+	assert.True(t, configMatches(head, state.Products["shop"].Chain))
 	assert.Equal(t, []string{"a"}, head.Document.Zones)
 }
 
-func TestObservedProductsAreNotAnnounced(t *testing.T) {
+func TestProductsInObserveModeAreNotPublished(t *testing.T) {
 	state := journal.New()
 	c := chainOf(nil)
 	c.Mode, c.Epoch = topology.Observe, 1
 	state.Products["shop"] = &journal.Product{Chain: c}
-	assert.Empty(t, input(state, nil).Products)
+	assert.Empty(t, publishInput(state, nil).Products)
 }
 
-func TestReadersAreSentToNoStaleServer(t *testing.T) {
+func TestPublishedReadersExcludeLaggingReplicas(t *testing.T) {
 	c := chainOf(nil)
-	all := render(c)
+	all := renderProduct(c)
 	c.Stale = []string{"slave"}
-	p := render(c)
+	p := renderProduct(c)
 	assert.Len(t, p.Readers, len(all.Readers)-1)
 	assert.NotContains(t, p.Readers, *p.Slave)
 	assert.Equal(t, all.State, p.State, "it is in rotation, and may be promoted")
 }
 
-// TestTooManyProductsForOneConfig: the refusal comes with the inventory, and not with the failover that could not be published.
-func TestTooManyProductsForOneConfig(t *testing.T) {
+// TestInventoryTooLargeToPublishIsRefused: the refusal comes with the inventory, and not with the failover that could not be published.
+func TestInventoryTooLargeToPublishIsRefused(t *testing.T) {
 	chains := make([]topology.Chain, 6000)
 	for i := range chains {
 		chains[i] = chainOf(nil)
 		chains[i].Product = fmt.Sprintf("shop%04d", i)
 	}
-	require.NoError(t, Publishable(chains[:2000]))
-	assert.ErrorContains(t, Publishable(chains), "of 6000 products would have")
+	require.NoError(t, CheckConfigSize(chains[:2000]))
+	assert.ErrorContains(t, CheckConfigSize(chains), "of 6000 products would have")
 }

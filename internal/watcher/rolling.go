@@ -16,8 +16,8 @@ type rollingWait struct {
 	since   time.Time
 }
 
-// roll takes the next step of the product's rolling restart. It runs when a tick has found nothing else to do.
-func (m *Controller) roll(ctx context.Context) (again bool, err error) {
+// advanceRollingRestart takes the next step of the product's rolling restart. It runs when a tick has found nothing else to do.
+func (m *Controller) advanceRollingRestart(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok || p.Open != nil || p.Rolling == nil || !p.Rolling.Unfinished() && p.Rolling.Out == "" {
 		return false, nil
@@ -27,7 +27,7 @@ func (m *Controller) roll(ctx context.Context) (again bool, err error) {
 		m.rolling = rollingWait{r.Version, m.env.Now()}
 	}
 	decide := func(anew bool) promote.Move {
-		return r.Move(m.look(ctx, p, anew), m.env.GuardFaults(p.Chain), m.env.Now().Sub(m.rolling.since))
+		return r.Move(m.assess(ctx, p, anew), m.env.GuardFaults(p.Chain), m.env.Now().Sub(m.rolling.since))
 	}
 	move := decide(false)
 	if move.Next != nil || move.Plan != nil {
@@ -35,7 +35,7 @@ func (m *Controller) roll(ctx context.Context) (again bool, err error) {
 	}
 	switch {
 	case move.Plan != nil:
-		err = m.accept(ctx, *move.Plan)
+		err = m.commitPlan(ctx, *move.Plan)
 	case move.Next != nil:
 		err = m.commitRolling(ctx, *move.Next)
 	default:
@@ -51,12 +51,13 @@ func (m *Controller) roll(ctx context.Context) (again bool, err error) {
 }
 
 func (m *Controller) commitRolling(ctx context.Context, next promote.Rolling) error {
-	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: "failoverd", Roll: &journal.Roll{Product: m.product, Next: next}})
+	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: "failoverd",
+		Roll: &journal.SetRollingRestart{Product: m.product, Next: next}})
 	if err != nil {
 		return fmt.Errorf("record the rolling restart of %s: %w", m.product, err)
 	}
 	s, _ := next.Current()
-	m.event("rolling restart", next.State == promote.RollingStopped, "state", next.State, "server", s.Server, "stage", string(s.Stage),
+	m.logEvent("rolling restart", next.State == promote.RollingStopped, "state", next.State, "server", s.Server, "stage", string(s.Stage),
 		"problem", next.Problem)
 	return nil
 }

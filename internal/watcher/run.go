@@ -14,28 +14,28 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// resume decides whether the open plan continues, and runs its next steps. Any leader can do so, whichever accepted the plan.
-func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool, err error) {
+// resumePlan decides whether the open plan continues, and runs its next steps. Any leader can do so, whichever accepted the plan.
+func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again bool, err error) {
 	open := *p.Open
 	failed := ""
 	if m.failedAt == stepKey(open) {
 		failed = m.failed
 	}
-	c := m.look(ctx, p, false)
-	c.Backoffs = m.backoffs.at(c.Now)
-	m.guarded.Store(&guarded{c.Backoffs, m.settledAt})
+	c := m.assess(ctx, p, false)
+	c.Backoffs = m.backoffs.activeAt(c.Now)
+	m.guarded.Store(&planBaseline{c.Backoffs, m.settledAt})
 	if open.Yields() {
 		// At once, with what is known: a fresh look waits for silent watchers, and
 		// the plan is broken off meanwhile for what is more urgent.
 		if course, why := promote.Resume(c.Case, open, ""); course != promote.GoOn {
-			return m.leave(ctx, open, course, why)
+			return m.endPlanEarly(ctx, open, course, why)
 		}
 	}
 	if failed != "" {
-		c = m.look(ctx, p, true)
-		m.loseHope(c, open.Plan)
-		c.Backoffs = m.backoffs.at(c.Now)
-		m.note(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
+		c = m.assess(ctx, p, true)
+		m.backOffStuckTarget(c, open.Plan)
+		c.Backoffs = m.backoffs.activeAt(c.Now)
+		m.updateStatus(c, c.Judge(), failed) // what is true now, not what it was when the plan was made
 		switch course, why := promote.Resume(c.Case, open, console.StepFailure(failed)); course {
 		case promote.GoOn:
 		case promote.Hold:
@@ -43,34 +43,35 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 			return false, nil
 		case promote.Skip:
 			took := max(0, m.env.Now().Sub(p.OpenedAt))
-			return m.done(ctx, open, promote.Note{Step: open.Steps()[open.Next].String(), Text: why, Ms: took.Milliseconds(), Failed: true})
+			return m.commitStepDone(ctx, open, promote.Note{Step: open.Steps()[open.Next].String(), Text: why, Ms: took.Milliseconds(),
+				Failed: true})
 		default:
-			return m.leave(ctx, open, course, why)
+			return m.endPlanEarly(ctx, open, course, why)
 		}
 	}
-	if noted, err := m.noteFindings(ctx, c, &open); noted || err != nil { // a clone takes hours, and a filter may not last as long
+	if noted, err := m.recordFindings(ctx, c, &open); noted || err != nil { // a clone takes hours, and a filter may not last as long
 		return noted, err
 	}
-	m.controlFlow(ctx, c, &open)
+	m.applyFlowControl(ctx, c, &open)
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)
 		if ctx.Err() != nil {
 			return false, context.Cause(ctx)
 		}
 		if err != nil {
-			return m.leave(ctx, open, promote.Abort, err.Error())
+			return m.endPlanEarly(ctx, open, promote.Abort, err.Error())
 		}
 	}
-	if err := m.settleSessions(ctx, c); err != nil {
+	if err := m.killOldLeaderSessions(ctx, c); err != nil {
 		return false, err
 	}
 	for p.Open != nil && !p.Open.Finished() {
-		if done, err := m.step(ctx, p); !done {
+		if done, err := m.runStep(ctx, p); !done {
 			return false, err
 		}
 		next, ok := m.env.Product(m.product)
 		if !ok || next.Open == nil || next.Open.Plan.ID != open.Plan.ID {
-			m.event("plan finished", open.Plan.Kind.Promotes(), "kind", open.Plan.Kind, "epoch", next.Chain.Epoch, "master", next.Chain.Master())
+			m.logEvent("plan finished", open.Plan.Kind.Promotes(), "kind", open.Plan.Kind, "epoch", next.Chain.Epoch, "master", next.Chain.Master())
 			m.failed, m.failedAt, m.settledAt = "", "", m.env.Now()
 			for _, step := range open.Plan.Steps { // it worked: its next failure is a first one
 				delete(m.backoffs.repairs, topology.Backoff{Rule: open.Plan.Rule, Server: step.Server})
@@ -85,9 +86,9 @@ func (m *Controller) resume(ctx context.Context, p journal.Product) (again bool,
 	return true, nil
 }
 
-// step runs the open plan's next step and commits its result. done is false if the plan must wait or, with an error, this leader cannot
+// runStep runs the open plan's next step and commits its result. done is false if the plan must wait or, with an error, this leader cannot
 // go on.
-func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, err error) {
+func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool, err error) {
 	open := *p.Open
 	step := open.Steps()[open.Next]
 	start := m.env.Now()
@@ -98,91 +99,91 @@ func (m *Controller) step(ctx context.Context, p journal.Product) (done bool, er
 	}
 	note.Ms = took.Milliseconds()
 	if err != nil {
-		err = cause.Plain(m.lockedOut(ctx, p, step, err))
+		err = cause.Plain(m.explainBlockedLogins(ctx, p, step, err))
 	}
 	switch {
 	case err != nil && step.Lenient:
 		note.Step, note.Text, note.Failed = step.String(), err.Error(), true
-		m.event("step left to repairs", true, "kind", open.Plan.Kind, "step", step, "error", err)
+		m.logEvent("step left to repairs", true, "kind", open.Plan.Kind, "step", step, "error", err)
 	case errors.Is(err, promote.ErrUnderway):
-		m.goOn(open, step, err)
+		m.recordStepUnderway(open, step, err)
 		return false, nil
 	case err != nil:
-		m.wait(open, step, err)
+		m.recordStepFailure(open, step, err)
 		return false, nil
 	default:
-		m.event("step done", false, "kind", open.Plan.Kind, "step", step, "took", took.Round(time.Millisecond), "note", note.Text)
+		m.logEvent("step done", false, "kind", open.Plan.Kind, "step", step, "took", took.Round(time.Millisecond), "note", note.Text)
 	}
-	return m.done(ctx, open, note)
+	return m.commitStepDone(ctx, open, note)
 }
 
-// done records in the journal that the plan's next step has finished.
-func (m *Controller) done(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
+// commitStepDone records in the journal that the plan's next step has finished.
+func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedAt = "", ""
-	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.Done{
+	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{
 		Product: m.product, Plan: open.Plan.ID, Index: open.Next, Undoing: open.Undoing, Note: note}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return false, fmt.Errorf("record %s of %s: %w", note.Step, m.product, err)
 	}
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit {
-		m.promoted(open.Plan)
+		m.resetAfterPromotion(open.Plan)
 	}
 	return true, nil
 }
 
-// lockedOut adds a hint to a step's error if logins at one of its servers are blocked. A leader elected after the lock was
+// explainBlockedLogins adds a hint to a step's error if logins at one of its servers are blocked. A leader elected after the lock was
 // taken has no session there, and cannot release it.
-func (m *Controller) lockedOut(ctx context.Context, p journal.Product, step promote.Step, err error) error {
+func (m *Controller) explainBlockedLogins(ctx context.Context, p journal.Product, step promote.Step, err error) error {
 	if !errors.Is(err, promote.ErrUnreachable) && (step.Goal != promote.Freed || errors.Is(err, promote.ErrNotYet)) {
 		return err
 	}
-	c := m.look(ctx, p, false)
+	c := m.assess(ctx, p, false)
 	for _, name := range []string{step.Server, step.Source} {
 		if facts, _ := c.Facts(name); facts != nil && facts.LoginsHeldBy != "" {
 			return fmt.Errorf("%w. Nobody can log in there, for %s waits for an acknowledgement: %s (SIGKILL) and start it again",
-				err, facts.LoginsHeldBy, ToKill(name))
+				err, facts.LoginsHeldBy, KillAdvice(name))
 		}
 	}
 	return err
 }
 
-// ToKill returns the text that tells an operator to kill mysqld on the server.
-func ToKill(server string) string { return "kill mysqld on " + server }
+// KillAdvice returns the text that tells an operator to kill mysqld on the server.
+func KillAdvice(server string) string { return "kill mysqld on " + server }
 
-// promoted discards probe results from before a promotion, and the high-water mark if the plan accepted data loss.
-func (m *Controller) promoted(plan promote.Plan) {
+// resetAfterPromotion discards probe results from before a promotion, and the high-water mark if the plan accepted data loss.
+func (m *Controller) resetAfterPromotion(plan promote.Plan) {
 	m.settledAt = m.env.Now()
-	m.guarded.Store(&guarded{m.backoffs.at(m.settledAt), m.settledAt})
+	m.guarded.Store(&planBaseline{m.backoffs.activeAt(m.settledAt), m.settledAt})
 	if plan.Loss != nil {
 		m.setHighWater(topology.GTIDSet{}) // nor is what was lost
 	}
 }
 
-// wait records that the plan's next step has failed and will be retried, and shows the error in the status.
-func (m *Controller) wait(open promote.Progress, step promote.Step, err error) {
+// recordStepFailure records that the plan's next step has failed and will be retried, and shows the error in the status.
+func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step, err error) {
 	if m.failedAt != stepKey(open) {
 		m.failedSince, m.drained = m.env.Now(), map[string]topology.GTIDSet{}
 	}
 	if m.failed != err.Error() || m.failedAt != stepKey(open) {
-		m.event("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)
+		m.logEvent("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)
 	}
 	m.failed, m.failedAt = err.Error(), stepKey(open)
-	m.asks = errors.As(err, new(*topology.Unsaved)) || errors.Is(err, promote.ErrAsks)
+	m.asks = errors.As(err, new(*topology.UnsavedError)) || errors.Is(err, promote.ErrNeedsOperator)
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), At: m.env.Now()})
 }
 
-// goOn records that a step is still running normally, and shows its progress in the status.
-func (m *Controller) goOn(open promote.Progress, step promote.Step, err error) {
+// recordStepUnderway records that a step is still running normally, and shows its progress in the status.
+func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step, err error) {
 	if m.underway != stepKey(open) {
-		m.event("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
+		m.logEvent("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
 	}
 	m.failed, m.failedAt, m.underway = "", "", stepKey(open)
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), Underway: true, At: m.env.Now()})
 }
 
-// leave aborts or supersedes the open plan, as course says.
-func (m *Controller) leave(ctx context.Context, open promote.Progress, course promote.Course, why string) (again bool, err error) {
-	end := &journal.End{Product: m.product, Plan: open.Plan.ID, Why: why, Outright: open.Undoing, GivesWay: course == promote.GiveWay}
+// endPlanEarly aborts or supersedes the open plan, as course says.
+func (m *Controller) endPlanEarly(ctx context.Context, open promote.Progress, course promote.Course, why string) (again bool, err error) {
+	end := &journal.EndPlan{Product: m.product, Plan: open.Plan.ID, Why: why, Outright: open.Undoing, GivesWay: course == promote.GiveWay}
 	c := journal.Command{At: m.env.Now(), Actor: open.Plan.Actor}
 	switch course {
 	case promote.Supersede:
@@ -197,23 +198,23 @@ func (m *Controller) leave(ctx context.Context, open promote.Progress, course pr
 			m.backoffs.repairs[topology.Backoff{Rule: open.Plan.Rule, Server: step.Server}] = backoff{until: c.At.Add(repairBackoff.Max), why: why}
 		}
 	}
-	m.event("plan "+string(course), true, "kind", open.Plan.Kind, "epoch", open.Plan.Epoch, "why", why)
+	m.logEvent("plan "+string(course), true, "kind", open.Plan.Kind, "epoch", open.Plan.Epoch, "why", why)
 	if err := m.env.Propose(ctx, c); err != nil && !errors.Is(err, journal.ErrStale) {
 		return false, fmt.Errorf("%s plan %d of %s: %w", course, open.Plan.ID, m.product, err)
 	}
 	m.failed, m.failedAt, m.settledAt, m.gaveUp = "", "", m.env.Now(), true
 	if course == promote.Supersede {
-		m.promoted(open.Plan)
+		m.resetAfterPromotion(open.Plan)
 	}
 	return true, nil
 }
 
-// heirTimeout is how long a failover tries to prepare its target before another server, if there is one, is promoted instead.
-const heirTimeout = 10 * time.Second
+// failoverTargetTimeout is how long a failover tries to prepare its target before another server, if there is one, is promoted instead.
+const failoverTargetTimeout = 10 * time.Second
 
-// loseHope makes a failover prefer other servers once its target has failed for heirTimeout. The time restarts whenever the
-// target, or an acker that feeds it, applies more of its relay log: another server would have to wait at least as long.
-func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
+// backOffStuckTarget makes a failover prefer other servers once its target has failed for failoverTargetTimeout. The time restarts whenever
+// the target, or an acker that feeds it, applies more of its relay log: another server would have to wait at least as long.
+func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return
 	}
@@ -221,14 +222,14 @@ func (m *Controller) loseHope(c *topology.Assessment, plan promote.Plan) {
 	case c.Missed(plan.From) && c.Advances(draining, m.drained[draining]):
 		facts, _ := c.Facts(draining)
 		m.failedSince, m.drained[draining] = c.Now, facts.Executed
-	case c.Now.Sub(m.failedSince) >= heirTimeout:
+	case c.Now.Sub(m.failedSince) >= failoverTargetTimeout:
 		m.backoffs.failedTargets[plan.Target] = backoff{until: c.Now.Add(time.Minute)}
 	}
 }
 
-// settleSessions kills earlier leaders' MySQL sessions, once for each server and before this leader changes it, so that nothing
+// killOldLeaderSessions kills earlier leaders' MySQL sessions, once for each server and before this leader changes it, so that nothing
 // they sent takes effect later (docs/design.md, rule 9). An unreachable server is handled when it answers.
-func (m *Controller) settleSessions(ctx context.Context, c *topology.Assessment) error {
+func (m *Controller) killOldLeaderSessions(ctx context.Context, c *topology.Assessment) error {
 	if len(m.settled) == len(c.Chain.Servers) && !slices.ContainsFunc(c.Chain.Servers, func(s topology.Server) bool {
 		return !m.settled[s.Name]
 	}) {

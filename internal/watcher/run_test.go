@@ -20,7 +20,7 @@ type only struct {
 
 func (o *only) Now() time.Time { return o.now }
 
-func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) {
+func TestRaisingAckCountBacksOffAfterEachLowering(t *testing.T) {
 	around := &only{now: time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)}
 	controller := NewController("shop", around, func(Event) {})
 	chain := topology.Chain{Product: "shop", Acks: 2, Policy: topology.DefaultPolicy(),
@@ -28,8 +28,8 @@ func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) 
 	lowers := promote.Plan{Rule: "ackers-lost",
 		Steps: []promote.Step{{Goal: promote.Ackers, Need: 1}, {Goal: promote.Acks, Server: "a", Need: 1}}}
 	rests := func() (out time.Duration) {
-		for began := around.now; len(controller.backoffs.at(around.now).AcksLowered) > 0; around.now = around.now.Add(time.Second) {
-			assert.Equal(t, topology.Backoffs{AcksLowered: []string{"a"}}, controller.backoffs.at(around.now))
+		for began := around.now; len(controller.backoffs.activeAt(around.now).AcksLowered) > 0; around.now = around.now.Add(time.Second) {
+			assert.Equal(t, topology.Backoffs{AcksLowered: []string{"a"}}, controller.backoffs.activeAt(around.now))
 			out = around.now.Sub(began) + time.Second
 		}
 		return out
@@ -49,18 +49,18 @@ func TestAfterARescueMoreAcknowledgementsAreTriedLessAndLessOften(t *testing.T) 
 	assert.Equal(t, 5*time.Second, rests(), "that is long ago")
 }
 
-// TestAnAckerThatDoesNotKeepUpIsNotCountedOnAgainAtOnce: each try stalls the writes.
-func TestAnAckerThatDoesNotKeepUpIsNotCountedOnAgainAtOnce(t *testing.T) {
+// TestSlowSemiSyncReplicaIsNotRequiredAgainAtOnce: each try stalls the writes.
+func TestSlowSemiSyncReplicaIsNotRequiredAgainAtOnce(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	controller := NewController("shop", &stillLife{c: c, clock: c.Now}, func(Event) {})
 	controller.backOffFailed(promote.Plan{Kind: promote.Reform, Rule: "ackers-astray", Steps: []promote.Step{
 		{Goal: promote.Acks, Server: "a", Need: 2}, {Goal: promote.Received, Server: "d", Source: "a"}}}, "transactions are still to come")
-	assert.Contains(t, controller.backoffs.at(c.Now).AcksLowered, "a")
-	assert.NotContains(t, controller.backoffs.at(c.Now.Add(2*raiseAcksBackoff.Max)).AcksLowered, "a")
+	assert.Contains(t, controller.backoffs.activeAt(c.Now).AcksLowered, "a")
+	assert.NotContains(t, controller.backoffs.activeAt(c.Now.Add(2*raiseAcksBackoff.Max)).AcksLowered, "a")
 }
 
-// TestAPromotionAsksBeforeItChangesAnything: who objects has it given up, and no step is tried.
-func TestAPromotionAsksBeforeItChangesAnything(t *testing.T) {
+// TestPromotionIsAbortedBeforeFirstStepIfHookObjects: who objects has it given up, and no step is tried.
+func TestPromotionIsAbortedBeforeFirstStepIfHookObjects(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "healthy/all-well"), clock: time.Now(), refuses: errors.New("the hook jobs says no")}}
 	after := around.c.Chain.Promoted("b", topology.In, "")
 	around.open.Plan = promote.Plan{ID: 1, Product: "shop", Kind: promote.Switchover, Epoch: after.Epoch, From: "a", Target: "b",

@@ -14,25 +14,25 @@ import (
 const (
 	// saveTimeout is how long one plan step waits for errant transactions to be saved. It is far below controllerTimeout.
 	saveTimeout = 15 * time.Second
-	// saveAtMost limits one attempt to save errant transactions. The next attempt does not write again what this one has written.
-	saveAtMost = 30 * time.Minute
+	// maxSaveDuration limits one attempt to save errant transactions. The next attempt does not write again what this one has written.
+	maxSaveDuration = 30 * time.Minute
 )
 
 // SaveFunc copies a server's transactions in set to a store, and returns their location. It ends with ctx, and may be repeated.
 type SaveFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet) (where string, err error)
 
-// savings saves errant transactions in the background. Reading a binary log may take longer than a step may wait, so a save continues
+// errantSaver saves errant transactions in the background. Reading a binary log may take longer than a step may wait, so a save continues
 // between the step's tries. It ends with the leadership.
-type savings struct {
+type errantSaver struct {
 	save SaveFunc
 	term context.Context
 
 	mu      sync.Mutex
-	running map[string]*saving // by product and server
+	running map[string]*saveJob // by product and server
 	work    sync.WaitGroup
 }
 
-type saving struct {
+type saveJob struct {
 	set    topology.GTIDSet
 	since  time.Time
 	cancel context.CancelFunc
@@ -42,13 +42,14 @@ type saving struct {
 	err   error
 }
 
-func newSavings(term context.Context, save SaveFunc) *savings {
-	return &savings{save: save, term: term, running: map[string]*saving{}}
+func newErrantSaver(term context.Context, save SaveFunc) *errantSaver {
+	return &errantSaver{save: save, term: term, running: map[string]*saveJob{}}
 }
 
 // await starts or joins the save of a server's errant transactions, and returns their location. After saveTimeout it returns
 // promote.ErrUnderway.
-func (s *savings) await(ctx context.Context, product string, epoch uint64, server topology.Server, set topology.GTIDSet) (string, error) {
+func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, server topology.Server, set topology.GTIDSet) (string,
+	error) {
 	if s.save == nil {
 		return "", errors.New("no store for errant transactions is configured: set \"store\" in the configuration file of this watcher")
 	}
@@ -67,18 +68,18 @@ func (s *savings) await(ctx context.Context, product string, epoch uint64, serve
 	}
 }
 
-func (s *savings) begin(product string, epoch uint64, server topology.Server, set topology.GTIDSet) *saving {
+func (s *errantSaver) begin(product string, epoch uint64, server topology.Server, set topology.GTIDSet) *saveJob {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := savingKey(product, server)
+	key := saveJobKey(product, server)
 	if one, ok := s.running[key]; ok {
 		if one.set.Equal(set) {
 			return one
 		}
 		one.cancel() // what the server holds and its chain does not has changed
 	}
-	ctx, cancel := context.WithTimeout(s.term, saveAtMost)
-	one := &saving{set: set, since: time.Now(), cancel: cancel, done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(s.term, maxSaveDuration)
+	one := &saveJob{set: set, since: time.Now(), cancel: cancel, done: make(chan struct{})}
 	s.running[key] = one
 	s.work.Go(func() {
 		defer close(one.done)
@@ -89,15 +90,15 @@ func (s *savings) begin(product string, epoch uint64, server topology.Server, se
 }
 
 // forget drops a finished save, so that the next caller starts a new one, which finds the saved data in the store.
-func (s *savings) forget(product string, server topology.Server, one *saving) {
+func (s *errantSaver) forget(product string, server topology.Server, one *saveJob) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if key := savingKey(product, server); s.running[key] == one {
+	if key := saveJobKey(product, server); s.running[key] == one {
 		delete(s.running, key)
 	}
 }
 
 // wait blocks until all saves have ended. Call it after the leadership term has ended.
-func (s *savings) wait() { s.work.Wait() }
+func (s *errantSaver) wait() { s.work.Wait() }
 
-func savingKey(product string, server topology.Server) string { return product + "/" + server.Name }
+func saveJobKey(product string, server topology.Server) string { return product + "/" + server.Name }

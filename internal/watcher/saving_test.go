@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
+func TestErrantTransactionSaveContinuesBetweenStepRetries(t *testing.T) {
 	set := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-5")
 	more := topology.MustGTIDSet("00000000-0000-0000-0000-000000000001:1-6")
 	db1 := topology.Server{Name: "db1"}
@@ -22,7 +22,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 	t.Run("what takes long is under way, and done later", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			begun := 0
-			s := newSavings(t.Context(), func(ctx context.Context, product string, epoch uint64, server topology.Server,
+			s := newErrantSaver(t.Context(), func(ctx context.Context, product string, epoch uint64, server topology.Server,
 				got topology.GTIDSet) (string, error) {
 				begun++
 				assert.Equal(t, "shop", product)
@@ -32,7 +32,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 				time.Sleep(40 * time.Second)
 				return "there", ctx.Err()
 			})
-			w := chainWorld{newWorld(nil, nil, s), nil, nil, 7}
+			w := chainWorld{newServerPool(nil, nil, s), nil, nil, 7}
 			start := time.Now()
 			_, err := w.Save(t.Context(), "shop", db1, set)
 			require.ErrorIs(t, err, promote.ErrUnderway)
@@ -54,7 +54,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 	t.Run("an error is told once, then it is tried again", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			results := []error{errors.New("S3 is away"), nil}
-			s := newSavings(t.Context(), func(context.Context, string, uint64, topology.Server, topology.GTIDSet) (string, error) {
+			s := newErrantSaver(t.Context(), func(context.Context, string, uint64, topology.Server, topology.GTIDSet) (string, error) {
 				err := results[0]
 				results = results[1:]
 				return "there", err
@@ -70,7 +70,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			term, end := context.WithCancel(t.Context())
 			ended := 0
-			s := newSavings(term, func(ctx context.Context, _ string, _ uint64, _ topology.Server, _ topology.GTIDSet) (string, error) {
+			s := newErrantSaver(term, func(ctx context.Context, _ string, _ uint64, _ topology.Server, _ topology.GTIDSet) (string, error) {
 				<-ctx.Done()
 				ended++
 				return "", ctx.Err()
@@ -88,7 +88,7 @@ func TestSavingGoesOnBetweenTheTriesOfAStep(t *testing.T) {
 	})
 
 	t.Run("without a store it says what to set", func(t *testing.T) {
-		_, err := newSavings(t.Context(), nil).await(t.Context(), "shop", 1, db1, set)
+		_, err := newErrantSaver(t.Context(), nil).await(t.Context(), "shop", 1, db1, set)
 		assert.ErrorContains(t, err, `set "store"`)
 	})
 }

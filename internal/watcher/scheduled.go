@@ -12,19 +12,19 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// scheduled starts a scheduled switchover once it is due. While the chain is unhealthy it retries until
+// runScheduledSwitchover starts a scheduled switchover once it is due. While the chain is unhealthy it retries until
 // journal.ScheduledTimeout, then records in the history why the switchover was skipped.
-func (m *Controller) scheduled(ctx context.Context, p journal.Product, c *topology.Assessment) (accepted bool, err error) {
+func (m *Controller) runScheduledSwitchover(ctx context.Context, p journal.Product, c *topology.Assessment) (accepted bool, err error) {
 	s := *p.Scheduled
 	due, missed := s.Due(p.Chain.Epoch, c.Now)
 	if !due && missed == "" {
 		return false, nil
 	}
-	if _, against := forScheduled(c, s); due && len(against) > 0 {
+	if _, against := planScheduledSwitchover(c, s); due && len(against) > 0 {
 		return false, nil
 	}
-	c = m.look(ctx, p, true) // now it is worth a fresh look of all watchers
-	plan, against := forScheduled(c, s)
+	c = m.assess(ctx, p, true) // now it is worth a fresh look of all watchers
+	plan, against := planScheduledSwitchover(c, s)
 	switch {
 	case due && len(against) > 0:
 		return false, nil
@@ -32,7 +32,7 @@ func (m *Controller) scheduled(ctx context.Context, p journal.Product, c *topolo
 		if p.Chain.Epoch == s.Epoch {
 			missed += ": " + cmp.Or(strings.Join(against, "; "), "no watcher led, or another plan was open")
 		}
-		m.event("scheduled switchover not done", true, "actor", s.Actor, "at", s.At, "because", missed)
+		m.logEvent("scheduled switchover not done", true, "actor", s.Actor, "at", s.At, "because", missed)
 		err := m.env.Propose(ctx, journal.Command{At: c.Now, Actor: "failoverd",
 			Schedule: &journal.Schedule{Product: m.product, Missed: missed, Ordered: s.Ordered}})
 		if err != nil && !errors.Is(err, journal.ErrStale) {
@@ -40,16 +40,16 @@ func (m *Controller) scheduled(ctx context.Context, p journal.Product, c *topolo
 		}
 		return false, nil
 	}
-	err = m.accept(ctx, *plan)
+	err = m.commitPlan(ctx, *plan)
 	if errors.Is(err, journal.ErrStale) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// forScheduled returns the plan for a scheduled switchover, or all reasons against it. It runs unattended, so the chain must be
+// planScheduledSwitchover returns the plan for a scheduled switchover, or all reasons against it. It runs unattended, so the chain must be
 // fully healthy, whereas a manual switchover tolerates some alerts.
-func forScheduled(c *topology.Assessment, s journal.Scheduled) (plan *promote.Plan, against []string) {
+func planScheduledSwitchover(c *topology.Assessment, s journal.Scheduled) (plan *promote.Plan, against []string) {
 	if c.Chain.Paused(c.Now) {
 		against = append(against, fmt.Sprintf("the product is paused by %s (%s)", c.Chain.Pause.Actor, c.Chain.Pause.Reason))
 	}

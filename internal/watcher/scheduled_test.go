@@ -34,7 +34,7 @@ func (a *appointed) Propose(_ context.Context, c journal.Command) error {
 	return nil
 }
 
-func TestAScheduledSwitchover(t *testing.T) {
+func TestScheduledSwitchoverRunsOnTimeOnlyOnHealthyChain(t *testing.T) {
 	const healthy, lagging = "healthy/all-well", "replica-behind/three-hours"
 	for _, test := range []struct {
 		fact, chain string
@@ -71,7 +71,7 @@ func TestAScheduledSwitchover(t *testing.T) {
 			for _, after := range test.after {
 				around.clock = when.Add(after)
 				controller := NewController("shop", around, func(Event) {}) // each tick is another leader's
-				controller.Settled(around.clock.Add(-time.Minute))
+				controller.SetLastChange(around.clock.Add(-time.Minute))
 				_, err := controller.Tick(t.Context())
 				require.NoError(t, err)
 			}

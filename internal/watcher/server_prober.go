@@ -34,16 +34,16 @@ type Probe interface {
 const (
 	// PingDeadline is how long one ping may take; the server is silent after that.
 	PingDeadline = 800 * time.Millisecond
-	// LookEvery is the time between two status probes of a server that answers.
-	LookEvery = time.Second
-	// LookDeadline limits one status probe.
-	LookDeadline = 900 * time.Millisecond
-	// QuickLook limits a status probe that replaces a ping.
-	QuickLook = 50 * time.Millisecond
-	// Hopeless is how long a ping may run before on-demand probes stop waiting for the server.
-	Hopeless = 200 * time.Millisecond
+	// StatusProbeInterval is the time between two status probes of a server that answers.
+	StatusProbeInterval = time.Second
+	// StatusProbeTimeout limits one status probe.
+	StatusProbeTimeout = 900 * time.Millisecond
+	// QuickProbeTimeout limits a status probe that replaces a ping.
+	QuickProbeTimeout = 50 * time.Millisecond
+	// SlowPingThreshold is how long a ping may run before on-demand probes stop waiting for the server.
+	SlowPingThreshold = 200 * time.Millisecond
 
-	lookEveryStalled = 200 * time.Millisecond // at a master whose commits wait for an acknowledgement
+	stalledProbeInterval = 200 * time.Millisecond // at a master whose commits wait for an acknowledgement
 )
 
 // serverProber monitors one server: a cheap ping at the policy's probe rate, and a full status probe every second or on demand.
@@ -53,14 +53,14 @@ type serverProber struct {
 	probe   Probe
 	every   time.Duration
 	after   time.Duration // waits so long before the first ping
-	pace    *pace
-	pings   turn
-	looks   looking
+	pace    *pacer
+	pings   phase
+	looks   probeSchedule
 	// changed is called when the contact changes or a look shows that the server turned, so that the leader need not wait for its tick.
 	changed func()
 	wanted  chan chan struct{} // asks for a full look at once
 	writers sync.WaitGroup     // of heartbeats
-	// quick says that the latest look took less than half of QuickLook.
+	// quick says that the latest look took less than half of QuickProbeTimeout.
 	quick bool
 
 	mu       sync.Mutex
@@ -71,9 +71,9 @@ type serverProber struct {
 }
 
 func newServerProber(watcher string, server topology.Server, probe Probe, every time.Duration, changed func()) *serverProber {
-	pings := newTurn()
-	return &serverProber{pings: pings, looks: newLooking(pings, every), watcher: watcher, server: server, probe: probe, every: every,
-		pace: &pace{}, changed: changed, wanted: make(chan chan struct{}, 16)}
+	pings := randomPhase()
+	return &serverProber{pings: pings, looks: newProbeSchedule(pings, every), watcher: watcher, server: server, probe: probe, every: every,
+		pace: &pacer{}, changed: changed, wanted: make(chan chan struct{}, 16)}
 }
 
 // run probes the server until ctx ends, then closes the connection.
@@ -87,12 +87,12 @@ func (s *serverProber) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.pace.after(wait).Done():
-			if wait = s.pace.gives(); wait > 0 {
+			if wait = s.pace.routineDelay(); wait > 0 {
 				continue
 			}
 			lost = s.probe.Lost()
-			if s.lookAlone(ctx) {
-				wait = s.pace.next(s.pings.early(), s.every)
+			if s.probeInsteadOfPing(ctx) {
+				wait = s.pace.nextDelay(s.pings.withJitter(), s.every)
 				continue
 			}
 		case <-lost: // it may have died
@@ -108,37 +108,37 @@ func (s *serverProber) run(ctx context.Context) {
 				more = false
 			}
 		}
-		s.once(ctx, len(asked) > 0)
+		s.pingAndProbe(ctx, len(asked) > 0)
 		for _, done := range asked {
 			close(done)
 		}
-		wait = s.pace.next(s.pings.early(), s.every)
+		wait = s.pace.nextDelay(s.pings.withJitter(), s.every)
 	}
 }
 
-// lookAlone runs a due status probe in place of the next ping, and reports whether that worked. With many servers it saves a
+// probeInsteadOfPing runs a due status probe in place of the next ping, and reports whether that worked. With many servers it saves a
 // fifth of the pings.
-func (s *serverProber) lookAlone(ctx context.Context) bool {
+func (s *serverProber) probeInsteadOfPing(ctx context.Context) bool {
 	if !s.quick || !s.pace.many.Load() {
 		return false
 	}
 	s.mu.Lock()
-	alone := s.seen.LookDue(time.Now(), s.looks.next(s.pace)) && s.seen.SparePing()
+	alone := s.seen.ProbeDue(time.Now(), s.looks.maxProbeAge(s.pace)) && s.seen.TrySkipPing()
 	s.mu.Unlock()
-	if !alone || s.look(ctx, QuickLook) != nil {
+	if !alone || s.runStatusProbe(ctx, QuickProbeTimeout) != nil {
 		return false
 	}
-	s.looks.done(s.pace)
+	s.looks.markProbed(s.pace)
 	return true
 }
 
-// once pings the server, then runs a status probe if one is due, was asked for, or the contact has changed.
-func (s *serverProber) once(ctx context.Context, asked bool) {
+// pingAndProbe pings the server, then runs a status probe if one is due, was asked for, or the contact has changed.
+func (s *serverProber) pingAndProbe(ctx context.Context, asked bool) {
 	sent := time.Now()
 	s.mu.Lock()
 	s.pinging = sent
 	s.mu.Unlock()
-	ping, cancel := s.pace.bound(ctx, PingDeadline)
+	ping, cancel := s.pace.withTimeout(ctx, PingDeadline)
 	contact, err := s.probe.Ping(ping)
 	cancel()
 	if ctx.Err() != nil {
@@ -152,20 +152,20 @@ func (s *serverProber) once(ctx context.Context, asked bool) {
 	now := time.Now()
 	s.pinging = time.Time{}
 	back := s.seen.Contact().Missed() && !contact.Missed()
-	changed := s.seen.Pinged(contact, text, sent, now)
+	changed := s.seen.RecordPing(contact, text, sent, now)
 	if back && s.seen.BeatPending() {
 		s.beats.again()
 	}
-	due := contact == topology.Answered && (asked || changed || s.seen.LookDue(now, s.looks.next(s.pace)))
+	due := contact == topology.Answered && (asked || changed || s.seen.ProbeDue(now, s.looks.maxProbeAge(s.pace)))
 	s.mu.Unlock()
 	if changed && contact.Missed() {
-		s.pace.makeWay()
+		s.pace.pauseRoutineWork()
 	}
 	if due {
-		s.looks.done(s.pace)
-		if err := s.look(ctx, LookDeadline); err != nil && ctx.Err() == nil {
+		s.looks.markProbed(s.pace)
+		if err := s.runStatusProbe(ctx, StatusProbeTimeout); err != nil && ctx.Err() == nil {
 			s.mu.Lock()
-			s.seen.LookFailed(err.Error(), time.Now())
+			s.seen.RecordProbeFailure(err.Error(), time.Now())
 			s.mu.Unlock()
 		}
 	}
@@ -174,35 +174,35 @@ func (s *serverProber) once(ctx context.Context, asked bool) {
 	}
 }
 
-func (s *serverProber) look(ctx context.Context, within time.Duration) error {
-	look, cancel := s.pace.bound(ctx, within)
+func (s *serverProber) runStatusProbe(ctx context.Context, within time.Duration) error {
+	look, cancel := s.pace.withTimeout(ctx, within)
 	defer cancel()
 	began := time.Now()
 	facts, err := s.probe.Look(look)
-	if err == nil && s.wantsLag() {
+	if err == nil && s.measuresLag() {
 		if lag, unknown := s.probe.Lag(look); unknown == nil {
 			facts.HeartbeatLag = topology.Duration(lag)
-		} else if within < LookDeadline { // if only the time was too short, the look after the ping has enough
+		} else if within < StatusProbeTimeout { // if only the time was too short, the look after the ping has enough
 			err = look.Err()
 		}
 	}
-	s.quick = err == nil && time.Since(began) < QuickLook/2
+	s.quick = err == nil && time.Since(began) < QuickProbeTimeout/2
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
 	s.mu.Lock()
 	before := s.seen.facts
-	s.seen.Looked(facts, began)
+	s.seen.RecordProbe(facts, began)
 	s.mu.Unlock()
-	if before != nil && turned(before, facts) {
+	if before != nil && needsImmediateTick(before, facts) {
 		s.changed()
 	}
 	return nil
 }
 
-// turned reports whether a server has changed so that the leader should judge the chain at once: it became writable or
+// needsImmediateTick reports whether a server has changed so that the leader should judge the chain at once: it became writable or
 // read-only, its replication started or stopped, or commits began to wait for an acknowledgement.
-func turned(was, now *topology.Facts) bool {
+func needsImmediateTick(was, now *topology.Facts) bool {
 	link := func(f *topology.Facts) (l topology.Link) {
 		if f.Link != nil {
 			l.IO, l.SQL, l.SourceUUID = f.Link.IO, f.Link.SQL, f.Link.SourceUUID
@@ -214,24 +214,24 @@ func turned(was, now *topology.Facts) bool {
 		now.Source.Waiting > 0
 }
 
-// showLag sets whether this server's replication lag is read from the heartbeat table.
-func (s *serverProber) showLag(shows bool) {
+// setMeasuresLag sets whether this server's replication lag is read from the heartbeat table.
+func (s *serverProber) setMeasuresLag(shows bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.showsLag = shows
 }
 
-func (s *serverProber) wantsLag() bool {
+func (s *serverProber) measuresLag() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.showsLag
 }
 
-// ask requests an immediate status probe and waits for it. It skips a silent server, but not one that refused the connection, which
+// probeNow requests an immediate status probe and waits for it. It skips a silent server, but not one that refused the connection, which
 // answers at once and may be back.
-func (s *serverProber) ask(ctx context.Context) {
+func (s *serverProber) probeNow(ctx context.Context) {
 	s.mu.Lock()
-	hopeless := s.seen.Hopeless() || (!s.pinging.IsZero() && time.Since(s.pinging) > Hopeless)
+	hopeless := s.seen.Unresponsive() || (!s.pinging.IsZero() && time.Since(s.pinging) > SlowPingThreshold)
 	s.mu.Unlock()
 	if hopeless {
 		return

@@ -151,7 +151,7 @@ func watching(t *testing.T, test func(t *testing.T, s *serverProber, probe *fake
 	})
 }
 
-func TestAServerThatAnswersIsLookedAtEverySecond(t *testing.T) {
+func TestReachableServerIsProbedEverySecond(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, changes func() int) {
 		time.Sleep(10 * time.Second)
 		synctest.Wait()
@@ -164,7 +164,7 @@ func TestAServerThatAnswersIsLookedAtEverySecond(t *testing.T) {
 	})
 }
 
-func TestSilenceCountsFromTheFirstPingThatWasNotAnswered(t *testing.T) {
+func TestServerSilenceCountsFromFirstUnansweredPing(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		time.Sleep(time.Second)
 		probe.be(topology.Silent)
@@ -183,7 +183,7 @@ func TestSilenceCountsFromTheFirstPingThatWasNotAnswered(t *testing.T) {
 	})
 }
 
-func TestARefusalIsKnownWithinOneInterval(t *testing.T) {
+func TestRefusedConnectionIsDetectedWithinOnePingInterval(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, changes func() int) {
 		probe.be(topology.Refused)
 		time.Sleep(300 * time.Millisecond)
@@ -193,7 +193,7 @@ func TestARefusalIsKnownWithinOneInterval(t *testing.T) {
 	})
 }
 
-func TestADeathIsKnownBeforeTheNextPingIsDue(t *testing.T) {
+func TestServerCrashIsDetectedBeforeNextPing(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, changes func() int) {
 		lost := make(chan struct{}, 1)
 		probe.loses(lost)
@@ -209,7 +209,7 @@ func TestADeathIsKnownBeforeTheNextPingIsDue(t *testing.T) {
 	})
 }
 
-func TestAServerThatEndsEveryConnectionIsAskedHardlyMoreOften(t *testing.T) {
+func TestServerThatDropsEveryConnectionCausesNoPingStorm(t *testing.T) {
 	watching(t, func(t *testing.T, _ *serverProber, probe *fakeProbe, _ func() int) {
 		lost := make(chan struct{})
 		close(lost)
@@ -222,21 +222,21 @@ func TestAServerThatEndsEveryConnectionIsAskedHardlyMoreOften(t *testing.T) {
 	})
 }
 
-func TestAFreshLookIsOfNowAndNeverWaitsForTheDead(t *testing.T) {
+func TestFreshProbeIsCurrentAndDoesNotWaitForDeadServer(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		time.Sleep(400 * time.Millisecond)
-		s.ask(t.Context())
+		s.probeNow(t.Context())
 		assert.Zero(t, s.sighting().FactsAge)
 		probe.be(topology.Silent)
 		time.Sleep(2 * time.Second)
 		asked := time.Now()
-		s.ask(t.Context())
+		s.probeNow(t.Context())
 		assert.Zero(t, time.Since(asked))
 	})
 }
 
 // A replica whose relay log cannot be written answers pings and no looks.
-func TestALookThatHangsHoldsUpFewPings(t *testing.T) {
+func TestHangingStatusProbeDelaysFewPings(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		time.Sleep(2 * time.Second)
 		probe.mu.Lock()
@@ -255,8 +255,8 @@ func TestALookThatHangsHoldsUpFewPings(t *testing.T) {
 	})
 }
 
-// TestWhatAPersonClosedIsTold: since the last look that saw it open, for then it may have been done.
-func TestWhatAPersonClosedIsTold(t *testing.T) {
+// TestProberReportsSinceWhenOperatorMadeServerReadOnly: since the last look that saw it open, for then it may have been done.
+func TestProberReportsSinceWhenOperatorMadeServerReadOnly(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		hour := topology.Duration(time.Hour)
 		probe.show(topology.Facts{UUID: "a", Uptime: hour})
@@ -277,7 +277,7 @@ func TestWhatAPersonClosedIsTold(t *testing.T) {
 	})
 }
 
-func TestALookWakesTheLeaderWhenTheServerTurned(t *testing.T) {
+func TestProbeWakesControllerWhenServerStateChanges(t *testing.T) {
 	watching(t, func(t *testing.T, _ *serverProber, probe *fakeProbe, woken func() int) {
 		linked := func(io topology.ThreadState) topology.Facts {
 			return topology.Facts{SuperReadOnly: true, Link: &topology.Link{IO: io, SQL: topology.On}}
@@ -303,7 +303,7 @@ func TestALookWakesTheLeaderWhenTheServerTurned(t *testing.T) {
 	})
 }
 
-func TestWithManyServersALookTakesThePlaceOfAPing(t *testing.T) {
+func TestStatusProbeReplacesPingInLargeFleet(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, changes func() int) {
 		inAMinute := func() []int {
 			pings, looks := probe.pingCount(), probe.looked()
@@ -323,7 +323,7 @@ func TestWithManyServersALookTakesThePlaceOfAPing(t *testing.T) {
 	})
 }
 
-func TestALookInThePlaceOfAPingHidesNoFrozenServer(t *testing.T) {
+func TestProbeThatReplacesPingStillDetectsFrozenServer(t *testing.T) {
 	for frozen := 5 * time.Second; frozen < 10*time.Second; frozen += 50 * time.Millisecond {
 		watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 			s.pace.many.Store(true)
@@ -334,7 +334,7 @@ func TestALookInThePlaceOfAPingHidesNoFrozenServer(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			unnoticed := 2*time.Second - s.sighting().Unanswered.Std()
 			assert.GreaterOrEqual(t, unnoticed, time.Duration(0))
-			assert.LessOrEqual(t, unnoticed, s.every+s.every/atMostEarly+3*together+QuickLook)
+			assert.LessOrEqual(t, unnoticed, s.every+s.every/jitterDivisor+3*timerGranularity+QuickProbeTimeout)
 		})
 	}
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestAReplicasClockDoesNotDecideWhetherItHears plays a source that falls silent
+// TestSourceSilenceIsMeasuredDespiteReplicaClockJumps plays a source that falls silent
 // after four seconds, as seen through replicas whose clock jumps.
-func TestAReplicasClockDoesNotDecideWhetherItHears(t *testing.T) {
+func TestSourceSilenceIsMeasuredDespiteReplicaClockJumps(t *testing.T) {
 	for _, jump := range []time.Duration{0, time.Hour, -time.Hour} {
 		t.Run(jump.String(), func(t *testing.T) {
-			var h sourceSilence
+			var h sourceSilenceMeter
 			start := time.Now()
 			for look := range 12 {
 				at := start.Add(time.Duration(look) * time.Second)
@@ -32,8 +32,8 @@ func TestAReplicasClockDoesNotDecideWhetherItHears(t *testing.T) {
 	}
 }
 
-func TestTheFirstLookTakesTheReplicasWord(t *testing.T) {
-	var h sourceSilence
+func TestFirstProbeTrustsSourceSilenceReportedByReplica(t *testing.T) {
+	var h sourceSilenceMeter
 	link := h.corrected(&topology.Link{SourceAddr: "a:3306", Signs: "1", Silence: topology.Duration(5 * time.Second)}, time.Now())
 	assert.Equal(t, topology.Duration(5*time.Second), link.Silence)
 	assert.Nil(t, h.corrected(nil, time.Now()))

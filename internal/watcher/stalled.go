@@ -14,11 +14,11 @@ const (
 	// controllerTimeout is how long a controller may go without a call to its Environment before it counts as stalled. A step waits at
 	// most half a minute, and is then retried.
 	controllerTimeout = 2 * time.Minute
-	// probeTimeout is how long one ping or probe may hang before its prober counts as stalled. Both have deadlines of about a
+	// proberStallTimeout is how long one ping or probe may hang before its prober counts as stalled. Both have deadlines of about a
 	// second.
-	probeTimeout = time.Minute
-	// leadTimeout is how long the leader's scan of the inventory may take before it counts as stalled.
-	leadTimeout = time.Minute
+	proberStallTimeout = time.Minute
+	// leaderLoopTimeout is how long the leader's scan of the inventory may take before it counts as stalled.
+	leaderLoopTimeout = time.Minute
 )
 
 // Stalled returns which loop is stuck and for how long, or "": a controller, a prober, or the loop that starts controllers. None of them
@@ -62,7 +62,7 @@ func (b *monitoredEnv) World(chain topology.Chain) promote.World {
 // monitoredProbes wraps dial, so that the stall detector sees a prober that hangs in a ping or probe.
 func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) Probe) func(topology.Server) Probe {
 	return func(s topology.Server) Probe {
-		return &monitoredProbe{dial(s), stalls.Loop("the prober of "+s.Name, probeTimeout)}
+		return &monitoredProbe{dial(s), stalls.Loop("the prober of "+s.Name, proberStallTimeout)}
 	}
 }
 
@@ -73,13 +73,13 @@ type monitoredProbe struct {
 
 func (b *monitoredProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	b.loop.Beat()
-	defer b.loop.Rest()
+	defer b.loop.Idle()
 	return b.Probe.Ping(ctx)
 }
 
 func (b *monitoredProbe) Look(ctx context.Context) (*topology.Facts, error) {
 	b.loop.Beat()
-	defer b.loop.Rest()
+	defer b.loop.Idle()
 	return b.Probe.Look(ctx)
 }
 

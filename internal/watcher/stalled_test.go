@@ -63,7 +63,7 @@ func (slowStore) Read(ctx context.Context) (*publish.Head, error) {
 	return nil, ctx.Err()
 }
 
-func (slowStore) Overtake(*publish.Head) error { return nil }
+func (slowStore) Supersede(*publish.Head) error { return nil }
 
 func (slowStore) Resign() {}
 
@@ -106,7 +106,7 @@ func leading(t *testing.T, test func(t *testing.T, w *Watcher, h *hangs)) {
 			{Name: "a", Host: "10.0.0.1", Port: 3306, Seat: topology.Master, Zone: "x"},
 			{Name: "b", Host: "10.0.0.2", Port: 3306, Seat: topology.Candidate, Zone: "y"},
 		}}
-		refused, err := node.Apply(t.Context(), journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}}.Encode())
+		refused, err := node.Apply(t.Context(), journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}}.Encode())
 		require.NoError(t, err)
 		require.Nil(t, refused)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -132,7 +132,7 @@ func pass(w *Watcher, atMost time.Duration) (what string, age, after time.Durati
 	return what, age, after
 }
 
-func TestSlowStoreAndSilentWatchersStallNothing(t *testing.T) {
+func TestSlowStoreAndSilentWatchersTriggerNoStall(t *testing.T) {
 	leading(t, func(t *testing.T, w *Watcher, _ *hangs) {
 		what, age, _ := pass(w, 20*time.Minute)
 		assert.Empty(t, what)
@@ -143,7 +143,7 @@ func TestSlowStoreAndSilentWatchersStallNothing(t *testing.T) {
 	})
 }
 
-func TestAControllerThatHangsStalls(t *testing.T) {
+func TestHangingControllerIsReportedAsStalled(t *testing.T) {
 	leading(t, func(t *testing.T, w *Watcher, h *hangs) {
 		what, _, _ := pass(w, time.Minute)
 		require.Empty(t, what)
@@ -155,14 +155,14 @@ func TestAControllerThatHangsStalls(t *testing.T) {
 	})
 }
 
-func TestAProberThatHangsStalls(t *testing.T) {
+func TestHangingProberIsReportedAsStalled(t *testing.T) {
 	leading(t, func(t *testing.T, w *Watcher, h *hangs) {
 		what, _, _ := pass(w, time.Minute)
 		require.Empty(t, what)
 		h.pings.Store(true)
 		what, age, after := pass(w, time.Hour)
 		assert.Contains(t, []string{"the prober of a", "the prober of b"}, what)
-		assert.Greater(t, age, probeTimeout)
-		assert.Less(t, after, probeTimeout+5*time.Second)
+		assert.Greater(t, age, proberStallTimeout)
+		assert.Less(t, after, proberStallTimeout+5*time.Second)
 	})
 }

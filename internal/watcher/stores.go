@@ -9,16 +9,16 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// FurtherStore is an additional object store that gets a copy of each published config.
-type FurtherStore struct {
+// MirrorStore is an additional object store that gets a copy of each published config.
+type MirrorStore struct {
 	Name   string
 	Mirror *publish.Mirror
 	// Refused is why the store must not be used; nil when it may be.
 	Refused error
 }
 
-// Stored says which version of the published config an object store holds, and the result of the latest write.
-type Stored struct {
+// StoreStatus says which version of the published config an object store holds, and the result of the latest write.
+type StoreStatus struct {
 	Name    string // empty for the first one
 	Version uint64
 	Err     error // of the latest try, nil when it succeeded
@@ -27,8 +27,8 @@ type Stored struct {
 	Behind time.Time
 }
 
-// tried returns the status after an attempt to write the newest config. version is what the store holds now.
-func (s Stored) tried(version, newest uint64, err error, now time.Time) Stored {
+// afterWrite returns the status after an attempt to write the newest config. version is what the store holds now.
+func (s StoreStatus) afterWrite(version, newest uint64, err error, now time.Time) StoreStatus {
 	s.Version, s.Err, s.At = version, err, now
 	switch {
 	case version >= newest:
@@ -43,30 +43,30 @@ func (s Stored) tried(version, newest uint64, err error, now time.Time) Stored {
 func (w *Watcher) newestSince(read uint64) uint64 { return max(read, w.refused.version) }
 
 // Stores returns the status of each object store of the published config, the primary first.
-func (w *Watcher) Stores() []Stored {
+func (w *Watcher) Stores() []StoreStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := []Stored{w.stored}
+	out := []StoreStatus{w.stored}
 	for _, s := range w.further {
 		out = append(out, s.stored)
 	}
 	for i := range out {
-		out[i].Err = cmp.Or(out[i].Err, w.shelfError(out[i].Name))
+		out[i].Err = cmp.Or(out[i].Err, w.productFilesError(out[i].Name))
 	}
 	return out
 }
 
-// furtherStore is the state of the loop that keeps one mirror store of the published config up to date.
-type furtherStore struct {
-	FurtherStore
+// mirrorSync is the state of the loop that keeps one mirror store of the published config up to date.
+type mirrorSync struct {
+	MirrorStore
 	soon   chan struct{} // it should be brought up to date
-	stored Stored        // with the watcher's lock
+	stored StoreStatus   // with the watcher's lock
 }
 
-// storesLack marks all stores as lacking the newest config, after a new version or an election. Off the leader it clears the mark.
+// markStoresBehind marks all stores as lacking the newest config, after a new version or an election. Off the leader it clears the mark.
 // The caller holds w.mu.
-func (w *Watcher) storesLack(now time.Time) {
-	all := []*Stored{&w.stored}
+func (w *Watcher) markStoresBehind(now time.Time) {
+	all := []*StoreStatus{&w.stored}
 	for _, s := range w.further {
 		all = append(all, &s.stored)
 	}
@@ -80,36 +80,36 @@ func (w *Watcher) storesLack(now time.Time) {
 	}
 }
 
-// storeAll makes every store's loop check its store at once.
-func (w *Watcher) storeAll() {
+// wakeStoreLoops makes every store's loop check its store at once.
+func (w *Watcher) wakeStoreLoops() {
 	notify(w.storeSoon)
 	for _, s := range w.further {
 		notify(s.soon)
 	}
-	for _, s := range w.shelves {
+	for _, s := range w.productSyncs {
 		notify(s.soon)
 	}
 }
 
-// storeFurther keeps one mirror store's config up to date while this watcher leads. It waits for no other store, and nothing waits for it.
-func (w *Watcher) storeFurther(ctx context.Context, s *furtherStore) {
+// syncMirror keeps one mirror store's config up to date while this watcher leads. It waits for no other store, and nothing waits for it.
+func (w *Watcher) syncMirror(ctx context.Context, s *mirrorSync) {
 	var looked time.Time
 	for ctx.Err() == nil {
-		pause := readEvery
-		try, cancel := context.WithTimeout(ctx, storeAtom)
+		pause := storeReadInterval
+		try, cancel := context.WithTimeout(ctx, storeTimeout)
 		switch {
 		case s.Refused != nil:
-			w.noteFurther(ctx, s, nil, s.Refused)
+			w.recordMirrorStatus(ctx, s, nil, s.Refused)
 		case w.Leading() && w.feed.Head() != nil:
-			pause = storeEvery
+			pause = storeSyncInterval
 			var wrong error
-			if time.Since(looked) >= readEvery {
+			if time.Since(looked) >= storeReadInterval {
 				looked = time.Now()
-				_, wrong = s.Mirror.Look(try) // finds what became of it
+				_, wrong = s.Mirror.Read(try) // finds what became of it
 			}
-			w.putFurther(ctx, try, s, wrong)
+			w.writeMirror(ctx, try, s, wrong)
 		default:
-			_, _ = s.Mirror.Look(try) // the leader reports what is wrong with it
+			_, _ = s.Mirror.Read(try) // the leader reports what is wrong with it
 		}
 		cancel()
 		select {
@@ -120,28 +120,28 @@ func (w *Watcher) storeFurther(ctx context.Context, s *furtherStore) {
 	}
 }
 
-// putFurther writes the newest config to a mirror store. wrong is the error from reading that store just before, if any.
-func (w *Watcher) putFurther(ctx, try context.Context, s *furtherStore, wrong error) {
+// writeMirror writes the newest config to a mirror store. wrong is the error from reading that store just before, if any.
+func (w *Watcher) writeMirror(ctx, try context.Context, s *mirrorSync, wrong error) {
 	switch {
 	case errors.Is(wrong, publish.ErrDamaged): // and is replaced now
 		w.log.Warn("further store had a damaged config", "store", s.Name, "error", wrong)
 	case wrong != nil:
-		w.noteFurther(ctx, s, nil, wrong)
+		w.recordMirrorStatus(ctx, s, nil, wrong)
 		return
 	}
 	has, err := s.Mirror.Store(try)
 	if errors.Is(err, publish.ErrAhead) {
-		if behind := w.publisher.Overtake(has); behind != nil {
+		if behind := w.publisher.Supersede(has); behind != nil {
 			err = behind
 		} else {
 			notify(w.storeSoon) // which makes a newer document
 		}
 	}
-	w.noteFurther(ctx, s, has, err)
+	w.recordMirrorStatus(ctx, s, has, err)
 }
 
-// noteFurther records which config a mirror store holds. has is nil if the store has no valid one or does not answer.
-func (w *Watcher) noteFurther(ctx context.Context, s *furtherStore, has *publish.Head, err error) {
+// recordMirrorStatus records which config a mirror store holds. has is nil if the store has no valid one or does not answer.
+func (w *Watcher) recordMirrorStatus(ctx context.Context, s *mirrorSync, has *publish.Head, err error) {
 	newest := w.machine.head().Version
 	w.mu.Lock()
 	was := s.stored
@@ -152,7 +152,7 @@ func (w *Watcher) noteFurther(ctx context.Context, s *furtherStore, has *publish
 	case errors.Is(err, publish.ErrUnverified) || errors.Is(err, publish.ErrMalformed):
 		version = 0
 	}
-	s.stored = was.tried(version, w.newestSince(newest), err, time.Now())
+	s.stored = was.afterWrite(version, w.newestSince(newest), err, time.Now())
 	w.mu.Unlock()
 	switch {
 	case ctx.Err() != nil || !w.Leading():

@@ -45,24 +45,24 @@ func atTheDesk(t *testing.T, test func(d *desk), before ...func(publish.PrivateK
 			},
 			Shelves: []ProductFiles{{"", publish.NewProductFiles(d.stores[0], key, nil)}, {"vendor", publish.NewProductFiles(d.stores[1], key, nil)},
 				{"dir", publish.NewProductFiles(d.stores[2], key, nil)}},
-			Further: []FurtherStore{{Name: "vendor", Mirror: publish.NewMirror(d.stores[1], trust)},
+			Further: []MirrorStore{{Name: "vendor", Mirror: publish.NewMirror(d.stores[1], trust)},
 				{Name: "dir", Mirror: publish.NewMirror(d.stores[2], trust)}},
 		})
 		d.node = &lonely{hangs: &hangs{}, machine: d.Machine()}
 		d.Watcher.node = d.node
 		chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 			{Name: "a", Host: "10.0.0.1", Port: 3306, Seat: topology.Master}, {Name: "b", Host: "10.0.0.2", Port: 3306, Seat: topology.Candidate}}}
-		d.do(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
+		d.do(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 		d.do(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Auto}})
 		d.setLeading(true)
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
-		running.Go(func() { d.store(ctx) })
+		running.Go(func() { d.syncPrimaryStore(ctx) })
 		for _, s := range d.further {
-			running.Go(func() { d.storeFurther(ctx, s) })
+			running.Go(func() { d.syncMirror(ctx, s) })
 		}
-		for _, s := range d.shelves {
-			running.Go(func() { d.shelve(ctx, s) })
+		for _, s := range d.productSyncs {
+			running.Go(func() { d.syncProductFiles(ctx, s) })
 		}
 		time.Sleep(2 * time.Second) // a store that hangs holds up the very first document for one
 		test(d)
@@ -90,9 +90,9 @@ func (d *desk) promote() {
 	plan := promote.Plan{Product: "shop", Kind: promote.Switchover, Epoch: after.Epoch, After: &after, Target: after.Servers[0].Name,
 		Steps: []promote.Step{{Goal: promote.Writable}}}
 	d.do(journal.Command{Accept: &plan})
-	d.do(journal.Command{Done: &journal.Done{Product: "shop", Plan: d.State().Plans}})
+	d.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: d.State().Plans}})
 	start := time.Now()
-	_, err := d.publisher.Announce(d.t.Context(), d.input())
+	_, err := d.publisher.Announce(d.t.Context(), d.publishInput())
 	require.NoError(d.t, err)
 	assert.Zero(d.t, time.Since(start), "no store delays a promotion")
 }
@@ -140,7 +140,7 @@ func refusing(context.Context, objecttest.Call) objecttest.Fault {
 	return objecttest.Fault{Err: errors.New("403 AccessDenied")}
 }
 
-func TestEachStoreGetsEachDocumentByItself(t *testing.T) {
+func TestEachStoreReceivesConfigIndependently(t *testing.T) {
 	for name, fault := range map[string]func(context.Context, objecttest.Call) objecttest.Fault{"hangs": hanging, "refuses": refusing} {
 		for away := range 3 {
 			t.Run([]string{"the first store ", "the second ", "the third "}[away]+name, func(t *testing.T) {
@@ -165,7 +165,7 @@ func TestEachStoreGetsEachDocumentByItself(t *testing.T) {
 					assert.Equal(t, 30*time.Second, time.Since(s.Behind))
 					d.promote()
 					d.stores[away].Inject(nil)
-					time.Sleep(storeAtom + storeEvery)
+					time.Sleep(storeTimeout + storeSyncInterval)
 					d.requireAll()
 				})
 			})
@@ -173,19 +173,19 @@ func TestEachStoreGetsEachDocumentByItself(t *testing.T) {
 	}
 }
 
-// TestADamagedDocumentOfAProductIsReplaced: a web server of that product refuses it meanwhile.
-func TestADamagedDocumentOfAProductIsReplaced(t *testing.T) {
+// TestDamagedPerProductConfigIsReplaced: a web server of that product refuses it meanwhile.
+func TestDamagedPerProductConfigIsReplaced(t *testing.T) {
 	atTheDesk(t, func(d *desk) {
 		for _, store := range d.stores {
 			_, err := store.Put(t.Context(), publish.ProductKey("shop"), []byte("{}"), object.Always)
 			require.NoError(t, err)
 		}
-		time.Sleep(shelfEvery + storeEvery)
+		time.Sleep(productFileRecheck + storeSyncInterval)
 		d.requireAll()
 	})
 }
 
-func TestAllStoresAway(t *testing.T) {
+func TestConfigIsServedWhileAllStoresAreDownAndStoredLater(t *testing.T) {
 	atTheDesk(t, func(d *desk) {
 		for _, store := range d.stores {
 			store.Inject(hanging)
@@ -201,12 +201,12 @@ func TestAllStoresAway(t *testing.T) {
 		for _, store := range d.stores {
 			store.Inject(nil)
 		}
-		time.Sleep(storeAtom + storeEvery)
+		time.Sleep(storeTimeout + storeSyncInterval)
 		d.requireAll()
 	})
 }
 
-func TestABadObjectInAFurtherStore(t *testing.T) {
+func TestMirrorStoreReplacesOldOrTruncatedConfigButNotUnsigned(t *testing.T) {
 	for name, tt := range map[string]struct {
 		object func(old, now []byte) []byte
 		heals  bool
@@ -223,7 +223,7 @@ func TestABadObjectInAFurtherStore(t *testing.T) {
 				bad := tt.object(old, d.feed.Head().Bytes)
 				_, err := d.stores[1].Put(t.Context(), publish.HeadKey, bad, object.Always)
 				require.NoError(t, err)
-				time.Sleep(readEvery + storeEvery)
+				time.Sleep(storeReadInterval + storeSyncInterval)
 				if !tt.heals {
 					s := d.Stores()[1]
 					require.ErrorIs(t, s.Err, publish.ErrUnverified)
@@ -233,7 +233,7 @@ func TestABadObjectInAFurtherStore(t *testing.T) {
 					require.NoError(t, err)
 					assert.Equal(t, bad, o.Body, "it may be somebody's")
 					require.NoError(t, d.stores[1].Delete(t.Context(), publish.HeadKey))
-					time.Sleep(storeEvery)
+					time.Sleep(storeSyncInterval)
 				}
 				d.requireAll()
 			})
@@ -242,7 +242,7 @@ func TestABadObjectInAFurtherStore(t *testing.T) {
 }
 
 // The watchers' disks and the first store are gone. Web servers have version 42 from another store.
-func TestAFurtherStoreFromALifeBefore(t *testing.T) {
+func TestNewClusterSupersedesNewerConfigInMirrorStore(t *testing.T) {
 	for name, away := range map[string]bool{"that answers": false, "that answers later": true} {
 		t.Run(name, func(t *testing.T) {
 			var old *publish.Head
@@ -250,7 +250,7 @@ func TestAFurtherStoreFromALifeBefore(t *testing.T) {
 				if away {
 					assert.EqualValues(t, 1, d.feed.Head().Document.Version)
 					d.stores[1].Inject(nil)
-					time.Sleep(storeAtom + storeEvery)
+					time.Sleep(storeTimeout + storeSyncInterval)
 				}
 				require.NoError(t, d.feed.Head().Document.Supersedes(old.Document), "web servers take it")
 				for i, s := range d.Stores() {
@@ -275,14 +275,14 @@ func TestAFurtherStoreFromALifeBefore(t *testing.T) {
 }
 
 // A product was promoted before all watchers were lost. Nobody but a person knows that no others publish there.
-func TestAHigherEpochInAFurtherStoreIsLeftToAPerson(t *testing.T) {
+func TestHigherEpochInMirrorStoreIsLeftToOperator(t *testing.T) {
 	atTheDesk(t, func(d *desk) {
 		s := d.Stores()[1]
 		require.ErrorIs(t, s.Err, publish.ErrEpochBehind)
 		version, epoch := d.has(1)
 		assert.EqualValues(t, []uint64{42, 3}, []uint64{version, epoch}, "it stays")
 		require.NoError(t, d.stores[1].Delete(t.Context(), publish.HeadKey)) // as the manual says
-		time.Sleep(readEvery + storeEvery)
+		time.Sleep(storeReadInterval + storeSyncInterval)
 		for i, s := range d.Stores() {
 			version, _ := d.has(i)
 			assert.Equal(t, d.feed.Head().Document.Version, version, s.Name)

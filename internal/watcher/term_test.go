@@ -31,13 +31,13 @@ func (w *watched) World(topology.Chain) promote.World {
 	return stillWorld{}
 }
 
-// TestANewLeaderOfChainsThatAreWellAsksNothing: hundreds of controllers that wanted fresh looks and
+// TestNewLeaderOpensNoSessionsOrProbesForHealthyChains: hundreds of controllers that wanted fresh looks and
 // sessions at once cost it its office, and the next leader's controllers did the same.
-func TestANewLeaderOfChainsThatAreWellAsksNothing(t *testing.T) {
+func TestNewLeaderOpensNoSessionsOrProbesForHealthyChains(t *testing.T) {
 	around := &watched{stillLife: stillLife{c: caseOf(t, "healthy/all-well"), clock: time.Now()}}
 	controller := NewController("shop", around, func(Event) {})
-	controller.Settled(around.Now().Add(-time.Minute))
-	controller.Quiet(around.Now().Add(time.Second))
+	controller.SetLastChange(around.Now().Add(-time.Minute))
+	controller.DeferRoutineWork(around.Now().Add(time.Second))
 	_, err := controller.Tick(t.Context())
 	require.NoError(t, err)
 	assert.EqualValues(t, "healthy", controller.Status().Verdict.Rule)
@@ -50,24 +50,24 @@ func TestANewLeaderOfChainsThatAreWellAsksNothing(t *testing.T) {
 	assert.Len(t, around.proposed, 1, "and what was committed is noted")
 }
 
-// TestWhatWasSeenBeforeAnOpenPlanEndsSaysNothing: an earlier leader may have changed the
+// TestNewLeaderIgnoresProbesTakenWhilePlanWasOpen: an earlier leader may have changed the
 // chain after the journal last heard of it.
-func TestWhatWasSeenBeforeAnOpenPlanEndsSaysNothing(t *testing.T) {
+func TestNewLeaderIgnoresProbesTakenWhilePlanWasOpen(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "healthy/all-well"), clock: time.Now()}}
 	controller := NewController("shop", around, func(Event) {})
-	controller.Settled(around.Now().Add(-time.Minute))
+	controller.SetLastChange(around.Now().Add(-time.Minute))
 	assert.Equal(t, around.Now(), controller.settledAt)
 }
 
-func TestTheJournalTellsWhenAChainWasChanged(t *testing.T) {
+func TestWatcherTracksLastChangeOfChainFromJournal(t *testing.T) {
 	w := &Watcher{changed: make(chan struct{}), settled: map[string]time.Time{}, touched: map[string]bool{}, moved: make(chan struct{}, 1)}
-	w.journalMoved(journal.Command{Done: &journal.Done{Product: "shop"}})
-	shop := w.settledAt("shop")
+	w.onJournalChange(journal.Command{Done: &journal.StepDone{Product: "shop"}})
+	shop := w.lastChangeAt("shop")
 	assert.False(t, shop.IsZero())
-	assert.True(t, w.settledAt("blog").IsZero())
-	w.journalMoved(journal.Command{Stale: &journal.Stale{Product: "shop"}})
-	assert.Equal(t, shop, w.settledAt("shop"), "a note changes no server")
-	w.journalMoved(journal.Command{})
-	assert.True(t, w.settledAt("shop").After(shop), "the whole journal is another")
-	assert.Equal(t, w.settledAt("shop"), w.settledAt("blog"))
+	assert.True(t, w.lastChangeAt("blog").IsZero())
+	w.onJournalChange(journal.Command{Stale: &journal.SetStaleReplicas{Product: "shop"}})
+	assert.Equal(t, shop, w.lastChangeAt("shop"), "a note changes no server")
+	w.onJournalChange(journal.Command{})
+	assert.True(t, w.lastChangeAt("shop").After(shop), "the whole journal is another")
+	assert.Equal(t, w.lastChangeAt("shop"), w.lastChangeAt("blog"))
 }

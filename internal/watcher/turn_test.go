@@ -13,14 +13,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestServersAreInTurnAgainAfterAStandstill: all of them were late at the same time, and would be at the same time for ever.
-func TestServersAreInTurnAgainAfterAStandstill(t *testing.T) {
+// TestPingsAreSpreadOutAgainAfterProcessStall: all of them were late at the same time, and would be at the same time for ever.
+func TestPingsAreSpreadOutAgainAfterProcessStall(t *testing.T) {
 	for _, percent := range []int64{100, 300} {
 		t.Run(fmt.Sprint(percent), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const many = 3000
-				all := &pace{}
-				all.tempo.Store(&tempo{percent: percent, since: time.Now()})
+				all := &pacer{}
+				all.tempo.Store(&scaledClock{percent: percent, since: time.Now()})
 				all.many.Store(true)
 				ctx, cancel := context.WithCancel(t.Context())
 				var probes []*fakeProbe
@@ -28,13 +28,13 @@ func TestServersAreInTurnAgainAfterAStandstill(t *testing.T) {
 					probe := &fakeProbe{contact: topology.Answered}
 					s := newServerProber("w1", topology.Server{Name: "a"}, probe, 250*time.Millisecond, func() {})
 					s.pace = all
-					s.pings = turn(i) / many // random turns bunch by chance
-					s.looks = newLooking(s.pings, s.every)
+					s.pings = phase(i) / many // random turns bunch by chance
+					s.looks = newProbeSchedule(s.pings, s.every)
 					probes = append(probes, probe)
 					go s.run(ctx)
 				}
 				time.Sleep(10 * time.Second)
-				all.makeWay() // holds up all, too
+				all.pauseRoutineWork() // holds up all, too
 				time.Sleep(5 * time.Second)
 				var pings, looks []int
 				sum := func(f func(*fakeProbe) int) (n int) {
@@ -60,14 +60,14 @@ func TestServersAreInTurnAgainAfterAStandstill(t *testing.T) {
 	}
 }
 
-func TestEachLookComesWithAPing(t *testing.T) {
+func TestStatusProbeScheduleAlignsWithPings(t *testing.T) {
 	for _, every := range []time.Duration{100 * time.Millisecond, 250 * time.Millisecond, time.Second, 10 * time.Second} {
 		for range 20 {
-			pings := newTurn()
-			l := newLooking(pings, every)
+			pings := randomPhase()
+			l := newProbeSchedule(pings, every)
 			rounds := map[int64]int{}
 			for i := range 120 {
-				early := every / atMostEarly * time.Duration(i%4) / 3
+				early := every / jitterDivisor * time.Duration(i%4) / 3
 				_, left := pings.round(0, every)
 				n, _ := l.turn.round(left+time.Duration(i)*every-early, l.every)
 				rounds[n]++

@@ -38,7 +38,7 @@ type Publisher interface {
 	Announce(ctx context.Context, in publish.Input) (publish.Result, error)
 	Publish(ctx context.Context, in publish.Input) (publish.Result, error)
 	Read(ctx context.Context) (*publish.Head, error)
-	Overtake(head *publish.Head) error
+	Supersede(head *publish.Head) error
 	Resign()
 }
 
@@ -57,7 +57,7 @@ type Config struct {
 	// NewPublisher makes the publisher; announce commits and serves a document.
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher
 	// Further are stores that get a copy of each published document.
-	Further []FurtherStore
+	Further []MirrorStore
 	// Shelves get a document for each product, one for each store.
 	Shelves []ProductFiles
 	// Save keeps errant transactions before their server is rebuilt. Without it no server that holds any is.
@@ -76,11 +76,11 @@ type Watcher struct {
 	cfg       Config
 	log       hclog.Logger
 	machine   *Machine
-	probers   *probers
+	probers   *proberSet
 	feed      *publish.Feed
 	publisher Publisher
 	node      Node
-	exchange  *exchange
+	exchange  *viewExchange
 	stalls    *stall.Detector
 	guards    Guards
 	followers Followers
@@ -94,22 +94,22 @@ type Watcher struct {
 	moved     chan struct{} // the journal changed
 	storeSoon chan struct{} // the store should be brought up to date
 
-	mu          sync.Mutex
-	changed     chan struct{} // closed at the journal's next change
-	leading     bool
-	touched     map[string]bool // products that the journal changed since the probers were adapted; "" stands for all
-	marks       marks
-	controllers map[string]*Controller
-	wakes       map[string]chan struct{}
-	settled     map[string]time.Time // when the journal last told of a change of the chain; "" stands for all
-	stored      Stored
-	further     []*furtherStore
-	shelves     []*shelf
-	refused     refusal
+	mu           sync.Mutex
+	changed      chan struct{} // closed at the journal's next change
+	leading      bool
+	touched      map[string]bool // products that the journal changed since the probers were adapted; "" stands for all
+	marks        highWaterBatcher
+	controllers  map[string]*Controller
+	wakes        map[string]chan struct{}
+	settled      map[string]time.Time // when the journal last told of a change of the chain; "" stands for all
+	stored       StoreStatus
+	further      []*mirrorSync
+	productSyncs []*productFileSync
+	refused      rejectedConfig
 }
 
-// refusal records a published config in the journal that no trusted key has signed.
-type refusal struct {
+// rejectedConfig records a published config in the journal that no trusted key has signed.
+type rejectedConfig struct {
 	version uint64
 	why     error
 	at      time.Time
@@ -122,19 +122,19 @@ func New(cfg Config) *Watcher {
 		changed: make(chan struct{}), touched: map[string]bool{"": true}, controllers: map[string]*Controller{},
 		wakes: map[string]chan struct{}{}, settled: map[string]time.Time{}}
 	for _, s := range cfg.Further {
-		w.further = append(w.further, &furtherStore{FurtherStore: s, soon: make(chan struct{}, 1), stored: Stored{Name: s.Name}})
+		w.further = append(w.further, &mirrorSync{MirrorStore: s, soon: make(chan struct{}, 1), stored: StoreStatus{Name: s.Name}})
 	}
 	for _, s := range cfg.Shelves {
-		w.shelves = append(w.shelves, &shelf{ProductFiles: s, soon: make(chan struct{}, 1)})
+		w.productSyncs = append(w.productSyncs, &productFileSync{ProductFiles: s, soon: make(chan struct{}, 1)})
 	}
-	w.machine = newMachine(w.serveHead, w.journalMoved)
-	w.marks = marks{machine: w.machine, propose: w.Propose, together: func() bool {
+	w.machine = newMachine(w.serveHead, w.onJournalChange)
+	w.marks = highWaterBatcher{machine: w.machine, propose: w.Propose, together: func() bool {
 		return cfg.MarksTogether != nil && cfg.MarksTogether(cfg.Peers.Others())
 	}}
 	w.SetAgents(noAgents{}, noAgents{}, noAgents{}, noAgents{})
 	w.stalls = stall.New()
-	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wake)
-	w.probers.pace.told = w.slowed
+	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wakeController)
+	w.probers.pace.told = w.logSlowdown
 	w.exchange = newExchange(cfg.ID, cfg.Peers)
 	w.exchange.pace = w.probers.pace
 	w.publisher = cfg.NewPublisher(w.announce)
@@ -148,7 +148,7 @@ func (w *Watcher) Machine() *Machine { return w.machine }
 func (w *Watcher) Feed() *publish.Feed { return w.feed }
 
 // State returns a read-only copy of this watcher's journal state.
-func (w *Watcher) State() *journal.State { return w.machine.view() }
+func (w *Watcher) State() *journal.State { return w.machine.stateCopy() }
 
 // Has reports whether the product exists. It is cheaper than State.
 func (w *Watcher) Has(product string) bool {
@@ -163,11 +163,11 @@ func (w *Watcher) Changed() <-chan struct{} {
 	return w.changed
 }
 
-// journalMoved notifies waiting callers of a change of the journal, and wakes the product's controller so that a plan starts at once.
-func (w *Watcher) journalMoved(c journal.Command) {
+// onJournalChange notifies waiting callers of a change of the journal, and wakes the product's controller so that a plan starts at once.
+func (w *Watcher) onJournalChange(c journal.Command) {
 	// These come all the time, and change nothing that a prober or a controller goes by.
 	routine := c.HighWater != nil || c.Publish != nil || c.News != nil || c.SessionChange != nil || c.Revoke != nil || c.Refusal != nil
-	about := c.About()
+	about := c.ProductName()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !routine {
@@ -176,7 +176,7 @@ func (w *Watcher) journalMoved(c journal.Command) {
 	}
 	close(w.changed)
 	w.changed = make(chan struct{})
-	if !c.Notes() {
+	if !c.IsBookkeeping() {
 		w.settled[about] = time.Now()
 	}
 	if wake := w.wakes[about]; wake != nil && !routine {
@@ -189,8 +189,8 @@ func (w *Watcher) journalMoved(c journal.Command) {
 	}
 }
 
-// settledAt returns when the journal last recorded a change of the chain. Later probe results are valid, whichever watcher leads.
-func (w *Watcher) settledAt(product string) time.Time {
+// lastChangeAt returns when the journal last recorded a change of the chain. Later probe results are valid, whichever watcher leads.
+func (w *Watcher) lastChangeAt(product string) time.Time {
 	if all := w.settled[""]; all.After(w.settled[product]) {
 		return all
 	}
@@ -229,14 +229,14 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	w.mu.Lock()
 	m, leads := w.controllers[product]
 	w.mu.Unlock()
-	var known *mark
+	var known *highWaterMark
 	if leads { // before the looks: what the controller sees after them, the master would seem to lack
 		known = m.mark.Load()
 	}
-	c := Gather(ctx, &around{w, nil}, p, look)
+	c := GatherCase(ctx, &leaderEnv{w, nil}, p, look)
 	if leads {
-		known.measure(&c)
-		m.measureBackups(&c)
+		known.addTo(&c)
+		m.addRestoreState(&c)
 	}
 	return c, nil
 }
@@ -265,38 +265,38 @@ const proposeTimeout = 3 * time.Second
 func (w *Watcher) Run(ctx context.Context, node Node) {
 	w.node = node
 	var wg sync.WaitGroup
-	wg.Go(func() { w.probers.pace.run(ctx, w.probers.servers) })
-	wg.Go(func() { w.watch(ctx) })
+	wg.Go(func() { w.probers.pace.run(ctx, w.probers.count) })
+	wg.Go(func() { w.syncProbers(ctx) })
 	wg.Go(func() { w.leadWhenElected(ctx) })
-	wg.Go(func() { w.store(ctx) })
+	wg.Go(func() { w.syncPrimaryStore(ctx) })
 	for _, s := range w.further {
-		wg.Go(func() { w.storeFurther(ctx, s) })
+		wg.Go(func() { w.syncMirror(ctx, s) })
 	}
-	for _, s := range w.shelves {
-		wg.Go(func() { w.shelve(ctx, s) })
+	for _, s := range w.productSyncs {
+		wg.Go(func() { w.syncProductFiles(ctx, s) })
 	}
 	wg.Wait()
 	w.probers.wait()
 }
 
-// watch starts and stops probers as the inventory changes, until ctx ends.
-func (w *Watcher) watch(ctx context.Context) {
+// syncProbers starts and stops probers as the inventory changes, until ctx ends.
+func (w *Watcher) syncProbers(ctx context.Context) {
 	for {
 		w.mu.Lock()
 		touched := w.touched
 		w.touched = map[string]bool{}
 		w.mu.Unlock()
 		if touched[""] {
-			state := w.machine.view()
+			state := w.machine.stateCopy()
 			var chains []topology.Chain
 			for _, name := range state.Names() {
 				chains = append(chains, state.Products[name].Chain)
 			}
-			w.probers.follow(ctx, chains)
+			w.probers.syncAll(ctx, chains)
 		} else {
 			for name := range touched {
 				if p, ok := w.machine.product(name); ok {
-					w.probers.followOne(ctx, p.Chain)
+					w.probers.syncChain(ctx, p.Chain)
 				}
 			}
 		}
@@ -308,7 +308,7 @@ func (w *Watcher) watch(ctx context.Context) {
 	}
 }
 
-func (w *Watcher) slowed(slow bool) {
+func (w *Watcher) logSlowdown(slow bool) {
 	if slow {
 		w.log.Warn("servers are probed less often: this machine is too busy to keep up", "help",
 			"give this watcher more CPU time, or raise probeEvery of its products")
@@ -317,8 +317,8 @@ func (w *Watcher) slowed(slow bool) {
 	w.log.Info("servers are probed as often as they should be again")
 }
 
-// wake makes the product's controller tick at once.
-func (w *Watcher) wake(product string) {
+// wakeController makes the product's controller tick at once.
+func (w *Watcher) wakeController(product string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if c := w.wakes[product]; c != nil {
@@ -333,8 +333,8 @@ func (w *Watcher) serveHead(h journal.Head) {
 		head, err = w.cfg.Trust.Verify(h.Body)
 	}
 	w.mu.Lock()
-	w.refused = refusal{h.Version, err, time.Now()}
-	w.storesLack(time.Now())
+	w.refused = rejectedConfig{h.Version, err, time.Now()}
+	w.markStoresBehind(time.Now())
 	w.mu.Unlock()
 	if err == nil {
 		w.feed.Set(head)
@@ -342,7 +342,7 @@ func (w *Watcher) serveHead(h journal.Head) {
 			s.Mirror.Add(head)
 		}
 	}
-	w.storeAll()
+	w.wakeStoreLoops()
 }
 
 // announce commits a rendered config to the journal. Every watcher serves it from then on.
@@ -355,14 +355,16 @@ func (w *Watcher) announce(ctx context.Context, head *publish.Head) error {
 	return err
 }
 
-func (w *Watcher) input() publish.Input { return input(w.machine.view(), w.feed.Head()) }
+func (w *Watcher) publishInput() publish.Input {
+	return publishInput(w.machine.stateCopy(), w.feed.Head())
+}
 
-// sayRefused logs an error if the newest config has stayed unverifiable for refusedFor. At startup the journal first replays old
-// ones, whose key may be gone.
-func (w *Watcher) sayRefused() {
+// logRejectedConfig logs an error if the newest config has stayed unverifiable for rejectedConfigGrace. At startup the journal first
+// replays old ones, whose key may be gone.
+func (w *Watcher) logRejectedConfig() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.refused.why == nil || time.Since(w.refused.at) < refusedFor {
+	if w.refused.why == nil || time.Since(w.refused.at) < rejectedConfigGrace {
 		return
 	}
 	w.log.Error("published document refused", "version", w.refused.version, "error", w.refused.why,
@@ -371,29 +373,29 @@ func (w *Watcher) sayRefused() {
 }
 
 const (
-	refusedFor = 5 * time.Second // how long a refused document may be the newest, unsaid
-	storeEvery = 2 * time.Second // how often the leader looks whether the store is up to date
+	rejectedConfigGrace = 5 * time.Second // how long a refused document may be the newest, unsaid
+	storeSyncInterval   = 2 * time.Second // how often the leader looks whether the store is up to date
 	// how often each watcher reads it: the others to be able to publish at once, the leader to notice what became of it
-	readEvery = 10 * time.Second
-	storeAtom = 10 * time.Second // how long one try may take
+	storeReadInterval = 10 * time.Second
+	storeTimeout      = 10 * time.Second // how long one try may take
 )
 
-// store keeps the primary object store's config up to date while this watcher leads. An unreachable store delays nothing else.
-func (w *Watcher) store(ctx context.Context) {
+// syncPrimaryStore keeps the primary object store's config up to date while this watcher leads. An unreachable store delays nothing else.
+func (w *Watcher) syncPrimaryStore(ctx context.Context) {
 	var looked time.Time
 	for ctx.Err() == nil {
-		w.sayRefused()
-		pause := readEvery
+		w.logRejectedConfig()
+		pause := storeReadInterval
 		if w.Leading() {
-			pause = storeEvery
-			look := time.Since(looked) >= readEvery
+			pause = storeSyncInterval
+			look := time.Since(looked) >= storeReadInterval
 			if look {
 				looked = time.Now()
 			}
-			w.putHead(ctx, look)
+			w.writePrimaryStore(ctx, look)
 		} else {
 			w.publisher.Resign()
-			read, cancel := context.WithTimeout(ctx, storeAtom)
+			read, cancel := context.WithTimeout(ctx, storeTimeout)
 			_, _ = w.publisher.Read(read) // only warms up; the leader reports what is wrong with the store
 			cancel()
 		}
@@ -405,13 +407,13 @@ func (w *Watcher) store(ctx context.Context) {
 	}
 }
 
-// putHead writes the newest config to the primary object store. With look, it first rereads the store to detect outside changes.
-func (w *Watcher) putHead(ctx context.Context, look bool) {
-	in := w.input()
+// writePrimaryStore writes the newest config to the primary object store. With look, it first rereads the store to detect outside changes.
+func (w *Watcher) writePrimaryStore(ctx context.Context, look bool) {
+	in := w.publishInput()
 	if len(in.Products) == 0 && w.feed.Head() == nil {
 		return
 	}
-	put, cancel := context.WithTimeout(ctx, storeAtom)
+	put, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	if look {
 		_, _ = w.publisher.Read(put) // what is wrong there, Publish meets too
@@ -424,7 +426,7 @@ func (w *Watcher) putHead(ctx context.Context, look bool) {
 	if err == nil {
 		has = result.Version
 	}
-	w.stored = was.tried(has, w.newestSince(newest), err, time.Now())
+	w.stored = was.afterWrite(has, w.newestSince(newest), err, time.Now())
 	w.mu.Unlock()
 	switch {
 	case ctx.Err() != nil:

@@ -10,23 +10,23 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// world holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
-type world struct {
+// serverPool holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
+type serverPool struct {
 	open    func(topology.Server) promote.Server
 	publish func(ctx context.Context, product string) error
-	savings *savings
+	savings *errantSaver
 
 	mu      sync.Mutex
 	servers map[string]promote.Server // by address
 }
 
-func newWorld(open func(topology.Server) promote.Server, publish func(context.Context, string) error, s *savings) *world {
-	return &world{open: open, publish: publish, savings: s, servers: map[string]promote.Server{}}
+func newServerPool(open func(topology.Server) promote.Server, publish func(context.Context, string) error, s *errantSaver) *serverPool {
+	return &serverPool{open: open, publish: publish, savings: s, servers: map[string]promote.Server{}}
 }
 
 // chainWorld implements promote.World for one chain's plans: servers, guards, web servers and saving of errant transactions.
 type chainWorld struct {
-	*world
+	*serverPool
 	Guards
 	Followers
 	epoch uint64
@@ -38,7 +38,7 @@ func (w chainWorld) Save(ctx context.Context, product string, s topology.Server,
 }
 
 // Server implements promote.World.
-func (w *world) Server(s topology.Server) promote.Server {
+func (w *serverPool) Server(s topology.Server) promote.Server {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	server, ok := w.servers[s.Addr()]
@@ -50,7 +50,7 @@ func (w *world) Server(s topology.Server) promote.Server {
 }
 
 // Each implements promote.World.
-func (w *world) Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error {
+func (w *serverPool) Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	out := map[string]error{}
@@ -67,16 +67,18 @@ func (w *world) Each(ctx context.Context, servers []topology.Server, f func(cont
 }
 
 // Publish implements promote.World.
-func (w *world) Publish(ctx context.Context, product string) error { return w.publish(ctx, product) }
+func (w *serverPool) Publish(ctx context.Context, product string) error {
+	return w.publish(ctx, product)
+}
 
 // Pause implements promote.World.
-func (w *world) Pause(ctx context.Context, d time.Duration) error {
+func (w *serverPool) Pause(ctx context.Context, d time.Duration) error {
 	retry.Sleep(ctx, d)
 	return ctx.Err()
 }
 
 // close waits for running saves and closes all MySQL connections, at the end of a term.
-func (w *world) close() {
+func (w *serverPool) close() {
 	w.savings.wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -22,13 +22,13 @@ import (
 )
 
 var (
-	runs   = flag.Int("faults.runs", 2, "how many real faults TestFaults runs")
-	seed   = flag.Uint64("faults.seed", 1, "seed of TestFaults")
-	binary = flag.String("faults.binary", "", "the failoverd program that TestFaults runs; it is built when empty")
+	runs   = flag.Int("faults.runs", 2, "how many real faults TestFaultCampaignPassesAFewQuickRuns runs")
+	seed   = flag.Uint64("faults.seed", 1, "seed of TestFaultCampaignPassesAFewQuickRuns")
+	binary = flag.String("faults.binary", "", "the failoverd program that TestFaultCampaignPassesAFewQuickRuns runs; it is built when empty")
 )
 
 // What the command does, in a few quick runs.
-func TestFaults(t *testing.T) {
+func TestFaultCampaignPassesAFewQuickRuns(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}
@@ -54,7 +54,7 @@ func TestFaults(t *testing.T) {
 	assert.Len(t, again, *runs)
 }
 
-func TestFaultsAreNamedOnceAndComplete(t *testing.T) {
+func TestFaultDefinitionsAreUniqueAndComplete(t *testing.T) {
 	seen := map[string]bool{}
 	for _, f := range Faults() {
 		assert.False(t, seen[f.Name], f.Name)
@@ -67,7 +67,7 @@ func TestFaultsAreNamedOnceAndComplete(t *testing.T) {
 	assert.LessOrEqual(t, len(seen), 71, "71 runs are to cover every fault")
 }
 
-func TestDrawsCoverEveryFaultAndRepeat(t *testing.T) {
+func TestFaultSelectionCoversEveryFaultAndIsReproducible(t *testing.T) {
 	faults := Faults()
 	drawn := Drawn(7, 2*len(faults)+3, faults)
 	require.Len(t, drawn, 2*len(faults)+3)
@@ -92,7 +92,7 @@ func TestDrawsCoverEveryFaultAndRepeat(t *testing.T) {
 	assert.Empty(t, Drawn(7, 5, nil))
 }
 
-func TestRecordsOfASeedAreReadBack(t *testing.T) {
+func TestCampaignRecordsAreReadBackBySeed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "runs.jsonl")
 	none, err := ReadRecords(path, 1)
 	require.NoError(t, err)
@@ -113,7 +113,7 @@ func TestRecordsOfASeedAreReadBack(t *testing.T) {
 	assert.Equal(t, []Record{mine}, got)
 }
 
-func TestTableGroupsByFault(t *testing.T) {
+func TestCampaignReportGroupsRunsByFault(t *testing.T) {
 	fast, slow := int64(800), int64(1200)
 	table := Table([]Record{
 		{Fault: "kill-master", Expected: one, Promotions: 1, OutageMs: &slow, Verdict: ledger.Verdict{Acked: 10}},
@@ -128,18 +128,18 @@ func TestTableGroupsByFault(t *testing.T) {
 	assert.True(t, strings.HasPrefix(lines[4], "| **all** | 3 | 3 | 2 of 3 |"), lines[4])
 }
 
-func TestReignsComeFromTheJournal(t *testing.T) {
+func TestMasterPeriodsAreDerivedFromTheJournal(t *testing.T) {
 	ended := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	note := func(goal promote.Goal, server string, ms int64) promote.Note {
 		return promote.Note{Step: promote.Step{Goal: goal, Server: server}.String(), Ms: ms}
 	}
 	history := []journal.Entry{
 		{What: "reform", Result: journal.ResultDone, At: ended},
-		{What: "switchover", Result: journal.ResultTakenBack, At: ended, From: "db1", To: "db2", Ms: 500,
+		{What: "switchover", Result: journal.ResultRolledBack, At: ended, From: "db1", To: "db2", Ms: 500,
 			Phases: []promote.Note{note(promote.Closed, "db1", 100), note(promote.Writable, "db1", 5)}},
 		{What: "failover", Result: journal.ResultDone, At: ended, Epoch: 2, From: "db1", To: "db2", Ms: 1000,
 			Phases: []promote.Note{note(promote.Drained, "db2", 300), note(promote.Writable, "db2", 50), note(promote.Published, "", 20)}},
-		{What: "failover", Result: journal.ResultOvertaken, At: ended, Epoch: 3, From: "db2", To: "db3", Ms: 1000,
+		{What: "failover", Result: journal.ResultSuperseded, At: ended, Epoch: 3, From: "db2", To: "db3", Ms: 1000,
 			Phases: []promote.Note{note(promote.Drained, "db3", 300)}},
 	}
 	assert.Equal(t, []check.Reign{{Server: "db1"},
@@ -147,7 +147,7 @@ func TestReignsComeFromTheJournal(t *testing.T) {
 		{Epoch: 3, Server: "db3", Early: ended.Add(-700 * time.Millisecond), Opened: ended}}, reigns("db1", history))
 }
 
-func TestPromotionsAreCounted(t *testing.T) {
+func TestCampaignCountsPromotionsFromTheHistory(t *testing.T) {
 	entry := func(what promote.Kind, result journal.Result, to string, opened ...string) journal.Entry {
 		e := journal.Entry{What: string(what), Result: result, To: to}
 		for _, server := range opened {
@@ -156,10 +156,10 @@ func TestPromotionsAreCounted(t *testing.T) {
 		return e
 	}
 	handover, overtaken := entry(promote.Switchover, journal.ResultDone, "db2", "db2"),
-		entry(promote.Switchover, journal.ResultOvertaken, "db2", "db2")
-	unheard := entry(promote.Switchover, journal.ResultOvertaken, "db2")
+		entry(promote.Switchover, journal.ResultSuperseded, "db2", "db2")
+	unheard := entry(promote.Switchover, journal.ResultSuperseded, "db2")
 	away, failover := entry(promote.Switchover, journal.ResultDone, "db3", "db3"), entry(promote.Failover, journal.ResultDone, "db3", "db3")
-	back := entry(promote.Switchover, journal.ResultTakenBack, "db2", "db1")
+	back := entry(promote.Switchover, journal.ResultRolledBack, "db2", "db1")
 	for name, tt := range map[string]struct {
 		fault      string
 		history    []journal.Entry
@@ -191,7 +191,7 @@ func TestPromotionsAreCounted(t *testing.T) {
 	}
 }
 
-func TestWhatCountsAsRest(t *testing.T) {
+func TestCampaignRecognizesASettledChain(t *testing.T) {
 	healthy := func() api.Product {
 		return api.Product{Protected: true, Verdict: topology.Verdict{Rule: "healthy"},
 			Servers: []api.Server{{Server: topology.Server{Name: "db1", Standing: topology.In}}}}

@@ -12,7 +12,7 @@ import (
 )
 
 // The campaign relies on the text of Go's time.Now: a new Go shows here.
-func TestAProgramWithAWrongClock(t *testing.T) {
+func TestCampaignCanBuildABinaryWithASkewedClock(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a part of the standard library")
 	}

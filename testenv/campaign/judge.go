@@ -93,7 +93,7 @@ func opening(e journal.Entry) int {
 	opened := slices.IndexFunc(e.Phases, func(n promote.Note) bool {
 		return n.Step == promote.Step{Goal: promote.Writable, Server: e.To}.String()
 	})
-	if opened < 0 && e.Result == journal.ResultOvertaken {
+	if opened < 0 && e.Result == journal.ResultSuperseded {
 		return len(e.Phases)
 	}
 	return opened

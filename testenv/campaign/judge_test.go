@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestRunReportsALostRow(t *testing.T) {
+func TestCampaignRunReportsALostRow(t *testing.T) {
 	server, db := mysqltest.LedgerServer(t)
 	l, err := newLoad(t.Context(), server, 1)
 	require.NoError(t, err)

@@ -82,7 +82,7 @@ func Run(ctx context.Context, o Options) error {
 	case interactive:
 		open, end := context.WithCancel(ctx)
 		defer end()
-		url, _, err := login.Here(open, "127.0.0.1:0", journal.Session{Name: "demo", Role: journal.Admin}, login.Forever,
+		url, _, err := login.ServeLocal(open, "127.0.0.1:0", journal.Session{Name: "demo", Role: journal.Admin}, login.Forever,
 			panel.New(panel.Config{Client: s.Client}))
 		if err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestTheScreenTellsHowARebuildGoes(t *testing.T) {
+func TestDemoScreenShowsRebuildProgress(t *testing.T) {
 	f := healthyFrame()
 	f.product.Servers[3].Standing, f.product.Servers[3].Why = topology.Quarantined, "db4 holds 1 transactions that master db1 never had"
 	f.product.Open = &promote.Progress{Next: 1, Plan: promote.Plan{ID: 9, Kind: promote.Rebuild, Target: "db4",

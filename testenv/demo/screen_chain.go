@@ -85,7 +85,7 @@ func (f frame) server(c columns, s api.Server) line {
 	l.add(f.zoneStyle(s.Zone), s.Zone)
 	l.tab(c.state)
 	state := f.state(s)
-	l.add(state.style, console.Cut(state.text, c.follows-c.state-1))
+	l.add(state.style, console.Truncate(state.text, c.follows-c.state-1))
 	l.tab(c.follows)
 	follows := f.follows(s)
 	l.add(follows.style, follows.text)

@@ -87,7 +87,7 @@ func (f frame) lines(width, height int) []line {
 		top = append(top, line{})
 	}
 	top = append(top, f.trio())
-	if f.product.Copies != nil {
+	if f.product.Backups != nil {
 		top = append(top, f.copies())
 	}
 	top = append(top, f.writers(width)...)
@@ -220,7 +220,7 @@ func (f frame) trio() line {
 
 // copies is how old the newest copy in the stores is, and what would be lost with all else.
 func (f frame) copies() line {
-	c := f.product.Copies
+	c := f.product.Backups
 	l := line{{console.Dim, " backups   "}}
 	switch {
 	case c.Away:

@@ -94,7 +94,7 @@ func entryText(e journal.Entry) (console.Style, string) {
 	var left []string
 	for _, note := range e.Phases {
 		if note.Failed {
-			left = append(left, console.PlainStep(note.Step))
+			left = append(left, console.DescribeStep(note.Step))
 		}
 	}
 	if len(left) > 0 {

@@ -151,7 +151,7 @@ func refusal(err error) string {
 // drill rehearses a restore from the stores in the background.
 func (s *screen) drill(ctx context.Context, f frame) {
 	switch {
-	case f.product.Copies == nil || f.product.Copies.Newest == nil:
+	case f.product.Backups == nil || f.product.Backups.Newest == nil:
 		s.note(console.Warn, "there is no backup yet")
 		return
 	case !s.drilling.CompareAndSwap(false, true):

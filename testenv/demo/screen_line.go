@@ -105,14 +105,14 @@ func wrapWords(text string, width, n int) []string {
 		case utf8.RuneCountInString(current)+1+utf8.RuneCountInString(word) <= width:
 			current += " " + word
 		case len(out) == n-1:
-			return append(out, console.Cut(current+" "+strings.Join(words[i:], " "), width))
+			return append(out, console.Truncate(current+" "+strings.Join(words[i:], " "), width))
 		default:
 			out = append(out, current)
 			current = word
 		}
 	}
 	if current != "" {
-		out = append(out, console.Cut(current, width))
+		out = append(out, console.Truncate(current, width))
 	}
 	return out
 }

@@ -105,14 +105,14 @@ func unansweredFrame() frame {
 	f.statusAt = screenTime.Add(-4 * time.Second)
 	f.servers["db1"], f.servers["db4"] = frozen, starting
 	f.check = check{at: screenTime, lost: 2}
-	f.product.Copies = &api.Copies{Away: true}
+	f.product.Backups = &api.Copies{Away: true}
 	return f
 }
 
 // copiesFrame has a dump service.
 func copiesFrame() frame {
 	f := healthyFrame()
-	f.product.Copies = &api.Copies{Report: wire.Report{Newest: &wire.Copy{AgeMs: 12_400, Bytes: 5_240_000, TookMs: 640},
+	f.product.Backups = &api.Copies{Report: wire.Report{Newest: &wire.Copy{AgeMs: 12_400, Bytes: 5_240_000, TookMs: 640},
 		Running: &wire.Running{}, Stores: []wire.StoreReport{{ShippedMs: 3100}, {ShippedMs: -1}, {ShippedMs: 4100}},
 		Drill: &wire.DrillNote{Passed: true, RestoreMs: 8200}}}
 	return f
@@ -156,7 +156,7 @@ func golden(t *testing.T, name, got string) {
 	assert.Equal(t, string(want), got)
 }
 
-func TestScreensLookLikeThis(t *testing.T) {
+func TestDemoScreensMatchTheGoldenFiles(t *testing.T) {
 	for _, size := range [][2]int{{80, 24}, {120, 40}} {
 		for _, c := range shownFrames {
 			name := fmt.Sprintf("screen-%s-%dx%d", c.name, size[0], size[1])
@@ -167,7 +167,7 @@ func TestScreensLookLikeThis(t *testing.T) {
 
 var escapes = regexp.MustCompile("\x1b\\[[0-9;?]*[A-Za-z]")
 
-func TestScreensFillEverySizeAndNoMore(t *testing.T) {
+func TestDemoScreensFitEveryTerminalSizeExactly(t *testing.T) {
 	for _, c := range shownFrames {
 		for _, size := range [][2]int{{1, 1}, {20, 3}, {60, 12}, {80, 24}, {99, 29}, {100, 30}, {120, 40}, {300, 90}} {
 			lines := c.frame().lines(size[0], size[1])
@@ -184,7 +184,7 @@ func TestScreensFillEverySizeAndNoMore(t *testing.T) {
 	}
 }
 
-func TestTheKeysAreAlwaysInSight(t *testing.T) {
+func TestDemoScreenAlwaysShowsTheKeyBindings(t *testing.T) {
 	for _, c := range shownFrames {
 		for _, size := range [][2]int{{80, 24}, {80, 16}, {100, 30}, {120, 40}} {
 			lines := c.frame().lines(size[0], size[1])
@@ -193,7 +193,7 @@ func TestTheKeysAreAlwaysInSight(t *testing.T) {
 	}
 }
 
-func TestWordsWrapAndWhatIsLeftIsCut(t *testing.T) {
+func TestWordWrapTruncatesAfterTheLastLine(t *testing.T) {
 	assert.Empty(t, wrapWords("", 10, 2))
 	assert.Equal(t, []string{"one two"}, wrapWords("one two", 10, 2))
 	assert.Equal(t, []string{"one two", "three"}, wrapWords("one two three", 10, 2))
@@ -201,7 +201,7 @@ func TestWordsWrapAndWhatIsLeftIsCut(t *testing.T) {
 	assert.Equal(t, []string{"incompreh…"}, wrapWords("incomprehensible", 10, 1))
 }
 
-func TestTallyFindsOutages(t *testing.T) {
+func TestWriteCounterDetectsOutages(t *testing.T) {
 	second := int64(time.Second / time.Microsecond)
 	begin := screenTime.UnixMicro()
 	var counted tally
@@ -233,7 +233,7 @@ func TestTallyFindsOutages(t *testing.T) {
 	assert.Equal(t, []int{0, 0}, counted.curve(screenTime.Add(time.Hour), 2), "old slots do not come round again")
 }
 
-func TestOutagesOfOneCauseCountOnceWithTheLongest(t *testing.T) {
+func TestOutagesWithOneCauseMergeIntoTheLongest(t *testing.T) {
 	var all outages
 	all = all.add(gap{from: 100, to: 300, epoch: 2, moved: true})
 	all = all.add(gap{from: 90, to: 350, epoch: 2, moved: true})
@@ -242,7 +242,7 @@ func TestOutagesOfOneCauseCountOnceWithTheLongest(t *testing.T) {
 	assert.Equal(t, outages{{from: 90, to: 350, epoch: 2, moved: true}, {from: 1000, to: 2000, epoch: 2}}, all)
 }
 
-func TestEventsStandInTheOrderInWhichTheyHappened(t *testing.T) {
+func TestDemoEventLogIsChronological(t *testing.T) {
 	s := newScreen(&stage.Stage{Chain: &testenv.Chain{}})
 	for _, n := range []int{3, 1, 2, 2} {
 		s.log(screenTime.Add(time.Duration(n)*time.Second), console.Plain, fmt.Sprint(n))
@@ -258,7 +258,7 @@ func TestEventsStandInTheOrderInWhichTheyHappened(t *testing.T) {
 	assert.Len(t, s.snapshot().events, eventsKept)
 }
 
-func TestKeysThatMakeNoSenseSayWhy(t *testing.T) {
+func TestDemoExplainsWhyAKeyPressIsNotApplicable(t *testing.T) {
 	server := shownServer("db1", "a", topology.Master, "", 0)
 	for _, c := range []struct {
 		name    string
@@ -292,26 +292,26 @@ func TestKeysThatMakeNoSenseSayWhy(t *testing.T) {
 	}
 }
 
-func TestQuitKeys(t *testing.T) {
+func TestDemoExitsOnTheQuitKeys(t *testing.T) {
 	s := newScreen(&stage.Stage{Chain: &testenv.Chain{}})
 	assert.True(t, s.press(t.Context(), 'q'))
 	assert.True(t, s.press(t.Context(), ctrlC))
 }
 
-func TestServersThatEndUnaskedAreShown(t *testing.T) {
+func TestDemoShowsServersThatExitUnexpectedly(t *testing.T) {
 	s := newScreen(&stage.Stage{Chain: &testenv.Chain{Servers: []*testenv.Server{{Name: "db1"}, {Name: "db2"}}}})
 	s.known.servers["db2"] = killed
 	assert.Equal(t, map[string]condition{"db1": ended, "db2": killed}, s.snapshot().servers)
 }
 
-func TestAPanicBesideTheScreenEndsItInGoodOrder(t *testing.T) {
+func TestDemoShutsDownCleanlyAfterABackgroundPanic(t *testing.T) {
 	s := newScreen(&stage.Stage{Chain: &testenv.Chain{}})
 	s.start(func() { panic("no") })
 	s.work.Wait()
 	assert.ErrorContains(t, <-s.crashed, "the demo's screen broke: no")
 }
 
-func TestSilentWatchersDoNotHoldTheGathererUp(t *testing.T) {
+func TestDemoPollingIsNotBlockedByUnreachableWatchers(t *testing.T) {
 	client, err := api.NewClient([]string{"http://127.0.0.1:9"}, nil)
 	require.NoError(t, err)
 	s := newScreen(&stage.Stage{Product: "shop", Client: client, Chain: &testenv.Chain{}})
@@ -322,7 +322,7 @@ func TestSilentWatchersDoNotHoldTheGathererUp(t *testing.T) {
 	assert.True(t, s.snapshot().statusAt.IsZero())
 }
 
-func TestJournalEntriesInOneLine(t *testing.T) {
+func TestDemoFormatsEachJournalEntryAsOneLine(t *testing.T) {
 	for _, c := range []struct {
 		entry journal.Entry
 		look  console.Style
@@ -331,7 +331,7 @@ func TestJournalEntriesInOneLine(t *testing.T) {
 		{journal.Entry{What: "failover", Result: journal.ResultDone, Plan: 3, From: "db1", To: "db2", Epoch: 2, Ms: 349, Why: "db1 is dead",
 			Phases: []promote.Note{{Step: "revoked db2"}, {Step: "following db4 ← db2", Failed: true}}},
 			console.Bold, "failover db1 → db2: epoch 2 in 349 ms (left for later: db4 replicates from db2), because db1 is dead"},
-		{journal.Entry{What: "rejoin", Result: journal.ResultGivenUp, Outcome: "given up: db1 is gone", Plan: 4, Ms: 12}, console.Bad,
+		{journal.Entry{What: "rejoin", Result: journal.ResultAborted, Outcome: "given up: db1 is gone", Plan: 4, Ms: 12}, console.Bad,
 			"rejoin in 12 ms, given up: db1 is gone"},
 		{journal.Entry{What: "quarantine", Result: journal.ResultDone, Plan: 5, Ms: 8, Why: "db1 holds more"}, console.Bad,
 			"quarantine in 8 ms, because db1 holds more"},

@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/farm"
 )
 
-// TestWatchersTakeAFarmForServers: every statement of a look and of a failover is answered as MySQL does.
-func TestWatchersTakeAFarmForServers(t *testing.T) {
+// TestFakeMySQLFarmSupportsProbesAndFailover: every statement of a look and of a failover is answered as MySQL does.
+func TestFakeMySQLFarmSupportsProbesAndFailover(t *testing.T) {
 	c, err := farm.NewChain(901, 100)
 	require.NoError(t, err)
 	defer c.Close()
@@ -71,7 +71,7 @@ func TestWatchersTakeAFarmForServers(t *testing.T) {
 	assert.False(t, returned.Source.Enabled)
 }
 
-func TestAFarmIsExaminedAsServersAre(t *testing.T) {
+func TestDoctorInspectsFakeServersLikeRealOnes(t *testing.T) {
 	c, err := farm.NewChain(902, 0)
 	require.NoError(t, err)
 	defer c.Close()
@@ -89,7 +89,7 @@ func TestAFarmIsExaminedAsServersAre(t *testing.T) {
 	assert.Contains(t, found["replication-account"], "Access denied")
 }
 
-func TestTheFloorEndsWhenAServerDoesNotAnswer(t *testing.T) {
+func TestBaselineMeasurementEndsWhenAServerDoesNotAnswer(t *testing.T) {
 	c, err := farm.NewChain(903, 0)
 	require.NoError(t, err)
 	defer c.Close()

@@ -41,8 +41,8 @@ func dumpAndDrill(t *trial) {
 		  echo 'drill: {every: 1m, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}'; } >/etc/failoverd/dump.yaml
 		systemctl restart failoverd-dump`)
 	drill := t.awaitAt(t.desk(), "a drill", func(p api.Product) bool {
-		return p.Copies != nil && p.Copies.Drill != nil && p.Copies.Drill.At.After(began)
-	}).Copies.Drill
+		return p.Backups != nil && p.Backups.Drill != nil && p.Backups.Drill.At.After(began)
+	}).Backups.Drill
 	assert.True(t, drill.Passed, drill.Why)
 	t.run(t.desk(), "cp -p dump.yaml /etc/failoverd; systemctl restart failoverd-dump")
 }
@@ -60,8 +60,8 @@ func (t *trial) awaitShipped(moment time.Time) {
 	t.Helper()
 	moment = moment.Add(2 * time.Second) // the dump slave may lag
 	t.awaitAt(t.desk(), "the binary log in the store", func(p api.Product) bool {
-		return p.Copies != nil && len(p.Copies.Stores) == 1 && p.Copies.Stores[0].ShippedMs >= 0 &&
-			time.Since(moment).Milliseconds() > p.Copies.Stores[0].ShippedMs
+		return p.Backups != nil && len(p.Backups.Stores) == 1 && p.Backups.Stores[0].ShippedMs >= 0 &&
+			time.Since(moment).Milliseconds() > p.Backups.Stores[0].ShippedMs
 	})
 }
 
@@ -88,7 +88,7 @@ func (t *trial) hasAllUntil(moment time.Time, ids []string) error {
 func restoreAfterDumpRebuild(t *trial) {
 	t.snapshotNow()
 	t.await("a time without a scheduled snapshot, which would close the gap", func() error {
-		if copies := t.product().Copies; copies == nil || copies.NextMs < (150*time.Second).Milliseconds() {
+		if copies := t.product().Backups; copies == nil || copies.NextMs < (150*time.Second).Milliseconds() {
 			return errors.New("one is due soon")
 		}
 		return nil

@@ -61,7 +61,7 @@ func everythingIsGone(t *trial) {
 	moment := time.Now()
 	t.awaitShipped(moment)
 	require.NoError(t, t.restoreHasAllUntil(moment, ""))
-	if drill := t.product().Copies.Drill; drill != nil {
+	if drill := t.product().Backups.Drill; drill != nil {
 		assert.True(t, drill.Passed, drill.Why)
 	}
 }

@@ -166,7 +166,7 @@ func rebootAll(t *trial) {
 
 func (t *trial) assertAllCameBack() {
 	t.awaitHealthy()
-	t.awaitAt(t.desk(), "the dump service", func(p api.Product) bool { return p.Copies != nil && !p.Copies.Away })
+	t.awaitAt(t.desk(), "the dump service", func(p api.Product) bool { return p.Backups != nil && !p.Backups.Away })
 	for _, h := range t.site.Hosts {
 		require.NoError(t, h.AwaitStarted(t.Context()))
 		assert.Empty(t, t.run(h, "systemctl list-units --failed --no-legend"), h.Name)

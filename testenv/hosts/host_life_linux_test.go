@@ -48,7 +48,7 @@ func replaceHosts(t *trial) {
 	t.replace(t.db(4), t.db(2))
 	t.app.writeTo(proxy)
 	t.assertRevoked(t.db(2), "/mnt/lost", "guard", "dump", "follower")
-	t.awaitAt(t.desk(), "the new dump service", func(p api.Product) bool { return p.Copies != nil && !p.Copies.Away })
+	t.awaitAt(t.desk(), "the new dump service", func(p api.Product) bool { return p.Backups != nil && !p.Backups.Away })
 	t.snapshotNow()
 	assert.Contains(t, oneLine(t.run(t.desk(), "failoverd backup run --check")),
 		"retention {all: 36 h, hourly: 10 days, daily: 90 days}; encrypted for "+identity.Recipient().String()+";")

@@ -73,7 +73,7 @@ func blockCommands(t *testing.T, page, containing string) (lines []line) {
 	return lines
 }
 
-func TestThePageHasTenCommandsAtMostAndEditsNoFile(t *testing.T) {
+func TestSetupGuideHasAtMostTenCommandsAndNoFileEdits(t *testing.T) {
 	assert.NotEmpty(t, pageCommands(t, firstPage))
 	assert.NotEmpty(t, pageCommands(t, disasterPage))
 	assert.NotEmpty(t, blockCommands(t, firstPage, initWithoutBucket))

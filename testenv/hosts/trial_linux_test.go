@@ -250,7 +250,7 @@ func (t *trial) assertPromotions(want ...promote.Kind) {
 	var got []promote.Kind
 	for _, e := range t.history() {
 		kind := promote.Kind(e.What)
-		if (kind == promote.Failover || kind == promote.Switchover) && (e.Result == journal.ResultDone || e.Result == journal.ResultOvertaken) {
+		if (kind == promote.Failover || kind == promote.Switchover) && (e.Result == journal.ResultDone || e.Result == journal.ResultSuperseded) {
 			got = append(got, kind)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTailReadsEachLineOnceAndLeavesAHalfWrittenOne(t *testing.T) {
+func TestLedgerTailReadsEachCompleteLineOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger.jsonl")
 	tail := Tail{Path: path}
 	none, err := tail.Read()

@@ -29,12 +29,12 @@ func cleanWrites() (inserts, deletions Writes, rows []string) {
 	return inserts, deletions, []string{"a", "d", "f", "h"}
 }
 
-func TestJudgePassesACleanLedger(t *testing.T) {
+func TestLedgerCheckPassesWhenNoWriteIsLost(t *testing.T) {
 	got := Judge(cleanWrites())
 	assert.Equal(t, Verdict{Acked: 5, Failed: 1, Unknown: 2}, got)
 }
 
-func TestJudgeNamesEachFlaw(t *testing.T) {
+func TestLedgerCheckReportsEachKindOfViolation(t *testing.T) {
 	for name, tt := range map[string]struct {
 		spoil func([]string) []string
 		want  Verdict
@@ -66,7 +66,7 @@ func TestOutageIsTheLongestGapThatEndsAfterTheEvent(t *testing.T) {
 	assert.Zero(t, writes.Outage(at(2000)))
 }
 
-func TestOutcomeOfCallsOnlyARefusalFailed(t *testing.T) {
+func TestWriteCountsAsFailedOnlyIfTheServerRefusedIt(t *testing.T) {
 	for err, want := range map[error]Outcome{
 		nil:                             Acked,
 		&mysql.MySQLError{Number: 1290}: Failed,  // read-only

@@ -12,7 +12,7 @@ import (
 )
 
 // One server stands for both: it is compared with what it held before.
-func TestSameDataSeesEachKindOfDifference(t *testing.T) {
+func TestDataComparisonDetectsEachKindOfDifference(t *testing.T) {
 	server, _ := mysqltest.LedgerServer(t)
 	const insert = "INSERT INTO shop.ledger VALUES ('a', 'web', 1, '2026-01-01')"
 	require.NoError(t, server.Exec(t.Context(), insert))

@@ -30,7 +30,7 @@ func breachesOf(row topology.Requirement) []breach {
 	return slices.DeleteFunc(slices.Clone(breaches), func(b breach) bool { return !strings.HasPrefix(b.name+"/", row.Name+"/") })
 }
 
-func TestEveryRequirementThatBearsOnSafetyCanBeBroken(t *testing.T) {
+func TestSoakCanViolateEverySafetyRequirement(t *testing.T) {
 	known := 0
 	for _, row := range topology.Requirements {
 		ways := breachesOf(row)
@@ -42,7 +42,7 @@ func TestEveryRequirementThatBearsOnSafetyCanBeBroken(t *testing.T) {
 
 // For each row: break it at the candidate, see that status says so, kill the master. No write is lost, promised or not, and
 // after the mending the chain is healthy and its servers are equal.
-func TestABrokenRequirementLosesNothing(t *testing.T) {
+func TestFailoverLosesNoWriteWhenARequirementIsViolated(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestRoundReportsALostRow(t *testing.T) {
+func TestSoakRoundReportsALostRow(t *testing.T) {
 	server, db := mysqltest.LedgerServer(t)
 	l := &load{pools: map[string]*sql.DB{server.Name: db}}
 	for range 2 {

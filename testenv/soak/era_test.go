@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
-func TestARestoreIsHeldAgainstTheHistoryOfItsTimeline(t *testing.T) {
+func TestSoakChecksARestoreAgainstTheWritesOfItsTimeline(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(1000+second, 0) }
 	write := func(id string, sent int64, outcome ledger.Outcome) ledger.Write {
 		return ledger.Write{ID: id, Sent: at(sent), Known: at(sent + 2), Outcome: outcome}

@@ -11,7 +11,7 @@ import (
 
 func second(n int) time.Time { return time.Unix(int64(n), 0) }
 
-func TestAWriteThatWasPromisedMustBeThere(t *testing.T) {
+func TestSoakRequiresEveryWriteAckedWhileProtected(t *testing.T) {
 	said := claims{{at: second(0), protected: true}, {at: second(3), protected: true}, {at: second(10)}, {at: second(11), protected: true}}
 	for name, c := range map[string]struct {
 		at             int
@@ -35,7 +35,7 @@ func TestAWriteThatWasPromisedMustBeThere(t *testing.T) {
 	}
 }
 
-func TestAStandstillMustBeNamed(t *testing.T) {
+func TestSoakRequiresTheStatusToReportStalledWrites(t *testing.T) {
 	var writes ledger.Writes
 	for n := range 40 {
 		writes = append(writes, ledger.Write{Client: web, Sent: second(n), Outcome: ledger.Unknown},

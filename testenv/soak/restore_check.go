@@ -67,10 +67,10 @@ func (d *deployment) settle(ctx context.Context, moment time.Time) error {
 		_ = testenv.Pause(ctx, 200*time.Millisecond) // the next call sees the end of ctx
 		asked := time.Now()
 		p, err := d.Status(ctx)
-		if err != nil || p.Copies == nil || p.Copies.Newest == nil || len(p.Copies.Stores) == 0 {
+		if err != nil || p.Backups == nil || p.Backups.Newest == nil || len(p.Backups.Stores) == 0 {
 			return errors.Join(errors.New("status knows no backup"), err)
 		}
-		copies, point := p.Copies, asked
+		copies, point := p.Backups, asked
 		for _, store := range copies.Stores {
 			reached := asked.Add(-time.Duration(store.ShippedMs+copies.SilentMs)*time.Millisecond - reportTravel)
 			if store.ShippedMs < 0 || reached.Before(moment) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRoundsCanBePlayedAgainAndReachEveryOperation(t *testing.T) {
+func TestSoakRoundsAreReproducibleAndCoverEveryOperation(t *testing.T) {
 	drawn := map[string]bool{}
 	for n := range 2000 {
 		script := draw(7, n)
@@ -24,7 +24,7 @@ func TestRoundsCanBePlayedAgainAndReachEveryOperation(t *testing.T) {
 	assert.NotEqual(t, draw(7, 1), draw(8, 1))
 }
 
-func TestAWrongStepIsRefusedWithTheRightOnes(t *testing.T) {
+func TestSoakScriptParserRejectsABadStepAndListsValidOnes(t *testing.T) {
 	for _, text := range []string{"kil@master", "kill", "kill@db1", "switchover@master"} {
 		_, err := ParseScript(text)
 		assert.ErrorContains(t, err, "kill -9 of mysqld", text)

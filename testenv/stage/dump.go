@@ -117,10 +117,10 @@ func (s *Stage) AwaitCopies(ctx context.Context, what string, timeout time.Durat
 		switch {
 		case err != nil:
 			return err
-		case p.Copies == nil:
+		case p.Backups == nil:
 			return fmt.Errorf("no dump service has reported; %s", tail(s.Dump.Output()))
 		}
-		out = *p.Copies
+		out = *p.Backups
 		if !wanted(out) {
 			return fmt.Errorf("%+v; %s", out, tail(s.Dump.Output()))
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestScriptReportsALostRow(t *testing.T) {
+func TestStageScriptReportsALostRow(t *testing.T) {
 	server, db := mysqltest.LedgerServer(t)
 	file, err := os.Create(filepath.Join(t.TempDir(), "ledger.jsonl"))
 	require.NoError(t, err)

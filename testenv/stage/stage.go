@@ -145,7 +145,7 @@ func (s *Stage) build(ctx context.Context) (err error) {
 	}
 	if s.options.Heartbeats {
 		accounts := mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User}}
-		for _, statement := range mysql.HeartbeatTable(accounts) {
+		for _, statement := range mysql.HeartbeatTableSQL(accounts) {
 			if err := s.Chain.At(testenv.Master).Exec(ctx, statement); err != nil {
 				return err
 			}

@@ -42,7 +42,7 @@ func Progress(open promote.Progress) string {
 	}
 	steps := open.Steps()
 	if open.Next < len(steps) {
-		text += fmt.Sprintf(": step %d of %d, %s", open.Next+1, len(steps), PlainStep(steps[open.Next].String()))
+		text += fmt.Sprintf(": step %d of %d, %s", open.Next+1, len(steps), DescribeStep(steps[open.Next].String()))
 	}
 	return text
 }
@@ -53,13 +53,13 @@ func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
 	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())
 	if underway || ok {
-		return Cause(text)
+		return StepCause(text)
 	}
-	return "waiting: " + Cause(waiting)
+	return "waiting: " + StepCause(waiting)
 }
 
-// Promise says whether acknowledged writes are on the acker's disk or only in its memory. It returns "" if unknown.
-func Promise(p topology.Promise) string {
+// DescribeDurability says whether acknowledged writes are on the acker's disk or only in its memory. It returns "" if unknown.
+func DescribeDurability(p topology.Promise) string {
 	switch p {
 	case topology.OnDisk:
 		return "acknowledged writes are on the disks of master and acker (sync_relay_log = 1)"
@@ -69,13 +69,13 @@ func Promise(p topology.Promise) string {
 	return ""
 }
 
-// Throttle returns the sentence that flow control delays commits by micros microseconds.
-func Throttle(micros int64) string {
+// DescribeThrottle returns the sentence that flow control delays commits by micros microseconds.
+func DescribeThrottle(micros int64) string {
 	return fmt.Sprintf("flow control delays commits by %.1f ms, so that the candidate keeps up", float64(micros)/1000)
 }
 
-// Estimate formats milliseconds roughly, such as "~3s", so that a page does not change with every refresh.
-func Estimate(ms int64) string {
+// RoughDuration formats milliseconds roughly, such as "~3s", so that a page does not change with every refresh.
+func RoughDuration(ms int64) string {
 	if ms < 1000 {
 		return "<1s"
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Lost returns a sentence for each thing that a failover from this server, or a rebuild, may lose.
-func Lost(from string, loss *promote.Loss) []string {
+// DescribeLoss returns a sentence for each thing that a failover from this server, or a rebuild, may lose.
+func DescribeLoss(from string, loss *promote.Loss) []string {
 	if len(loss.Reasons) > 0 && from == "" { // of a rebuild
 		return loss.Reasons
 	}
@@ -38,8 +38,8 @@ func Lost(from string, loss *promote.Loss) []string {
 	return append(out, fmt.Sprintf("%s was not probed since this watcher leads: how much it committed is not known", from))
 }
 
-// TwoMasters names the server to fence by hand before a failover with this loss. It returns "" if there is none.
-func TwoMasters(from string, loss *promote.Loss) string {
+// SplitBrainWarning names the server to fence by hand before a failover with this loss. It returns "" if there is none.
+func SplitBrainWarning(from string, loss *promote.Loss) string {
 	switch {
 	case slices.Contains(loss.Absent, from):
 		return fmt.Sprintf("as long as %s runs it may go on acknowledging writes alone: TWO MASTERS (split brain). Fence it by hand first: "+

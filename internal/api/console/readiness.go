@@ -7,34 +7,34 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Outlook describes what the loss of one host would do to writes.
-type Outlook struct {
+// HostLossEffect describes what the loss of one host would do to writes.
+type HostLossEffect struct {
 	Answer   topology.Answer
 	OfMaster bool
 	// Text has no full stop.
 	Text string
 }
 
-// Readiness describes the effect of losing the master's host, then each acker's. It returns nil if the master is already lost.
-func Readiness(ready promote.Readiness, v topology.Verdict) (out []Outlook) {
+// DescribeReadiness describes the effect of losing the master's host, then each acker's. It returns nil if the master is already lost.
+func DescribeReadiness(ready promote.Readiness, v topology.Verdict) (out []HostLossEffect) {
 	if v.Action == topology.Failover || v.Row().BlocksFailover != "" {
 		return nil
 	}
 	for i, r := range ready {
-		text := lossOfAcker(r)
+		text := describeAckerLoss(r)
 		if i == 0 {
-			text = lossOfMaster(r)
+			text = describeMasterLoss(r)
 		}
-		out = append(out, Outlook{Answer: r.Answer, OfMaster: i == 0, Text: text})
+		out = append(out, HostLossEffect{Answer: r.Answer, OfMaster: i == 0, Text: text})
 	}
 	return out
 }
 
-func lossOfMaster(r promote.Rehearsal) string {
+func describeMasterLoss(r promote.Rehearsal) string {
 	switch {
 	case r.Answer == topology.Yes:
-		return fmt.Sprintf("a failover now would take %s; noticing a lost host takes %s more", Estimate(r.Repair.Std().Milliseconds()),
-			Estimate(r.Detection.Std().Milliseconds()))
+		return fmt.Sprintf("a failover now would take %s; noticing a lost host takes %s more", RoughDuration(r.Repair.Std().Milliseconds()),
+			RoughDuration(r.Detection.Std().Milliseconds()))
 	case r.Answer != topology.No:
 		return "whether a failover would work is unknown: " + r.Why
 	case r.Obstacle == promote.ObstacleNoAcker:
@@ -43,13 +43,13 @@ func lossOfMaster(r promote.Rehearsal) string {
 	return "No automatic failover: " + r.Why
 }
 
-func lossOfAcker(r promote.Rehearsal) string {
+func describeAckerLoss(r promote.Rehearsal) string {
 	lost := "without the host of acker " + r.Server
 	switch stop := r.Detection + r.Repair; {
 	case r.Answer == topology.Yes && stop == 0:
 		return lost + ", writes would go on"
 	case r.Answer == topology.Yes:
-		return lost + ", writes would stop for " + Estimate(stop.Std().Milliseconds())
+		return lost + ", writes would stop for " + RoughDuration(stop.Std().Milliseconds())
 	case r.Answer == topology.No:
 		return lost + ", writes would not return by themselves: " + r.Why
 	}

@@ -9,21 +9,21 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// PlainStep says what a step does, such as "db4 replicates from db2". It takes the step's line in the logs (promote.Step.String),
+// DescribeStep says what a step does, such as "db4 replicates from db2". It takes the step's line in the logs (promote.Step.String),
 // because the history keeps nothing else of it. It returns an unknown line as it is.
-func PlainStep(line string) string {
-	s, known := readStep(line)
+func DescribeStep(line string) string {
+	s, known := parseStepLine(line)
 	if !known {
 		return line
 	}
 	parts := strings.NewReplacer("SERVER", s.server, "SOURCE", cmp.Or(s.source, "its source"), "OTHERS", s.others, "NEED", s.need)
-	return parts.Replace(s.sentence())
+	return parts.Replace(s.template())
 }
 
-// Cause returns a step's error without the step's log line at its start. It adds the server's name if the rest lacks it.
-func Cause(stepError string) string {
+// StepCause returns a step's error without the step's log line at its start. It adds the server's name if the rest lacks it.
+func StepCause(stepError string) string {
 	line, cause, _ := strings.Cut(stepError, ": ")
-	switch s, known := readStep(line); {
+	switch s, known := parseStepLine(line); {
 	case !known || cause == "":
 		return stepError
 	case !strings.Contains(cause, s.server):
@@ -35,10 +35,10 @@ func Cause(stepError string) string {
 // StepFailure formats a step's error as "cause (step: what it does)", for texts that do not otherwise name the step.
 func StepFailure(stepError string) string {
 	line, cause, _ := strings.Cut(stepError, ": ")
-	if _, known := readStep(line); !known || cause == "" {
+	if _, known := parseStepLine(line); !known || cause == "" {
 		return stepError
 	}
-	return cause + " (step: " + PlainStep(line) + ")"
+	return cause + " (step: " + DescribeStep(line) + ")"
 }
 
 // loggedStep is a plan step parsed from its log line.
@@ -51,21 +51,21 @@ type loggedStep struct {
 var stepLine = regexp.MustCompile(`^([a-z-]+)(?: ([\w.-]+))?(?: (?:←|with) ([\w.-]+))?` + // goal, server, source
 	`(?: \{(\S+)\})?(?:, \d+ of \{\S+\}| (\d+))?(?: (in|out|maintenance|quarantined))?$`) // others, need, standing
 
-func readStep(line string) (s loggedStep, known bool) {
+func parseStepLine(line string) (s loggedStep, known bool) {
 	m := stepLine.FindStringSubmatch(line)
 	if m == nil {
 		return s, false
 	}
 	s = loggedStep{goal: promote.Goal(m[1]), server: m[2], source: m[3], others: strings.ReplaceAll(m[4], ",", ", "), need: m[5],
 		standing: topology.Standing(m[6])}
-	return s, s.sentence() != ""
+	return s, s.template() != ""
 }
 
-// sentence returns the sentence that describes the step, with placeholders such as SERVER. It returns "" for an unknown step.
-func (s loggedStep) sentence() string {
+// template returns the sentence that describes the step, with placeholders such as SERVER. It returns "" for an unknown step.
+func (s loggedStep) template() string {
 	switch {
 	case s.goal == promote.Standing:
-		return standings[s.standing]
+		return standingTemplates[s.standing]
 	case s.goal == promote.Revoked && s.others != "":
 		return "SERVER, OTHERS stop receiving from the old master"
 	case s.goal == promote.Fed && s.others != "":
@@ -77,11 +77,11 @@ func (s loggedStep) sentence() string {
 	case s.goal == promote.Delayed && s.need == "":
 		return "SERVER replicates without a delay"
 	}
-	return sentences[s.goal]
+	return stepTemplates[s.goal]
 }
 
-// sentences describe each goal in plain words, because the goals' names in journals and logs say little to a newcomer.
-var sentences = map[promote.Goal]string{
+// stepTemplates describe each goal in plain words, because the goals' names in journals and logs say little to a newcomer.
+var stepTemplates = map[promote.Goal]string{
 	promote.Revoked:          "SERVER stops receiving from its source",
 	promote.Drained:          "SERVER executes all that it received",
 	promote.Fed:              "SERVER gets what other replicas received",
@@ -116,7 +116,7 @@ var sentences = map[promote.Goal]string{
 	promote.Freed:            "clients can log in at SERVER again",
 }
 
-var standings = map[topology.Standing]string{
+var standingTemplates = map[topology.Standing]string{
 	topology.In:          "SERVER is in rotation",
 	topology.Out:         "SERVER is out of rotation",
 	topology.Maintenance: "SERVER is in maintenance",

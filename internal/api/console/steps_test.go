@@ -10,14 +10,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestEveryGoalHasASentence(t *testing.T) {
+func TestEveryPlanGoalHasADescription(t *testing.T) {
 	for _, g := range promote.Goals {
 		line := promote.Step{Goal: g.Goal, Server: "db1", Source: "db2", Others: []string{"db3"}, Need: 1, Standing: topology.In}.String()
-		assert.NotEqual(t, line, PlainStep(line))
+		assert.NotEqual(t, line, DescribeStep(line))
 	}
 }
 
-func TestPlainStepNamesTheServersOfTheStep(t *testing.T) {
+func TestStepDescriptionNamesItsServers(t *testing.T) {
 	two := []string{"db3", "db4"}
 	for want, step := range map[string]promote.Step{
 		"db2 gets what it lacks from db3, db4":         {Goal: promote.Fed, Server: "db2", Others: two, Ackers: []string{"db2"}, Need: 1},
@@ -33,11 +33,11 @@ func TestPlainStepNamesTheServersOfTheStep(t *testing.T) {
 		"web servers learn the new state":              {Goal: promote.Published},
 		"unheard-of db1":                               {Goal: "unheard-of", Server: "db1"},
 	} {
-		assert.Equal(t, want, PlainStep(step.String()))
+		assert.Equal(t, want, DescribeStep(step.String()))
 	}
 }
 
-func TestWaitingNamesServerAndCause(t *testing.T) {
+func TestWaitingTextNamesServerAndCause(t *testing.T) {
 	step := fmt.Errorf("cloned db1 with db4: %w", fmt.Errorf("db1 clones from 10.0.0.4:3306, FILE COPY 34%%: %w", promote.ErrUnderway))
 	assert.Equal(t, "db1 clones from 10.0.0.4:3306, FILE COPY 34%", Waiting(step.Error(), false), "as a watcher of the first release says it")
 	assert.Equal(t, "a copy that takes its time", Waiting("a copy that takes its time", true))
@@ -45,7 +45,7 @@ func TestWaitingNamesServerAndCause(t *testing.T) {
 	assert.Equal(t, "waiting: db3 is down: no route", Waiting("db3 is down: no route", false))
 }
 
-func TestStepFailureSaysTheCauseFirst(t *testing.T) {
+func TestStepFailureStartsWithTheCause(t *testing.T) {
 	assert.Equal(t, "db3 does not answer (step: db2 gets what it lacks from db3, db4)",
 		StepFailure("fed db2 {db3,db4}, 1 of {db2}: db3 does not answer"))
 	assert.Equal(t, "no step: no answer", StepFailure("no step: no answer"))

@@ -64,8 +64,8 @@ const (
 	Bad   Style = "31"
 )
 
-// Cut shortens text to width characters, and ends it with "…" if it was longer.
-func Cut(text string, width int) string {
+// Truncate shortens text to width characters, and ends it with "…" if it was longer.
+func Truncate(text string, width int) string {
 	if utf8.RuneCountInString(text) <= width {
 		return text
 	}

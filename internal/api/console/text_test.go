@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestSizesAndAges(t *testing.T) {
+func TestSizesAndAgesAreFormattedWithUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1 kB", 999_999: "1 MB", 5_300_000_000: "5.3 GB",
 		123_456_789: "123 MB", 99_600_000: "100 MB"} {
 		assert.Equal(t, want, Size(n))

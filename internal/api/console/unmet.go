@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Unmet describes the requirements that servers fail, with consequence and fix. Servers with the same fault share a text. It omits
+// DescribeUnmet describes the requirements that servers fail, with consequence and fix. Servers with the same fault share a text. It omits
 // what the operator chose in the inventory, and doubted data while its cause is listed.
-func Unmet(byServer map[string][]topology.Unmet) []string {
+func DescribeUnmet(byServer map[string][]topology.Unmet) []string {
 	var faults []string
 	servers := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(byServer)) {
@@ -20,7 +20,7 @@ func Unmet(byServer map[string][]topology.Unmet) []string {
 				u.Requirement == topology.ReqCompleteData && slices.ContainsFunc(byServer[name], skipsRows) {
 				continue
 			}
-			fault := fmt.Sprintf("%s. %s. To fix: %s", u, consequence(u), u.Mend)
+			fault := fmt.Sprintf("%s. %s. To fix: %s", u, describeConsequence(u), u.Mend)
 			if servers[fault] == nil {
 				faults = append(faults, fault)
 			}
@@ -44,14 +44,14 @@ func skipsRows(u topology.Unmet) bool {
 	})
 }
 
-func consequence(u topology.Unmet) string {
+func describeConsequence(u topology.Unmet) string {
 	if u.Bars != 0 {
-		return "Such a server may not be " + anyOf(u.Bars)
+		return "Such a server may not be " + joinRolesWithOr(u.Bars)
 	}
-	return "Writes are not protected while such a server is " + anyOf(u.Weakens)
+	return "Writes are not protected while such a server is " + joinRolesWithOr(u.Weakens)
 }
 
-func anyOf(roles topology.Role) string {
+func joinRolesWithOr(roles topology.Role) string {
 	text := roles.String()
 	if last := strings.LastIndex(text, ", "); last >= 0 {
 		return text[:last] + " or " + text[last+2:]

@@ -70,7 +70,7 @@ func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
 		return api.Errorf(api.Forbidden, "the certificate has no role that its CA may give").WithHelp("make one with \"failoverd tls cert\"")
 	case caller.Role == "":
 		return api.Errorf(api.Forbidden, "no certificate was shown").WithHelp("give --cert and --key")
-	case !slices.Contains(a.roles, caller.Role) && !pki.IsPerson(caller.Role) && slices.Contains(a.roles, pki.RoleWatcher):
+	case !slices.Contains(a.roles, caller.Role) && !pki.IsPersonRole(caller.Role) && slices.Contains(a.roles, pki.RoleWatcher):
 		return api.Errorf(api.Forbidden, "the role %s may not do this", caller.Role).
 			WithHelp("run the command as root on a watcher. It takes the role %s: \"failoverd tls cert --role\"", strings.Join(a.roles, " or "))
 	case !slices.Contains(a.roles, caller.Role):
@@ -82,36 +82,39 @@ func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
 
 // forbid logs a forbidden request and answers it with 403. The answer has the reason (why) and what to do about it (help).
 func (h *handler) forbid(w http.ResponseWriter, r *http.Request, why, help string) {
-	h.Logger.Warn("request forbidden", "actor", actor(r), "role", pki.Role(r.TLS), "method", r.Method, "path", r.URL.Path,
+	h.Logger.Warn("request forbidden", "actor", actorOf(r), "role", pki.Role(r.TLS), "method", r.Method, "path", r.URL.Path,
 		"from", r.RemoteAddr, "why", why)
 	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help})
 }
 
-// actor returns the caller's name for the history: the certificate's name, or api.ActorHeader for panel users and without TLS. All users
+// actorOf returns the caller's name for the history: the certificate's name, or api.ActorHeader for panel users and without TLS. All users
 // of an enrolled watcher share its certificate, so a command run there is recorded as USER@WATCHER.
-func actor(r *http.Request) string {
-	if user, _, _ := strings.Cut(nameIn(r, api.ActorHeader), "@"); user != "" && via(r) == api.ViaCLI && pki.Role(r.TLS) == pki.RoleWatcher {
+func actorOf(r *http.Request) string {
+	if user, _, _ := strings.Cut(nameFromHeader(r, api.ActorHeader), "@"); user != "" && clientTool(r) == api.ViaCLI &&
+		pki.Role(r.TLS) == pki.RoleWatcher {
 		return printable.Name(user + "@" + pki.Subject(r.TLS))
 	}
 	if r.TLS != nil && !isFromPanel(r) {
 		return printable.Name(pki.Subject(r.TLS))
 	}
-	return cmp.Or(nameIn(r, api.ActorHeader), "local")
+	return cmp.Or(nameFromHeader(r, api.ActorHeader), "local")
 }
 
-// issuer returns who issued the session of the panel user for whom a watcher relays the request, or "".
-func issuer(r *http.Request) string {
+// sessionIssuer returns who issued the session of the panel user for whom a watcher relays the request, or "".
+func sessionIssuer(r *http.Request) string {
 	if !isFromPanel(r) {
 		return ""
 	}
-	return nameIn(r, api.IssuerHeader)
+	return nameFromHeader(r, api.IssuerHeader)
 }
 
-// nameIn returns the name in a header, as one line of limited length.
-func nameIn(r *http.Request, header string) string { return printable.Name(r.Header.Get(header)) }
+// nameFromHeader returns the name in a header, as one line of limited length.
+func nameFromHeader(r *http.Request, header string) string {
+	return printable.Name(r.Header.Get(header))
+}
 
-// via returns the tool that sent the request: the CLI, the panel or another API client.
-func via(r *http.Request) string {
+// clientTool returns the tool that sent the request: the CLI, the panel or another API client.
+func clientTool(r *http.Request) string {
 	if way := r.Header.Get(api.ViaHeader); way == api.ViaCLI || way == api.ViaPanel {
 		return way
 	}

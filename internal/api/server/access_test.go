@@ -56,7 +56,7 @@ func serveTLS(t testing.TB, cfg *tls.Config, h http.Handler) string {
 	return listener.Addr().String()
 }
 
-func TestTheRoleInTheCertificateDecides(t *testing.T) {
+func TestCertificateRoleDecidesAccess(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	b := apitest.New()
 	b.AddShop("shop")
@@ -90,7 +90,7 @@ func TestTheRoleInTheCertificateDecides(t *testing.T) {
 	}
 }
 
-func TestTheActorIsTheCertificatesName(t *testing.T) {
+func TestActorIsTakenFromClientCertificate(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	b := apitest.New()
 	b.AddShop("shop")
@@ -102,13 +102,13 @@ func TestTheActorIsTheCertificatesName(t *testing.T) {
 	assert.Equal(t, "the-operator", b.State().Products["shop"].Chain.Pause.Actor)
 }
 
-func TestPlainTextTakesTheActorFromTheHeader(t *testing.T) {
+func TestActorIsTakenFromHeaderWithoutTLS(t *testing.T) {
 	b, url := serve(t)
 	request(t, "POST", url+"/v1/products/shop/pause", `{"reason":"x"}`, api.ActorHeader, " bob ")
 	assert.Equal(t, "bob", b.State().Products["shop"].Chain.Pause.Actor)
 }
 
-func TestPlainTextIsForThisMachineOnly(t *testing.T) {
+func TestPlainHTTPIsAllowedOnlyFromLoopback(t *testing.T) {
 	_, url := serve(t)
 	response, body := request(t, "GET", url+"/v1/status", "", "Host", "evil.example.net")
 	assert.Equal(t, http.StatusForbidden, response.StatusCode, "another name that points here: %s", body)
@@ -128,7 +128,7 @@ func TestPlainTextIsForThisMachineOnly(t *testing.T) {
 	}
 }
 
-func TestAForeignPageCannotChangeAnything(t *testing.T) {
+func TestCrossOriginRequestCannotChangeAnything(t *testing.T) {
 	b, url := serve(t)
 	response, _ := request(t, "POST", url+"/v1/products/shop/pause", `{"reason":"x"}`, "Sec-Fetch-Site", "cross-site")
 	assert.Equal(t, http.StatusForbidden, response.StatusCode)
@@ -137,7 +137,7 @@ func TestAForeignPageCannotChangeAnything(t *testing.T) {
 	assert.Nil(t, b.State().Products["shop"].Chain.Pause)
 }
 
-func TestAServerInPlainTextTakesLoopbackAddressesOnly(t *testing.T) {
+func TestPlainHTTPServerListensOnlyOnLoopback(t *testing.T) {
 	for addr, ok := range map[string]bool{"127.0.0.1:0": true, "localhost:1": true, "[::1]:1": true, ":7480": false, "0.0.0.0:1": false,
 		"10.0.0.1:1": false} {
 		_, err := server.New(addr, http.NotFoundHandler(), nil, hclog.NewNullLogger())

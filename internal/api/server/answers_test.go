@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestAnswersAreAsTheDocumentSays asks for what a program would, and holds each answer against openapi.json.
-func TestAnswersAreAsTheDocumentSays(t *testing.T) {
+// TestResponsesMatchOpenAPIDocument asks for what a program would, and holds each answer against openapi.json.
+func TestResponsesMatchOpenAPIDocument(t *testing.T) {
 	text, err := os.ReadFile("openapi.json")
 	require.NoError(t, err)
 	doc, err := openapi3.NewLoader().LoadFromData(text)

@@ -34,23 +34,23 @@ func post(t *testing.T, url string, r wire.Report) wire.Orders {
 	return into[wire.Orders](t, "POST", url+"/v1/products/shop/copies", string(data))
 }
 
-func TestReportsOfTheDumpServiceAreInTheStatus(t *testing.T) {
+func TestStatusIncludesDumpServiceReports(t *testing.T) {
 	b, url := serve(t)
-	assert.Nil(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies, "nobody has reported")
+	assert.Nil(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Backups, "nobody has reported")
 	orders := post(t, url, reported())
 	master := apitest.Facts()["db1"]
 	assert.Equal(t, wire.Orders{Epoch: 1, Seat: topology.Dump, DisabledEvents: []string{}, Policy: &b.State().Products["shop"].Chain.Policy,
 		Master: &wire.Master{UUID: master.UUID, AgeMs: 80, Executed: master.Executed}}, orders)
 
 	b.Clock = b.Clock.Add(4 * time.Second)
-	c := into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies
+	c := into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Backups
 	require.NotNil(t, c)
 	assert.False(t, c.Away)
 	assert.EqualValues(t, 64_000, c.Newest.AgeMs, "it grows older between reports")
 	assert.EqualValues(t, 7_000, c.Stores[0].ShippedMs)
 	assert.EqualValues(t, -1, c.Stores[1].AgeMs, "what is not known stays so")
 	b.Clock = b.Clock.Add(7 * time.Second)
-	assert.True(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies.Away)
+	assert.True(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Backups.Away)
 
 	_, metrics := request(t, "GET", url+"/metrics", "")
 	for _, line := range []string{`failoverd_snapshot_age_seconds{product="shop"} 71`, `failoverd_dump_service_up{product="shop"} 0`,
@@ -62,7 +62,7 @@ func TestReportsOfTheDumpServiceAreInTheStatus(t *testing.T) {
 	assert.NotContains(t, metrics, `shipped_lag_seconds{product="shop",store="b2"}`)
 }
 
-func TestSnapshotNow(t *testing.T) {
+func TestSnapshotRequestReachesDumpService(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/snapshot"
 	e := refusal(t, "POST", path, "", http.StatusConflict)
@@ -86,7 +86,7 @@ func TestSnapshotNow(t *testing.T) {
 	assert.Contains(t, e.Help, "systemctl status failoverd-dump")
 }
 
-func TestTwoDumpServicesOfOneProductAreOneTooMany(t *testing.T) {
+func TestSecondDumpServiceOfProductIsRefused(t *testing.T) {
 	b, url := serve(t)
 	post(t, url, reported())
 	second := reported()
@@ -99,7 +99,7 @@ func TestTwoDumpServicesOfOneProductAreOneTooMany(t *testing.T) {
 	post(t, url, second) // the first is gone
 	second.Leaving = true
 	post(t, url, second)
-	assert.True(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Copies.Away)
+	assert.True(t, into[api.Status](t, "GET", url+"/v1/status", "").Products[0].Backups.Away)
 	assert.Contains(t, refusal(t, "POST", url+"/v1/products/shop/snapshot", "", http.StatusConflict).Message,
 		"the dump service of shop was stopped 0s ago")
 	post(t, url, reported()) // whom it made room for
@@ -111,7 +111,7 @@ func TestTwoDumpServicesOfOneProductAreOneTooMany(t *testing.T) {
 		"db9 is no server of shop")
 }
 
-func TestSnapshotsGiveWayToPromotions(t *testing.T) {
+func TestSnapshotsYieldToPromotions(t *testing.T) {
 	for name, c := range map[string]struct {
 		set  func(*testing.T, *apitest.Backend)
 		wait string
@@ -137,7 +137,7 @@ func TestSnapshotsGiveWayToPromotions(t *testing.T) {
 	}
 }
 
-func TestEventsOfCopiesGoToTheHistory(t *testing.T) {
+func TestBackupEventsAreRecordedInHistory(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/copies/event"
 	into[api.Ack](t, "POST", path, `{"server":"db4","what":"drill","outcome":"failed: chunk 3 of shop.orders is damaged","ms":1200}`)
@@ -151,7 +151,7 @@ func TestEventsOfCopiesGoToTheHistory(t *testing.T) {
 }
 
 // Watchers of earlier releases refuse a report with a member that they do not know.
-func TestTheScheduleIsNoMemberOfTheReportThatIsSent(t *testing.T) {
+func TestBackupReportOmitsScheduleFromBodyForOlderWatchers(t *testing.T) {
 	var members map[string]any
 	earlier := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		assert.NoError(t, json.NewDecoder(r.Body).Decode(&members))
@@ -163,7 +163,7 @@ func TestTheScheduleIsNoMemberOfTheReportThatIsSent(t *testing.T) {
 	report := reported()
 	report.Schedule = &wire.Schedule{ShipEveryMs: 5000}
 	report.Restorable = &wire.Restorable{Encryption: wire.Encrypted}
-	_, err = client.ReportCopies(t.Context(), "shop", report)
+	_, err = client.ReportBackups(t.Context(), "shop", report)
 	require.NoError(t, err)
 	assert.Contains(t, members, "instance")
 	assert.NotContains(t, members, "schedule")

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestBrake(t *testing.T) {
+func TestBrakeCanBeReadAndSet(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/brake"
 	brake := into[api.Brake](t, "GET", path, "")
@@ -58,13 +58,13 @@ func TestBrake(t *testing.T) {
 	assert.Empty(t, brake.Actor)
 }
 
-// TestTheBrakeHoldsWhenAnotherFailoverWouldBeRefused compares what is shown with
+// TestBrakeHoldsWhenNextFailoverWouldBeRefused compares what is shown with
 // what the journal does.
-func TestTheBrakeHoldsWhenAnotherFailoverWouldBeRefused(t *testing.T) {
+func TestBrakeHoldsWhenNextFailoverWouldBeRefused(t *testing.T) {
 	names := []string{"a", "b", "c", "d"}
 	for products := 1; products <= len(names); products++ {
 		b, url := serve(t)
-		b.Must(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
+		b.Must(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 		for _, name := range names[:products] {
 			b.AddShop(name)
 			b.See(name, apitest.DeadMasterViews(name)...)
@@ -75,7 +75,7 @@ func TestTheBrakeHoldsWhenAnotherFailoverWouldBeRefused(t *testing.T) {
 				live, err := b.Live(t.Context(), name, false)
 				require.NoError(t, err)
 				if plan := promote.For(live.Case, live.Verdict); plan != nil && b.State().Products[name].Open == nil {
-					refused = refused || b.State().Do(0, journal.Command{At: b.Clock, Accept: plan}) != nil
+					refused = refused || b.State().ApplyCommand(0, journal.Command{At: b.Clock, Accept: plan}) != nil
 				}
 			}
 			assert.Equal(t, refused, into[api.Brake](t, "GET", url+"/v1/brake", "").Holds, "%d of %d failed", failed, products)
@@ -93,7 +93,8 @@ func TestSkippedFailoversAreCounted(t *testing.T) {
 	b, url := serve(t)
 	_, text := request(t, "GET", url+"/metrics", "")
 	assert.Contains(t, text, "failoverd_failovers_skipped_total{product=\"shop\"} 0\n")
-	b.Must(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover, Why: "db1 is dead",
+	b.Must(journal.Command{Actor: "failoverd", Skipped: &journal.SkippedRecovery{Product: "shop", Action: topology.Failover,
+		Why:     "db1 is dead",
 		Because: "the brake"}})
 	for range 2 {
 		_, text = request(t, "GET", url+"/metrics", "")

@@ -31,7 +31,7 @@ type call struct {
 func (c *call) caller() control.Caller {
 	identity := pki.Identify(c.request.TLS)
 	from, _, _ := net.SplitHostPort(c.request.RemoteAddr)
-	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: issuer(c.request),
+	return control.Caller{Actor: c.actor, Via: c.via, From: from, IssuedBy: sessionIssuer(c.request),
 		Guard: identity.Role == pki.RoleGuard, Identity: identity}
 }
 

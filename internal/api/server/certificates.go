@@ -88,15 +88,15 @@ func (c *Certificates) closeOldConnection(w http.ResponseWriter, r *http.Request
 }
 
 // contacts returns the most recently seen certificate of each owner, and when it was seen.
-func (c *Certificates) contacts() []control.Contact {
+func (c *Certificates) contacts() []control.CertificateUse {
 	if c == nil {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []control.Contact
+	var out []control.CertificateUse
 	for _, met := range c.seen {
-		out = append(out, control.Contact{Identity: met.identity, At: met.at})
+		out = append(out, control.CertificateUse{Identity: met.identity, At: met.at})
 	}
 	return out
 }
@@ -125,8 +125,8 @@ func (h *handler) certificatesInUse(now time.Time) []api.Certificate {
 	})
 }
 
-// expiring returns the certificates that have expired or expire within a month. A caller limited to products sees only its own.
-func (h *handler) expiring(caller pki.Identity, now time.Time) []api.Certificate {
+// expiringCerts returns the certificates that have expired or expire within a month. A caller limited to products sees only its own.
+func (h *handler) expiringCerts(caller pki.Identity, now time.Time) []api.Certificate {
 	all := slices.DeleteFunc(h.certificatesInUse(now), func(one api.Certificate) bool {
 		return len(caller.Products) > 0 && (one.Role != caller.Role || one.Name != caller.Name)
 	})

@@ -16,7 +16,7 @@ import (
 )
 
 // A web server's certificate is shown here every day, so this is the place that can warn before it expires.
-func TestCertificatesAreSpokenOfBeforeTheyEnd(t *testing.T) {
+func TestCertificatesAreReportedBeforeTheyExpire(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	now := time.Now()
 	addr := serveTLS(t, serverTLS, apitest.NewHandler(apitest.New(),
@@ -47,7 +47,7 @@ func TestCertificatesAreSpokenOfBeforeTheyEnd(t *testing.T) {
 }
 
 // A web server's connection may last for months, and it shows the certificate that it began with.
-func TestARenewedCertificateIsSoonKnown(t *testing.T) {
+func TestWatcherSoonSeesRenewedClientCertificate(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	now := time.Now()
 	addr := serveTLS(t, serverTLS, apitest.NewHandler(apitest.New(),

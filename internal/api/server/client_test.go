@@ -41,7 +41,7 @@ func pair(t *testing.T) (leader, other *apitest.Backend, leaderURL, otherURL str
 	return leader, other, leaderURL, otherURL
 }
 
-func TestTheOtherWatcherSendsTheClientToTheLeader(t *testing.T) {
+func TestNonLeaderRedirectsClientToLeader(t *testing.T) {
 	leader, other, leaderURL, otherURL := pair(t)
 	response, _ := request(t, "POST", otherURL+"/v1/products/shop/pause?x=1", `{"reason":"x"}`)
 	assert.Equal(t, http.StatusTemporaryRedirect, response.StatusCode)
@@ -61,7 +61,7 @@ func TestTheOtherWatcherSendsTheClientToTheLeader(t *testing.T) {
 	assert.False(t, status.Leads)
 }
 
-func TestWithoutALeaderReadsAreAnsweredAndChangesAreNot(t *testing.T) {
+func TestReadsSucceedAndChangesFailWithoutLeader(t *testing.T) {
 	b, url := serve(t)
 	b.LeaderID, b.LeaderAPI = "", ""
 	client := newClient(t, url)
@@ -73,7 +73,7 @@ func TestWithoutALeaderReadsAreAnsweredAndChangesAreNot(t *testing.T) {
 	assert.Equal(t, topology.Auto, b.State().Products["shop"].Chain.Mode)
 }
 
-func TestHistoryIsTakenFromWhoKnowsALeader(t *testing.T) {
+func TestClientPrefersHistoryFromWatcherThatKnowsLeader(t *testing.T) {
 	cut, cutURL := serve(t)
 	cut.Self, cut.LeaderID, cut.LeaderAPI = "w3", "", ""
 	leader, leaderURL := serve(t)
@@ -103,7 +103,7 @@ func TestHistoryIsTakenFromWhoKnowsALeader(t *testing.T) {
 	assert.Equal(t, []string{"w3"}, alone, "an old answer is better than none, and is said to be one")
 }
 
-func TestALeaderWithoutKnownAddressIsSaid(t *testing.T) {
+func TestErrorNamesLeaderWhoseAddressIsUnknown(t *testing.T) {
 	b, url := serve(t)
 	b.LeaderID, b.LeaderAPI = "w2", ""
 	err := newClient(t, url).SetMode(t.Context(), "shop", topology.Observe)
@@ -111,7 +111,7 @@ func TestALeaderWithoutKnownAddressIsSaid(t *testing.T) {
 	assert.Contains(t, err.Error(), "w2 leads")
 }
 
-func TestTheClientWaitsForAnElection(t *testing.T) {
+func TestClientWaitsForElection(t *testing.T) {
 	b, url := serve(t)
 	var asked atomic.Int32
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -130,14 +130,14 @@ func TestTheClientWaitsForAnElection(t *testing.T) {
 	assert.EqualValues(t, 3, asked.Load())
 }
 
-func TestEndpointsThatAreDownAreSkipped(t *testing.T) {
+func TestClientSkipsUnreachableEndpoints(t *testing.T) {
 	b, url := serve(t)
 	client := newClient(t, deadAddress(t), url)
 	require.NoError(t, client.SetMode(t.Context(), "shop", topology.Observe))
 	assert.Equal(t, topology.Observe, b.State().Products["shop"].Chain.Mode)
 }
 
-func TestAllEndpointsDownChangesNothingAndSaysSo(t *testing.T) {
+func TestClientReportsNoChangeWhenAllEndpointsAreDown(t *testing.T) {
 	one, two := deadAddress(t), deadAddress(t)
 	err := newClient(t, one, two).SetMode(t.Context(), "shop", topology.Observe)
 	require.ErrorIs(t, err, api.ErrUnreachable)
@@ -146,7 +146,7 @@ func TestAllEndpointsDownChangesNothingAndSaysSo(t *testing.T) {
 	assert.Contains(t, err.Error(), two)
 }
 
-func TestAChangeWhoseAnswerIsLostIsSentOnce(t *testing.T) {
+func TestClientDoesNotResendChangeAfterLostResponse(t *testing.T) {
 	var sent atomic.Int32
 	cut := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		sent.Add(1)
@@ -172,7 +172,7 @@ func TestAChangeWhoseAnswerIsLostIsSentOnce(t *testing.T) {
 	require.NoError(t, err, "and so may a read")
 }
 
-func TestARefusalKeepsItsReasons(t *testing.T) {
+func TestClientErrorKeepsRefusalReasons(t *testing.T) {
 	_, url := serve(t)
 	_, err := newClient(t, url).Switchover(t.Context(), "shop", api.SwitchoverRequest{To: "db3"})
 	var refused *api.Error
@@ -182,7 +182,7 @@ func TestARefusalKeepsItsReasons(t *testing.T) {
 	assert.Contains(t, refused.Help, "failoverd server make-candidate shop db3")
 }
 
-func TestSomethingElseAtTheAddressIsSaid(t *testing.T) {
+func TestClientReportsResponseFromNonWatcher(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "Bad Gateway", http.StatusBadGateway)
 	}))
@@ -191,7 +191,7 @@ func TestSomethingElseAtTheAddressIsSaid(t *testing.T) {
 	assert.ErrorContains(t, err, "502 Bad Gateway")
 }
 
-func TestACertificateOfAnotherAuthorityIsForbiddenNotUnknown(t *testing.T) {
+func TestCertificateOfOtherCAIsForbiddenNotUnknownOutcome(t *testing.T) {
 	serverTLS, _ := certificates(t)
 	_, strangers := certificates(t)
 	addr := serveTLS(t, serverTLS, apitest.NewHandler(apitest.New(), apitest.Options{}))
@@ -214,7 +214,7 @@ func TestACertificateOfAnotherAuthorityIsForbiddenNotUnknown(t *testing.T) {
 	assert.Equal(t, api.Forbidden, refused.Code)
 }
 
-func TestEndpointsAreChecked(t *testing.T) {
+func TestClientRejectsInvalidEndpoints(t *testing.T) {
 	for _, endpoint := range []string{"", "ftp://x:1", "http://u:p@x:1", "http://x:1/path", "https://x:1"} {
 		_, err := api.NewClient([]string{endpoint}, nil)
 		assert.Error(t, err, endpoint)
@@ -234,9 +234,9 @@ func deadAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestTheAnswerToALargeChangeArrives: a watcher that sends a change on or refuses it
+// TestClientReceivesResponseToLargeRequest: a watcher that sends a change on or refuses it
 // has no use for its body. One in six callers saw a reset connection instead of the answer.
-func TestTheAnswerToALargeChangeArrives(t *testing.T) {
+func TestClientReceivesResponseToLargeRequest(t *testing.T) {
 	b := apitest.New()
 	server := httptest.NewTLSServer(apitest.NewHandler(b, apitest.Options{}))
 	t.Cleanup(server.Close)

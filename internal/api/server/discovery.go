@@ -14,8 +14,8 @@ const (
 	exporterPort  = "9104" // mysqld_exporter's own default
 )
 
-// discover serves Prometheus' HTTP service discovery. It returns the addresses of the MySQL exporters, or of the watchers.
-func (h *handler) discover(ctx context.Context, c *call) (any, error) {
+// prometheusTargets serves Prometheus' HTTP service discovery. It returns the addresses of the MySQL exporters, or of the watchers.
+func (h *handler) prometheusTargets(ctx context.Context, c *call) (any, error) {
 	query, err := c.parameters("of", "port", "product", "local")
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestPrometheusFindsEveryServer(t *testing.T) {
+func TestPrometheusDiscoveryListsEveryServer(t *testing.T) {
 	b, url := serve(t)
 	found := into[[]api.Targets](t, "GET", url+"/v1/discovery/prometheus", "")
 	if assert.Len(t, found, 4) {

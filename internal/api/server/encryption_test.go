@@ -11,14 +11,14 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestReportedRecipientsReachTheJournal(t *testing.T) {
+func TestBackupEncryptionRecipientsAreStoredInJournal(t *testing.T) {
 	b, url := serve(t)
 	client, err := api.NewClient([]string{url}, nil)
 	require.NoError(t, err)
 	for _, recipients := range [][]string{{"age1a", "age1b"}, nil} {
 		report := reported()
 		report.Encryption = &wire.Encryption{Recipients: recipients}
-		_, err = client.ReportCopies(t.Context(), "shop", report)
+		_, err = client.ReportBackups(t.Context(), "shop", report)
 		require.NoError(t, err)
 		assert.Equal(t, &journal.Encryption{Recipients: recipients}, b.State().Clone().Products["shop"].Encryption)
 	}

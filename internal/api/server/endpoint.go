@@ -19,7 +19,7 @@ type endpoint struct {
 // query describes query parameters, by name.
 type query map[string]string
 
-func (e endpoint) with(q query) endpoint {
+func (e endpoint) withQuery(q query) endpoint {
 	e.query = q
 	return e
 }
@@ -62,19 +62,19 @@ func withAck[In any](do func(context.Context, control.Caller, string, In) error)
 	})
 }
 
-// ackFor adapts a control.Service method that takes the named path parameter, and returns only an error.
-func ackFor(part string, do func(context.Context, control.Caller, string) error) endpoint {
+// withPathAck adapts a control.Service method that takes the named path parameter, and returns only an error.
+func withPathAck(part string, do func(context.Context, control.Caller, string) error) endpoint {
 	return noBody[api.Ack](func(ctx context.Context, c *call) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.request.PathValue(part))
 	})
 }
 
-// ofProduct adapts a control.Service method that takes a product name and only reads.
-func ofProduct[Out any](read func(context.Context, string) (Out, error)) endpoint {
+// productGetter adapts a control.Service method that takes a product name and only reads.
+func productGetter[Out any](read func(context.Context, string) (Out, error)) endpoint {
 	return noBody[Out](func(ctx context.Context, c *call) (any, error) { return read(ctx, c.product()) })
 }
 
-// ofCaller adapts a control.Service method that takes only the caller, and returns what that caller may see.
-func ofCaller[Out any](read func(control.Caller) Out) endpoint {
+// callerGetter adapts a control.Service method that takes only the caller, and returns what that caller may see.
+func callerGetter[Out any](read func(control.Caller) Out) endpoint {
 	return noBody[Out](func(_ context.Context, c *call) (any, error) { return read(c.caller()), nil })
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func (h *handler) tokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
+func (h *handler) listTokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
 
-func (h *handler) hosts(context.Context, *call) (any, error) {
+func (h *handler) listHosts(context.Context, *call) (any, error) {
 	return h.Control.Hosts(h.Certificates.contacts()), nil
 }
 
-// refresh answers an enrolled host's periodic refresh. A renewed certificate is issued for the key of the TLS connection.
-func (h *handler) refresh(ctx context.Context, c *call, report api.HostReport) (any, error) {
+// refreshCert answers an enrolled host's periodic refresh. A renewed certificate is issued for the key of the TLS connection.
+func (h *handler) refreshCert(ctx context.Context, c *call, report api.HostReport) (any, error) {
 	if c.request.TLS == nil {
 		return nil, api.BadRequestf("a certificate is renewed only over a connection that shows it")
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestAnOldPageChangesNothing(t *testing.T) {
+func TestPauseAndModeWithStaleEpochChangeNothing(t *testing.T) {
 	b, url := serve(t)
 	for path, body := range map[string]string{"pause": `{"reason":"x","epoch":7}`, "mode": `{"mode":"observe","epoch":7}`} {
 		assert.Contains(t, refusal(t, "POST", url+"/v1/products/shop/"+path, body, http.StatusConflict).Message, "epoch 1 by now, not 7")
@@ -24,7 +24,7 @@ func TestAnOldPageChangesNothing(t *testing.T) {
 	assert.NotNil(t, b.State().Products["shop"].Chain.Pause)
 }
 
-func TestTheSecondOfTwoChangesOfAnInventoryIsStale(t *testing.T) {
+func TestSecondConcurrentInventoryChangeIsRefusedAsStale(t *testing.T) {
 	b, url := serve(t)
 	client, err := api.NewClient([]string{url}, nil)
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ type eventCursor struct {
 // next returns the history entries and the progress of open plans that the client has not received yet, and marks them as received.
 func (f *eventCursor) next(state *journal.State) []api.Event {
 	var out []api.Event
-	if h := state.History; len(h) > 0 && h[0].ID > f.position && f.position > 0 && len(h) >= journal.HistoryKept {
+	if h := state.History; len(h) > 0 && h[0].ID > f.position && f.position > 0 && len(h) >= journal.MaxHistory {
 		out = append(out, api.Event{Missed: true})
 	}
 	for i, entry := range state.History {
@@ -72,8 +72,8 @@ func (f *eventCursor) next(state *journal.State) []api.Event {
 	return out
 }
 
-// events streams this watcher's history and the progress of open plans as server-sent events.
-func (h *handler) events(w http.ResponseWriter, r *http.Request) {
+// streamEvents streams this watcher's history and the progress of open plans as server-sent events.
+func (h *handler) streamEvents(w http.ResponseWriter, r *http.Request) {
 	state := h.Journal.State()
 	feed := &eventCursor{sent: map[string]planPosition{}, sees: pki.Identify(r.TLS).Covers}
 	if n := len(state.History); n > 0 {

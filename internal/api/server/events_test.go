@@ -32,7 +32,7 @@ func listen(t *testing.T, client *api.Client, after uint64, enough func([]api.Ev
 	return heard
 }
 
-func TestTheJournalIsAStreamOfEvents(t *testing.T) {
+func TestEventStreamDeliversHistoryEntries(t *testing.T) {
 	b, url := serve(t)
 	client, err := api.NewClient([]string{url}, nil)
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestTheJournalIsAStreamOfEvents(t *testing.T) {
 	refusal(t, "GET", url+"/v1/events?after=yesterday", "", http.StatusBadRequest)
 }
 
-func TestEventsFollowAPlan(t *testing.T) {
+func TestEventStreamReportsPlanProgress(t *testing.T) {
 	b, url := serve(t)
 	client, err := api.NewClient([]string{url}, nil)
 	require.NoError(t, err)
@@ -77,11 +77,11 @@ func TestEventsFollowAPlan(t *testing.T) {
 	assert.Equal(t, "api", heard[len(heard)-1].Entry.Via)
 }
 
-func TestAListenerIsToldWhenItMissedSomething(t *testing.T) {
+func TestEventStreamFlagsMissedEvents(t *testing.T) {
 	b, url := serve(t)
 	client, err := api.NewClient([]string{url}, nil)
 	require.NoError(t, err)
-	for range journal.HistoryKept/2 + 1 {
+	for range journal.MaxHistory/2 + 1 {
 		b.Must(journal.Command{Pause: &journal.SetPause{Product: "shop", Pause: &topology.Pause{Reason: "x"}}})
 		b.Must(journal.Command{Pause: &journal.SetPause{Product: "shop"}})
 	}

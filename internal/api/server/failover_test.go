@@ -25,7 +25,7 @@ func lost(t *testing.T) (*apitest.Backend, string) {
 	t.Helper()
 	b, url := serve(t)
 	b.See("shop", apitest.LostViews("shop", "db1", "db2")...)
-	b.Must(journal.Command{HighWater: &journal.HighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(shopUUID + ":1-1003")}})
+	b.Must(journal.Command{HighWater: &journal.RaiseHighWater{Product: "shop", Epoch: 1, Set: topology.MustGTIDSet(shopUUID + ":1-1003")}})
 	return b, url
 }
 
@@ -34,7 +34,7 @@ func said(e api.Error) string { return e.Error() }
 
 func chainOf(b *apitest.Backend) topology.Chain { return b.State().Products["shop"].Chain }
 
-func TestAFailoverOfWhatIsNotLost(t *testing.T) {
+func TestManualFailoverNeedsLostMasterAndReason(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/failover"
 	e := refusal(t, "POST", path, `{"reason":"x"}`, http.StatusConflict)
@@ -57,7 +57,7 @@ func TestAFailoverOfWhatIsNotLost(t *testing.T) {
 	assert.Equal(t, "rack is on fire", open.Plan.Why)
 }
 
-func TestAFailoverThatWouldLoseWritesNamesWhomItWaitsFor(t *testing.T) {
+func TestFailoverThatCouldLoseWritesNamesMissingServers(t *testing.T) {
 	b, url := lost(t)
 	path := url + "/v1/products/shop/failover"
 	e := refusal(t, "POST", path, `{"reason":"x"}`, http.StatusConflict)
@@ -86,7 +86,7 @@ func TestAFailoverThatWouldLoseWritesNamesWhomItWaitsFor(t *testing.T) {
 	assert.EqualValues(t, 3, entry.Loss.Known.Count())
 }
 
-func TestExplainHasTheCommandThatOverrides(t *testing.T) {
+func TestExplainIncludesManualFailoverCommand(t *testing.T) {
 	_, url := lost(t)
 	e := into[api.Explanation](t, "GET", url+"/v1/products/shop/explain", "")
 	assert.EqualValues(t, "master-dead-no-target", e.Verdict.Rule)
@@ -105,11 +105,11 @@ func TestExplainHasTheCommandThatOverrides(t *testing.T) {
 }
 
 // With durability: async the master alone may have its last hour.
-func TestAFailoverThatDropsMoreThanMaxLossAsks(t *testing.T) {
+func TestFailoverBeyondMaxLossNeedsConfirmation(t *testing.T) {
 	b, url := serve(t)
 	shop := chainOf(b)
 	shop.Policy.Durability = topology.Async
-	b.Must(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{shop}}})
+	b.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{shop}}})
 	views := apitest.LostViews("shop", "db1")
 	for _, v := range views {
 		for _, name := range []string{"db2", "db3", "db4"} {
@@ -144,7 +144,7 @@ func waiting(t *testing.T, steps int) (*apitest.Backend, string) {
 	return b, url
 }
 
-func TestAFailoverOverridesOneThatWaits(t *testing.T) {
+func TestManualFailoverOverridesWaitingFailover(t *testing.T) {
 	b, url := waiting(t, 1)
 	path := url + "/v1/products/shop/failover"
 	dry := into[api.PlanReply](t, "POST", path, `{"dryRun":true,"acceptDataLoss":true}`)
@@ -161,7 +161,7 @@ func TestAFailoverOverridesOneThatWaits(t *testing.T) {
 	assert.Equal(t, "given up: overridden by local: host is gone", state.History[len(state.History)-1].Outcome)
 }
 
-func TestAFailoverThatIsRefusedOverridesNothing(t *testing.T) {
+func TestRefusedFailoverLeavesOpenPlanInPlace(t *testing.T) {
 	b, url := waiting(t, 1)
 	refusal(t, "POST", url+"/v1/products/shop/failover", `{"reason":"host is gone"}`, http.StatusConflict)
 	open := b.State().Products["shop"].Open
@@ -169,7 +169,7 @@ func TestAFailoverThatIsRefusedOverridesNothing(t *testing.T) {
 	assert.EqualValues(t, 1, open.Plan.ID)
 }
 
-func TestPastThePointOfNoReturnNothingIsOverridden(t *testing.T) {
+func TestPlanPastPointOfNoReturnCannotBeOverridden(t *testing.T) {
 	b, url := waiting(t, 0)
 	for open := b.State().Products["shop"].Open; !open.MayHaveOpened(); open = b.State().Products["shop"].Open {
 		b.Step("shop", "", 1)
@@ -182,7 +182,7 @@ func TestPastThePointOfNoReturnNothingIsOverridden(t *testing.T) {
 	assert.NotNil(t, b.State().Products["shop"].Open)
 }
 
-func TestAnotherPersonsFailoverIsOverriddenOnlyByWhoHasSeenIt(t *testing.T) {
+func TestOverridingAnotherOperatorsFailoverNeedsItsPlanID(t *testing.T) {
 	b, url := lost(t)
 	path := url + "/v1/products/shop/failover"
 	into[api.PlanReply](t, "POST", path, `{"reason":"mine","acceptDataLoss":true,"epoch":1}`)
@@ -196,7 +196,7 @@ func TestAnotherPersonsFailoverIsOverriddenOnlyByWhoHasSeenIt(t *testing.T) {
 	assert.EqualValues(t, 2, b.State().Products["shop"].Open.Plan.ID)
 }
 
-func TestASwitchoverInProgressIsOverriddenWhenTheMasterDies(t *testing.T) {
+func TestFailoverOverridesRunningSwitchoverWhenMasterDies(t *testing.T) {
 	b, url := serve(t)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/switchover", `{}`)
 	b.Step("shop", "", 1)
@@ -238,7 +238,7 @@ func race(t *testing.T, url, body string) (accepted int, refused []api.Error) {
 	return accepted, refused
 }
 
-func TestOfTwoOperatorsOneIsFaster(t *testing.T) {
+func TestOnlyOneOfTwoConcurrentRequestsIsAccepted(t *testing.T) {
 	for _, runs := range []bool{false, true} { // the first plan is open, or has ended already
 		for range 6 {
 			b, url := serve(t)

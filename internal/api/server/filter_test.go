@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestSomeOfManyProducts: by name, by words, and a page after the other.
-func TestSomeOfManyProducts(t *testing.T) {
+// TestStatusFiltersAndPaginatesProducts: by name, by words, and a page after the other.
+func TestStatusFiltersAndPaginatesProducts(t *testing.T) {
 	b := apitest.New()
 	for i := range 7 {
 		b.AddShop(fmt.Sprintf("shop%d", i))
@@ -55,7 +55,7 @@ func TestSomeOfManyProducts(t *testing.T) {
 	assert.Equal(t, http.StatusBadRequest, response.StatusCode)
 }
 
-func TestAnInventoryThatCannotBePublishedIsRefused(t *testing.T) {
+func TestUnpublishableInventoryIsRefused(t *testing.T) {
 	b := apitest.New()
 	b.AddShop("shop")
 	var asked []topology.Chain

@@ -25,7 +25,7 @@ func seeChanged(b *apitest.Backend, views []topology.View, server string, change
 	b.See("shop", views...)
 }
 
-func TestABarredServerIsShownAndIsNoReader(t *testing.T) {
+func TestBarredServerIsReportedAndFailsReaderCheck(t *testing.T) {
 	b, url := serve(t)
 	filter := []string{"REPLICATE_IGNORE_DB secret"}
 	seeChanged(b, apitest.HealthyViews("shop"), "db2", func(s *topology.Sighting) { s.Facts.Partial = filter })
@@ -42,7 +42,7 @@ func TestABarredServerIsShownAndIsNoReader(t *testing.T) {
 	}
 }
 
-func TestAnUnknownAckerIsShownAsUnprotected(t *testing.T) {
+func TestSemiSyncReplicaOutsideInventoryMakesProductUnprotected(t *testing.T) {
 	b, url := serve(t)
 	seeChanged(b, apitest.HealthyViews("shop"), "db1", func(s *topology.Sighting) {
 		s.Facts.Replicas = []topology.Replica{{Host: "10.0.9.1", SemiSync: true}, {Host: "10.0.9.2"}}

@@ -58,12 +58,12 @@ func (n *newsroom) report(r wire.Report) {
 	n.t.Helper()
 	data, err := json.Marshal(r)
 	require.NoError(n.t, err)
-	into[api.Ack](n.t, "POST", n.url+wire.Path, string(data))
+	into[api.Ack](n.t, "POST", n.url+wire.ReportPath, string(data))
 }
 
 func (n *newsroom) followers() api.Followers {
 	n.t.Helper()
-	return into[api.Followers](n.t, "GET", n.url+wire.Path, "")
+	return into[api.Followers](n.t, "GET", n.url+wire.ReportPath, "")
 }
 
 func (n *newsroom) pass(d time.Duration) { n.Clock = n.Clock.Add(d) }
@@ -73,7 +73,7 @@ func on(id string, version, epoch uint64) wire.Report {
 		Epochs: map[string]uint64{"shop": epoch, "blog": 9}}
 }
 
-func TestWhoIsBehindComesFirst(t *testing.T) {
+func TestFollowersListPutsOutdatedWebServersFirst(t *testing.T) {
 	n := newNewsroom(t)
 	assert.Empty(t, n.followers().Followers)
 	_, metrics := request(t, "GET", n.url+"/metrics", "")
@@ -108,7 +108,7 @@ func TestWhoIsBehindComesFirst(t *testing.T) {
 	assert.True(t, a.BehindSince.IsZero())
 	assert.EqualValues(t, 45_000, a.SilentMs)
 	assert.False(t, a.Away)
-	one := into[api.Followers](t, "GET", n.url+wire.Path+"?product=shop", "")
+	one := into[api.Followers](t, "GET", n.url+wire.ReportPath+"?product=shop", "")
 	assert.Equal(t, map[string]uint64{"shop": 2}, one.Followers[1].Epochs)
 
 	_, metrics = request(t, "GET", n.url+"/metrics", "")
@@ -127,7 +127,7 @@ func TestWhoIsBehindComesFirst(t *testing.T) {
 }
 
 // What a follower asks for and what it reports are two views of one.
-func TestWhoRefusesTheConfigIsOneFollower(t *testing.T) {
+func TestWebServerThatRejectsConfigIsListedOnce(t *testing.T) {
 	n := newNewsroom(t)
 	n.publish(1)
 	r := on("a", 1, 1)
@@ -149,14 +149,14 @@ func TestWhoRefusesTheConfigIsOneFollower(t *testing.T) {
 	assert.Len(t, into[api.Status](t, "GET", n.url+"/v1/status", "").Refusing, 2)
 }
 
-func TestReportsAreBounded(t *testing.T) {
+func TestWebServerReportsAreBounded(t *testing.T) {
 	n := newNewsroom(t)
 	r := on("a", 1, 1)
 	r.Reload = &wire.Reload{Error: strings.Repeat("x", 100_000)}
 	n.report(r)
 	assert.Less(t, len(n.followers().Followers[0].Reload.Error), 1100)
-	refusal(t, "POST", n.url+wire.Path, `{"id": "`+strings.Repeat("x", 300_000)+`"}`, http.StatusBadRequest)
-	refusal(t, "POST", n.url+wire.Path, `{}`, http.StatusBadRequest)
+	refusal(t, "POST", n.url+wire.ReportPath, `{"id": "`+strings.Repeat("x", 300_000)+`"}`, http.StatusBadRequest)
+	refusal(t, "POST", n.url+wire.ReportPath, `{}`, http.StatusBadRequest)
 }
 
 // BenchmarkReport is what a web server's report costs the leader, and the web server too.
@@ -171,7 +171,7 @@ func BenchmarkReport(b *testing.B) {
 	data, err := json.Marshal(r)
 	require.NoError(b, err)
 	for b.Loop() {
-		response, err := client.Post("https://"+addr+wire.Path, "application/json", strings.NewReader(string(data)))
+		response, err := client.Post("https://"+addr+wire.ReportPath, "application/json", strings.NewReader(string(data)))
 		require.NoError(b, err)
 		_, err = io.Copy(io.Discard, response.Body)
 		require.NoError(b, err)
@@ -180,8 +180,8 @@ func BenchmarkReport(b *testing.B) {
 	}
 }
 
-// TestAWebServerOfSomeProductsIsBehindForThemAlone: a promotion of another product is none of its business.
-func TestAWebServerOfSomeProductsIsBehindForThemAlone(t *testing.T) {
+// TestWebServerIsBehindOnlyForProductsItFollows: a promotion of another product is none of its business.
+func TestWebServerIsBehindOnlyForProductsItFollows(t *testing.T) {
 	n := newNewsroom(t)
 	n.feed.SignWith(n.key)
 	n.publish(1)
@@ -198,7 +198,7 @@ func TestAWebServerOfSomeProductsIsBehindForThemAlone(t *testing.T) {
 	assert.Equal(t, "a", found[0].ID)
 	assert.False(t, found[0].BehindSince.IsZero())
 	assert.True(t, found[1].BehindSince.IsZero(), "its own product is as it was")
-	asked := into[api.Followers](t, "GET", n.url+wire.Path+"?product=shop", "")
+	asked := into[api.Followers](t, "GET", n.url+wire.ReportPath+"?product=shop", "")
 	require.Len(t, asked.Followers, 1, "the other does not wait for this product")
 	assert.Equal(t, []string{"shop"}, asked.Followers[0].Products)
 }

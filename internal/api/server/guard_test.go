@@ -13,15 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestAGuardSpeaksForItsOwnServer: a database server that was broken into can have no other one ended or rewound.
-func TestAGuardSpeaksForItsOwnServer(t *testing.T) {
+// TestGuardMayPollOnlyForItsOwnServer: a database server that was broken into can have no other one ended or rewound.
+func TestGuardMayPollOnlyForItsOwnServer(t *testing.T) {
 	const own, others = "00000000-0000-0000-0000-00000000000a", "00000000-0000-0000-0000-00000000000b"
 	b := apitest.New()
 	server := topology.Server{Name: "db1", Host: "the-guard", Port: 3306, Seat: topology.Master} // the certificate's name
 	other := topology.Server{Name: "db2", Host: "10.0.0.2", Port: 3306, Seat: topology.Candidate}
-	b.Must(journal.Command{Inventory: &journal.Inventory{
+	b.Must(journal.Command{Inventory: &journal.SetInventory{
 		Chains: []topology.Chain{{Product: "shop", Policy: topology.DefaultPolicy(), Servers: []topology.Server{server, other}}}}})
-	b.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{server.Name: own, other.Name: others}}})
+	b.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: map[string]string{server.Name: own, other.Name: others}}})
 	service := apitest.NewService(b, apitest.Options{})
 	guards := service.Guards
 	serverTLS, clients := certificates(t)

@@ -69,8 +69,8 @@ type Handler struct {
 type handler struct {
 	Config
 	// sentViews remembers what was sent to each other watcher, so that the next answer has only the changes.
-	sentViews views.Told
-	reported  lastReports
+	sentViews views.Encoder
+	reported  refusalRateLimit
 }
 
 // NewHandler returns the API's handler. With TLS, the client certificate's role decides access. Without, loopback callers have full access.
@@ -94,7 +94,7 @@ func NewHandler(o Config) Handler {
 		Certificates: h.certificatesInUse, Notifier: o.Notifier, Now: o.Now,
 		Products: func(r *http.Request) []string { return pki.Identify(r.TLS).Products }}))
 	raw("GET /v1/openapi.json", viewers, http.HandlerFunc(serveOpenAPI))
-	raw("GET /v1/events", viewers, http.HandlerFunc(h.events))
+	raw("GET /v1/events", viewers, http.HandlerFunc(h.streamEvents))
 	raw("GET /livez", anybody, http.HandlerFunc(serveLivez))
 	raw("GET /readyz", anybody, http.HandlerFunc(h.serveReadyz))
 	if o.Feed != nil {
@@ -126,14 +126,14 @@ func (h *handler) serve(r route) http.Handler { return h.authorize(r.who, h.serv
 // serveWithoutAuth is like serve, but does not check the caller's role.
 func (h *handler) serveWithoutAuth(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-		if !h.answersHere(w, req, r.answeredBy) {
+		if !h.handleOrRedirect(w, req, r.answeredBy) {
 			return
 		}
 		ctx, cancel := context.WithTimeout(req.Context(), r.timeout)
 		defer cancel()
 		// A ResponseWriter without deadlines has no write timeout to extend.
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(r.timeout + shortTimeout))
-		c := &call{request: req, writer: w, actor: actor(req), via: via(req)}
+		c := &call{request: req, writer: w, actor: actorOf(req), via: clientTool(req)}
 		body, err := r.handle(ctx, c)
 		if wasRevoked(ctx) && (!isMutating(req.Method) || r.pattern == waitGuard || r.pattern == waitFollower) {
 			return // serveUntilRevoked answers a long poll; a change keeps its own outcome

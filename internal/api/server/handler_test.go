@@ -71,7 +71,7 @@ func refusal(t *testing.T, method, url, body string, status int) api.Error {
 	return out
 }
 
-func TestStatusHasEverythingOnOnePage(t *testing.T) {
+func TestStatusReturnsWholeStateInOneResponse(t *testing.T) {
 	b, url := serve(t)
 	b.StoredAt, b.StoreErr = 7, errors.New("bucket is away")
 	b.Further = []api.ConfigStore{{Name: "vendor", Version: 5, BehindMs: 90_500}}
@@ -96,7 +96,7 @@ func TestStatusHasEverythingOnOnePage(t *testing.T) {
 	assert.True(t, p.Servers[1].Acker)
 }
 
-func TestProtectionIsMeasuredNotConfigured(t *testing.T) {
+func TestProtectedFlagComesFromProbesNotConfiguration(t *testing.T) {
 	for name, break_ := range map[string]func(f *topology.Facts){
 		"semi-sync off":      func(f *topology.Facts) { f.Source.Enabled = false },
 		"fell back to async": func(f *topology.Facts) { f.Source.On = false },
@@ -135,7 +135,7 @@ func TestExplainShowsThePlanThatWouldBeMade(t *testing.T) {
 	assert.Nil(t, e.Open)
 }
 
-func TestSwitchover(t *testing.T) {
+func TestSwitchoverRouteValidatesAndStartsPlan(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/switchover"
 
@@ -165,7 +165,7 @@ func TestSwitchover(t *testing.T) {
 	assert.Contains(t, e.Help, "failoverd wait 1")
 }
 
-func TestAPlanThatEndedAtOnceStillHasItsNumber(t *testing.T) {
+func TestPlanThatEndsImmediatelyStillReturnsItsID(t *testing.T) {
 	b, url := serve(t)
 	b.Runs = true
 	done := into[api.PlanReply](t, "POST", url+"/v1/products/shop/switchover", `{}`)
@@ -175,7 +175,7 @@ func TestAPlanThatEndedAtOnceStillHasItsNumber(t *testing.T) {
 	assert.Equal(t, "db2", state.Outcome.To)
 }
 
-func TestRaise(t *testing.T) {
+func TestRaiseRouteMakesSlaveTheCandidate(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/raise"
 	assert.Equal(t, api.BadRequest, refusal(t, "POST", path, `{}`, http.StatusBadRequest).Code)
@@ -187,7 +187,7 @@ func TestRaise(t *testing.T) {
 	assert.Equal(t, "db3", candidate.Name)
 }
 
-func TestModePauseAndResume(t *testing.T) {
+func TestModePauseAndResumeRoutesUpdateProduct(t *testing.T) {
 	b, url := serve(t)
 	product := url + "/v1/products/shop"
 	into[api.Ack](t, "POST", product+"/mode", `{"mode":"observe"}`)
@@ -209,7 +209,7 @@ func TestModePauseAndResume(t *testing.T) {
 	assert.Len(t, b.State().History, entries, "there was nothing to resume")
 }
 
-func TestHistory(t *testing.T) {
+func TestHistoryRouteReturnsLatestEntries(t *testing.T) {
 	b, url := serve(t)
 	b.AddShop("blog")
 	all := into[[]journal.Entry](t, "GET", url+"/v1/history", "")
@@ -223,7 +223,7 @@ func TestHistory(t *testing.T) {
 	refusal(t, "GET", url+"/v1/history?product=nope", "", http.StatusNotFound)
 }
 
-func TestPlanWaitsForTheEnd(t *testing.T) {
+func TestPlanRouteLongPollsUntilPlanEnds(t *testing.T) {
 	b, url := serve(t)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/switchover", `{}`)
 	b.Waiting = "db2 is 3 transactions behind"
@@ -255,7 +255,7 @@ const blog = `products:
       - {name: b2, host: 10.0.1.2, port: 3306, zone: b, seat: candidate}
 `
 
-func TestInventory(t *testing.T) {
+func TestInventoryRouteReadsAndAppliesChanges(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/inventory"
 	apply := func(ask api.InventoryRequest) string {
@@ -289,7 +289,7 @@ func TestInventory(t *testing.T) {
 	assert.Contains(t, e.Message, "inventory:3: unknown field")
 }
 
-func TestSeatsThatPromotionsMovedStayAndTheNoteSaysHow(t *testing.T) {
+func TestApplyKeepsSeatsMovedByPromotionAndAddsNote(t *testing.T) {
 	b, url := serve(t)
 	before := into[api.InventoryReply](t, "GET", url+"/v1/inventory", "").Inventory
 	b.Runs, b.Settles = true, true
@@ -344,7 +344,7 @@ func TestWatchersJoinLeaveAndHandOver(t *testing.T) {
 	refusal(t, "POST", url+"/v1/leader", `{"to":"w9"}`, http.StatusNotFound)
 }
 
-func TestAdoptAndDoctor(t *testing.T) {
+func TestAdoptAndDoctorRoutesReturnFindings(t *testing.T) {
 	b, url := serve(t)
 	b.Found = apitest.Shop("")
 	b.Findings = []api.Finding{{Server: "db1", Level: api.LevelError, Check: "gtid-mode", Text: "gtid_mode is OFF",
@@ -357,7 +357,7 @@ func TestAdoptAndDoctor(t *testing.T) {
 	refusal(t, "GET", url+"/v1/products/nope/doctor", "", http.StatusNotFound)
 }
 
-func TestPeerViewsAndConfigAndProbes(t *testing.T) {
+func TestPeerViewsConfigAndLivenessRoutesRespond(t *testing.T) {
 	b, url := serve(t)
 	views := into[[]topology.View](t, "GET", url+"/v1/peer/views?product=shop&look=1", "")
 	require.Len(t, views, 1)
@@ -375,7 +375,7 @@ func TestPeerViewsAndConfigAndProbes(t *testing.T) {
 	assert.Contains(t, refusal(t, "GET", url+"/readyz", "", http.StatusServiceUnavailable).Message, "the disk hangs")
 }
 
-func TestMetrics(t *testing.T) {
+func TestMetricsRouteExportsProductState(t *testing.T) {
 	b, url := serve(t)
 	b.Runs = true
 	b.Further = []api.ConfigStore{{Name: "vendor", Version: 5, BehindMs: 90_500, Error: "away"}}
@@ -402,10 +402,10 @@ func TestMetrics(t *testing.T) {
 }
 
 // A counter that began with the history would look like failovers that were skipped just now.
-func TestWhatEndedBeforeTheStartIsNotCounted(t *testing.T) {
+func TestMetricsIgnoreEventsFromBeforeWatcherStart(t *testing.T) {
 	b := apitest.New()
 	b.AddShop("shop")
-	skip := journal.Command{At: b.Now(), Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover,
+	skip := journal.Command{At: b.Now(), Actor: "failoverd", Skipped: &journal.SkippedRecovery{Product: "shop", Action: topology.Failover,
 		Rule: "master-held-down"}}
 	_, err := b.Propose(t.Context(), skip)
 	require.NoError(t, err)
@@ -422,7 +422,7 @@ func TestWhatEndedBeforeTheStartIsNotCounted(t *testing.T) {
 	assert.Contains(t, text, skipped+"1\n")
 }
 
-func TestBodiesAreStrict(t *testing.T) {
+func TestMalformedRequestBodiesAreRejected(t *testing.T) {
 	_, url := serve(t)
 	for body, want := range map[string]string{
 		`{"dryRun":true,"force":true}`: `unknown field "force"`,
@@ -440,7 +440,7 @@ func TestBodiesAreStrict(t *testing.T) {
 	refusal(t, "GET", url+"/v1/nothing", "", http.StatusNotFound)
 }
 
-func TestErrorsOfProposeHaveTheirCodes(t *testing.T) {
+func TestRaftProposeErrorsMapToAPICodes(t *testing.T) {
 	for _, c := range []struct {
 		err    error
 		status int

@@ -134,7 +134,7 @@ func TestHAProxyFollowsTheWriter(t *testing.T) {
 	assert.Eventually(t, leads(write, ""), 15*time.Second, 50*time.Millisecond)
 }
 
-func TestATargetPassesTheCheckOn(t *testing.T) {
+func TestHAProxyRelaysAWSTargetGroupHealthCheck(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs haproxy")
 	}

@@ -41,8 +41,8 @@ func monitoringView(s api.Status) api.Status {
 			}
 			one.Servers = append(one.Servers, seen)
 		}
-		if c := p.Copies; c != nil {
-			one.Copies = &api.Copies{Report: wire.Report{Server: c.Server, EveryMs: c.EveryMs, Newest: c.Newest, Drill: c.Drill,
+		if c := p.Backups; c != nil {
+			one.Backups = &api.Copies{Report: wire.Report{Server: c.Server, EveryMs: c.EveryMs, Newest: c.Newest, Drill: c.Drill,
 				Stores: []wire.StoreReport{}}, SilentMs: c.SilentMs, Away: c.Away, Recovery: c.Recovery}
 		}
 		out.Products = append(out.Products, one)

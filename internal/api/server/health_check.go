@@ -30,10 +30,10 @@ func (h *handler) healthChecks() []route {
 	return []route{
 		{"GET " + healthCheckPath + "writer", readers, here, checkTimeout, noBody[api.InRole](h.checkWriter),
 			"Health check for load balancers: 200 if the server is the writable master, else 503."},
-		{"GET " + healthCheckPath + "reader", readers, here, checkTimeout, noBody[api.InRole](h.checkReader).with(query{
+		{"GET " + healthCheckPath + "reader", readers, here, checkTimeout, noBody[api.InRole](h.checkReader).withQuery(query{
 			"lag": "how old its data may be, such as 5s", "zone": "only in this zone"}),
 			"Health check for load balancers: 200 if clients may read from the server, else 503."},
-		{"GET " + throttlePath, readers, here, checkTimeout, noBody[api.Ack](h.checkThrottle).with(query{
+		{"GET " + throttlePath, readers, here, checkTimeout, noBody[api.Ack](h.checkThrottle).withQuery(query{
 			"lag": "how far a replica may be behind, 1s unless given"}),
 			"Throttle for gh-ost: 200 if the master is writable, no plan is open and no replica lags, else 503."},
 	}

@@ -36,7 +36,7 @@ func shop(t *testing.T) *apitest.Backend {
 	return b
 }
 
-func TestRolesOfAHealthyChain(t *testing.T) {
+func TestHealthChecksIdentifyWriterAndReaders(t *testing.T) {
 	plain, whole := checks(t, shop(t))
 	for path, says := range map[string]string{
 		"db1/writer":              "",
@@ -76,7 +76,7 @@ func TestRolesOfAHealthyChain(t *testing.T) {
 	refusal(t, "GET", plain+shopServers+"db2/reader?lag=5", "", http.StatusBadRequest)
 }
 
-func TestThePlainListenerHasNothingElse(t *testing.T) {
+func TestPlainListenerServesOnlyHealthChecks(t *testing.T) {
 	b := shop(t)
 	plain, _ := checks(t, b)
 	for _, path := range []string{"/v1/status", "/metrics", "/v1/config", "/v1/products/shop/explain", "/"} {
@@ -90,9 +90,9 @@ func TestThePlainListenerHasNothingElse(t *testing.T) {
 	assert.Equal(t, http.StatusOK, response.StatusCode, "any name may lead here")
 }
 
-// TestNobodyIsTheWriterWhileItChanges walks through a switchover: the old master is the writer until it may have been
+// TestWriterCheckFailsEverywhereDuringPromotion walks through a switchover: the old master is the writer until it may have been
 // closed, the new one from when the journal says so.
-func TestNobodyIsTheWriterWhileItChanges(t *testing.T) {
+func TestWriterCheckFailsEverywhereDuringPromotion(t *testing.T) {
 	b := shop(t)
 	b.Settles = true
 	plain, whole := checks(t, b)
@@ -124,7 +124,7 @@ func TestNobodyIsTheWriterWhileItChanges(t *testing.T) {
 	assert.Equal(t, []string{"db2"}, writers())
 }
 
-func TestAMasterThatTakesNoWritesIsNoWriter(t *testing.T) {
+func TestWriterCheckFailsForMasterThatTakesNoWrites(t *testing.T) {
 	b := shop(t)
 	plain, _ := checks(t, b)
 	views := apitest.HealthyViews("shop")
@@ -141,7 +141,7 @@ func TestAMasterThatTakesNoWritesIsNoWriter(t *testing.T) {
 	into[api.InRole](t, "GET", plain+shopServers+"db1/writer", "") // one watcher's network is no reason
 }
 
-func TestReadersThatAreLate(t *testing.T) {
+func TestReaderCheckFailsForLaggingReplica(t *testing.T) {
 	b := shop(t)
 	plain, _ := checks(t, b)
 	see := func(change func(db2, db3 *topology.Link)) {
@@ -162,12 +162,12 @@ func TestReadersThatAreLate(t *testing.T) {
 	see(func(db2, _ *topology.Link) { db2.SQL = topology.Off })
 	assert.Contains(t, refusal(t, "GET", plain+shopServers+"db3/reader?lag=5s", "", 503).Message, "not known")
 	see(func(_, _ *topology.Link) {})
-	b.Must(journal.Command{Stale: &journal.Stale{Product: "shop", Servers: []string{"db3"}}})
+	b.Must(journal.Command{Stale: &journal.SetStaleReplicas{Product: "shop", Servers: []string{"db3"}}})
 	assert.Contains(t, refusal(t, "GET", plain+shopServers+"db3/reader", "", 503).Message, "too far behind")
 }
 
-// TestEveryWatcherAnswersWhatTheLeaderKnows has a second watcher whose journal is old: it takes db1 for the master.
-func TestEveryWatcherAnswersWhatTheLeaderKnows(t *testing.T) {
+// TestNonLeaderRelaysHealthChecksToLeader has a second watcher whose journal is old: it takes db1 for the master.
+func TestNonLeaderRelaysHealthChecksToLeader(t *testing.T) {
 	leader, other := shop(t), shop(t)
 	leader.Settles, leader.Runs = true, true
 	_, whole := checks(t, leader)
@@ -194,7 +194,7 @@ func TestEveryWatcherAnswersWhatTheLeaderKnows(t *testing.T) {
 	}
 }
 
-func TestRoleChecksNeedACertificateOnTheAPI(t *testing.T) {
+func TestHealthChecksNeedCertificateOnAPIPort(t *testing.T) {
 	_, whole := checks(t, shop(t))
 	response, body := request(t, "GET", whole+shopServers+"db1/writer", "", "Host", "w1.example.net")
 	require.Equal(t, http.StatusForbidden, response.StatusCode, body)

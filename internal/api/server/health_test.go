@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestMonitoringLearnsNoMoreThanItNeeds(t *testing.T) {
+func TestHealthRouteExposesOnlyMonitoringFields(t *testing.T) {
 	b, url := serve(t)
 	b.Must(journal.Command{Actor: "alice",
 		Pause: &journal.SetPause{Product: "shop", Pause: &topology.Pause{Actor: "alice", Reason: "rack move"}}})

@@ -29,7 +29,7 @@ func withSlave(text, host string) string {
 	return text + "      - {name: new, host: \"" + host + "\", seat: slave}\n"
 }
 
-func TestAServerBelongsToOneProduct(t *testing.T) {
+func TestInventoryRefusesServerInTwoProducts(t *testing.T) {
 	const otherUUID = "99999999-71ca-11e1-9e33-c80aa9429561"
 	facts := apitest.Facts()
 	spare := facts["db3"]
@@ -77,7 +77,7 @@ func TestReplaceDataTakesNoServerOfAnotherProduct(t *testing.T) {
 	refusal(t, "POST", url+"/v1/inventory", inventoryBody(t, ask), http.StatusConflict)
 }
 
-func TestWhatIsSwitchedOffBeforeARemoval(t *testing.T) {
+func TestSemiSyncIsDisabledBeforeServerOrProductRemoval(t *testing.T) {
 	const db3 = "      - {name: db3, host: 10.0.0.3, port: 3306, zone: c, seat: slave}\n"
 	server := api.InventoryRequest{Inventory: strings.Replace(shopInventory, db3, "", 1)}
 	product := api.InventoryRequest{Remove: []string{"shop"}}

@@ -24,8 +24,8 @@ var update = flag.Bool("update", false, "write openapi.json anew")
 
 var placeholder = regexp.MustCompile(`\{(\w+)\}`)
 
-// TestTheOpenAPIDocumentIsThatOfTheCode compares openapi.json with the routes and the types of their bodies.
-func TestTheOpenAPIDocumentIsThatOfTheCode(t *testing.T) {
+// TestOpenAPIDocumentMatchesRoutes compares openapi.json with the routes and the types of their bodies.
+func TestOpenAPIDocumentMatchesRoutes(t *testing.T) {
 	doc := &openapi3.T{OpenAPI: "3.0.3", Paths: openapi3.NewPaths(), Components: &openapi3.Components{Schemas: openapi3.Schemas{}},
 		Info: &openapi3.Info{Title: "failoverd", Version: "v1", Description: "The API of a watcher. Members may be added within v1; none is " +
 			"renamed or given another meaning. A watcher that does not lead answers with 307 and the leader's address where the leader is needed."}}

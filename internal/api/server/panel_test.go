@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestLinksToThePanelAreChecked(t *testing.T) {
+func TestPanelLinkRequestsAreValidated(t *testing.T) {
 	_, url := serve(t)
 	for body, want := range map[string]string{
 		`{"role":"root"}`:            "not viewer, operator or admin",
@@ -30,7 +30,7 @@ func TestLinksToThePanelAreChecked(t *testing.T) {
 	refusal(t, "DELETE", url+"/v1/panel/sessions/nope", "", http.StatusNotFound)
 }
 
-func TestWatchersAskInAPersonsName(t *testing.T) {
+func TestOnlyWatchersMayActOnBehalfOfPanelUser(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	b := apitest.New()
 	b.AddShop("shop")

@@ -5,5 +5,5 @@ import "net/http"
 // passwordsHeader is set to 1 in responses to other watchers, to say that this one supports per-product passwords.
 const passwordsHeader = "Failoverd-Passwords"
 
-// KeepsPasswords reports whether the watcher that sent header uses the passwords that products have in the journal.
-func KeepsPasswords(header http.Header) bool { return header.Get(passwordsHeader) == "1" }
+// UsesProductPasswords reports whether the watcher that sent header uses the passwords that products have in the journal.
+func UsesProductPasswords(header http.Header) bool { return header.Get(passwordsHeader) == "1" }

@@ -20,7 +20,7 @@ type sharing struct {
 
 func (s sharing) State() *journal.State { return s.state }
 
-func TestExplainLeavesNoPlanInWhatOthersRead(t *testing.T) {
+func TestExplainDoesNotModifySharedState(t *testing.T) {
 	b := apitest.New()
 	b.AddShop("shop")
 	b.See("shop", apitest.DeadMasterViews("shop")...)

@@ -12,11 +12,12 @@ import (
 // confirmTimeout is how long a read waits for a majority to confirm the leadership.
 const confirmTimeout = time.Second
 
-// answersHere reports whether this watcher should handle the request itself; the argument to says which watcher answers the route.
+// handleOrRedirect reports whether this watcher should handle the request itself; the argument to says which watcher answers the route.
 // When it returns false, it has already written the response: a redirect to the leader, or a NoQuorum error.
-func (h *handler) answersHere(w http.ResponseWriter, r *http.Request, to answeredBy) bool {
+func (h *handler) handleOrRedirect(w http.ResponseWriter, r *http.Request, to answeredBy) bool {
 	reads := !isMutating(r.Method) // a change is confirmed by its commit
-	if to == here || (to == leaderFirst && r.URL.Query().Get("local") == "1") || (h.Node.IsLeader() && (!reads || h.stillLeads(r.Context()))) {
+	if to == here || (to == leaderFirst && r.URL.Query().Get("local") == "1") ||
+		(h.Node.IsLeader() && (!reads || h.confirmLeadership(r.Context()))) {
 		return true
 	}
 	id, url := h.Node.Leader()
@@ -27,7 +28,7 @@ func (h *handler) answersHere(w http.ResponseWriter, r *http.Request, to answere
 		return false
 	}
 	if reads {
-		h.namePeers(w)
+		h.addPeerHeaders(w)
 	}
 	switch {
 	case to == leaderFirst && !h.Node.IsLeader(): // one that takes itself for the leader would show its old verdicts
@@ -42,8 +43,8 @@ func (h *handler) answersHere(w http.ResponseWriter, r *http.Request, to answere
 	return false
 }
 
-// stillLeads reports whether a majority still accepts this watcher as the leader. One that was frozen or cut off may be deposed.
-func (h *handler) stillLeads(ctx context.Context) bool {
+// confirmLeadership reports whether a majority still accepts this watcher as the leader. One that was frozen or cut off may be deposed.
+func (h *handler) confirmLeadership(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	err := h.Node.Confirm(ctx)
@@ -53,8 +54,8 @@ func (h *handler) stillLeads(ctx context.Context) bool {
 	return err == nil
 }
 
-// namePeers adds the other watchers' URLs to the response, so that the client can try them.
-func (h *handler) namePeers(w http.ResponseWriter) {
+// addPeerHeaders adds the other watchers' URLs to the response, so that the client can try them.
+func (h *handler) addPeerHeaders(w http.ResponseWriter) {
 	for _, peer := range h.Members.Watchers() {
 		if peer.ID != h.Node.ID() && peer.API != "" {
 			w.Header().Add(api.PeersHeader, strings.TrimSuffix(peer.API, "/"))

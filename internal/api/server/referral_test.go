@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestADeposedLeaderShowsNoStatusAsTheLeaders(t *testing.T) {
+func TestDeposedLeaderDoesNotServeStatusAsLeader(t *testing.T) {
 	b, url := serve(t)
 	b.ConfirmError = api.ErrNoQuorum
 	_, err := newClient(t, url).Status(t.Context(), false)
@@ -22,7 +22,7 @@ func TestADeposedLeaderShowsNoStatusAsTheLeaders(t *testing.T) {
 	require.NoError(t, err, "its own view can still be asked for")
 }
 
-func TestAMistypedRouteGetsJSONAndNotThePanel(t *testing.T) {
+func TestUnknownAPIRouteReturnsJSONNotPanelPage(t *testing.T) {
 	b := apitest.New()
 	serverTLS, clients := certificates(t)
 	addr := serveTLS(t, serverTLS, server.NewHandler(server.Config{Control: apitest.NewService(b, apitest.Options{}), Node: b, Journal: b,

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
-func TestEveryReleasedRouteIsThere(t *testing.T) {
+func TestEveryReleasedRouteStillExists(t *testing.T) {
 	_, url := serve(t)
 	routes, err := released.Lines("routes.txt")
 	require.NoError(t, err)

@@ -24,7 +24,7 @@ func (h *handler) rewind(ctx context.Context, c *call, ask api.RewindRequest) (a
 	return h.Control.Rewind(ctx, c.caller(), ask)
 }
 
-func (h *handler) readVerify(_ context.Context, c *call) (any, error) {
+func (h *handler) getVerifyState(_ context.Context, c *call) (any, error) {
 	return h.Control.Verification(c.product())
 }
 

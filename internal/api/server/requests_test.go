@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestMaintenance(t *testing.T) {
+func TestMaintenanceRouteTakesServerOutAndBackIn(t *testing.T) {
 	b, url := serve(t)
 	b.Runs = true
 	path := url + "/v1/products/shop/maintenance"
@@ -85,7 +85,8 @@ func beingQuarantined(t *testing.T) (*apitest.Backend, string) {
 	live, err := b.Live(t.Context(), "shop", false)
 	require.NoError(t, err)
 	b.Must(journal.Command{Actor: "failoverd", Accept: promote.For(live.Case, live.Verdict)}) // they are read first
-	b.Must(journal.Command{Actor: "failoverd", Done: &journal.Done{Product: "shop", Plan: 1, Note: promote.Note{Errant: live.Verdict.Errant}}})
+	b.Must(journal.Command{Actor: "failoverd", Done: &journal.StepDone{Product: "shop", Plan: 1,
+		Note: promote.Note{Errant: live.Verdict.Errant}}})
 	live, err = b.Live(t.Context(), "shop", false)
 	require.NoError(t, err)
 	require.Equal(t, topology.Quarantine, live.Verdict.Action)
@@ -93,7 +94,7 @@ func beingQuarantined(t *testing.T) (*apitest.Backend, string) {
 	return b, url
 }
 
-func TestAnOrderLetsARepairEndFirst(t *testing.T) {
+func TestOperatorRequestWaitsForRunningRepair(t *testing.T) {
 	t.Parallel()
 	b, url := beingQuarantined(t)
 	path := url + "/v1/products/shop/switchover"
@@ -110,7 +111,7 @@ func TestAnOrderLetsARepairEndFirst(t *testing.T) {
 	assert.Less(t, time.Since(start), 3*time.Second, "nobody waits for what a person asked for")
 }
 
-func TestRebuild(t *testing.T) {
+func TestRebuildRouteValidatesAndPlansClone(t *testing.T) {
 	b, url := quarantined(t)
 	path := url + "/v1/products/shop/rebuild"
 	assert.Contains(t, refusal(t, "POST", path, `{}`, http.StatusBadRequest).Message, "server is missing")
@@ -132,16 +133,16 @@ func TestRebuild(t *testing.T) {
 
 // The client has to distinguish a missing donor from any other refusal. The server that it then fills rejoins only after
 // its GTIDs were checked.
-func TestWhatWasRestoredFromACopyIsTakenInByProof(t *testing.T) {
+func TestRestoredServerRejoinsOnlyAfterGTIDCheck(t *testing.T) {
 	b, url := quarantined(t)
 	path := url + "/v1/products/shop/rebuild"
 	lost := apitest.LostViews("shop", "db1", "db2", "db4")
 	b.See("shop", lost...)
 	e := refusal(t, "POST", path, `{"server":"db3","dryRun":true}`, http.StatusConflict)
-	require.NotNil(t, e.Copy)
-	assert.Equal(t, "10.0.0.3:3306", e.Copy.Addr)
+	require.NotNil(t, e.Backup)
+	assert.Equal(t, "10.0.0.3:3306", e.Backup.Addr)
 	assert.Contains(t, e.Help, "failoverd server rebuild shop db3 --snapshot newest")
-	assert.Nil(t, refusal(t, "POST", path, `{"server":"db2","dryRun":true}`, http.StatusConflict).Copy, "it is in rotation")
+	assert.Nil(t, refusal(t, "POST", path, `{"server":"db2","dryRun":true}`, http.StatusConflict).Backup, "it is in rotation")
 
 	old := lost[0].Sightings["db3"].Facts.UUID
 	restored := `{"server":"db3","restored":"20261122T205100Z-e1-ddeeff","was":"` + old + `"}`
@@ -162,13 +163,13 @@ func TestWhatWasRestoredFromACopyIsTakenInByProof(t *testing.T) {
 	refusal(t, "POST", path, `{"server":"db3","restored":"x","from":"db2"}`, http.StatusBadRequest)
 }
 
-func TestARebuildThatIsUnderWayGivesWayToWhatAPersonAsks(t *testing.T) {
+func TestRunningRebuildYieldsToOperatorRequest(t *testing.T) {
 	b, url := quarantined(t)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/rebuild", `{"server":"db3"}`)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/maintenance", `{"server":"db4","reason":"disk"}`)
 	state := b.State()
 	assert.Equal(t, promote.Maintain, state.Products["shop"].Open.Plan.Kind)
-	assert.Equal(t, "given up: "+promote.GivesWay+"to local", state.History[len(state.History)-1].Outcome)
+	assert.Equal(t, "given up: "+promote.GivesWayPrefix+"to local", state.History[len(state.History)-1].Outcome)
 }
 
 // moving is a Backend whose chain is changed once, while a plan is made for it.
@@ -187,7 +188,7 @@ func (m *moving) Live(ctx context.Context, product string, look bool) (control.L
 	return live, err
 }
 
-func TestAPlanThatWasMadeForAnotherChainIsMadeAnew(t *testing.T) {
+func TestRequestIsReplannedWhenChainChangesMeanwhile(t *testing.T) {
 	b := apitest.New()
 	b.AddShop("shop")
 	m := &moving{Backend: b}
@@ -241,7 +242,7 @@ func (b crowded) Propose(ctx context.Context, c journal.Command) (uint64, error)
 	return plan, err
 }
 
-func TestAnOrderLearnsTheNumberOfItsOwnPlan(t *testing.T) {
+func TestRequestReturnsIDOfItsOwnPlan(t *testing.T) {
 	b := apitest.New()
 	b.AddShop("shop")
 	server := httptest.NewServer(apitest.NewHandler(crowded{b}, apitest.Options{Now: b.Now}))
@@ -251,7 +252,7 @@ func TestAnOrderLearnsTheNumberOfItsOwnPlan(t *testing.T) {
 	assert.EqualValues(t, 2, b.State().Products["shop"].Open.Plan.ID)
 }
 
-func TestTablesThatACopyLacksAreNamedBeforeARebuild(t *testing.T) {
+func TestRebuildRefusalNamesDonorsNonInnoDBTables(t *testing.T) {
 	b, url := quarantined(t)
 	b.FactsAt = map[string]topology.Facts{"10.0.0.4:3306": {ForeignTables: []string{"shop.old (MyISAM)"}}}
 	e := refusal(t, "POST", url+"/v1/products/shop/rebuild", `{"server":"db3","from":"db4"}`, http.StatusConflict)

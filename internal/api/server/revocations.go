@@ -29,7 +29,7 @@ const (
 // errRevoked is the cause with which the context of a request ends when its certificate is revoked.
 var errRevoked = errors.New("the certificate was revoked")
 
-func (h *handler) revocations(context.Context, *call) (any, error) {
+func (h *handler) listRevocations(context.Context, *call) (any, error) {
 	return h.Control.Revocations(), nil
 }
 
@@ -124,14 +124,14 @@ func (h *handler) reportRefusal(r *http.Request, revocation journal.Revocation) 
 	return nil
 }
 
-// lastReports limits how often the use of each revoked certificate is logged and reported.
-type lastReports struct {
+// refusalRateLimit limits how often the use of each revoked certificate is logged and reported.
+type refusalRateLimit struct {
 	mu sync.Mutex
 	at map[uint64]time.Time
 }
 
 // isDue reports whether reportEvery has passed since it last returned true for this revocation.
-func (l *lastReports) isDue(revocation uint64, now time.Time) bool {
+func (l *refusalRateLimit) isDue(revocation uint64, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Sub(l.at[revocation]).Abs() < reportEvery {

@@ -22,7 +22,7 @@ func (c caller) isRefused() bool {
 	return status == http.StatusForbidden
 }
 
-func TestARevocationByNameOutlastsRenewalsAndSparesANewKey(t *testing.T) {
+func TestRevocationByNameCoversRenewalsButNotNewKeys(t *testing.T) {
 	s := newSite(t)
 	ada, first, second := s.caller(pki.RoleOperator, "ada"), s.caller(pki.RoleOperator, "bob"), s.caller(pki.RoleOperator, "bob")
 	session := openSession(t, second, s.load("w1"), "ada")
@@ -57,7 +57,7 @@ func TestARevocationByNameOutlastsRenewalsAndSparesANewKey(t *testing.T) {
 		"w1: refuse revoked operator bob: POST /v1/products/shop/pause from 127.0.0.1, with a certificate that ada revoked"}, told)
 }
 
-func TestARevocationEndsWhatIsOpen(t *testing.T) {
+func TestRevocationEndsOpenRequests(t *testing.T) {
 	s := newSite(t)
 	bob := s.caller(pki.RoleViewer, "bob")
 	stream, err := bob.open(t.Context(), "GET /v1/events", "")
@@ -82,7 +82,7 @@ func TestARevocationEndsWhatIsOpen(t *testing.T) {
 	assert.Equal(t, http.StatusForbidden, <-polled)
 }
 
-func TestRevocationsThatAreRefused(t *testing.T) {
+func TestInvalidRevocationsAreRefused(t *testing.T) {
 	s := newSite(t)
 	ada, former, present := s.caller(pki.RoleOperator, "ada"), s.caller(pki.RoleWatcher, "w2"), s.caller(pki.RoleWatcher, "w2")
 	s.members.shown = map[string]pki.Identity{"w2": {Role: pki.RoleWatcher, Name: "w2", Key: present.Key},
@@ -120,7 +120,7 @@ func TestSessionsEndWhenTheirCAIsNoLongerTrusted(t *testing.T) {
 	openSession(t, bob, s.load("w1"), "")
 	_, err := bob.PanelLink(t.Context(), api.LinkRequest{})
 	require.NoError(t, err)
-	trusted, err := pki.Authorities(s.path("ca.crt"))
+	trusted, err := pki.AuthorityKeyIDs(s.path("ca.crt"))
 	require.NoError(t, err)
 	restarted := func(authorities ...string) *control.Service {
 		return control.New(s, control.Config{Clock: control.WallClock(time.Now), Authorities: authorities})
@@ -132,7 +132,7 @@ func TestSessionsEndWhenTheirCAIsNoLongerTrusted(t *testing.T) {
 	assert.ErrorContains(t, err, "no longer trusted")
 }
 
-func TestTheHistoryNamesTheIssuerOfASession(t *testing.T) {
+func TestHistoryNamesIssuerOfPanelSession(t *testing.T) {
 	s := newSite(t)
 	ctx := api.OnBehalfOf(api.WithIssuer(t.Context(), "bob"), "alice")
 	last := func() string { return s.State().History[len(s.State().History)-1].IssuedBy }
@@ -146,7 +146,7 @@ func TestTheHistoryNamesTheIssuerOfASession(t *testing.T) {
 	assert.Empty(t, last(), "only a watcher may say so")
 }
 
-func TestAnOlderLeaderSaysThatItCannotRevoke(t *testing.T) {
+func TestRevokeReportsThatOlderLeaderLacksSupport(t *testing.T) {
 	older := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8") // its panel answers for every path that it does not know
 		w.WriteHeader(http.StatusNotFound)

@@ -25,7 +25,7 @@ const (
 const (
 	reportBackups  = "POST /v1/products/{product}/copies"
 	reportRestore  = reportBackups + "/fill"
-	reportFollower = "POST " + wire.Path
+	reportFollower = "POST " + wire.ReportPath
 	waitFollower   = "POST " + wire.AnnouncementsPath
 	admitServer    = "POST /v1/products/{product}/servers/{server}/admit"
 	waitGuard      = "POST /v1/guard"
@@ -59,22 +59,22 @@ const (
 // routes returns all JSON routes.
 func (h *handler) routes() []route {
 	return append([]route{
-		{"GET /v1/status", statusReaders, leaderFirst, shortTimeout, noBody[api.Status](h.status).with(statusQuery),
+		{"GET /v1/status", statusReaders, leaderFirst, shortTimeout, noBody[api.Status](h.getStatus).withQuery(statusQuery),
 			"All products, the watchers and the brake."},
-		{"GET /v1/history", viewers, leaderFirst, shortTimeout, noBody[[]journal.Entry](h.history).with(query{
+		{"GET /v1/history", viewers, leaderFirst, shortTimeout, noBody[[]journal.Entry](h.getHistory).withQuery(query{
 			"product": "only this product", "n": "how many, 50 unless given"}), "The latest entries of the history, newest last."},
-		{"GET /v1/plans/{id}", viewers, leaderFirst, publish.MaxWait + shortTimeout, noBody[api.PlanState](h.plan).with(query{
+		{"GET /v1/plans/{id}", viewers, leaderFirst, publish.MaxWait + shortTimeout, noBody[api.PlanState](h.getPlan).withQuery(query{
 			"wait": "a duration such as 30s"}), "How far a plan is. The answer comes when the plan ended, or wait is over."},
-		{"GET /v1/config/versions", viewers, here, shortTimeout, noBody[[]publish.Version](h.versions).with(query{
+		{"GET /v1/config/versions", viewers, here, shortTimeout, noBody[[]publish.Version](h.listConfigVersions).withQuery(query{
 			"n": "how many, 50 unless given"}), "The versions of the published config that the object store has, newest first."},
-		{"GET /v1/config/versions/{version}", viewers, here, shortTimeout, noBody[api.ConfigVersion](h.version),
+		{"GET /v1/config/versions/{version}", viewers, here, shortTimeout, noBody[api.ConfigVersion](h.getConfigVersion),
 			"One version of the published config."},
-		{"GET /v1/inventory", viewers, leaderFirst, shortTimeout, ofCaller(h.Control.Inventory), "The inventory as YAML."},
+		{"GET /v1/inventory", viewers, leaderFirst, shortTimeout, callerGetter(h.Control.Inventory), "The inventory as YAML."},
 		{"POST /v1/inventory", people, leaderOnly, 3 * shortTimeout, withBodyUpTo[api.InventoryChange](maxInventory, h.changeInventory),
 			"Change the inventory."},
-		{"GET /v1/products/{product}/explain", viewers, leaderFirst, shortTimeout, ofProduct(h.Control.Explain),
+		{"GET /v1/products/{product}/explain", viewers, leaderFirst, shortTimeout, productGetter(h.Control.Explain),
 			"Why a product is judged as it is, and what failoverd would do. The servers are examined first."},
-		{"GET /v1/products/{product}/doctor", viewers, leaderFirst, longTimeout, ofProduct(h.Control.Doctor),
+		{"GET /v1/products/{product}/doctor", viewers, leaderFirst, longTimeout, productGetter(h.Control.Doctor),
 			"Examine the servers of a product."},
 		{"GET /v1/products/{product}/servers/{server}", viewers, leaderFirst, shortTimeout, noBody[api.ServerDetails](h.serverDetails),
 			"One server: replication state, settings, long statements and transactions, and its lag and commit rate over the last hour."},
@@ -82,15 +82,16 @@ func (h *handler) routes() []route {
 			"The lag and commit rate of a product over the last hour."},
 		{"POST /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Switchover),
 			"Change the master while it works, now or at a set time."},
-		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, ackFor("product", h.Control.CancelSwitchover),
+		{"DELETE /v1/products/{product}/switchover", people, leaderOnly, shortTimeout, withPathAck("product", h.Control.CancelSwitchover),
 			"Cancel a scheduled switchover."},
-		{"GET /v1/products/{product}/rolling-restart", viewers, leaderOnly, shortTimeout, ofProduct(h.Control.LastRollingRestart),
+		{"GET /v1/products/{product}/rolling-restart", viewers, leaderOnly, shortTimeout, productGetter(h.Control.LastRollingRestart),
 			"The latest rolling restart, and what it waits for."},
 		{"POST /v1/products/{product}/rolling-restart", people, leaderOnly, longTimeout, withProductMethod(h.Control.RollingRestart),
 			"Begin to restart every server in turn, or resume that."},
-		{"DELETE /v1/products/{product}/rolling-restart", people, leaderOnly, shortTimeout, ackFor("product", h.Control.CancelRollingRestart),
+		{"DELETE /v1/products/{product}/rolling-restart", people, leaderOnly, shortTimeout,
+			withPathAck("product", h.Control.CancelRollingRestart),
 			"Cancel a rolling restart."},
-		{"GET /v1/products/{product}/passwords", people, leaderOnly, shortTimeout, ofProduct(h.Control.Passwords),
+		{"GET /v1/products/{product}/passwords", people, leaderOnly, shortTimeout, productGetter(h.Control.Passwords),
 			"The product's own MySQL passwords."},
 		{"POST /v1/products/{product}/passwords", people, leaderOnly, longTimeout, withProductMethod(h.Control.RotatePasswords),
 			"Take the next step of a rotation of these passwords."},
@@ -113,7 +114,7 @@ func (h *handler) routes() []route {
 		{"POST /v1/products/{product}/pause", people, leaderOnly, shortTimeout, withAck(h.Control.Pause),
 			"Stop automatic action for a while."},
 		{"POST /v1/products/{product}/resume", people, leaderOnly, shortTimeout, withAck(h.resume), "End a pause."},
-		{"GET /v1/products/{product}/verify", viewers, leaderOnly, shortTimeout, noBody[api.VerifyState](h.readVerify),
+		{"GET /v1/products/{product}/verify", viewers, leaderOnly, shortTimeout, noBody[api.VerifyState](h.getVerifyState),
 			"How far a comparison of the data is, and the latest result."},
 		{"POST /v1/products/{product}/verify", people, leaderOnly, shortTimeout, withProductMethod(h.Control.StartVerify),
 			"Start to compare the data."},
@@ -121,7 +122,7 @@ func (h *handler) routes() []route {
 			"Cancel the comparison that is running."},
 		{"POST /v1/products/{product}/snapshot", backupMakers, leaderOnly, shortTimeout, withBody[api.SnapshotReply](h.requestSnapshot),
 			"Take a snapshot now."},
-		{reportBackups, dumpServices, leaderOnly, shortTimeout, withBody[backupwire.Orders](h.reportBackups).with(query{
+		{reportBackups, dumpServices, leaderOnly, shortTimeout, withBody[backupwire.Orders](h.reportBackups).withQuery(query{
 			"shipEveryMs":  "how often the binary log is shipped, 0 for never",
 			"passwordID":   "the latest password that the service has stored, 0 for none",
 			"drillEveryMs": "how often a drill runs, 0 for never",
@@ -139,25 +140,25 @@ func (h *handler) routes() []route {
 			"A database server is about to stop: a master hands over, and an acker is replaced."},
 		{"POST /v1/leave", guards, leaderOnly, longTimeout, withClusterMethod(h.Control.Leave),
 			"A host leaves failoverd: the products that need it go to mode observe, without semi-sync."},
-		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withBody[api.GuardReply](h.pollGuard).with(query{
+		{waitGuard, guards, leaderOnly, control.GuardPoll + shortTimeout, withBody[api.GuardReply](h.pollGuard).withQuery(query{
 			string(api.DataFiles): "the file system of the data directory, as FREE/SIZE in bytes",
 			string(api.BinaryLog): "that of the binary log", string(api.RelayLog): "that of the relay log"}),
 			"The guard of a database server waits for a request to kill mysqld."},
-		{"GET /v1/brake", viewers, leaderFirst, shortTimeout, ofCaller(h.Control.BrakeFor), "The global brake."},
+		{"GET /v1/brake", viewers, leaderFirst, shortTimeout, callerGetter(h.Control.BrakeFor), "The global brake."},
 		{"POST /v1/brake", people, leaderOnly, shortTimeout, withBody[api.Brake](h.setBrake), "Set the global brake."},
 		{"POST /v1/adopt", people, here, longTimeout, withBody[api.AdoptReply](h.adopt),
 			"Find the chain that a running server belongs to. Nothing changes."},
-		{"POST /v1/watchers", people, leaderOnly, shortTimeout, withBody[api.Ack](h.join), "Add a watcher."},
-		{"DELETE /v1/watchers/{id}", people, leaderOnly, shortTimeout, noBody[api.Ack](h.remove), "Remove a watcher."},
-		{"GET /v1/hosts", viewers, leaderOnly, shortTimeout, noBody[[]api.HostInfo](h.hosts),
+		{"POST /v1/watchers", people, leaderOnly, shortTimeout, withBody[api.Ack](h.addWatcher), "Add a watcher."},
+		{"DELETE /v1/watchers/{id}", people, leaderOnly, shortTimeout, noBody[api.Ack](h.removeWatcher), "Remove a watcher."},
+		{"GET /v1/hosts", viewers, leaderOnly, shortTimeout, noBody[[]api.HostInfo](h.listHosts),
 			"The hosts, with their roles and certificates."},
 		{"POST /v1/hosts/remove", people, leaderOnly, longTimeout, withClusterMethod(h.Control.RemoveHost),
 			"Take a host out, or make room for its replacement. Repeat it until it is done."},
-		{"GET /v1/tokens", viewers, leaderOnly, shortTimeout, noBody[[]api.TokenInfo](h.tokens),
+		{"GET /v1/tokens", viewers, leaderOnly, shortTimeout, noBody[[]api.TokenInfo](h.listTokens),
 			"The tokens of the last week, without their secrets."},
 		{"POST /v1/tokens", people, leaderOnly, shortTimeout, withClusterMethod(h.Control.CreateToken),
 			"Create a token with which one host can enroll."},
-		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, ackFor("id", h.Control.RevokeToken), "Revoke a token."},
+		{"DELETE /v1/tokens/{id}", people, leaderOnly, shortTimeout, withPathAck("id", h.Control.RevokeToken), "Revoke a token."},
 		{"POST /v1/enroll/ca", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.CA), "The CA file that a token pins."},
 		{"POST /v1/enroll", anybody, leaderOnly, shortTimeout, withClusterMethod(h.Control.Enroll),
 			"Use a token: the certificates and settings of a host."},
@@ -165,12 +166,12 @@ func (h *handler) routes() []route {
 			"The certificate and the RSA pair for the MySQL server of an enrolled host."},
 		{enrollServer, guards, leaderOnly, longTimeout, withClusterMethod(h.Control.EnrollServer),
 			"Bring the MySQL server of an enrolled host into its product. Repeat it until the state is admitted or blocked."},
-		{refreshHost, machines, leaderOnly, shortTimeout, withBody[api.RefreshReply](h.refresh),
+		{refreshHost, machines, leaderOnly, shortTimeout, withBody[api.RefreshReply](h.refreshCert),
 			"The present watchers, and a new certificate for the caller when it is due."},
-		{"POST /v1/leader", people, leaderOnly, shortTimeout, withBody[api.Ack](h.transfer), "Give the leadership to another watcher."},
+		{"POST /v1/leader", people, leaderOnly, shortTimeout, withBody[api.Ack](h.transferLeadership), "Give the leadership to another watcher."},
 		{"POST /v1/notify/test", people, leaderOnly, longTimeout, withBody[[]api.Delivery](h.testNotify),
 			"Send a test message to one receiver of notifications, or to all."},
-		{"GET " + api.RevocationsPath, viewers, leaderFirst, shortTimeout, noBody[[]journal.Revocation](h.revocations),
+		{"GET " + api.RevocationsPath, viewers, leaderFirst, shortTimeout, noBody[[]journal.Revocation](h.listRevocations),
 			"The revoked certificates."},
 		{"POST " + api.RevocationsPath, people, leaderOnly, shortTimeout, withBody[api.RevokeReply](h.revoke),
 			"Revoke certificates, and end the panel sessions that they issued."},
@@ -178,11 +179,11 @@ func (h *handler) routes() []route {
 			"Record that a revoked certificate was refused. Only watchers may."},
 		{"POST /v1/panel/links", viewers, leaderOnly, shortTimeout, withClusterMethod(h.Control.CreateLink),
 			"Make a link that opens the control panel once."},
-		{"GET /v1/panel/sessions", viewers, leaderFirst, shortTimeout, ofCaller(h.Control.Sessions), "The sessions in the control panel."},
+		{"GET /v1/panel/sessions", viewers, leaderFirst, shortTimeout, callerGetter(h.Control.Sessions), "The sessions in the control panel."},
 		{"POST /v1/panel/sessions", peers, leaderOnly, shortTimeout, withClusterMethod(h.Control.OpenSession),
 			"Open a session for a browser. Only watchers may."},
-		{"DELETE /v1/panel/sessions/{id}", viewers, leaderOnly, shortTimeout, ackFor("id", h.Control.EndSession), "End a session."},
-		{"GET " + wire.Path, viewers, leaderOnly, shortTimeout, noBody[api.Followers](h.followers).with(query{
+		{"DELETE /v1/panel/sessions/{id}", viewers, leaderOnly, shortTimeout, withPathAck("id", h.Control.EndSession), "End a session."},
+		{"GET " + wire.ReportPath, viewers, leaderOnly, shortTimeout, noBody[api.Followers](h.listFollowers).withQuery(query{
 			"product": "the epochs of this product only",
 			"brief":   "1: of many products, only the epochs that are not the newest"}),
 			"The web servers that follow the config, and what each runs on."},
@@ -192,10 +193,10 @@ func (h *handler) routes() []route {
 			"A proxy waits here for announced switchovers, and says when its running work has ended."},
 		{"GET /v1/health", readers, leaderFirst, shortTimeout, noBody[api.Status](h.health),
 			"What monitoring needs of the status, for a certificate that may change nothing."},
-		{"GET " + discoveryPath, readers, leaderFirst, shortTimeout, noBody[[]api.Targets](h.discover).with(query{
+		{"GET " + discoveryPath, readers, leaderFirst, shortTimeout, noBody[[]api.Targets](h.prometheusTargets).withQuery(query{
 			"of": "servers, unless it is watchers", "port": "that of the exporters, 9104 unless given",
 			"product": "only this product"}), "The exporters beside the MySQL servers, or the watchers, for Prometheus to scrape."},
-		{"GET /v1/peer/views", peers, here, shortTimeout, noBody[[]topology.View](h.views).with(query{
+		{"GET /v1/peer/views", peers, here, shortTimeout, noBody[[]topology.View](h.getViews).withQuery(query{
 			"product": "only this product", "look": "1: probe the servers first"}),
 			"What this watcher sees of the servers. Only watchers may ask."},
 	}, h.healthChecks()...)

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestASwitchoverForLater(t *testing.T) {
+func TestSwitchoverCanBeScheduledForLater(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/switchover"
 	ask := func(change func(*api.SwitchoverRequest)) string {

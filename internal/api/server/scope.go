@@ -12,12 +12,12 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// narrowed lists the routes without a product in their path that a product-bound certificate may use. Their handlers omit the other
+// scopedRoutes lists the routes without a product in their path that a product-bound certificate may use. Their handlers omit the other
 // products, or return no product data. Any other such route is refused to that certificate.
-var narrowed = []string{
+var scopedRoutes = []string{
 	"GET /v1/status", "GET /v1/health", "GET /v1/history", "GET /v1/events", "GET /v1/plans/{id}", "GET /v1/inventory", "GET /v1/brake",
 	publish.FeedPath, "GET /v1/config/versions", "GET /v1/config/versions/{version}",
-	"GET " + wire.Path, reportFollower, waitFollower,
+	"GET " + wire.ReportPath, reportFollower, waitFollower,
 	"GET /metrics", "GET " + discoveryPath, "GET /v1/openapi.json",
 	"POST /v1/panel/links", "GET /v1/panel/sessions", "DELETE /v1/panel/sessions/{id}",
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
@@ -35,23 +35,23 @@ func checkScope(who pki.Identity, r *http.Request) *api.Error {
 	named := r.URL.Query()["product"]
 	if product := r.PathValue("product"); product != "" && r.Pattern != addServer {
 		named = append(named, product)
-	} else if !slices.Contains(narrowed, r.Pattern) {
-		return outOfScope(who, "this concerns all products")
+	} else if !slices.Contains(scopedRoutes, r.Pattern) {
+		return outOfScopeError(who, "this concerns all products")
 	}
 	for _, product := range named {
 		if !who.Covers(product) {
-			return outOfScope(who, fmt.Sprintf("not for %q", product))
+			return outOfScopeError(who, fmt.Sprintf("not for %q", product))
 		}
 	}
 	if r.Pattern == publish.FeedPath && len(named) == 0 {
 		// A follower of all products would take a part for the whole, and drop the others from its files.
-		return outOfScope(who, "the whole config was asked for").
+		return outOfScopeError(who, "the whole config was asked for").
 			WithHelp("name the products: \"products: [%s]\" in follow.yaml", strings.Join(who.Products, ", "))
 	}
 	return nil
 }
 
-func outOfScope(who pki.Identity, what string) *api.Error {
+func outOfScopeError(who pki.Identity, what string) *api.Error {
 	return api.Errorf(api.Forbidden, "the certificate of %q is for %s only: %s", who.Name, strings.Join(who.Products, ", "), what).
 		WithHelp("it takes a certificate with another --product, or without one: \"failoverd tls cert\"")
 }

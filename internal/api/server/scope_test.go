@@ -132,7 +132,7 @@ func requestOf(pattern, product string) string {
 }
 
 // A route that is added later is in this test without a change here, and must be closed until this test says otherwise.
-func TestEveryRouteForEveryCaller(t *testing.T) {
+func TestEveryRouteEnforcesRoleAndProductScope(t *testing.T) {
 	viewerChanges := []string{"POST /v1/panel/links", "DELETE /v1/panel/sessions/{id}"} // its own sessions
 	s := newSite(t)
 	guard, follower := s.caller(pki.RoleGuard, "db1", "shop"), s.caller(pki.RoleFollower, "web1", "shop")
@@ -165,7 +165,7 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 				assert.Equal(t, mayAll && pattern != "POST /v1/products/{product}/servers", passes(bound, "shop"), "its product: %s", about)
 			case !mayAll:
 				assert.False(t, passes(bound, "shop"), about)
-			case !pki.IsPerson(role):
+			case !pki.IsPersonRole(role):
 				assert.True(t, passes(bound, "shop"), "enrolled machines are bound; see narrowed: %s", about)
 			case !strings.HasPrefix(pattern, "GET ") && !slices.Contains(viewerChanges, pattern) && passes(bound, "shop"):
 				assert.True(t, passes(guard, "shop") || passes(follower, "shop"), "a change for all products: %s", about)
@@ -174,7 +174,7 @@ func TestEveryRouteForEveryCaller(t *testing.T) {
 	}
 }
 
-func TestABoundCertificateSeesNoOtherProduct(t *testing.T) {
+func TestProductBoundCertificateSeesNoOtherProduct(t *testing.T) {
 	s := newSite(t)
 	all := s.caller(pki.RoleOperator, "ada")
 	key, err := publish.GenerateKey()
@@ -218,7 +218,7 @@ func TestABoundCertificateSeesNoOtherProduct(t *testing.T) {
 		assert.Equal(t, http.StatusOK, status, line)
 		assert.Contains(t, text, "shop", line)
 	}
-	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "other"}}})
+	s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "other"}}})
 	for _, role := range []string{pki.RoleGuard, pki.RoleDump, pki.RoleFollower, pki.RoleViewer, pki.RoleOperator} {
 		host := s.caller(role, "db1", "shop") // wiki has a server of that name too
 		for _, pattern := range append(everyRoute(), "GET /v1/config", "GET /v1/events?after=0") {
@@ -230,7 +230,7 @@ func TestABoundCertificateSeesNoOtherProduct(t *testing.T) {
 	}
 }
 
-func TestTheHistoryNamesTheUserOfAWatchersCertificate(t *testing.T) {
+func TestHistoryNamesUserBehindWatcherCertificate(t *testing.T) {
 	s := newSite(t)
 	for role, want := range map[string]string{pki.RoleWatcher: "alice@db2", pki.RoleOperator: "db2"} {
 		c := s.caller(role, "db2")
@@ -241,10 +241,10 @@ func TestTheHistoryNamesTheUserOfAWatchersCertificate(t *testing.T) {
 	}
 }
 
-func TestBoundMachinesActOnlyForTheirProduct(t *testing.T) {
+func TestProductBoundMachinesActOnlyForTheirProduct(t *testing.T) {
 	s := newSite(t)
-	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "shop", UUIDs: map[string]string{"db1": "of-shop"}}})
-	s.Must(journal.Command{UUIDs: &journal.UUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "of-wiki"}}})
+	s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "shop", UUIDs: map[string]string{"db1": "of-shop"}}})
+	s.Must(journal.Command{UUIDs: &journal.SetUUIDs{Product: "wiki", UUIDs: map[string]string{"db1": "of-wiki"}}})
 	guard := s.caller(pki.RoleGuard, "db1", "shop")
 	for _, route := range []string{"POST /v1/guard", "POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave"} {
 		status, text := guard.ask(route, `{"uuid":"of-wiki"}`)
@@ -262,7 +262,7 @@ func TestBoundMachinesActOnlyForTheirProduct(t *testing.T) {
 	assert.Equal(t, "[shop] map[shop:1]", fmt.Sprint(followers.Followers[0].Products, followers.Followers[0].Epochs))
 }
 
-func TestALinkGivesNoMoreThanTheCertificate(t *testing.T) {
+func TestPanelLinkGrantsNoMoreThanItsIssuersCertificate(t *testing.T) {
 	s := newSite(t)
 	viewer, watcher := s.caller(pki.RoleViewer, "vic", "shop"), s.load("w1")
 	for _, ask := range []api.LinkRequest{{Role: journal.Operator}, {Products: []string{"wiki"}}, {Name: "two\nlines"}} {

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAServerWhoseSessionsCannotBeReadStillHasDetails(t *testing.T) {
+func TestDetailsAreReturnedWhenServerSessionsAreUnreadable(t *testing.T) {
 	t.Parallel()
 	b := apitest.New()
 	b.AddShop("shop")

@@ -9,20 +9,20 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-func (h *handler) status(ctx context.Context, c *call) (any, error) {
+func (h *handler) getStatus(ctx context.Context, c *call) (any, error) {
 	wanted, err := api.ParseFilter(c.request.URL.Query())
 	if err != nil {
 		return nil, err
 	}
 	status := h.Control.StatusFor(ctx, c.caller(), wanted)
-	status.Expiring = h.expiring(c.caller().Identity, h.Now())
+	status.Expiring = h.expiringCerts(c.caller().Identity, h.Now())
 	return status.WithPresence(), nil
 }
 
 // defaultHistoryEntries is the number of history entries returned unless the request says otherwise.
 const defaultHistoryEntries = 50
 
-func (h *handler) history(_ context.Context, c *call) (any, error) {
+func (h *handler) getHistory(_ context.Context, c *call) (any, error) {
 	query := c.request.URL.Query()
 	n := defaultHistoryEntries
 	if text := query.Get("n"); text != "" {
@@ -34,8 +34,8 @@ func (h *handler) history(_ context.Context, c *call) (any, error) {
 	return h.Control.History(c.caller(), query.Get("product"), n)
 }
 
-// plan returns a plan's state. If the query parameter "wait" gives a duration, it first waits up to that long for the plan to end.
-func (h *handler) plan(ctx context.Context, c *call) (any, error) {
+// getPlan returns a plan's state. If the query parameter "wait" gives a duration, it first waits up to that long for the plan to end.
+func (h *handler) getPlan(ctx context.Context, c *call) (any, error) {
 	id, err := strconv.ParseUint(c.request.PathValue("id"), 10, 64)
 	if err != nil || id == 0 {
 		return nil, api.BadRequestf("%q is not the number of a plan", c.request.PathValue("id"))

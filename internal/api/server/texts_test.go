@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestWhatMachinesReportIsCutAndWhatPeopleTypeIsRefused(t *testing.T) {
+func TestLongTextIsTruncatedInReportsAndRefusedInUserInput(t *testing.T) {
 	long := "a\n\x1b" + strings.Repeat("x", 5000)
 	follower := wire.Report{Machine: long, Targets: []string{long}, Reload: &wire.Reload{Error: long}}
 	dump := backup.Report{Failing: long, Stores: []backup.StoreReport{{Error: long}}}

@@ -17,7 +17,7 @@ const shopThrottle = "/v1/products/shop/throttle"
 
 type sightings = map[string]topology.Sighting
 
-func TestThrottleFollowsMasterAndReplicas(t *testing.T) {
+func TestThrottleCheckReflectsMasterStateAndReplicaLag(t *testing.T) {
 	const second = topology.Duration(time.Second)
 	for name, c := range map[string]struct {
 		query  string
@@ -71,7 +71,7 @@ func TestThrottleFollowsMasterAndReplicas(t *testing.T) {
 	}
 }
 
-func TestThrottleLeavesOutAServerInMaintenance(t *testing.T) {
+func TestThrottleCheckIgnoresServerInMaintenance(t *testing.T) {
 	b := shop(t)
 	b.Runs = true
 	plain, whole := checks(t, b)

@@ -23,8 +23,8 @@ const (
 	maxVersions     = 1000
 )
 
-// versions lists the versions of the published config.
-func (h *handler) versions(ctx context.Context, c *call) (any, error) {
+// listConfigVersions lists the versions of the published config.
+func (h *handler) listConfigVersions(ctx context.Context, c *call) (any, error) {
 	n := defaultVersions
 	if text := c.request.URL.Query().Get("n"); text != "" {
 		var err error
@@ -39,8 +39,8 @@ func (h *handler) versions(ctx context.Context, c *call) (any, error) {
 	return versions, nil
 }
 
-// version returns one version of the published config.
-func (h *handler) version(ctx context.Context, c *call) (any, error) {
+// getConfigVersion returns one version of the published config.
+func (h *handler) getConfigVersion(ctx context.Context, c *call) (any, error) {
 	text := c.request.PathValue("version")
 	number, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || number == 0 {

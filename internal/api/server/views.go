@@ -27,7 +27,7 @@ type Views interface {
 // per request and ignores "after".
 const (
 	viewsProduct = "product"
-	viewsLook    = "look"  // 1: probe the servers first
+	viewsProbe   = "look"  // 1: probe the servers first
 	viewsAfter   = "after" // the answerHeader of the answer that the caller has, empty when it has none
 	viewsBrief   = "brief" // 1: with "after", leave out unchanged settings (for earlier releases)
 	viewsNews    = "news"  // 1: with "after", answer with the changes only
@@ -38,12 +38,12 @@ const (
 	answerHeader      = "Failoverd-Answer"      // views.Reply.ID
 	passedHeader      = "Failoverd-Passed"      // views.Reply.Passed
 	marksHeader       = "Failoverd-More-Marks"  // 1: see ReadsMoreMarks
-	revocationsHeader = "Failoverd-Revocations" // 1: see ObeysRevocations
+	revocationsHeader = "Failoverd-Revocations" // 1: see EnforcesRevocations
 	storageHeader     = "Failoverd-Storage"     // see StorageOf
 )
 
-// views returns this watcher's own probe results for the products in the query, or for all products.
-func (h *handler) views(ctx context.Context, c *call) (any, error) {
+// getViews returns this watcher's own probe results for the products in the query, or for all products.
+func (h *handler) getViews(ctx context.Context, c *call) (any, error) {
 	// A query that names products must stay cheap however many exist, because a failover waits for it.
 	query, header := c.request.URL.Query(), c.writer.Header()
 	header.Set(marksHeader, "1")
@@ -56,16 +56,16 @@ func (h *handler) views(ctx context.Context, c *call) (any, error) {
 	if !named {
 		names = h.Journal.State().Names()
 	}
-	seen, err := h.viewsOf(ctx, names, query.Get(viewsLook) == "1")
+	seen, err := h.collectViews(ctx, names, query.Get(viewsProbe) == "1")
 	switch {
 	case err != nil:
 		return nil, control.InternalError(err)
 	case named && len(names) == 1 && len(seen) == 0:
-		return nil, control.NoProduct(names[0], h.Journal.State().Names())
+		return nil, control.NoProductError(names[0], h.Journal.State().Names())
 	case named || !query.Has(viewsAfter):
 		return seen, nil
 	}
-	asked := views.Question{By: c.actor, After: query.Get(viewsAfter), Brief: query.Get(viewsBrief) == "1", News: query.Get(viewsNews) == "1"}
+	asked := views.Request{By: c.actor, After: query.Get(viewsAfter), Brief: query.Get(viewsBrief) == "1", News: query.Get(viewsNews) == "1"}
 	reply, err := h.sentViews.Reply(asked, seen, strconv.FormatUint(rand.Uint64(), 36), time.Now())
 	if err != nil {
 		return nil, control.InternalError(err)
@@ -77,8 +77,8 @@ func (h *handler) views(ctx context.Context, c *call) (any, error) {
 	return rawJSON(reply.Body), nil
 }
 
-// viewsOf returns this watcher's probe results for each named product that still exists. If look is true, it probes the servers first.
-func (h *handler) viewsOf(ctx context.Context, names []string, look bool) ([]topology.View, error) {
+// collectViews returns this watcher's probe results for each named product that still exists. If look is true, it probes the servers first.
+func (h *handler) collectViews(ctx context.Context, names []string, look bool) ([]topology.View, error) {
 	seen, errs := make([]topology.View, len(names)), make([]error, len(names))
 	var wg sync.WaitGroup
 	for i, name := range names {
@@ -115,7 +115,7 @@ func ViewsQuery(products []string, look bool, after string) string {
 		query.Set(viewsNews, "1")
 	}
 	if look {
-		query.Set(viewsLook, "1")
+		query.Set(viewsProbe, "1")
 	}
 	return query.Encode()
 }
@@ -128,8 +128,8 @@ func ViewsReply(header http.Header, body []byte) views.Reply {
 // ReadsMoreMarks reports whether the watcher that sent header can read a journal entry with the committed GTID sets of several masters.
 func ReadsMoreMarks(header http.Header) bool { return header.Get(marksHeader) == "1" }
 
-// ObeysRevocations reports whether the watcher that sent header refuses the certificates that the journal has revoked.
-func ObeysRevocations(header http.Header) bool { return header.Get(revocationsHeader) == "1" }
+// EnforcesRevocations reports whether the watcher that sent header refuses the certificates that the journal has revoked.
+func EnforcesRevocations(header http.Header) bool { return header.Get(revocationsHeader) == "1" }
 
 // StorageOf returns the disk state in another watcher's response header. It is empty for an earlier release.
 func StorageOf(header http.Header) api.Storage { return api.ParseStorage(header.Get(storageHeader)) }

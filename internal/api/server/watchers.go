@@ -20,8 +20,8 @@ type Members interface {
 	Transfer(ctx context.Context, to string) error
 }
 
-// join adds a watcher to the cluster.
-func (h *handler) join(ctx context.Context, _ *call, ask api.JoinRequest) (any, error) {
+// addWatcher adds a watcher to the cluster.
+func (h *handler) addWatcher(ctx context.Context, _ *call, ask api.JoinRequest) (any, error) {
 	if ask.ID == "" {
 		return nil, api.BadRequestf("id is missing: the new watcher's")
 	}
@@ -31,8 +31,8 @@ func (h *handler) join(ctx context.Context, _ *call, ask api.JoinRequest) (any, 
 	return api.Ack{OK: true}, h.Members.Join(ctx, ask.ID, ask.Raft)
 }
 
-// remove removes a watcher from the cluster.
-func (h *handler) remove(ctx context.Context, c *call) (any, error) {
+// removeWatcher removes a watcher from the cluster.
+func (h *handler) removeWatcher(ctx context.Context, c *call) (any, error) {
 	id := c.request.PathValue("id")
 	if err := h.checkWatcherExists(id); err != nil {
 		return nil, err
@@ -40,8 +40,8 @@ func (h *handler) remove(ctx context.Context, c *call) (any, error) {
 	return api.Ack{OK: true}, h.Members.Remove(ctx, id)
 }
 
-// transfer gives the Raft leadership to another watcher.
-func (h *handler) transfer(ctx context.Context, _ *call, ask api.TransferRequest) (any, error) {
+// transferLeadership gives the Raft leadership to another watcher.
+func (h *handler) transferLeadership(ctx context.Context, _ *call, ask api.TransferRequest) (any, error) {
 	if ask.To != "" {
 		if err := h.checkWatcherExists(ask.To); err != nil {
 			return nil, err

@@ -38,7 +38,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 		return backup.RestoreResult{}, err
 	}
 	workers := s.cfg.Restore.Workers
-	result, err := choice.Restore(ctx, RestoreServer(server, load.Options{Workers: workers, UUID: request.UUID, Passing: true}),
+	result, err := choice.Restore(ctx, NewRestoreTarget(server, load.Options{Workers: workers, UUID: request.UUID, Passing: true}),
 		restore.Options{Workers: workers, Progress: func(p restore.Progress) { progress(p.Phase, p.Bytes, p.Total) }})
 	if err != nil {
 		return backup.RestoreResult{}, err
@@ -50,7 +50,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 	if result.Replayed > 0 {
 		what += fmt.Sprintf(" and the binary log up to %s UTC (transactions: %d)", result.Last.UTC().Format(time.DateTime), result.Replayed)
 	}
-	if around := choice.Around(); around != "" {
+	if around := choice.SkippedDamage(); around != "" {
 		what += "; " + around
 	}
 	return backup.RestoreResult{Snapshot: choice.Manifest.ID, What: what}, nil

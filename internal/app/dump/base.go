@@ -20,20 +20,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// cloner returns a cloner, which copies the server's data files for a physical backup. base.dir must be configured.
-func (s *Setup) cloner() scratch.Cloner {
+// newCloner returns a cloner, which copies the server's data files for a physical backup. base.dir must be configured.
+func (s *Setup) newCloner() scratch.Cloner {
 	return scratch.Cloner{Donor: s.server, CA: s.cfg.MySQL.CA, Dir: s.cfg.Base.Dir, Product: s.cfg.Product,
 		Mysqld: cmp.Or(s.cfg.Base.Mysqld, s.cfg.Drill.Mysqld), Workers: s.cfg.Workers, BytesPerSecond: s.cfg.BytesPerSecond,
 		Source: func(server mysql.Config) snapshot.Source { return source.New(server) }}
 }
 
-// tidyCloner removes the files that a killed service left behind, and returns the cloner. It returns nil if physical backups are not
+// prepareCloner removes the files that a killed service left behind, and returns the cloner. It returns nil if physical backups are not
 // configured.
-func (s *Setup) tidyCloner() snapshot.Cloner {
+func (s *Setup) prepareCloner() snapshot.Cloner {
 	if s.cfg.Base.Dir == "" {
 		return nil
 	}
-	cloner := s.cloner()
+	cloner := s.newCloner()
 	if err := cloner.Tidy(); err != nil { // logical snapshots do not need the directory
 		s.Log.Warn("the directory for physical bases cannot be used", "error", err)
 	}
@@ -53,18 +53,18 @@ type UnusableBaseError struct{ error }
 // Unwrap returns the cause.
 func (e *UnusableBaseError) Unwrap() error { return e.error }
 
-// restoreBase creates the server from a physical backup, replays the binary log and stops the server.
-func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
-	server, schema, err := n.startOnBase(ctx, choice, o, &result.Report)
+// restorePhysical creates the server from a physical backup, replays the binary log and stops the server.
+func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
+	server, schema, err := n.startFromPhysical(ctx, choice, o, &result.Report)
 	if err != nil {
 		return result, err
 	}
-	notes, err := load.Settle(ctx, server.Config(), schema)
+	notes, err := load.ApplySettings(ctx, server.Config(), schema)
 	result.Report.Notes = notes
 	if err == nil {
-		err = choice.AfterUnpack(ctx, RestoreServer(server.Config(), load.Options{Tell: n.Warn}), server.Executed, o, &result)
+		err = choice.AfterUnpack(ctx, NewRestoreTarget(server.Config(), load.Options{Tell: n.Warn}), server.Executed, o, &result)
 	}
-	if ctx.Err() == nil && outdated(choice, err) {
+	if ctx.Err() == nil && isBaseOutdated(choice, err) {
 		return result, &UnusableBaseError{errors.Join(fmt.Errorf("physical base %s: %w", choice.Manifest.ID, err), server.Remove())}
 	}
 	if err == nil {
@@ -73,9 +73,9 @@ func (n NewServer) restoreBase(ctx context.Context, choice restore.Choice, o res
 	return result, stopRestored(ctx, server, o, err)
 }
 
-// outdated reports whether a replay error shows that the physical backup lacks data that a newer snapshot holds.
-func outdated(choice restore.Choice, err error) bool {
-	if stopped, is := errors.AsType[*changes.StoppedError](err); is && !stopped.Passing() {
+// isBaseOutdated reports whether a replay error shows that the physical backup lacks data that a newer snapshot holds.
+func isBaseOutdated(choice restore.Choice, err error) bool {
+	if stopped, is := errors.AsType[*changes.StoppedError](err); is && !stopped.IsTransient() {
 		gtid, err := topology.ParseGTIDSet(stopped.GTID)
 		return err == nil && choice.Passes(gtid)
 	}
@@ -83,8 +83,8 @@ func outdated(choice restore.Choice, err error) bool {
 	return differs
 }
 
-// startOnBase unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore.
-func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o restore.Options,
+// startFromPhysical unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore.
+func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice, o restore.Options,
 	report *restore.Report) (server *scratch.Server, schema snapshot.Schema, err error) {
 	m, began, unpacked := choice.Manifest, time.Now(), false
 	unusable := func(err error) error {
@@ -104,7 +104,7 @@ func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o res
 	server, err = scratch.New(ctx, scratch.Options{Dir: n.Dir, Mysqld: n.Mysqld, Settings: schema.Settings, Snapshot: m.ID,
 		Work: choice.Work(), Files: func(ctx context.Context, dataDir string) error {
 			unpacked = true
-			if err := checkRoom(dataDir, m.Totals.Bytes); err != nil {
+			if err := checkFreeSpace(dataDir, m.Totals.Bytes); err != nil {
 				return err
 			}
 			if err := choice.Unpack(ctx, dataDir, o); err != nil {
@@ -112,7 +112,7 @@ func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o res
 			}
 			report.Bytes = m.Totals.Bytes
 			endPhase(restore.PhaseUnpack)
-			o.Tell(restore.PhaseStartNew)
+			o.ReportPhase(restore.PhaseStartNew)
 			return nil
 		}})
 	switch {
@@ -135,9 +135,9 @@ func (n NewServer) startOnBase(ctx context.Context, choice restore.Choice, o res
 	return server, schema, nil
 }
 
-// checkRoom returns an error if the disk of dataDir has fewer free bytes than that.
-func checkRoom(dataDir string, bytes int64) error {
-	free, err := capacity.Disk(dataDir)
+// checkFreeSpace returns an error if the disk of dataDir has fewer free bytes than that.
+func checkFreeSpace(dataDir string, bytes int64) error {
+	free, err := capacity.FreeDisk(dataDir)
 	if err == nil && free < bytes {
 		err = fmt.Errorf("%s has %d MB free, and the files need %d MB", filepath.Dir(dataDir), free/1e6, bytes/1e6)
 	}
@@ -146,7 +146,7 @@ func checkRoom(dataDir string, bytes int64) error {
 
 // stopRestored shuts down a server whose restore ended with err. If that is not nil, it returns a PartialRestoreError.
 func stopRestored(ctx context.Context, server *scratch.Server, o restore.Options, err error) error {
-	o.Tell(restore.PhaseStop)
+	o.ReportPhase(restore.PhaseStop)
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if stopErr := server.Stop(stopping); err == nil {

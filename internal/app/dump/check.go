@@ -20,7 +20,7 @@ type Findings struct {
 	Problems, Warnings, Notes []string
 }
 
-const furtherStoreHelp = "Add it to dump.yaml with its credentials. \"failoverd backup run --weaken stores\" gives it up"
+const unconfiguredStoreHelp = "Add it to dump.yaml with its credentials. \"failoverd backup run --weaken stores\" gives it up"
 
 // Check examines the backups' policy, the stores, the MySQL account, and starting a server for drills (test restores).
 func (s *Setup) Check(ctx context.Context) Findings {
@@ -31,7 +31,7 @@ func (s *Setup) Check(ctx context.Context) Findings {
 
 // checkPolicy computes the backup policy without storing it, and tests the policy's stores and encryption keys.
 func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
-	s.policy = s.policies.decide(ctx, nil)
+	s.policy = s.policies.effectivePolicy(ctx, nil)
 	f.Problems, f.Warnings = s.policy.Weaker, s.policy.Warnings
 	if s.policy.Halt != nil {
 		f.Problems = append(f.Problems, s.policy.Halt.Error())
@@ -41,7 +41,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	if s.policy.Unknown != "" && s.policy.Halt == nil {
 		f.Warnings = append(f.Warnings, "no backup expires: "+s.policy.Unknown)
 	}
-	if s.lacksIdentity() {
+	if s.lacksDecryptionKey() {
 		f.Notes = append(f.Notes, "encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare "+
 			"only the size of a snapshot")
 	}
@@ -60,7 +60,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 		}
 	}
 	for _, err := range further {
-		f.Warnings = append(f.Warnings, fmt.Sprintf("%v. Only the backups' policy names this store. %s", err, furtherStoreHelp))
+		f.Warnings = append(f.Warnings, fmt.Sprintf("%v. Only the backups' policy names this store. %s", err, unconfiguredStoreHelp))
 	}
 	return f
 }
@@ -68,7 +68,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 	defer cancel()
-	if err := s3.SelfTestCopies(ctx, store.Store, s3.DumpSelfTests+s.cfg.Server.Name+"/"); err != nil {
+	if err := s3.SelfTestBackups(ctx, store.Store, s3.DumpSelfTests+s.cfg.Server.Name+"/"); err != nil {
 		return fmt.Errorf("store %s: %w", store.Name, err)
 	}
 	return nil
@@ -88,11 +88,11 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 		problems = append(problems, fmt.Sprintf("server %s: the account lacks a privilege: %s", s.cfg.Server.Addr, grant))
 	}
 	if s.cfg.Base.Dir != "" {
-		if err := s.cloner().Check(ctx); err != nil {
+		if err := s.newCloner().Check(ctx); err != nil {
 			problems = append(problems, fmt.Sprintf("base: %v", err))
 		}
 	}
-	if s.cfg.Drill.Every > 0 && s.lacksIdentity() {
+	if s.cfg.Drill.Every > 0 && s.lacksDecryptionKey() {
 		problems = append(problems, "drill: a drill must decrypt the backups: set encryption.identity, or remove drill.every and "+
 			"run \"failoverd backup drill --identity FILE\" on a machine that has the identity")
 	} else if s.cfg.Drill.Every > 0 {
@@ -103,7 +103,7 @@ func (s *Setup) checkServers(ctx context.Context) (problems []string) {
 	return problems
 }
 
-func (s *Setup) lacksIdentity() bool {
+func (s *Setup) lacksDecryptionKey() bool {
 	return len(s.policy.Policy.Recipients) > 0 && s.cfg.Encryption.Identity == ""
 }
 

@@ -27,7 +27,7 @@ type DrillOptions struct {
 // DrillServers returns a factory of temporary MySQL servers for drills (test restores), and creates their parent directory.
 // Values set in o override those in cfg. If cfg is nil, drills do not test that the restored server can replicate.
 func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
-	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.Settle,
+	s := scratch.Scratch{Dir: o.Dir, Mysqld: o.Mysqld, Settle: load.ApplySettings,
 		Target: func(server mysql.Config) (restore.Target, error) {
 			return load.New(server, load.Options{Workers: 4, Settle: true})
 		},
@@ -57,7 +57,7 @@ func RecordDrill(ctx context.Context, cfg config.Dump, report snapshot.DrillRepo
 	if client == nil {
 		return err
 	}
-	event := backup.EventOfDrill(backup.NoteOfDrill(report))
+	event := backup.DrillEvent(backup.SummarizeDrill(report))
 	event.Server = cfg.Server.Name
-	return client.NoteCopies(ctx, cfg.Product, event)
+	return client.RecordBackupEvent(ctx, cfg.Product, event)
 }

@@ -19,8 +19,8 @@ type Export struct {
 	Progress func(bytes int64)
 }
 
-// Exported lists the files that an export wrote, and the commands that load them.
-type Exported struct {
+// ExportResult lists the files that an export wrote, and the commands that load them.
+type ExportResult struct {
 	Files  []string `json:"files"`
 	Bytes  int64    `json:"bytes"`
 	Tables int      `json:"tables"`
@@ -40,8 +40,8 @@ const (
 	readmeFile   = "README.txt"
 )
 
-// client is the command line that loads an export. It keeps definitions byte for byte, and accepts rows of any size.
-const client = "mysql --binary-mode --comments --max-allowed-packet=1G"
+// mysqlCommand is the command line that loads an export. It keeps definitions byte for byte, and accepts rows of any size.
+const mysqlCommand = "mysql --binary-mode --comments --max-allowed-packet=1G"
 
 // logFilter removes the comments of mysqlbinlog from each CREATE TABLE … SELECT, which the log has as CREATE TABLE … START
 // TRANSACTION, rows and COMMIT. The client would send them as statements, and the server refuses those there (error 3977).
@@ -50,14 +50,14 @@ const logFilter = `LC_ALL=C sed '/^) START TRANSACTION/,/^COMMIT.*;$/{/^#/d;}'`
 // logFileBytes is the default of max_binlog_size.
 const logFileBytes = 1 << 30
 
-const readme = `Snapshot %s of product %s, MySQL %s.
+const readmeFormat = `Snapshot %s of product %s, MySQL %s.
 Run these commands in this directory, one after the other, and stop at the first that fails.
 Give each mysql the server and an account with all privileges, for example -h HOST -u root -p.
 
 `
 
 // Write exports the chosen snapshot and the binary log after it. After an error, no file has its final name.
-func (e Export) Write(ctx context.Context, choice restore.Choice, contents restore.Contents) (done Exported, err error) {
+func (e Export) Write(ctx context.Context, choice restore.Choice, contents restore.Contents) (done ExportResult, err error) {
 	dir, err := openExportDir(e.Dir, e.Progress)
 	if err != nil {
 		return done, err
@@ -68,7 +68,7 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 		}
 	}()
 	file := func(name string, write func(io.Writer) error) error {
-		w, err := dir.next(name)
+		w, err := dir.nextFile(name)
 		if err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 			return done, err
 		}
 	}
-	differences, err := contents.Compare(ctx, changes.Defines)
+	differences, err := contents.Compare(ctx, changes.HasDDL)
 	if err != nil {
 		return done, err
 	}
@@ -99,19 +99,19 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	if err != nil {
 		return done, err
 	}
-	done.Commands = []string{"mysql < " + beginFile, client + " < " + snapshotFile}
+	done.Commands = []string{"mysql < " + beginFile, mysqlCommand + " < " + snapshotFile}
 	if !script.Replayed.Empty() {
-		if err := writeLog(ctx, choice, dir); err != nil {
+		if err := exportBinlog(ctx, choice, dir); err != nil {
 			return done, err
 		}
-		done.Commands = append(done.Commands, "mysqlbinlog --verify-binlog-checksum "+logFiles+"* | "+logFilter+" | "+client)
+		done.Commands = append(done.Commands, "mysqlbinlog --verify-binlog-checksum "+logFiles+"* | "+logFilter+" | "+mysqlCommand)
 	}
 	done.Commands = append(done.Commands, "mysql < "+endFile)
 	if err := file(endFile, script.WriteEnd); err != nil {
 		return done, err
 	}
 	err = file(readmeFile, func(w io.Writer) error {
-		text := fmt.Sprintf(readme, choice.Manifest.ID, choice.Manifest.Product, choice.Manifest.Version)
+		text := fmt.Sprintf(readmeFormat, choice.Manifest.ID, choice.Manifest.Product, choice.Manifest.Version)
 		for _, command := range done.Commands {
 			text += command + "\n"
 		}
@@ -131,11 +131,11 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	return done, dir.finish()
 }
 
-func writeLog(ctx context.Context, choice restore.Choice, dir *exportDir) error {
+func exportBinlog(ctx context.Context, choice restore.Choice, dir *exportDir) error {
 	number := 0
 	files := changes.FileWriter{MaxBytes: logFileBytes, Next: func() (io.Writer, error) {
 		number++
-		return dir.next(fmt.Sprintf("%s%06d", logFiles, number))
+		return dir.nextFile(fmt.Sprintf("%s%06d", logFiles, number))
 	}}
 	if err := choice.PlayLog(ctx, files.Event); err != nil {
 		return err

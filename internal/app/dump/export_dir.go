@@ -40,16 +40,16 @@ func openExportDir(path string, wrote func(bytes int64)) (*exportDir, error) {
 	return &exportDir{path: path, wrote: wrote}, nil
 }
 
-func (d *exportDir) unfinished(name string) string {
+func (d *exportDir) unfinishedPath(name string) string {
 	return filepath.Join(d.path, unfinishedPrefix+name)
 }
 
-// next syncs and closes the current file, and creates the next. Of two exports into one directory, only one gets its first file.
-func (d *exportDir) next(name string) (io.Writer, error) {
-	if err := d.sync(); err != nil {
+// nextFile syncs and closes the current file, and creates the next. Of two exports into one directory, only one gets its first file.
+func (d *exportDir) nextFile(name string) (io.Writer, error) {
+	if err := d.syncAndClose(); err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(d.unfinished(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := os.OpenFile(d.unfinishedPath(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +65,7 @@ func (d *exportDir) Write(p []byte) (int, error) {
 	return n, err
 }
 
-func (d *exportDir) sync() error {
+func (d *exportDir) syncAndClose() error {
 	file := d.current
 	if d.current = nil; file == nil {
 		return nil
@@ -75,7 +75,7 @@ func (d *exportDir) sync() error {
 
 // finish renames the files to their final names. The first file is renamed last, because nothing loads without it.
 func (d *exportDir) finish() error {
-	if err := d.sync(); err != nil {
+	if err := d.syncAndClose(); err != nil {
 		return err
 	}
 	dir, err := os.Open(d.path)
@@ -88,7 +88,7 @@ func (d *exportDir) finish() error {
 		if _, err := os.Lstat(final); err == nil {
 			return fmt.Errorf("directory %s: %w", d.path, ErrNotEmpty)
 		}
-		if err := errors.Join(os.Rename(d.unfinished(name), final), dir.Sync()); err != nil {
+		if err := errors.Join(os.Rename(d.unfinishedPath(name), final), dir.Sync()); err != nil {
 			return err
 		}
 	}
@@ -101,7 +101,7 @@ func (d *exportDir) discard() {
 		d.current.Close()
 	}
 	for _, name := range d.names {
-		os.Remove(d.unfinished(name))
+		os.Remove(d.unfinishedPath(name))
 	}
 	if d.made {
 		os.Remove(d.path)

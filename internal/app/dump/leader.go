@@ -39,18 +39,18 @@ type leaderClient struct {
 	// encryption is that of the backups. The watchers encrypt errant transactions in the same way. It is nil while it is not known.
 	encryption *wire.Encryption
 	policy     *productPolicy
-	passwords  *passwordKeeper
+	passwords  *passwordSaver
 }
 
 // Report sends the service's status to the leading watcher, and returns what the leader wants done.
 func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, error) {
 	r.Schedule, r.Encryption, r.Password = &l.schedule, l.encryption, new(wire.PasswordID(l.passwords.kept.Load()))
-	orders, err := l.client.ReportCopies(ctx, l.product, r)
+	orders, err := l.client.ReportBackups(ctx, l.product, r)
 	if err == nil && orders.Policy != nil {
-		l.policy.told.Store(orders.Policy)
+		l.policy.received.Store(orders.Policy)
 	}
 	if err == nil && orders.Password != nil {
-		l.passwords.keep(*orders.Password)
+		l.passwords.save(*orders.Password)
 		orders.Password = nil
 	}
 	return orders, wrapRefusal(err)
@@ -58,12 +58,12 @@ func (l leaderClient) Report(ctx context.Context, r wire.Report) (wire.Orders, e
 
 // Refilling sends the progress of an automatic restore to the leading watcher.
 func (l leaderClient) Refilling(ctx context.Context, progress wire.Refilling) error {
-	return l.client.ReportRefill(ctx, l.product, progress)
+	return l.client.ReportRestore(ctx, l.product, progress)
 }
 
 // Note adds an event to the product's history.
 func (l leaderClient) Note(ctx context.Context, e wire.Event) error {
-	return wrapRefusal(l.client.NoteCopies(ctx, l.product, e))
+	return wrapRefusal(l.client.RecordBackupEvent(ctx, l.product, e))
 }
 
 // wrapRefusal turns the leader's answers "refused", "bad request" and "revoked" into an error that wraps backup.ErrRefused, which stops

@@ -10,27 +10,27 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-// LogKeys marks the transactions of a stored binary log that may have cascaded through foreign keys. It takes the foreign keys from
+// CascadeMarker marks the transactions of a stored binary log that may have cascaded through foreign keys. It takes the foreign keys from
 // the snapshot before each transaction.
-type LogKeys struct {
+type CascadeMarker struct {
 	// Err is why the keys were not known for some transaction.
 	Err error
 
 	repository *snapshot.Repository
 	ahead      []snapshot.StoredSnapshot // those that the log has not passed yet
-	keys       search.Keys
+	keys       search.ForeignKeys
 	// redefined is when a definition may last have changed. The first snapshot after that is the last that must be read.
 	redefined, read time.Time
 }
 
-// OpenLogKeys returns a marker that uses the snapshots of a timeline; 0 is the current one. A failure is in the marker's Err.
-func OpenLogKeys(ctx context.Context, repository *snapshot.Repository, timeline uint64) *LogKeys {
+// NewCascadeMarker returns a marker that uses the snapshots of a timeline; 0 is the current one. A failure is in the marker's Err.
+func NewCascadeMarker(ctx context.Context, repository *snapshot.Repository, timeline uint64) *CascadeMarker {
 	line, err := repository.Lineage(ctx, timeline)
 	if err != nil {
-		return &LogKeys{Err: err}
+		return &CascadeMarker{Err: err}
 	}
 	held, unread := repository.List(ctx)
-	k := &LogKeys{repository: repository,
+	k := &CascadeMarker{repository: repository,
 		ahead: slices.DeleteFunc(held, func(s snapshot.StoredSnapshot) bool { return !s.Logical() || !line.Holds(s.Manifest) })}
 	if len(k.ahead) == 0 {
 		k.Err = errors.Join(append(unread, snapshot.ErrNoSnapshot)...)
@@ -39,13 +39,13 @@ func OpenLogKeys(ctx context.Context, repository *snapshot.Repository, timeline 
 }
 
 // Mark marks the foreign key cascades in t. Call it for each transaction in log order.
-func (k *LogKeys) Mark(ctx context.Context, t search.Transaction) {
+func (k *CascadeMarker) Mark(ctx context.Context, t search.Transaction) {
 	passed := 0
 	for passed < len(k.ahead) && !k.ahead[passed].Point.After(t.Committed) {
 		passed++
 	}
 	if passed > 0 && !k.read.After(k.redefined) {
-		if err := k.load(ctx, k.ahead[passed-1]); err != nil {
+		if err := k.loadForeignKeys(ctx, k.ahead[passed-1]); err != nil {
 			k.Err = err
 		}
 	}
@@ -56,14 +56,14 @@ func (k *LogKeys) Mark(ctx context.Context, t search.Transaction) {
 	k.keys.Mark(t)
 }
 
-func (k *LogKeys) load(ctx context.Context, s snapshot.StoredSnapshot) error {
+func (k *CascadeMarker) loadForeignKeys(ctx context.Context, s snapshot.StoredSnapshot) error {
 	from, m, err := k.repository.Load(ctx, s)
 	if err != nil {
 		return err
 	}
 	schema, err := snapshot.LoadSchema(ctx, from.Store, k.repository.Codec, m)
 	if err == nil {
-		k.keys, k.read = search.KeysOf(schema, m.Version), m.Point
+		k.keys, k.read = search.ForeignKeysOf(schema, m.Version), m.Point
 	}
 	return err
 }

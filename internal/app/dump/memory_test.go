@@ -21,11 +21,11 @@ import (
 // storeManyTables stores a full snapshot of so many tables with one chunk each. The chunks themselves are not real.
 func storeManyTables(t *testing.T, d *snapshot.Repository, at time.Time, tables int) {
 	t.Helper()
-	store, id := d.Places[0].Store, snapshot.NewID(at, 1)
+	store, id := d.Stores[0].Store, snapshot.NewID(at, 1)
 	put := func(name string, content any) snapshot.Ref {
 		plain, err := json.Marshal(content)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), store, d.Codec, snapshot.DataPrefix(d.Product, id)+name, plain)
+		ref, err := snapshot.PutEncoded(t.Context(), store, d.Codec, snapshot.DataPrefix(d.Product, id)+name, plain)
 		require.NoError(t, err)
 		return ref
 	}
@@ -73,7 +73,7 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
+func TestStoreMaintenanceRetainsNoMemoryPerTable(t *testing.T) {
 	snapshots, tables := 40, 1000
 	if testenv.IsLong() {
 		snapshots, tables = 263, 5000
@@ -84,7 +84,7 @@ func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
 	for i := range snapshots {
 		storeManyTables(t, d, time.Now().UTC().Add(-time.Duration(i)*time.Minute), tables)
 	}
-	marks, before := &snapshot.Marks{}, liveHeap()
+	marks, before := &snapshot.RefCache{}, liveHeap()
 	for _, step := range []struct {
 		name string
 		work func()
@@ -97,10 +97,10 @@ func TestTheUpkeepOfStoresKeepsNothingOfEachTable(t *testing.T) {
 		{"survey", func() { require.NotNil(t, (&backup.Runner{Repository: d}).Survey(ctx).Newest) }},
 		{"copy the newest", func() {
 			newest := snapshot.Retention{All: time.Minute}
-			require.NoError(t, d.Fill(ctx, d.Places[1], newest, func(string, string, time.Duration) {}))
+			require.NoError(t, d.Fill(ctx, d.Stores[1], newest, func(string, string, time.Duration) {}))
 		}},
 		{"first sweep", func() {
-			report, err := d.Sweep(ctx, d.Places[0], snapshot.SweepRequest{Grace: time.Nanosecond, Marks: marks})
+			report, err := d.Sweep(ctx, d.Stores[0], snapshot.SweepRequest{Grace: time.Nanosecond, Marks: marks})
 			require.NoError(t, err)
 			assert.Zero(t, report.Removed)
 			assert.Empty(t, report.Held)

@@ -35,7 +35,7 @@ func (f passwordFile) read() []string {
 
 func (f passwordFile) add(password string) error {
 	all := append([]string{password}, slices.DeleteFunc(f.read(), func(p string) bool { return p == password })...)
-	text := strings.Join(all[:min(len(all), journal.PasswordsKept)], "\n") + "\n"
+	text := strings.Join(all[:min(len(all), journal.MaxPasswordSets)], "\n") + "\n"
 	err := renameio.WriteFile(string(f), []byte(text), 0o600, renameio.WithTempDir(filepath.Dir(string(f))))
 	owned.Adopt(string(f))
 	return err
@@ -57,8 +57,8 @@ func dumpAccount(cfg config.Dump) (mysql.Account, error) {
 	}), nil
 }
 
-// passwordKeeper saves the MySQL passwords that the leader sends to the dump service.
-type passwordKeeper struct {
+// passwordSaver saves the MySQL passwords that the leader sends to the dump service.
+type passwordSaver struct {
 	file passwordFile
 	user string
 	log  hclog.Logger
@@ -66,8 +66,8 @@ type passwordKeeper struct {
 	kept, failed atomic.Uint64
 }
 
-// keep writes a password to the password file. It skips the password of any account but the configured one.
-func (k *passwordKeeper) keep(p wire.Password) {
+// save writes a password to the password file. It skips the password of any account but the configured one.
+func (k *passwordSaver) save(p wire.Password) {
 	if p.User == k.user {
 		if err := k.file.add(p.Password); err != nil {
 			if k.failed.Swap(uint64(p.ID)) != uint64(p.ID) {

@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// policyPatience is how long the other stores are waited for, once one has said what the policy is.
-	policyPatience = 3 * time.Second
+	// policyReadTimeout is how long the other stores are waited for, once one has said what the policy is.
+	policyReadTimeout = 3 * time.Second
 	// policyWriteTimeout bounds the writing of the policy, which delays the first backup.
 	policyWriteTimeout = 10 * time.Second
 )
@@ -42,7 +42,7 @@ func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error
 	for _, s := range cfg.Stores {
 		store := snapshot.PolicyStore{Name: s.Name, URL: s.URL, Lock: snapshot.ObjectLock(s.ObjectLock)}
 		p.configured.Stores = append(p.configured.Stores, store)
-		if _, err := p.store(ctx, store); err != nil {
+		if _, err := p.openStore(ctx, store); err != nil {
 			return nil, err
 		}
 	}
@@ -66,11 +66,11 @@ func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.
 		if err != nil {
 			return policy, err
 		}
-		return p.decide(ctx, nil), ctx.Err()
+		return p.effectivePolicy(ctx, nil), ctx.Err()
 	}
 	found := map[string]snapshot.FoundPolicy{}
 	policy.Unknown = "the stores do not record their retention"
-	for _, p := range repository.Places {
+	for _, p := range repository.Stores {
 		stored, err := snapshot.ReadPolicy(ctx, p.Store, repository.Product)
 		if err == nil {
 			found[p.Name] = snapshot.FoundPolicy{Policy: &stored}
@@ -87,26 +87,26 @@ func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.
 	return policy, ctx.Err()
 }
 
-// decide reads the stores, and combines their backup policy with the configured one.
-func (p *policyStores) decide(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
+// effectivePolicy reads the stores, and combines their backup policy with the configured one.
+func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
 	configured := p.configured
 	configured.Weaken = weaken
-	p.found = p.find(ctx, configured.Stores)
-	further := snapshot.ContinuePolicy(configured, p.found, p.followed, time.Now()).Policy.Stores[len(configured.Stores):]
-	maps.Copy(p.found, p.find(ctx, further))
+	p.found = p.readPolicies(ctx, configured.Stores)
+	further := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now()).Policy.Stores[len(configured.Stores):]
+	maps.Copy(p.found, p.readPolicies(ctx, further))
 	if stored := snapshot.MergePolicies(p.found, p.followed); stored == nil || stored.Retention == nil {
-		p.findOutlived(ctx)
+		p.inferRetention(ctx)
 	}
-	next := snapshot.ContinuePolicy(configured, p.found, p.followed, time.Now())
+	next := snapshot.ResolvePolicy(configured, p.found, p.followed, time.Now())
 	if !next.Provisional {
 		p.followed = &next.Policy
 	}
 	return next
 }
 
-// find reads the policy from all stores in parallel, and returns the results by URL. Before the first backup, it stops waiting
+// readPolicies reads the policy from all stores in parallel, and returns the results by URL. Before the first backup, it stops waiting
 // early for a hanging store if the policy is known without it.
-func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) map[string]snapshot.FoundPolicy {
+func (p *policyStores) readPolicies(ctx context.Context, stores []snapshot.PolicyStore) map[string]snapshot.FoundPolicy {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
@@ -116,7 +116,7 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 	answers, found := make(chan answer, len(stores)), map[string]snapshot.FoundPolicy{}
 	for _, s := range stores {
 		found[s.URL] = snapshot.FoundPolicy{Err: fmt.Errorf("it does not answer in time: %w", object.ErrUnavailable)}
-		if store, err := p.store(ctx, s); err != nil {
+		if store, err := p.openStore(ctx, s); err != nil {
 			answers <- answer{s.URL, snapshot.FoundPolicy{Err: err}}
 		} else {
 			go func() { answers <- answer{s.URL, snapshot.FindPolicy(ctx, store, p.cfg.Product)} }()
@@ -134,7 +134,7 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 			a.Copied = a.Policy != nil && a.Policy.Here != "" && !s3.SameStore(a.Policy.Here, a.url)
 			found[a.url] = a.FoundPolicy
 			if hurry && (a.Policy != nil || a.Newest != "" || a.Err == nil && a.url == stores[0].URL) {
-				patience.Reset(policyPatience)
+				patience.Reset(policyReadTimeout)
 			}
 		case <-patience.C:
 			return found
@@ -145,8 +145,8 @@ func (p *policyStores) find(ctx context.Context, stores []snapshot.PolicyStore) 
 	return found
 }
 
-// findOutlived inspects existing backups for signs of the earlier retention, in stores that do not record it.
-func (p *policyStores) findOutlived(ctx context.Context) {
+// inferRetention inspects existing backups for signs of the earlier retention, in stores that do not record it.
+func (p *policyStores) inferRetention(ctx context.Context) {
 	if p.configured.Retention != (snapshot.PartialRetention{}) {
 		return
 	}
@@ -197,11 +197,11 @@ func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have 
 	return have, failed
 }
 
-// store opens a store for the policy objects, without object lock, and caches it.
-func (p *policyStores) store(ctx context.Context, s snapshot.PolicyStore) (object.Store, error) {
+// openStore opens a store for the policy objects, without object lock, and caches it.
+func (p *policyStores) openStore(ctx context.Context, s snapshot.PolicyStore) (object.Store, error) {
 	if p.open[s.URL] == nil {
 		s.Lock = snapshot.ObjectLock{}
-		opened, err := openStores(ctx, []config.DumpStore{p.withCredentials(s)})
+		opened, err := openStores(ctx, []config.DumpStore{p.storeConfig(s)})
 		if err != nil {
 			return nil, err
 		}
@@ -210,13 +210,13 @@ func (p *policyStores) store(ctx context.Context, s snapshot.PolicyStore) (objec
 	return p.open[s.URL], nil
 }
 
-// withCredentials returns the configuration for opening a store that the policy names. An unconfigured store gets the credentials of a
+// storeConfig returns the configuration for opening a store that the policy names. An unconfigured store gets the credentials of a
 // configured store at the same S3 endpoint, or else the SDK's own.
-func (p *policyStores) withCredentials(s snapshot.PolicyStore) config.DumpStore {
+func (p *policyStores) storeConfig(s snapshot.PolicyStore) config.DumpStore {
 	store := config.DumpStore{Name: s.Name, URL: s.URL, ObjectLock: config.ObjectLock(s.Lock)}
 	at := slices.IndexFunc(p.cfg.Stores, func(c config.DumpStore) bool { return c.Name == s.Name && c.URL == s.URL })
 	if at < 0 {
-		at = slices.IndexFunc(p.cfg.Stores, func(c config.DumpStore) bool { return serviceOf(c.URL) == serviceOf(s.URL) })
+		at = slices.IndexFunc(p.cfg.Stores, func(c config.DumpStore) bool { return endpointOf(c.URL) == endpointOf(s.URL) })
 	}
 	if at >= 0 {
 		store.S3 = p.cfg.Stores[at].S3
@@ -224,8 +224,8 @@ func (p *policyStores) withCredentials(s snapshot.PolicyStore) config.DumpStore 
 	return store
 }
 
-// serviceOf returns the scheme and the S3 endpoint of a store's URL.
-func serviceOf(address string) string {
+// endpointOf returns the scheme and the S3 endpoint of a store's URL.
+func endpointOf(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {
 		return address

@@ -32,11 +32,11 @@ func startHost(t *testing.T, dir, lines string, stores ...string) (*Setup, strin
 	var log bytes.Buffer
 	s, err := Prepare(t.Context(), cfg, &log)
 	require.NoError(t, err)
-	s.continuePolicy(t.Context())
+	s.refreshPolicy(t.Context())
 	return s, log.String()
 }
 
-func TestCopiedStoreAdoptsNoFurtherStore(t *testing.T) {
+func TestCopiedStoreDoesNotInheritSecondaryStores(t *testing.T) {
 	dir := t.TempDir()
 	startHost(t, dir, "retention: {daily: 9000h}", "one=one", "two=two")
 	production, _ := startHost(t, dir, "", "one=./one/")
@@ -71,7 +71,7 @@ func TestCopiedStoreAdoptsNoFurtherStore(t *testing.T) {
 	assert.Empty(t, next.policy.Warnings)
 }
 
-func TestReplacedIdentityWarnsOfTheOldKey(t *testing.T) {
+func TestReplacingTheEncryptionKeyWarnsAboutTheOldKey(t *testing.T) {
 	dir := t.TempDir()
 	newKey := func() string {
 		key, err := age.GenerateX25519Identity()

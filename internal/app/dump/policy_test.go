@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestPolicyIsContinuedInBuckets(t *testing.T) {
+func TestBackupPolicyIsInheritedFromS3Buckets(t *testing.T) {
 	service, err := testenv.NewS3(t.Context())
 	require.NoError(t, err)
 	defer service.Close()
@@ -36,7 +36,7 @@ func TestPolicyIsContinuedInBuckets(t *testing.T) {
 		require.NoError(t, err)
 		s, err := Prepare(t.Context(), cfg, io.Discard)
 		require.NoError(t, err)
-		s.continuePolicy(t.Context())
+		s.refreshPolicy(t.Context())
 		return s
 	}
 	directory := fmt.Sprintf(`{name: here, url: "file://%s"}`, t.TempDir())
@@ -50,13 +50,13 @@ func TestPolicyIsContinuedInBuckets(t *testing.T) {
 	next := start(bucket("a", ""), "")
 	assert.True(t, first.policy.Policy.Equal(next.policy.Policy), "%s", next.policy.Policy)
 	assert.False(t, next.policyIncomplete, "the keys of one bucket open the other")
-	assert.Equal(t, config.ObjectLock{Mode: "compliance", Days: 9}, next.policies.withCredentials(next.policy.Policy.Stores[0]).ObjectLock)
+	assert.Equal(t, config.ObjectLock{Mode: "compliance", Days: 9}, next.policies.storeConfig(next.policy.Policy.Stores[0]).ObjectLock)
 
 	product := topology.DefaultPolicy()
 	product.Rebuild = topology.RebuildNever
 	_, err = next.openPolicyStores(t.Context())
 	require.NoError(t, err)
-	next.product.told.Store(&product)
+	next.product.received.Store(&product)
 	next.storeProductPolicy(t.Context())
 	for _, store := range next.stores {
 		read, err := snapshot.ReadProductPolicy(t.Context(), store.Store, "shop")

@@ -13,8 +13,8 @@ import (
 
 // productPolicy holds the product's failover policy as received from the leader, and tracks its writing to the backup stores.
 type productPolicy struct {
-	// told is what the leader said last, nil before.
-	told atomic.Pointer[topology.Policy]
+	// received is what the leader said last, nil before.
+	received atomic.Pointer[topology.Policy]
 	// tried is what was last written, and retryAt when to write it again: zero if every store took it.
 	tried   *topology.Policy
 	retryAt time.Time
@@ -23,7 +23,7 @@ type productPolicy struct {
 // storeProductPolicy writes the product's policy to the stores when it is new. A recovery from total loss reads it there.
 func (s *Setup) storeProductPolicy(ctx context.Context) {
 	p := &s.product
-	told := p.told.Load()
+	told := p.received.Load()
 	due := !reflect.DeepEqual(told, p.tried) || !p.retryAt.IsZero() && time.Now().After(p.retryAt)
 	if told == nil || !due || s.policy.Halt != nil {
 		return
@@ -44,6 +44,6 @@ func (s *Setup) storeProductPolicy(ctx context.Context) {
 	}
 	writes.Wait()
 	if p.tried, p.retryAt = told, (time.Time{}); failed.Load() {
-		p.retryAt = time.Now().Add(incompleteLookEvery)
+		p.retryAt = time.Now().Add(incompletePollEvery)
 	}
 }

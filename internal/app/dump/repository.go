@@ -25,7 +25,7 @@ func OpenRepository(ctx context.Context, cfg config.Dump) (*snapshot.Repository,
 		return nil, err
 	}
 	codec, err := newCodec(cfg.Encryption.Recipients, cfg.Encryption.Identity)
-	return &snapshot.Repository{Product: cfg.Product, Places: stores, Codec: codec}, err
+	return &snapshot.Repository{Product: cfg.Product, Stores: stores, Codec: codec}, err
 }
 
 // OpenRepositoryAt opens a product's backups in the object stores at urls. It takes the stores' credentials from the environment.
@@ -41,7 +41,7 @@ func OpenRepositoryAt(ctx context.Context, product string, urls []string, identi
 		stores = append(stores, snapshot.NamedStore{Name: name, Store: store})
 	}
 	codec, err := newCodec(nil, identityFile)
-	return &snapshot.Repository{Product: product, Places: stores, Codec: codec}, err
+	return &snapshot.Repository{Product: product, Stores: stores, Codec: codec}, err
 }
 
 // openStores opens the configured backup stores, each with its object lock settings.

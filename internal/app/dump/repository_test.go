@@ -11,7 +11,7 @@ import (
 
 // The store itself says what it cannot lock, so that a lock that was asked for is never
 // silently left out.
-func TestObjectLockReachesTheStore(t *testing.T) {
+func TestObjectLockSettingIsPassedToTheStore(t *testing.T) {
 	at := config.DumpStore{Name: "here", URL: "file://" + t.TempDir()}
 	_, err := openStores(t.Context(), []config.DumpStore{at})
 	require.NoError(t, err)

@@ -35,9 +35,9 @@ const shutdownTimeout = 30 * time.Minute
 // A first attempt that fails before it loads rows removes the server. Later failures keep it and return a PartialRestoreError.
 func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	if choice.Manifest.Physical {
-		return n.restoreBase(ctx, choice, o)
+		return n.restorePhysical(ctx, choice, o)
 	}
-	o.Tell(restore.PhaseStartNew)
+	o.ReportPhase(restore.PhaseStartNew)
 	schema, err := choice.Schema(ctx)
 	if err != nil {
 		return result, err
@@ -51,9 +51,9 @@ func (n NewServer) Restore(ctx context.Context, choice restore.Choice, o restore
 	if err != nil {
 		return result, err
 	}
-	result, err = choice.Restore(ctx, RestoreServer(server.Config(), load.Options{Workers: o.Workers, Settle: true, Tell: n.Warn}), o)
+	result, err = choice.Restore(ctx, NewRestoreTarget(server.Config(), load.Options{Workers: o.Workers, Settle: true, Tell: n.Warn}), o)
 	if err == nil && o.Without.Accounts {
-		err = makeUsable(ctx, server.Config(), n.Dir, &result.Report)
+		err = addMissingAccounts(ctx, server.Config(), n.Dir, &result.Report)
 	}
 	if err == nil {
 		err = server.Forget(ctx) // drops the restore's own account, so notes about it are obsolete
@@ -70,8 +70,8 @@ func mayHoldRows(report restore.Report) bool {
 	return report.Rows > 0 && slices.ContainsFunc(report.Phases, func(p snapshot.Phase) bool { return p.Name == "create" })
 }
 
-// RestoreServer returns an adapter through which a backup can be restored into the running MySQL server at cfg.
-func RestoreServer(cfg mysql.Config, options load.Options) restore.Server {
+// NewRestoreTarget returns an adapter through which a backup can be restored into the running MySQL server at cfg.
+func NewRestoreTarget(cfg mysql.Config, options load.Options) restore.Server {
 	player := changes.NewPlayer(cfg)
 	player.Synced = options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
 	return restoreServer{player, cfg, options}
@@ -102,5 +102,5 @@ func (s restoreServer) Read(ctx context.Context, workers int) (snapshot.Point, e
 
 // DisabledEvents returns notes on the scheduled events that the replay left disabled.
 func (s restoreServer) DisabledEvents(ctx context.Context) ([]snapshot.Note, error) {
-	return load.SleepingEvents(ctx, s.cfg)
+	return load.DisabledEvents(ctx, s.cfg)
 }

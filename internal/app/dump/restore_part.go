@@ -48,11 +48,11 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, 
 	if err := os.RemoveAll(dir); err != nil || finished { // it is there after a kill
 		return result, err
 	}
-	return choice.RestorePart(ctx, p.Part, target, workshop{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
+	return choice.RestorePart(ctx, p.Part, target, tempServerFactory{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
 }
 
-// partMark replaces the snapshot ID in the directory of a new server that receives only selected tables.
-const partMark = "of single tables"
+// partRestoreID replaces the snapshot ID in the directory of a new server that receives only selected tables.
+const partRestoreID = "of single tables"
 
 // New creates a server in dir with the snapshot's accounts and the selected tables, and stops it. A failure removes the server, and so does
 // the next attempt after a kill.
@@ -61,10 +61,10 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 	if err != nil {
 		return result, err
 	}
-	options := scratch.Options{Dir: dir, Mysqld: p.Mysqld, Settings: schema.Settings, Snapshot: partMark}
+	options := scratch.Options{Dir: dir, Mysqld: p.Mysqld, Settings: schema.Settings, Snapshot: partRestoreID}
 	if left, err := scratch.Unfinished(dir); err != nil {
 		return result, err
-	} else if left == partMark {
+	} else if left == partRestoreID {
 		server, err := scratch.New(ctx, options) // fails while its restore still runs
 		if err == nil {
 			err = server.Remove()
@@ -77,7 +77,7 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 	if err != nil {
 		return result, err
 	}
-	result, err = p.fill(ctx, server, dir, choice, o)
+	result, err = p.loadNewServer(ctx, server, dir, choice, o)
 	if err != nil && !errors.Is(err, restore.ErrIncomplete) {
 		return result, errors.Join(err, server.Remove())
 	}
@@ -94,8 +94,8 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 	return result, err
 }
 
-// fill restores the accounts and the selected tables into a new server.
-func (p PartRestore) fill(ctx context.Context, server *scratch.Server, dir string, choice restore.Choice, o restore.Options) (
+// loadNewServer restores the accounts and the selected tables into a new server.
+func (p PartRestore) loadNewServer(ctx context.Context, server *scratch.Server, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
 	accounts, err := load.New(server.Config(), load.Options{Settle: true})
 	if err != nil {
@@ -108,31 +108,31 @@ func (p PartRestore) fill(ctx context.Context, server *scratch.Server, dir strin
 	if p.TempDir != "" {
 		temporary = filepath.Join(p.TempDir, "failoverd-restore-"+snapshot.Fingerprint(dir))
 	}
-	err = load.WhileOwn(ctx, server.Config(), func() (err error) {
+	err = load.WithWriteAccess(ctx, server.Config(), func() (err error) {
 		result, err = p.restore(ctx, server.Config(), temporary, choice, o)
 		return err
 	})
 	if o.Without.Accounts && (err == nil || errors.Is(err, restore.ErrIncomplete)) {
-		if failed := makeUsable(ctx, server.Config(), dir, &result.Report); failed != nil {
+		if failed := addMissingAccounts(ctx, server.Config(), dir, &result.Report); failed != nil {
 			return result, failed
 		}
 	}
 	return result, err
 }
 
-// workshop implements restore.Workshop: it starts the temporary mysqld in which a restore of single tables replays the log.
-type workshop struct {
+// tempServerFactory implements restore.Workshop: it starts the temporary mysqld in which a restore of single tables replays the log.
+type tempServerFactory struct {
 	dir, mysqld string
 	workers     int
 }
 
 // Defines reports whether the binary log in h may change a definition (DDL) within scope.
-func (workshop) Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
-	return changes.Defines(ctx, h, scope)
+func (tempServerFactory) Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
+	return changes.HasDDL(ctx, h, scope)
 }
 
 // Start creates the directory, and starts an empty temporary MySQL server in it.
-func (w workshop) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
+func (w tempServerFactory) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
 		return nil, err
 	}
@@ -140,7 +140,7 @@ func (w workshop) Start(ctx context.Context, settings map[string]string) (restor
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(w.dir))
 	}
-	return temporaryServer{RestoreServer(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
+	return temporaryServer{NewRestoreTarget(server.Config(), load.Options{Workers: w.workers, Settle: true}), server}, nil
 }
 
 // temporaryServer is a mysqld that exists only for one binary log replay. It implements restore.TemporaryServer.

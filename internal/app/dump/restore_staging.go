@@ -18,9 +18,9 @@ import (
 // RestoreInto restores a whole backup into the running, empty server at cfg.
 func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, choice restore.Choice, o restore.Options) (
 	restore.Result, error) {
-	result, err := choice.Restore(ctx, RestoreServer(cfg, options), o)
+	result, err := choice.Restore(ctx, NewRestoreTarget(cfg, options), o)
 	if err == nil && o.Without.Accounts {
-		err = makeUsable(ctx, cfg, "", &result.Report)
+		err = addMissingAccounts(ctx, cfg, "", &result.Report)
 	}
 	return result, err
 }
@@ -30,7 +30,7 @@ func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.No
 	if r.History.Omit.Accounts {
 		coming, err := changes.ViewDefiners(ctx, r.History)
 		if err == nil {
-			_, err = load.MakeStandIns(ctx, s.cfg, coming...)
+			_, err = load.CreateDefiners(ctx, s.cfg, coming...)
 		}
 		if err != nil {
 			return nil, err
@@ -39,9 +39,9 @@ func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.No
 	return s.Player.Play(ctx, r)
 }
 
-// makeUsable creates the definer accounts that a server needs after a restore without accounts. If dir is set (a new server), it
+// addMissingAccounts creates the definer accounts that a server needs after a restore without accounts. If dir is set (a new server), it
 // also creates root, and writes root's client option file to dir.
-func makeUsable(ctx context.Context, cfg mysql.Config, dir string, report *restore.Report) error {
+func addMissingAccounts(ctx context.Context, cfg mysql.Config, dir string, report *restore.Report) error {
 	if dir != "" {
 		password, file := rand.Text()+"a1!", filepath.Join(dir, "root.cnf") // the end is for a password policy
 		if err := os.WriteFile(file, fmt.Appendf(nil, "[client]\nuser=root\npassword=\"%s\"\n", password), 0o600); err != nil {
@@ -53,7 +53,7 @@ func makeUsable(ctx context.Context, cfg mysql.Config, dir string, report *resto
 		report.Notes = append(report.Notes, snapshot.Note{Text: "the only account that can log in is root, at localhost and 127.0.0.1. " +
 			"Its new password is in " + file + ", which mysql takes with --defaults-extra-file"})
 	}
-	notes, err := load.MakeStandIns(ctx, cfg)
+	notes, err := load.CreateDefiners(ctx, cfg)
 	report.Notes = append(report.Notes, notes...)
 	return err
 }

@@ -14,15 +14,15 @@ import (
 
 // How often a running service reads the stored policy: while it writes no backups, while a store lacks the policy, and otherwise.
 const (
-	haltedLookEvery     = 5 * time.Second
-	incompleteLookEvery = time.Minute
-	completeLookEvery   = time.Hour
+	haltedPollEvery     = 5 * time.Second
+	incompletePollEvery = time.Minute
+	completePollEvery   = time.Hour
 )
 
 // Run calls run with a dump service, until ctx ends. When the backup policy changes, for instance because a store comes back with another
 // one, it cancels run's context and calls run again with a new service.
 func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Service)) error {
-	for s.continuePolicy(ctx); ctx.Err() == nil; {
+	for s.refreshPolicy(ctx); ctx.Err() == nil; {
 		service, err := s.newService(ctx)
 		if err != nil {
 			return err
@@ -32,7 +32,7 @@ func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Servi
 		go func() {
 			defer close(watched)
 			defer stop()
-			s.awaitOtherPolicy(running)
+			s.awaitPolicyChange(running)
 		}()
 		run(running, service)
 		stop()
@@ -43,7 +43,7 @@ func (s *Setup) Run(ctx context.Context, run func(context.Context, *backup.Servi
 
 // Once calls run with a dump service for a single backup. It fails if the backup policy allows none.
 func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error {
-	s.continuePolicy(ctx)
+	s.refreshPolicy(ctx)
 	if err := errors.Join(ctx.Err(), s.policy.Halt); err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (s *Setup) Once(ctx context.Context, run func(*backup.Service) error) error
 // Weaken replaces the given parts of the stored backup policy by the configured, weaker values, and returns the new policy. It fails if no
 // store accepts it.
 func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapshot.Policy, error) {
-	next := s.policies.decide(ctx, parts)
+	next := s.policies.effectivePolicy(ctx, parts)
 	if err := errors.Join(ctx.Err(), next.Halt); err != nil {
 		return next.Policy, err
 	}
@@ -73,13 +73,13 @@ func (s *Setup) Weaken(ctx context.Context, parts []snapshot.PolicyPart) (snapsh
 	return next.Policy, nil
 }
 
-// continuePolicy recomputes the backup policy, writes it to the stores, and logs what has changed.
-func (s *Setup) continuePolicy(ctx context.Context) {
-	next := s.policies.decide(ctx, nil)
+// refreshPolicy recomputes the backup policy, writes it to the stores, and logs what has changed.
+func (s *Setup) refreshPolicy(ctx context.Context) {
+	next := s.policies.effectivePolicy(ctx, nil)
 	if ctx.Err() != nil {
 		return
 	}
-	s.logPolicy(next)
+	s.logPolicyChanges(next)
 	first := len(s.policy.Policy.Stores) == 0
 	s.policy = next
 	// After a weakening this process has an outdated configuration, which would undo it.
@@ -93,8 +93,8 @@ func (s *Setup) continuePolicy(ctx context.Context) {
 	s.policyIncomplete = err != nil
 }
 
-// logPolicy logs the warnings and stores that next adds to the current backup policy.
-func (s *Setup) logPolicy(next snapshot.Continuation) {
+// logPolicyChanges logs the warnings and stores that next adds to the current backup policy.
+func (s *Setup) logPolicyChanges(next snapshot.Continuation) {
 	for _, text := range next.Weaker {
 		if !slices.Contains(s.policy.Weaker, text) {
 			s.Log.Warn("the configuration is weaker than the backups' policy", "what", text)
@@ -115,21 +115,21 @@ func (s *Setup) logPolicy(next snapshot.Continuation) {
 	}
 }
 
-// awaitOtherPolicy keeps the policies in the stores up to date. It returns when the backup policy changes, or ctx ends.
-func (s *Setup) awaitOtherPolicy(ctx context.Context) {
+// awaitPolicyChange keeps the policies in the stores up to date. It returns when the backup policy changes, or ctx ends.
+func (s *Setup) awaitPolicyChange(ctx context.Context) {
 	was, looked := s.policy, time.Now()
 	for retry.Sleep(ctx, time.Second) {
 		s.storeProductPolicy(ctx)
-		every := completeLookEvery
+		every := completePollEvery
 		if s.policy.Halt != nil {
-			every = haltedLookEvery
+			every = haltedPollEvery
 		} else if s.policy.Provisional || s.policyIncomplete {
-			every = incompleteLookEvery
+			every = incompletePollEvery
 		}
 		if time.Since(looked) < every {
 			continue
 		}
-		s.continuePolicy(ctx)
+		s.refreshPolicy(ctx)
 		if looked = time.Now(); !s.policy.Policy.Equal(was.Policy) || (s.policy.Halt == nil) != (was.Halt == nil) {
 			s.Log.Info("the backups' policy has changed", "policy", s.policy.Policy.String())
 			return
@@ -137,16 +137,16 @@ func (s *Setup) awaitOtherPolicy(ctx context.Context) {
 	}
 }
 
-// halted replaces the operations of a service that must write no backups. They fail with why, which the watchers receive.
-type halted struct {
+// haltedBackups replaces the operations of a service that must write no backups. They fail with why, which the watchers receive.
+type haltedBackups struct {
 	backup.Operations
 	why error
 }
 
-func (h halted) Take(context.Context, backup.TakeOptions, func(snapshot.Progress)) (snapshot.Manifest, error) {
+func (h haltedBackups) Take(context.Context, backup.TakeOptions, func(snapshot.Progress)) (snapshot.Manifest, error) {
 	return snapshot.Manifest{}, h.why
 }
 
-func (h halted) Ship(context.Context, string, func() binlog.Chain, func(backup.Shipped)) error {
+func (h haltedBackups) Ship(context.Context, string, func() binlog.Chain, func(backup.Shipped)) error {
 	return h.why
 }

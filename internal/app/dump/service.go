@@ -75,7 +75,7 @@ func (s *Setup) mysqlConfig(addr string, account mysql.Account) (server mysql.Co
 func (s *Setup) openPolicyStores(ctx context.Context) (left []error, err error) {
 	s.stores = nil
 	for i, store := range s.policy.Policy.Stores {
-		opened, err := openStores(ctx, []config.DumpStore{s.policies.withCredentials(store)})
+		opened, err := openStores(ctx, []config.DumpStore{s.policies.storeConfig(store)})
 		if err != nil && i < len(s.cfg.Stores) {
 			return nil, err
 		} else if err != nil {
@@ -99,7 +99,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		return nil, err
 	}
 	for _, err := range left {
-		s.Log.Error("a store of the backups' policy gets no backups", "error", err, "help", furtherStoreHelp)
+		s.Log.Error("a store of the backups' policy gets no backups", "error", err, "help", unconfiguredStoreHelp)
 	}
 	drills, err := DrillServers(&cfg, DrillOptions{})
 	if err != nil {
@@ -107,18 +107,18 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 	}
 	server, binlog := source.New(s.server), changes.NewReader(s.server)
 	runner := &backup.Runner{
-		Repository: &snapshot.Repository{Product: cfg.Product, Places: s.stores, Codec: codec,
+		Repository: &snapshot.Repository{Product: cfg.Product, Stores: s.stores, Codec: codec,
 			Warn: func(err error) { s.Log.Warn("a stored object cannot be read", "error", err) }},
 		Server: cfg.Server.Name, Source: server, Changes: binlog, Log: binlog,
 		Lock:   server.Lock,
-		Cloner: s.tidyCloner(), Scratch: drills, Restore: s.autoRestore,
+		Cloner: s.prepareCloner(), Scratch: drills, Restore: s.autoRestore,
 		Workers: cfg.Workers, BytesPerSecond: cfg.BytesPerSecond, Retention: policy.Keeps(),
 		ShipEvery: cfg.Ship.Every, ShipBytes: int(cfg.Ship.Bytes), Logger: s.Log,
 	}
 	service := backup.ServiceConfig{Product: cfg.Product, Server: cfg.Server.Name, Every: cfg.Every, DrillEvery: cfg.Drill.Every,
 		ScrubEvery: cfg.Scrub.Every, BaseEvery: cfg.Base.Every, Ship: cfg.Ship.Every > 0, Work: runner, Logger: s.Log}
 	if s.policy.Halt != nil {
-		service.Work = halted{runner, s.policy.Halt}
+		service.Work = haltedBackups{runner, s.policy.Halt}
 	}
 	if s.client != nil {
 		encryption := &wire.Encryption{Recipients: policy.Recipients}
@@ -127,7 +127,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		}
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
-			encryption, &s.product, &passwordKeeper{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
+			encryption, &s.product, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

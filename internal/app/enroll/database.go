@@ -20,7 +20,7 @@ type database struct {
 	grant api.Grant
 	unit  unit
 	facts local.Facts
-	start start
+	start joinMode
 	// settings go into optionFile.
 	settings   local.Settings
 	optionFile string
@@ -33,60 +33,60 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	if err := d.inspect(ctx); err != nil {
 		return err
 	}
-	if err := d.decideStart(); err != nil {
+	if err := d.decideJoinMode(); err != nil {
 		return err
 	}
-	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, h.Address, !d.unused())
+	d.settings = local.ParseSettings(deploy.MyCnf).For(d.facts, h.Address, !d.isUnused())
 	d.planUnits(p)
-	d.planOrigin(p)
-	d.planKeys(p)
+	d.planOriginMark(p)
+	d.planTLSKeys(p)
 	if err := d.planSettings(p); err != nil {
 		return err
 	}
 	d.planRestore(p)
-	d.planData(p)
-	p.start(guardUnit, true)
-	p.add(d.start.joinText(h.product, grant.Master), d.join)
-	if h.is(journal.DumpHost) {
+	d.planAccounts(p)
+	p.addStartStep(guardUnit, true)
+	p.addStep(d.start.describe(h.product, grant.Master), d.join)
+	if h.hasRole(journal.DumpHost) {
 		h.planDump(ctx, p, grant, d.facts)
 	}
 	return nil
 }
 
-// unused reports whether the server is new, empty and does not replicate, so that a restart disturbs nobody.
-func (d *database) unused() bool {
-	return !d.grant.Known && !d.facts.InChain() && d.facts.Contents(users(d.grant)) == ""
+// isUnused reports whether the server is new, empty and does not replicate, so that a restart disturbs nobody.
+func (d *database) isUnused() bool {
+	return !d.grant.Known && !d.facts.InChain() && d.facts.Contents(accountNames(d.grant)) == ""
 }
 
-// planOrigin adds the step that records that a first server has data from before its GTIDs, so that replicas must be cloned. It runs
+// planOriginMark adds the step that records that a first server has data from before its GTIDs, so that replicas must be cloned. It runs
 // before the first GTID is written, because a repeated enrollment could not tell afterwards. A server with GTIDs of its own gets no mark:
 // it may have a replica that is only disconnected.
-func (d *database) planOrigin(p *Plan) {
+func (d *database) planOriginMark(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
-	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.unused() || withoutGTIDs) {
-		p.add("mark the data that is older than the binary log, so that every replica gets it by a clone", func(ctx context.Context) error {
+	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.isUnused() || withoutGTIDs) {
+		p.addStep("mark the data that is older than the binary log, so that every replica gets it by a clone", func(ctx context.Context) error {
 			return d.mysql.MarkOrigin(ctx, d.facts)
 		})
 	}
 }
 
-// planData adds the step that creates failoverd's MySQL accounts.
-func (d *database) planData(p *Plan) {
-	accounts := conn.Accounts{Probe: accountOf(d.grant.Probe), Control: accountOf(d.grant.Control),
-		Replication: accountOf(d.grant.Replication)}
-	names := strings.Join(users(d.grant), ", ")
+// planAccounts adds the step that creates failoverd's MySQL accounts.
+func (d *database) planAccounts(p *Plan) {
+	accounts := conn.Accounts{Probe: toConnAccount(d.grant.Probe), Control: toConnAccount(d.grant.Control),
+		Replication: toConnAccount(d.grant.Replication)}
+	names := strings.Join(accountNames(d.grant), ", ")
 	switch {
 	case d.start == emptyServer:
-		p.add("make the empty MySQL read-only, and create failoverd's accounts there", func(ctx context.Context) error {
-			return d.mysql.ReadyForClone(ctx, accounts, users(d.grant))
+		p.addStep("make the empty MySQL read-only, and create failoverd's accounts there", func(ctx context.Context) error {
+			return d.mysql.ReadyForClone(ctx, accounts, accountNames(d.grant))
 		})
 	case d.start == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
-		text, more := "create the accounts "+names, dump.Grants(accountOf(d.grant.Dump))
-		if d.foundsWithWriteProbe() {
+		text, more := "create the accounts "+names, dump.Grants(toConnAccount(d.grant.Dump))
+		if d.needsHeartbeatTable() {
 			text += ", and the table failoverd.heartbeat, which the watchers write to see that commits finish"
-			more = append(more, mysql.HeartbeatTable(mysql.Credentials{Probe: accounts.Probe})...)
+			more = append(more, mysql.HeartbeatTableSQL(mysql.Credentials{Probe: accounts.Probe})...)
 		}
-		p.add(text, func(ctx context.Context) error {
+		p.addStep(text, func(ctx context.Context) error {
 			if err := d.mysql.CreateAccounts(ctx, d.facts, accounts, more, d.grant.Dump.Password); err != nil {
 				return err
 			}
@@ -102,17 +102,19 @@ func (d *database) planData(p *Plan) {
 	p.note("From now on MySQL starts read-only. Until \"failoverd mode %s auto\", run SET GLOBAL read_only = OFF after a restart.", d.product)
 }
 
-func accountOf(a api.Account) conn.Account { return conn.Account{User: a.User, Password: a.Password} }
+func toConnAccount(a api.Account) conn.Account {
+	return conn.Account{User: a.User, Password: a.Password}
+}
 
-// foundsWithWriteProbe reports whether the server is the first of a product that gets a write probe: a new one, or one whose backup has it.
-func (d *database) foundsWithWriteProbe() bool {
+// needsHeartbeatTable reports whether the server is the first of a product that gets a write probe: a new one, or one whose backup has it.
+func (d *database) needsHeartbeatTable() bool {
 	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
 }
 
 // checkLogins fails if one of failoverd's accounts already existed with another password. The watchers report other login errors.
 func (d *database) checkLogins(ctx context.Context) error {
 	for _, account := range []api.Account{d.grant.Probe, d.grant.Control, d.grant.Replication, d.grant.Dump} {
-		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: accountOf(account)}
+		login := conn.Login{Addr: net.JoinHostPort(d.Address, d.facts.Variables["port"]), Account: toConnAccount(account)}
 		if _, err := conn.MissingGrants(ctx, login, nil); conn.Denied(err) {
 			return refusef("the account %s cannot log in with the product's password: %v", account.User, err).
 				WithHelp("if it is left from another installation that no longer runs, DROP USER it")

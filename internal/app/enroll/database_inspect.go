@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// mysqlTimeout is how long MySQL may take to start, as after a clone.
-const mysqlTimeout = 2 * time.Minute
+// mysqlStartTimeout is how long MySQL may take to start, as after a clone.
+const mysqlStartTimeout = 2 * time.Minute
 
 var optionDirs = []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
 
@@ -28,14 +28,14 @@ func optionDir() string {
 func (d *database) inspect(ctx context.Context) (err error) {
 	at := slices.IndexFunc([]unit{"mysql", "mysqld"}, func(u unit) bool {
 		d.unit = u
-		return u.installed(ctx) && u.property(ctx, "Id") == string(u)+".service" // and is no alias
+		return u.isInstalled(ctx) && u.property(ctx, "Id") == string(u)+".service" // and is no alias
 	})
 	if at < 0 || optionDir() == "" {
 		return refusef("MySQL is not installed here: there is no unit mysql or mysqld, or none of %s", strings.Join(optionDirs, ", ")).
 			WithHelp("install the package mysql-server, and give the same command again")
 	}
 	d.optionFile = optionDir() + "/zz-failoverd.cnf"
-	for giveUp := time.Now().Add(mysqlTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
+	for giveUp := time.Now().Add(mysqlStartTimeout); ; retry.Sleep(ctx, 500*time.Millisecond) {
 		before := d.unit.property(ctx, "SubState")
 		d.facts, err = d.mysql.Facts(ctx)
 		now := d.unit.property(ctx, "SubState")

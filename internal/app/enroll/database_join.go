@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// joinEvery is how often the leader is asked how far the server is.
-	joinEvery = 300 * time.Millisecond
+	// joinPollEvery is how often the leader is asked how far the server is.
+	joinPollEvery = 300 * time.Millisecond
 	// refusalTimeout is how long a refusal is retried. Most reasons pass, such as a status probe that is not there yet.
 	refusalTimeout = 20 * time.Second
 )
@@ -29,12 +29,12 @@ func (d *database) checkRootLogin(ctx context.Context) error {
 
 // join asks the leader to add the server to its product, and polls until the server is admitted.
 func (d *database) join(ctx context.Context) error {
-	c, err := client(pki.RoleGuard)
+	c, err := newAPIClient(pki.RoleGuard)
 	if err != nil {
 		return err
 	}
 	var refusedSince time.Time
-	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, joinEvery); {
+	for giveUp := time.Now().Add(d.Wait); retry.Sleep(ctx, joinPollEvery); {
 		now, err := c.EnrollServer(ctx, api.EnrollServerRequest{Port: d.facts.Port(), Empty: d.start == emptyServer, Policy: d.policy})
 		refusal, refused := errors.AsType[*api.Error](err)
 		switch {

@@ -22,9 +22,9 @@ const (
 	formerSuffix = ".before-failoverd"
 )
 
-// planKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
-func (d *database) planKeys(p *Plan) {
-	maker, is := pki.MakerOf(d.inDataDir(mysqlCert)), d.facts.Variables
+// planTLSKeys adds the step that replaces mysqld's auto-generated TLS and RSA keys. It precedes a restart, which loads the RSA pair.
+func (d *database) planTLSKeys(p *Plan) {
+	maker, is := pki.OriginOf(d.inDataDir(mysqlCert)), d.facts.Variables
 	again := slices.Contains(d.finished, journal.DatabaseHost) || slices.Contains(d.finished, journal.DumpHost)
 	if maker == pki.ByPerson || is["ssl_ca"] != mysqlCA || is["ssl_cert"] != mysqlCert || is["ssl_key"] != mysqlKey {
 		return
@@ -32,8 +32,8 @@ func (d *database) planKeys(p *Plan) {
 	if maker == pki.ByMySQL && d.facts.InChain() && !again { // its replicas may verify the present certificate
 		return
 	}
-	p.add("give MySQL a certificate of the installation's CA, and the RSA pair of "+d.product, d.installKeys)
-	if maker == pki.ByMySQL && !d.unused() {
+	p.addStep("give MySQL a certificate of the installation's CA, and the RSA pair of "+d.product, d.installKeys)
+	if maker == pki.ByMySQL && !d.isUnused() {
 		p.note("Clients that verify MySQL's own %s need %s from now on. Those with a copy of its %s need the new one after MySQL's next start.",
 			mysqlCA, caFile, publicRSA)
 		p.note("If clients log in with a certificate of that CA, append %s to %s at the other servers, and run ALTER INSTANCE RELOAD TLS there.",
@@ -47,7 +47,7 @@ func (d *database) inDataDir(name string) string {
 
 // installKeys gets the keys from the leader, writes them, and lets MySQL use the certificate for new connections.
 func (d *database) installKeys(ctx context.Context) error {
-	key, keys, err := askForKeys(ctx)
+	key, keys, err := requestMySQLKeys(ctx)
 	refusal, refused := errors.AsType[*api.Error](err)
 	if refused && (refusal.Code == api.Refused || refusal.Code == api.NotFound) || err == nil && keys.Certificate == "" {
 		d.outcome = append(d.outcome, "MySQL keeps its own keys: the watchers have another CA in mysql.ca, or run an older release.")
@@ -75,9 +75,9 @@ func (d *database) installKeys(ctx context.Context) error {
 	return d.mysql.ReloadTLS(ctx)
 }
 
-// askForKeys generates a private key for MySQL. It returns the key in PEM, with the certificate and RSA pair from the leader.
-func askForKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err error) {
-	c, err := client(pki.RoleGuard)
+// requestMySQLKeys generates a private key for MySQL. It returns the key in PEM, with the certificate and RSA pair from the leader.
+func requestMySQLKeys(ctx context.Context) (keyPEM []byte, keys api.MySQLKeys, err error) {
+	c, err := newAPIClient(pki.RoleGuard)
 	if err != nil {
 		return nil, keys, err
 	}

@@ -46,24 +46,24 @@ func localServer() local.Server {
 	return local.Server{}
 }
 
-// decideStart sets how the server joins its product, or fails if joining would overwrite data.
-func (d *database) decideStart() (err error) {
+// decideJoinMode sets how the server joins its product, or fails if joining would overwrite data.
+func (d *database) decideJoinMode() (err error) {
 	switch begun := exists(restoreBegunMark); {
 	case begun && d.backup == nil && !exists(adoptedMark):
 		return refusef("%s holds an unfinished restore", d.Name).WithHelp("\"failoverd init --from-backup\" continues it")
 	case d.backup == nil:
-		d.start, err = startOf(d.facts, d.grant, d.Name, d.product)
+		d.start, err = chooseJoinMode(d.facts, d.grant, d.Name, d.product)
 		return err
 	case !begun:
-		err = whyNotRestoreInto(d.facts, users(d.grant), d.Name)
+		err = checkRestoreTarget(d.facts, accountNames(d.grant), d.Name)
 	}
 	d.start = firstServer
 	return err
 }
 
-// whyNotRestoreInto returns an error unless the server is supported, empty and does not replicate.
-func whyNotRestoreInto(f local.Facts, users []string, name string) error {
-	isRestorer := func(account string) bool { return strings.HasPrefix(account, local.Restorer+"@") }
+// checkRestoreTarget returns an error unless the server is supported, empty and does not replicate.
+func checkRestoreTarget(f local.Facts, users []string, name string) error {
+	isRestorer := func(account string) bool { return strings.HasPrefix(account, local.RestoreUser+"@") }
 	f.Accounts = slices.DeleteFunc(slices.Clone(f.Accounts), isRestorer)
 	switch contents := f.Contents(users); {
 	case f.Unsupported() != "":
@@ -102,14 +102,14 @@ func (d *database) planRestore(p *Plan) {
 	}
 	if exists(adoptedMark) { // MySQL may have restarted since
 		if !d.facts.Writable() && !d.grant.Known {
-			p.add("make MySQL writable", d.mysql.Open)
+			p.addStep("make MySQL writable", d.mysql.Open)
 		}
 		return
 	}
 	if !exists(restoredMark) {
-		p.add("restore "+d.backupText, d.restore)
+		p.addStep("restore "+d.backupText, d.restoreBackup)
 	}
-	p.add("give root this host's login back, drop the lost installation's accounts, and make MySQL writable", d.adopt)
+	p.addStep("give root this host's login back, drop the lost installation's accounts, and make MySQL writable", d.finishRestore)
 }
 
 // localAddress returns the address at which this host reaches its own server.
@@ -120,9 +120,9 @@ func (h *host) localAddress(facts local.Facts) string {
 	return "127.0.0.1"
 }
 
-func (d *database) restore(ctx context.Context) error {
+func (d *database) restoreBackup(ctx context.Context) error {
 	if !exists(restorerOptions) {
-		if err := d.admitRestorer(ctx); err != nil {
+		if err := d.createRestoreAccount(ctx); err != nil {
 			return err
 		}
 	}
@@ -130,14 +130,14 @@ func (d *database) restore(ctx context.Context) error {
 		return err
 	}
 	addr := net.JoinHostPort(d.localAddress(d.facts), d.facts.Variables["port"])
-	if err := d.backup.Restore(ctx, addr, local.Restorer, restorerPassword); err != nil {
+	if err := d.backup.Restore(ctx, addr, local.RestoreUser, restorerPassword); err != nil {
 		return err
 	}
 	return file{restoredMark, "", private}.write()
 }
 
-// admitRestorer creates the MySQL account for the restore, because root may be limited to the Unix socket.
-func (d *database) admitRestorer(ctx context.Context) error {
+// createRestoreAccount creates the MySQL account for the restore, because root may be limited to the Unix socket.
+func (d *database) createRestoreAccount(ctx context.Context) error {
 	logins, err := d.mysql.HostLogins(ctx)
 	if err != nil {
 		return err
@@ -150,13 +150,13 @@ func (d *database) admitRestorer(ctx context.Context) error {
 		return err
 	}
 	options := fmt.Sprintf("[client]\nprotocol=TCP\nhost=%s\nport=%d\nuser=%s\npassword=%s\nget-server-public-key\n", d.localAddress(d.facts),
-		d.facts.Port(), local.Restorer, password)
+		d.facts.Port(), local.RestoreUser, password)
 	return writeAll([]file{{restoreBegunMark, "", private}, {loginsFile, strings.Join(logins, "\n"), private},
 		{restorerPassword, password, private}, {restorerOptions, options, private}})
 }
 
-// adopt gives root this host's login back, drops the lost installation's accounts, and makes the server writable.
-func (d *database) adopt(ctx context.Context) error {
+// finishRestore gives root this host's login back, drops the lost installation's accounts, and makes the server writable.
+func (d *database) finishRestore(ctx context.Context) error {
 	if exists(restorerOptions) {
 		logins, err := os.ReadFile(loginsFile)
 		if err != nil {
@@ -170,7 +170,7 @@ func (d *database) adopt(ctx context.Context) error {
 		}
 	}
 	d.mysql = localServer()
-	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(d.facts), users(d.grant)); err != nil {
+	if err := d.mysql.DropForeignAccounts(ctx, d.localAddress(d.facts), accountNames(d.grant)); err != nil {
 		return err
 	}
 	if err := d.mysql.Open(ctx); err != nil {

@@ -8,16 +8,16 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-func TestABackupIsRestoredOnlyIntoAnEmptyServerOfNoChain(t *testing.T) {
+func TestInitRestoresOnlyIntoAnEmptyStandaloneServer(t *testing.T) {
 	for refusal, f := range map[string]local.Facts{
-		"":                 {Accounts: []string{"failoverd@%", local.Restorer + "@127.0.0.1"}},
+		"":                 {Accounts: []string{"failoverd@%", local.RestoreUser + "@127.0.0.1"}},
 		"databases (shop)": {Databases: []string{"shop"}},
 		"accounts (app@%)": {Accounts: []string{"app@%"}},
 		"source":           {Source: "db2:3306"},
 		"replicas":         {HasReplicas: true},
 	} {
 		f.Variables = map[string]string{"version": "8.4.3"}
-		if err := whyNotRestoreInto(f, []string{"failoverd"}, "db1"); refusal == "" {
+		if err := checkRestoreTarget(f, []string{"failoverd"}, "db1"); refusal == "" {
 			assert.NoError(t, err)
 		} else {
 			assert.ErrorContains(t, err, refusal)

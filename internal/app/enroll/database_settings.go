@@ -31,18 +31,20 @@ func (d *database) planUnits(p *Plan) {
 	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
 	files := append(d.dropIns(), file{accountsFile, accounts, public})
 	if dir := filepath.Clean(d.facts.Variables["datadir"]); dir != "/var/lib/mysql" {
-		files = append(files, guardUnit.dropIn("enroll", header+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+unitWord(dir)+"\n"))
+		files = append(files, guardUnit.dropIn("enroll",
+			generatedHeader+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+quoteUnitPath(dir)+"\n"))
 	}
 	role := journal.DatabaseHost
-	if d.is(journal.DumpHost) {
+	if d.hasRole(journal.DumpHost) {
 		role = journal.DumpHost
 	}
-	d.configure(p, role, file{etc("guard.env"), fmt.Sprintf("%sFAILOVERD_ENDPOINTS=%s\nFAILOVERD_CA=%s\nFAILOVERD_CERT=%s\nFAILOVERD_KEY=%s\n",
-		header, watchersFile, caFile, etc("guard.crt"), etc("guard.key")), public})
-	p.write(files...)
+	d.planConfigFiles(p, role, file{etcPath("guard.env"),
+		fmt.Sprintf("%sFAILOVERD_ENDPOINTS=%s\nFAILOVERD_CA=%s\nFAILOVERD_CERT=%s\nFAILOVERD_KEY=%s\n",
+			generatedHeader, watchersFile, caFile, etcPath("guard.crt"), etcPath("guard.key")), public})
+	p.addWriteStep(files...)
 	if main, err := os.ReadFile(rpmOptionFile); err == nil && filepath.Dir(d.optionFile) == rpmOptionDir &&
 		!strings.Contains("\n"+string(main), "\n!includedir "+rpmOptionDir) {
-		p.add("let "+rpmOptionFile+" include "+rpmOptionDir, func(context.Context) error { // Oracle's packages read no directory
+		p.addStep("let "+rpmOptionFile+" include "+rpmOptionDir, func(context.Context) error { // Oracle's packages read no directory
 			file, err := os.OpenFile(rpmOptionFile, os.O_WRONLY|os.O_APPEND, 0)
 			if err != nil {
 				return err
@@ -56,7 +58,7 @@ func (d *database) planUnits(p *Plan) {
 // writeOptions writes the option file, and verifies that mysqld will start with these settings.
 func (d *database) writeOptions(ctx context.Context, settings local.Settings) error {
 	const advice = "# deploy/my.cnf explains each setting. Put your own into another file.\n"
-	if err := (file{d.optionFile, header + advice + settings.Group(), public}).write(); err != nil {
+	if err := (file{d.optionFile, generatedHeader + advice + settings.Group(), public}).write(); err != nil {
 		return err
 	}
 	return d.checkOptions(ctx, settings)
@@ -64,7 +66,7 @@ func (d *database) writeOptions(ctx context.Context, settings local.Settings) er
 
 // checkOptions verifies with my_print_defaults that mysqld will start with these settings.
 func (d *database) checkOptions(ctx context.Context, settings local.Settings) error {
-	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
+	options, err := runCommand(ctx, "my_print_defaults", "mysqld", "server")
 	if err != nil {
 		return err
 	}
@@ -79,7 +81,7 @@ func (d *database) checkOptions(ctx context.Context, settings local.Settings) er
 // must be.
 func (d *database) planSettings(p *Plan) error {
 	changes := d.settings.Changes(d.facts)
-	if d.unused() {
+	if d.isUnused() {
 		changes.Restart, changes.Later = append(changes.Restart, changes.Later...), nil
 	}
 	if len(changes.Restart) > 0 && d.start == chainMember && d.grant.Master == d.Name {
@@ -87,13 +89,13 @@ func (d *database) planSettings(p *Plan) error {
 			WithHelp("hand over first: \"failoverd switchover %s --dry-run\" shows whether that is possible now", d.product)
 	}
 	if !d.facts.HasGTIDs() {
-		p.add("switch GTIDs on, while clients go on writing", func(ctx context.Context) error {
+		p.addStep("switch GTIDs on, while clients go on writing", func(ctx context.Context) error {
 			return d.mysql.EnableGTIDs(ctx, d.facts, d.console.Waits)
 		})
 	}
 	if len(changes.Online)+len(changes.Plugins)+len(changes.Persisted) > 0 {
-		what := slices.Concat(changes.Online, pluginsOf(changes))
-		p.add("set in the running MySQL: "+cmp.Or(what.String(), "no persisted "+strings.Join(changes.Persisted, ", ")),
+		what := slices.Concat(changes.Online, pluginSettings(changes))
+		p.addStep("set in the running MySQL: "+cmp.Or(what.String(), "no persisted "+strings.Join(changes.Persisted, ", ")),
 			func(ctx context.Context) error { return d.mysql.Apply(ctx, d.facts, changes) })
 	}
 	if len(changes.Restart) > 0 {
@@ -102,9 +104,9 @@ func (d *database) planSettings(p *Plan) error {
 		if d.start == firstServer { // no watcher would make it writable again
 			first = first.Writable()
 		}
-		p.add("restart MySQL, for "+changes.Restart.String(), func(ctx context.Context) error { return d.restart(ctx, first) })
+		p.addStep("restart MySQL, for "+changes.Restart.String(), func(ctx context.Context) error { return d.restart(ctx, first) })
 	}
-	p.add("write "+d.optionFile+", so that MySQL starts read-only with these settings", func(ctx context.Context) error {
+	p.addStep("write "+d.optionFile+", so that MySQL starts read-only with these settings", func(ctx context.Context) error {
 		if err := d.writeOptions(ctx, d.settings); err != nil {
 			return err
 		}
@@ -122,7 +124,7 @@ func (d *database) planSettings(p *Plan) error {
 	return nil
 }
 
-func pluginsOf(changes local.Changes) (settings local.Settings) {
+func pluginSettings(changes local.Changes) (settings local.Settings) {
 	for _, plugin := range changes.Plugins {
 		name, _, _ := strings.Cut(plugin, "=")
 		settings = append(settings, local.Setting{Name: "plugin", Value: name})

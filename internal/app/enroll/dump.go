@@ -19,44 +19,45 @@ func (h *host) planDump(ctx context.Context, p *Plan, grant api.Grant, facts loc
 		p.note("The dump service gets the watchers' keys, which open the whole store. For keys of its own, set AWS_ACCESS_KEY_ID and "+
 			"AWS_SECRET_ACCESS_KEY to keys of \"failoverd store policy dump URL --product %s\".", h.product)
 	}
-	files := append(p.storeDirectory(dumpUnit, store), secret("mysql", grant.Dump.Password))
+	files := append(p.planStoreDirectory(dumpUnit, store), secretFile("mysql", grant.Dump.Password))
 	if hasKeys {
-		files = append(files, secret("aws-access-key", keys.Access), secret("aws-secret-key", keys.Secret))
+		files = append(files, secretFile("aws-access-key", keys.Access), secretFile("aws-secret-key", keys.Secret))
 	}
 	configuration := func(drills bool) file {
 		addr := net.JoinHostPort(h.localAddress(facts), facts.Variables["port"])
-		drills = drills && !b.encryption.lacksIdentity()
-		return file{etc("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + b.encryption.yaml(), public}
+		drills = drills && !b.encryption.lacksDecryptionKey()
+		return file{etcPath("dump.yaml"), dumpYAML(h.product, h.Name, addr, grant.Dump.User, store, hasKeys, drills) + b.encryption.yaml(),
+			public}
 	}
-	files = append(files, b.encryption.files()...)
-	changed := h.configure(p, journal.DumpHost, configuration(true), files...)
-	if changed || configuration(true).current() { // else the host keeps a configuration that may name other stores
+	files = append(files, b.encryption.identityFiles()...)
+	changed := h.planConfigFiles(p, journal.DumpHost, configuration(true), files...)
+	if changed || configuration(true).isUpToDate() { // else the host keeps a configuration that may name other stores
 		p.Steps, p.Notes = append(p.Steps, moves.Steps...), append(p.Notes, moves.Notes...)
 	}
-	p.add("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
-		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+	p.addStep("check the dump service's configuration, its account, its store and a server for drills", func(ctx context.Context) error {
+		if _, err := runCommand(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
 		}
-		failure := check(ctx, "backup", "run", "--check")
-		if failure == nil || ctx.Err() != nil || !changed || !configuration(true).current() {
+		failure := runConfigCheck(ctx, "backup", "run", "--check")
+		if failure == nil || ctx.Err() != nil || !changed || !configuration(true).isUpToDate() {
 			return failure
 		}
 		// Backups are of use without drills, as where AppArmor keeps mysqld out of the directory for them.
 		if err := configuration(false).write(); err != nil {
 			return err
 		}
-		if err := check(ctx, "backup", "run", "--check"); err != nil {
+		if err := runConfigCheck(ctx, "backup", "run", "--check"); err != nil {
 			return err
 		}
 		h.outcome = append(h.outcome, fmt.Sprintf("Restore drills are off, because their server does not start here: %v", failure))
 		return nil
 	})
-	p.start(dumpUnit, changed)
-	if b.encryption.lacksIdentity() {
+	p.addStartStep(dumpUnit, changed)
+	if b.encryption.lacksDecryptionKey() {
 		h.outcome = append(h.outcome, "The backups stay encrypted. Without --identity every snapshot is a full one, and no drill runs here.")
 	}
 	h.outcome = append(h.outcome, fmt.Sprintf("Backups go to %s. For encryption and the weekly restore drill, see %s.", store,
-		etc("dump.yaml")))
+		etcPath("dump.yaml")))
 }
 
 // dumpYAML returns the configuration of a dump service.
@@ -83,5 +84,5 @@ stores:
 # A weekly restore drill needs room for a full copy of the data.
 %sdrill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
 log: {level: info, json: true}
-`, header, quote(product), quote(server), quote(addr), quote(user), watchersFile, quote(store), keys, drillOff)
+`, generatedHeader, quoteYAML(product), quoteYAML(server), quoteYAML(addr), quoteYAML(user), watchersFile, quoteYAML(store), keys, drillOff)
 }

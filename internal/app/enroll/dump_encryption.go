@@ -12,12 +12,12 @@ type Encryption struct {
 	Recipients []string
 }
 
-// files returns the file of the private keys, if there are any.
-func (e Encryption) files() []file {
+// identityFiles returns the file of the private keys, if there are any.
+func (e Encryption) identityFiles() []file {
 	if e.Identity == "" {
 		return nil
 	}
-	return []file{{etc("identity.txt"), e.Identity, forService}}
+	return []file{{etcPath("identity.txt"), e.Identity, forService}}
 }
 
 // yaml returns the encryption line of dump.yaml, or "" if there are no keys.
@@ -26,7 +26,7 @@ func (e Encryption) yaml() string {
 	if len(e.Recipients) > 0 {
 		quoted := make([]string, len(e.Recipients))
 		for i, recipient := range e.Recipients {
-			quoted[i] = quote(recipient)
+			quoted[i] = quoteYAML(recipient)
 		}
 		keys = append(keys, fmt.Sprintf("recipients: [%s]", strings.Join(quoted, ", ")))
 	}
@@ -39,5 +39,5 @@ func (e Encryption) yaml() string {
 	return fmt.Sprintf("encryption: {%s}\n", strings.Join(keys, ", "))
 }
 
-// lacksIdentity reports whether the host has public keys to encrypt backups, but no private key to decrypt them.
-func (e Encryption) lacksIdentity() bool { return len(e.Recipients) > 0 && e.Identity == "" }
+// lacksDecryptionKey reports whether the host has public keys to encrypt backups, but no private key to decrypt them.
+func (e Encryption) lacksDecryptionKey() bool { return len(e.Recipients) > 0 && e.Identity == "" }

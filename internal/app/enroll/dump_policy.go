@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// backups is the location, the access keys and the encryption of the existing backups that a new dump server continues.
-type backups struct {
+// backupStore is the location, the access keys and the encryption of the existing backups that a new dump server continues.
+type backupStore struct {
 	// store is their URL, and keys open it. hasKeys is false where the host needs none; a preview may not know them.
 	store   string
 	keys    api.StoreKeys
@@ -24,21 +24,21 @@ type backups struct {
 
 // planBackups finds the product's backup store and policy, and adds the steps that record them for the next dump server. If they cannot be
 // read here, the dump service continues the policy by itself, and refuses plain backups after encrypted ones.
-func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backups {
+func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backupStore {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	watchers := backups{store: grant.Store, keys: h.StoreKeys, hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
+	watchers := backupStore{store: grant.Store, keys: h.StoreKeys, hasKeys: isBucket(grant.Store) && h.StoreKeys != api.StoreKeys{}}
 	if grant.StoreHasKeys {
 		watchers.keys, watchers.hasKeys = cmp.Or(grant.StoreKeys, h.StoreKeys), true
 	}
-	at := func(url string) backups {
+	at := func(url string) backupStore {
 		if url == grant.Store && h.StoreKeys == (api.StoreKeys{}) {
 			return watchers
 		}
-		return backups{store: url, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
+		return backupStore{store: url, keys: h.StoreKeys, hasKeys: isBucket(url) && h.StoreKeys != api.StoreKeys{}}
 	}
 	earlier, usual := at(grant.Store), grant.Store
-	if store := watchers.existing(ctx); store != nil {
+	if store := watchers.openIfExists(ctx); store != nil {
 		if address, err := snapshot.ReadAddress(ctx, store, h.product); err == nil {
 			earlier = at(address.URL)
 			if address.Here == "" || s3.SameStore(address.Here, grant.Store) {
@@ -52,13 +52,13 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 		}
 	}
 	b := at(cmp.Or(h.BackupStore, usual))
-	policy, unread := b.policy(ctx, h.product)
+	policy, unread := b.readPolicy(ctx, h.product)
 	if b.store != earlier.store {
 		if policy == nil && !unread {
-			policy, _ = earlier.policy(ctx, h.product)
-			h.planMove(p, b, policy)
+			policy, _ = earlier.readPolicy(ctx, h.product)
+			h.planPolicyCopy(p, b, policy)
 		}
-		h.planAddress(p, watchers, b.store)
+		h.planBackupAddress(p, watchers, b.store)
 	}
 	b.encryption = h.Encryption
 	if policy == nil && unread { // the dump service adds the identity's recipient to those that it reads
@@ -83,12 +83,12 @@ func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backup
 	return b
 }
 
-// planMove adds the step that copies the policy of earlier backups to a new store. It adds none if policy is nil.
-func (h *host) planMove(p *Plan, to backups, policy *snapshot.Policy) {
+// planPolicyCopy adds the step that copies the policy of earlier backups to a new store. It adds none if policy is nil.
+func (h *host) planPolicyCopy(p *Plan, to backupStore, policy *snapshot.Policy) {
 	if policy == nil {
 		return
 	}
-	p.add("copy the backups' policy to "+to.store, func(ctx context.Context) error {
+	p.addStep("copy the backups' policy to "+to.store, func(ctx context.Context) error {
 		store, err := to.open(ctx)
 		if err != nil {
 			return err
@@ -97,10 +97,10 @@ func (h *host) planMove(p *Plan, to backups, policy *snapshot.Policy) {
 	})
 }
 
-// planAddress adds the step that records the backups' URL in the watchers' store. A failure is only reported: backups work without
+// planBackupAddress adds the step that records the backups' URL in the watchers' store. A failure is only reported: backups work without
 // it.
-func (h *host) planAddress(p *Plan, watchers backups, url string) {
-	p.add("record in the watchers' store where the backups are", func(ctx context.Context) error {
+func (h *host) planBackupAddress(p *Plan, watchers backupStore, url string) {
+	p.addStep("record in the watchers' store where the backups are", func(ctx context.Context) error {
 		store, err := watchers.open(ctx)
 		if err == nil {
 			err = snapshot.WriteAddress(ctx, store, h.product, snapshot.Address{URL: url, Here: watchers.store})
@@ -113,12 +113,12 @@ func (h *host) planAddress(p *Plan, watchers backups, url string) {
 	})
 }
 
-func (b backups) open(ctx context.Context) (object.Store, error) {
+func (b backupStore) open(ctx context.Context) (object.Store, error) {
 	return s3.Open(ctx, b.store, s3.Options{AccessKeyID: b.keys.Access, SecretAccessKey: b.keys.Secret})
 }
 
-// existing opens the store for reading. It returns nil if the keys are not known yet, or if the store's directory does not exist.
-func (b backups) existing(ctx context.Context) object.Store {
+// openIfExists opens the store for reading. It returns nil if the keys are not known yet, or if the store's directory does not exist.
+func (b backupStore) openIfExists(ctx context.Context) object.Store {
 	if b.hasKeys && b.keys == (api.StoreKeys{}) || !isBucket(b.store) && !exists(directoryOf(b.store)) {
 		return nil
 	}
@@ -129,9 +129,9 @@ func (b backups) existing(ctx context.Context) object.Store {
 	return store
 }
 
-// policy returns the stored backup policy, or nil. unread is true if the store may have one that could not be read.
-func (b backups) policy(ctx context.Context, product string) (_ *snapshot.Policy, unread bool) {
-	store := b.existing(ctx)
+// readPolicy returns the stored backup policy, or nil. unread is true if the store may have one that could not be read.
+func (b backupStore) readPolicy(ctx context.Context, product string) (_ *snapshot.Policy, unread bool) {
+	store := b.openIfExists(ctx)
 	if store == nil {
 		return nil, isBucket(b.store)
 	}

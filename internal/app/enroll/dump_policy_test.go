@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestNewDumpHostContinuesTheBackups(t *testing.T) {
+func TestNewDumpHostInheritsTheBackupStoreAndPolicy(t *testing.T) {
 	watchers, own := "file://"+t.TempDir(), "file://"+t.TempDir()
 	enroll := func(o Options) config.Dump {
 		h, plan := &host{Options: o, product: "shop"}, &Plan{}
@@ -26,7 +26,7 @@ func TestNewDumpHostContinuesTheBackups(t *testing.T) {
 	}
 	key := Encryption{Identity: "a private key", Recipients: []string{"age1host"}}
 	assert.Equal(t, key.Recipients, enroll(Options{Encryption: key}).Encryption.Recipients)
-	store, err := backups{store: watchers}.open(t.Context())
+	store, err := backupStore{store: watchers}.open(t.Context())
 	require.NoError(t, err)
 	policy := snapshot.Policy{Recipients: []string{"age1safe", "age1host"}, Retention: &snapshot.DefaultRetention}
 	require.NoError(t, snapshot.WritePolicy(t.Context(), store, "shop", policy))
@@ -34,12 +34,12 @@ func TestNewDumpHostContinuesTheBackups(t *testing.T) {
 	assert.Equal(t, config.Encryption{Recipients: policy.Recipients}, enroll(Options{}).Encryption, "without --identity")
 	assert.Equal(t, policy.Recipients, enroll(Options{Encryption: key}).Encryption.Recipients, "with one of the keys")
 	assert.Equal(t, policy.Recipients, enroll(Options{BackupStore: own}).Encryption.Recipients, "into a new store")
-	moved, _ := backups{store: own}.policy(t.Context(), "shop")
+	moved, _ := backupStore{store: own}.readPolicy(t.Context(), "shop")
 	assert.Equal(t, &policy, moved)
 	assert.Equal(t, own, enroll(Options{}).Stores[0].URL, "the next host finds that store")
 }
 
-func TestCopiedAddressLeadsNoDumpHostToTheOriginalBackups(t *testing.T) {
+func TestDumpHostOfACopiedStoreAvoidsTheOriginalBackups(t *testing.T) {
 	watchers, copied, own := t.TempDir(), t.TempDir(), "file://"+t.TempDir()
 	enroll := func(dir string, o Options) string {
 		h, plan := &host{Options: o, product: "shop"}, &Plan{}

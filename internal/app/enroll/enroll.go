@@ -28,7 +28,7 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 	if len(o.Roles) == 0 {
 		o.Roles = token.Roles
 	}
-	unlock, err := lockFitHost(ctx)
+	unlock, err := lockAndCheckHost(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +38,7 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 		return nil, err
 	}
 	e := enrollment{host: h, token: token}
-	if exists(e.state("done")) && !slices.ContainsFunc(h.Roles, func(r journal.HostRole) bool { return !slices.Contains(h.finished, r) }) {
+	if exists(e.statePath("done")) && !slices.ContainsFunc(h.Roles, func(r journal.HostRole) bool { return !slices.Contains(h.finished, r) }) {
 		return []string{h.Name + " has finished its enrollment with this token: nothing was changed."}, nil
 	}
 	if err := e.connect(ctx); err != nil {
@@ -66,15 +66,17 @@ type enrollment struct {
 	watchers *api.Client
 }
 
-// state returns the path of the named file in this token's state directory.
-func (e *enrollment) state(name string) string { return filepath.Join(stateDir, e.token.ID(), name) }
+// statePath returns the path of the named file in this token's state directory.
+func (e *enrollment) statePath(name string) string {
+	return filepath.Join(stateDir, e.token.ID(), name)
+}
 
 // connect fetches the CA and checks it against the token's pin. The token's secret goes only to a watcher certified by that CA.
 func (e *enrollment) connect(ctx context.Context) error {
 	// Nothing secret is sent on this connection, and its answer is checked against the pin.
 	stranger, err := api.NewClient(e.token.Endpoints, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
 	if err != nil {
-		return usagef("the token is damaged: %w", err)
+		return usageErrorf("the token is damaged: %w", err)
 	}
 	reply, err := stranger.CA(ctx, e.token.Pin)
 	if errors.Is(err, api.ErrUnreachable) {
@@ -117,11 +119,11 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 	// Other watchers may have enrolled meanwhile. If this fails, the timer does it within a minute.
 	_, _ = Refresh(ctx, e.Version)
 	for _, role := range machineRoles {
-		if err := os.Remove(e.state(role + ".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(e.statePath(role + ".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	return errors.Join(e.finish(), file{e.state("done"), "", private}.write())
+	return errors.Join(e.saveRoles(), file{e.statePath("done"), "", private}.write())
 }
 
 // plan sends the enrollment request, and returns the set-up steps. A preview changes neither token nor host; its steps cannot run.
@@ -133,7 +135,7 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	keys := map[string]string{}
 	for _, role := range api.CertificateRoles(e.Roles) {
 		var err error
-		if keys[role], ask.Requests[role], err = e.key(role, !preview); err != nil {
+		if keys[role], ask.Requests[role], err = e.loadKeyAndCSR(role, !preview); err != nil {
 			return p, err
 		}
 	}
@@ -141,28 +143,29 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if err := e.succeed(grant); err != nil {
+	if err := e.applyReplacement(grant); err != nil {
 		return p, err
 	}
-	p.Title = e.title()
+	p.Title = e.planTitle()
 	if err := e.checkStoreIsShared(&grant, e.token.Pin); err != nil {
 		return p, err
 	}
-	files := []file{{caFile, e.ca, public}, watchersList(grant.Watchers)}
+	files := []file{{caFile, e.ca, public}, watcherListFile(grant.Watchers)}
 	for _, role := range api.CertificateRoles(e.Roles) {
-		if err := e.checkSameOwner(role); err != nil {
+		if err := e.checkSameIdentity(role); err != nil {
 			return p, err
 		}
-		files = append(files, file{etc(role + ".key"), keys[role], keyMode(role)}, file{etc(role + ".crt"), grant.Certificates[role], public})
+		files = append(files, file{etcPath(role + ".key"), keys[role], keyMode(role)},
+			file{etcPath(role + ".crt"), grant.Certificates[role], public})
 	}
-	p.write(files...)
-	if e.is(journal.WatcherHost) {
+	p.addWriteStep(files...)
+	if e.hasRole(journal.WatcherHost) {
 		e.planWatcher(&p, grant)
 	}
 	if err := e.planServices(ctx, &p, grant); err != nil {
 		return p, err
 	}
-	p.start(refreshTimer, false)
+	p.addStartStep(refreshTimer, false)
 	return p, nil
 }
 
@@ -173,7 +176,7 @@ func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error
 			return err
 		}
 	}
-	if h.is(journal.WebHost) {
+	if h.hasRole(journal.WebHost) {
 		return h.planWeb(ctx, p, grant)
 	}
 	return nil
@@ -187,10 +190,10 @@ func keyMode(role string) fs.FileMode {
 	return private
 }
 
-// key returns the private key for a role, and its signing request. If there is no key yet and create is false, both are empty.
+// loadKeyAndCSR returns the private key for a role, and its signing request. If there is no key yet and create is false, both are empty.
 // The key is saved before the watchers see the request, because only its owner may repeat the enrollment.
-func (e *enrollment) key(role string, create bool) (pem string, request []byte, err error) {
-	path := e.state(role + ".key")
+func (e *enrollment) loadKeyAndCSR(role string, create bool) (pem string, request []byte, err error) {
+	path := e.statePath(role + ".key")
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		if !create {
@@ -212,9 +215,9 @@ func (e *enrollment) key(role string, create bool) (pem string, request []byte, 
 	return string(content), request, err
 }
 
-// checkSameOwner refuses to replace a certificate by one with another name or product, which the host's configuration would not fit.
-func (e *enrollment) checkSameOwner(role string) error {
-	path, wanted := etc(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
+// checkSameIdentity refuses to replace a certificate by one with another name or product, which the host's configuration would not fit.
+func (e *enrollment) checkSameIdentity(role string) error {
+	path, wanted := etcPath(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
 	present, err := pki.Inspect(path)
 	unbound := len(present.Products) == 0 && !present.Issued // as certificates were before 0.3.0
 	if err != nil || present.Name == wanted.Name && (e.replaces || slices.Equal(present.Hosts, wanted.Hosts)) &&

@@ -22,14 +22,14 @@ var settings = api.Settings{Probe: api.Account{User: "probe"}, Control: api.Acco
 	Replication: api.Account{User: "repl"},
 	Dump:        api.Account{User: "dump"}, Store: "s3://bucket/a b?region=x&endpoint=https://s3.example.net:9000"}
 
-func TestNoServerWithDataIsOverwritten(t *testing.T) {
+func TestEnrollNeverOverwritesAServerWithData(t *testing.T) {
 	first, later, known := api.Grant{First: true}, api.Grant{Master: "db1"}, api.Grant{Master: "db1", Known: true}
 	ours := []string{"control@%", "probe@%"}
 	for name, c := range map[string]struct {
 		facts     local.Facts
 		variables string
 		grant     api.Grant
-		want      start
+		want      joinMode
 		refusal   string
 	}{
 		"an empty first server":            {grant: first, want: firstServer},
@@ -60,7 +60,7 @@ func TestNoServerWithDataIsOverwritten(t *testing.T) {
 		c.facts.Variables = map[string]string{"version": "8.4.2", "gtid_mode": "ON", "read_only": "OFF"}
 		variable, value, _ := strings.Cut(c.variables, "=")
 		c.facts.Variables[variable], c.grant.Settings = value, settings
-		got, err := startOf(c.facts, c.grant, "db2", "shop")
+		got, err := chooseJoinMode(c.facts, c.grant, "db2", "shop")
 		if c.refusal != "" {
 			assert.ErrorContains(t, err, c.refusal, name)
 		} else if assert.NoError(t, err, name) {
@@ -79,8 +79,8 @@ func saved(t *testing.T, text string) string {
 }
 
 // The names look like numbers and booleans to YAML.
-func TestTheServicesReadWhatIsWrittenForThem(t *testing.T) {
-	self := (&host{Options: Options{Name: "010", Address: "fd00::5"}}).member()
+func TestServicesCanLoadTheGeneratedConfigs(t *testing.T) {
+	self := (&host{Options: Options{Name: "010", Address: "fd00::5"}}).raftMember()
 	watcher, err := config.Load(saved(t, watcherYAML(self, []api.Watcher{self}, settings, true)))
 	require.NoError(t, err)
 	assert.Equal(t, []string{"010", "[fd00::5]:7481", "https://[fd00::5]:7480", settings.Store, "dump"},
@@ -104,7 +104,7 @@ func TestTheServicesReadWhatIsWrittenForThem(t *testing.T) {
 	}
 }
 
-func TestAHostWithSeveralAddressesMustNameOne(t *testing.T) {
+func TestHostWithSeveralAddressesMustSpecifyOne(t *testing.T) {
 	for want, networks := range map[string][]string{
 		"10.0.0.5": {"127.0.0.1/8", "10.0.0.5/24", "fe80::1/64", "fd00::5/64"},
 		"fd00::5":  {"::1/128", "fd00::5/64"},

@@ -33,7 +33,7 @@ const (
 	serviceUser = "failoverd"
 )
 
-func etc(name ...string) string { return filepath.Join(etcDir, filepath.Join(name...)) }
+func etcPath(name ...string) string { return filepath.Join(etcDir, filepath.Join(name...)) }
 
 // The modes of files. One with the mode forService belongs to the group of serviceUser.
 const (
@@ -49,11 +49,11 @@ type file struct {
 	mode    fs.FileMode
 }
 
-// header is the first line of each configuration file that this package writes.
-const header = "# Written by \"failoverd enroll\" or \"failoverd init\".\n"
+// generatedHeader is the first line of each configuration file that this package writes.
+const generatedHeader = "# Written by \"failoverd enroll\" or \"failoverd init\".\n"
 
-// current reports whether the file exists with the wanted content.
-func (f file) current() bool {
+// isUpToDate reports whether the file exists with the wanted content.
+func (f file) isUpToDate() bool {
 	content, err := os.ReadFile(f.path)
 	return err == nil && bytes.Equal(content, []byte(f.content))
 }
@@ -61,7 +61,7 @@ func (f file) current() bool {
 // write replaces the file atomically, with its mode and group. It creates missing directories.
 func (f file) write() error {
 	dirMode := fs.FileMode(0o755)
-	if dir := filepath.Dir(f.path); dir == etc("secrets") || strings.HasPrefix(dir, stateDir) {
+	if dir := filepath.Dir(f.path); dir == etcPath("secrets") || strings.HasPrefix(dir, stateDir) {
 		dirMode = 0o700
 	}
 	if err := mkdir(filepath.Dir(f.path), dirMode); err != nil {
@@ -130,12 +130,12 @@ func writeAll(files []file) error {
 	return nil
 }
 
-// write adds a step that writes the files whose content differs. It reports whether there are any.
-func (p *Plan) write(files ...file) bool {
+// addWriteStep adds a step that writes the files whose content differs. It reports whether there are any.
+func (p *Plan) addWriteStep(files ...file) bool {
 	var differ []file
 	var names []string
 	for _, f := range files {
-		if f.current() {
+		if f.isUpToDate() {
 			continue
 		}
 		name := f.path
@@ -145,7 +145,7 @@ func (p *Plan) write(files ...file) bool {
 		differ, names = append(differ, f), append(names, name)
 	}
 	if len(differ) > 0 {
-		p.add("write "+strings.Join(names, ", "), func(context.Context) error { return writeAll(differ) })
+		p.addStep("write "+strings.Join(names, ", "), func(context.Context) error { return writeAll(differ) })
 	}
 	return len(differ) > 0
 }

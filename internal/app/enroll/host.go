@@ -63,14 +63,14 @@ type host struct {
 	outcome []string
 }
 
-func (h *host) is(role journal.HostRole) bool { return slices.Contains(h.Roles, role) }
+func (h *host) hasRole(role journal.HostRole) bool { return slices.Contains(h.Roles, role) }
 
-func (h *host) hasMySQL() bool { return h.is(journal.DatabaseHost) || h.is(journal.DumpHost) }
+func (h *host) hasMySQL() bool { return h.hasRole(journal.DatabaseHost) || h.hasRole(journal.DumpHost) }
 
 // refusef formats an api.Refused error, for a command that has changed nothing.
 func refusef(format string, args ...any) *api.Error { return api.Errorf(api.Refused, format, args...) }
 
-func usagef(format string, args ...any) error {
+func usageErrorf(format string, args ...any) error {
 	return &app.ConfigError{Err: fmt.Errorf(format, args...)}
 }
 
@@ -89,8 +89,8 @@ func lockHost() (unlock func(), err error) {
 	return func() { _ = dir.Close() }, nil
 }
 
-// lockFitHost takes the host-wide lock, and checks that systemd, failoverd's units and its user are installed.
-func lockFitHost(ctx context.Context) (unlock func(), err error) {
+// lockAndCheckHost takes the host-wide lock, and checks that systemd, failoverd's units and its user are installed.
+func lockAndCheckHost(ctx context.Context) (unlock func(), err error) {
 	if unlock, err = lockHost(); err != nil {
 		return nil, err
 	}
@@ -101,8 +101,8 @@ func lockFitHost(ctx context.Context) (unlock func(), err error) {
 	return unlock, nil
 }
 
-// finishedRoles returns the roles that the host has from earlier enrollments.
-func finishedRoles() (roles []journal.HostRole) {
+// enrolledRoles returns the roles that the host has from earlier enrollments.
+func enrolledRoles() (roles []journal.HostRole) {
 	listed, _ := os.ReadFile(enrolledFile) // a new host has none
 	for _, role := range strings.Fields(string(listed)) {
 		roles = append(roles, journal.HostRole(role))
@@ -112,14 +112,14 @@ func finishedRoles() (roles []journal.HostRole) {
 
 // newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
 func newHost(o Options, product, watcher string, console Console) (*host, error) {
-	h := &host{Options: o, product: product, console: console, mysql: localServer(), finished: finishedRoles()}
+	h := &host{Options: o, product: product, console: console, mysql: localServer(), finished: enrolledRoles()}
 	for _, role := range machineRoles {
-		if cert, err := pki.Inspect(etc(role + ".crt")); err == nil {
+		if cert, err := pki.Inspect(etcPath(role + ".crt")); err == nil {
 			h.Name = cmp.Or(h.Name, cert.Name)
 			h.Address = cmp.Or(append([]string{h.Address}, cert.Hosts...)...)
 		}
 	}
-	if own, _ := net.InterfaceAddrs(); o.Address == "" && watcher != "" && isGone(h.Address, own) {
+	if own, _ := net.InterfaceAddrs(); o.Address == "" && watcher != "" && isAddressGone(h.Address, own) {
 		h.goneAddress, h.Address = h.Address, ""
 	}
 	if h.named = h.Name != ""; !h.named {
@@ -129,17 +129,18 @@ func newHost(o Options, product, watcher string, console Console) (*host, error)
 	if h.Address == "" {
 		var err error
 		if h.Address, err = ownAddress(watcher); err != nil {
-			return nil, usagef("%w: give --address, the one by which the other hosts reach this one", err)
+			return nil, usageErrorf("%w: give --address, the one by which the other hosts reach this one", err)
 		}
 	}
 	if err := topology.CheckHost(h.Name, h.Address, h.Zone); err != nil {
-		return nil, usagef("%w: see --name, --address and --zone", err)
+		return nil, usageErrorf("%w: see --name, --address and --zone", err)
 	}
 	switch {
-	case !h.is(journal.WebHost) && len(h.Proxies)+len(h.Targets) > 0:
-		return nil, usagef("--proxy and --target are for the role web, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
-	case !h.is(journal.DumpHost) && h.BackupStore+h.Encryption.Identity != "":
-		return nil, usagef("--backup-store and --identity are for the role dump, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
+	case !h.hasRole(journal.WebHost) && len(h.Proxies)+len(h.Targets) > 0:
+		return nil, usageErrorf("--proxy and --target are for the role web, and this host becomes %s", journal.JoinRoles(h.Roles, " and "))
+	case !h.hasRole(journal.DumpHost) && h.BackupStore+h.Encryption.Identity != "":
+		return nil, usageErrorf("--backup-store and --identity are for the role dump, and this host becomes %s",
+			journal.JoinRoles(h.Roles, " and "))
 	}
 	return h, nil
 }
@@ -180,8 +181,8 @@ func onlyAddress(all []net.Addr) (string, error) {
 	return v4[0], nil
 }
 
-// title returns the heading of the plan, such as "db1 (10.0.0.1) becomes a watcher".
-func (h *host) title() string {
+// planTitle returns the heading of the plan, such as "db1 (10.0.0.1) becomes a watcher".
+func (h *host) planTitle() string {
 	names := map[journal.HostRole]string{journal.WatcherHost: "a watcher", journal.DatabaseHost: "a database server of " + h.product,
 		journal.DumpHost: "the dump server of " + h.product, journal.WebHost: strings.TrimSuffix("a web server of "+h.product, " of ")}
 	var roles []string
@@ -191,30 +192,30 @@ func (h *host) title() string {
 	return fmt.Sprintf("%s (%s) becomes %s", h.Name, h.Address, strings.Join(roles, " and "))
 }
 
-// configure adds a step that writes a service's configuration file and the files that it names. It reports whether any differs. A
+// planConfigFiles adds a step that writes a service's configuration file and the files that it names. It reports whether any differs. A
 // configuration that the operator wrote, or may have edited since an enrollment, is kept with all its files.
-func (h *host) configure(p *Plan, role journal.HostRole, configuration file, others ...file) (changed bool) {
+func (h *host) planConfigFiles(p *Plan, role journal.HostRole, configuration file, others ...file) (changed bool) {
 	present, err := os.ReadFile(configuration.path)
-	if err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), header)) {
-		if !configuration.current() {
+	if err == nil && (slices.Contains(h.finished, role) || !strings.HasPrefix(string(present), generatedHeader)) {
+		if !configuration.isUpToDate() {
 			p.note("%s is kept as it is. Move it away first to get a new one.", configuration.path)
 		}
 		return false
 	}
-	return p.write(append(others, configuration)...)
+	return p.addWriteStep(append(others, configuration)...)
 }
 
-// finish adds the host's roles to the file that lists its enrolled roles.
-func (h *host) finish() error {
+// saveRoles adds the host's roles to the file that lists its enrolled roles.
+func (h *host) saveRoles() error {
 	all := slices.DeleteFunc(slices.Clone(journal.HostRoles), func(role journal.HostRole) bool {
-		return !h.is(role) && !slices.Contains(h.finished, role)
+		return !h.hasRole(role) && !slices.Contains(h.finished, role)
 	})
 	return file{enrolledFile, journal.JoinRoles(all, "\n") + "\n", public}.write()
 }
 
-// client returns a client for the watchers' API, which authenticates with the host's certificate of this name.
-func client(certificate string) (*api.Client, error) {
-	_, config, err := pki.LoadTLS(caFile, etc(certificate+".crt"), etc(certificate+".key"))
+// newAPIClient returns a client for the watchers' API, which authenticates with the host's certificate of this name.
+func newAPIClient(certificate string) (*api.Client, error) {
+	_, config, err := pki.LoadTLS(caFile, etcPath(certificate+".crt"), etcPath(certificate+".key"))
 	if err != nil {
 		return nil, err
 	}
@@ -225,8 +226,8 @@ func client(certificate string) (*api.Client, error) {
 	return c, err
 }
 
-// watchersList returns the file that lists the watchers' API URLs.
-func watchersList(watchers []api.Watcher) file {
+// watcherListFile returns the file that lists the watchers' API URLs.
+func watcherListFile(watchers []api.Watcher) file {
 	var urls []string
 	for _, w := range watchers {
 		if w.API != "" {

@@ -46,17 +46,17 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 		o.Roles = append(o.Roles, journal.DatabaseHost)
 	}
 	if in.Product != "" && !topology.IsName(in.Product) {
-		return nil, usagef("--product %q: a name has only letters, digits, dots, dashes and underscores", in.Product)
+		return nil, usageErrorf("--product %q: a name has only letters, digits, dots, dashes and underscores", in.Product)
 	}
 	if err := s3.CheckURL(in.Store); err != nil {
-		return nil, usagef("--store: %w", err)
+		return nil, usageErrorf("--store: %w", err)
 	}
-	unlock, err := lockFitHost(ctx)
+	unlock, err := lockAndCheckHost(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	if !exists(begunMark) && (exists(caFile) || exists(etc("watcher.yaml")) || exists(watcherData+"/raft.db")) {
+	if !exists(begunMark) && (exists(caFile) || exists(etcPath("watcher.yaml")) || exists(watcherData+"/raft.db")) {
 		return nil, refusef("this host belongs to an installation already: it has %s, watcher.yaml or a watcher's data", caFile).
 			WithHelp("\"failoverd init\" runs once, on the first host. Others take a token: \"failoverd token create\" on a watcher")
 	}
@@ -86,7 +86,7 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 		return nil, err
 	}
 	if in.Product != "" {
-		preview.start(refreshTimer, false)
+		preview.addStartStep(refreshTimer, false)
 	}
 	if run, err := console.Propose(ctx, preview); err != nil || !run {
 		return nil, err
@@ -101,53 +101,54 @@ func Init(ctx context.Context, in Installation, o Options, console Console) (out
 		}
 	}
 	outcome = append(server.outcome, fmt.Sprintf("Move %s to a safe place off this host. Only new certificates for people need it.",
-		etc("ca.key")))
-	return outcome, h.finish()
+		etcPath("ca.key")))
+	return outcome, h.saveRoles()
 }
 
 // planInit returns the steps that create a new installation, and the settings of its first watcher.
 func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Settings, error) {
-	p := Plan{Title: h.title() + ", and founds an installation"}
-	if present, err := pki.Inspect(etc("watcher.crt")); err == nil && (present.Name != h.Name || !slices.Contains(present.Hosts, h.Address)) {
+	p := Plan{Title: h.planTitle() + ", and founds an installation"}
+	if present, err := pki.Inspect(etcPath("watcher.crt")); err == nil &&
+		(present.Name != h.Name || !slices.Contains(present.Hosts, h.Address)) {
 		return p, api.Settings{}, refusef("init began here with the name %s and the address %s", present.Name, strings.Join(present.Hosts, ", ")).
 			WithHelp("give the same again. To start over, purge the package and install it again")
 	}
 	account := func(user, secret string) api.Account {
-		present, _ := os.ReadFile(etc("secrets", secret)) // servers may have it already
+		present, _ := os.ReadFile(etcPath("secrets", secret)) // servers may have it already
 		return api.Account{User: user, Password: cmp.Or(strings.TrimSpace(string(present)), api.NewPassword())}
 	}
 	settings := api.Settings{Store: in.Store, Probe: account("failoverd_probe", "probe"), Control: account("failoverd", "control"),
 		Replication: account("failoverd_repl", "replication"), Dump: account("failoverd_dump", "dump")}
 	if isBucket(in.Store) {
-		p.add("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
+		p.addStep("test the store "+in.Store, func(ctx context.Context) error { return h.testStore(ctx, in.Store) })
 	}
-	p.add(fmt.Sprintf("create the CA, the issuer, the signing key, and certificates for this watcher and the operator %s", in.Operator),
+	p.addStep(fmt.Sprintf("create the CA, the issuer, the signing key, and certificates for this watcher and the operator %s", in.Operator),
 		func(context.Context) error { return h.createKeys(in.Operator) })
-	if err := h.planTakeOver(ctx, &p, in.Store); err != nil {
+	if err := h.planStoreTakeover(ctx, &p, in.Store); err != nil {
 		return p, settings, err
 	}
-	self := []api.Watcher{h.member()}
+	self := []api.Watcher{h.raftMember()}
 	if !exists(watchersFile) {
-		p.write(watchersList(self))
+		p.addWriteStep(watcherListFile(self))
 	}
 	changed := h.configureWatcher(&p, settings, self, operator)
-	p.planStoreMark(in.Store)
+	p.planStoreMarker(in.Store)
 	if !exists(foundedMark) {
-		p.add("let the watcher found the cluster", func(context.Context) error { return serve.MarkFirstStart(watcherData) })
+		p.addStep("let the watcher found the cluster", func(context.Context) error { return serve.MarkFirstStart(watcherData) })
 	}
-	p.start(watcherUnit, changed)
-	p.add("wait until a watcher leads", func(ctx context.Context) error {
+	p.addStartStep(watcherUnit, changed)
+	p.addStep("wait until a watcher leads", func(ctx context.Context) error {
 		c, err := OperatorClient()
 		if err != nil {
 			return err
 		}
 		if _, err := c.Tokens(ctx); err != nil { // only a leader answers
-			return watcherUnit.withLog(ctx, err)
+			return watcherUnit.errorWithLog(ctx, err)
 		}
 		return file{foundedMark, "", private}.write()
 	})
 	if in.Product == "" { // else the server's enrollment does it
-		p.start(refreshTimer, false)
+		p.addStartStep(refreshTimer, false)
 	}
 	return p, settings, nil
 }
@@ -156,7 +157,7 @@ func (h *host) planInit(ctx context.Context, in Installation) (Plan, api.Setting
 func (h *host) testStore(ctx context.Context, url string) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	store, err := backups{store: url, keys: h.StoreKeys}.open(ctx)
+	store, err := backupStore{store: url, keys: h.StoreKeys}.open(ctx)
 	if err == nil {
 		err = s3.SelfTest(ctx, store, "selftest/"+h.Name+"/")
 	}
@@ -174,7 +175,7 @@ func (h *host) createKeys(operatorName string) error {
 	if err := mkdir(etcDir, 0o755); err != nil { // only the packages bring it
 		return err
 	}
-	caKey := etc("ca.key")
+	caKey := etcPath("ca.key")
 	for _, pair := range []struct {
 		name   string
 		create func(cert, key string) error
@@ -186,7 +187,7 @@ func (h *host) createKeys(operatorName string) error {
 		}},
 		{pki.RoleWatcher, h.createWatcherPair},
 	} {
-		cert, key := etc(pair.name+".crt"), etc(pair.name+".key")
+		cert, key := etcPath(pair.name+".crt"), etcPath(pair.name+".key")
 		if exists(cert) {
 			continue
 		}
@@ -198,11 +199,11 @@ func (h *host) createKeys(operatorName string) error {
 			return err
 		}
 	}
-	issuerKey, err := os.ReadFile(etc("issuer.key"))
+	issuerKey, err := os.ReadFile(etcPath("issuer.key"))
 	if err != nil {
 		return err
 	}
-	if err := (file{etc("issuer.key"), string(issuerKey), forService}).write(); err != nil || exists(etc("publish.key")) {
+	if err := (file{etcPath("issuer.key"), string(issuerKey), forService}).write(); err != nil || exists(etcPath("publish.key")) {
 		return err
 	}
 	key, err := publish.GenerateKey()
@@ -213,12 +214,12 @@ func (h *host) createKeys(operatorName string) error {
 	if err != nil {
 		return err
 	}
-	return file{etc("publish.key"), string(pem), forService}.write()
+	return file{etcPath("publish.key"), string(pem), forService}.write()
 }
 
 // createWatcherPair makes the first watcher's key and certificate. The issuer signs it, so that it is renewed as the others are.
 func (h *host) createWatcherPair(certPath, keyPath string) error {
-	issuer, err := pki.LoadIssuer(caFile, etc("issuer.crt"), etc("issuer.key"))
+	issuer, err := pki.LoadIssuer(caFile, etcPath("issuer.crt"), etcPath("issuer.key"))
 	if err != nil {
 		return err
 	}
@@ -257,9 +258,9 @@ func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	return e.run(ctx, approved)
 }
 
-// Missing returns a token request for each host that an installation still lacks: three watchers, and with a product a candidate,
+// MissingHostTokens returns a token request for each host that an installation still lacks: three watchers, and with a product a candidate,
 // a slave and a dump server. tokens are the watchers' records.
-func Missing(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
+func MissingHostTokens(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
 	for ; watchers < 3; watchers++ {
 		request := api.TokenRequest{Roles: []journal.HostRole{journal.WatcherHost}}
 		if product != "" {
@@ -277,4 +278,4 @@ func Missing(watchers int, tokens []api.TokenInfo, product string) (requests []a
 }
 
 // OperatorClient returns a client with the certificate that Init has made for the first operator.
-func OperatorClient() (*api.Client, error) { return client(operator) }
+func OperatorClient() (*api.Client, error) { return newAPIClient(operator) }

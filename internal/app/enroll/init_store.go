@@ -15,8 +15,8 @@ import (
 // storeTimeout limits the object store requests of one step.
 const storeTimeout = 30 * time.Second
 
-func signingKey() (publish.PrivateKey, error) {
-	pem, err := os.ReadFile(etc("publish.key"))
+func readSigningKey() (publish.PrivateKey, error) {
+	pem, err := os.ReadFile(etcPath("publish.key"))
 	if err != nil {
 		return publish.PrivateKey{}, err
 	}
@@ -27,23 +27,23 @@ func signingKey() (publish.PrivateKey, error) {
 func (h *host) foreignConfig(ctx context.Context, url string) *publish.Document {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
 	defer cancel()
-	store := backups{store: url, keys: h.StoreKeys}.existing(ctx)
+	store := backupStore{store: url, keys: h.StoreKeys}.openIfExists(ctx)
 	if store == nil {
 		return nil
 	}
 	var trust publish.Trust
-	if key, err := signingKey(); err == nil {
+	if key, err := readSigningKey(); err == nil {
 		trust = append(trust, key.Public())
 	}
-	if head, _, _ := publish.Foreign(ctx, store, trust); head != nil {
+	if head, _, _ := publish.ReadUntrusted(ctx, store, trust); head != nil {
 		return head.Document
 	}
 	return nil
 }
 
-// planTakeOver adds the step that lets the new watchers publish in the store of a lost installation. Without a backup to restore, such a
-// store is refused: its installation may be alive.
-func (h *host) planTakeOver(ctx context.Context, p *Plan, url string) error {
+// planStoreTakeover adds the step that lets the new watchers publish in the store of a lost installation. Without a backup to restore, such
+// a store is refused: its installation may be alive.
+func (h *host) planStoreTakeover(ctx context.Context, p *Plan, url string) error {
 	old := h.foreignConfig(ctx, url)
 	if old == nil {
 		return nil
@@ -51,18 +51,18 @@ func (h *host) planTakeOver(ctx context.Context, p *Plan, url string) error {
 	products := strings.Join(slices.Sorted(maps.Keys(old.Products)), ", ")
 	if h.backup == nil {
 		return refusef("another installation publishes in this store: %s is of %s, with the products [%s]", publish.HeadKey,
-			topology.Clock(old.GeneratedAt), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
+			topology.FormatTime(old.GeneratedAt), products).WithHelp("take another prefix. If its servers are lost, add --from-backup. "+
 			"If only its watchers are lost for good, delete %s", publish.HeadKey)
 	}
 	p.note("The store belongs to an installation with the products [%s]. Its hosts must stay off: they would be a second master.", products)
-	p.add("take the store over: replace its "+publish.HeadKey+" by one of this installation", func(ctx context.Context) error {
+	p.addStep("take the store over: replace its "+publish.HeadKey+" by one of this installation", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 		defer cancel()
-		key, err := signingKey()
+		key, err := readSigningKey()
 		if err != nil {
 			return err
 		}
-		store, err := backups{store: url, keys: h.StoreKeys}.open(ctx)
+		store, err := backupStore{store: url, keys: h.StoreKeys}.open(ctx)
 		if err != nil {
 			return err
 		}

@@ -21,8 +21,8 @@ type LeaveOptions struct {
 	CutClients bool
 }
 
-// leaving is the state of one run of "failoverd leave", which removes failoverd from this host.
-type leaving struct {
+// leavingHost is the state of one run of "failoverd leave", which removes failoverd from this host.
+type leavingHost struct {
 	*host
 	LeaveOptions
 	// inUse are the files that MySQL needs.
@@ -37,18 +37,18 @@ func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []stri
 	}
 	defer unlock()
 	name, _ := os.Hostname() // only texts have it
-	l := leaving{host: &host{Options: Options{Name: name}, console: console, mysql: localServer(), finished: finishedRoles()},
+	l := leavingHost{host: &host{Options: Options{Name: name}, console: console, mysql: localServer(), finished: enrolledRoles()},
 		LeaveOptions: o}
 	if err := l.checkEnrolled(); err != nil {
 		return nil, err
 	}
-	hasServer := exists(etc("guard.env")) || o.Master
+	hasServer := exists(etcPath("guard.env")) || o.Master
 	if !hasServer && !exists(enrolledFile) && !exists(stateDir) {
 		return []string{name + " is not enrolled: nothing was changed."}, nil
 	}
 	p := Plan{Title: name + " leaves failoverd"}
 	warnOfClients(ctx, &p)
-	if err := l.planLeader(ctx, &p); err != nil {
+	if err := l.planWatcherLeave(ctx, &p); err != nil {
 		return nil, err
 	}
 	if hasServer {
@@ -70,7 +70,7 @@ func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []stri
 }
 
 // checkEnrolled returns an error if a service on this host was set up by hand, and not by an enrollment.
-func (l *leaving) checkEnrolled() error {
+func (l *leavingHost) checkEnrolled() error {
 	for _, service := range []struct {
 		configuration string
 		roles         []journal.HostRole
@@ -78,47 +78,47 @@ func (l *leaving) checkEnrolled() error {
 		{"watcher.yaml", []journal.HostRole{journal.WatcherHost}}, {"guard.env", []journal.HostRole{journal.DatabaseHost, journal.DumpHost}},
 		{"dump.yaml", []journal.HostRole{journal.DumpHost}}, {"follow.yaml", []journal.HostRole{journal.WebHost}},
 	} {
-		present, err := os.ReadFile(etc(service.configuration))
+		present, err := os.ReadFile(etcPath(service.configuration))
 		finished := slices.ContainsFunc(service.roles, func(role journal.HostRole) bool { return slices.Contains(l.finished, role) })
-		if err == nil && !finished && !strings.HasPrefix(string(present), header) {
-			return refusef("%s was set up with files, and leave undoes only what enroll did", etc(service.configuration)).
+		if err == nil && !finished && !strings.HasPrefix(string(present), generatedHeader) {
+			return refusef("%s was set up with files, and leave undoes only what enroll did", etcPath(service.configuration)).
 				WithHelp("docs/leave.md has the steps for such a host")
 		}
 	}
 	return nil
 }
 
-// planLeader adds the step that tells the leader that this watcher leaves. If the others are no majority, the leader releases all
+// planWatcherLeave adds the step that tells the leader that this watcher leaves. If the others are no majority, the leader releases all
 // products (mode observe, semi-sync off), because nobody could replace an acker afterwards.
-func (l *leaving) planLeader(ctx context.Context, p *Plan) error {
-	word, err := l.tellLeader(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
+func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
+	word, err := l.sendLeaveRequest(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
 	if err != nil || word == nil {
 		return err
 	}
 	text := "tell the leader that this watcher leaves"
 	if len(word.Released) > 0 {
-		text += ": " + releaseText(word.Released)
+		text += ": " + describeRelease(word.Released)
 		p.warn("The other watchers are no majority: failover ends for %s.", strings.Join(word.Released, ", "))
 	}
-	p.add(text, func(ctx context.Context) error {
-		_, err := l.tellLeader(ctx, pki.RoleWatcher, api.LeaveRequest{})
+	p.addStep(text, func(ctx context.Context) error {
+		_, err := l.sendLeaveRequest(ctx, pki.RoleWatcher, api.LeaveRequest{})
 		return err
 	})
 	return nil
 }
 
-func releaseText(products []string) string {
+func describeRelease(products []string) string {
 	return "it sets " + strings.Join(products, ", ") + " to mode observe, and switches semi-sync off"
 }
 
-// tellLeader sends the request with the host's certificate of a role. The reply is nil if the host has no such certificate, if the
+// sendLeaveRequest sends the request with the host's certificate of a role. The reply is nil if the host has no such certificate, if the
 // watchers no longer accept it, or if none leads.
-func (l *leaving) tellLeader(ctx context.Context, role string, ask api.LeaveRequest) (*api.LeaveReply, error) {
-	cert, err := pki.Inspect(etc(role + ".crt"))
-	if err != nil || time.Now().After(cert.NotAfter) || !exists(etc(role+".key")) || !exists(caFile) || !exists(watchersFile) {
+func (l *leavingHost) sendLeaveRequest(ctx context.Context, role string, ask api.LeaveRequest) (*api.LeaveReply, error) {
+	cert, err := pki.Inspect(etcPath(role + ".crt"))
+	if err != nil || time.Now().After(cert.NotAfter) || !exists(etcPath(role+".key")) || !exists(caFile) || !exists(watchersFile) {
 		return nil, nil
 	}
-	c, err := client(role)
+	c, err := newAPIClient(role)
 	if err != nil {
 		return nil, err
 	}

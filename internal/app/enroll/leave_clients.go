@@ -38,14 +38,14 @@ func parseSockets(listing string) (all []socket) {
 	return all
 }
 
-// accepts reports whether this listening socket covers the TCP address end (HOST:PORT).
-func (s socket) accepts(end string) bool {
-	host, port := cutPort(s.local)
-	_, other := cutPort(end)
+// listensOn reports whether this listening socket covers the TCP address end (HOST:PORT).
+func (s socket) listensOn(end string) bool {
+	host, port := splitHostPort(s.local)
+	_, other := splitHostPort(end)
 	return end == s.local || port == other && slices.Contains([]string{"*", "0.0.0.0", "[::]"}, host)
 }
 
-func cutPort(end string) (host, port string) {
+func splitHostPort(end string) (host, port string) {
 	at := strings.LastIndex(end, ":")
 	return end[:max(at, 0)], end[at+1:]
 }
@@ -65,10 +65,10 @@ func proxyClients(listing, pid string) (connected, lately []string) {
 		name := cmp.Or(port.path, port.local)
 		for _, s := range all {
 			switch {
-			case s.state == "ESTAB" && s.pid == pid && s.path == port.path && (s.path != "" || port.accepts(s.local)):
-				host, _ := cutPort(s.peer)
+			case s.state == "ESTAB" && s.pid == pid && s.path == port.path && (s.path != "" || port.listensOn(s.local)):
+				host, _ := splitHostPort(s.peer)
 				count[cmp.Or(programAt[s.peer], host, "a program")+" at "+name]++
-			case s.state == "TIME-WAIT" && port.path == "" && (port.accepts(s.local) || s.peer == port.local):
+			case s.state == "TIME-WAIT" && port.path == "" && (port.listensOn(s.local) || s.peer == port.local):
 				lately = append(lately, name)
 			}
 		}
@@ -79,13 +79,13 @@ func proxyClients(listing, pid string) (connected, lately []string) {
 	return connected, slices.Compact(lately)
 }
 
-// followerClients runs "ss", and returns the current and the recent clients of this host's proxy.
-func followerClients(ctx context.Context) (connected, lately []string, err error) {
+// localProxyClients runs "ss", and returns the current and the recent clients of this host's proxy.
+func localProxyClients(ctx context.Context) (connected, lately []string, err error) {
 	pid := followUnit.property(ctx, "MainPID")
 	if pid == "" || pid == "0" {
 		return nil, nil, nil
 	}
-	listing, err := command(ctx, "ss", "--no-header", "--all", "--numeric", "--processes", "--tcp", "--unix")
+	listing, err := runCommand(ctx, "ss", "--no-header", "--all", "--numeric", "--processes", "--tcp", "--unix")
 	if err != nil {
 		return nil, nil, fmt.Errorf("the proxy's clients are unknown: %w", err)
 	}
@@ -95,7 +95,7 @@ func followerClients(ctx context.Context) (connected, lately []string, err error
 
 // warnOfClients adds a warning to the plan if applications use the proxy.
 func warnOfClients(ctx context.Context, p *Plan) {
-	switch connected, lately, err := followerClients(ctx); {
+	switch connected, lately, err := localProxyClients(ctx); {
 	case err != nil:
 		p.warn("The proxy stops, and %v.", err)
 	case len(connected) > 0:
@@ -106,9 +106,9 @@ func warnOfClients(ctx context.Context, p *Plan) {
 }
 
 // checkNoClients refuses to stop a proxy that is in use.
-func (l *leaving) checkNoClients(ctx context.Context) error {
+func (l *leavingHost) checkNoClients(ctx context.Context) error {
 	const help = "give the applications the master's address, which \"failoverd status\" has. --cut-clients stops the proxy all the same"
-	switch connected, _, err := followerClients(ctx); {
+	switch connected, _, err := localProxyClients(ctx); {
 	case l.CutClients:
 	case err != nil:
 		return refusef("%v", err).WithHelp("install iproute2 for \"ss\", or " + help)

@@ -14,45 +14,46 @@ var enrolledFiles = []string{"guard.env", "watcher.yaml", "dump.yaml", "follow.y
 	"watcher.crt", "watcher.key", "guard.crt", "guard.key", "dump.crt", "dump.key", "follower.crt", "follower.key", "operator.crt",
 	"operator.key", "issuer.crt", "issuer.key", "publish.key", "publish.pub", "ca.crt"}
 
-// serviceState are the glob patterns of the services' state, as in packaging/deb/postrm. A store in their directories stays.
-var serviceState = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining", watcherData + "/disk.probe",
+// serviceStateFiles are the glob patterns of the services' state, as in packaging/deb/postrm. A store in their directories stays.
+var serviceStateFiles = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining",
+	watcherData + "/disk.probe",
 	watcherData + "/bootstrap", watcherData + "-follow/config*.json", watcherData + "-follow/state.json", watcherData + "-dump/drill",
 	watcherData + "-dump/passwords-*"}
 
 // planRemoval adds the steps that stop the services for good, and remove their files.
-func (l *leaving) planRemoval(ctx context.Context, p *Plan) {
-	patterns := slices.Clone(serviceState)
+func (l *leavingHost) planRemoval(ctx context.Context, p *Plan) {
+	patterns := slices.Clone(serviceStateFiles)
 	for _, u := range []unit{refreshTimer, guardUnit, dumpUnit, followUnit, watcherUnit} {
 		patterns = append(patterns, u.dropIn("enroll", "").path)
-		if u.property(ctx, "UnitFileState") != "enabled" && !u.runs(ctx) {
+		if u.property(ctx, "UnitFileState") != "enabled" && !u.isActive(ctx) {
 			continue
 		}
-		p.add("stop and disable "+string(u), func(ctx context.Context) error {
-			_, err := command(ctx, "systemctl", "disable", "--now", string(u))
+		p.addStep("stop and disable "+string(u), func(ctx context.Context) error {
+			_, err := runCommand(ctx, "systemctl", "disable", "--now", string(u))
 			return err
 		})
 	}
 	for _, name := range enrolledFiles {
-		if slices.Contains(l.inUse, etc(name)) {
-			l.outcome = append(l.outcome, "MySQL uses "+etc(name)+", so it stays. A purge of the package would delete it.")
+		if slices.Contains(l.inUse, etcPath(name)) {
+			l.outcome = append(l.outcome, "MySQL uses "+etcPath(name)+", so it stays. A purge of the package would delete it.")
 		} else {
-			patterns = append(patterns, etc(name))
+			patterns = append(patterns, etcPath(name))
 		}
 	}
 	if slices.Contains(patterns, caFile) && exists(caFile) {
 		p.note("MySQL keeps its certificate. Give clients that verify it with %s a copy of that file first: it is removed.", caFile)
 	}
-	p.remove(append(patterns, stateDir, enrolledFile)) // while one of the last two is there, the command continues
-	if exists(etc("identity.txt")) {
-		l.outcome = append(l.outcome, "The backups stay in their store. Save their key "+etc("identity.txt")+": a purge deletes it.")
+	p.addRemoveStep(append(patterns, stateDir, enrolledFile)) // while one of the last two is there, the command continues
+	if exists(etcPath("identity.txt")) {
+		l.outcome = append(l.outcome, "The backups stay in their store. Save their key "+etcPath("identity.txt")+": a purge deletes it.")
 	}
-	if exists(etc("follow.yaml")) {
+	if exists(etcPath("follow.yaml")) {
 		p.note("Files that the follower has written for applications stay, and no longer follow the master.")
 	}
 }
 
-// remove adds a step that removes the files matching the patterns, in order, and any drop-in directory that becomes empty.
-func (p *Plan) remove(patterns []string) {
+// addRemoveStep adds a step that removes the files matching the patterns, in order, and any drop-in directory that becomes empty.
+func (p *Plan) addRemoveStep(patterns []string) {
 	matching := func() (paths []string) {
 		for _, pattern := range patterns {
 			found, _ := filepath.Glob(pattern) // the patterns are well-formed
@@ -71,7 +72,7 @@ func (p *Plan) remove(patterns []string) {
 	if len(names) == 0 {
 		return
 	}
-	p.add("remove "+strings.Join(names, ", "), func(ctx context.Context) error {
+	p.addStep("remove "+strings.Join(names, ", "), func(ctx context.Context) error {
 		for _, path := range matching() { // a service may have written more until it stopped
 			if err := os.RemoveAll(path); err != nil {
 				return err
@@ -80,7 +81,7 @@ func (p *Plan) remove(patterns []string) {
 				_ = os.Remove(filepath.Dir(path)) // a person's drop-ins keep it
 			}
 		}
-		_, err := command(context.WithoutCancel(ctx), "systemctl", "daemon-reload")
+		_, err := runCommand(context.WithoutCancel(ctx), "systemctl", "daemon-reload")
 		return err
 	})
 }

@@ -30,7 +30,7 @@ type leavingServer struct {
 // returns an error where a wrong guess could leave two servers writable, or none.
 func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string) (bool, error) {
 	const ifMaster = "if it is the master, and no other server is writable: \"failoverd leave --master\". "
-	named, other := namedMaster(word), word != nil && word.Master != word.Server
+	named, other := isConfirmedMaster(word), word != nil && word.Master != word.Server
 	switch {
 	case other && (insists || f.Writable()):
 		return false, refusef("the watchers have %s as the master, so %s must be read-only", word.Master, name).
@@ -54,28 +54,28 @@ func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string)
 	return true, nil
 }
 
-// namedMaster reports whether the leader's reply names this server as the master. word may be nil.
-func namedMaster(word *api.LeaveReply) bool {
+// isConfirmedMaster reports whether the leader's reply names this server as the master. word may be nil.
+func isConfirmedMaster(word *api.LeaveReply) bool {
 	return word != nil && word.Server != "" && word.Master == word.Server
 }
 
 // planServer adds the steps that make the host's MySQL server independent of the watchers.
-func (l *leaving) planServer(ctx context.Context, p *Plan) (err error) {
-	s := &leavingServer{database: database{host: l.host}, insists: l.Master, users: droppedUsers()}
+func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
+	s := &leavingServer{database: database{host: l.host}, insists: l.Master, users: accountsToDrop()}
 	if err := s.inspect(ctx); err != nil {
 		return err
 	}
-	if !exists(etc("guard.env")) && !strings.HasPrefix(s.options(), leftHeader) {
+	if !exists(etcPath("guard.env")) && !strings.HasPrefix(s.readOptionFile(), leftHeader) {
 		return refusef("--master: the MySQL server of this host has never enrolled").WithHelp("leave out --master")
 	}
 	if l.inUse, err = s.mysql.FilesInUse(ctx); err != nil {
 		return err
 	}
 	ask := api.LeaveRequest{UUID: s.facts.Variables["server_uuid"], DryRun: true}
-	if s.word, err = l.tellLeader(ctx, pki.RoleGuard, ask); err != nil {
+	if s.word, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
 		return err
 	}
-	master, err := s.decide(ctx)
+	master, err := s.decideIfMaster(ctx)
 	if err != nil {
 		return err
 	}
@@ -84,16 +84,16 @@ func (l *leaving) planServer(ctx context.Context, p *Plan) (err error) {
 		text = "tell the leader that this server leaves"
 	}
 	if s.word != nil && len(s.word.Released) > 0 {
-		text += ": " + releaseText(s.word.Released)
+		text += ": " + describeRelease(s.word.Released)
 		p.warn("Failover ends for all of %s. To take out this host alone, first run \"failoverd host remove %s\" on a watcher.",
 			s.word.Released[0], s.word.Server)
 	}
-	p.add(text, func(ctx context.Context) (err error) {
+	p.addStep(text, func(ctx context.Context) (err error) {
 		ask.DryRun = false
-		if s.word, err = l.tellLeader(ctx, pki.RoleGuard, ask); err != nil {
+		if s.word, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
 			return err
 		}
-		return s.checkStill(ctx, master)
+		return s.checkRoleUnchanged(ctx, master)
 	})
 	if master {
 		s.planMaster(p)
@@ -101,13 +101,13 @@ func (l *leaving) planServer(ctx context.Context, p *Plan) (err error) {
 		s.planReplica(p)
 	}
 	logins := filepath.Dir(s.optionFile) + loginsName
-	p.remove(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql"))
+	p.addRemoveStep(append(pathsOf(s.dropIns()), logins+".cnf", logins+".sql"))
 	return nil
 }
 
-// decide reports whether the server stays the master. It fails if an unreachable leader could still fail it over.
-func (s *leavingServer) decide(ctx context.Context) (master bool, err error) {
-	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || namedMaster(s.word) {
+// decideIfMaster reports whether the server stays the master. It fails if an unreachable leader could still fail it over.
+func (s *leavingServer) decideIfMaster(ctx context.Context) (master bool, err error) {
+	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || isConfirmedMaster(s.word) {
 		return master, err
 	}
 	from, err := s.mysql.RecentClient(ctx, s.users[0])
@@ -118,12 +118,12 @@ func (s *leavingServer) decide(ctx context.Context) (master bool, err error) {
 	return true, err
 }
 
-// checkStill re-reads the server, and fails if it has changed between master and replica since the plan was made.
-func (s *leavingServer) checkStill(ctx context.Context, master bool) (err error) {
+// checkRoleUnchanged re-reads the server, and fails if it has changed between master and replica since the plan was made.
+func (s *leavingServer) checkRoleUnchanged(ctx context.Context, master bool) (err error) {
 	if s.facts, err = s.mysql.Facts(ctx); err != nil {
 		return err
 	}
-	now, err := s.decide(ctx)
+	now, err := s.decideIfMaster(ctx)
 	if err == nil && now != master {
 		return errors.New("the master has changed meanwhile")
 	}
@@ -135,22 +135,22 @@ func (s *leavingServer) planMaster(p *Plan) {
 	if !s.facts.Writable() {
 		text = "make MySQL writable, " + text
 	}
-	p.add(text, s.freeMaster)
-	p.add("let MySQL start writable, in "+s.optionFile, func(ctx context.Context) error {
+	p.addStep(text, s.releaseMaster)
+	p.addStep("let MySQL start writable, in "+s.optionFile, func(ctx context.Context) error {
 		s.outcome = append(s.outcome, s.Name+" is the master, and starts writable. Its commits wait for no replica. Backups have ended.")
-		if !namedMaster(s.word) {
+		if !isConfirmedMaster(s.word) {
 			s.outcome = append(s.outcome, "No watcher was told. Run \"failoverd leave\" on each that is left, or keep it off.")
 		}
-		return s.startAlone(ctx, local.MasterAlone())
+		return s.writeFinalOptions(ctx, local.UnmanagedMasterSettings())
 	})
 	p.note("The account for replication stays.")
 }
 
-// freeMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
+// releaseMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
 // failover left waiting. So unless the leader or the operator has confirmed this master, its ackers must acknowledge a commit first. They
 // then also receive the dropping of the accounts before it starts writable, and no failover can do without them.
-func (s *leavingServer) freeMaster(ctx context.Context) error {
-	if s.insists || namedMaster(s.word) {
+func (s *leavingServer) releaseMaster(ctx context.Context) error {
+	if s.insists || isConfirmedMaster(s.word) {
 		if err := s.mysql.StopWaiting(ctx); err != nil {
 			return err
 		}
@@ -177,7 +177,7 @@ func (s *leavingServer) freeMaster(ctx context.Context) error {
 func (s *leavingServer) planReplica(p *Plan) {
 	if s.facts.Source == "" {
 		p.warn("%s has no source, and stays read-only. If it is the master, give --master.", s.Name)
-		p.add("drop the accounts "+strings.Join(s.users, ", "), func(ctx context.Context) error {
+		p.addStep("drop the accounts "+strings.Join(s.users, ", "), func(ctx context.Context) error {
 			return s.mysql.DropAccounts(ctx, s.users)
 		})
 	} else if s.facts.HasAccount(s.users[0]) {
@@ -186,19 +186,19 @@ func (s *leavingServer) planReplica(p *Plan) {
 	if s.facts.HasEvents {
 		p.note("Its scheduled events are enabled, so it starts with event_scheduler = OFF. Remove that setting if you promote it.")
 	}
-	p.add("let MySQL start with read_only, and without super_read_only, in "+s.optionFile, func(ctx context.Context) error {
+	p.addStep("let MySQL start with read_only, and without super_read_only, in "+s.optionFile, func(ctx context.Context) error {
 		// The accounts are there until the master leaves. No watcher may be left to make this server an acker again after a restart.
 		awaited := s.facts.Source != "" && s.facts.HasAccount(s.users[0]) && s.facts.Acknowledges()
 		if awaited {
 			s.outcome = append(s.outcome, "The master may still wait for "+s.Name+", so it goes on acknowledging, also after a restart. "+
 				"Run \"failoverd leave\" at the master next.")
 		}
-		return s.startAlone(ctx, s.facts.ReplicaAlone(awaited))
+		return s.writeFinalOptions(ctx, s.facts.ReplicaAlone(awaited))
 	})
 }
 
-// options returns the option file's content. An aborted enrollment may have written none.
-func (s *leavingServer) options() string {
+// readOptionFile returns the option file's content. An aborted enrollment may have written none.
+func (s *leavingServer) readOptionFile() string {
 	content, err := os.ReadFile(s.optionFile)
 	if err != nil {
 		return "[mysqld]\n"
@@ -206,9 +206,9 @@ func (s *leavingServer) options() string {
 	return string(content)
 }
 
-// startAlone writes the settings with which MySQL starts once failoverd is gone.
-func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings) error {
-	if err := (file{s.optionFile, leftHeader + settings.Replace(s.options()), public}).write(); err != nil {
+// writeFinalOptions writes the settings with which MySQL starts once failoverd is gone.
+func (s *leavingServer) writeFinalOptions(ctx context.Context, settings local.Settings) error {
+	if err := (file{s.optionFile, leftHeader + settings.Replace(s.readOptionFile()), public}).write(); err != nil {
 		return err
 	}
 	if err := s.checkOptions(ctx, settings); err != nil {
@@ -217,8 +217,8 @@ func (s *leavingServer) startAlone(ctx context.Context, settings local.Settings)
 	return s.mysql.ForgetPersisted(ctx, settings)
 }
 
-// droppedUsers returns failoverd's MySQL accounts except the replication account, the control account first.
-func droppedUsers() []string {
+// accountsToDrop returns failoverd's MySQL accounts except the replication account, the control account first.
+func accountsToDrop() []string {
 	listed, _ := os.ReadFile(accountsFile) // enrollments of 0.3.0 have none
 	if users := strings.Fields(string(listed)); len(users) > 0 {
 		return users

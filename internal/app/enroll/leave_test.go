@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-func TestOnlyAConfirmedMasterStartsWritableAfterLeaving(t *testing.T) {
+func TestLeaveKeepsOnlyAConfirmedMasterWritable(t *testing.T) {
 	const open, closed = "OFF", "ON"
 	named, other, unknown := &api.LeaveReply{Server: "db1", Master: "db1"}, &api.LeaveReply{Server: "db1", Master: "db2"}, &api.LeaveReply{}
 	for name, c := range map[string]struct {
@@ -45,7 +45,7 @@ func TestOnlyAConfirmedMasterStartsWritableAfterLeaving(t *testing.T) {
 	}
 }
 
-func TestTheProxysClientsAreNamed(t *testing.T) {
+func TestLeaveListsTheClientsOfTheProxy(t *testing.T) {
 	const follower = ` users:(("failoverd",pid=7,fd=3))` + "\n"
 	connected, lately := proxyClients("tcp LISTEN 0 4096 127.0.0.1:6446 0.0.0.0:*"+follower+
 		"tcp LISTEN 0 4096 *:6447 *:*"+follower+
@@ -64,7 +64,7 @@ func TestTheProxysClientsAreNamed(t *testing.T) {
 	assert.Equal(t, []string{"127.0.0.1:6446"}, lately)
 }
 
-func TestASystemdWithoutCredentialsIsRefused(t *testing.T) {
+func TestEnrollRefusesSystemdWithoutLoadCredential(t *testing.T) {
 	assert.ErrorContains(t, checkSystemd("systemd 246 (246.6-1)\n+PAM"), "LoadCredential")
 	assert.NoError(t, checkSystemd("systemd 247 (247.3-7+deb11u5)\n+PAM"))
 }

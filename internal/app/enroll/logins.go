@@ -16,7 +16,7 @@ const loginsName = "/zz-failoverd-logins"
 // KeepLogins runs before mysqld starts. After a clone it writes an init_file that restores this host's logins for root and Debian's
 // maintenance account. It does nothing if the operator has set an init_file.
 func KeepLogins(ctx context.Context) error {
-	options, err := command(ctx, "my_print_defaults", "mysqld", "server")
+	options, err := runCommand(ctx, "my_print_defaults", "mysqld", "server")
 	dir, datadir := optionDir(), "/var/lib/mysql"
 	if err != nil || dir == "" {
 		return err
@@ -29,11 +29,11 @@ func KeepLogins(ctx context.Context) error {
 			return nil
 		}
 	}
-	if !exists(local.ClonedAccounts(datadir)) {
+	if !exists(local.ClonedAccountsFile(datadir)) {
 		return nil
 	}
-	root, _ := command(ctx, "my_print_defaults", "--show", "client", "mysql") // a file that is missing has no password
-	maintenance, _ := command(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
+	root, _ := runCommand(ctx, "my_print_defaults", "--show", "client", "mysql") // a file that is missing has no password
+	maintenance, _ := runCommand(ctx, "my_print_defaults", "--defaults-file=/etc/mysql/debian.cnf", "--show", "client")
 	statements := file{dir + loginsName + ".sql", local.LoginsInitFile(maintenance, root), private}
 	mysqld, err := user.Lookup("mysql")
 	if err != nil {

@@ -40,7 +40,7 @@ type Console interface {
 	Done(text string)
 }
 
-func (p *Plan) add(text string, do func(context.Context) error) {
+func (p *Plan) addStep(text string, do func(context.Context) error) {
 	p.Steps = append(p.Steps, Step{Text: text, do: do})
 }
 

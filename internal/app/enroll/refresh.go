@@ -16,15 +16,15 @@ import (
 // Refresh renews this host's certificates when they are due, and keeps its list of watchers current. It returns what it has changed.
 // The services read the new files by themselves. A certificate that fails does not hold up the others.
 func Refresh(ctx context.Context, version string) (changed []string, err error) {
-	roles := slices.DeleteFunc(slices.Clone(machineRoles), func(role string) bool { return !exists(etc(role + ".crt")) })
+	roles := slices.DeleteFunc(slices.Clone(machineRoles), func(role string) bool { return !exists(etcPath(role + ".crt")) })
 	if len(roles) == 0 || !exists(watchersFile) {
 		return nil, refusef("this host has not enrolled").WithHelp("\"failoverd tls renew\" renews certificates that were made with files")
 	}
 	var failures []error
 	for _, role := range roles {
-		lines, err := refresh(ctx, role, hostReport(version))
+		lines, err := refreshRole(ctx, role, hostReport(version))
 		if err != nil {
-			failures = append(failures, fmt.Errorf("%s: %w", etc(role+".crt"), err))
+			failures = append(failures, fmt.Errorf("%s: %w", etcPath(role+".crt"), err))
 		}
 		changed = append(changed, lines...)
 	}
@@ -33,16 +33,16 @@ func Refresh(ctx context.Context, version string) (changed []string, err error) 
 
 // hostReport returns the facts about this host that its certificate lacks: the version, and which keys from Init are still here.
 func hostReport(version string) api.HostReport {
-	report := api.HostReport{Version: version, HasCAKey: exists(etc("ca.key"))}
-	if c, err := pki.Inspect(etc(operator + ".crt")); err == nil && exists(etc(operator+".key")) {
+	report := api.HostReport{Version: version, HasCAKey: exists(etcPath("ca.key"))}
+	if c, err := pki.Inspect(etcPath(operator + ".crt")); err == nil && exists(etcPath(operator+".key")) {
 		report.Operator = &journal.Credential{Role: c.Role, Name: c.Name, Products: c.Products, Key: c.Key, Since: c.Since, Expires: c.NotAfter}
 	}
 	return report
 }
 
-// refresh renews one role's certificate if it is due, and updates the list of watchers. It returns what it has changed.
-func refresh(ctx context.Context, role string, report api.HostReport) (changed []string, err error) {
-	c, err := client(role)
+// refreshRole renews one role's certificate if it is due, and updates the list of watchers. It returns what it has changed.
+func refreshRole(ctx context.Context, role string, report api.HostReport) (changed []string, err error) {
+	c, err := newAPIClient(role)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func refresh(ctx context.Context, role string, report api.HostReport) (changed [
 		return nil, err
 	}
 	complete := len(reply.Watchers) > 0 && !slices.ContainsFunc(reply.Watchers, func(w api.Watcher) bool { return w.API == "" })
-	if list := watchersList(reply.Watchers); complete && !list.current() {
+	if list := watcherListFile(reply.Watchers); complete && !list.isUpToDate() {
 		if err := list.write(); err != nil {
 			return nil, err
 		}
@@ -62,12 +62,12 @@ func refresh(ctx context.Context, role string, report api.HostReport) (changed [
 		return changed, nil
 	}
 	// The old certificate goes only when the new one works with the key and the CA.
-	renewed := file{etc(role + ".crt.new"), reply.Certificate, public}
+	renewed := file{etcPath(role + ".crt.new"), reply.Certificate, public}
 	if err := renewed.write(); err != nil {
 		return changed, err
 	}
-	if _, _, err := pki.LoadTLS(caFile, renewed.path, etc(role+".key")); err != nil {
+	if _, _, err := pki.LoadTLS(caFile, renewed.path, etcPath(role+".key")); err != nil {
 		return changed, err
 	}
-	return append(changed, "renewed "+etc(role+".crt")), os.Rename(renewed.path, etc(role+".crt"))
+	return append(changed, "renewed "+etcPath(role+".crt")), os.Rename(renewed.path, etcPath(role+".crt"))
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 )
 
-// isGone reports whether address is an IP address that no interface has, because it has changed or belongs to a NAT.
-func isGone(address string, interfaces []net.Addr) bool {
+// isAddressGone reports whether address is an IP address that no interface has, because it has changed or belongs to a NAT.
+func isAddressGone(address string, interfaces []net.Addr) bool {
 	ip, err := netip.ParseAddr(address)
 	return err == nil && !slices.ContainsFunc(interfaces, func(own net.Addr) bool {
 		network, is := own.(*net.IPNet)
@@ -21,8 +21,8 @@ func isGone(address string, interfaces []net.Addr) bool {
 	})
 }
 
-// succeed gives this host the name of the host that the token replaces, if any. Only such a token may change its address.
-func (e *enrollment) succeed(grant api.Grant) error {
+// applyReplacement gives this host the name of the host that the token replaces, if any. Only such a token may change its address.
+func (e *enrollment) applyReplacement(grant api.Grant) error {
 	switch e.replaces = grant.Replaces != ""; {
 	case e.replaces && e.named && e.Name != grant.Replaces:
 		return refusef("the token replaces %s, and this host has the name %s", grant.Replaces, e.Name).
@@ -37,26 +37,26 @@ func (e *enrollment) succeed(grant api.Grant) error {
 	return nil
 }
 
-// keptFiles returns the configuration files of a watcher that re-enrolls, with its new address and without the revoked operator's
+// updatedWatcherFiles returns the configuration files of a watcher that re-enrolls, with its new address and without the revoked operator's
 // certificate. Manual edits are kept.
-func (h *host) keptFiles() (files []file) {
+func (h *host) updatedWatcherFiles() (files []file) {
 	edit := func(name string, change func(string) string) {
-		text, err := os.ReadFile(etc(name))
-		info, unknown := os.Stat(etc(name))
+		text, err := os.ReadFile(etcPath(name))
+		info, unknown := os.Stat(etcPath(name))
 		if err == nil && unknown == nil {
-			files = append(files, file{etc(name), change(string(text)), info.Mode().Perm()})
+			files = append(files, file{etcPath(name), change(string(text)), info.Mode().Perm()})
 		}
 	}
-	if before, err := config.Load(etc("watcher.yaml")); err == nil { // else the step that checks it says what is wrong
+	if before, err := config.Load(etcPath("watcher.yaml")); err == nil { // else the step that checks it says what is wrong
 		former, _, _ := net.SplitHostPort(before.Raft.Advertise)
-		edit("watcher.yaml", func(text string) string { return withAddress(text, former, h.Address) })
+		edit("watcher.yaml", func(text string) string { return replaceAddress(text, former, h.Address) })
 	}
 	edit("client.yaml", strings.NewReplacer(": "+operator+".crt", ": watcher.crt", ": "+operator+".key", ": watcher.key").Replace)
 	return files
 }
 
-// withAddress replaces the host former by address in the API and Raft addresses of a watcher's configuration text.
-func withAddress(text, former, address string) string {
+// replaceAddress replaces the host former by address in the API and Raft addresses of a watcher's configuration text.
+func replaceAddress(text, former, address string) string {
 	for _, port := range []string{apiPort, raftPort} {
 		text = regexp.MustCompile(`([^\w.-])`+regexp.QuoteMeta(net.JoinHostPort(former, port))+`\b`).
 			ReplaceAllString(text, "${1}"+net.JoinHostPort(address, port))

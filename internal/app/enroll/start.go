@@ -8,26 +8,26 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-// start says how a MySQL server joins its product: as the first master, by a clone, or with the data that it has.
-type start int
+// joinMode says how a MySQL server joins its product: as the first master, by a clone, or with the data that it has.
+type joinMode int
 
 const (
 	// firstServer becomes the master of a new product, with whatever data and replicas it has.
-	firstServer start = iota
+	firstServer joinMode = iota
 	// emptyServer gets the product's data by a clone.
 	emptyServer
 	// chainMember has the product's data: it replicates from one of its servers, or is in the inventory already.
 	chainMember
 )
 
-// users returns the user names of failoverd's MySQL accounts.
-func users(g api.Grant) []string {
+// accountNames returns the user names of failoverd's MySQL accounts.
+func accountNames(g api.Grant) []string {
 	return []string{g.Probe.User, g.Control.User, g.Replication.User, g.Dump.User}
 }
 
-// startOf decides how the named server joins the product. It refuses every server whose data would be overwritten.
-func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
-	contents, hasAccounts := f.Contents(users(g)), f.HasAccount(g.Control.User)
+// chooseJoinMode decides how the named server joins the product. It refuses every server whose data would be overwritten.
+func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode, error) {
+	contents, hasAccounts := f.Contents(accountNames(g)), f.HasAccount(g.Control.User)
 	switch {
 	case f.Unsupported() != "":
 		return 0, refusef("%s", f.Unsupported())
@@ -61,8 +61,8 @@ func startOf(f local.Facts, g api.Grant, name, product string) (start, error) {
 		"(\"failoverd token ls\") and take a new token", product, g.Master)
 }
 
-// joinText describes the step that brings the server into the product.
-func (s start) joinText(product, master string) string {
+// describe describes the step that brings the server into the product.
+func (s joinMode) describe(product, master string) string {
 	switch {
 	case s == firstServer:
 		return "make this server the master of the new product " + product

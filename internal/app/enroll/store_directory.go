@@ -13,17 +13,17 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// storeMark returns the marker file that identifies dir as the store of the installation with this CA pin. It is no object key.
-func storeMark(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
+// storeMarkerPath returns the marker file that identifies dir as the store of the installation with this CA pin. It is no object key.
+func storeMarkerPath(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
 
-// planStoreMark adds the step that writes the marker file into a directory store, which is empty until the first product exists.
-func (p *Plan) planStoreMark(store string) {
+// planStoreMarker adds the step that writes the marker file into a directory store, which is empty until the first product exists.
+func (p *Plan) planStoreMarker(store string) {
 	dir := directoryOf(store)
 	if dir == "" {
 		return
 	}
 	p.note("The store is the directory %s. Further watchers and the dump server must mount the same file system there.", dir)
-	p.add("mark "+dir+" as the store of this installation", func(ctx context.Context) error {
+	p.addStep("mark "+dir+" as the store of this installation", func(ctx context.Context) error {
 		ca, err := os.ReadFile(caFile)
 		if err != nil {
 			return err
@@ -32,7 +32,7 @@ func (p *Plan) planStoreMark(store string) {
 		if err != nil {
 			return err
 		}
-		touch := exec.CommandContext(ctx, "touch", storeMark(dir, api.Pin(ca))) // NFS may not let root write
+		touch := exec.CommandContext(ctx, "touch", storeMarkerPath(dir, api.Pin(ca))) // NFS may not let root write
 		touch.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 		if said, err := touch.CombinedOutput(); err != nil {
 			return fmt.Errorf("%w: %s", err, said)
@@ -43,7 +43,7 @@ func (p *Plan) planStoreMark(store string) {
 
 // sharesStore reports whether dir is the watchers' directory: it has the installation's mark, or a config that they have signed.
 func sharesStore(dir, pin, publicKeys string) bool {
-	if _, err := os.Stat(storeMark(dir, pin)); err == nil {
+	if _, err := os.Stat(storeMarkerPath(dir, pin)); err == nil {
 		return true
 	}
 	keys, _ := publish.ParsePublicKeys([]byte(publicKeys)) // without keys nothing verifies
@@ -58,11 +58,11 @@ func (h *host) checkStoreIsShared(grant *api.Grant, pin string) error {
 	dir := directoryOf(grant.Store)
 	switch {
 	case dir == "" || sharesStore(dir, pin, grant.PublicKeys):
-	case h.is(journal.WatcherHost), h.is(journal.DumpHost) && h.BackupStore == "":
+	case h.hasRole(journal.WatcherHost), h.hasRole(journal.DumpHost) && h.BackupStore == "":
 		return refusef("the store %s is not shared with the watchers: this host sees neither their %s there, nor the file %s",
-			dir, publish.HeadKey, filepath.Base(storeMark(dir, pin))).
+			dir, publish.HeadKey, filepath.Base(storeMarkerPath(dir, pin))).
 			WithHelp("mount the watchers' file system at %s, and repeat this command: the token stays valid. See docs/getting-started.md", dir)
-	case !h.is(journal.DumpHost):
+	case !h.hasRole(journal.DumpHost):
 		grant.Store = ""
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-func TestAHostThatWritesToADirectoryMustShareIt(t *testing.T) {
+func TestEnrollRefusesAWriterWithAnUnsharedStoreDirectory(t *testing.T) {
 	ours, err := publish.GenerateKey()
 	require.NoError(t, err)
 	theirs, err := publish.GenerateKey()
@@ -23,7 +23,7 @@ func TestAHostThatWritesToADirectoryMustShareIt(t *testing.T) {
 	require.NoError(t, err)
 	marked := func(pin string) string {
 		dir := t.TempDir()
-		require.NoError(t, os.WriteFile(storeMark(dir, pin), nil, 0o600))
+		require.NoError(t, os.WriteFile(storeMarkerPath(dir, pin), nil, 0o600))
 		return dir
 	}
 	published := func(key publish.PrivateKey) string {

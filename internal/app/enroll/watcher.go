@@ -21,32 +21,32 @@ const (
 	watcherData       = "/var/lib/failoverd"
 )
 
-// member returns this host as a member of the Raft cluster.
-func (h *host) member() api.Watcher {
+// raftMember returns this host as a member of the Raft cluster.
+func (h *host) raftMember() api.Watcher {
 	return api.Watcher{ID: h.Name, Raft: net.JoinHostPort(h.Address, raftPort), API: "https://" + net.JoinHostPort(h.Address, apiPort)}
 }
 
 // planWatcher adds the steps that start a watcher and make it a member of the cluster.
 func (h *host) planWatcher(p *Plan, grant api.Grant) {
-	self := h.member()
+	self := h.raftMember()
 	watchers := append(slices.DeleteFunc(slices.Clone(grant.Watchers), func(w api.Watcher) bool { return w.ID == self.ID }), self)
 	if h.replaces {
-		p.write(h.keptFiles()...)
+		p.addWriteStep(h.updatedWatcherFiles()...)
 	}
 	changed := h.configureWatcher(p, grant.Settings, watchers, pki.RoleWatcher,
-		file{etc("publish.key"), grant.SigningKeys.Publish, forService},
-		file{etc("issuer.key"), grant.SigningKeys.IssuerKey, forService},
-		file{etc("issuer.crt"), grant.SigningKeys.IssuerCert, public})
-	p.start(watcherUnit, changed || h.replaces)
-	p.add(fmt.Sprintf("join the cluster as watcher number %d", len(watchers)), func(ctx context.Context) error {
-		c, err := client(pki.RoleWatcher)
+		file{etcPath("publish.key"), grant.SigningKeys.Publish, forService},
+		file{etcPath("issuer.key"), grant.SigningKeys.IssuerKey, forService},
+		file{etcPath("issuer.crt"), grant.SigningKeys.IssuerCert, public})
+	p.addStartStep(watcherUnit, changed || h.replaces)
+	p.addStep(fmt.Sprintf("join the cluster as watcher number %d", len(watchers)), func(ctx context.Context) error {
+		c, err := newAPIClient(pki.RoleWatcher)
 		if err != nil {
 			return err
 		}
 		if err := c.Join(ctx, api.JoinRequest{ID: self.ID, Raft: self.Raft}); err != nil {
 			return err
 		}
-		return watchersList(watchers).write()
+		return watcherListFile(watchers).write()
 	})
 	if len(watchers) < 3 {
 		h.outcome = append(h.outcome, "Until a third watcher has enrolled, a failover needs both of the first two.")
@@ -62,27 +62,30 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) {
 func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher, cli string, keys ...file) (changed bool) {
 	storeKeys := cmp.Or(h.StoreKeys, s.StoreKeys)
 	hasKeys := isBucket(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})
-	files := append(keys, secret("probe", s.Probe.Password), secret("control", s.Control.Password),
-		secret("replication", s.Replication.Password), secret("dump", s.Dump.Password))
+	files := append(keys, secretFile("probe", s.Probe.Password), secretFile("control", s.Control.Password),
+		secretFile("replication", s.Replication.Password), secretFile("dump", s.Dump.Password))
 	if hasKeys {
-		files = append(files, secret("s3-access-key", storeKeys.Access), secret("s3-secret-key", storeKeys.Secret))
+		files = append(files, secretFile("s3-access-key", storeKeys.Access), secretFile("s3-secret-key", storeKeys.Secret))
 	}
-	files = append(files, p.storeDirectory(watcherUnit, s.Store)...)
-	if !exists(etc("client.yaml")) {
-		files = append(files, file{etc("client.yaml"),
-			fmt.Sprintf("%sendpoints: [%s]\nca: ca.crt\ncert: %s.crt\nkey: %[3]s.key\n", header, watchersFile, cli), public})
+	files = append(files, p.planStoreDirectory(watcherUnit, s.Store)...)
+	if !exists(etcPath("client.yaml")) {
+		files = append(files, file{etcPath("client.yaml"),
+			fmt.Sprintf("%sendpoints: [%s]\nca: ca.crt\ncert: %s.crt\nkey: %[3]s.key\n", generatedHeader, watchersFile, cli), public})
 	}
-	changed = h.configure(p, journal.WatcherHost, file{etc("watcher.yaml"), watcherYAML(h.member(), watchers, s, hasKeys), public}, files...)
-	p.add("check the watcher's configuration and its store", func(ctx context.Context) error {
-		if _, err := command(ctx, "systemctl", "daemon-reload"); err != nil {
+	changed = h.planConfigFiles(p, journal.WatcherHost,
+		file{etcPath("watcher.yaml"), watcherYAML(h.raftMember(), watchers, s, hasKeys), public}, files...)
+	p.addStep("check the watcher's configuration and its store", func(ctx context.Context) error {
+		if _, err := runCommand(ctx, "systemctl", "daemon-reload"); err != nil {
 			return err
 		}
-		return check(ctx, "serve", "--check")
+		return runConfigCheck(ctx, "serve", "--check")
 	})
 	return changed
 }
 
-func secret(name, value string) file { return file{etc("secrets", name), value + "\n", private} }
+func secretFile(name, value string) file {
+	return file{etcPath("secrets", name), value + "\n", private}
+}
 
 func isBucket(store string) bool { return strings.HasPrefix(store, "s3:") }
 
@@ -94,15 +97,15 @@ func directoryOf(store string) string {
 	return ""
 }
 
-// storeDirectory adds a step that creates a directory store, and returns the drop-in that lets the unit write there. For a bucket it
+// planStoreDirectory adds a step that creates a directory store, and returns the drop-in that lets the unit write there. For a bucket it
 // does nothing.
-func (p *Plan) storeDirectory(u unit, store string) []file {
+func (p *Plan) planStoreDirectory(u unit, store string) []file {
 	dir := directoryOf(store)
 	if dir == "" {
 		return nil
 	}
 	if !exists(dir) {
-		p.add("create the store's directory "+dir, func(context.Context) error {
+		p.addStep("create the store's directory "+dir, func(context.Context) error {
 			owner, group, err := serviceIDs()
 			if err != nil {
 				return err
@@ -113,37 +116,37 @@ func (p *Plan) storeDirectory(u unit, store string) []file {
 			return os.Chown(dir, owner, group)
 		})
 	}
-	dropIn := u.mayWrite(dir)
+	dropIn := u.readWriteDropIn(dir)
 	if u == dumpUnit { // it must not write into the bare mount point. A watcher must start without the store.
-		dropIn.content += "[Unit]\nRequiresMountsFor=" + unitWord(dir) + "\n"
+		dropIn.content += "[Unit]\nRequiresMountsFor=" + quoteUnitPath(dir) + "\n"
 	}
 	return []file{dropIn}
 }
 
-// quote returns a text as a YAML string.
-func quote(text string) string { return strconv.Quote(text) }
+// quoteYAML returns a text as a YAML string.
+func quoteYAML(text string) string { return strconv.Quote(text) }
 
 // watcherYAML returns the configuration of the watcher self.
 func watcherYAML(self api.Watcher, watchers []api.Watcher, s api.Settings, hasKeys bool) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd serve --check", header)
-	line("id: %s\ndata: %s", quote(self.ID), watcherData)
+	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd serve --check", generatedHeader)
+	line("id: %s\ndata: %s", quoteYAML(self.ID), watcherData)
 	// It listens on all addresses, for its own may come late at a boot, or belong to a NAT.
-	line("raft: {bind: \":%s\", advertise: %s}\napi: {bind: \":%s\"}\nwatchers:", raftPort, quote(self.Raft), apiPort)
+	line("raft: {bind: \":%s\", advertise: %s}\napi: {bind: \":%s\"}\nwatchers:", raftPort, quoteYAML(self.Raft), apiPort)
 	for _, w := range watchers {
-		line("  - {id: %s, raft: %s, api: %s}", quote(w.ID), quote(w.Raft), quote(w.API))
+		line("  - {id: %s, raft: %s, api: %s}", quoteYAML(w.ID), quoteYAML(w.Raft), quoteYAML(w.API))
 	}
 	line("tls: {ca: ca.crt, cert: watcher.crt, key: watcher.key}\nmysql:")
-	line("  probe: {user: %s, password: {credential: probe}}", quote(s.Probe.User))
-	line("  control: {user: %s, password: {credential: control}}", quote(s.Control.User))
-	line("  replication: {user: %s, password: {credential: replication}}", quote(s.Replication.User))
-	line("store: %s", quote(s.Store))
+	line("  probe: {user: %s, password: {credential: probe}}", quoteYAML(s.Probe.User))
+	line("  control: {user: %s, password: {credential: control}}", quoteYAML(s.Control.User))
+	line("  replication: {user: %s, password: {credential: replication}}", quoteYAML(s.Replication.User))
+	line("store: %s", quoteYAML(s.Store))
 	if hasKeys {
 		line("s3: {accessKey: {credential: s3-access-key}, secretKey: {credential: s3-secret-key}}")
 	}
 	line("signing: {key: publish.key}\nenroll:\n  issuer: {cert: issuer.crt, key: issuer.key}")
-	line("  dump: {user: %s, password: {credential: dump}}", quote(s.Dump.User))
+	line("  dump: {user: %s, password: {credential: dump}}", quoteYAML(s.Dump.User))
 	line("log: {level: info, json: true}")
 	return b.String()
 }

@@ -40,8 +40,8 @@ func ParseTarget(text string) (Target, error) {
 // template returns the template of the target's kind for a product.
 func (t Target) template(product string) (file, error) {
 	text, err := fs.ReadFile(deploy.Templates, "templates/shop."+t.Kind+".tmpl")
-	return file{etc(product + "." + t.Kind + ".tmpl"),
-		strings.ReplaceAll(string(text), `product "shop"`, "product "+quote(product)), public}, err
+	return file{etcPath(product + "." + t.Kind + ".tmpl"),
+		strings.ReplaceAll(string(text), `product "shop"`, "product "+quoteYAML(product)), public}, err
 }
 
 // planWeb adds the steps that start the follower.
@@ -60,20 +60,20 @@ func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	if err != nil {
 		return err
 	}
-	store := h.followedStore(grant)
+	store := h.followerStoreURL(grant)
 	if grant.Store == "" {
 		p.note("The follower listens to the watchers only, because this host does not share their directory.")
 	} else if store == "" {
 		p.note("The follower listens to the watchers only. To let it read the store too, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY " +
 			"to keys of \"failoverd store policy follower\".")
 	} else if isBucket(store) && h.StoreKeys != (api.StoreKeys{}) {
-		files = append(files, secret("aws", fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s", h.StoreKeys.Access,
+		files = append(files, secretFile("aws", fmt.Sprintf("[default]\naws_access_key_id = %s\naws_secret_access_key = %s", h.StoreKeys.Access,
 			h.StoreKeys.Secret)))
 	}
-	configuration := file{etc("follow.yaml"), followYAML(h.product, store, proxies, h.Targets), public}
-	changed := h.configure(p, journal.WebHost, configuration, append(files, file{etc("publish.pub"), grant.PublicKeys, public})...)
-	p.start(followUnit, changed)
-	if !changed && !configuration.current() {
+	configuration := file{etcPath("follow.yaml"), followYAML(h.product, store, proxies, h.Targets), public}
+	changed := h.planConfigFiles(p, journal.WebHost, configuration, append(files, file{etcPath("publish.pub"), grant.PublicKeys, public})...)
+	p.addStartStep(followUnit, changed)
+	if !changed && !configuration.isUpToDate() {
 		return nil
 	}
 	for _, one := range proxies {
@@ -96,11 +96,11 @@ const socketDir = "/run/failoverd"
 func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
 	switch {
 	case one.Product == "":
-		return usagef("the token is for all products: give --proxy PRODUCT=%s for each that this host needs", DefaultProxy)
+		return usageErrorf("the token is for all products: give --proxy PRODUCT=%s for each that this host needs", DefaultProxy)
 	case h.product != "" && one.Product != h.product:
-		return usagef("the token is for %s, so this host cannot follow %s: a token without --product is for all", h.product, one.Product)
+		return usageErrorf("the token is for %s, so this host cannot follow %s: a token without --product is for all", h.product, one.Product)
 	case filepath.IsAbs(one.Writer) && filepath.Dir(one.Writer) != socketDir:
-		return usagef("the follower's unit cannot make the socket %s: give a path in %s, such as %[2]s/%s.sock", one.Writer, socketDir,
+		return usageErrorf("the follower's unit cannot make the socket %s: give a path in %s, such as %[2]s/%s.sock", one.Writer, socketDir,
 			one.Product)
 	case filepath.IsAbs(one.Writer), followUnit.property(ctx, "ActiveState") == "active": // it has the port itself
 		return nil
@@ -117,7 +117,7 @@ func (h *host) planTargets(p *Plan) (files []file, err error) {
 	var dirs []string
 	for _, target := range h.Targets {
 		if h.product == "" {
-			return nil, usagef("--target needs a token for one product")
+			return nil, usageErrorf("--target needs a token for one product")
 		}
 		template, err := target.template(h.product)
 		if err != nil {
@@ -128,18 +128,18 @@ func (h *host) planTargets(p *Plan) (files []file, err error) {
 		}
 		dir := filepath.Dir(target.Path)
 		if !exists(dir) && !slices.Contains(dirs, dir) {
-			p.add("create "+dir, func(context.Context) error { return mkdir(dir, 0o755) })
+			p.addStep("create "+dir, func(context.Context) error { return mkdir(dir, 0o755) })
 		}
 		files, dirs = append(files, template), append(dirs, dir)
 	}
 	if len(dirs) > 0 {
-		files = append(files, followUnit.mayWrite(dirs...))
+		files = append(files, followUnit.readWriteDropIn(dirs...))
 	}
 	return files, nil
 }
 
-// followedStore returns the watchers' store if this host can read it. A web server never gets the watchers' keys, which may write.
-func (h *host) followedStore(grant api.Grant) string {
+// followerStoreURL returns the watchers' store if this host can read it. A web server never gets the watchers' keys, which may write.
+func (h *host) followerStoreURL(grant api.Grant) string {
 	if isBucket(grant.Store) && grant.StoreHasKeys && h.StoreKeys == (api.StoreKeys{}) {
 		return ""
 	}
@@ -150,28 +150,28 @@ func (h *host) followedStore(grant api.Grant) string {
 func followYAML(product, store string, proxies []proxy.Config, targets []Target) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd follow --noop", header)
+	line("%s# Edit it as you need: docs/configuration.md has all keys. Check it with: failoverd follow --noop", generatedHeader)
 	if store != "" {
-		line("store: %s", quote(store))
+		line("store: %s", quoteYAML(store))
 	}
 	if product != "" {
-		line("products: [%s]", quote(product))
+		line("products: [%s]", quoteYAML(product))
 	}
-	line("endpoints: [%s]\npublicKeys: [%s]", watchersFile, etc("publish.pub"))
-	line("tls: {ca: %s, cert: %s, key: %s}", caFile, etc("follower.crt"), etc("follower.key"))
+	line("endpoints: [%s]\npublicKeys: [%s]", watchersFile, etcPath("publish.pub"))
+	line("tls: {ca: %s, cert: %s, key: %s}", caFile, etcPath("follower.crt"), etcPath("follower.key"))
 	line("cacheDir: /var/lib/failoverd-follow")
 	if len(proxies) > 0 {
 		line("proxies:")
 	}
 	for _, one := range proxies {
-		line("  - {product: %s, writer: %s, zone: %s}", quote(one.Product), quote(one.Writer), quote(one.Zone))
+		line("  - {product: %s, writer: %s, zone: %s}", quoteYAML(one.Product), quoteYAML(one.Writer), quoteYAML(one.Zone))
 	}
 	if len(targets) > 0 {
 		line("targets:")
 	}
 	for _, target := range targets {
 		template, _ := target.template(product) // its kind was checked
-		line("  - {template: %s, path: %s, mode: 0644}", quote(template.path), quote(target.Path))
+		line("  - {template: %s, path: %s, mode: 0644}", quoteYAML(template.path), quoteYAML(target.Path))
 	}
 	return b.String()
 }

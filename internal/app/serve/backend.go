@@ -23,10 +23,10 @@ import (
 // backend adapts a running watcher and its Raft node to the interfaces that the packages control and api/server declare.
 type backend struct {
 	*watcher.Watcher
-	cfg   config.Config
-	node  *cluster.Node
-	peers *peers
-	parts *Service
+	cfg     config.Config
+	node    *cluster.Node
+	peers   *peerClient
+	service *Service
 }
 
 // ID returns this watcher's ID.
@@ -135,8 +135,8 @@ func (b *backend) Stores() []api.ConfigStore {
 
 // Versions lists up to n versions of the published config, the newest first.
 func (b *backend) Versions(ctx context.Context, n int) (versions []publish.Version, err error) {
-	err = b.parts.stores.withFirstReachable(func(store object.Store, _ string) error {
-		versions, err = publish.Versions(ctx, store, b.State().Head.Version, n)
+	err = b.service.stores.withFirstReachable(func(store object.Store, _ string) error {
+		versions, err = publish.ListVersions(ctx, store, b.State().Head.Version, n)
 		return err
 	})
 	return versions, err
@@ -144,8 +144,8 @@ func (b *backend) Versions(ctx context.Context, n int) (versions []publish.Versi
 
 // Version reads one version of the published config and verifies its signature.
 func (b *backend) Version(ctx context.Context, number uint64) (head *publish.Head, err error) {
-	err = b.parts.stores.withFirstReachable(func(store object.Store, _ string) error {
-		head, err = publish.ReadVersion(ctx, store, b.parts.trust, number)
+	err = b.service.stores.withFirstReachable(func(store object.Store, _ string) error {
+		head, err = publish.ReadVersion(ctx, store, b.service.trust, number)
 		return err
 	})
 	return head, err
@@ -164,18 +164,18 @@ func (b *backend) Ready() error {
 
 // Adopt discovers the replica set of the server at addr. It returns a chain named product and the doctor's findings, and saves nothing.
 func (b *backend) Adopt(ctx context.Context, product, addr string) (topology.Chain, []api.Finding, error) {
-	chain, found, err := doctor.Discover(ctx, addr, b.parts.credentialsFor(product))
+	chain, found, err := doctor.Discover(ctx, addr, b.service.credentialsFor(product))
 	if err != nil {
 		return topology.Chain{}, nil, err
 	}
 	chain.Product, chain.Policy = product, topology.DefaultPolicy()
-	return chain, app.Findings(product, found), nil
+	return chain, app.ToAPIFindings(product, found), nil
 }
 
 // Examine checks a chain's servers against the requirements. It also returns the facts of each reachable server, by name.
 func (b *backend) Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts) {
-	found, facts := doctor.InspectChain(ctx, chain, b.parts.credentialsFor(chain.Product))
-	return app.Findings(chain.Product, found), facts
+	found, facts := doctor.InspectChain(ctx, chain, b.service.credentialsFor(chain.Product))
+	return app.ToAPIFindings(chain.Product, found), facts
 }
 
 // toAPIError wraps a Raft error in the matching error of package api. It returns other errors unchanged.

@@ -54,8 +54,8 @@ func Stores(cfg config.Config) []config.Store {
 	return append([]config.Store{{Name: config.FirstStore, URL: cfg.Store, S3: cfg.S3}}, cfg.Stores...)
 }
 
-// failures returns the errors of all self-tests.
-func (all configStores) failures() error {
+// selfTestErrors returns the errors of all self-tests.
+func (all configStores) selfTestErrors() error {
 	var out []error
 	for _, s := range all {
 		if s.selfTestErr != nil {
@@ -75,10 +75,10 @@ func (all configStores) secondary() []object.Store {
 }
 
 // mirrors returns one config writer for each secondary store. A writer is marked Refused if its store ignores write conditions.
-func (all configStores) mirrors(trust publish.Trust) []watcher.FurtherStore {
-	var out []watcher.FurtherStore
+func (all configStores) mirrors(trust publish.Trust) []watcher.MirrorStore {
+	var out []watcher.MirrorStore
 	for _, s := range all[1:] {
-		further := watcher.FurtherStore{Name: s.name, Mirror: publish.NewMirror(s.store, trust)}
+		further := watcher.MirrorStore{Name: s.name, Mirror: publish.NewMirror(s.store, trust)}
 		if errors.Is(s.selfTestErr, s3.ErrUnsafe) {
 			further.Refused = s.selfTestErr
 		}

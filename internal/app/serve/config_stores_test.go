@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestAFurtherStoreStopsNoWatcher(t *testing.T) {
+func TestWatcherStartsWhileASecondaryStoreIsDown(t *testing.T) {
 	service, err := testenv.NewS3(t.Context())
 	require.NoError(t, err)
 	service.Down()
@@ -26,7 +26,7 @@ func TestAFurtherStoreStopsNoWatcher(t *testing.T) {
 		{Name: "dir", URL: "file://" + t.TempDir()}}}
 	all, err := openConfigStores(t.Context(), cfg)
 	require.NoError(t, err)
-	require.ErrorContains(t, all.failures(), "store away: ")
+	require.ErrorContains(t, all.selfTestErrors(), "store away: ")
 	assert.Len(t, all.mirrors(nil), 2)
 
 	all[1].selfTestErr = s3.ErrUnsafe
@@ -34,7 +34,7 @@ func TestAFurtherStoreStopsNoWatcher(t *testing.T) {
 	assert.NoError(t, all.mirrors(nil)[1].Refused)
 }
 
-func TestTheNextStoreIsUsedWhileOneIsAway(t *testing.T) {
+func TestWatcherFallsBackToTheNextReachableStore(t *testing.T) {
 	first, second := objecttest.NewMemory(), objecttest.NewMemory()
 	all := configStores{{name: "store", store: first}, {name: "dir", store: second}}
 	write := func() error {

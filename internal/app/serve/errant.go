@@ -33,7 +33,7 @@ func (p *Service) saveRewound(ctx context.Context, product string, epoch uint64,
 	version string, log []byte) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, saveRewoundTimeout)
 	defer cancel()
-	return p.storeTransactions(ctx, errant.Recorded{UUID: s.UUID, Version: version, Set: set, Log: log},
+	return p.storeTransactions(ctx, errant.BinlogFile{UUID: s.UUID, Version: version, Set: set, Log: log},
 		errant.Request{Product: product, Server: s.Name, Epoch: epoch, Set: set, CutOff: true})
 }
 

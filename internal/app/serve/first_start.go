@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	// firstStartMark is the file in the data directory that lets a watcher without state found the cluster.
-	firstStartMark = "bootstrap"
-	// markEvery is how often a watcher without state looks for the mark, and remindEvery how often it logs that it waits.
-	markEvery   = 200 * time.Millisecond
-	remindEvery = time.Minute
+	// bootstrapFile is the file in the data directory that lets a watcher without state found the cluster.
+	bootstrapFile = "bootstrap"
+	// bootstrapPollEvery is how often a watcher without state looks for the mark, and remindEvery how often it logs that it waits.
+	bootstrapPollEvery = 200 * time.Millisecond
+	remindEvery        = time.Minute
 )
 
 // MarkFirstStart writes a marker file that lets the watcher of dataDir bootstrap the Raft cluster, as --bootstrap does: at once if it runs,
@@ -32,7 +32,7 @@ func MarkFirstStart(dataDir string) error {
 	if err := owned.MkdirAll(dataDir, 0o700); err != nil {
 		return fmt.Errorf("mark the first start: %w", err)
 	}
-	path := filepath.Join(dataDir, firstStartMark)
+	path := filepath.Join(dataDir, bootstrapFile)
 	mark, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // root follows no link of the service's user
 	if errors.Is(err, fs.ErrExist) {
 		return nil
@@ -44,21 +44,21 @@ func MarkFirstStart(dataDir string) error {
 	return mark.Close()
 }
 
-// founder is the part of a Raft node that is needed to bootstrap a new cluster.
-type founder interface {
+// bootstrapper is the part of a Raft node that is needed to bootstrap a new cluster.
+type bootstrapper interface {
 	Peers() []cluster.Peer
 	Found() error
 }
 
-// awaitCluster bootstraps the Raft cluster when the marker file appears, and logs advice while the watcher is in no cluster. A member
+// watchBootstrapFile bootstraps the Raft cluster when the marker file appears, and logs advice while the watcher is in no cluster. A member
 // removes the file, even one written later, because it must not outlive the Raft state. It runs until ctx is done.
-func awaitCluster(ctx context.Context, node founder, dataDir string, log hclog.Logger) {
-	path := filepath.Join(dataDir, firstStartMark)
+func watchBootstrapFile(ctx context.Context, node bootstrapper, dataDir string, log hclog.Logger) {
+	path := filepath.Join(dataDir, bootstrapFile)
 	var reminded time.Time
 	for {
 		_, err := os.Lstat(path)
 		marked, member := err == nil, len(node.Peers()) > 0
-		pause, due := markEvery, time.Since(reminded) >= remindEvery
+		pause, due := bootstrapPollEvery, time.Since(reminded) >= remindEvery
 		switch {
 		case member && marked:
 			if err := os.Remove(path); err != nil && due {
@@ -66,7 +66,7 @@ func awaitCluster(ctx context.Context, node founder, dataDir string, log hclog.L
 				log.Warn("mark of the first start not removed", "error", err)
 			}
 		case member:
-			pause = 10 * markEvery
+			pause = 10 * bootstrapPollEvery
 		case marked:
 			if err := node.Found(); err != nil && due {
 				reminded = time.Now()

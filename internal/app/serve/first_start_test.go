@@ -22,14 +22,14 @@ func (n *emptyNode) Found() error { n.founded.Add(1); return nil }
 
 func (n *emptyNode) Peers() []cluster.Peer { return make([]cluster.Peer, n.founded.Load()) }
 
-func TestAWatcherWithoutStateNamesTheCommandAndFoundsOnceAtTheMark(t *testing.T) {
+func TestNewWatcherBootstrapsOnceWhenTheMarkerFileAppears(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		node := &emptyNode{}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
-		go awaitCluster(ctx, node, dir, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		go watchBootstrapFile(ctx, node, dir, hclog.New(&hclog.LoggerOptions{Output: &log}))
 		time.Sleep(time.Second)
 		synctest.Wait()
 		assert.Zero(t, node.founded.Load(), "without the mark")
@@ -39,7 +39,7 @@ func TestAWatcherWithoutStateNamesTheCommandAndFoundsOnceAtTheMark(t *testing.T)
 			require.NoError(t, MarkFirstStart(dir))
 			time.Sleep(5 * time.Second)
 			assert.EqualValues(t, 1, node.founded.Load())
-			assert.NoFileExists(t, filepath.Join(dir, firstStartMark))
+			assert.NoFileExists(t, filepath.Join(dir, bootstrapFile))
 		}
 	})
 }

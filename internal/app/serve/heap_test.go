@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestMemoryIsLimitedWellAboveWhatIsInUse(t *testing.T) {
+func TestMemoryLimitLeavesHeadroomAboveTheLiveHeap(t *testing.T) {
 	for inUse, limit := range map[uint64]int64{0: 416, 100: 416, 300: 416, 340: 456, 800: 1072} {
 		assert.Equal(t, limit<<20, memoryLimit(inUse<<20), "%d MB in use", inUse)
 	}

@@ -57,7 +57,7 @@ func (p *Service) readInstallation() (control.Installation, error) {
 		StoreKeys: api.StoreKeys{Access: secret(cfg.S3.AccessKey), Secret: secret(cfg.S3.SecretKey)},
 		SigningKeys: api.SigningKeys{Publish: text(p.key.PEM()), IssuerCert: text(textfile.Read(cfg.Enroll.Issuer.Cert)),
 			IssuerKey: text(textfile.Read(cfg.Enroll.Issuer.Key))},
-		NotShared: notShared(cfg),
+		NotShared: unsharedConfigKeys(cfg),
 	}
 	for _, key := range p.trust {
 		settings.PublicKeys += text(key.PEM())
@@ -69,8 +69,8 @@ func (p *Service) readInstallation() (control.Installation, error) {
 	return installation{Issuer: issuer, ca: ca, settings: settings, otherCA: cfg.MySQL.CA != "" && cfg.MySQL.CA != cfg.TLS.CA}, nil
 }
 
-// notShared lists the configuration keys that are set here, but are not passed on to a newly enrolled watcher.
-func notShared(cfg config.Config) (keys []string) {
+// unsharedConfigKeys lists the configuration keys that are set here, but are not passed on to a newly enrolled watcher.
+func unsharedConfigKeys(cfg config.Config) (keys []string) {
 	for _, key := range []struct {
 		name string
 		set  bool

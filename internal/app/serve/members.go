@@ -27,8 +27,8 @@ func (b *backend) Outdated() []string {
 	})
 }
 
-// refuseRevoked returns a TLS connection check that rejects certificates which the journal lists as revoked.
-func refuseRevoked(w *watcher.Watcher) func(*tls.ConnectionState) error {
+// newRevocationCheck returns a TLS connection check that rejects certificates which the journal lists as revoked.
+func newRevocationCheck(w *watcher.Watcher) func(*tls.ConnectionState) error {
 	return func(other *tls.ConnectionState) error {
 		who := pki.Identify(other)
 		if r, revoked := w.State().RevocationOf(control.CredentialOf(who)); revoked {

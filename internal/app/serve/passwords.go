@@ -17,9 +17,9 @@ func (p *Service) credentialsFor(product string) mysql.Credentials {
 	return app.WithKeyrings(p.credentials, func(account journal.Account) []string { return p.state().Passwords[product].Of(account) })
 }
 
-// credentialsAt returns the MySQL accounts for a server. Each login uses the passwords of the product that has the server at that time.
+// serverCredentials returns the MySQL accounts for a server. Each login uses the passwords of the product that has the server at that time.
 // A server that has left the inventory is sent no password.
-func (p *Service) credentialsAt(server topology.Server) mysql.Credentials {
+func (p *Service) serverCredentials(server topology.Server) mysql.Credentials {
 	isIt := func(s topology.Server) bool { return s.Port == server.Port && s.Host == server.Host }
 	return app.WithKeyrings(p.credentials, func(account journal.Account) []string {
 		state := p.state()
@@ -35,14 +35,14 @@ func (p *Service) credentialsAt(server topology.Server) mysql.Credentials {
 	})
 }
 
-// accounts implements control.Accounts: the MySQL operations that a password rotation needs.
-type accounts struct {
+// accountManager implements control.Accounts: the MySQL operations that a password rotation needs.
+type accountManager struct {
 	*Service
-	peers *peers
+	peers *peerClient
 }
 
 // UnawareWatchers returns the other watchers that do not use the journal's passwords, and those that have not answered yet.
-func (a accounts) UnawareWatchers() (outdated, unheard []string) {
+func (a accountManager) UnawareWatchers() (outdated, unheard []string) {
 	for _, id := range a.peers.Others() {
 		if keeps, answered := a.peers.passwords.Load(id); !answered {
 			unheard = append(unheard, id)
@@ -53,33 +53,33 @@ func (a accounts) UnawareWatchers() (outdated, unheard []string) {
 	return outdated, unheard
 }
 
-func (a accounts) login(at topology.Server, as api.Account) conn.Login {
+func (a accountManager) loginAs(at topology.Server, as api.Account) conn.Login {
 	login := a.controlConfig(at).Login()
 	login.Account = mysql.Account{User: as.User, Password: as.Password}
 	return login
 }
 
 // Count returns the number of MySQL accounts with this user name on the server.
-func (a accounts) Count(ctx context.Context, at topology.Server, user string) (int, error) {
+func (a accountManager) Count(ctx context.Context, at topology.Server, user string) (int, error) {
 	return mysql.CountAccounts(ctx, a.controlConfig(at).Login(), user)
 }
 
 // LogsIn reports whether the account can log in to the server with its password.
-func (a accounts) LogsIn(ctx context.Context, at topology.Server, as api.Account) (bool, error) {
-	return mysql.LogsIn(ctx, a.login(at, as))
+func (a accountManager) LogsIn(ctx context.Context, at topology.Server, as api.Account) (bool, error) {
+	return mysql.LogsIn(ctx, a.loginAs(at, as))
 }
 
 // Change logs in to the server as the account, and changes that account's password.
-func (a accounts) Change(ctx context.Context, at topology.Server, as api.Account, password string) error {
-	return mysql.ChangeOwnPassword(ctx, a.login(at, as), password)
+func (a accountManager) Change(ctx context.Context, at topology.Server, as api.Account, password string) error {
+	return mysql.ChangeOwnPassword(ctx, a.loginAs(at, as), password)
 }
 
 // NewConnectionID opens a new connection to the server and returns its ID.
-func (a accounts) NewConnectionID(ctx context.Context, at topology.Server) (uint64, error) {
+func (a accountManager) NewConnectionID(ctx context.Context, at topology.Server) (uint64, error) {
 	return mysql.NewConnectionID(ctx, a.controlConfig(at).Login())
 }
 
 // EndSessions kills the users' sessions on the server whose connection ID is below before.
-func (a accounts) EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error {
+func (a accountManager) EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error {
 	return mysql.EndSessions(ctx, a.controlConfig(at).Login(), users, before)
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/failoverd/failoverd/internal/watcher/views"
 )
 
-// peers is the API client that asks the other watchers for their views (probe results). It accepts only watchers' certificates.
-type peers struct {
+// peerClient is the API client that asks the other watchers for their views (probe results). It accepts only watchers' certificates.
+type peerClient struct {
 	cfg    config.Config
 	client *http.Client
 	node   *cluster.Node
@@ -31,16 +31,16 @@ type peers struct {
 	check  func(*tls.ConnectionState) error             // refuses a revoked certificate
 
 	mu          sync.Mutex
-	answers     map[string]views.Answer // the latest with all views, by watcher
-	moreMarks   sync.Map                // by watcher: whether it supports batched high-water marks
-	revocations sync.Map                // by watcher: whether it obeys revocations
-	passwords   sync.Map                // by watcher: whether it uses the passwords in the journal
-	storage     storageReports
+	answers     map[string]views.Baseline // the latest with all views, by watcher
+	moreMarks   sync.Map                  // by watcher: whether it supports batched high-water marks
+	revocations sync.Map                  // by watcher: whether it obeys revocations
+	passwords   sync.Map                  // by watcher: whether it uses the passwords in the journal
+	storage     diskReports
 }
 
-// newPeers returns a client for the other watchers. The caller must set its fields node, own and check before using it.
-func newPeers(cfg config.Config, clientTLS *tls.Config) *peers {
-	return &peers{cfg: cfg, answers: map[string]views.Answer{}, client: &http.Client{Transport: &http.Transport{
+// newPeerClient returns a client for the other watchers. The caller must set its fields node, own and check before using it.
+func newPeerClient(cfg config.Config, clientTLS *tls.Config) *peerClient {
+	return &peerClient{cfg: cfg, answers: map[string]views.Baseline{}, client: &http.Client{Transport: &http.Transport{
 		TLSClientConfig:     pki.RequireRole(clientTLS, pki.RoleWatcher),
 		DialContext:         (&net.Dialer{Timeout: 500 * time.Millisecond}).DialContext,
 		MaxIdleConnsPerHost: 8,
@@ -49,7 +49,7 @@ func newPeers(cfg config.Config, clientTLS *tls.Config) *peers {
 }
 
 // Others returns the IDs of the other voting watchers.
-func (p *peers) Others() []string {
+func (p *peerClient) Others() []string {
 	var out []string
 	for _, peer := range p.node.Peers() {
 		if peer.ID != p.cfg.ID && peer.Voter {
@@ -61,7 +61,7 @@ func (p *peers) Others() []string {
 
 // supportBatchedMarks reports whether every watcher in others has said that it can read journal entries with several products' marks.
 // A mark (high-water mark) is the GTID set that a product is known to have committed.
-func (p *peers) supportBatchedMarks(others []string) bool {
+func (p *peerClient) supportBatchedMarks(others []string) bool {
 	return !slices.ContainsFunc(others, func(id string) bool {
 		reads, _ := p.moreMarks.Load(id)
 		return reads != true
@@ -69,12 +69,12 @@ func (p *peers) supportBatchedMarks(others []string) bool {
 }
 
 // apiURL returns the base URL of watcher id's API, or "". If none is configured, it combines id's Raft host with this watcher's API port.
-func (p *peers) apiURL(id string) string {
+func (p *peerClient) apiURL(id string) string {
 	if id == p.cfg.ID {
 		return p.cfg.API.Advertise
 	}
 	for _, w := range p.cfg.Watchers {
-		if w.ID == id && !p.enrolledAnew(w) {
+		if w.ID == id && !p.hasReenrolled(w) {
 			return w.API
 		}
 	}
@@ -88,8 +88,8 @@ func (p *peers) apiURL(id string) string {
 	return ""
 }
 
-// enrolledAnew reports whether a host has enrolled under the ID of a configured watcher, at another address.
-func (p *peers) enrolledAnew(w config.Watcher) bool {
+// hasReenrolled reports whether a host has enrolled under the ID of a configured watcher, at another address.
+func (p *peerClient) hasReenrolled(w config.Watcher) bool {
 	return p.cfg.Enroll.Given() && slices.ContainsFunc(p.node.Peers(), func(m cluster.Peer) bool { return m.ID == w.ID && m.Addr != w.Raft })
 }
 
@@ -100,7 +100,7 @@ var bufferPool = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 const maxViewsSize = 64 << 20
 
 // Views fetches the probe results of watcher id for the products, or for all if none is named. If look is true, that watcher probes first.
-func (p *peers) Views(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
+func (p *peerClient) Views(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
 	seen, err := p.fetchViews(ctx, id, products, look)
 	if err != nil || len(products) < 2 || len(seen) > 1 {
 		return seen, err
@@ -131,7 +131,7 @@ func (p *peers) Views(ctx context.Context, id string, products []string, look bo
 }
 
 // fetchViews does the work of Views in a single HTTP request. A request for all products transfers only the changes since the last one.
-func (p *peers) fetchViews(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
+func (p *peerClient) fetchViews(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
 	p.mu.Lock()
 	last := p.answers[id]
 	p.mu.Unlock()
@@ -158,9 +158,9 @@ func (p *peers) fetchViews(ctx context.Context, id string, products []string, lo
 	if err := p.check(response.TLS); err != nil { // on a connection from before the revocation
 		return nil, fmt.Errorf("watcher %s: %w", id, err)
 	}
-	p.revocations.Store(id, server.ObeysRevocations(response.Header))
-	p.passwords.Store(id, server.KeepsPasswords(response.Header))
-	p.storage.note(id, server.StorageOf(response.Header))
+	p.revocations.Store(id, server.EnforcesRevocations(response.Header))
+	p.passwords.Store(id, server.UsesProductPasswords(response.Header))
+	p.storage.record(id, server.StorageOf(response.Header))
 	p.moreMarks.Store(id, server.ReadsMoreMarks(response.Header))
 	seen, next, err := last.Read(server.ViewsReply(response.Header, body.Bytes()), p.own)
 	if len(products) == 0 {

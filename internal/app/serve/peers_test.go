@@ -19,7 +19,7 @@ import (
 
 // other is another watcher with some products, and what was asked of it.
 type other struct {
-	*peers
+	*peerClient
 	mu                 sync.Mutex
 	connections, bytes int
 	requests           []string
@@ -63,18 +63,18 @@ func newOther(t *testing.T, change func(*http.Request), products ...string) *oth
 	}
 	server.Start()
 	t.Cleanup(server.Close)
-	o.peers = &peers{cfg: config.Config{ID: "w1", Watchers: []config.Watcher{{ID: "w2", API: server.URL}}}, client: server.Client(),
+	o.peerClient = &peerClient{cfg: config.Config{ID: "w1", Watchers: []config.Watcher{{ID: "w2", API: server.URL}}}, client: server.Client(),
 		check:   func(*tls.ConnectionState) error { return nil },
-		answers: map[string]views.Answer{},
+		answers: map[string]views.Baseline{},
 		own:     func(string, string) *topology.Facts { return nil }}
 	return o
 }
 
 func asIs(*http.Request) {}
 
-// TestAnswersOfOtherWatchersAreReadToTheirEnd: each request made a new connection, with
+// TestPeerClientDrainsResponsesToReuseConnections: each request made a new connection, with
 // a TLS handshake that costs more than the answer.
-func TestAnswersOfOtherWatchersAreReadToTheirEnd(t *testing.T) {
+func TestPeerClientDrainsResponsesToReuseConnections(t *testing.T) {
 	o := newOther(t, asIs, "shop", "blog", "forum", "wiki")
 	for range 10 {
 		for _, products := range [][]string{nil, {"shop"}, {"shop", "blog"}} {
@@ -87,7 +87,7 @@ func TestAnswersOfOtherWatchersAreReadToTheirEnd(t *testing.T) {
 	assert.Equal(t, 1, o.connections)
 }
 
-func TestFactsAreToldOnce(t *testing.T) {
+func TestPeerResponsesOmitUnchangedServerFacts(t *testing.T) {
 	o := newOther(t, asIs, "shop", "blog")
 	first, err := o.Views(t.Context(), "w2", nil, false)
 	require.NoError(t, err)
@@ -97,13 +97,13 @@ func TestFactsAreToldOnce(t *testing.T) {
 	assert.Equal(t, factsOf(first), factsOf(second))
 	assert.Less(t, o.bytes-whole, whole/2)
 
-	o.answers["w2"] = views.Answer{ID: "of another process"}
+	o.answers["w2"] = views.Baseline{ID: "of another process"}
 	third, err := o.Views(t.Context(), "w2", nil, false)
 	require.NoError(t, err)
 	assert.Equal(t, factsOf(first), factsOf(third))
 }
 
-func TestMarksShareAnEntryOnlyWhenAllSaidThatTheyReadIt(t *testing.T) {
+func TestHighWaterMarksAreBatchedOnlyIfAllPeersSupportIt(t *testing.T) {
 	o := newOther(t, asIs, "shop")
 	assert.False(t, o.supportBatchedMarks([]string{"w2"}), "it has not answered yet")
 	_, err := o.Views(t.Context(), "w2", nil, false)
@@ -130,7 +130,7 @@ func factsOf(views []topology.View) map[string]*topology.Facts {
 	return out
 }
 
-func TestAWatcherOfTheFirstReleaseIsAskedForEachProduct(t *testing.T) {
+func TestPeerClientQueriesAFirstReleaseWatcherPerProduct(t *testing.T) {
 	o := newOther(t, func(r *http.Request) { // it takes the first product and knows nothing of answers before
 		query := r.URL.Query()
 		query.Del("after")

@@ -46,7 +46,7 @@ func Prepare(ctx context.Context, cfg config.Config) (*Service, error) {
 	if p.serverTLS, p.clientTLS, err = pki.LoadTLS(cfg.TLS.CA, cfg.TLS.Cert, cfg.TLS.Key); err != nil {
 		return nil, err
 	}
-	if p.authorities, err = pki.Authorities(cfg.TLS.CA); err != nil {
+	if p.authorities, err = pki.AuthorityKeyIDs(cfg.TLS.CA); err != nil {
 		return nil, err
 	}
 	if err := p.readKeys(cfg.Signing); err != nil {
@@ -95,4 +95,4 @@ func (p *Service) readKeys(signing config.Signing) error {
 }
 
 // CheckStores returns the errors that Prepare found when it tested the object stores, or nil. It does not test them again.
-func (p *Service) CheckStores() error { return p.stores.failures() }
+func (p *Service) CheckStores() error { return p.stores.selfTestErrors() }

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestRecipientsAreKnownOrNothingIsSaved(t *testing.T) {
+func TestErrantTransactionsAreNotSavedIfEncryptionIsUnknown(t *testing.T) {
 	keys, unknown := []string{"age1a"}, &journal.Encryption{Unknown: true}
 	empty, away, withPolicy := objecttest.NewMemory(), objecttest.NewMemory(), objecttest.NewMemory()
 	away.Inject(func(context.Context, objecttest.Call) objecttest.Fault {

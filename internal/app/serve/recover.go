@@ -51,7 +51,7 @@ func (r *recoveryMachine) Apply(index uint64, command []byte) any {
 	if r.state == nil {
 		r.state = journal.New()
 	}
-	return r.state.Do(index, c)
+	return r.state.ApplyCommand(index, c)
 }
 
 // Restore replaces the journal's state with a Raft snapshot.

@@ -44,7 +44,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		certificates.Record(other, time.Now())
 		return checkRevoked(&other)
 	}
-	peers := newPeers(cfg, p.clientTLS)
+	peers := newPeerClient(cfg, p.clientTLS)
 	hooks, verifier := newHooks(cfg, p.log), newVerifier(p)
 	notifier, err := newNotifier(cfg, p)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		Shelves: p.stores.productFiles(p.key, p.trust),
 		Before:  hooks.Before, Beside: []func(context.Context){hooks.Run, notifier.Run, verifier.Run, recordMoves},
 	})
-	checkRevoked = refuseRevoked(w)
+	checkRevoked = newRevocationCheck(w)
 	peers.own, peers.check = w.Facts, checkRevoked
 	w.Feed().SignWith(p.key)
 	hooks.Journal, notifier.Journal, verifier.Watcher = w, w, w
@@ -85,8 +85,8 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 		return err
 	}
 	peers.node = node
-	go awaitCluster(ctx, node, cfg.Data, p.log)
-	dog.onExit(node.LetGo)
+	go watchBootstrapFile(ctx, node, cfg.Data, p.log)
+	dog.onExit(node.Withdraw)
 	watched, unwatch := context.WithCancel(context.Background()) // outlives ctx, to watch the shutdown too
 	defer unwatch()
 	go dog.run(watched)
@@ -95,11 +95,11 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
-	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, parts: p}
+	b := &backend{Watcher: w, cfg: cfg, node: node, peers: peers, service: p}
 	w.Feed().HeartbeatWhile(func() bool { return node.Healthy() == nil && node.HearsLeader() })
 	requests = control.New(b, control.Config{Clock: control.WallClock(time.Now), Feed: w.Feed(), KeepLog: p.saveRewound,
-		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.Publishable, Members: b, Authorities: p.authorities,
-		Installation: p.installation, Voters: b, Accounts: accounts{p, peers}, Activity: p.readActivity, Clients: p.readClients})
+		Cluster: b, Doctor: b, Verifier: verifier, Publishable: watcher.CheckConfigSize, Members: b, Authorities: p.authorities,
+		Installation: p.installation, Voters: b, Accounts: accountManager{p, peers}, Activity: p.readActivity, Clients: p.readClients})
 	w.SetAgents(requests.Guards, requests.DumpServices, requests.Stops, requests.Announcements)
 	go w.EndAbandonedThrottles(ctx, node.HearsLeader)
 	go requests.KeepTrends(ctx, func(product string) topology.View { return w.View(ctx, product, false) })
@@ -127,7 +127,7 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 	_, _ = daemon.SdNotify(false, daemon.SdNotifyStopping)
 	shutdown, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	closed := errors.Join(node.Close(), ignore(httpServer.Shutdown(shutdown), context.DeadlineExceeded))
+	closed := errors.Join(node.Close(), ignoreError(httpServer.Shutdown(shutdown), context.DeadlineExceeded))
 	_ = httpServer.Close() // long polls that outlast the shutdown
 	p.log.Info("watcher stopped", "id", cfg.ID)
 	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
@@ -139,13 +139,13 @@ func (p *Service) Run(ctx context.Context, version string, bootstrap bool) error
 // probeConfig returns the settings for probing a MySQL server.
 func (p *Service) probeConfig(s topology.Server) mysql.Config {
 	cfg := p.controlConfig(s)
-	cfg.Account, cfg.Control = p.credentialsAt(s).Probe, cfg.Account
+	cfg.Account, cfg.Control = p.serverCredentials(s).Probe, cfg.Account
 	return cfg
 }
 
 // controlConfig returns the settings for a connection to a MySQL server with the control account.
 func (p *Service) controlConfig(s topology.Server) mysql.Config {
-	c := p.credentialsAt(s)
+	c := p.serverCredentials(s)
 	c.Replication.OwnCA = p.cfg.Enroll.Given()
 	return mysql.Config{Addr: s.Addr(), Account: c.Control, TLS: c.TLS, Replication: c.Replication,
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
@@ -192,8 +192,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// ignore returns nil if errors.Is(err, which), and err otherwise.
-func ignore(err, which error) error {
+// ignoreError returns nil if errors.Is(err, which), and err otherwise.
+func ignoreError(err, which error) error {
 	if errors.Is(err, which) {
 		return nil
 	}

@@ -9,41 +9,41 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// storageTooOld is the age at which another watcher's disk report is ignored. The leader asks several times a second.
-const storageTooOld = 5 * time.Second
+// maxDiskReportAge is the age at which another watcher's disk report is ignored. The leader asks several times a second.
+const maxDiskReportAge = 5 * time.Second
 
-// storageReports holds the latest disk status that each of the other watchers has reported.
-type storageReports struct {
+// diskReports holds the latest disk status that each of the other watchers has reported.
+type diskReports struct {
 	mu sync.Mutex
-	by map[string]storageReport
+	by map[string]diskReport
 }
 
-type storageReport struct {
+type diskReport struct {
 	api.Storage
 	at time.Time
 }
 
-func (r *storageReports) note(id string, s api.Storage) {
+func (r *diskReports) record(id string, s api.Storage) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.by == nil {
-		r.by = map[string]storageReport{}
+		r.by = map[string]diskReport{}
 	}
 	s.CannotStore = printable.Reason(s.CannotStore)
-	r.by[id] = storageReport{s, time.Now()}
+	r.by[id] = diskReport{s, time.Now()}
 }
 
-// of returns a watcher's recent report, or the zero value.
-func (r *storageReports) of(id string) api.Storage {
+// latest returns a watcher's recent report, or the zero value.
+func (r *diskReports) latest(id string) api.Storage {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if report := r.by[id]; time.Since(report.at) < storageTooOld {
+	if report := r.by[id]; time.Since(report.at) < maxDiskReportAge {
 		return report.Storage
 	}
 	return api.Storage{}
 }
 
-func (r *storageReports) cannotStore(id string) bool { return r.of(id).CannotStore != "" }
+func (r *diskReports) cannotStore(id string) bool { return r.latest(id).CannotStore != "" }
 
 // ownStorage returns the state of this watcher's disk. It does not wait for the disk.
 func (b *backend) ownStorage() (s api.Storage) {
@@ -61,7 +61,7 @@ func (b *backend) storageOf(p cluster.PeerStatus) api.Storage {
 	if p.ID == b.cfg.ID {
 		return b.ownStorage()
 	}
-	s := b.peers.storage.of(p.ID)
+	s := b.peers.storage.latest(p.ID)
 	if p.Refuses && s.CannotStore == "" {
 		s.CannotStore = "it refuses the leader's entries"
 	}

@@ -21,7 +21,7 @@ import (
 func newHooks(cfg config.Config, log hclog.Logger) *hook.Runner {
 	r := &hook.Runner{Logger: log.Named("hook")}
 	for _, h := range cfg.Hooks {
-		one := hook.Hook{Name: h.Name, Moment: journal.Moment(h.Moment), Command: h.Command, Timeout: h.Timeout, Required: h.Required}
+		one := hook.Hook{Name: h.Name, Moment: journal.HookPoint(h.Moment), Command: h.Command, Timeout: h.Timeout, Required: h.Required}
 		for _, kind := range h.Kinds {
 			one.Kinds = append(one.Kinds, promote.Kind(kind))
 		}

@@ -67,7 +67,7 @@ func (k *kennel) told(state string) (times int) {
 	return times
 }
 
-func TestStalledLoopEndsTheProcess(t *testing.T) {
+func TestWatchdogExitsWhenALoopStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKennel()
 		var order []string
@@ -92,7 +92,7 @@ func TestStalledLoopEndsTheProcess(t *testing.T) {
 	})
 }
 
-func TestEndWaitsNeitherForTheLogNorForTheDisk(t *testing.T) {
+func TestWatchdogExitsEvenIfTheLogOrTheDiskHangs(t *testing.T) {
 	for name, hang := range map[string]func(*kennel, func(string)){
 		"the log":      func(k *kennel, wait func(string)) { k.notify = wait },
 		"what is left": func(k *kennel, wait func(string)) { k.onExit(func() { wait("") }) },
@@ -112,7 +112,7 @@ func TestEndWaitsNeitherForTheLogNorForTheDisk(t *testing.T) {
 	}
 }
 
-func TestStoppedProcessHangsNowhere(t *testing.T) {
+func TestWatchdogDoesNotCountASuspendedProcessAsStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKennel()
 		go k.run(t.Context())
@@ -127,7 +127,7 @@ func TestStoppedProcessHangsNowhere(t *testing.T) {
 	})
 }
 
-func TestPingsWaitForNobody(t *testing.T) {
+func TestWatchdogIsNotBlockedBySystemdPings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := newKennel()
 		end := make(chan struct{})
@@ -139,7 +139,7 @@ func TestPingsWaitForNobody(t *testing.T) {
 	})
 }
 
-func TestEndThatTakesTooLongIsCutShort(t *testing.T) {
+func TestWatchdogLimitsShutdownTime(t *testing.T) {
 	for name, c := range map[string]struct {
 		takes time.Duration
 		want  []int
@@ -162,7 +162,7 @@ func TestEndThatTakesTooLongIsCutShort(t *testing.T) {
 	}
 }
 
-func TestSystemdSetsThePace(t *testing.T) {
+func TestWatchdogTakesItsIntervalFromSystemd(t *testing.T) {
 	t.Setenv("WATCHDOG_USEC", "1500000")
 	t.Setenv("WATCHDOG_PID", "")
 	d := newWatchdog(hclog.NewNullLogger(), nil)

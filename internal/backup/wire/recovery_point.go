@@ -19,7 +19,7 @@ const recoverySlackMs = 60_000
 func (r Report) RecoveryPoint() RecoveryPoint {
 	point := RecoveryPoint{AgeMs: -1, LimitMs: r.recoveryLimitMs()}
 	for _, s := range r.Stores {
-		for _, age := range r.reachedBy(s) {
+		for _, age := range r.restorableAgesMs(s) {
 			if age >= 0 && (!point.Known() || age < point.AgeMs) {
 				point.AgeMs, point.Store = age, s.Name
 			}
@@ -39,8 +39,8 @@ func (r Report) Stalled() string {
 	return r.Restorable.Behind
 }
 
-// reachedBy returns the ages of the moments that a store can restore: its newest snapshot, and the end of its binary log.
-func (r Report) reachedBy(s StoreReport) (agesMs []int64) {
+// restorableAgesMs returns the ages of the moments that a store can restore: its newest snapshot, and the end of its binary log.
+func (r Report) restorableAgesMs(s StoreReport) (agesMs []int64) {
 	if s.Newest == "" { // it is empty or does not answer, and a binary log alone restores nothing
 		return nil
 	}

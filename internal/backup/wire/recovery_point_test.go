@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheRecoveryPointIsWhatARestoreReaches(t *testing.T) {
+func TestRecoveryPointIsLatestRestorableTime(t *testing.T) {
 	shipping := &Schedule{ShipEveryMs: 5000}
 	store := func(name string, snapshot, shipped int64, gap string) StoreReport {
 		return StoreReport{Name: name, Newest: "s1", AgeMs: snapshot, ShippedMs: shipped, Gap: gap}
@@ -39,7 +39,7 @@ func TestTheRecoveryPointIsWhatARestoreReaches(t *testing.T) {
 	}
 }
 
-func TestAScheduleTravelsInTheQuery(t *testing.T) {
+func TestScheduleRoundTripsThroughURLQuery(t *testing.T) {
 	sent := Schedule{ShipEveryMs: 5000}
 	got, err := ParseSchedule(sent.Query())
 	require.NoError(t, err)

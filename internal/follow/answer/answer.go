@@ -44,7 +44,7 @@ func Handler(feed *publish.Feed) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle(publish.FeedPath, feed)
 	mux.HandleFunc("GET /writer/{product...}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, r, feed, func(p publish.Product, out *reply) (text, missing string) {
+		serveProduct(w, r, feed, func(p publish.Product, out *reply) (text, missing string) {
 			if p.Writer == nil {
 				return "", "no server takes writes now"
 			}
@@ -53,8 +53,8 @@ func Handler(feed *publish.Feed) http.Handler {
 		})
 	})
 	mux.HandleFunc("GET /readers/{product...}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, r, feed, func(p publish.Product, out *reply) (text, missing string) {
-			out.Readers = near(p.Readers, r.URL.Query().Get("zone"))
+		serveProduct(w, r, feed, func(p publish.Product, out *reply) (text, missing string) {
+			out.Readers = preferZone(p.Readers, r.URL.Query().Get("zone"))
 			for _, s := range out.Readers {
 				text += addr(s) + "\n"
 			}
@@ -67,12 +67,12 @@ func Handler(feed *publish.Feed) http.Handler {
 	return mux
 }
 
-// answer responds to a request about one product. pick selects the servers for the response, or says why there are none.
-func answer(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick func(publish.Product, *reply) (text, missing string)) {
+// serveProduct responds to a request about one product. pick selects the servers for the response, or says why there are none.
+func serveProduct(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick func(publish.Product, *reply) (text, missing string)) {
 	w.Header().Set("Cache-Control", "no-store")
 	head := feed.Head()
 	if head == nil {
-		write(w, r, http.StatusServiceUnavailable, "", reply{Error: "no config has arrived yet"})
+		writeResponse(w, r, http.StatusServiceUnavailable, "", reply{Error: "no config has arrived yet"})
 		return
 	}
 	d, name := head.Document, r.PathValue("product")
@@ -82,7 +82,7 @@ func answer(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick fun
 	if !published {
 		out.Products = slices.Sorted(maps.Keys(d.Products))
 		out.Error = fmt.Sprintf("product %q is not published; there are: %s", name, strings.Join(out.Products, ", "))
-		write(w, r, http.StatusNotFound, "", out)
+		writeResponse(w, r, http.StatusNotFound, "", out)
 		return
 	}
 	w.Header().Set(EpochHeader, strconv.FormatUint(p.Epoch, 10))
@@ -90,14 +90,14 @@ func answer(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick fun
 	text, missing := pick(p, &out)
 	if missing != "" {
 		out.Error = fmt.Sprintf("product %s: %s", name, missing)
-		write(w, r, http.StatusServiceUnavailable, "", out)
+		writeResponse(w, r, http.StatusServiceUnavailable, "", out)
 		return
 	}
-	write(w, r, http.StatusOK, text, out)
+	writeResponse(w, r, http.StatusOK, text, out)
 }
 
-// write sends out as JSON if the client accepts that, and plain text otherwise.
-func write(w http.ResponseWriter, r *http.Request, status int, text string, out reply) {
+// writeResponse sends out as JSON if the client accepts that, and plain text otherwise.
+func writeResponse(w http.ResponseWriter, r *http.Request, status int, text string, out reply) {
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
@@ -115,8 +115,8 @@ func write(w http.ResponseWriter, r *http.Request, status int, text string, out 
 	_, _ = w.Write([]byte(text))
 }
 
-// near returns the servers in the zone, or all servers if the zone has none: a distant server is better than no server.
-func near(servers []publish.Server, zone string) []publish.Server {
+// preferZone returns the servers in the zone, or all servers if the zone has none: a distant server is better than no server.
+func preferZone(servers []publish.Server, zone string) []publish.Server {
 	inside := slices.DeleteFunc(slices.Clone(servers), func(s publish.Server) bool { return s.Zone != zone })
 	if zone == "" || len(inside) == 0 {
 		return servers

@@ -39,7 +39,7 @@ func ask(handler http.Handler, path, accept string) *httptest.ResponseRecorder {
 	return response
 }
 
-func TestProgramsLearnTheirServers(t *testing.T) {
+func TestHandlerReturnsWriterAndReaders(t *testing.T) {
 	handler := answer.Handler(feed(t))
 	for _, c := range []struct {
 		path   string
@@ -66,7 +66,7 @@ func TestProgramsLearnTheirServers(t *testing.T) {
 	assert.Equal(t, http.StatusServiceUnavailable, ask(answer.Handler(publish.NewFeed()), "/writer/shop", "").Code, "no config yet")
 }
 
-func TestProgramsGetJSONWhenTheyAskForIt(t *testing.T) {
+func TestHandlerReturnsJSONOnRequest(t *testing.T) {
 	handler := answer.Handler(feed(t))
 	for path, want := range map[string]string{
 		"/writer/shop": `{"product":"shop","epoch":7,"version":1,"writer":{"host":"db1.example.net","port":3306,"zone":"a",` +
@@ -81,7 +81,7 @@ func TestProgramsGetJSONWhenTheyAskForIt(t *testing.T) {
 	}
 }
 
-func TestProgramsWaitForTheSignedDocument(t *testing.T) {
+func TestHandlerServesSignedConfigByLongPoll(t *testing.T) {
 	f := feed(t)
 	handler := answer.Handler(f)
 	assert.Equal(t, f.Head().Bytes, ask(handler, "/v1/config", "").Body.Bytes())

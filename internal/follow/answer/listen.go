@@ -20,8 +20,8 @@ const (
 	// headerTimeout limits how long a client may take to send its request headers.
 	headerTimeout = 5 * time.Second
 	idleTimeout   = 2 * time.Minute
-	// endTimeout limits how long running requests may delay shutdown.
-	endTimeout = 500 * time.Millisecond
+	// shutdownTimeout limits how long running requests may delay shutdown.
+	shutdownTimeout = 500 * time.Millisecond
 )
 
 // CheckAddress returns an error unless address is a loopback IP with a port, or the path of a Unix socket.
@@ -71,7 +71,7 @@ func Serve(ctx context.Context, listeners []net.Listener, feed *publish.Feed) er
 	}
 	serving.Go(func() error {
 		<-ctx.Done()
-		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), endTimeout)
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 		defer cancel()
 		_ = server.Shutdown(last) // who still waits for news is cut off
 		return server.Close()

@@ -19,7 +19,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestOnlyThisMachineCanAsk(t *testing.T) {
+func TestListenAcceptsOnlyLoopbackOrUnixSocket(t *testing.T) {
 	for _, good := range []string{"127.0.0.1:7481", "[::1]:7481", "127.3.2.1:1", "/run/failoverd/follow.sock"} {
 		require.NoError(t, answer.CheckAddress(good), good)
 	}
@@ -38,7 +38,7 @@ func socket(t *testing.T) string {
 	return filepath.Join(dir, "run", "follow.sock")
 }
 
-func TestASocketIsAnsweredAtUntilTheEnd(t *testing.T) {
+func TestServeAnswersOnUnixSocketUntilShutdown(t *testing.T) {
 	path := socket(t)
 	listeners, err := answer.Listen([]string{path, "127.0.0.1:0"})
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestASocketIsAnsweredAtUntilTheEnd(t *testing.T) {
 	client.CloseIdleConnections()
 }
 
-func TestASocketThatIsLeftBehindIsReplaced(t *testing.T) {
+func TestListenReplacesStaleSocket(t *testing.T) {
 	path := socket(t)
 	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	killed, err := net.ListenUnix("unix", &net.UnixAddr{Name: path})

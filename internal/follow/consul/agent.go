@@ -25,16 +25,16 @@ type agent struct {
 	client     *http.Client
 }
 
-// pair is an entry of Consul's key-value store, as the API returns it.
-type pair struct {
+// kvPair is an entry of Consul's key-value store, as the API returns it.
+type kvPair struct {
 	Key         string
 	Value       []byte
 	Flags       uint64
 	ModifyIndex uint64
 }
 
-// operation is one operation of a Consul transaction. A transaction has at most 64.
-type operation struct {
+// txnOp is one operation of a Consul transaction. A transaction has at most 64.
+type txnOp struct {
 	Verb  string
 	Key   string
 	Value []byte
@@ -47,8 +47,8 @@ var errRefused = errors.New("the transaction is refused")
 
 const (
 	connectTimeout = 3 * time.Second
-	// maxAnswer limits how much of a response is read.
-	maxAnswer = 16 << 20
+	// maxResponseBytes limits how much of a response is read.
+	maxResponseBytes = 16 << 20
 )
 
 func (c *Config) agent() (*agent, error) {
@@ -76,13 +76,13 @@ func (c *Config) agent() (*agent, error) {
 }
 
 // read returns all keys that begin with the prefix.
-func (a *agent) read(ctx context.Context, prefix string) (map[string]pair, error) {
-	var pairs []pair
+func (a *agent) read(ctx context.Context, prefix string) (map[string]kvPair, error) {
+	var pairs []kvPair
 	status, err := a.call(ctx, http.MethodGet, "/v1/kv/"+(&url.URL{Path: prefix}).EscapedPath()+"?recurse", nil, &pairs)
 	if err != nil && status != http.StatusNotFound {
 		return nil, err
 	}
-	now := map[string]pair{}
+	now := map[string]kvPair{}
 	for _, p := range pairs {
 		now[p.Key] = p
 	}
@@ -90,10 +90,10 @@ func (a *agent) read(ctx context.Context, prefix string) (map[string]pair, error
 }
 
 // commit runs the operations in one atomic transaction.
-func (a *agent) commit(ctx context.Context, operations []operation) error {
-	var body []map[string]operation
+func (a *agent) commit(ctx context.Context, operations []txnOp) error {
+	var body []map[string]txnOp
 	for _, o := range operations {
-		body = append(body, map[string]operation{"KV": o})
+		body = append(body, map[string]txnOp{"KV": o})
 	}
 	status, err := a.call(ctx, http.MethodPut, "/v1/txn", body, nil)
 	if status == http.StatusConflict {
@@ -124,12 +124,12 @@ func (a *agent) call(ctx context.Context, method, path string, in, out any) (sta
 		return 0, cause.OfRequest(err)
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+	answer, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	if err != nil {
 		return response.StatusCode, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return response.StatusCode, fmt.Errorf("%s %s answered %s: %.200s", method, path, response.Status, reason(answer))
+		return response.StatusCode, fmt.Errorf("%s %s answered %s: %.200s", method, path, response.Status, errorText(answer))
 	}
 	if out == nil {
 		return response.StatusCode, nil
@@ -137,8 +137,8 @@ func (a *agent) call(ctx context.Context, method, path string, in, out any) (sta
 	return response.StatusCode, json.Unmarshal(answer, out)
 }
 
-// reason returns the first error of a refused transaction, or else the whole response body.
-func reason(answer []byte) string {
+// errorText returns the first error of a refused transaction, or else the whole response body.
+func errorText(answer []byte) string {
 	var refused struct{ Errors []struct{ What string } }
 	if json.Unmarshal(answer, &refused) == nil && len(refused.Errors) > 0 {
 		return refused.Errors[0].What

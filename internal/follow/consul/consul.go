@@ -52,10 +52,10 @@ func (c *Config) prefix() string {
 // Sync implements follow.Sink. It changes a product's keys atomically, and not at all if another follower has written a newer epoch. A
 // product that has no writer, or is no longer published, keeps its keys.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
-	return c.visit(ctx, d, slices.Sorted(maps.Keys(d.Products)), dry)
+	return c.syncProducts(ctx, d, slices.Sorted(maps.Keys(d.Products)), dry)
 }
 
 // Move implements follow.Mover.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
-	return c.visit(ctx, d, products, false)
+	return c.syncProducts(ctx, d, products, false)
 }

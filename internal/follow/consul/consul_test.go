@@ -24,7 +24,7 @@ import (
 type store struct {
 	t      *testing.T
 	mu     sync.Mutex
-	pairs  map[string]pair
+	pairs  map[string]kvPair
 	index  uint64
 	writes int
 	reads  int
@@ -50,7 +50,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	assert.Equal(s.t, "PUT /v1/txn", r.Method+" "+r.URL.Path)
-	var operations []map[string]operation
+	var operations []map[string]txnOp
 	assert.NoError(s.t, json.NewDecoder(r.Body).Decode(&operations))
 	assert.LessOrEqual(s.t, len(operations), 64)
 	if before := s.before; before != nil {
@@ -76,7 +76,7 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.written = append(s.written, operations[0]["KV"].Key)
 	for _, o := range operations {
 		kv := o["KV"]
-		s.pairs[kv.Key] = pair{Key: kv.Key, Value: kv.Value, Flags: kv.Flags, ModifyIndex: s.index}
+		s.pairs[kv.Key] = kvPair{Key: kv.Key, Value: kv.Value, Flags: kv.Flags, ModifyIndex: s.index}
 	}
 	fmt.Fprint(w, `{"Results": [], "Errors": null}`)
 }
@@ -85,7 +85,7 @@ func (s *store) list(w http.ResponseWriter, prefix string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.reads++
-	var found []pair
+	var found []kvPair
 	for key, p := range s.pairs {
 		if strings.HasPrefix(key, prefix) {
 			found = append(found, p)
@@ -112,7 +112,7 @@ func (s *store) has() map[string]string {
 // begin returns a store behind TLS, and a config for it.
 func begin(t *testing.T) (*store, *Config) {
 	t.Helper()
-	s := &store{t: t, pairs: map[string]pair{"mysql/masters": {Key: "mysql/masters", Value: []byte("another's")}}}
+	s := &store{t: t, pairs: map[string]kvPair{"mysql/masters": {Key: "mysql/masters", Value: []byte("another's")}}}
 	server := httptest.NewTLSServer(s)
 	t.Cleanup(server.Close)
 	ca, token := filepath.Join(t.TempDir(), "ca.pem"), filepath.Join(t.TempDir(), "token")
@@ -129,7 +129,7 @@ func document(version, epoch uint64, writer string) *publish.Document {
 	return d
 }
 
-func TestTheKeysAreThoseOfOrchestrator(t *testing.T) {
+func TestConsulKeysMatchOrchestratorLayout(t *testing.T) {
 	s, c := begin(t)
 	changes, err := c.Sync(t.Context(), document(1, 1, "10.0.0.1"), true)
 	require.NoError(t, err)
@@ -161,7 +161,7 @@ func TestTheKeysAreThoseOfOrchestrator(t *testing.T) {
 	assert.Empty(t, changes)
 }
 
-func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
+func TestNewerConfigWinsWhenTwoFollowersWriteConsul(t *testing.T) {
 	s, c := begin(t)
 	for _, epoch := range []uint64{1, 11} { // without keys, and with some
 		s.before = func() {
@@ -183,7 +183,7 @@ func fleet(epoch uint64) *publish.Document {
 	return d
 }
 
-func TestAFleetNeedsFewRequests(t *testing.T) {
+func TestSyncOfManyProductsNeedsFewRequests(t *testing.T) {
 	s, c := begin(t)
 	changes, err := c.Sync(t.Context(), fleet(1), false)
 	require.NoError(t, err)
@@ -201,7 +201,7 @@ func TestAFleetNeedsFewRequests(t *testing.T) {
 	assert.Equal(t, 3, s.reads, "one for each follower, and one after the refusal")
 }
 
-func TestAMovedWriterGoesFirst(t *testing.T) {
+func TestSyncWritesChangedWriterFirst(t *testing.T) {
 	s, c := begin(t)
 	last := map[string]publish.Product{"p199": fleet(1).Products["p199"]}
 	_, err := c.Sync(t.Context(), &publish.Document{Version: 1, Products: last}, false)
@@ -215,7 +215,7 @@ func TestAMovedWriterGoesFirst(t *testing.T) {
 	assert.Equal(t, []string{"mysql/master/p100 is 10.0.0.3:3306, epoch 3"}, changes)
 }
 
-func TestADeniedProductKeepsNoOtherBack(t *testing.T) {
+func TestDeniedProductDoesNotBlockOthers(t *testing.T) {
 	s, c := begin(t)
 	s.denied = "mysql/master/p005"
 	changes, err := c.Sync(t.Context(), fleet(1), false)
@@ -223,7 +223,7 @@ func TestADeniedProductKeepsNoOtherBack(t *testing.T) {
 	assert.Len(t, changes, 199)
 }
 
-func TestWhatIsWrongIsSaid(t *testing.T) {
+func TestConsulErrorsNameTheCause(t *testing.T) {
 	_, c := begin(t)
 	c.Token = config.Secret{}
 	_, err := c.Sync(t.Context(), document(1, 1, "10.0.0.1"), false)

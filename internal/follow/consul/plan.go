@@ -9,10 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// plan returns the Consul operations that update one product's keys under root. It is pure. The flags of the key "epoch" hold the
+// planProduct returns the Consul operations that update one product's keys under root. It is pure. The flags of the key "epoch" hold the
 // version of the config that the keys are from.
-func plan(root string, p publish.Product, version uint64, known record.Addresses, now map[string]pair) (change string,
-	operations []operation, err error) {
+func planProduct(root string, p publish.Product, version uint64, known record.Addresses, now map[string]kvPair) (change string,
+	operations []txnOp, err error) {
 	if p.Writer == nil {
 		return "", nil, nil
 	}
@@ -30,13 +30,13 @@ func plan(root string, p publish.Product, version uint64, known record.Addresses
 		return "", nil, nil
 	}
 	addr, port := net.JoinHostPort(p.Writer.Host, strconv.Itoa(p.Writer.Port)), strconv.Itoa(p.Writer.Port)
-	ipv4, ipv6 := addresses(p.Writer.Host, known)
+	ipv4, ipv6 := firstIPs(p.Writer.Host, known)
 	changed := false
 	for _, want := range []struct{ key, value string }{
 		{root, addr}, {root + "/hostname", p.Writer.Host}, {root + "/port", port}, {root + "/ipv4", ipv4}, {root + "/ipv6", ipv6},
 	} {
 		if has, there := now[want.key]; !there || string(has.Value) != want.value {
-			operations = append(operations, operation{Verb: "set", Key: want.key, Value: []byte(want.value)})
+			operations = append(operations, txnOp{Verb: "set", Key: want.key, Value: []byte(want.value)})
 			changed = true
 		}
 	}
@@ -44,13 +44,13 @@ func plan(root string, p publish.Product, version uint64, known record.Addresses
 		return "", nil, nil
 	}
 	// Of two followers that write at the same time, one fails here and looks again.
-	operations = append(operations, operation{Verb: "cas", Key: root + "/epoch", Value: []byte(strconv.FormatUint(p.Epoch, 10)),
+	operations = append(operations, txnOp{Verb: "cas", Key: root + "/epoch", Value: []byte(strconv.FormatUint(p.Epoch, 10)),
 		Flags: version, Index: epoch.ModifyIndex})
 	return fmt.Sprintf("%s is %s, epoch %d", root, addr, p.Epoch), operations, nil
 }
 
-// addresses returns the host's first IPv4 and IPv6 address. An unknown one is empty, which is better than keeping the old writer's.
-func addresses(host string, known record.Addresses) (ipv4, ipv6 string) {
+// firstIPs returns the host's first IPv4 and IPv6 address. An unknown one is empty, which is better than keeping the old writer's.
+func firstIPs(host string, known record.Addresses) (ipv4, ipv6 string) {
 	found, _ := known.Of(host)
 	for _, a := range found {
 		if a.Is4() && ipv4 == "" {

@@ -14,34 +14,34 @@ import (
 )
 
 const (
-	// tries limits how often a transaction is replanned after concurrent writes to its products.
-	tries = 5
-	// productsAtOnce is how many products fit into one transaction: each has six keys, and the limit is 64 operations.
-	productsAtOnce = 10
+	// maxAttempts limits how often a transaction is replanned after concurrent writes to its products.
+	maxAttempts = 5
+	// productsPerTxn is how many products fit into one transaction: each has six keys, and the limit is 64 operations.
+	productsPerTxn = 10
 )
 
-// visit is the state of one sync: it compares products with their keys in Consul, and writes the differences.
-type visit struct {
+// syncRun is the state of one sync: it compares products with their keys in Consul, and writes the differences.
+type syncRun struct {
 	agent    *agent
 	prefix   string
 	document *publish.Document
 	dry      bool
 
-	now      map[string]pair // the keys as they were last read
+	now      map[string]kvPair // the keys as they were last read
 	known    record.Addresses
 	changes  []string
 	failures record.Failures
 }
 
-// visit reads all keys once and updates the products. Those with a changed epoch go first, and do not wait for the others' DNS
+// syncProducts reads all keys once and updates the products. Those with a changed epoch go first, and do not wait for the others' DNS
 // lookups.
-func (c *Config) visit(ctx context.Context, d *publish.Document, products []string, dry bool) (changes []string, err error) {
+func (c *Config) syncProducts(ctx context.Context, d *publish.Document, products []string, dry bool) (changes []string, err error) {
 	a, err := c.agent()
 	if err != nil {
 		return nil, err
 	}
 	defer a.client.CloseIdleConnections()
-	v := &visit{agent: a, prefix: c.prefix(), document: d, dry: dry, failures: record.Failures{}}
+	v := &syncRun{agent: a, prefix: c.prefix(), document: d, dry: dry, failures: record.Failures{}}
 	if v.now, err = a.read(ctx, v.prefix+"/"); err != nil {
 		return nil, err
 	}
@@ -56,26 +56,26 @@ func (c *Config) visit(ctx context.Context, d *publish.Document, products []stri
 			others = append(others, name)
 		}
 	}
-	if err = v.bring(ctx, moved); err == nil {
-		err = v.bring(ctx, others)
+	if err = v.update(ctx, moved); err == nil {
+		err = v.update(ctx, others)
 	}
 	return v.changes, errors.Join(err, v.failures.Err())
 }
 
-func (v *visit) epochKey(product string) string { return v.prefix + "/" + product + "/epoch" }
+func (v *syncRun) epochKey(product string) string { return v.prefix + "/" + product + "/epoch" }
 
-// bring writes the keys of the outdated products. It fails only if Consul is unavailable; other errors go to v.failures.
-func (v *visit) bring(ctx context.Context, products []string) error {
+// update writes the keys of the outdated products. It fails only if Consul is unavailable; other errors go to v.failures.
+func (v *syncRun) update(ctx context.Context, products []string) error {
 	var hosts []string
 	for _, name := range products {
 		hosts = append(hosts, v.document.Products[name].Writer.Host)
 	}
-	if v.known = record.Resolve(ctx, hosts, record.System); ctx.Err() != nil {
+	if v.known = record.Resolve(ctx, hosts, record.SystemLookup); ctx.Err() != nil {
 		return ctx.Err()
 	}
 	outdated, _, _ := v.plan(products)
-	for batch := range slices.Chunk(outdated, productsAtOnce) {
-		if err := v.write(ctx, batch, tries); err != nil {
+	for batch := range slices.Chunk(outdated, productsPerTxn) {
+		if err := v.write(ctx, batch, maxAttempts); err != nil {
 			return err
 		}
 	}
@@ -83,9 +83,9 @@ func (v *visit) bring(ctx context.Context, products []string) error {
 }
 
 // plan returns the outdated products, a description of each change, and the Consul operations.
-func (v *visit) plan(products []string) (outdated, changes []string, operations []operation) {
+func (v *syncRun) plan(products []string) (outdated, changes []string, operations []txnOp) {
 	for _, name := range products {
-		change, own, err := plan(v.prefix+"/"+name, v.document.Products[name], v.document.Version, v.known, v.now)
+		change, own, err := planProduct(v.prefix+"/"+name, v.document.Products[name], v.document.Version, v.known, v.now)
 		if err != nil {
 			v.failures[name] = err
 		} else if len(own) > 0 {
@@ -97,7 +97,7 @@ func (v *visit) plan(products []string) (outdated, changes []string, operations 
 
 // write updates products in one transaction. If Consul refuses it and there was no concurrent write, it tries each product separately,
 // because the token may allow only some.
-func (v *visit) write(ctx context.Context, products []string, tries int) error {
+func (v *syncRun) write(ctx context.Context, products []string, tries int) error {
 	products, changes, operations := v.plan(products)
 	if len(products) == 0 {
 		return nil
@@ -113,7 +113,7 @@ func (v *visit) write(ctx context.Context, products []string, tries int) error {
 	if !errors.Is(refusal, errRefused) {
 		return refusal
 	}
-	overtaken, err := v.readAgain(ctx, products)
+	overtaken, err := v.reread(ctx, products)
 	switch {
 	case err != nil:
 		return err
@@ -133,8 +133,8 @@ func (v *visit) write(ctx context.Context, products []string, tries int) error {
 	return nil
 }
 
-// readAgain reads the products' keys again, and reports whether another client has changed one since the last read.
-func (v *visit) readAgain(ctx context.Context, products []string) (overtaken bool, err error) {
+// reread reads the products' keys again, and reports whether another client has changed one since the last read.
+func (v *syncRun) reread(ctx context.Context, products []string) (overtaken bool, err error) {
 	keys := v.prefix + "/"
 	if len(products) == 1 {
 		keys += products[0]
@@ -146,7 +146,7 @@ func (v *visit) readAgain(ctx context.Context, products []string) (overtaken boo
 	overtaken = slices.ContainsFunc(products, func(name string) bool {
 		return again[v.epochKey(name)].ModifyIndex != v.now[v.epochKey(name)].ModifyIndex
 	})
-	maps.DeleteFunc(v.now, func(key string, _ pair) bool { return strings.HasPrefix(key, keys) })
+	maps.DeleteFunc(v.now, func(key string, _ kvPair) bool { return strings.HasPrefix(key, keys) })
 	maps.Copy(v.now, again)
 	return overtaken, nil
 }

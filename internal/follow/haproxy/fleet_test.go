@@ -72,7 +72,7 @@ func (f *fleet) serves(name string) bool {
 	return c.server == fmt.Sprint(f.epochs[name]%2)
 }
 
-func TestOneVisitMovesAWholeFleet(t *testing.T) {
+func TestOneSyncMovesWritersOfManyProducts(t *testing.T) {
 	t.Parallel()
 	f := startFleet(t)
 	mustSync(t, f.place, &publish.Document{Products: f.move()})
@@ -95,7 +95,7 @@ func TestOneVisitMovesAWholeFleet(t *testing.T) {
 	}
 }
 
-func TestManyHoldsDelayNoFailover(t *testing.T) {
+func TestManyHeldBackendsDoNotDelayFailover(t *testing.T) {
 	t.Parallel()
 	f := startFleet(t)
 	d := &publish.Document{Products: f.move()}
@@ -126,7 +126,7 @@ func (f *fleet) await(names []string) (first, last time.Duration) {
 	for _, name := range names {
 		served, tell := context.WithCancel(f.t.Context())
 		for served.Err() == nil {
-			require.Less(f.t, time.Since(began), timeout, "%s has its writer", name)
+			require.Less(f.t, time.Since(began), backendTimeout, "%s has its writer", name)
 			clients.Go(func() {
 				if f.serves(name) {
 					tell()

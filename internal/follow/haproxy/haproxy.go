@@ -65,10 +65,10 @@ func (c *Config) LookAgain() time.Duration { return time.Second }
 
 // Sync implements follow.Sink. A failing product does not delay the others.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
-	return c.visit(ctx, d, slices.Sorted(maps.Keys(c.Products)), dry, false)
+	return c.syncProducts(ctx, d, slices.Sorted(maps.Keys(c.Products)), dry, false)
 }
 
 // Move implements follow.Mover.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
-	return c.visit(ctx, d, products, false, true)
+	return c.syncProducts(ctx, d, products, false, true)
 }

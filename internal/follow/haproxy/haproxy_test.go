@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-func TestTheWriterMoves(t *testing.T) {
+func TestSyncSwitchesBackendToNewWriter(t *testing.T) {
 	p := startProxy(t)
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
 	assert.Empty(t, connect(t, p.writes).server, "before it is told one, HAProxy has no writer")
@@ -48,7 +48,7 @@ func TestTheWriterMoves(t *testing.T) {
 	assert.Empty(t, connect(t, p.writes).server, "nobody takes writes")
 }
 
-func TestReaders(t *testing.T) {
+func TestReaderBackendFollowsPublishedReaders(t *testing.T) {
 	p := startProxy(t, "reader 4", "reader 2")
 	db1, db2, db3, db4 := startServer(t, "db1"), startServer(t, "db2"), startServer(t, "db3"), startServer(t, "db4")
 	_, err := p.place.Sync(t.Context(), document(&db1), false)
@@ -78,7 +78,7 @@ func TestReaders(t *testing.T) {
 	assert.Equal(t, "db2", connect(t, p.writes).server, "the writer moves all the same")
 }
 
-func TestAClientGetsAnotherReaderForOneThatIsGone(t *testing.T) {
+func TestClientIsRedispatchedWhenReaderIsDown(t *testing.T) {
 	p := startProxy(t)
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
 	gone := publish.Server{Host: "127.0.0.1", Port: 1}
@@ -89,8 +89,8 @@ func TestAClientGetsAnotherReaderForOneThatIsGone(t *testing.T) {
 	}
 }
 
-// TestAClientThatLeftDoesNotHoldUpTheNextWriter is about sessions that HAProxy does not end when it is told to.
-func TestAClientThatLeftDoesNotHoldUpTheNextWriter(t *testing.T) {
+// TestOrphanedSessionDoesNotBlockNewWriter is about sessions that HAProxy does not end when it is told to.
+func TestOrphanedSessionDoesNotBlockNewWriter(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "server-fin 1s", "server-fin 1h")
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
@@ -105,8 +105,8 @@ func TestAClientThatLeftDoesNotHoldUpTheNextWriter(t *testing.T) {
 	assert.Empty(t, changes)
 }
 
-// TestAReload starts a new process beside the old one, as a reload does.
-func TestAReload(t *testing.T) {
+// TestReloadedHAProxyHasNoWriterUntilNextSync starts a new process beside the old one, as a reload does.
+func TestReloadedHAProxyHasNoWriterUntilNextSync(t *testing.T) {
 	p := startProxy(t, "hard-stop-after 10s", "hard-stop-after 100ms")
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
 	_, err := p.place.Sync(t.Context(), document(&db1), false)
@@ -114,14 +114,14 @@ func TestAReload(t *testing.T) {
 	old, before := connect(t, p.writes), p.program
 	p.start("-sf", fmt.Sprint(before.PID()))
 	assert.True(t, old.cut(), "the old process gives up its connections")
-	require.Eventually(t, func() bool { return !before.Running() }, timeout, tick)
+	require.Eventually(t, func() bool { return !before.Running() }, backendTimeout, tick)
 	assert.Empty(t, connect(t, p.writes).server, "what is in the file takes no writes")
 	_, err = p.place.Sync(t.Context(), document(&db2), false)
 	require.NoError(t, err)
 	assert.Equal(t, "db2", connect(t, p.writes).server)
 }
 
-func TestWhatIsWrongIsSaid(t *testing.T) {
+func TestHAProxyErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "level admin", "level operator")
 	p.place.Products["shop"] = haproxy.Backends{Writer: "shop_rw"}
@@ -139,7 +139,7 @@ func TestWhatIsWrongIsSaid(t *testing.T) {
 	assert.EqualError(t, err, "HAProxy does not answer at its stats socket: dial unix /no/such.sock: connect: no such file or directory")
 }
 
-func TestTheExampleIsValid(t *testing.T) {
+func TestExampleHAProxyConfigIsValid(t *testing.T) {
 	p := startProxy(t)
 	cmd := exec.CommandContext(t.Context(), p.path, "-c", "-f", "../../../deploy/haproxy.cfg")
 	cmd.Env = []string{p.env}
@@ -148,7 +148,7 @@ func TestTheExampleIsValid(t *testing.T) {
 	assert.NotContains(t, string(out), "WARNING")
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckRejectsInvalidHAProxySettings(t *testing.T) {
 	for why, c := range map[string]struct {
 		key string
 		cfg *haproxy.Config

@@ -24,7 +24,7 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		return nil, nil
 	}
 	b := backend{name: names.Writer, writes: true}
-	now, err := c.readOne(ctx, b.name)
+	now, err := c.readBackend(ctx, b.name)
 	if err != nil {
 		return nil, err
 	}
@@ -32,14 +32,14 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		if _, told := c.cannotHold.LoadOrStore(b.name, true); told {
 			return nil, nil
 		}
-		return nil, fmt.Errorf("backend %s cannot hold clients: add these lines to it, and reload HAProxy: %s", b.name, holdLines)
+		return nil, fmt.Errorf("backend %s cannot hold clients: add these lines to it, and reload HAProxy: %s", b.name, holdConfigLines)
 	}
-	hosts := lookUp(ctx, []publish.Server{*writer})
+	hosts := startLookups(ctx, []publish.Server{*writer})
 	defer hosts.stop()
 	if b.servers, err = hosts.addresses([]publish.Server{*writer}, now.slots); err != nil {
 		return nil, err
 	}
-	of, _ := b.place(now.slots)
+	of, _ := b.matchSlots(now.slots)
 	if of[0] < 0 || now.slots[of[0]].maint { // another follower has moved it
 		return nil, nil
 	}
@@ -48,31 +48,32 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		return nil, c.awaitIdle(ctx, b, line)
 	}
 	release = func(ctx context.Context) error { return c.release(ctx, b, line) }
-	if err := c.weigh(ctx, b, line, b.beginHold(now, line), func(weight int) bool { return weight == 0 }); err != nil {
+	if err := c.setWeight(ctx, b, line, b.beginHold(now, line), func(weight int) bool { return weight == 0 }); err != nil {
 		return release, err
 	}
 	return release, c.awaitIdle(ctx, b, line)
 }
 
-// holdLines are the haproxy.cfg lines that a writer's backend needs to hold clients during a switchover.
-const holdLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdName + ` 127.0.0.1:1 backup disabled"`
+// holdConfigLines are the haproxy.cfg lines that a writer's backend needs to hold clients during a switchover.
+const holdConfigLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdServerName +
+	` 127.0.0.1:1 backup disabled"`
 
 // release restores the weight that a slot had before the hold, unless it is above 0 again. A later sync disables the hold server.
 func (c *Config) release(ctx context.Context, b backend, before slot) error {
-	now, err := c.readLine(ctx, b, before.name)
+	now, err := c.readSlot(ctx, b, before.name)
 	if err != nil || now.weight > 0 {
 		return err
 	}
-	return c.weigh(ctx, b, before, []string{b.restoreWeight(before)}, func(weight int) bool { return weight > 0 })
+	return c.setWeight(ctx, b, before, []string{b.restoreWeight(before)}, func(weight int) bool { return weight > 0 })
 }
 
-// weigh runs commands that change a slot's weight, and verifies the new weight with fits.
-func (c *Config) weigh(ctx context.Context, b backend, line slot, commands []string, fits func(weight int) bool) error {
+// setWeight runs commands that change a slot's weight, and verifies the new weight with fits.
+func (c *Config) setWeight(ctx context.Context, b backend, line slot, commands []string, fits func(weight int) bool) error {
 	answers, err := c.run(ctx, commands)
 	if err != nil {
 		return err
 	}
-	if line, err = c.readLine(ctx, b, line.name); err != nil || fits(line.weight) {
+	if line, err = c.readSlot(ctx, b, line.name); err != nil || fits(line.weight) {
 		return err
 	}
 	return fmt.Errorf("server %s/%s has the weight %d. HAProxy was told %q and answered %.200q", b.name, line.name, line.weight, commands,
@@ -82,12 +83,12 @@ func (c *Config) weigh(ctx context.Context, b backend, line slot, commands []str
 // awaitIdle polls HAProxy until the slot has no sessions. It fails if ctx ends first.
 func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
 	for began := time.Now(); ; {
-		now, err := c.readLine(ctx, b, line.name)
+		now, err := c.readSlot(ctx, b, line.name)
 		if err == nil {
 			if line = now; line.sessions == 0 {
 				return nil
 			}
-			retry.Sleep(ctx, glance(began))
+			retry.Sleep(ctx, pollInterval(began))
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("%s still has %d connections, server %s/%s", line.address, line.sessions, b.name, line.name)
@@ -98,7 +99,7 @@ func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
 	}
 }
 
-func (c *Config) readOne(ctx context.Context, backend string) (state, error) {
+func (c *Config) readBackend(ctx context.Context, backend string) (backendState, error) {
 	states, err := c.read(ctx, backend)
 	if err == nil && len(states[backend].slots) == 0 {
 		err = errNoBackend(backend)
@@ -106,8 +107,8 @@ func (c *Config) readOne(ctx context.Context, backend string) (state, error) {
 	return states[backend], err
 }
 
-func (c *Config) readLine(ctx context.Context, b backend, name string) (slot, error) {
-	now, err := c.readOne(ctx, b.name)
+func (c *Config) readSlot(ctx context.Context, b backend, name string) (slot, error) {
+	now, err := c.readBackend(ctx, b.name)
 	if err != nil {
 		return slot{}, err
 	}

@@ -52,11 +52,11 @@ func waiting(t *testing.T, address string) client {
 	require.NoError(t, c.conn.SetDeadline(time.Now().Add(300*time.Millisecond)))
 	_, err := c.conn.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	require.NoError(t, c.conn.SetDeadline(time.Now().Add(timeout)))
+	require.NoError(t, c.conn.SetDeadline(time.Now().Add(backendTimeout)))
 	return c
 }
 
-func TestClientsWaitForTheNextWriter(t *testing.T) {
+func TestHeldClientsWaitForNewWriter(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t)
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
@@ -87,7 +87,7 @@ func TestClientsWaitForTheNextWriter(t *testing.T) {
 	assert.Equal(t, "db2", connect(t, p.reads).server)
 }
 
-func TestAReleaseUndoesTheHoldAndNothingElse(t *testing.T) {
+func TestReleaseUndoesOnlyTheHold(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t)
 	db1 := startServer(t, "db1")
@@ -105,7 +105,7 @@ func TestAReleaseUndoesTheHoldAndNothingElse(t *testing.T) {
 	require.Eventually(t, func() bool {
 		_, err := p.place.Sync(t.Context(), d, false)
 		return err == nil && strings.Contains(p.tell("show stat shop_rw 4 2"), ",MAINT,")
-	}, timeout, 100*time.Millisecond, "a visit closes the hold line")
+	}, backendTimeout, 100*time.Millisecond, "a visit closes the hold line")
 
 	p.tell("set weight shop_rw/writer 0")
 	release, err := p.place.Hold(t.Context(), d, "shop")
@@ -122,7 +122,7 @@ func TestAReleaseUndoesTheHoldAndNothingElse(t *testing.T) {
 	waiting(t, p.writes) // a master that was closed meanwhile stays closed
 }
 
-func TestAHoldOfAKilledFollowerEnds(t *testing.T) {
+func TestHoldOfKilledFollowerExpires(t *testing.T) {
 	t.Parallel()
 	saved := filepath.Join(t.TempDir(), "state")
 	p := startProxy(t, "hard-stop-after 10s", "server-state-file "+saved, "mode tcp", "mode tcp\n    load-server-state-from-file global")
@@ -146,7 +146,7 @@ func TestAHoldOfAKilledFollowerEnds(t *testing.T) {
 	assert.Equal(t, "db2", newcomer.greeted().server)
 }
 
-func TestABackendOfAnEarlierReleaseWorksWithoutHolds(t *testing.T) {
+func TestBackendWithoutHoldServerStillSwitchesWriter(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "server hold 127.0.0.1:1 backup disabled", "", "timeout connect 250ms", "", "retries 40\n    option redispatch 1", "")
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
@@ -163,7 +163,7 @@ func TestABackendOfAnEarlierReleaseWorksWithoutHolds(t *testing.T) {
 	assert.Equal(t, "db2", connect(t, p.writes).server)
 }
 
-func TestTwoFollowersAtOnceRefuseAndCutNobody(t *testing.T) {
+func TestConcurrentFollowersRefuseAndDisconnectNoClient(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "timeout connect 250ms", "timeout connect 5ms", "retries 40", "retries 9999")
 	servers := []publish.Server{startServer(t, "0"), startServer(t, "1")}

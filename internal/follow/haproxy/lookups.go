@@ -12,41 +12,41 @@ import (
 )
 
 const (
-	// lookupsAtOnce keeps a large installation from flooding the DNS resolver.
-	lookupsAtOnce = 32
-	// headStart is how long the first round of a sync waits for all DNS lookups. Later results cost extra rounds.
-	headStart = 20 * time.Millisecond
+	// maxParallelLookups keeps a large installation from flooding the DNS resolver.
+	maxParallelLookups = 32
+	// firstLookupWait is how long the first round of a sync waits for all DNS lookups. Later results cost extra rounds.
+	firstLookupWait = 20 * time.Millisecond
 )
 
-// lookups resolves host names, because HAProxy takes only IP addresses here. It runs in the background, so a slow lookup delays only
+// hostResolver resolves host names, because HAProxy takes only IP addresses here. It runs in the background, so a slow lookup delays only
 // its own backend.
-type lookups struct {
-	hosts map[string]*lookup
+type hostResolver struct {
+	hosts map[string]*hostLookup
 	stop  func()
 }
 
-type lookup struct {
+type hostLookup struct {
 	host  string
 	done  chan struct{} // closed when found and err are set
 	found []netip.Addr
 	err   error
 }
 
-// lookUp starts one background DNS lookup for each distinct host, in the order of servers.
-func lookUp(ctx context.Context, servers []publish.Server) *lookups {
+// startLookups starts one background DNS lookup for each distinct host, in the order of servers.
+func startLookups(ctx context.Context, servers []publish.Server) *hostResolver {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	l := &lookups{hosts: map[string]*lookup{}, stop: func() { cancel(); <-ended }}
-	queue := make(chan *lookup, len(servers))
+	l := &hostResolver{hosts: map[string]*hostLookup{}, stop: func() { cancel(); <-ended }}
+	queue := make(chan *hostLookup, len(servers))
 	for _, s := range servers {
 		if l.hosts[s.Host] == nil {
-			l.hosts[s.Host] = &lookup{host: s.Host, done: make(chan struct{})}
+			l.hosts[s.Host] = &hostLookup{host: s.Host, done: make(chan struct{})}
 			queue <- l.hosts[s.Host]
 		}
 	}
 	close(queue)
 	var asking sync.WaitGroup
-	for range min(lookupsAtOnce, len(l.hosts)) {
+	for range min(maxParallelLookups, len(l.hosts)) {
 		asking.Go(func() {
 			for one := range queue {
 				one.found, one.err = net.DefaultResolver.LookupNetIP(ctx, "ip", one.host)
@@ -58,13 +58,13 @@ func lookUp(ctx context.Context, servers []publish.Server) *lookups {
 	go func() { asking.Wait(); close(ended) }()
 	select {
 	case <-ended:
-	case <-time.After(headStart):
+	case <-time.After(firstLookupWait):
 	}
 	return l
 }
 
-// answered reports whether the DNS lookups of all these servers have finished.
-func (l *lookups) answered(servers []publish.Server) bool {
+// resolved reports whether the DNS lookups of all these servers have finished.
+func (l *hostResolver) resolved(servers []publish.Server) bool {
 	for _, s := range servers {
 		select {
 		case <-l.hosts[s.Host].done:
@@ -77,7 +77,7 @@ func (l *lookups) answered(servers []publish.Server) bool {
 
 // addresses returns one IP address and port for each server. If a host has several addresses, it prefers the one that HAProxy already
 // uses.
-func (l *lookups) addresses(servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
+func (l *hostResolver) addresses(servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
 	for _, s := range servers {
 		one := l.hosts[s.Host]
 		if <-one.done; one.err != nil {

@@ -20,35 +20,35 @@ type slot struct {
 	unchanged time.Duration // since it was opened or closed, in whole seconds of HAProxy's clock
 }
 
-// state is a backend's current servers and epoch, as read from HAProxy.
-type state struct {
+// backendState is a backend's current servers and epoch, as read from HAProxy.
+type backendState struct {
 	slots []slot
 	hold  *slot  // the backup line that keeps clients waiting while no slot takes them; nil without one
 	epoch uint64 // the highest that a follower has written here, 0 for none
 }
 
 const (
-	// holdName is the name of the hold server: a backup server where nothing listens, so that clients wait.
-	holdName = "hold"
+	// holdServerName is the name of the hold server: a backup server where nothing listens, so that clients wait.
+	holdServerName = "hold"
 	// epochBase plus the epoch is stored as the hold server's maxconn, where other followers read it. It is too high to limit anything.
 	epochBase = 1_000_000
-	// linger is the least time that the hold server stays enabled.
-	linger = time.Second
+	// minHoldServerTime is the least time that the hold server stays enabled.
+	minHoldServerTime = time.Second
 )
 
-// waits reports whether the hold server is enabled, so that clients wait if no slot accepts them.
-func (s state) waits() bool { return s.hold != nil && !s.hold.maint }
+// holdServerEnabled reports whether the hold server is enabled, so that clients wait if no slot accepts them.
+func (s backendState) holdServerEnabled() bool { return s.hold != nil && !s.hold.maint }
 
-// weightless reports whether a slot has weight 0. That is a hold if the hold server is enabled, and an operator's setting otherwise.
-func (s state) weightless() bool {
+// hasZeroWeight reports whether a slot has weight 0. That is a hold if the hold server is enabled, and an operator's setting otherwise.
+func (s backendState) hasZeroWeight() bool {
 	return slices.ContainsFunc(s.slots, func(s slot) bool { return s.weight == 0 })
 }
 
 // holding reports whether the backend is holding clients for a switchover.
-func (s state) holding() bool { return s.waits() && s.weightless() }
+func (s backendState) holding() bool { return s.holdServerEnabled() && s.hasZeroWeight() }
 
-// abandoned reports whether a hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
-func (s state) abandoned() bool { return s.holding() && s.hold.unchanged > wire.HoldLimit }
+// holdExpired reports whether a hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
+func (s backendState) holdExpired() bool { return s.holding() && s.hold.unchanged > wire.HoldLimit }
 
 // backend is the desired state of an HAProxy backend: the servers that it should have, best first.
 type backend struct {
@@ -59,8 +59,8 @@ type backend struct {
 	changed bool // by this sync
 }
 
-// outdated returns an error if another follower has already written a later epoch to the product's writer backend.
-func (b backend) outdated(writer state) error {
+// checkEpoch returns an error if another follower has already written a later epoch to the product's writer backend.
+func (b backend) checkEpoch(writer backendState) error {
 	if writer.epoch <= b.epoch {
 		return nil
 	}
@@ -68,11 +68,11 @@ func (b backend) outdated(writer state) error {
 		"if the watchers were founded anew, reload HAProxy", b.name, writer.epoch, b.epoch)
 }
 
-// place returns the index of each desired server's slot (-1 for none), and the unused slots. If several slots have a server's
+// matchSlots returns the index of each desired server's slot (-1 for none), and the unused slots. If several slots have a server's
 // address, it prefers an enabled one.
-func (b backend) place(slots []slot) (of []int, free []int) {
+func (b backend) matchSlots(slots []slot) (of []int, free []int) {
 	for _, server := range b.servers {
-		i := slices.IndexFunc(slots, func(s slot) bool { return s.address == server && b.right(s) })
+		i := slices.IndexFunc(slots, func(s slot) bool { return s.address == server && b.isEnabled(s) })
 		if i < 0 {
 			i = slices.IndexFunc(slots, func(s slot) bool { return s.address == server })
 		}
@@ -86,24 +86,24 @@ func (b backend) place(slots []slot) (of []int, free []int) {
 	return of, free
 }
 
-// right reports whether a desired server's slot needs no change of state. A reader that an operator drains counts as enabled.
-func (b backend) right(s slot) bool { return !s.maint && !(b.writes && s.drain) }
+// isEnabled reports whether a desired server's slot needs no change of state. A reader that an operator drains counts as enabled.
+func (b backend) isEnabled(s slot) bool { return !s.maint && !(b.writes && s.drain) }
 
-// next returns the next HAProxy commands towards the desired state; the caller then reads the state again.
+// nextCommands returns the next HAProxy commands towards the desired state; the caller then reads the state again.
 //
 // A removed server also loses its sessions, because a client may keep one for hours. While an old writer has sessions, no new one is
 // enabled, unless waited is set. The remaining sessions then have no client and an unresponsive server: HAProxy does not shut them down on
 // request, and nobody writes through them.
-func (b backend) next(now state, waited bool) (commands []string) {
+func (b backend) nextCommands(now backendState, waited bool) (commands []string) {
 	slots := now.slots
-	of, free := b.place(slots)
+	of, free := b.matchSlots(slots)
 	if b.writes && now.hold != nil {
-		commands = b.tendHoldLine(now, slices.ContainsFunc(free, func(i int) bool { return !slots[i].maint }))
+		commands = b.holdServerCommands(now, slices.ContainsFunc(free, func(i int) bool { return !slots[i].maint }))
 	}
 	var ready []int // to stand for another server
 	for _, i := range free {
 		if !slots[i].maint {
-			commands = append(commands, b.set(slots[i], "state maint"))
+			commands = append(commands, b.setCommand(slots[i], "state maint"))
 		}
 		// A held line is cut only once it is seen closed and in use. Until then another follower may give it to the next writer.
 		if !slots[i].maint && !now.holding() || slots[i].maint && slots[i].sessions > 0 {
@@ -118,11 +118,11 @@ func (b backend) next(now state, waited bool) (commands []string) {
 	}
 	for n, server := range b.servers {
 		switch i := of[n]; {
-		case i >= 0 && !b.right(slots[i]):
-			commands = append(commands, b.set(slots[i], "state ready"))
+		case i >= 0 && !b.isEnabled(slots[i]):
+			commands = append(commands, b.setCommand(slots[i], "state ready"))
 		case i < 0 && len(ready) > 0:
-			commands = append(commands, b.set(slots[ready[0]], fmt.Sprintf("addr %s port %d", server.Addr(), server.Port())),
-				b.set(slots[ready[0]], "state ready"))
+			commands = append(commands, b.setCommand(slots[ready[0]], fmt.Sprintf("addr %s port %d", server.Addr(), server.Port())),
+				b.setCommand(slots[ready[0]], "state ready"))
 			ready = ready[1:]
 		default:
 			continue
@@ -134,34 +134,35 @@ func (b backend) next(now state, waited bool) (commands []string) {
 	return commands
 }
 
-// tendHoldLine returns the commands that store the epoch and keep the hold server enabled while the writer changes. It stays enabled
+// holdServerCommands returns the commands that store the epoch and keep the hold server enabled while the writer changes. It stays enabled
 // a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them.
-func (b backend) tendHoldLine(now state, closing bool) (commands []string) {
+func (b backend) holdServerCommands(now backendState, closing bool) (commands []string) {
 	if now.epoch < b.epoch {
-		commands = append(commands, fmt.Sprintf("set maxconn server %s/%s %d", b.name, holdName, epochBase+b.epoch))
+		commands = append(commands, fmt.Sprintf("set maxconn server %s/%s %d", b.name, holdServerName, epochBase+b.epoch))
 	}
 	switch {
-	case now.abandoned() && b.inPlace(now.slots):
+	case now.holdExpired() && b.serversMatch(now.slots):
 		return append(commands, b.endHold(now)...)
-	case now.weightless():
+	case now.hasZeroWeight():
 	case closing && len(b.servers) > 0:
-		return append(commands, b.set(*now.hold, "state ready"))
-	case now.waits() && (len(b.servers) == 0 || now.hold.unchanged > linger && !b.changed):
-		return append(commands, b.set(*now.hold, "state maint"))
+		return append(commands, b.setCommand(*now.hold, "state ready"))
+	case now.holdServerEnabled() && (len(b.servers) == 0 || now.hold.unchanged > minHoldServerTime && !b.changed):
+		return append(commands, b.setCommand(*now.hold, "state maint"))
 	}
 	return commands
 }
 
 // beginHold returns the commands that keep new clients from the writer. They enable the hold server first, so no client is refused.
-func (b backend) beginHold(now state, writer slot) (commands []string) {
-	if now.waits() && !now.holding() && now.hold.unchanged > 2*linger { // no sync has disabled it, and its age must be that of this hold
-		commands = append(commands, b.set(*now.hold, "state maint"))
+func (b backend) beginHold(now backendState, writer slot) (commands []string) {
+	// no sync has disabled it, and its age must be that of this hold
+	if now.holdServerEnabled() && !now.holding() && now.hold.unchanged > 2*minHoldServerTime {
+		commands = append(commands, b.setCommand(*now.hold, "state maint"))
 	}
-	return append(commands, b.set(*now.hold, "state ready"), b.set(writer, "weight 0%"))
+	return append(commands, b.setCommand(*now.hold, "state ready"), b.setCommand(writer, "weight 0%"))
 }
 
 // endHold returns the commands that restore the weight of each held slot.
-func (b backend) endHold(now state) (commands []string) {
+func (b backend) endHold(now backendState) (commands []string) {
 	for _, s := range now.slots {
 		if s.weight == 0 {
 			commands = append(commands, b.restoreWeight(s))
@@ -173,31 +174,33 @@ func (b backend) endHold(now state) (commands []string) {
 // restoreWeight returns the command that sets the slot's earlier weight, or that of haproxy.cfg if it was read only during the hold.
 func (b backend) restoreWeight(s slot) string {
 	if s.weight == 0 {
-		return b.set(s, "weight 100%")
+		return b.setCommand(s, "weight 100%")
 	}
-	return b.set(s, fmt.Sprint("weight ", s.weight))
+	return b.setCommand(s, fmt.Sprint("weight ", s.weight))
 }
 
-// settled reports whether the backend has the desired servers, as far as its slots allow, and no expired hold.
-func (b backend) settled(now state) bool { return b.inPlace(now.slots) && !now.abandoned() }
+// converged reports whether the backend has the desired servers, as far as its slots allow, and no expired hold.
+func (b backend) converged(now backendState) bool {
+	return b.serversMatch(now.slots) && !now.holdExpired()
+}
 
-// inPlace reports whether the desired servers, and no others, are enabled, as far as the number of slots allows.
-func (b backend) inPlace(slots []slot) bool {
-	of, free := b.place(slots)
+// serversMatch reports whether the desired servers, and no others, are enabled, as far as the number of slots allows.
+func (b backend) serversMatch(slots []slot) bool {
+	of, free := b.matchSlots(slots)
 	for _, i := range of {
-		if i >= 0 && !b.right(slots[i]) || i < 0 && len(free) > 0 {
+		if i >= 0 && !b.isEnabled(slots[i]) || i < 0 && len(free) > 0 {
 			return false
 		}
 	}
 	return !slices.ContainsFunc(free, func(i int) bool { return !slots[i].maint })
 }
 
-func (b backend) set(s slot, what string) string {
+func (b backend) setCommand(s slot, what string) string {
 	return fmt.Sprintf("set server %s/%s %s", b.name, s.name, what)
 }
 
-// room returns an error if the backend has fewer slots than desired servers. The first servers of the config get the slots.
-func (b backend) room(slots []slot) error {
+// checkCapacity returns an error if the backend has fewer slots than desired servers. The first servers of the config get the slots.
+func (b backend) checkCapacity(slots []slot) error {
 	if len(slots) >= len(b.servers) {
 		return nil
 	}
@@ -209,24 +212,24 @@ func (b backend) room(slots []slot) error {
 		b.name, len(slots), len(b.servers), line)
 }
 
-// differences describes the pending changes for the log and for dry runs, one line each.
-func (b backend) differences(now state) (changes []string) {
+// describeChanges describes the pending changes for the log and for dry runs, one line each.
+func (b backend) describeChanges(now backendState) (changes []string) {
 	slots := now.slots
-	if now.abandoned() {
+	if now.holdExpired() {
 		changes = append(changes, fmt.Sprintf("backend %s holds no clients any more: no follower had released them", b.name))
 	}
 	role := "reads"
 	if b.writes {
 		role = "writes"
 	}
-	of, free := b.place(slots)
+	of, free := b.matchSlots(slots)
 	for _, i := range free {
 		if s := slots[i]; !s.maint {
 			changes = append(changes, fmt.Sprintf("%s gets no %s any more, server %s/%s", s.address, role, b.name, s.name))
 		}
 	}
 	for n, server := range b.servers {
-		if i := of[n]; n < len(slots) && (i < 0 || !b.right(slots[i])) {
+		if i := of[n]; n < len(slots) && (i < 0 || !b.isEnabled(slots[i])) {
 			changes = append(changes, fmt.Sprintf("%s gets %s, backend %s", server, role, b.name))
 		}
 	}

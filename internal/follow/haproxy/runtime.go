@@ -24,23 +24,23 @@ const (
 )
 
 const (
-	// answerTimeout limits each call to HAProxy, in addition to the context.
-	answerTimeout = 5 * time.Second
-	// maxAnswer limits how much of a response is read.
-	maxAnswer = 16 << 20
-	// maxLine limits a line of commands. It must fit into HAProxy's buffer, which has 16 kB by default.
-	maxLine = 4000
-	// fewBackends is the most backends that are queried by name. For more, one listing of all is cheaper.
-	fewBackends = 32
-	// readings limits how often a read is repeated because of concurrent changes.
-	readings = 10
+	// responseTimeout limits each call to HAProxy, in addition to the context.
+	responseTimeout = 5 * time.Second
+	// maxResponseBytes limits how much of a response is read.
+	maxResponseBytes = 16 << 20
+	// maxLineBytes limits a line of commands. It must fit into HAProxy's buffer, which has 16 kB by default.
+	maxLineBytes = 4000
+	// maxBackendsByName is the most backends that are queried by name. For more, one listing of all is cheaper.
+	maxBackendsByName = 32
+	// maxReadAttempts limits how often a read is repeated because of concurrent changes.
+	maxReadAttempts = 10
 )
 
 // run sends commands to HAProxy's runtime API in order, and returns the joined responses.
 func (c *Config) run(ctx context.Context, commands []string) (answers string, err error) {
 	for len(commands) > 0 {
 		n, size := 1, len(commands[0])
-		for ; n < len(commands) && size+1+len(commands[n]) <= maxLine; n++ {
+		for ; n < len(commands) && size+1+len(commands[n]) <= maxLineBytes; n++ {
 			size += 1 + len(commands[n])
 		}
 		answer, err := c.send(ctx, strings.Join(commands[:n], ";"))
@@ -59,10 +59,10 @@ func (c *Config) send(ctx context.Context, line string) (answer string, err erro
 	if _, _, err := net.SplitHostPort(c.Socket); err != nil {
 		network = "unix"
 	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	conn, err := (&net.Dialer{}).DialContext(ctx, network, c.Socket)
-	for began := time.Now(); errors.Is(err, syscall.EAGAIN) && retry.Sleep(ctx, glance(began)); { // others fill the socket's backlog
+	for began := time.Now(); errors.Is(err, syscall.EAGAIN) && retry.Sleep(ctx, pollInterval(began)); { // others fill the socket's backlog
 		conn, err = (&net.Dialer{}).DialContext(ctx, network, c.Socket)
 	}
 	if err != nil {
@@ -76,25 +76,25 @@ func (c *Config) send(ctx context.Context, line string) (answer string, err erro
 	if _, err := io.WriteString(conn, line+"\n"); err != nil {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(conn, maxAnswer)) // HAProxy closes the connection behind its answer
+	text, err := io.ReadAll(io.LimitReader(conn, maxResponseBytes)) // HAProxy closes the connection behind its answer
 	return string(text), err
 }
 
-// errMoved means that a server changed between "show servers state" and "show stat", so the two tables are inconsistent.
-var errMoved = errors.New("another follower or a person changes its servers at the same time")
+// errConcurrentChange means that a server changed between "show servers state" and "show stat", so the two tables are inconsistent.
+var errConcurrentChange = errors.New("another follower or a person changes its servers at the same time")
 
 // read returns the current state of the backends, by name. A backend that HAProxy lacks has no slots.
-func (c *Config) read(ctx context.Context, backends ...string) (states map[string]state, err error) {
-	for range readings {
-		if states, err = c.readOnce(ctx, backends); !errors.Is(err, errMoved) {
+func (c *Config) read(ctx context.Context, backends ...string) (states map[string]backendState, err error) {
+	for range maxReadAttempts {
+		if states, err = c.readOnce(ctx, backends); !errors.Is(err, errConcurrentChange) {
 			break
 		}
 	}
 	return states, err
 }
 
-func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]state, error) {
-	few := len(backends) <= fewBackends
+func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]backendState, error) {
+	few := len(backends) <= maxBackendsByName
 	questions := []string{"show servers state"}
 	if few {
 		questions = nil
@@ -126,7 +126,7 @@ func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]st
 	if err != nil {
 		return nil, err
 	}
-	return combine(servers, statistics)
+	return mergeTables(servers, statistics)
 }
 
 // row is a row of an HAProxy status table. Columns are looked up by name, because they differ between versions.
@@ -169,9 +169,9 @@ func parseStatistics(answers string) (map[string]row, error) {
 	return rows, nil
 }
 
-// combine builds each backend's state from the output of "show servers state" and "show stat".
-func combine(servers []row, statistics map[string]row) (map[string]state, error) {
-	states := map[string]state{}
+// mergeTables builds each backend's state from the output of "show servers state" and "show stat".
+func mergeTables(servers []row, statistics map[string]row) (map[string]backendState, error) {
+	states := map[string]backendState{}
 	for _, r := range servers {
 		backend, name := r.text("be_name"), r.text("srv_name")
 		counts := statistics[backend+"/"+name]
@@ -193,10 +193,10 @@ func combine(servers []row, statistics map[string]row) (map[string]state, error)
 		}
 		if counted, err := netip.ParseAddrPort(counts.text("addr")); err == nil && s.address.IsValid() &&
 			netip.AddrPortFrom(counted.Addr().Unmap(), counted.Port()) != s.address {
-			return nil, fmt.Errorf("backend %s: %w", backend, errMoved)
+			return nil, fmt.Errorf("backend %s: %w", backend, errConcurrentChange)
 		}
 		now := states[backend]
-		if name == holdName && counts.text("bck") == "1" {
+		if name == holdServerName && counts.text("bck") == "1" {
 			limit, _ := strconv.ParseUint(counts.text("slim"), 10, 64) // empty without one
 			now.hold, now.epoch = &s, max(limit, epochBase)-epochBase
 		} else {

@@ -107,7 +107,7 @@ func (p *proxy) start(args ...string) {
 			return false
 		}
 		return conn.Close() == nil
-	}, timeout, tick, "HAProxy says: %s", p.program.Output())
+	}, backendTimeout, tick, "HAProxy says: %s", p.program.Output())
 }
 
 func freeAddress(t testing.TB) string {
@@ -168,7 +168,7 @@ func dial(t testing.TB, address string) client {
 	conn, err := net.Dial(network, address)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(timeout)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(backendTimeout)))
 	return client{conn: conn}
 }
 
@@ -196,6 +196,6 @@ func document(writer *publish.Server, readers ...publish.Server) *publish.Docume
 }
 
 const (
-	timeout = 20 * time.Second
-	tick    = 5 * time.Millisecond
+	backendTimeout = 20 * time.Second
+	tick           = 5 * time.Millisecond
 )

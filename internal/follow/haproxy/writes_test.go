@@ -77,7 +77,7 @@ func TestNoWriteReachesTheOldMaster(t *testing.T) {
 		moved = append(moved, since)
 		now := chain.Servers[move%2]
 		moveTo(now)
-		require.Eventually(t, func() bool { return len(rows(t, now, since)) >= 50 }, timeout, tick, "writes go to %s", now.Name)
+		require.Eventually(t, func() bool { return len(rows(t, now, since)) >= 50 }, backendTimeout, tick, "writes go to %s", now.Name)
 	}
 	stop()
 	running.Wait()

@@ -52,7 +52,7 @@ func (c Config) Check() (key, why string) {
 			if err := socket.CheckPath(port.addr); err != nil {
 				return port.key, "is too long: " + err.Error()
 			}
-		} else if port.addr != "" && !isAddress(port.addr) {
+		} else if port.addr != "" && !isHostPort(port.addr) {
 			return port.key, "is not HOST:PORT, such as 127.0.0.1:3306, nor the absolute path of a Unix socket"
 		}
 	}
@@ -65,8 +65,8 @@ func (c Config) Check() (key, why string) {
 	return "", ""
 }
 
-// isAddress reports whether addr is HOST:PORT. The host is required, so that omitting it cannot open the port on all interfaces.
-func isAddress(addr string) bool {
+// isHostPort reports whether addr is HOST:PORT. The host is required, so that omitting it cannot open the port on all interfaces.
+func isHostPort(addr string) bool {
 	host, port, err := net.SplitHostPort(addr)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	return err == nil && host != "" && portErr == nil && number > 0

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// dialLimit makes the proxy redial sooner than the kernel resends: its second SYN comes after a second, its fourth after seven.
-	dialLimit = 2 * time.Second
-	// nextAfter is how long a server may take to send its greeting if there are others to try.
-	nextAfter = time.Second
-	retryMin  = 20 * time.Millisecond
-	retryMax  = 500 * time.Millisecond
-	// refuseLimit limits the write of an error packet to a client that does not read.
-	refuseLimit = time.Second
+	// dialTimeout makes the proxy redial sooner than the kernel resends: its second SYN comes after a second, its fourth after seven.
+	dialTimeout = 2 * time.Second
+	// greetingTimeout is how long a server may take to send its greeting if there are others to try.
+	greetingTimeout = time.Second
+	retryMin        = 20 * time.Millisecond
+	retryMax        = 500 * time.Millisecond
+	// errorWriteTimeout limits the write of an error packet to a client that does not read.
+	errorWriteTimeout = time.Second
 )
 
 // serve connects a new client to a server and starts its session, or sends it an error after Config.Wait.
@@ -26,7 +26,7 @@ func (d *listener) serve(client net.Conn) {
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), d.p.cfg.Wait)
 	defer cancel()
-	present := attend(client, cancel)
+	present := watchClient(client, cancel)
 	d.queue.enter()
 	s, server, greeting, err := d.connect(ctx)
 	how := connected
@@ -34,29 +34,29 @@ func (d *listener) serve(client net.Conn) {
 		how = gone
 		if err == nil {
 			_ = server.Close()
-			d.ended(s)
+			d.unregister(s)
 		}
 		_ = client.Close()
-	} else if errors.Is(err, errClosed) && d.leave(client) {
+	} else if errors.Is(err, errClosed) && d.keepForHandover(client) {
 		how = handedOver
 	} else if err != nil {
 		how = refused
-		refuse(client, greeting, err, time.Since(begin))
+		refuseClient(client, greeting, err, time.Since(begin))
 	} else if _, err := client.Write(greeting); err != nil {
 		how = gone
 		_ = server.Close()
 		_ = client.Close()
-		d.ended(s)
+		d.unregister(s)
 	} else {
-		s.join(client, server)
+		s.attach(client, server)
 		s.start()
 	}
 	d.queue.leave(how, time.Since(begin))
 }
 
-// attend calls giveUp if a waiting client disconnects, or sends data before the greeting, which no MySQL client does. The returned
+// watchClient calls giveUp if a waiting client disconnects, or sends data before the greeting, which no MySQL client does. The returned
 // function ends the watch and reports whether the client is still connected.
-func attend(client net.Conn, giveUp func()) (present func() bool) {
+func watchClient(client net.Conn, giveUp func()) (present func() bool) {
 	left := make(chan bool, 1)
 	go func() {
 		_, err := client.Read(make([]byte, 1))
@@ -68,7 +68,7 @@ func attend(client net.Conn, giveUp func()) (present func() bool) {
 		left <- !stays
 	}()
 	return func() bool {
-		_ = client.SetReadDeadline(longAgo)
+		_ = client.SetReadDeadline(pastDeadline)
 		if <-left {
 			return false
 		}
@@ -95,12 +95,12 @@ func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte,
 				return nil, nil, nil, reason
 			}
 		}
-		s, server, greeting, err := d.round(ctx, r, over, pause)
+		s, server, greeting, err := d.tryServers(ctx, r, over, pause)
 		if err == nil || len(greeting) > 0 {
 			return s, server, greeting, err
 		}
 		pause = retry.Backoff{Max: retryMax}.Next(pause)
-		if reason == nil || ctx.Err() == nil && !errors.Is(err, errOver) { // what the end of our time interrupted says less
+		if reason == nil || ctx.Err() == nil && !errors.Is(err, errRouteChanged) { // what the end of our time interrupted says less
 			reason = err
 		}
 		if ctx.Err() != nil {
@@ -110,18 +110,19 @@ func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte,
 }
 
 var (
-	// errOver means that the route was replaced while a connection was being made.
-	errOver   = errors.New("the config changed meanwhile")
-	errClosed = errors.New("the proxy is being stopped")
+	// errRouteChanged means that the route was replaced while a connection was being made.
+	errRouteChanged = errors.New("the config changed meanwhile")
+	errClosed       = errors.New("the proxy is being stopped")
 )
 
-// round tries each server of a route once, and sleeps for pause if none is reachable. It keeps its dial slot meanwhile, so that
+// tryServers tries each server of a route once, and sleeps for pause if none is reachable. It keeps its dial slot meanwhile, so that
 // waiting clients do not overrun a server that comes back.
-func (d *listener) round(ctx context.Context, r route, over <-chan struct{}, pause time.Duration) (*session, *net.TCPConn, []byte, error) {
+func (d *listener) tryServers(ctx context.Context, r route, over <-chan struct{}, pause time.Duration) (*session, *net.TCPConn, []byte,
+	error) {
 	select {
 	case d.slots <- struct{}{}:
 	case <-over:
-		return nil, nil, nil, errOver
+		return nil, nil, nil, errRouteChanged
 	case <-ctx.Done():
 		return nil, nil, nil, fmt.Errorf("%s does not answer, and other connections wait for it too", r.servers[0].addr)
 	}
@@ -138,15 +139,15 @@ func (d *listener) round(ctx context.Context, r route, over <-chan struct{}, pau
 	var failed error
 	var refusal []byte
 	for _, to := range d.rankServers(r) {
-		server, greeting, err := d.greetingOf(ctx, to.addr, len(r.servers) > 1)
+		server, greeting, err := d.dialServer(ctx, to.addr, len(r.servers) > 1)
 		if err == nil {
 			s := newSession(d, to.addr)
-			s.greetedBy(greeting)
-			if d.admit(s, over) {
+			s.onGreeting(greeting)
+			if d.register(s, over) {
 				return s, server, greeting, nil
 			}
 			_ = server.Close()
-			return nil, nil, nil, errOver
+			return nil, nil, nil, errRouteChanged
 		}
 		if ctx.Err() != nil && failed == nil || ctx.Err() == nil {
 			failed = err
@@ -154,7 +155,7 @@ func (d *listener) round(ctx context.Context, r route, over <-chan struct{}, pau
 		if ctx.Err() != nil {
 			break
 		}
-		d.unreachable(to.addr)
+		d.markUnreachable(to.addr)
 		if len(greeting) > 0 {
 			refusal = greeting
 		}

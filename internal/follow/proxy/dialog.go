@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// dialog follows the MySQL protocol on one connection (packets, commands, status flags) to know where transactions end. It
+// protocolTracker follows the MySQL protocol on one connection (packets, commands, status flags) to know where transactions end. It
 // changes no byte, and gives up permanently at anything unexpected. Its fields are serialized in a Handover.
-type dialog struct {
+type protocolTracker struct {
 	Client, Server framer
 	Greeted        bool
 	Introduced     bool // the client has said what it is capable of
@@ -19,10 +19,10 @@ type dialog struct {
 	Locked         bool // the session holds table locks
 	Partial        bool // a part of the latest command may be committed, also if it fails now
 
-	Awaited []answer   // what the server has still to send, the oldest first
-	Skip    int        // how many messages are left of the answer definitions
-	Rest    position   // where the connection is when nothing is awaited, by the status flags
-	Locks   lockChange // of the latest command, if it succeeds
+	Awaited []responsePart // what the server has still to send, the oldest first
+	Skip    int            // how many messages are left of the answer definitions
+	Rest    sessionPhase   // where the connection is when nothing is awaited, by the status flags
+	Locks   lockChange     // of the latest command, if it succeeds
 
 	Statement statementID   // of the latest command that names one
 	Calls     []statementID // those that may call a procedure
@@ -32,30 +32,30 @@ type dialog struct {
 // statementID is the server's ID of a prepared statement.
 type statementID uint32
 
-func without(ids []statementID, id statementID) []statementID {
+func withoutID(ids []statementID, id statementID) []statementID {
 	return slices.DeleteFunc(ids, func(other statementID) bool { return other == id })
 }
 
-// position says whether a connection is in a command, in a transaction, or between transactions.
-type position int
+// sessionPhase says whether a connection is in a command, in a transaction, or between transactions.
+type sessionPhase int
 
 const (
-	unknown       position = iota
-	betweenWork            // no command is under way, and no transaction is open
-	inTransaction          // no command is under way; table locks and an open cursor count as a transaction
+	unknown             sessionPhase = iota
+	betweenTransactions              // no command is under way, and no transaction is open
+	inTransaction                    // no command is under way; table locks and an open cursor count as a transaction
 	inCommand
 )
 
-// answer is the part of a MySQL response that the server sends next.
-type answer int
+// responsePart is the part of a MySQL response that the server sends next.
+type responsePart int
 
 const (
-	loginResult answer = iota // messages of authentication, up to OK or an error
-	result                    // OK, an error, a request for a file, or the beginning of rows
-	columns                   // definitions up to an EOF packet, and then rows
-	rows                      // anything up to an EOF packet
-	prepared                  // the first message for COM_STMT_PREPARE
-	definitions               // those of a prepared statement's parameters and columns
+	loginResult responsePart = iota // messages of authentication, up to OK or an error
+	result                          // OK, an error, a request for a file, or the beginning of rows
+	columns                         // definitions up to an EOF packet, and then rows
+	rows                            // anything up to an EOF packet
+	prepared                        // the first message for COM_STMT_PREPARE
+	definitions                     // those of a prepared statement's parameters and columns
 	oneText
 )
 
@@ -89,11 +89,11 @@ const (
 	errorDeadlock = 1213
 	// errorReadOnly is ER_OPTION_PREVENTS_STATEMENT, and errorInterrupted is ER_QUERY_INTERRUPTED.
 	errorReadOnly, errorInterrupted = 1290, 1317
-	// mostAwaited limits the memory for a client that pipelines commands and reads no responses.
-	mostAwaited = 1024
+	// maxPendingResponses limits the memory for a client that pipelines commands and reads no responses.
+	maxPendingResponses = 1024
 )
 
-func (d *dialog) position() position {
+func (d *protocolTracker) position() sessionPhase {
 	switch {
 	case d.Opaque:
 		return unknown
@@ -106,43 +106,45 @@ func (d *dialog) position() position {
 }
 
 // idle reports whether every command is known to have received its complete response.
-func (d *dialog) idle() bool { return d.expectsCommand() && len(d.Awaited) == 0 && d.Server.between() }
+func (d *protocolTracker) idle() bool {
+	return d.expectsCommand() && len(d.Awaited) == 0 && d.Server.atBoundary()
+}
 
 // expectsCommand reports whether the client's next byte is known to begin a command.
-func (d *dialog) expectsCommand() bool {
-	return !d.Opaque && d.Introduced && d.Client.between() && !d.Uploading && !d.loggingIn()
+func (d *protocolTracker) expectsCommand() bool {
+	return !d.Opaque && d.Introduced && d.Client.atBoundary() && !d.Uploading && !d.loggingIn()
 }
 
-func (d *dialog) loggingIn() bool { return len(d.Awaited) > 0 && d.Awaited[0] == loginResult }
+func (d *protocolTracker) loggingIn() bool { return len(d.Awaited) > 0 && d.Awaited[0] == loginResult }
 
-func (d *dialog) fromClient(b []byte) {
+func (d *protocolTracker) fromClient(b []byte) {
 	for len(b) > 0 && !d.Opaque {
 		m, rest, whole := d.Client.next(b)
-		b, d.Opaque = rest, whole && !d.request(m)
+		b, d.Opaque = rest, whole && !d.onClientMessage(m)
 	}
 }
 
-func (d *dialog) fromServer(b []byte) {
+func (d *protocolTracker) fromServer(b []byte) {
 	for len(b) > 0 && !d.Opaque {
 		m, rest, whole := d.Server.next(b)
-		b, d.Opaque = rest, whole && !d.reply(m)
+		b, d.Opaque = rest, whole && !d.onServerMessage(m)
 	}
 }
 
-// request updates the state for a client message. It returns false if the protocol can no longer be tracked.
-func (d *dialog) request(m message) bool {
+// onClientMessage updates the state for a client message. It returns false if the protocol can no longer be tracked.
+func (d *protocolTracker) onClientMessage(m message) bool {
 	switch {
 	case !d.Introduced:
-		return d.introduce(m)
+		return d.onHandshakeResponse(m)
 	case d.Uploading:
 		d.Uploading = len(m.start) > 0
 		return true
 	case m.number != 0:
 		return d.loggingIn()
-	case len(m.start) == 0 || len(d.Awaited) == mostAwaited:
+	case len(m.start) == 0 || len(d.Awaited) == maxPendingResponses:
 		return false
 	}
-	d.intend(m.start[0], m.start[1:])
+	d.trackCommand(m.start[0], m.start[1:])
 	switch m.start[0] {
 	case comQuit, comStmtSendLongData, comStmtClose: // they get no answer
 	case comQuery, comStmtExecute, comInitDB, comRefresh, comProcessKill, comPing, comStmtReset, comResetConnection:
@@ -161,47 +163,47 @@ func (d *dialog) request(m message) bool {
 	return true
 }
 
-// intend records what a command implies for table locks, procedure calls and prepared statements.
-func (d *dialog) intend(command byte, arguments []byte) {
+// trackCommand records what a command implies for table locks, procedure calls and prepared statements.
+func (d *protocolTracker) trackCommand(command byte, arguments []byte) {
 	d.Prelude = !slices.Contains([]byte{comQuery, comStmtExecute, comStmtClose}, command)
 	d.Partial = false
 	switch command {
 	case comQuery:
-		d.Locks, d.Partial = lockChangeOf(arguments), mayCall(arguments)
+		d.Locks, d.Partial = lockChangeOf(arguments), mayCallProcedure(arguments)
 	case comStmtPrepare:
-		d.Partial = mayCall(arguments) // beginDefinitions notes that for the statement
+		d.Partial = mayCallProcedure(arguments) // beginDefinitions notes that for the statement
 	case comResetConnection, comChangeUser:
 		d.Locks, d.Calls, d.Cursors = releasesLocks, nil, nil
 	case comStmtExecute, comStmtFetch, comStmtReset, comStmtClose:
 		if len(arguments) >= 4 {
-			d.use(command, statementID(binary.LittleEndian.Uint32(arguments)))
+			d.trackStatement(command, statementID(binary.LittleEndian.Uint32(arguments)))
 		}
 	}
 }
 
-// use records a command on a prepared statement. The response will show whether its cursor is still open.
-func (d *dialog) use(command byte, id statementID) {
-	d.Statement, d.Cursors = id, without(d.Cursors, id)
+// trackStatement records a command on a prepared statement. The response will show whether its cursor is still open.
+func (d *protocolTracker) trackStatement(command byte, id statementID) {
+	d.Statement, d.Cursors = id, withoutID(d.Cursors, id)
 	if d.Partial = command == comStmtExecute && slices.Contains(d.Calls, id); command == comStmtClose {
-		d.Calls = without(d.Calls, id)
+		d.Calls = withoutID(d.Calls, id)
 	}
 }
 
-// isCheck reports whether b begins a command with which a pool checks a borrowed connection: ping, reset or change user.
-func isCheck(b []byte) bool {
-	return len(b) > packetHead && slices.Contains([]byte{comPing, comResetConnection, comChangeUser}, b[packetHead])
+// isPoolCheck reports whether b begins a command with which a pool checks a borrowed connection: ping, reset or change user.
+func isPoolCheck(b []byte) bool {
+	return len(b) > headerBytes && slices.Contains([]byte{comPing, comResetConnection, comChangeUser}, b[headerBytes])
 }
 
-// refusedByClosing reports whether b is the error of a master that is becoming read-only, for a statement that is safe to retry: one
+// isRetryableRefusal reports whether b is the error of a master that is becoming read-only, for a statement that is safe to retry: one
 // outside a transaction, of which no part was committed.
-func (d *dialog) refusedByClosing(b []byte) bool {
-	number, whole := uint16At(b, packetHead+1)
-	return whole && b[packetHead] == errorPacket && (number == errorReadOnly || number == errorInterrupted) &&
-		!d.Partial && !d.Opaque && d.Server.between() && d.Rest != inTransaction && !d.Locked
+func (d *protocolTracker) isRetryableRefusal(b []byte) bool {
+	number, whole := uint16At(b, headerBytes+1)
+	return whole && b[headerBytes] == errorPacket && (number == errorReadOnly || number == errorInterrupted) &&
+		!d.Partial && !d.Opaque && d.Server.atBoundary() && d.Rest != inTransaction && !d.Locked
 }
 
-// introduce reads the client's capability flags. It returns false if they prevent tracking, as TLS and compression do.
-func (d *dialog) introduce(m message) bool {
+// onHandshakeResponse reads the client's capability flags. It returns false if they prevent tracking, as TLS and compression do.
+func (d *protocolTracker) onHandshakeResponse(m message) bool {
 	if !d.Greeted || len(m.start) < 4 {
 		return false
 	}
@@ -210,8 +212,8 @@ func (d *dialog) introduce(m message) bool {
 	return can&clientProtocol41 != 0 && can&(clientSSL|clientCompress|clientZstd|clientOptionalMetadata) == 0
 }
 
-// reply updates the state for a server message. It returns false if the protocol can no longer be tracked.
-func (d *dialog) reply(m message) bool {
+// onServerMessage updates the state for a server message. It returns false if the protocol can no longer be tracked.
+func (d *protocolTracker) onServerMessage(m message) bool {
 	if len(m.start) == 0 {
 		return false
 	}
@@ -223,17 +225,17 @@ func (d *dialog) reply(m message) bool {
 	case len(d.Awaited) == 0 || d.Uploading:
 		return false
 	case first == errorPacket:
-		d.failed(m)
+		d.onError(m)
 		return true
 	}
 	switch d.Awaited[0] {
 	case loginResult:
 		d.WantsPassword = first == moreAuthPacket && len(m.start) == 2 && m.start[1] == fullAuthentication
-		return first != okPacket || d.ended(statusOfOK(m.start))
+		return first != okPacket || d.onResultEnd(statusOfOK(m.start))
 	case result:
 		return d.beginResult(m)
 	case columns, rows:
-		return first != eofPacket || m.long || d.endList(m) // only a row of 16 MB begins like an EOF packet
+		return first != eofPacket || m.long || d.onEOF(m) // only a row of 16 MB begins like an EOF packet
 	case prepared:
 		return first == okPacket && d.beginDefinitions(m)
 	case definitions:
@@ -241,18 +243,18 @@ func (d *dialog) reply(m message) bool {
 			return true
 		}
 	}
-	d.answered()
+	d.popResponse()
 	return true
 }
 
 // beginResult handles the first message of a command's result. It returns false if the protocol can no longer be tracked.
-func (d *dialog) beginResult(m message) bool {
+func (d *protocolTracker) beginResult(m message) bool {
 	switch {
 	case m.start[0] == okPacket:
-		return d.ended(statusOfOK(m.start))
+		return d.onResultEnd(statusOfOK(m.start))
 	case m.start[0] == filePacket:
 		d.Uploading = true
-		return len(d.Awaited) == 1 && d.Client.between() // else the server takes commands that were sent ahead for the file
+		return len(d.Awaited) == 1 && d.Client.atBoundary() // else the server takes commands that were sent ahead for the file
 	case d.WithoutEOF:
 		d.Awaited[0] = rows
 	default:
@@ -261,21 +263,21 @@ func (d *dialog) beginResult(m message) bool {
 	return true
 }
 
-// endList handles the EOF packet after columns or rows. With clientDeprecateEOF it has the form of an OK packet.
-func (d *dialog) endList(m message) bool {
+// onEOF handles the EOF packet after columns or rows. With clientDeprecateEOF it has the form of an OK packet.
+func (d *protocolTracker) onEOF(m message) bool {
 	if d.WithoutEOF {
-		return d.ended(statusOfOK(m.start))
+		return d.onResultEnd(statusOfOK(m.start))
 	}
 	status, ok := uint16At(m.start, 3)
 	if d.Awaited[0] == columns && status&statusCursorExists == 0 { // a cursor's rows are asked for by further commands
 		d.Awaited[0] = rows
 		return ok
 	}
-	return d.ended(status, ok)
+	return d.onResultEnd(status, ok)
 }
 
 // beginDefinitions handles the response to COM_STMT_PREPARE: it counts the parameter and column definitions that follow.
-func (d *dialog) beginDefinitions(m message) bool {
+func (d *protocolTracker) beginDefinitions(m message) bool {
 	d.Awaited[0], d.Skip = definitions, 0
 	for _, at := range []int{5, 7} { // the numbers of columns and of parameters
 		count, ok := uint16At(m.start, at)
@@ -290,18 +292,18 @@ func (d *dialog) beginDefinitions(m message) bool {
 		d.Calls = append(d.Calls, statementID(binary.LittleEndian.Uint32(m.start[1:])))
 	}
 	if d.Skip == 0 {
-		d.answered()
+		d.popResponse()
 	}
 	return true
 }
 
-// ended updates the transaction state from the status flags at the end of a result. It returns ok unchanged.
-func (d *dialog) ended(status uint16, ok bool) bool {
-	if d.Rest = betweenWork; status&statusInTransaction != 0 {
+// onResultEnd updates the transaction state from the status flags at the end of a result. It returns ok unchanged.
+func (d *protocolTracker) onResultEnd(status uint16, ok bool) bool {
+	if d.Rest = betweenTransactions; status&statusInTransaction != 0 {
 		d.Rest = inTransaction
 	}
 	if status&(statusCursorExists|statusLastRowSent) == statusCursorExists {
-		d.Cursors = append(without(d.Cursors, d.Statement), d.Statement)
+		d.Cursors = append(withoutID(d.Cursors, d.Statement), d.Statement)
 	}
 	more := status&statusMoreResults != 0
 	d.Partial = more
@@ -311,19 +313,19 @@ func (d *dialog) ended(status uint16, ok bool) bool {
 	if more {
 		d.Awaited[0] = result
 	} else {
-		d.answered()
+		d.popResponse()
 	}
 	return ok
 }
 
-// failed handles an error packet, which has no status flags. The statement may have begun a transaction: a procedure can, and so does
+// onError handles an error packet, which has no status flags. The statement may have begun a transaction: a procedure can, and so does
 // every statement with autocommit=0.
-func (d *dialog) failed(m message) {
+func (d *protocolTracker) onError(m message) {
 	if number, _ := uint16At(m.start, 1); d.Rest != inTransaction || number == errorDeadlock {
 		d.Rest = unknown
 	}
 	d.Locks = keepsLocks
-	d.answered()
+	d.popResponse()
 }
 
-func (d *dialog) answered() { d.Awaited = d.Awaited[:copy(d.Awaited, d.Awaited[1:])] }
+func (d *protocolTracker) popResponse() { d.Awaited = d.Awaited[:copy(d.Awaited, d.Awaited[1:])] }

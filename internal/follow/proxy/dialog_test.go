@@ -14,15 +14,15 @@ import (
 type turn struct {
 	server bool
 	bytes  []byte
-	then   position
+	then   sessionPhase
 }
 
 // packets numbers the messages from first on, and splits the long ones.
 func packets(first byte, messages ...string) (b []byte) {
 	for _, m := range messages {
 		for more := true; more; first++ {
-			n := min(len(m), fullPacket)
-			b, m, more = append(b, packetOf(first, []byte(m[:n]))...), m[n:], n == fullPacket
+			n := min(len(m), maxPayloadBytes)
+			b, m, more = append(b, newPacket(first, []byte(m[:n]))...), m[n:], n == maxPayloadBytes
 		}
 	}
 	return b
@@ -30,7 +30,9 @@ func packets(first byte, messages ...string) (b []byte) {
 
 func ask(command string) turn { return turn{false, packets(0, command), inCommand} }
 
-func say(then position, messages ...string) turn { return turn{true, packets(1, messages...), then} }
+func say(then sessionPhase, messages ...string) turn {
+	return turn{true, packets(1, messages...), then}
+}
 
 func okWith(status byte) string { return "\x00\x00\x00" + string(status) + "\x00\x00\x00" }
 
@@ -42,23 +44,23 @@ func loginWith(can uint32) turn {
 
 var (
 	greets   = turn{true, packets(0, "\x0a9.7.4\x00"), inCommand}
-	loggedIn = []turn{greets, loginWith(0), say(inCommand, "\x01\x03"), say(betweenWork, okWith(2))}
+	loggedIn = []turn{greets, loginWith(0), say(inCommand, "\x01\x03"), say(betweenTransactions, okWith(2))}
 	begun    = append(slices.Clone(loggedIn), ask("\x03BEGIN"), say(inTransaction, okWith(3)))
 )
 
 const column = "\x03def"
 
-func TestDialogKnowsWhereATransactionEnds(t *testing.T) {
+func TestProtocolTrackerDetectsTransactionEnd(t *testing.T) {
 	opaqueBy := func(can uint32) []turn {
 		return []turn{greets, {false, loginWith(can).bytes, unknown}, say(unknown, okWith(2))}
 	}
 	for name, c := range map[string]struct{ before, turns []turn }{
-		"commit": {begun, []turn{ask("\x03COMMIT"), say(betweenWork, okWith(2))}},
+		"commit": {begun, []turn{ask("\x03COMMIT"), say(betweenTransactions, okWith(2))}},
 		"large numbers before the flags": {loggedIn, []turn{ask("\x03x"),
 			say(inTransaction, "\x00\xfd\x02\x02\x02\xfe\x02\x02\x02\x02\x02\x02\x02\x02\x01\x00\x00\x00")}},
 		"rows that look like OK or a request for a file": {begun, []turn{ask("\x03x"),
 			say(inCommand, "\x01", column, eofWith(3), okWith(2), "\xfb"), say(inTransaction, eofWith(3))}},
-		"rows without EOF packets": {[]turn{greets, loginWith(clientDeprecateEOF), say(betweenWork, okWith(2))}, []turn{ask("\x03x"),
+		"rows without EOF packets": {[]turn{greets, loginWith(clientDeprecateEOF), say(betweenTransactions, okWith(2))}, []turn{ask("\x03x"),
 			say(inTransaction, "\x01", column, "\x011", "\xfe"+okWith(1)[1:]), ask("\x16x"),
 			say(inCommand, "\x00\x01\x00\x00\x00\x01\x00\x01\x00\x00\x00\x00", column), say(inTransaction, column)}},
 		"several results": {loggedIn, []turn{ask("\x03x"), say(inCommand, okWith(10)),
@@ -69,19 +71,20 @@ func TestDialogKnowsWhereATransactionEnds(t *testing.T) {
 			{false, packets(0, "\x19x"), inTransaction},
 			ask("\x16COMMIT"), say(inTransaction, "\x00\x02\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00")}},
 		"a cursor": {loggedIn, []turn{ask("\x17one!"), say(inTransaction, "\x01", column, eofWith(66)), ask("\x1cone!"),
-			say(betweenWork, "\x00\x00a", eofWith(130))}},
+			say(betweenTransactions, "\x00\x00a", eofWith(130))}},
 		"a file whose packets are numbered past 255": {loggedIn, []turn{ask("\x03x"), say(inCommand, "\xfbname"),
-			{false, packets(255, "a", "\x01", ""), inCommand}, say(betweenWork, okWith(2))}},
+			{false, packets(255, "a", "\x01", ""), inCommand}, say(betweenTransactions, okWith(2))}},
 		"an error within a transaction": {begun, []turn{ask("\x03x"), say(inTransaction, "\x01", column, eofWith(3), "\xff\x26\x04")}},
-		"an error outside one":          {loggedIn, []turn{ask("\x03x"), say(unknown, "\xff\x26\x04"), ask("\x0e"), say(betweenWork, okWith(2))}},
-		"a deadlock":                    {begun, []turn{ask("\x03x"), say(unknown, "\xff\xbd\x04")}},
+		"an error outside one": {loggedIn,
+			[]turn{ask("\x03x"), say(unknown, "\xff\x26\x04"), ask("\x0e"), say(betweenTransactions, okWith(2))}},
+		"a deadlock": {begun, []turn{ask("\x03x"), say(unknown, "\xff\xbd\x04")}},
 		"commands that are sent ahead": {loggedIn, []turn{ask("\x03x"), ask("\x09"), ask("\x03y"), say(inCommand, okWith(2)),
 			say(inCommand, "Uptime: 1"), say(inTransaction, okWith(3))}},
 		"another user": {begun, []turn{ask("\x11x"), say(inCommand, "\xfeplugin"), {false, packets(2, "\x01"), inCommand},
-			say(betweenWork, okWith(2))}},
-		"a reset": {begun, []turn{ask("\x1f"), say(betweenWork, okWith(2))}},
-		"messages of 16 MB": {loggedIn, []turn{ask("\x03" + strings.Repeat("x", fullPacket-1)),
-			say(inCommand, "\x01", column, eofWith(2), "\xfe"+strings.Repeat("x", fullPacket-1)+eofWith(2)), say(inTransaction, eofWith(3))}},
+			say(betweenTransactions, okWith(2))}},
+		"a reset": {begun, []turn{ask("\x1f"), say(betweenTransactions, okWith(2))}},
+		"messages of 16 MB": {loggedIn, []turn{ask("\x03" + strings.Repeat("x", maxPayloadBytes-1)),
+			say(inCommand, "\x01", column, eofWith(2), "\xfe"+strings.Repeat("x", maxPayloadBytes-1)+eofWith(2)), say(inTransaction, eofWith(3))}},
 		"TLS":                         {nil, opaqueBy(clientSSL)},
 		"zlib":                        {nil, opaqueBy(clientCompress)},
 		"zstd":                        {nil, opaqueBy(clientZstd)},
@@ -93,7 +96,7 @@ func TestDialogKnowsWhereATransactionEnds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, split := range []int{1, 3, 1 << 30} {
-				var d dialog
+				var d protocolTracker
 				for i, one := range slices.Concat(c.before, c.turns) {
 					for part := range slices.Chunk(one.bytes, max(split, len(one.bytes)>>10)) {
 						if one.server {
@@ -114,12 +117,12 @@ func FuzzDialogTakesAnyBytes(f *testing.F) {
 	f.Add(packets(0, "\x16x"), packets(1, "\x00"))
 	f.Add(packets(0, "\x03x", ""), packets(1, "\x01", "\xfe", "", "\xff"))
 	f.Fuzz(func(t *testing.T, client, server []byte) {
-		var d dialog
+		var d protocolTracker
 		d.fromServer(greets.bytes)
 		d.fromClient(loginWith(0).bytes)
 		d.fromServer(packets(2, okWith(2)))
 		d.fromClient(client)
 		d.fromServer(server)
-		assert.LessOrEqual(t, len(d.Awaited), mostAwaited)
+		assert.LessOrEqual(t, len(d.Awaited), maxPendingResponses)
 	})
 }

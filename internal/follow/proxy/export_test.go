@@ -3,12 +3,12 @@ package proxy
 import "time"
 
 // Position is where a session is in its work.
-type Position = position
+type Position = sessionPhase
 
 // The positions.
 const (
 	Unknown       = unknown
-	BetweenWork   = betweenWork
+	BetweenWork   = betweenTransactions
 	InTransaction = inTransaction
 )
 
@@ -38,7 +38,7 @@ func (p *Proxy) Waiting() (n int) {
 }
 
 // Holds says whether a hold has begun at all ports.
-func (p *Proxy) Holds() bool { return p.listeners[len(p.listeners)-1].held() }
+func (p *Proxy) Holds() bool { return p.listeners[len(p.listeners)-1].isHeld() }
 
 func (p *Proxy) eachSession(do func(*session)) {
 	for _, d := range p.listeners {

@@ -13,10 +13,10 @@ import (
 // because a statement must not be retried without those before it.
 type gate struct {
 	mu      sync.Mutex
-	dialog  dialog
+	dialog  protocolTracker
 	traffic traffic
 	rested  time.Time // when an answer last left the session between work
-	when    moment
+	when    closePolicy
 	waiting bool // bytes of the client were not let through
 	over    bool // the moment has come
 }
@@ -27,9 +27,9 @@ type traffic struct {
 	Answered     int       // the server's bytes since Asked
 }
 
-// seemsAnswered guesses from the traffic that no statement is running. A streaming result pauses only after a full buffer, and counts as
+// seemsIdle guesses from the traffic that no statement is running. A streaming result pauses only after a full buffer, and counts as
 // complete after a silence of pause.
-func (t traffic) seemsAnswered(now time.Time, pause time.Duration) bool {
+func (t traffic) seemsIdle(now time.Time, pause time.Duration) bool {
 	return t.Answered > 0 && (t.Answered < netBuffer || now.Sub(t.Spoke) >= pause)
 }
 
@@ -42,34 +42,34 @@ func tooShortForStatement(b []byte) bool {
 	return len(b) == 0
 }
 
-// moment says when a drain may close a session. Each value includes the cases of those before it.
-type moment int
+// closePolicy says when a drain may close a session. Each value includes the cases of those before it.
+type closePolicy int
 
 const (
-	never       moment = iota
-	whenIdle           // it is back in its pool, as far as can be told, or the pool checks it
-	atBoundary         // the server says that no transaction is open
-	atSilence          // that cannot be seen, and nothing was said for a moment
-	afterAnswer        // the statement has ended. A transaction waits in the proxy instead
+	never       closePolicy = iota
+	whenIdle                // it is back in its pool, as far as can be told, or the pool checks it
+	atBoundary              // the server says that no transaction is open
+	atSilence               // that cannot be seen, and nothing was said for a moment
+	afterAnswer             // the statement has ended. A transaction waits in the proxy instead
 )
 
-// verdict says what to do with bytes that the gate has inspected: forward them, hold them back, or close the session.
-type verdict int
+// gateAction says what to do with bytes that the gate has inspected: forward them, hold them back, or close the session.
+type gateAction int
 
 const (
-	pass     verdict = iota
-	passLast         // then the session ends
-	wait             // they are retried when the drain is canceled
-	end              // the session ends without them
+	pass     gateAction = iota
+	passLast            // then the session ends
+	wait                // they are retried when the drain is canceled
+	end                 // the session ends without them
 )
 
 const (
 	// shortSilence is longer than most applications take between two statements.
 	shortSilence = 25 * time.Millisecond
-	// silenceAfterPrelude is the idle time required of a connection that was just borrowed from its pool.
-	silenceAfterPrelude = 250 * time.Millisecond
-	// quietFor is longer than most pauses within a transaction.
-	quietFor = time.Second
+	// silenceAfterBorrow is the idle time required of a connection that was just borrowed from its pool.
+	silenceAfterBorrow = 250 * time.Millisecond
+	// mediumSilence is longer than most pauses within a transaction.
+	mediumSilence = time.Second
 	// longSilence is longer than nearly all pauses within a transaction or a result.
 	longSilence = 5 * time.Second
 	// netBuffer is MySQL's default of net_buffer_length, less what a last row may leave unused.
@@ -77,12 +77,13 @@ const (
 )
 
 // fromClient inspects bytes from the client, and decides whether to forward them, hold them back or close the session.
-func (g *gate) fromClient(b []byte, now time.Time) verdict {
+func (g *gate) fromClient(b []byte, now time.Time) gateAction {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch at := g.dialog.position(); {
 	case g.when == never:
-	case at == betweenWork && (g.when == afterAnswer || isCheck(b)), at == unknown && g.when == afterAnswer && g.traffic.Answered > 0:
+	case at == betweenTransactions && (g.when == afterAnswer || isPoolCheck(b)), at == unknown && g.when == afterAnswer &&
+		g.traffic.Answered > 0:
 		g.over = true
 	case g.when == afterAnswer && g.dialog.expectsCommand() && !g.dialog.Locked: // table locks would keep the master writable
 		g.waiting = true
@@ -99,19 +100,19 @@ func (g *gate) fromClient(b []byte, now time.Time) verdict {
 }
 
 // fromServer inspects bytes from the server, and decides whether to forward them and whether to close the session.
-func (g *gate) fromServer(b []byte, now time.Time) verdict {
+func (g *gate) fromServer(b []byte, now time.Time) gateAction {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.when == afterAnswer && g.dialog.refusedByClosing(b) {
+	if g.when == afterAnswer && g.dialog.isRetryableRefusal(b) {
 		g.over = true
 		return end
 	}
 	g.dialog.fromServer(b)
 	g.traffic.Spoke, g.traffic.Answered = now, min(g.traffic.Answered+len(b), netBuffer)
-	if g.dialog.position() != betweenWork {
+	if g.dialog.position() != betweenTransactions {
 		return pass
 	}
-	if g.rested = now; g.due(now) {
+	if g.rested = now; g.shouldClose(now) {
 		g.over = true
 		return passLast
 	}
@@ -127,77 +128,78 @@ func (g *gate) wantsPassword() bool {
 
 // endAt schedules the session's close for the next moment that when allows. If that is now, it returns true and the caller cuts the
 // session.
-func (g *gate) endAt(when moment, now time.Time) bool {
+func (g *gate) endAt(when closePolicy, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.over {
 		return false // the pump ends it, after the last answer
 	}
 	g.when = when
-	g.over = g.due(now)
+	g.over = g.shouldClose(now)
 	return g.over
 }
 
-// due reports whether the session may be closed now under g.when. The caller holds g.mu.
-func (g *gate) due(now time.Time) bool {
+// shouldClose reports whether the session may be closed now under g.when. The caller holds g.mu.
+func (g *gate) shouldClose(now time.Time) bool {
 	silent := now.Sub(g.traffic.Spoke)
 	switch at := g.dialog.position(); {
 	case g.when == never:
-	case at == betweenWork && g.dialog.Prelude:
-		return g.when == afterAnswer || silent >= silenceAfterPrelude
-	case at == betweenWork:
+	case at == betweenTransactions && g.dialog.Prelude:
+		return g.when == afterAnswer || silent >= silenceAfterBorrow
+	case at == betweenTransactions:
 		return g.when >= atBoundary || silent >= shortSilence
-	case at == unknown && g.traffic.seemsAnswered(now, longSilence):
-		return g.when == afterAnswer || g.when == atSilence && silent >= shortSilence || silent >= quietFor
+	case at == unknown && g.traffic.seemsIdle(now, longSilence):
+		return g.when == afterAnswer || g.when == atSilence && silent >= shortSilence || silent >= mediumSilence
 	}
 	return false
 }
 
-func (g *gate) open() {
+func (g *gate) cancelClose() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.when, g.waiting = never, false
 }
 
-// unusedFor reports whether the session is known to be outside a transaction, and has had no traffic for the given time.
-func (g *gate) unusedFor(silence time.Duration, now time.Time) bool {
+// isIdleFor reports whether the session is known to be outside a transaction, and has had no traffic for the given time.
+func (g *gate) isIdleFor(silence time.Duration, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.dialog.position() == betweenWork && now.Sub(g.traffic.Spoke) >= silence
+	return g.dialog.position() == betweenTransactions && now.Sub(g.traffic.Spoke) >= silence
 }
 
-// finished reports whether the statement or transaction that was open at the time of has ended. If the protocol cannot be tracked, a
+// workEndedSince reports whether the statement or transaction that was open at the time of has ended. If the protocol cannot be tracked, a
 // long silence counts as the end.
-func (g *gate) finished(of, now time.Time) bool {
+func (g *gate) workEndedSince(of, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if at := g.dialog.position(); at != unknown {
-		return at == betweenWork || g.rested.After(of)
+		return at == betweenTransactions || g.rested.After(of)
 	}
 	return g.traffic.Answered > 0 && now.Sub(g.traffic.Spoke) >= longSilence
 }
 
-// running returns how long the current statement has run, or appears to have. It returns 0 if none is running.
-func (g *gate) running(now time.Time) time.Duration {
+// statementAge returns how long the current statement has run, or appears to have. It returns 0 if none is running.
+func (g *gate) statementAge(now time.Time) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if at := g.dialog.position(); at == inCommand || at == unknown && !g.traffic.seemsAnswered(now, quietFor) {
+	if at := g.dialog.position(); at == inCommand || at == unknown && !g.traffic.seemsIdle(now, mediumSilence) {
 		return now.Sub(g.traffic.Asked)
 	}
 	return 0
 }
 
-// farewell returns the error packet for a session that a drain closes inside a transaction, or nil. It answers the client's next
+// finalErrorPacket returns the error packet for a session that a drain closes inside a transaction, or nil. It answers the client's next
 // command, so the client knows that this had no effect. An interrupted procedure gets an error too, because it must not be retried.
-func (g *gate) farewell() []byte {
+func (g *gate) finalErrorPacket() []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch at := g.dialog.position(); {
 	case g.when == never:
 	case at == inTransaction:
-		return errorOf(1, "failoverd: the connection ends. This statement was not executed, and its transaction is rolled back: connect again")
+		return newErrorPacket(1, "failoverd: the connection ends. This statement was not executed, and its transaction is rolled "+
+			"back: connect again")
 	case at == inCommand && g.dialog.Partial && g.traffic.Answered == 0:
-		return interruption("failoverd: the connection ends. A part of this statement may be committed: connect again")
+		return newInterruptedPacket("failoverd: the connection ends. A part of this statement may be committed: connect again")
 	}
 	return nil
 }

@@ -29,35 +29,35 @@ func ran(statement string, status byte) []turn {
 var (
 	used       = slices.Concat(loggedIn, ran("DO 1", 2))
 	locked     = slices.Concat(loggedIn, ran("LOCK TABLES t WRITE", 2))
-	checked    = slices.Concat(used, []turn{ask("\x0e"), say(betweenWork, okWith(2))})
+	checked    = slices.Concat(used, []turn{ask("\x0e"), say(betweenTransactions, okWith(2))})
 	unseen     = []turn{greets, loginWith(clientSSL), say(unknown, okWith(2))}
 	unseenBusy = slices.Concat(unseen, []turn{ask("\x03x")})
 	streaming  = slices.Concat(unseenBusy, []turn{say(unknown, strings.Repeat("x", 16<<10))})
 	closing    = slices.Concat(unseen, []turn{{bytes: []byte("\x17\x03\x03\x00\x1a" + strings.Repeat("x", 26))}})
 	fetching   = slices.Concat(used, []turn{ask("\x1cone!"), say(inTransaction, "\xfe\x00\x00\x42\x00")})
 	nested     = slices.Concat(fetching, []turn{ask("\x19two!")})
-	fetched    = slices.Concat(fetching, []turn{ask("\x1cone!"), say(betweenWork, "\xfe\x00\x00\x82\x00")})
+	fetched    = slices.Concat(fetching, []turn{ask("\x1cone!"), say(betweenTransactions, "\xfe\x00\x00\x82\x00")})
 )
 
-func TestGateEndsASilentSession(t *testing.T) {
+func TestDrainClosesSilentSession(t *testing.T) {
 	const never = time.Hour
 	for name, c := range map[string]struct {
 		turns []turn
 		after [4]time.Duration // for whenIdle, atBoundary, atSilence, afterAnswer
 	}{
 		"between work":          {used, [4]time.Duration{shortSilence, 0, 0, 0}},
-		"just borrowed":         {checked, [4]time.Duration{silenceAfterPrelude, silenceAfterPrelude, silenceAfterPrelude, 0}},
+		"just borrowed":         {checked, [4]time.Duration{silenceAfterBorrow, silenceAfterBorrow, silenceAfterBorrow, 0}},
 		"in a transaction":      {begun, [4]time.Duration{never, never, never, never}},
 		"with table locks":      {locked, [4]time.Duration{never, never, never, never}},
-		"TLS":                   {unseen, [4]time.Duration{quietFor, quietFor, shortSilence, 0}},
+		"TLS":                   {unseen, [4]time.Duration{mediumSilence, mediumSilence, shortSilence, 0}},
 		"TLS, in a statement":   {unseenBusy, [4]time.Duration{never, never, never, never}},
 		"TLS, a result streams": {streaming, [4]time.Duration{longSilence, longSilence, longSilence, longSilence}},
-		"TLS, statement closed": {closing, [4]time.Duration{quietFor, quietFor, shortSilence, 0}},
+		"TLS, statement closed": {closing, [4]time.Duration{mediumSilence, mediumSilence, shortSilence, 0}},
 		"with an open cursor":   {fetching, [4]time.Duration{never, never, never, never}},
-		"after its last row":    {fetched, [4]time.Duration{silenceAfterPrelude, silenceAfterPrelude, silenceAfterPrelude, 0}},
+		"after its last row":    {fetched, [4]time.Duration{silenceAfterBorrow, silenceAfterBorrow, silenceAfterBorrow, 0}},
 	} {
 		for i, after := range c.after {
-			now, when := time.Now(), whenIdle+moment(i)
+			now, when := time.Now(), whenIdle+closePolicy(i)
 			g := gateAfter(t, now, c.turns)
 			if after > 0 {
 				assert.False(t, g.endAt(when, now.Add(after-1)), "%s, moment %d", name, when)
@@ -67,14 +67,14 @@ func TestGateEndsASilentSession(t *testing.T) {
 	}
 }
 
-func TestGateJudgesTheNextBytes(t *testing.T) {
-	query, ping, committed := ask("\x03INSERT"), ask("\x0e"), say(betweenWork, okWith(2))
+func TestDrainForwardsHoldsOrDropsNextPacket(t *testing.T) {
+	query, ping, committed := ask("\x03INSERT"), ask("\x0e"), say(betweenTransactions, okWith(2))
 	readOnly, interrupted, duplicate := say(unknown, "\xff\x0a\x05"), say(unknown, "\xff\x25\x05"), say(unknown, "\xff\x26\x04")
 	for name, c := range map[string]struct {
 		turns []turn
-		when  moment
+		when  closePolicy
 		next  turn
-		want  verdict
+		want  gateAction
 	}{
 		"a request may check its connection":       {used, never, ping, pass},
 		"a pool's check fails":                     {used, whenIdle, ping, end},
@@ -108,42 +108,42 @@ func TestGateJudgesTheNextBytes(t *testing.T) {
 	}
 }
 
-var prepareOK = say(betweenWork, "\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00")
+var prepareOK = say(betweenTransactions, "\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00")
 
 func executing(statement string) []turn {
 	return slices.Concat(used, []turn{ask("\x16" + statement), prepareOK, ask("\x17\x01\x00\x00\x00")})
 }
 
-func TestProcedureThatIsCutIsNotRepeated(t *testing.T) {
+func TestInterruptedProcedureGetsNonRetryableError(t *testing.T) {
 	for statement, told := range map[string]bool{"CALL p()": true, "SELECT SLEEP(2)": false} {
 		for _, turns := range [][]turn{executing(statement), append(slices.Clone(used), ask("\x03"+statement))} {
 			g := gateAfter(t, time.Now(), turns)
 			g.when = afterAnswer
-			assert.Equal(t, told, strings.Contains(string(g.farewell()), "\xff\x25\x05#70100"), statement)
+			assert.Equal(t, told, strings.Contains(string(g.finalErrorPacket()), "\xff\x25\x05#70100"), statement)
 		}
 	}
 }
 
-func TestReaderSessionIsUnusedOnlyIfThatIsSeen(t *testing.T) {
+func TestReaderSessionIsIdleOnlyIfProtocolShowsIt(t *testing.T) {
 	now := time.Now()
-	assert.True(t, gateAfter(t, now, used).unusedFor(quietFor, now.Add(quietFor)))
+	assert.True(t, gateAfter(t, now, used).isIdleFor(mediumSilence, now.Add(mediumSilence)))
 	for _, turns := range [][]turn{begun, locked, fetching, nested, unseen, streaming} {
-		assert.False(t, gateAfter(t, now, turns).unusedFor(quietFor, now.Add(time.Hour)))
+		assert.False(t, gateAfter(t, now, turns).isIdleFor(mediumSilence, now.Add(time.Hour)))
 	}
 }
 
-func TestSilenceEndsTheWorkOfAnUnseenSession(t *testing.T) {
+func TestEncryptedSessionCountsAsIdleAfterLongSilence(t *testing.T) {
 	now := time.Now()
-	assert.NotZero(t, gateAfter(t, now, streaming).running(now.Add(quietFor-1)))
-	assert.Zero(t, gateAfter(t, now, streaming).running(now.Add(quietFor)))
+	assert.NotZero(t, gateAfter(t, now, streaming).statementAge(now.Add(mediumSilence-1)))
+	assert.Zero(t, gateAfter(t, now, streaming).statementAge(now.Add(mediumSilence)))
 	for _, turns := range [][]turn{unseen, streaming, closing} {
-		assert.False(t, gateAfter(t, now, turns).finished(now, now.Add(longSilence-1)))
-		assert.True(t, gateAfter(t, now, turns).finished(now, now.Add(longSilence)))
+		assert.False(t, gateAfter(t, now, turns).workEndedSince(now, now.Add(longSilence-1)))
+		assert.True(t, gateAfter(t, now, turns).workEndedSince(now, now.Add(longSilence)))
 	}
-	assert.False(t, gateAfter(t, now, unseenBusy).finished(now, now.Add(time.Hour)))
+	assert.False(t, gateAfter(t, now, unseenBusy).workEndedSince(now, now.Add(time.Hour)))
 }
 
-func TestQueriesThatChangeTableLocks(t *testing.T) {
+func TestProxyDetectsQueriesThatChangeTableLocks(t *testing.T) {
 	for query, want := range map[string]lockChange{
 		"LOCK TABLES `t` WRITE":                         takesLocks,
 		"\x00\x01lock table t read":                     takesLocks,
@@ -162,25 +162,25 @@ func TestQueriesThatChangeTableLocks(t *testing.T) {
 	}
 }
 
-func TestMachinesSpreadOverTheReadersOfTheirZone(t *testing.T) {
+func TestWebServersSpreadOverReadersOfTheirZone(t *testing.T) {
 	servers := []server{{"far:3306", "b"}, {"near1:3306", "a"}, {"near2:3306", "a"}}
 	picked := map[string]int{}
 	for machine := range 'z' - 'a' {
-		picked[inOrder(servers, "web-"+string('a'+machine), "a", nil)[0].addr]++
+		picked[sortServers(servers, "web-"+string('a'+machine), "a", nil)[0].addr]++
 	}
 	assert.Zero(t, picked["far:3306"])
 	assert.Greater(t, min(picked["near1:3306"], picked["near2:3306"]), 5)
 }
 
-func TestDrainEndsPooledConnectionsBeforeRequests(t *testing.T) {
+func TestDrainClosesPooledConnectionsBeforeShortLivedOnes(t *testing.T) {
 	const ms, pooled, request = time.Millisecond, time.Minute, time.Second
 	for _, c := range []struct {
 		age, drained time.Duration
-		want         moment
+		want         closePolicy
 	}{
 		{pooled, 0, whenIdle}, {pooled, 300 * ms, atBoundary}, {pooled, 600 * ms, atSilence},
 		{request, 0, never}, {request, 600 * ms, never}, {request, 900 * ms, atSilence},
 	} {
-		assert.Equal(t, c.want, momentFor(c.age, c.drained, time.Second-c.drained), "%+v", c)
+		assert.Equal(t, c.want, closePolicyFor(c.age, c.drained, time.Second-c.drained), "%+v", c)
 	}
 }

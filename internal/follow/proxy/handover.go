@@ -38,10 +38,10 @@ type sessionState struct {
 	Client, Server fileIndex
 	Addr           string
 	Began          time.Time
-	Protection     protection
-	Dialog         dialog
+	Protection     passwordProtection
+	Dialog         protocolTracker
 	Traffic        traffic
-	Unsent         unsent
+	Unsent         unsentBytes
 }
 
 // NewHandover returns an empty Handover in the current format.
@@ -78,8 +78,8 @@ func (h *Handover) Close() {
 	}
 }
 
-// add duplicates the connection's socket into h and closes c. If that fails, the next process finds no file at the returned index.
-func (h *Handover) add(c net.Conn) fileIndex {
+// addConn duplicates the connection's socket into h and closes c. If that fails, the next process finds no file at the returned index.
+func (h *Handover) addConn(c net.Conn) fileIndex {
 	defer c.Close()
 	f, err := c.(interface{ File() (*os.File, error) }).File()
 	if err != nil {
@@ -125,14 +125,14 @@ func (d *listener) handOver(h *Handover) {
 	r, _ := d.currentRoute()
 	state := portState{Socket: h.addFile(d.kept), Epoch: r.epoch, Writer: r.writer}
 	for _, client := range d.left {
-		state.Waiting = append(state.Waiting, h.add(client))
+		state.Waiting = append(state.Waiting, h.addConn(client))
 	}
 	d.kept, d.left = nil, nil
 	for _, s := range d.openSessions() {
-		if s.protection != encrypted && s.park() {
-			state.Sessions = append(state.Sessions, sessionState{Client: h.add(s.client), Server: h.add(s.server), Addr: s.addr,
+		if s.protection != encrypted && s.pause() {
+			state.Sessions = append(state.Sessions, sessionState{Client: h.addConn(s.client), Server: h.addConn(s.server), Addr: s.addr,
 				Began: s.began, Protection: s.protection, Dialog: s.gate.dialog, Traffic: s.gate.traffic, Unsent: s.unsent})
-			d.ended(s)
+			d.unregister(s)
 		}
 	}
 	h.Ports[d.addr] = state
@@ -160,7 +160,7 @@ func (d *listener) takeOver(h *Handover, state portState) error {
 	defer d.mu.Unlock()
 	d.route.epoch, d.route.writer = state.Epoch, state.Writer
 	for _, was := range state.Sessions {
-		if s := d.sessionOf(h, was); s != nil {
+		if s := d.restoreSession(h, was); s != nil {
 			d.sessions[s], d.inherited = struct{}{}, append(d.inherited, s)
 		}
 	}
@@ -171,12 +171,12 @@ func (d *listener) takeOver(h *Handover, state portState) error {
 		}
 	}
 	d.p.logger.Info("connections taken over", "addr", d.addr, "sessions", len(d.inherited), "lost", len(state.Sessions)-len(d.inherited))
-	d.acceptAt(l)
+	d.startAccepting(l)
 	return nil
 }
 
-// sessionOf rebuilds a session from a Handover. It returns nil if one of its two connections is lost.
-func (d *listener) sessionOf(h *Handover, was sessionState) *session {
+// restoreSession rebuilds a session from a Handover. It returns nil if one of its two connections is lost.
+func (d *listener) restoreSession(h *Handover, was sessionState) *session {
 	client, err := h.conn(was.Client)
 	if err != nil {
 		return nil
@@ -187,10 +187,10 @@ func (d *listener) sessionOf(h *Handover, was sessionState) *session {
 		_ = client.Close()
 		return nil
 	}
-	_ = server.SetKeepAliveConfig(alive)
+	_ = server.SetKeepAliveConfig(keepAlive)
 	s := newSession(d, was.Addr)
 	s.began, s.protection, s.gate.dialog, s.gate.traffic, s.unsent = was.Began, was.Protection, was.Dialog, was.Traffic, was.Unsent
-	s.join(client, server)
+	s.attach(client, server)
 	return s
 }
 

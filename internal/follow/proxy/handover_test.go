@@ -34,7 +34,7 @@ func handOver(t *testing.T, p *proxy.Proxy, cfg proxy.Config) func() *proxy.Prox
 	}
 }
 
-func TestRestartKeepsPortsAndSessions(t *testing.T) {
+func TestProxyRestartKeepsPortsAndSessions(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		db1 := newMaster(t, "db1")
 		p, cfg := newProxyAt(t, address, time.Minute)
@@ -58,7 +58,7 @@ func TestRestartKeepsPortsAndSessions(t *testing.T) {
 	})
 }
 
-func TestRestartSendsNothingToAMasterThatWasReplacedMeanwhile(t *testing.T) {
+func TestRestartedProxySendsNothingToReplacedMaster(t *testing.T) {
 	db1 := newMaster(t, "db1")
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, db1))
@@ -70,7 +70,7 @@ func TestRestartSendsNothingToAMasterThatWasReplacedMeanwhile(t *testing.T) {
 	assert.Empty(t, db1.received())
 }
 
-func TestInheritedSessionsEndWithoutAConfig(t *testing.T) {
+func TestInheritedSessionsAreClosedIfNoConfigArrives(t *testing.T) {
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, newMaster(t, "db1")))
 	c := login(t, cfg.Writer, inClear)
@@ -79,7 +79,7 @@ func TestInheritedSessionsEndWithoutAConfig(t *testing.T) {
 	c.closed()
 }
 
-func TestHandoverInAnotherFormatIsClosed(t *testing.T) {
+func TestHandoverOfUnknownFormatClosesItsConnections(t *testing.T) {
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, newMaster(t, "db1")))
 	c := login(t, cfg.Writer, inClear)
@@ -95,7 +95,7 @@ func TestHandoverInAnotherFormatIsClosed(t *testing.T) {
 	c.closed()
 }
 
-func TestRestartLosesNoByteOfFullConnections(t *testing.T) {
+func TestRestartLosesNoBytesWhenSocketBuffersAreFull(t *testing.T) {
 	data := make([]byte, 48<<20) // more than the kernel's buffers hold
 	_, _ = rand.Read(data)
 	db1 := newBackend(t, "db1")
@@ -117,7 +117,7 @@ func TestRestartLosesNoByteOfFullConnections(t *testing.T) {
 	}
 }
 
-func TestStopLetsATransactionEndAndServesMeanwhile(t *testing.T) {
+func TestShutdownWaitsForTransactionAndKeepsServing(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		db1 := newMaster(t, "db1")
 		p, cfg := newProxyAt(t, address, time.Minute)
@@ -142,7 +142,7 @@ func TestStopLetsATransactionEndAndServesMeanwhile(t *testing.T) {
 	})
 }
 
-func TestStopWaitsForASwitchover(t *testing.T) {
+func TestShutdownWaitsForSwitchover(t *testing.T) {
 	db1 := newMaster(t, "db1")
 	p, _ := newProxy(t, time.Minute)
 	follow(t, p, document(1, db1))

@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// requestAge is the age from which a connection counts as pooled. A younger one belongs to one web request, and closes by itself.
-	requestAge = 3 * time.Second
-	// poolPatience is how long a pooled connection may take to return to its pool. Replacement connections wait meanwhile.
-	poolPatience = 250 * time.Millisecond
+	// pooledAge is the age from which a connection counts as pooled. A younger one belongs to one web request, and closes by itself.
+	pooledAge = 3 * time.Second
+	// poolReturnTimeout is how long a pooled connection may take to return to its pool. Replacement connections wait meanwhile.
+	poolReturnTimeout = 250 * time.Millisecond
 	// shortDrain is the timeout of a drain outside a switchover.
 	shortDrain = time.Second
-	// poolLastCall is how long before the drain deadline a short silence closes a pooled connection that cannot be tracked. A busy
+	// pooledCloseMargin is how long before the drain deadline a short silence closes a pooled connection that cannot be tracked. A busy
 	// one needs that long to have a silence, and the deadline might cut it before its COMMIT.
-	poolLastCall = 500 * time.Millisecond
-	// lastCall is how long before the drain deadline short-lived connections are treated like pooled ones.
-	lastCall = 150 * time.Millisecond
-	// lastStatement is how long before the drain deadline new statements are stopped. They would meet a read-only master.
-	lastStatement = 20 * time.Millisecond
+	pooledCloseMargin = 500 * time.Millisecond
+	// requestCloseMargin is how long before the drain deadline short-lived connections are treated like pooled ones.
+	requestCloseMargin = 150 * time.Millisecond
+	// statementMargin is how long before the drain deadline new statements are stopped. They would meet a read-only master.
+	statementMargin = 20 * time.Millisecond
 	// drainPoll is how often a drain checks the sessions that are still busy.
 	drainPoll = 2 * time.Millisecond
 )
@@ -60,11 +60,14 @@ func drain(ctx context.Context, working []*session) error {
 	defer poll.Stop()
 	for {
 		now, left := time.Now(), timeLeft(ctx)
-		working = slices.DeleteFunc(working, func(s *session) bool { return s.endAt(momentFor(now.Sub(s.began), now.Sub(began), left), now) })
+		working = slices.DeleteFunc(working, func(s *session) bool {
+			return s.endAt(closePolicyFor(now.Sub(s.began), now.Sub(began), left),
+				now)
+		})
 		switch {
 		case len(working) == 0:
 			return nil
-		case left <= lastStatement:
+		case left <= statementMargin:
 			for _, s := range working {
 				s.endAt(afterAnswer, now)
 			}
@@ -79,22 +82,22 @@ func drain(ctx context.Context, working []*session) error {
 }
 
 // endAt schedules the session's close for the next moment that when allows, and reports whether the session has ended.
-func (s *session) endAt(when moment, now time.Time) bool {
+func (s *session) endAt(when closePolicy, now time.Time) bool {
 	if s.gate.endAt(when, now) {
-		s.showEnd()
+		s.signalEOF()
 		s.cut()
 	}
 	return s.isCut() || s.ended.Load()
 }
 
-// momentFor decides when a drain may close a session, from the session's age, the time drained so far and the time left.
-func momentFor(age, drained, left time.Duration) moment {
+// closePolicyFor decides when a drain may close a session, from the session's age, the time drained so far and the time left.
+func closePolicyFor(age, drained, left time.Duration) closePolicy {
 	switch {
-	case left <= lastCall, left <= poolLastCall && age >= requestAge:
+	case left <= requestCloseMargin, left <= pooledCloseMargin && age >= pooledAge:
 		return atSilence
-	case age < requestAge && drained < shortDrain:
+	case age < pooledAge && drained < shortDrain:
 		return never
-	case drained < poolPatience:
+	case drained < poolReturnTimeout:
 		return whenIdle
 	}
 	return atBoundary
@@ -137,7 +140,7 @@ func (d *listener) endHold() {
 // d.mu.
 func (d *listener) setHolds(n int) {
 	d.holds = n
-	if d.route.leadsTo(d.route.writer) {
-		d.endRoute()
+	if d.route.includes(d.route.writer) {
+		d.signalRouteChange()
 	}
 }

@@ -22,7 +22,7 @@ type listener struct {
 	p     *Proxy
 	done  chan struct{} // closed with the listener
 	slots chan struct{} // taken while a connection is made
-	queue queue
+	queue waitQueue
 
 	serving sync.WaitGroup // the loop that accepts, and the clients that have no server yet
 
@@ -41,20 +41,20 @@ type listener struct {
 }
 
 const (
-	// atOnce limits concurrent connection attempts: after a failover thousands of clients may wait for one server.
-	atOnce = 256
-	// failedFor is how long an unreachable server is tried last.
-	failedFor = 3 * time.Second
-	// grace is how long a connection may keep working after its server was removed from the readers.
-	grace = time.Minute
-	// cancellable is how long a statement must have run before its client may want to cancel it.
-	cancellable = 50 * time.Millisecond
+	// maxParallelDials limits concurrent connection attempts: after a failover thousands of clients may wait for one server.
+	maxParallelDials = 256
+	// dialFailurePenalty is how long an unreachable server is tried last.
+	dialFailurePenalty = 3 * time.Second
+	// readerGrace is how long a connection may keep working after its server was removed from the readers.
+	readerGrace = time.Minute
+	// minCancellableAge is how long a statement must have run before its client may want to cancel it.
+	minCancellableAge = 50 * time.Millisecond
 	// acceptPause is how long the listener waits when the process has too many files open.
 	acceptPause = 100 * time.Millisecond
 )
 
 func newListener(p *Proxy, at port) *listener {
-	d := &listener{p: p, port: at, slots: make(chan struct{}, atOnce), over: make(chan struct{}),
+	d := &listener{p: p, port: at, slots: make(chan struct{}, maxParallelDials), over: make(chan struct{}),
 		done:  make(chan struct{}),
 		route: route{why: "no config was received yet"}, sessions: map[*session]struct{}{}, failed: map[string]time.Time{}}
 	d.queue.logger = p.logger.With("for", string(at.purpose))
@@ -72,12 +72,12 @@ func (d *listener) listen(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.acceptAt(l)
+	d.startAccepting(l)
 	return nil
 }
 
-// acceptAt starts the accept loop on l. The caller holds d.mu.
-func (d *listener) acceptAt(l net.Listener) {
+// startAccepting starts the accept loop on l. The caller holds d.mu.
+func (d *listener) startAccepting(l net.Listener) {
 	d.socket = l
 	d.p.logger.Info("listening", "addr", d.addr, "for", string(d.purpose))
 	d.serving.Go(func() { d.accept(l) })
@@ -118,7 +118,7 @@ func (d *listener) accept(l net.Listener) {
 			return
 		case !crowded:
 			crowded = true
-			d.p.logger.Error("connections are not accepted and wait", "addr", d.addr, "error", advise(err))
+			d.p.logger.Error("connections are not accepted and wait", "addr", d.addr, "error", withFileLimitHint(err))
 		}
 		select {
 		case <-d.done:
@@ -128,8 +128,8 @@ func (d *listener) accept(l net.Listener) {
 	}
 }
 
-// advise adds advice about LimitNOFILE to a "too many open files" error.
-func advise(err error) error {
+// withFileLimitHint adds advice about LimitNOFILE to a "too many open files" error.
+func withFileLimitHint(err error) error {
 	if errors.Is(err, syscall.EMFILE) {
 		return fmt.Errorf("%w: raise LimitNOFILE of the service; each connection needs two", err)
 	}
@@ -156,21 +156,21 @@ func (d *listener) stopAccepting(keep bool) {
 		return
 	}
 	close(d.done)
-	d.endRoute()
+	d.signalRouteChange()
 	switch {
 	case d.socket == nil:
 	case keep:
 		var err error
 		if d.kept, err = socket.Detach(d.socket); err != nil {
-			d.p.logger.Error("port closed", "addr", d.addr, "error", advise(err))
+			d.p.logger.Error("port closed", "addr", d.addr, "error", withFileLimitHint(err))
 		}
 	default:
 		_ = d.socket.Close()
 	}
 }
 
-// leave keeps a client that has no server yet for the next process. It returns false if no handover is in progress.
-func (d *listener) leave(client net.Conn) bool {
+// keepForHandover keeps a client that has no server yet for the next process. It returns false if no handover is in progress.
+func (d *listener) keepForHandover(client net.Conn) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.kept != nil {
@@ -185,8 +185,8 @@ func (d *listener) openSessions() []*session {
 	return slices.Collect(maps.Keys(d.sessions))
 }
 
-// endRoute makes pending connection attempts read the route again. The caller holds d.mu.
-func (d *listener) endRoute() {
+// signalRouteChange makes pending connection attempts read the route again. The caller holds d.mu.
+func (d *listener) signalRouteChange() {
 	close(d.over)
 	d.over = make(chan struct{})
 }
@@ -226,14 +226,14 @@ func (d *listener) setRoute(now route) (changed bool) {
 		return false
 	}
 	d.route = now
-	maps.DeleteFunc(d.failed, func(addr string, _ time.Time) bool { return !now.leadsTo(addr) })
-	d.endRoute()
+	maps.DeleteFunc(d.failed, func(addr string, _ time.Time) bool { return !now.includes(addr) })
+	d.signalRouteChange()
 	var dead, leaving []*session
 	for s := range d.sessions {
 		switch fateOf(s.addr, before, now) {
-		case dies:
+		case cutSession:
 			dead = append(dead, s)
-		case leaves:
+		case drainSession:
 			leaving = append(leaving, s)
 		}
 	}
@@ -251,15 +251,15 @@ func (d *listener) setRoute(now route) (changed bool) {
 
 // drainReaders closes sessions whose server is no longer a reader: each as soon as it is known to be idle, and all after readerGrace.
 func (d *listener) drainReaders(leaving []*session) {
-	end := time.After(grace)
-	look := time.NewTicker(quietFor)
+	end := time.After(readerGrace)
+	look := time.NewTicker(mediumSilence)
 	defer look.Stop()
 	for len(leaving) > 0 {
 		select {
 		case <-d.done:
 			return
 		case <-end:
-			leaving = d.stillLeaving(leaving)
+			leaving = d.stillDraining(leaving)
 			ctx, cancel := context.WithTimeout(context.Background(), shortDrain)
 			_ = drain(ctx, slices.Clone(leaving)) // they have had their time
 			cancel()
@@ -267,30 +267,30 @@ func (d *listener) drainReaders(leaving []*session) {
 			return
 		case <-look.C:
 		}
-		leaving = d.stillLeaving(leaving)
+		leaving = d.stillDraining(leaving)
 		for _, s := range leaving {
-			if s.gate.unusedFor(quietFor, time.Now()) {
+			if s.gate.isIdleFor(mediumSilence, time.Now()) {
 				s.cut()
 			}
 		}
 	}
 }
 
-// stillLeaving returns the sessions that are still open and whose server has not become a reader again.
-func (d *listener) stillLeaving(some []*session) []*session {
+// stillDraining returns the sessions that are still open and whose server has not become a reader again.
+func (d *listener) stillDraining(some []*session) []*session {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var out []*session
 	for _, s := range some {
-		if _, there := d.sessions[s]; there && !d.route.leadsTo(s.addr) {
+		if _, there := d.sessions[s]; there && !d.route.includes(s.addr) {
 			out = append(out, s)
 		}
 	}
 	return out
 }
 
-// admit adds a session to the listener. It returns false if the route has changed since the connection attempt began.
-func (d *listener) admit(s *session, begun <-chan struct{}) bool {
+// register adds a session to the listener. It returns false if the route has changed since the connection attempt began.
+func (d *listener) register(s *session, begun <-chan struct{}) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.over != begun || d.closed() {
@@ -300,7 +300,7 @@ func (d *listener) admit(s *session, begun <-chan struct{}) bool {
 	return true
 }
 
-func (d *listener) ended(s *session) {
+func (d *listener) unregister(s *session) {
 	s.ended.Store(true)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -314,27 +314,27 @@ func (d *listener) rankServers(r route) []server {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now, merits := time.Now(), map[string]merit{}
+	now, merits := time.Now(), map[string]serverStats{}
 	for addr, at := range d.failed {
-		merits[addr] = merit{failing: now.Sub(at) < failedFor}
+		merits[addr] = serverStats{failing: now.Sub(at) < dialFailurePenalty}
 	}
 	for s := range d.sessions {
-		if running := s.gate.running(now); running >= cancellable {
-			merits[s.addr] = merit{merits[s.addr].failing, max(merits[s.addr].running, running)}
+		if running := s.gate.statementAge(now); running >= minCancellableAge {
+			merits[s.addr] = serverStats{merits[s.addr].failing, max(merits[s.addr].running, running)}
 		}
 	}
-	return inOrder(r.servers, d.p.machine, d.p.cfg.Zone, merits)
+	return sortServers(r.servers, d.p.machine, d.p.cfg.Zone, merits)
 }
 
-// unreachable records a failed connection attempt, so that the server is tried last for a while.
-func (d *listener) unreachable(addr string) {
+// markUnreachable records a failed connection attempt, so that the server is tried last for a while.
+func (d *listener) markUnreachable(addr string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.failed[addr] = time.Now()
 }
 
-// local returns the bound TCP address. It is zero for a Unix socket, and before the port is open.
-func (d *listener) local() netip.AddrPort {
+// localAddr returns the bound TCP address. It is zero for a Unix socket, and before the port is open.
+func (d *listener) localAddr() netip.AddrPort {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.socket == nil || d.isSocket() {

@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestWithARealServer(t *testing.T) {
+func TestProxyWorksWithRealMySQLServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a real MySQL server")
 	}

@@ -4,12 +4,12 @@ import "encoding/binary"
 
 // The constants and formats in this file are from "Client/Server Protocol" in MySQL's source documentation.
 const (
-	// packetHead is the size of a MySQL packet header: three bytes of payload length and a sequence number.
-	packetHead = 4
-	// fullPacket is the payload length that means that the message continues in the next packet.
-	fullPacket = 1<<24 - 1
-	// keptBytes is how much of a message the proxy inspects: enough for a query's first words after a comment.
-	keptBytes = 256
+	// headerBytes is the size of a MySQL packet header: three bytes of payload length and a sequence number.
+	headerBytes = 4
+	// maxPayloadBytes is the payload length that means that the message continues in the next packet.
+	maxPayloadBytes = 1<<24 - 1
+	// maxInspectedBytes is how much of a message the proxy inspects: enough for a query's first words after a comment.
+	maxInspectedBytes = 256
 )
 
 // The first bytes of a server's messages.
@@ -39,19 +39,19 @@ const (
 	statusLastRowSent   = 1 << 7
 )
 
-// errorNumber is ER_SERVER_SHUTDOWN.
-const errorNumber = 1053
+// errorServerShutdown is ER_SERVER_SHUTDOWN.
+const errorServerShutdown = 1053
 
 // message is the start of one MySQL protocol message, which may span several packets.
 type message struct {
 	number byte   // of its first packet
 	long   bool   // it has several packets
-	start  []byte // keptBytes at most, valid until the next message
+	start  []byte // maxInspectedBytes at most, valid until the next message
 }
 
 // framer splits one direction of a connection into MySQL messages, however the bytes arrive.
 type framer struct {
-	Head   [packetHead]byte
+	Head   [headerBytes]byte
 	InHead int // how much of the head has come
 	Left   int // bytes of the packet that have not come
 	Number byte
@@ -62,22 +62,22 @@ type framer struct {
 // next consumes b up to the end of a message. whole is false if b ended before that.
 func (f *framer) next(b []byte) (m message, rest []byte, whole bool) {
 	for len(b) > 0 {
-		if f.InHead < packetHead {
+		if f.InHead < headerBytes {
 			n := copy(f.Head[f.InHead:], b)
-			if f.InHead, b = f.InHead+n, b[n:]; f.InHead < packetHead {
+			if f.InHead, b = f.InHead+n, b[n:]; f.InHead < headerBytes {
 				break
 			}
-			if f.Left = lengthOf(f.Head[:]); !f.Long {
-				f.Number = f.Head[packetHead-1]
+			if f.Left = payloadLength(f.Head[:]); !f.Long {
+				f.Number = f.Head[headerBytes-1]
 			}
 		}
 		n := min(f.Left, len(b))
-		f.Start = append(f.Start, b[:min(n, keptBytes-len(f.Start))]...)
+		f.Start = append(f.Start, b[:min(n, maxInspectedBytes-len(f.Start))]...)
 		if f.Left, b = f.Left-n, b[n:]; f.Left > 0 {
 			break
 		}
 		f.InHead = 0
-		if lengthOf(f.Head[:]) == fullPacket {
+		if payloadLength(f.Head[:]) == maxPayloadBytes {
 			f.Long = true
 			continue
 		}
@@ -88,30 +88,30 @@ func (f *framer) next(b []byte) (m message, rest []byte, whole bool) {
 	return message{}, nil, false
 }
 
-// between reports whether the stream is between two messages.
-func (f *framer) between() bool { return f.InHead == 0 && !f.Long }
+// atBoundary reports whether the stream is between two messages.
+func (f *framer) atBoundary() bool { return f.InHead == 0 && !f.Long }
 
-func lengthOf(head []byte) int { return int(head[0]) | int(head[1])<<8 | int(head[2])<<16 }
+func payloadLength(head []byte) int { return int(head[0]) | int(head[1])<<8 | int(head[2])<<16 }
 
-// packetOf returns a MySQL packet with this sequence number and payload. The payload must be shorter than fullPacket.
-func packetOf(number byte, payload []byte) []byte {
+// newPacket returns a MySQL packet with this sequence number and payload. The payload must be shorter than maxPayloadBytes.
+func newPacket(number byte, payload []byte) []byte {
 	return append([]byte{byte(len(payload)), byte(len(payload) >> 8), byte(len(payload) >> 16), number}, payload...)
 }
 
-// errorOf returns a MySQL error packet with ER_SERVER_SHUTDOWN. Sequence number 0 replaces the greeting, and has no SQL state.
-func errorOf(number byte, text string) []byte {
+// newErrorPacket returns a MySQL error packet with ER_SERVER_SHUTDOWN. Sequence number 0 replaces the greeting, and has no SQL state.
+func newErrorPacket(number byte, text string) []byte {
 	const most = 512 // what clients keep of a message
-	payload := binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorNumber)
+	payload := binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorServerShutdown)
 	if number > 0 {
 		payload = append(payload, "#08S01"...) // the connection has failed
 	}
-	return packetOf(number, append(payload, text[:min(len(text), most)]...))
+	return newPacket(number, append(payload, text[:min(len(text), most)]...))
 }
 
-// interruption returns the error packet of a killed statement, ER_QUERY_INTERRUPTED. Frameworks would retry after the error of
-// errorOf.
-func interruption(text string) []byte {
-	return packetOf(1, append(binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorInterrupted), "#70100"+text...))
+// newInterruptedPacket returns the error packet of a killed statement, ER_QUERY_INTERRUPTED. Frameworks would retry after the error of
+// newErrorPacket.
+func newInterruptedPacket(text string) []byte {
+	return newPacket(1, append(binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorInterrupted), "#70100"+text...))
 }
 
 // statusOfOK returns the status flags of an OK packet, which follow two length-encoded integers.

@@ -56,7 +56,7 @@ func (p *Proxy) Listen(ctx context.Context) error {
 // Follow routes new connections by d, and returns once all connections to an old master are cut. It reports whether a route changed. A
 // product that is no longer published keeps its servers, because d names no replacement.
 func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
-	name, err := choose(p.product, d)
+	name, err := chooseProduct(p.product, d)
 	if err == nil {
 		p.product = name
 	}
@@ -68,9 +68,9 @@ func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 	return changed, err
 }
 
-// choose returns the product that the proxy serves. Without a configured name it is the only one published when the proxy starts,
+// chooseProduct returns the product that the proxy serves. Without a configured name it is the only one published when the proxy starts,
 // even if others are added later.
-func choose(product string, d *publish.Document) (string, error) {
+func chooseProduct(product string, d *publish.Document) (string, error) {
 	names := slices.Sorted(maps.Keys(d.Products))
 	switch {
 	case len(names) == 0:
@@ -89,7 +89,7 @@ func choose(product string, d *publish.Document) (string, error) {
 
 // Preview describes the servers that each port would connect to, one line for each port.
 func Preview(cfg Config, d *publish.Document) ([]string, error) {
-	name, err := choose(cfg.Product, d)
+	name, err := chooseProduct(cfg.Product, d)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Name(), err)
 	}
@@ -104,15 +104,15 @@ func Preview(cfg Config, d *publish.Document) ([]string, error) {
 func (p *Proxy) listensAt(addr string) bool {
 	to, err := netip.ParseAddrPort(addr)
 	for _, d := range p.listeners {
-		if own := d.local(); err == nil && own.Port() == to.Port() &&
-			(own.Addr() == to.Addr() || own.Addr().IsUnspecified() && ofThisMachine(to.Addr())) {
+		if own := d.localAddr(); err == nil && own.Port() == to.Port() &&
+			(own.Addr() == to.Addr() || own.Addr().IsUnspecified() && isLocalIP(to.Addr())) {
 			return true
 		}
 	}
 	return false
 }
 
-func ofThisMachine(addr netip.Addr) bool {
+func isLocalIP(addr netip.Addr) bool {
 	all, err := net.InterfaceAddrs()
 	return err == nil && slices.ContainsFunc(all, func(a net.Addr) bool {
 		prefix, err := netip.ParsePrefix(a.String())

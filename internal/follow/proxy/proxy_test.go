@@ -106,8 +106,8 @@ func TestNewConnectionsWaitForTheNextMaster(t *testing.T) {
 	}
 }
 
-// TestClientIsToldWhyItGetsNoServer reads the reason with a real client of MySQL.
-func TestClientIsToldWhyItGetsNoServer(t *testing.T) {
+// TestClientGetsErrorWithReasonWhenNoServerIsAvailable reads the reason with a real client of MySQL.
+func TestClientGetsErrorWithReasonWhenNoServerIsAvailable(t *testing.T) {
 	db1, full := newBackend(t, "db1"), newBackend(t, "db2")
 	db1.kill()
 	full.greeting = packet("\xff\x10\x04Too many connections")
@@ -143,7 +143,7 @@ func TestClientIsToldWhyItGetsNoServer(t *testing.T) {
 	assert.ErrorContains(t, err, "write one of crm, shop before the address, as in --proxy crm=127.0.0.1:3306")
 }
 
-func TestReaders(t *testing.T) {
+func TestReaderPortRoutesToPublishedReaders(t *testing.T) {
 	db1, far := newBackend(t, "db1").start(), newBackend(t, "far").start()
 	near := map[string]*backend{"\x0anear1": newMaster(t, "near1"), "\x0anear2": newMaster(t, "near2")}
 	p, cfg := newProxy(t, time.Minute)
@@ -178,7 +178,7 @@ func TestReaders(t *testing.T) {
 	})
 }
 
-func TestCancelFindsAStatementAtAReaderOfAnotherZone(t *testing.T) {
+func TestCancelReachesStatementOnReaderInAnotherZone(t *testing.T) {
 	db1, near, far := newBackend(t, "db1").start(), newMaster(t, "near"), newMaster(t, "far")
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, db1, far.server("b")))
@@ -195,8 +195,8 @@ func TestCancelFindsAStatementAtAReaderOfAnotherZone(t *testing.T) {
 	require.Eventually(t, func() bool { return next() == "\x0afar" }, 20*time.Second, 10*time.Millisecond)
 }
 
-// TestSlowClientHoldsUpNobody: what one client does not take waits at its server, and comes whole in the end.
-func TestSlowClientHoldsUpNobody(t *testing.T) {
+// TestSlowClientDoesNotBlockOthers: what one client does not take waits at its server, and comes whole in the end.
+func TestSlowClientDoesNotBlockOthers(t *testing.T) {
 	const size = 64 << 20
 	data := make([]byte, size)
 	_, _ = rand.Read(data)
@@ -240,7 +240,7 @@ func TestSlowClientHoldsUpNobody(t *testing.T) {
 	assert.Equal(t, want[:], hash.Sum(nil))
 }
 
-func TestPortThatCannotBeOpened(t *testing.T) {
+func TestListenReportsPortThatCannotBeOpened(t *testing.T) {
 	db1 := newBackend(t, "db1")
 	taken := db1.socket.Addr().String()
 	p := proxy.New(proxy.Config{Writer: taken}, hclog.NewNullLogger())
@@ -262,7 +262,7 @@ func TestProxyDoesNotConnectToItself(t *testing.T) {
 	assert.Contains(t, connect(t, cfg.Writer).greeted(), "it is this proxy itself")
 }
 
-func TestClientsThatLeaveAreForgotten(t *testing.T) {
+func TestProxyForgetsDisconnectedClients(t *testing.T) {
 	db1 := newBackend(t, "db1").start()
 	p, cfg := newProxy(t, time.Minute)
 	for range 20 {
@@ -278,7 +278,7 @@ func TestClientsThatLeaveAreForgotten(t *testing.T) {
 	assert.Equal(t, 1, db1.connections())
 }
 
-func TestPreview(t *testing.T) {
+func TestPreviewListsRouteOfEachPort(t *testing.T) {
 	cfg := proxy.Config{Writer: "127.0.0.1:3306", Readers: "127.0.0.1:3307"}
 	d := &publish.Document{Products: map[string]publish.Product{"shop": {Epoch: 7, Writer: &publish.Server{Host: "db1", Port: 3306}}}}
 	lines, err := proxy.Preview(cfg, d)

@@ -15,10 +15,10 @@ const pumpBuffer = 16 << 10
 // pump copies bytes between client and server through the gate, with one goroutine for each direction, until the session ends or is
 // paused.
 func (s *session) pump() {
-	if l := s.login(); l != nil {
+	if l := s.prepareServerConn(); l != nil {
 		var up sync.WaitGroup
-		up.Go(func() { s.toServer(l) })
-		if err := s.toClient(l); !s.parkedBy(err) {
+		up.Go(func() { s.copyToServer(l) })
+		if err := s.copyToClient(l); !s.isPauseError(err) {
 			s.cut()
 		}
 		up.Wait()
@@ -26,54 +26,54 @@ func (s *session) pump() {
 	cut := s.isCut()
 	close(s.stopped)
 	if cut {
-		s.listener.ended(s)
-		s.hangUp()
+		s.listener.unregister(s)
+		s.closeClient()
 	}
 }
 
-// hangUp closes the client's connection. After an error packet it first discards the client's input: on a Unix socket, a client that
+// closeClient closes the client's connection. After an error packet it first discards the client's input: on a Unix socket, a client that
 // cannot write its next command reads no response.
-func (s *session) hangUp() {
+func (s *session) closeClient() {
 	defer s.client.Close()
-	if s.told && s.closeWrite() {
-		_ = s.client.SetReadDeadline(time.Now().Add(grace))
+	if s.errorSent && s.closeWrite() {
+		_ = s.client.SetReadDeadline(time.Now().Add(readerGrace))
 		_, _ = io.Copy(io.Discard, s.client)
 	}
 }
 
-// login returns the server connection, after starting TLS on it if the password needs that. It returns nil if this ended the
+// prepareServerConn returns the server connection, after starting TLS on it if the password needs that. It returns nil if this ended the
 // session.
-func (s *session) login() *leg {
-	l := &leg{Conn: s.server}
+func (s *session) prepareServerConn() *serverConn {
+	l := &serverConn{Conn: s.server}
 	if s.protection != encrypted {
 		return l
 	}
 	limit := time.AfterFunc(loginTimeout, s.cut)
 	defer limit.Stop()
-	if err := l.encrypt(s.client, &s.gate); err != nil {
-		s.refuse(2, fmt.Sprintf("no TLS connection to %s: %s", s.addr, plain(err)))
+	if err := l.startTLS(s.client, &s.gate); err != nil {
+		s.refuse(2, fmt.Sprintf("no TLS connection to %s: %s", s.addr, unwrapOpError(err)))
 		s.cut()
 		return nil
 	}
 	return l
 }
 
-// parkedBy reports whether err is only the timeout by which a handover paused the session.
-func (s *session) parkedBy(err error) bool {
+// isPauseError reports whether err is only the timeout by which a handover paused the session.
+func (s *session) isPauseError(err error) bool {
 	return s.parked.Load() && errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-func (s *session) toServer(l *leg) {
+func (s *session) copyToServer(l *serverConn) {
 	buffer := make([]byte, pumpBuffer)
-	for send(l, &s.unsent.ToServer) == nil { // else the other direction delivers the server's last words, and ends then
+	for flush(l, &s.unsent.ToServer) == nil { // else the other direction delivers the server's last words, and ends then
 		n, err := s.client.Read(buffer)
 		switch {
 		case errors.Is(err, io.EOF):
 			l.closeWrite()
 			return
-		case s.parkedBy(err):
+		case s.isPauseError(err):
 			return
-		case err != nil || !s.admits(buffer[:n]):
+		case err != nil || !s.awaitGate(buffer[:n]):
 			s.cut()
 			return
 		}
@@ -81,8 +81,8 @@ func (s *session) toServer(l *leg) {
 	}
 }
 
-// admits blocks until the gate lets the client's bytes pass. It returns false if the session ends instead.
-func (s *session) admits(b []byte) bool {
+// awaitGate blocks until the gate lets the client's bytes pass. It returns false if the session ends instead.
+func (s *session) awaitGate(b []byte) bool {
 	for {
 		if verdict := s.gate.fromClient(b, time.Now()); verdict != wait {
 			return verdict == pass
@@ -95,21 +95,21 @@ func (s *session) admits(b []byte) bool {
 	}
 }
 
-// toClient copies the server's bytes to the client. It returns the I/O error that ended the copy, or nil if the proxy ended it.
-func (s *session) toClient(l *leg) error {
+// copyToClient copies the server's bytes to the client. It returns the I/O error that ended the copy, or nil if the proxy ended it.
+func (s *session) copyToClient(l *serverConn) error {
 	buffer := make([]byte, pumpBuffer)
 	s.sending.Lock()
 	defer s.sending.Unlock()
 	for verdict := pass; ; {
-		if err := send(s.client, &s.unsent.ToClient); err != nil || verdict == passLast {
+		if err := flush(s.client, &s.unsent.ToClient); err != nil || verdict == passLast {
 			return err
 		}
 		s.sending.Unlock()
 		n, err := l.Read(buffer)
 		s.sending.Lock()
 		if n == 0 && err != nil { // an error that comes with bytes comes again
-			if !s.parkedBy(err) {
-				s.sayLast(s.gate.farewell())
+			if !s.isPauseError(err) {
+				s.sendFinalPacket(s.gate.finalErrorPacket())
 			}
 			return err
 		}
@@ -117,7 +117,7 @@ func (s *session) toClient(l *leg) error {
 			return nil
 		}
 		if s.protection == noPassword && s.gate.wantsPassword() {
-			s.refuse(buffer[min(n, packetHead)-1], s.addr+" offers no TLS, and the client of a Unix socket would send it the "+
+			s.refuse(buffer[min(n, headerBytes)-1], s.addr+" offers no TLS, and the client of a Unix socket would send it the "+
 				"password in clear: turn TLS on at the server, or connect to the proxy by TCP")
 			return nil
 		}
@@ -125,8 +125,8 @@ func (s *session) toClient(l *leg) error {
 	}
 }
 
-// send writes *b, and leaves the unwritten rest in *b.
-func send(to io.Writer, b *[]byte) error {
+// flush writes *b, and leaves the unwritten rest in *b.
+func flush(to io.Writer, b *[]byte) error {
 	if len(*b) == 0 {
 		return nil
 	}
@@ -136,12 +136,14 @@ func send(to io.Writer, b *[]byte) error {
 }
 
 // refuse sends the client a final error packet with this sequence number and reason.
-func (s *session) refuse(number byte, why string) { s.sayLast(errorOf(number, "failoverd: "+why)) }
+func (s *session) refuse(number byte, why string) {
+	s.sendFinalPacket(newErrorPacket(number, "failoverd: "+why))
+}
 
-func (s *session) sayLast(packet []byte) {
+func (s *session) sendFinalPacket(packet []byte) {
 	if len(packet) > 0 {
-		_ = s.client.SetWriteDeadline(time.Now().Add(refuseLimit))
+		_ = s.client.SetWriteDeadline(time.Now().Add(errorWriteTimeout))
 		_, err := s.client.Write(packet)
-		s.told = err == nil
+		s.errorSent = err == nil
 	}
 }

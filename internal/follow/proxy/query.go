@@ -19,8 +19,8 @@ const (
 // noAttributes precedes the text of a COM_QUERY if the client supports query attributes and sends none.
 const noAttributes = "\x00\x01"
 
-// mayCall reports whether a query may begin with a procedure call, which can commit a part of its work and then fail.
-func mayCall(query []byte) bool {
+// mayCallProcedure reports whether a query may begin with a procedure call, which can commit a part of its work and then fail.
+func mayCallProcedure(query []byte) bool {
 	head := sqltext.Head(strings.TrimPrefix(string(query), noAttributes), sqltext.Mode{}, 1)
 	return len(head) == 0 || head[0].Kind == sqltext.Unclear || head[0].Is("CALL", "EXECUTE")
 }

@@ -7,42 +7,42 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// worthTelling is how long a client must have waited for a server to be counted in the log.
-const worthTelling = 100 * time.Millisecond
+// minLoggedWait is how long a client must have waited for a server to be counted in the log.
+const minLoggedWait = 100 * time.Millisecond
 
-// queue counts the clients that are waiting for a server. When it becomes empty, it logs one summary of the waits.
-type queue struct {
+// waitQueue counts the clients that are waiting for a server. When it becomes empty, it logs one summary of the waits.
+type waitQueue struct {
 	logger hclog.Logger
 
 	mu      sync.Mutex
 	present int
-	ends    map[outcome]int
+	ends    map[waitOutcome]int
 	longest time.Duration
 }
 
-// outcome is how a client's wait for a server ended.
-type outcome string
+// waitOutcome is how a client's wait for a server ended.
+type waitOutcome string
 
 const (
-	connected  outcome = "connected"
-	refused    outcome = "refused"
-	gone       outcome = "gone"       // it left before
-	handedOver outcome = "handedOver" // to the next process
+	connected  waitOutcome = "connected"
+	refused    waitOutcome = "refused"
+	gone       waitOutcome = "gone"       // it left before
+	handedOver waitOutcome = "handedOver" // to the next process
 )
 
-func (q *queue) enter() {
+func (q *waitQueue) enter() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.present++
 }
 
-func (q *queue) leave(how outcome, waited time.Duration) {
+func (q *waitQueue) leave(how waitOutcome, waited time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.present--
-	if waited >= worthTelling {
+	if waited >= minLoggedWait {
 		if q.ends == nil {
-			q.ends = map[outcome]int{}
+			q.ends = map[waitOutcome]int{}
 		}
 		q.ends[how]++
 		q.longest = max(q.longest, waited)
@@ -55,7 +55,7 @@ func (q *queue) leave(how outcome, waited time.Duration) {
 	q.ends, q.longest = nil, 0
 }
 
-func (q *queue) length() int {
+func (q *waitQueue) length() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.present

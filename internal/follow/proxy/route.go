@@ -81,60 +81,60 @@ func (r route) same(other route) bool {
 	return r.epoch == other.epoch && r.writer == other.writer && r.why == other.why && slices.Equal(r.servers, other.servers)
 }
 
-func (r route) leadsTo(addr string) bool {
+func (r route) includes(addr string) bool {
 	return slices.ContainsFunc(r.servers, func(s server) bool { return s.addr == addr })
 }
 
 // withoutWriter returns the route with the writer removed, for use during a switchover hold.
 func (r route) withoutWriter() route {
-	if r.leadsTo(r.writer) {
+	if r.includes(r.writer) {
 		r.servers = slices.DeleteFunc(slices.Clone(r.servers), func(s server) bool { return s.addr == r.writer })
 		r.why = fmt.Sprintf("product %s is in a switchover", r.product)
 	}
 	return r
 }
 
-// fate says whether a route change keeps, drains or cuts an open session.
-type fate int
+// sessionFate says whether a route change keeps, drains or cuts an open session.
+type sessionFate int
 
 const (
-	stays  fate = iota
-	leaves      // its server is no reader any more: it may finish what it does
-	dies        // its server took writes and is not to get another
+	keepSession  sessionFate = iota
+	drainSession             // its server is no reader any more: it may finish what it does
+	cutSession               // its server took writes and is not to get another
 )
 
 // fateOf decides whether a session to addr is kept, drained or cut when the route changes from before to now.
-func fateOf(addr string, before, now route) fate {
+func fateOf(addr string, before, now route) sessionFate {
 	switch {
 	case addr == before.writer && (before.epoch != now.epoch || addr != now.writer):
-		return dies
-	case now.leadsTo(addr):
-		return stays
+		return cutSession
+	case now.includes(addr):
+		return keepSession
 	}
-	return leaves
+	return drainSession
 }
 
-// merit is what the proxy knows about a server when it chooses among several readers.
-type merit struct {
+// serverStats is what the proxy knows about a server when it chooses among several readers.
+type serverStats struct {
 	failing bool          // the latest try to connect failed, a moment ago
 	running time.Duration // of our longest statement there, if it is long enough to be cancelled
 }
 
-// inOrder returns the servers in the order in which to try them. A client cancels a statement on a second connection, which must reach
+// sortServers returns the servers in the order in which to try them. A client cancels a statement on a second connection, which must reach
 // the same server. So a machine sticks to one: where its statement runs, or else one in its zone that a hash of its name picks.
-func inOrder(servers []server, machine, zone string, of map[string]merit) []server {
+func sortServers(servers []server, machine, zone string, of map[string]serverStats) []server {
 	lot := func(s server) []byte {
 		sum := sha256.Sum256([]byte(machine + " " + s.addr))
 		return sum[:]
 	}
 	return slices.SortedFunc(slices.Values(servers), func(a, b server) int {
-		return cmp.Or(last(of[a.addr].failing, of[b.addr].failing), cmp.Compare(of[b.addr].running, of[a.addr].running),
-			last(a.zone != zone, b.zone != zone), bytes.Compare(lot(a), lot(b)))
+		return cmp.Or(compareBools(of[a.addr].failing, of[b.addr].failing), cmp.Compare(of[b.addr].running, of[a.addr].running),
+			compareBools(a.zone != zone, b.zone != zone), bytes.Compare(lot(a), lot(b)))
 	})
 }
 
-// last compares two booleans for sorting, false first.
-func last(a, b bool) int {
+// compareBools compares two booleans for sorting, false first.
+func compareBools(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

@@ -12,10 +12,10 @@ type session struct {
 	listener   *listener
 	addr       string // the server's
 	began      time.Time
-	protection protection
+	protection passwordProtection
 	gate       gate
-	unsent     unsent // belongs to the pump while that runs
-	told       bool   // of its end, by the pump
+	unsent     unsentBytes // belongs to the pump while that runs
+	errorSent  bool        // of its end, by the pump
 
 	started sync.Once
 	resumed chan struct{}
@@ -31,8 +31,8 @@ type session struct {
 	server *net.TCPConn
 }
 
-// unsent is data that has passed the gate, but was not written yet when the session was paused for a handover.
-type unsent struct {
+// unsentBytes is data that has passed the gate, but was not written yet when the session was paused for a handover.
+type unsentBytes struct {
 	ToServer, ToClient []byte
 }
 
@@ -41,16 +41,16 @@ func newSession(d *listener, addr string) *session {
 		resumed: make(chan struct{}, 1), over: make(chan struct{}), stopped: make(chan struct{})}
 }
 
-// greetedBy passes the server's greeting to the gate, and chooses the password protection for a Unix socket client.
-func (s *session) greetedBy(greeting []byte) {
+// onGreeting passes the server's greeting to the gate, and chooses the password protection for a Unix socket client.
+func (s *session) onGreeting(greeting []byte) {
 	s.gate.fromServer(greeting, s.began)
 	if s.listener.isSocket() {
 		s.protection = protectionFor(greeting)
 	}
 }
 
-// join gives the session its two connections. They are closed when the pump ends.
-func (s *session) join(client net.Conn, server *net.TCPConn) {
+// attach gives the session its two connections. They are closed when the pump ends.
+func (s *session) attach(client net.Conn, server *net.TCPConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.client, s.server = client, server
@@ -67,15 +67,15 @@ func (s *session) resume() {
 	if s.isCut() {
 		return // its final error packet is still due
 	}
-	s.gate.open()
+	s.gate.cancelClose()
 	select {
 	case s.resumed <- struct{}{}:
 	default:
 	}
 }
 
-// showEnd half-closes the client's connection at once, without waiting for the pump, because its pool may be checking it right now.
-func (s *session) showEnd() {
+// signalEOF half-closes the client's connection at once, without waiting for the pump, because its pool may be checking it right now.
+func (s *session) signalEOF() {
 	if s.sending.TryLock() {
 		defer s.sending.Unlock()
 		s.closeWrite()
@@ -116,23 +116,23 @@ func (s *session) isCut() bool {
 func (s *session) interrupt() {
 	_ = s.server.SetLinger(0)
 	_ = s.server.Close()
-	_ = s.client.SetReadDeadline(longAgo)
-	_ = s.client.SetWriteDeadline(time.Now().Add(refuseLimit))
+	_ = s.client.SetReadDeadline(pastDeadline)
+	_ = s.client.SetWriteDeadline(time.Now().Add(errorWriteTimeout))
 }
 
-// park stops forwarding and leaves both connections open, for a handover. It returns false if the session was cut.
-func (s *session) park() bool {
+// pause stops forwarding and leaves both connections open, for a handover. It returns false if the session was cut.
+func (s *session) pause() bool {
 	s.parked.Store(true)
-	_ = s.client.SetDeadline(longAgo)
-	_ = s.server.SetDeadline(longAgo)
+	_ = s.client.SetDeadline(pastDeadline)
+	_ = s.server.SetDeadline(pastDeadline)
 	s.resume()
 	s.start()
 	<-s.stopped
 	return !s.isCut()
 }
 
-// longAgo is a deadline that makes blocked I/O return at once.
-var longAgo = time.Unix(1, 0)
+// pastDeadline is a deadline that makes blocked I/O return at once.
+var pastDeadline = time.Unix(1, 0)
 
 // cutAll aborts the sessions. When it returns, none of their bytes can reach a server.
 func cutAll(sessions []*session) {

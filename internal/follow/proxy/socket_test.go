@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 )
 
-func TestParse(t *testing.T) {
+func TestParseReadsProxyFlag(t *testing.T) {
 	for text, want := range map[string]proxy.Config{
 		"shop=127.0.0.1:3306": {Product: "shop", Writer: "127.0.0.1:3306"},
 		"shop=/run/a.sock":    {Product: "shop", Writer: "/run/a.sock"},
@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestSocketOfAnotherProgramIsLeftAlone(t *testing.T) {
+func TestProxyDoesNotReplaceSocketOfAnotherProgram(t *testing.T) {
 	first, cfg := newProxyAt(t, socketPath, time.Minute)
 	second := proxy.New(proxy.Config{Writer: cfg.Writer}, hclog.NewNullLogger())
 	defer second.Close()
@@ -47,7 +47,7 @@ func TestSocketOfAnotherProgramIsLeftAlone(t *testing.T) {
 	assert.Equal(t, "db1", connect(t, cfg.Writer).greeted())
 }
 
-func TestSocketSendsNoPasswordInClear(t *testing.T) {
+func TestUnixSocketClientPasswordIsNeverForwardedInClear(t *testing.T) {
 	db1 := newBackend(t, "db1")
 	db1.greeting = packet("\x0awithout TLS")
 	db1.answer = func(c net.Conn) {

@@ -10,10 +10,10 @@ import (
 
 // The unit's TimeoutStopSec is longer than these and a hold together.
 const (
-	// openWorkLimit is how long a shutdown waits for open transactions.
-	openWorkLimit = 10 * time.Second
-	// finishLimit is how long the shutdown then drains the sessions that it cannot hand over.
-	finishLimit = 5 * time.Second
+	// openWorkTimeout is how long a shutdown waits for open transactions.
+	openWorkTimeout = 10 * time.Second
+	// finalDrainTimeout is how long the shutdown then drains the sessions that it cannot hand over.
+	finalDrainTimeout = 5 * time.Second
 )
 
 // AwaitOpenWork is the first step of a shutdown: it waits for open statements and transactions, and for a switchover in progress. The
@@ -23,7 +23,7 @@ func AwaitOpenWork(proxies ...*Proxy) {
 	for _, p := range proxies {
 		listeners = append(listeners, p.listeners...)
 	}
-	limit := time.Now().Add(openWorkLimit)
+	limit := time.Now().Add(openWorkTimeout)
 	for long := true; long; { // long work can begin during a wait, so only a short wait is the last
 		began := time.Now()
 		var open []*session
@@ -31,16 +31,16 @@ func AwaitOpenWork(proxies ...*Proxy) {
 			open = append(open, d.openSessions()...)
 		}
 		for ; len(open) > 0 && time.Now().Before(limit); time.Sleep(drainPoll) {
-			open = slices.DeleteFunc(open, func(s *session) bool { return s.ended.Load() || s.gate.finished(began, time.Now()) })
+			open = slices.DeleteFunc(open, func(s *session) bool { return s.ended.Load() || s.gate.workEndedSince(began, time.Now()) })
 		}
-		long = time.Since(began) > poolPatience
+		long = time.Since(began) > poolReturnTimeout
 	}
-	for slices.ContainsFunc(listeners, (*listener).held) {
+	for slices.ContainsFunc(listeners, (*listener).isHeld) {
 		time.Sleep(drainPoll)
 	}
 }
 
-func (d *listener) held() bool {
+func (d *listener) isHeld() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.holds > 0
@@ -49,7 +49,7 @@ func (d *listener) held() bool {
 // Finish drains the sessions that cannot be handed over, as before a switchover; their ports stop accepting. Call it after AwaitOpenWork.
 // The error counts the sessions that are still busy.
 func (p *Proxy) Finish(handsOver bool) error {
-	ctx, cancel := context.WithTimeout(context.Background(), finishLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), finalDrainTimeout)
 	defer cancel()
 	failed := make([]error, len(p.listeners))
 	var all sync.WaitGroup

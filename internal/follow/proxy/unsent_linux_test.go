@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestNothingUnsentReachesTheOldMaster(t *testing.T) {
+func TestBufferedBytesNeverReachOldMaster(t *testing.T) {
 	atPortAndSocket(t, nothingUnsentReachesTheOldMaster)
 }
 

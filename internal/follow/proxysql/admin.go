@@ -22,8 +22,8 @@ type admin struct {
 	conn *sql.Conn
 }
 
-// answerTimeout limits each call to ProxySQL, in addition to the context.
-const answerTimeout = 5 * time.Second
+// responseTimeout limits each call to ProxySQL, in addition to the context.
+const responseTimeout = 5 * time.Second
 
 func (c *Config) connect(ctx context.Context) (*admin, error) {
 	password, err := c.Password.Read()
@@ -35,7 +35,7 @@ func (c *Config) connect(ctx context.Context) (*admin, error) {
 	if _, _, err := net.SplitHostPort(c.Admin); err != nil {
 		cfg.Net = "unix"
 	}
-	cfg.Timeout, cfg.ReadTimeout, cfg.WriteTimeout = answerTimeout, answerTimeout, answerTimeout
+	cfg.Timeout, cfg.ReadTimeout, cfg.WriteTimeout = responseTimeout, responseTimeout, responseTimeout
 	cfg.Logger = &mysql.NopLogger{} // what it would print is in the errors
 	connector, err := mysql.NewConnector(cfg)
 	if err != nil {
@@ -58,7 +58,7 @@ func (a *admin) close() {
 // loadServers is the statement that activates changes to mysql_servers.
 const loadServers = "LOAD MYSQL SERVERS TO RUNTIME"
 
-// run executes statements until one fails. Once it has begun, only answerTimeout interrupts it, not ctx: a sent statement must have taken
+// run executes statements until one fails. Once it has begun, only responseTimeout interrupts it, not ctx: a sent statement must have taken
 // effect before a later sync reads the tables.
 func (a *admin) run(ctx context.Context, statements ...string) error {
 	if err := ctx.Err(); err != nil {
@@ -72,24 +72,24 @@ func (a *admin) run(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// groups returns the desired state of the hostgroups that failoverd may change. The error says why it may not change the others.
-func (a *admin) groups(ctx context.Context, products map[string]Hostgroups, d *publish.Document) ([]group, error) {
-	if err := a.checkAlone(ctx); err != nil {
+// managedGroups returns the desired state of the hostgroups that failoverd may change. The error says why it may not change the others.
+func (a *admin) managedGroups(ctx context.Context, products map[string]Hostgroups, d *publish.Document) ([]group, error) {
+	if err := a.checkNoClusterSync(ctx); err != nil {
 		return nil, err
 	}
 	taken, err := a.replicationHostgroups(ctx)
 	if err != nil {
 		return nil, err
 	}
-	groups, unpublished := wanted(products, d)
-	groups, err = withoutTaken(groups, taken)
+	groups, unpublished := desiredGroups(products, d)
+	groups, err = withoutAutoManaged(groups, taken)
 	return groups, errors.Join(unpublished, err)
 }
 
 // load updates the groups in mysql_servers and loads them to runtime. left omits each group for which ProxySQL rejected a statement.
-func (a *admin) load(ctx context.Context, now tables, groups []group) (left []group, refused, err error) {
+func (a *admin) load(ctx context.Context, now configLayers, groups []group) (left []group, refused, err error) {
 	for _, g := range groups {
-		err := a.run(ctx, g.edit(now)...)
+		err := a.run(ctx, g.editSQL(now)...)
 		if _, answered := errors.AsType[*mysql.MySQLError](err); answered {
 			refused = errors.Join(refused, fmt.Errorf("product %s: %w", g.product, err))
 			continue
@@ -105,14 +105,14 @@ func (a *admin) load(ctx context.Context, now tables, groups []group) (left []gr
 // serverSync is the ProxySQL Cluster variable that says after how many differing checks a node copies a peer's servers; 0 is never.
 const serverSync = "admin-cluster_mysql_servers_diffs_before_sync"
 
-// checkAlone returns an error if ProxySQL Cluster syncs servers between nodes. A node drops OFFLINE_HARD rows from such a copy and
+// checkNoClusterSync returns an error if ProxySQL Cluster syncs servers between nodes. A node drops OFFLINE_HARD rows from such a copy and
 // saves an enabled writer to its disk, and a lagging follower would re-enable the old master on all nodes.
-func (a *admin) checkAlone(ctx context.Context) error {
-	peers, err := column[string](ctx, a, "SELECT hostname FROM runtime_proxysql_servers")
+func (a *admin) checkNoClusterSync(ctx context.Context) error {
+	peers, err := queryColumn[string](ctx, a, "SELECT hostname FROM runtime_proxysql_servers")
 	if err != nil || len(peers) == 0 {
 		return err
 	}
-	values, err := column[string](ctx, a, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+quote(serverSync))
+	values, err := queryColumn[string](ctx, a, "SELECT variable_value FROM runtime_global_variables WHERE variable_name="+quote(serverSync))
 	if err != nil || slices.Equal(values, []string{"0"}) {
 		return err
 	}
@@ -121,9 +121,9 @@ func (a *admin) checkAlone(ctx context.Context) error {
 		strings.Join(peers, ", "), serverSync)
 }
 
-// column returns the values of a query that has one column.
-func column[T string | int64](ctx context.Context, a *admin, query string) (values []T, err error) {
-	err = a.each(ctx, query, func(scan func(...any) error) error {
+// queryColumn returns the values of a query that has one column.
+func queryColumn[T string | int64](ctx context.Context, a *admin, query string) (values []T, err error) {
+	err = a.forEachRow(ctx, query, func(scan func(...any) error) error {
 		var value T
 		err := scan(&value)
 		values = append(values, value)
@@ -133,14 +133,14 @@ func column[T string | int64](ctx context.Context, a *admin, query string) (valu
 }
 
 // read returns the groups' rows from the memory, runtime and disk copies of mysql_servers.
-func (a *admin) read(ctx context.Context, groups []group) (now tables, err error) {
-	var marks []mark
+func (a *admin) read(ctx context.Context, groups []group) (now configLayers, err error) {
+	var marks []markedRow
 	for _, layer := range []struct {
 		name string
-		to   *table
+		to   *serverTable
 	}{{"mysql_servers", &now.memory}, {"runtime_mysql_servers", &now.runtime}, {"disk.mysql_servers", &now.disk}} {
-		var found []mark
-		if *layer.to, found, err = a.servers(ctx, layer.name, groups); err != nil {
+		var found []markedRow
+		if *layer.to, found, err = a.readServers(ctx, layer.name, groups); err != nil {
 			return now, err
 		}
 		marks = append(marks, found...)
@@ -148,19 +148,19 @@ func (a *admin) read(ctx context.Context, groups []group) (now tables, err error
 			now.marked = found
 		}
 	}
-	return now, a.noteHolds(ctx, marks)
+	return now, a.markActiveHolds(ctx, marks)
 }
 
-// servers reads the groups' rows from the table named from. marks are those whose comment has the holdMark.
-func (a *admin) servers(ctx context.Context, from string, groups []group) (found table, marks []mark, err error) {
+// readServers reads the groups' rows from the table named from. marks are those whose comment has the holdMark.
+func (a *admin) readServers(ctx context.Context, from string, groups []group) (found serverTable, marks []markedRow, err error) {
 	var ids []string
 	for _, g := range groups {
 		ids = append(ids, strconv.Itoa(g.id))
 	}
-	found = table{}
+	found = serverTable{}
 	query := "SELECT hostgroup_id, hostname, port, status, comment FROM " + from +
 		" WHERE hostgroup_id IN (" + strings.Join(ids, ", ") + ")"
-	err = a.each(ctx, query, func(scan func(...any) error) error {
+	err = a.forEachRow(ctx, query, func(scan func(...any) error) error {
 		var id int
 		var s address
 		var status string
@@ -172,8 +172,8 @@ func (a *admin) servers(ctx context.Context, from string, groups []group) (found
 			found[id] = map[address]string{}
 		}
 		found[id][s] = strings.ToUpper(status) // ProxySQL takes it in small letters too
-		if until, marked := heldUntil(comment.String); marked {
-			marks = append(marks, mark{in: found, hostgroup: id, server: s, until: until})
+		if until, marked := parseHoldDeadline(comment.String); marked {
+			marks = append(marks, markedRow{in: found, hostgroup: id, server: s, until: until})
 		}
 		return nil
 	})
@@ -183,7 +183,7 @@ func (a *admin) servers(ctx context.Context, from string, groups []group) (found
 // replicationHostgroups returns the hostgroups whose servers ProxySQL moves by their read_only, now or after the next LOAD.
 func (a *admin) replicationHostgroups(ctx context.Context) (ids []int, err error) {
 	for _, from := range []string{"mysql_replication_hostgroups", "runtime_mysql_replication_hostgroups"} {
-		err := a.each(ctx, "SELECT writer_hostgroup, reader_hostgroup FROM "+from, func(scan func(...any) error) error {
+		err := a.forEachRow(ctx, "SELECT writer_hostgroup, reader_hostgroup FROM "+from, func(scan func(...any) error) error {
 			var writer, reader int
 			err := scan(&writer, &reader)
 			ids = append(ids, writer, reader)
@@ -196,7 +196,7 @@ func (a *admin) replicationHostgroups(ctx context.Context) (ids []int, err error
 	return ids, nil
 }
 
-func (a *admin) each(ctx context.Context, query string, row func(scan func(...any) error) error) error {
+func (a *admin) forEachRow(ctx context.Context, query string, row func(scan func(...any) error) error) error {
 	rows, err := a.conn.QueryContext(ctx, query)
 	if err != nil {
 		return fmt.Errorf("%s: %w", query, err)

@@ -36,8 +36,8 @@ type admin struct {
 	loaded   []string // the writers in force
 }
 
-// tables have the columns and the checks that matter here.
-const tables = `
+// configLayers have the columns and the checks that matter here.
+const configLayers = `
 CREATE TABLE mysql_servers (hostgroup_id INT CHECK (hostgroup_id >= 0) NOT NULL DEFAULT 0, hostname VARCHAR NOT NULL, port INT CHECK (port BETWEEN 0 AND 65535) NOT NULL DEFAULT 3306,
 	gtid_port INT CHECK ((gtid_port <> port OR gtid_port = 0) AND gtid_port BETWEEN 0 AND 65535) NOT NULL DEFAULT 0,
 	status VARCHAR CHECK (UPPER(status) IN ('ONLINE', 'SHUNNED', 'OFFLINE_SOFT', 'OFFLINE_HARD')) NOT NULL DEFAULT 'ONLINE',
@@ -71,7 +71,7 @@ func newAdmin(t *testing.T, setup string) *admin {
 	path, err := tools.Path("sqlite3")
 	require.NoError(t, err)
 	a := &admin{t: t, sqlite: startSQLite(t, path, tools.Env), writers: 10}
-	_, err = a.query("ATTACH ':memory:' AS disk;" + tables + setup)
+	_, err = a.query("ATTACH ':memory:' AS disk;" + configLayers + setup)
 	require.NoError(t, err)
 	_, err = a.HandleQuery(load)
 	require.NoError(t, err)
@@ -230,8 +230,8 @@ func (a *admin) exec(statements ...string) {
 	}
 }
 
-// servers shows a table, a line a server: hostgroup, host, state, and what a person set.
-func (a *admin) servers(table string) string {
+// readServers shows a table, a line a server: hostgroup, host, state, and what a person set.
+func (a *admin) readServers(table string) string {
 	a.t.Helper()
 	rows, err := a.query("SELECT hostgroup_id || ' ' || hostname || ' ' || status || ' ' || weight || ' ' || max_connections || ' ' || " +
 		"use_ssl || ' ' || comment AS line FROM " + table +

@@ -17,17 +17,17 @@ const (
 	// holdMark and a Unix time are appended to a held writer's comment. They distinguish a hold from an operator's OFFLINE_SOFT, and let
 	// any follower end an expired hold.
 	holdMark = " #failoverd holds until "
-	// ownComment is the SQL for a comment without the mark, and clock that for ProxySQL's own time.
-	ownComment = "substr(comment, 1, instr(comment || '" + holdMark + "', '" + holdMark + "') - 1)"
-	clock      = "strftime('%s','now')"
-	// glance is the pause between two polls of the connections in use.
-	glance = 5 * time.Millisecond
+	// commentWithoutMark is the SQL for a comment without the mark, and clock that for ProxySQL's own time.
+	commentWithoutMark = "substr(comment, 1, instr(comment || '" + holdMark + "', '" + holdMark + "') - 1)"
+	clock              = "strftime('%s','now')"
+	// idlePollInterval is the pause between two polls of the connections in use.
+	idlePollInterval = 5 * time.Millisecond
 )
 
 // Hold implements follow.Holder. It sets the writer OFFLINE_SOFT: open transactions continue, and other statements wait for a server.
 // Neither a hold nor its release enables an OFFLINE_HARD server, so they cannot undo a failover.
 func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
-	named := c.only(product)
+	named := c.hostgroupsOf(product)
 	if len(named) == 0 || d.Products[product].Writer == nil {
 		return nil, nil
 	}
@@ -36,7 +36,7 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		return nil, err
 	}
 	defer a.close()
-	groups, err := a.groups(ctx, named, d)
+	groups, err := a.managedGroups(ctx, named, d)
 	if err != nil {
 		return nil, err
 	}
@@ -47,24 +47,24 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 			return err
 		}
 		defer a.close()
-		return a.run(ctx, g.release(g.master), loadServers)
+		return a.run(ctx, g.releaseSQL(g.master), loadServers)
 	}
-	if err := a.run(ctx, g.hold(), loadServers); err != nil {
+	if err := a.run(ctx, g.holdSQL(), loadServers); err != nil {
 		return release, err
 	}
 	return release, a.awaitIdle(ctx, g)
 }
 
-// hold returns the statement that sets the writer OFFLINE_SOFT and puts the hold's deadline into its comment.
-func (g group) hold() string {
+// holdSQL returns the statement that sets the writer OFFLINE_SOFT and puts the hold's deadline into its comment.
+func (g group) holdSQL() string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=%s || '%s' || (%s + %d) WHERE %s AND UPPER(status)<>'%s'",
-		offlineSoft, ownComment, holdMark, clock, wire.HoldLimit/time.Second, g.at(g.master), offlineHard)
+		offlineSoft, commentWithoutMark, holdMark, clock, wire.HoldLimit/time.Second, g.whereSQL(g.master), offlineHard)
 }
 
-// release returns the statement that removes a server's hold mark, and sets it ONLINE if it is still held.
-func (g group) release(s address) string {
+// releaseSQL returns the statement that removes a server's hold mark, and sets it ONLINE if it is still held.
+func (g group) releaseSQL(s address) string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status=CASE status WHEN '%s' THEN '%s' ELSE status END, comment=%s "+
-		"WHERE %s AND instr(comment, '%s') > 0", offlineSoft, online, ownComment, g.at(s), holdMark)
+		"WHERE %s AND instr(comment, '%s') > 0", offlineSoft, online, commentWithoutMark, g.whereSQL(s), holdMark)
 }
 
 // awaitIdle polls ProxySQL until no connection to the group's writer is in use. It fails if ctx ends first.
@@ -72,40 +72,40 @@ func (a *admin) awaitIdle(ctx context.Context, g group) error {
 	query := fmt.Sprintf("SELECT ConnUsed FROM stats_mysql_connection_pool WHERE hostgroup=%d AND srv_host=%s AND srv_port=%d", g.id,
 		quote(g.master.host), g.master.port)
 	for {
-		used, err := column[int64](ctx, a, query)
+		used, err := queryColumn[int64](ctx, a, query)
 		if err == nil && !slices.ContainsFunc(used, func(n int64) bool { return n > 0 }) {
 			return nil
 		}
 		if err != nil && ctx.Err() == nil {
 			return err
 		}
-		if !retry.Sleep(ctx, glance) {
+		if !retry.Sleep(ctx, idlePollInterval) {
 			return fmt.Errorf("%s still has connections in use, hostgroup %d", g.master, g.id)
 		}
 	}
 }
 
-// mark is a mysql_servers row whose comment has the holdMark, with the hold's deadline in Unix seconds.
-type mark struct {
-	in        table
+// markedRow is a mysql_servers row whose comment has the holdMark, with the hold's deadline in Unix seconds.
+type markedRow struct {
+	in        serverTable
 	hostgroup int
 	server    address
 	until     int64
 }
 
-func heldUntil(comment string) (until int64, marked bool) {
+func parseHoldDeadline(comment string) (until int64, marked bool) {
 	_, end, marked := strings.Cut(comment, holdMark)
 	until, _ = strconv.ParseInt(end, 10, 64) // 0 is long ago
 	return until, marked
 }
 
-// noteHolds sets the status held on marked rows whose hold has not expired. A deadline too far ahead counts as expired: the clock
+// markActiveHolds sets the status held on marked rows whose hold has not expired. A deadline too far ahead counts as expired: the clock
 // was set back.
-func (a *admin) noteHolds(ctx context.Context, marks []mark) error {
+func (a *admin) markActiveHolds(ctx context.Context, marks []markedRow) error {
 	if len(marks) == 0 {
 		return nil
 	}
-	return a.each(ctx, "SELECT "+clock+" AS now", func(scan func(...any) error) error {
+	return a.forEachRow(ctx, "SELECT "+clock+" AS now", func(scan func(...any) error) error {
 		var now int64
 		if err := scan(&now); err != nil {
 			return err

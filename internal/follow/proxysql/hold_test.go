@@ -25,7 +25,7 @@ func mustSync(t *testing.T, a *admin, d *publish.Document) (changes []string) {
 	return changes
 }
 
-func TestWhatEndsAHold(t *testing.T) {
+func TestHoldEndsOnReleaseNewWriterOrExpiry(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	before := document("db1", "db2", "db3")
 	const stays, moved = "10 db1 ONLINE 1 500 1 it's the big one\n20", "10 db1 OFFLINE_HARD 1 500 1 it's the big one\n10 db2 ONLINE"
@@ -54,15 +54,15 @@ func TestWhatEndsAHold(t *testing.T) {
 			release, err := at(a.address).Hold(t.Context(), before, "shop")
 			require.NoError(t, err)
 			assert.Empty(t, mustSync(t, a, before), "a visit does not")
-			assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db1 OFFLINE_SOFT 1 500 1 it's the big one #failoverd holds until ")
+			assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db1 OFFLINE_SOFT 1 500 1 it's the big one #failoverd holds until ")
 			c.end(a, func() { require.NoError(t, release(t.Context())) })
-			assert.Contains(t, a.servers("runtime_mysql_servers"), c.want)
-			assert.Contains(t, a.servers("mysql_servers"), c.want)
+			assert.Contains(t, a.readServers("runtime_mysql_servers"), c.want)
+			assert.Contains(t, a.readServers("mysql_servers"), c.want)
 		})
 	}
 }
 
-func TestAHoldWaitsForTransactionsAndOpensNoOldMaster(t *testing.T) {
+func TestHoldWaitsForTransactionsAndNeverEnablesOldMaster(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators+"INSERT INTO stats_mysql_connection_pool VALUES (10, 'db1', 3306, 2), (20, 'db1', 3306, 9)")
 	limited, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -76,5 +76,5 @@ func TestAHoldWaitsForTransactionsAndOpensNoOldMaster(t *testing.T) {
 	release, err = at(a.address).Hold(t.Context(), document("db1"), "shop") // a follower that is behind
 	require.NoError(t, err)
 	require.NoError(t, release(t.Context()))
-	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db1 OFFLINE_HARD 1 500 1 it's the big one\n10 db2 ONLINE")
+	assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db1 OFFLINE_HARD 1 500 1 it's the big one\n10 db2 ONLINE")
 }

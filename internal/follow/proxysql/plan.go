@@ -29,13 +29,13 @@ type address struct {
 
 func (a address) String() string { return net.JoinHostPort(a.host, strconv.Itoa(a.port)) }
 
-// table is one copy of mysql_servers: the status of each server, by hostgroup.
-type table map[int]map[address]string
+// serverTable is one copy of mysql_servers: the status of each server, by hostgroup.
+type serverTable map[int]map[address]string
 
-// tables has mysql_servers in ProxySQL's three configuration layers: memory (edited), runtime (active) and disk (loaded at start).
-type tables struct {
-	memory, runtime, disk table
-	marked                []mark // the rows of memory that a hold has marked
+// configLayers has mysql_servers in ProxySQL's three configuration layers: memory (edited), runtime (active) and disk (loaded at start).
+type configLayers struct {
+	memory, runtime, disk serverTable
+	marked                []markedRow // the rows of memory that a hold has marked
 }
 
 // group is the desired state of a ProxySQL hostgroup: the servers that it should have.
@@ -47,9 +47,9 @@ type group struct {
 	master  address // lags behind nobody
 }
 
-// wanted returns the desired servers of each hostgroup. A product without a writer gets an empty writer hostgroup, and one without
+// desiredGroups returns the desired servers of each hostgroup. A product without a writer gets an empty writer hostgroup, and one without
 // readers is read from its writer.
-func wanted(products map[string]Hostgroups, d *publish.Document) (groups []group, err error) {
+func desiredGroups(products map[string]Hostgroups, d *publish.Document) (groups []group, err error) {
 	for _, name := range slices.Sorted(maps.Keys(products)) {
 		p, known := d.Products[name]
 		if !known {
@@ -76,9 +76,9 @@ func wanted(products map[string]Hostgroups, d *publish.Document) (groups []group
 	return groups, err
 }
 
-// withoutTaken drops the products that use one of ProxySQL's replication hostgroups. There any writable server becomes a writer,
+// withoutAutoManaged drops the products that use one of ProxySQL's replication hostgroups. There any writable server becomes a writer,
 // including an old master that comes back.
-func withoutTaken(groups []group, taken []int) (left []group, err error) {
+func withoutAutoManaged(groups []group, taken []int) (left []group, err error) {
 	refused := map[string]bool{}
 	for _, g := range groups {
 		if slices.Contains(taken, g.id) && !refused[g.product] {
@@ -94,57 +94,57 @@ func withoutTaken(groups []group, taken []int) (left []group, err error) {
 
 func (g group) wants(s address) bool { return slices.Contains(g.servers, s) }
 
-// serves reports whether a desired server with this status needs no change. A reader that an operator drains counts as enabled.
-func (g group) serves(status string) bool {
+// isEnabled reports whether a desired server with this status needs no change. A reader that an operator drains counts as enabled.
+func (g group) isEnabled(status string) bool {
 	return status != "" && status != offlineHard && (!g.writes || status != offlineSoft)
 }
 
-// closed reports whether a server with this status has no clients. OFFLINE_SOFT does not count: it keeps existing connections.
-func closed(status string) bool { return status == "" || status == offlineHard }
+// isOffline reports whether a server with this status has no clients. OFFLINE_SOFT does not count: it keeps existing connections.
+func isOffline(status string) bool { return status == "" || status == offlineHard }
 
-// right reports whether t has the group's desired servers enabled, and all others offline.
-func (g group) right(t table) bool {
+// matches reports whether t has the group's desired servers enabled, and all others offline.
+func (g group) matches(t serverTable) bool {
 	for s, status := range t[g.id] {
-		if !g.wants(s) && !closed(status) {
+		if !g.wants(s) && !isOffline(status) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(g.servers, func(s address) bool { return !g.serves(t[g.id][s]) })
+	return !slices.ContainsFunc(g.servers, func(s address) bool { return !g.isEnabled(t[g.id][s]) })
 }
 
-// rightOnDisk reports whether the disk copy t is as desired. It must have no enabled writer: the writer may change while ProxySQL is
+// matchesOnDisk reports whether the disk copy t is as desired. It must have no enabled writer: the writer may change while ProxySQL is
 // down.
-func (g group) rightOnDisk(t table) bool {
+func (g group) matchesOnDisk(t serverTable) bool {
 	if !g.writes {
-		return g.right(t)
+		return g.matches(t)
 	}
 	for _, status := range t[g.id] {
-		if !closed(status) {
+		if !isOffline(status) {
 			return false
 		}
 	}
 	return !slices.ContainsFunc(g.servers, func(s address) bool { return t[g.id][s] == "" })
 }
 
-// differences describes the pending changes for the log and for dry runs, one line each.
-func differences(now tables, groups []group, save bool) (changes []string) {
+// describeChanges describes the pending changes for the log and for dry runs, one line each.
+func describeChanges(now configLayers, groups []group, save bool) (changes []string) {
 	saved := true
 	for _, g := range groups {
 		role := "reads"
 		if g.writes {
 			role = "writes"
 		}
-		for _, s := range known(now.memory[g.id], now.runtime[g.id]) {
-			if !g.wants(s) && !(closed(now.memory[g.id][s]) && closed(now.runtime[g.id][s])) {
+		for _, s := range sortedServers(now.memory[g.id], now.runtime[g.id]) {
+			if !g.wants(s) && !(isOffline(now.memory[g.id][s]) && isOffline(now.runtime[g.id][s])) {
 				changes = append(changes, fmt.Sprintf("%s gets no %s of %s any more, hostgroup %d", s, role, g.product, g.id))
 			}
 		}
 		for _, s := range g.servers {
-			if !g.serves(now.memory[g.id][s]) || !g.serves(now.runtime[g.id][s]) {
+			if !g.isEnabled(now.memory[g.id][s]) || !g.isEnabled(now.runtime[g.id][s]) {
 				changes = append(changes, fmt.Sprintf("%s gets the %s of %s, hostgroup %d", s, role, g.product, g.id))
 			}
 		}
-		saved = saved && g.rightOnDisk(now.disk)
+		saved = saved && g.matchesOnDisk(now.disk)
 	}
 	if len(changes) == 0 && save && !saved {
 		changes = append(changes, "saved to disk, with no writer open")
@@ -152,8 +152,8 @@ func differences(now tables, groups []group, save bool) (changes []string) {
 	return changes
 }
 
-// saving returns the statements that save mysql_servers to disk, with all writers OFFLINE_HARD there.
-func saving(groups []group) []string {
+// saveSQL returns the statements that save mysql_servers to disk, with all writers OFFLINE_HARD there.
+func saveSQL(groups []group) []string {
 	var writers []string
 	for _, g := range groups {
 		if g.writes {
@@ -164,56 +164,56 @@ func saving(groups []group) []string {
 		fmt.Sprintf("UPDATE disk.mysql_servers SET status='%s' WHERE hostgroup_id IN (%s)", offlineHard, strings.Join(writers, ", "))}
 }
 
-// edit returns the next statements that move mysql_servers towards the desired state. While an old writer is active, no new one is
+// editSQL returns the next statements that move mysql_servers towards the desired state. While an old writer is active, no new one is
 // enabled: the old one's connections are cut first. An existing server keeps its settings.
-func (g group) edit(now tables) (statements []string) {
+func (g group) editSQL(now configLayers) (statements []string) {
 	memory, runtime := now.memory[g.id], now.runtime[g.id]
-	occupied := g.writes && slices.ContainsFunc(known(runtime), func(s address) bool { return !g.wants(s) && !closed(runtime[s]) })
-	for _, s := range known(memory) {
-		if !closed(memory[s]) && (!g.wants(s) || occupied && closed(runtime[s])) {
-			statements = append(statements, g.set(s, offlineHard))
+	occupied := g.writes && slices.ContainsFunc(sortedServers(runtime), func(s address) bool { return !g.wants(s) && !isOffline(runtime[s]) })
+	for _, s := range sortedServers(memory) {
+		if !isOffline(memory[s]) && (!g.wants(s) || occupied && isOffline(runtime[s])) {
+			statements = append(statements, g.setStatusSQL(s, offlineHard))
 		}
 	}
 	for _, s := range g.servers {
 		if memory[s] == "" {
-			statements = append(statements, g.add(s, memory))
+			statements = append(statements, g.insertSQL(s, memory))
 		}
-		if !occupied && !g.serves(memory[s]) {
-			statements = append(statements, g.open(s))
+		if !occupied && !g.isEnabled(memory[s]) {
+			statements = append(statements, g.enableSQL(s))
 		}
 	}
 	for _, m := range now.marked {
 		if m.hostgroup == g.id && (memory[m.server] != held || !g.wants(m.server)) {
-			statements = append(statements, g.release(m.server))
+			statements = append(statements, g.releaseSQL(m.server))
 		}
 	}
 	return statements
 }
 
-func (g group) set(s address, status string) string {
-	return fmt.Sprintf("UPDATE mysql_servers SET status='%s' WHERE %s", status, g.at(s))
+func (g group) setStatusSQL(s address, status string) string {
+	return fmt.Sprintf("UPDATE mysql_servers SET status='%s' WHERE %s", status, g.whereSQL(s))
 }
 
-// open returns the statement that sets a server ONLINE. A writer is enabled only while no other is, because another follower may be
+// enableSQL returns the statement that sets a server ONLINE. A writer is enabled only while no other is, because another follower may be
 // running too. Its lag limit is removed: a promoted server may still have stopped replication, and ProxySQL shuns a server of unknown lag.
-func (g group) open(s address) string {
+func (g group) enableSQL(s address) string {
 	if !g.writes {
-		return g.set(s, online)
+		return g.setStatusSQL(s, online)
 	}
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', max_replication_lag=0 WHERE %s AND NOT EXISTS "+
-		"(SELECT 1 FROM mysql_servers WHERE hostgroup_id=%d AND UPPER(status)<>'%s' AND NOT (%[2]s))", online, g.at(s), g.id, offlineHard)
+		"(SELECT 1 FROM mysql_servers WHERE hostgroup_id=%d AND UPPER(status)<>'%s' AND NOT (%[2]s))", online, g.whereSQL(s), g.id, offlineHard)
 }
 
-// add returns the statement that inserts a server as OFFLINE_HARD. It copies the settings of another server of the group, preferably
+// insertSQL returns the statement that inserts a server as OFFLINE_HARD. It copies the settings of another server of the group, preferably
 // an enabled one.
-func (g group) add(s address, memory map[address]string) string {
-	like := known(memory)
+func (g group) insertSQL(s address, memory map[address]string) string {
+	like := sortedServers(memory)
 	if len(like) == 0 {
 		return fmt.Sprintf("INSERT INTO mysql_servers (hostgroup_id, hostname, port, status) VALUES (%d, %s, %d, '%s')", g.id,
 			quote(s.host), s.port, offlineHard)
 	}
 	model := like[0]
-	if i := slices.IndexFunc(like, func(s address) bool { return !closed(memory[s]) }); i >= 0 {
+	if i := slices.IndexFunc(like, func(s address) bool { return !isOffline(memory[s]) }); i >= 0 {
 		model = like[i]
 	}
 	lag := "max_replication_lag"
@@ -224,18 +224,18 @@ func (g group) add(s address, memory map[address]string) string {
 		"max_replication_lag, use_ssl, max_latency_ms, gtid_port) "+
 		"SELECT hostgroup_id, %s, %d, '%s', weight, compression, max_connections, %s, use_ssl, max_latency_ms, "+
 		"CASE gtid_port WHEN %[2]d THEN 0 ELSE gtid_port END FROM mysql_servers WHERE %[5]s",
-		quote(s.host), s.port, offlineHard, lag, g.at(model))
+		quote(s.host), s.port, offlineHard, lag, g.whereSQL(model))
 }
 
-func (g group) at(s address) string {
+func (g group) whereSQL(s address) string {
 	return fmt.Sprintf("hostgroup_id=%d AND hostname=%s AND port=%d", g.id, quote(s.host), s.port)
 }
 
 // quote returns s as an SQLite string literal. SQLite has no backslash escapes.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// known returns the addresses that occur in any of the status maps, sorted.
-func known(states ...map[address]string) []address {
+// sortedServers returns the addresses that occur in any of the status maps, sorted.
+func sortedServers(states ...map[address]string) []address {
 	all := map[address]bool{}
 	for _, of := range states {
 		for s := range of {

@@ -72,26 +72,26 @@ func (c *Config) Name() string { return "proxysql " + c.Admin }
 // LookAgain returns the resync interval. It is short: a restarted ProxySQL has no writers, and its clients wait, until the next sync.
 func (c *Config) LookAgain() time.Duration { return time.Second }
 
-// rounds is enough to disable the old writers, enable the new ones, save and verify, even while holds begin and end.
-const rounds = 6
+// maxRounds is enough to disable the old writers, enable the new ones, save and verify, even while holds begin and end.
+const maxRounds = 6
 
 // Sync implements follow.Sink. After any interruption the next Sync continues from ProxySQL's state: each statement leaves tables that are
 // safe to load. The admin interface has no usable transactions, because all its connections share one.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
-	return c.visit(ctx, d, c.Products, dry, true)
+	return c.syncProducts(ctx, d, c.Products, dry, true)
 }
 
 // Move implements follow.Mover. It leaves saving to disk to the next Sync: no writer is enabled on disk anyway.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
-	named := c.only(products...)
+	named := c.hostgroupsOf(products...)
 	if len(named) == 0 {
 		return nil, nil
 	}
-	return c.visit(ctx, d, named, false, false)
+	return c.syncProducts(ctx, d, named, false, false)
 }
 
-// only returns the configured hostgroups of the named products. It skips those that this target does not have.
-func (c *Config) only(products ...string) map[string]Hostgroups {
+// hostgroupsOf returns the configured hostgroups of the named products. It skips those that this target does not have.
+func (c *Config) hostgroupsOf(products ...string) map[string]Hostgroups {
 	named := map[string]Hostgroups{}
 	for _, name := range products {
 		if h, ours := c.Products[name]; ours {
@@ -101,15 +101,15 @@ func (c *Config) only(products ...string) map[string]Hostgroups {
 	return named
 }
 
-// visit updates the products' hostgroups to d in shared rounds. Each round reads every table once and runs one LOAD.
-func (c *Config) visit(ctx context.Context, d *publish.Document, products map[string]Hostgroups, dry, save bool) (changes []string,
+// syncProducts updates the products' hostgroups to d in shared rounds. Each round reads every table once and runs one LOAD.
+func (c *Config) syncProducts(ctx context.Context, d *publish.Document, products map[string]Hostgroups, dry, save bool) (changes []string,
 	err error) {
 	a, err := c.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer a.close()
-	all, failed := a.groups(ctx, products, d)
+	all, failed := a.managedGroups(ctx, products, d)
 	groups := slices.Clone(all)
 	for round := 0; len(groups) > 0; round++ {
 		now, err := a.read(ctx, groups)
@@ -117,21 +117,21 @@ func (c *Config) visit(ctx context.Context, d *publish.Document, products map[st
 			return changes, errors.Join(failed, err)
 		}
 		if round == 0 {
-			changes = differences(now, groups, save)
+			changes = describeChanges(now, groups, save)
 		}
-		load := slices.ContainsFunc(groups, func(g group) bool { return len(g.edit(now)) > 0 || !g.right(now.runtime) })
-		unsaved := save && slices.ContainsFunc(groups, func(g group) bool { return !g.rightOnDisk(now.disk) })
+		load := slices.ContainsFunc(groups, func(g group) bool { return len(g.editSQL(now)) > 0 || !g.matches(now.runtime) })
+		unsaved := save && slices.ContainsFunc(groups, func(g group) bool { return !g.matchesOnDisk(now.disk) })
 		switch {
 		case dry || !load && !unsaved:
 			return changes, failed
-		case round == rounds:
+		case round == maxRounds:
 			err = errors.New("ProxySQL does not keep what it is told: another program or a person changes the same hostgroups")
 		case load:
 			var refused error
 			groups, refused, err = a.load(ctx, now, groups)
 			failed = errors.Join(failed, refused)
 		default:
-			err = a.run(ctx, saving(all)...)
+			err = a.run(ctx, saveSQL(all)...)
 		}
 		if err != nil {
 			return changes, errors.Join(failed, err)

@@ -41,7 +41,7 @@ func document(writer string, readers ...string) *publish.Document {
 	return &publish.Document{Products: map[string]publish.Product{"shop": p}}
 }
 
-func TestTheWriterMoves(t *testing.T) {
+func TestSyncSwitchesHostgroupToNewWriter(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators)
 	place := at(a.address)
@@ -61,10 +61,10 @@ func TestTheWriterMoves(t *testing.T) {
 20 db2 OFFLINE_HARD 7 50 1
 20 db3 ONLINE 9 50 1
 99 other ONLINE 1 1 0`
-	assert.Equal(t, now, a.servers("mysql_servers"))
-	assert.Equal(t, now, a.servers("runtime_mysql_servers"))
-	assert.Contains(t, a.servers("disk.mysql_servers"), "10 db2 OFFLINE_HARD", "a ProxySQL that starts has no writer until it is told one")
-	assert.Contains(t, a.servers("disk.mysql_servers"), "99 other ONLINE")
+	assert.Equal(t, now, a.readServers("mysql_servers"))
+	assert.Equal(t, now, a.readServers("runtime_mysql_servers"))
+	assert.Contains(t, a.readServers("disk.mysql_servers"), "10 db2 OFFLINE_HARD", "a ProxySQL that starts has no writer until it is told one")
+	assert.Contains(t, a.readServers("disk.mysql_servers"), "99 other ONLINE")
 
 	a.commands = nil
 	changes, err = place.Sync(t.Context(), document("db2", "db3"), false)
@@ -74,13 +74,13 @@ func TestTheWriterMoves(t *testing.T) {
 
 	_, err = place.Sync(t.Context(), document("db1", "db2", "db3"), false)
 	require.NoError(t, err)
-	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db1 ONLINE 1 500 1 it's the big one\n10 db2 OFFLINE_HARD",
+	assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db1 ONLINE 1 500 1 it's the big one\n10 db2 OFFLINE_HARD",
 		"it comes back with what the DBA had set")
-	assert.Contains(t, a.servers("runtime_mysql_servers"), "20 db2 ONLINE 7 50 1")
+	assert.Contains(t, a.readServers("runtime_mysql_servers"), "20 db2 ONLINE 7 50 1")
 }
 
-// TestAnyStatementMayBeTheLast breaks off after each statement in turn. The admin looks for two writers after each.
-func TestAnyStatementMayBeTheLast(t *testing.T) {
+// TestInterruptedSyncNeverLeavesTwoWriters breaks off after each statement in turn. The admin looks for two writers after each.
+func TestInterruptedSyncNeverLeavesTwoWriters(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	for last := 1; ; last++ {
 		a := newAdmin(t, operators)
@@ -96,11 +96,11 @@ func TestAnyStatementMayBeTheLast(t *testing.T) {
 		require.NoError(t, err)
 		_, err = at(a.address).Sync(t.Context(), document("db3", "db2"), false)
 		require.NoError(t, err)
-		assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db3 ONLINE 1 500 1")
+		assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db3 ONLINE 1 500 1")
 	}
 }
 
-func TestOtherStatesOfProxySQL(t *testing.T) {
+func TestSyncHandlesMissingDrainedAndShunnedServers(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	for name, c := range map[string]struct {
 		setup   string
@@ -125,12 +125,12 @@ func TestOtherStatesOfProxySQL(t *testing.T) {
 			a := newAdmin(t, operators+c.setup)
 			_, err := at(a.address).Sync(t.Context(), c.publish, false)
 			require.NoError(t, err)
-			assert.Equal(t, c.want, a.servers("runtime_mysql_servers"))
+			assert.Equal(t, c.want, a.readServers("runtime_mysql_servers"))
 		})
 	}
 }
 
-func TestAProxySQLThatMovesServersItselfIsLeftAlone(t *testing.T) {
+func TestSyncRefusesReplicationHostgroups(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators+"INSERT INTO mysql_replication_hostgroups (writer_hostgroup, reader_hostgroup) VALUES (10, 20)")
 	_, err := at(a.address).Sync(t.Context(), document("db2", "db3"), false)
@@ -139,7 +139,7 @@ func TestAProxySQLThatMovesServersItselfIsLeftAlone(t *testing.T) {
 	assert.Empty(t, a.commands)
 }
 
-func TestAClusterThatCopiesServersIsLeftAlone(t *testing.T) {
+func TestSyncRefusesProxySQLClusterThatSyncsServers(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators+"INSERT INTO runtime_proxysql_servers (hostname) VALUES ('px1'), ('px2')")
 	_, err := at(a.address).Sync(t.Context(), document("db2", "db3"), false)
@@ -150,10 +150,10 @@ func TestAClusterThatCopiesServersIsLeftAlone(t *testing.T) {
 
 	a.exec("UPDATE runtime_global_variables SET variable_value='0'")
 	mustSync(t, a, document("db2", "db3"))
-	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db2 ONLINE")
+	assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db2 ONLINE")
 }
 
-func TestAWriterHasAGTIDPortAndNoLimitOfLag(t *testing.T) {
+func TestNewWriterGetsGTIDPortAndNoLagLimit(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators+"UPDATE mysql_servers SET gtid_port=6020, max_replication_lag=5")
 	for _, writer := range []string{"db2", "db1"} { // a new row, and one that was there
@@ -165,7 +165,7 @@ func TestAWriterHasAGTIDPortAndNoLimitOfLag(t *testing.T) {
 	}
 }
 
-func TestAFleetMovesWithTwoLoadsThoughOneProductFails(t *testing.T) {
+func TestManyWritersMoveInTwoLoadsDespiteFailingProduct(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, "")
 	place := at(a.address)
@@ -190,27 +190,27 @@ func TestAFleetMovesWithTwoLoadsThoughOneProductFails(t *testing.T) {
 	changes, err := place.Move(t.Context(), all("db2"), []string{"p199", "of another target"})
 	require.NoError(t, err)
 	assert.Len(t, changes, 2)
-	assert.Equal(t, 1, strings.Count(a.servers("runtime_mysql_servers"), "db2 ONLINE"))
+	assert.Equal(t, 1, strings.Count(a.readServers("runtime_mysql_servers"), "db2 ONLINE"))
 
 	a.exec("CREATE TRIGGER refuse BEFORE UPDATE ON mysql_servers WHEN old.hostgroup_id = 0 BEGIN SELECT RAISE(FAIL, 'refused'); END")
 	a.commands = nil
 	_, err = place.Sync(t.Context(), all("db2"), false)
 	assert.ErrorContains(t, err, "product p000: UPDATE")
-	assert.Equal(t, 199, strings.Count(a.servers("runtime_mysql_servers"), "db2 ONLINE"))
+	assert.Equal(t, 199, strings.Count(a.readServers("runtime_mysql_servers"), "db2 ONLINE"))
 	assert.Equal(t, 2, strings.Count(strings.Join(a.commands, ";"), load))
-	assert.NotRegexp(t, "db[12] ONLINE", a.servers("disk.mysql_servers"))
+	assert.NotRegexp(t, "db[12] ONLINE", a.readServers("disk.mysql_servers"))
 }
 
-func TestFollowersThatDisagreeNeverOpenTwoWriters(t *testing.T) {
+func TestDisagreeingFollowersNeverEnableTwoWriters(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	// Another follower opens db1 between this one's look and its statement. The admin looks for two writers after each.
 	a := newAdmin(t, operators+`UPDATE mysql_servers SET status='OFFLINE_HARD' WHERE hostgroup_id=10;
 		CREATE TRIGGER other AFTER INSERT ON mysql_servers BEGIN UPDATE mysql_servers SET status='ONLINE' WHERE hostname='db1'; END`)
 	mustSync(t, a, document("db2", "db3"))
-	assert.Contains(t, a.servers("runtime_mysql_servers"), "10 db2 ONLINE")
+	assert.Contains(t, a.readServers("runtime_mysql_servers"), "10 db2 ONLINE")
 }
 
-func TestWhatIsWrongIsSaidWithoutThePassword(t *testing.T) {
+func TestErrorsNameTheCauseButNotThePassword(t *testing.T) {
 	a := newAdmin(t, operators)
 	t.Setenv("PROXYSQL_PASSWORD", "wr0ng")
 	_, err := at(a.address).Sync(t.Context(), document("db2"), false)
@@ -223,8 +223,8 @@ func TestWhatIsWrongIsSaidWithoutThePassword(t *testing.T) {
 	assert.Empty(t, a.commands)
 }
 
-// TestTheExampleInTheManual runs it as it stands, but for where things are on this machine.
-func TestTheExampleInTheManual(t *testing.T) {
+// TestProxySQLExampleInManualWorks runs it as it stands, but for where things are on this machine.
+func TestProxySQLExampleInManualWorks(t *testing.T) {
 	a := newAdmin(t, operators)
 	manual, err := os.ReadFile("../../../docs/haproxy-proxysql.md")
 	require.NoError(t, err)
@@ -243,7 +243,7 @@ func TestTheExampleInTheManual(t *testing.T) {
 	assert.Len(t, changes, 3)
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckRejectsInvalidProxySQLSettings(t *testing.T) {
 	one, two := 1, 2
 	for why, c := range map[string]struct {
 		key    string

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// Lookup resolves a host name to its IP addresses, like net.Resolver.LookupNetIP for "ip".
-type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+// LookupFunc resolves a host name to its IP addresses, like net.Resolver.LookupNetIP for "ip".
+type LookupFunc func(ctx context.Context, host string) ([]netip.Addr, error)
 
-// System resolves a host name with the system's default resolver.
-func System(ctx context.Context, host string) ([]netip.Addr, error) {
+// SystemLookup resolves a host name with the system's default resolver.
+func SystemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
@@ -22,9 +22,9 @@ func System(ctx context.Context, host string) ([]netip.Addr, error) {
 const lookupTimeout = time.Second
 
 // Addresses maps each host name to its IP addresses, or to the error of its DNS lookup.
-type Addresses map[string]addresses
+type Addresses map[string]lookupResult
 
-type addresses struct {
+type lookupResult struct {
 	found []netip.Addr
 	err   error
 }
@@ -33,11 +33,11 @@ type addresses struct {
 func (a Addresses) Of(host string) ([]netip.Addr, error) { return a[host].found, a[host].err }
 
 // Resolve looks up the IP addresses of all hosts in parallel, within a second.
-func Resolve(ctx context.Context, hosts []string, lookup Lookup) Addresses {
+func Resolve(ctx context.Context, hosts []string, lookup LookupFunc) Addresses {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	hosts = slices.Compact(slices.Sorted(slices.Values(hosts)))
-	found := make([]addresses, len(hosts))
+	found := make([]lookupResult, len(hosts))
 	var wg sync.WaitGroup
 	for i, host := range hosts {
 		wg.Go(func() { found[i].found, found[i].err = resolve(ctx, host, lookup) })
@@ -51,7 +51,7 @@ func Resolve(ctx context.Context, hosts []string, lookup Lookup) Addresses {
 }
 
 // resolve returns the host's IP addresses that other machines can reach. An IP literal needs no lookup.
-func resolve(ctx context.Context, host string, lookup Lookup) ([]netip.Addr, error) {
+func resolve(ctx context.Context, host string, lookup LookupFunc) ([]netip.Addr, error) {
 	if a, err := netip.ParseAddr(host); err == nil {
 		if a.Zone() != "" {
 			return nil, errors.New("a link-local address means nothing to other machines: give another one in the inventory")

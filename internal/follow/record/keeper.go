@@ -16,36 +16,36 @@ type Job struct {
 	Document *publish.Document
 	Products map[string]Names
 	TTL      time.Duration // 0 for DefaultTTL
-	Lookup   Lookup
+	Lookup   LookupFunc
 }
 
-// Keeper keeps the records of one DNS zone up to date. It remembers what it has compared, so changed products go first and an interrupted
+// Syncer keeps the records of one DNS zone up to date. It remembers what it has compared, so changed products go first and an interrupted
 // sync resumes where it stopped. The zero value is ready to use. It is not safe for concurrent use.
-type Keeper struct {
-	compared map[string]comparison // by product
+type Syncer struct {
+	compared map[string]lastComparison // by product
 	// A round compares every product once. unchecked has those that the present round has not reached.
 	unchecked  map[string]bool
 	roundBegan time.Time
 	version    uint64 // of the document of the last Sync
 }
 
-// comparison is the published product that its DNS records were last compared with, and whether their update failed.
-type comparison struct {
+// lastComparison is the published product that its DNS records were last compared with, and whether their update failed.
+type lastComparison struct {
 	with   publish.Product
 	failed bool
 }
 
-// roundsApart is the least time between two full comparisons while new configs arrive. A repair publishes several in a second.
-const roundsApart = 10 * time.Second
+// minRoundInterval is the least time between two full comparisons while new configs arrive. A repair publishes several in a second.
+const minRoundInterval = 10 * time.Second
 
 // Sync updates the DNS records of all products, or only compares them if dry is set. It returns one line for each changed record. A
 // failing product does not block the others.
-func (k *Keeper) Sync(ctx context.Context, job Job, dry bool) (changes []string, err error) {
+func (k *Syncer) Sync(ctx context.Context, job Job, dry bool) (changes []string, err error) {
 	if dry {
-		k = &Keeper{}
+		k = &Syncer{}
 	}
-	v := k.begin(job, dry)
-	if len(k.unchecked) == 0 && (k.version == job.Document.Version || time.Since(k.roundBegan) >= roundsApart) {
+	v := k.newRun(job, dry)
+	if len(k.unchecked) == 0 && (k.version == job.Document.Version || time.Since(k.roundBegan) >= minRoundInterval) {
 		k.roundBegan = time.Now()
 		for name := range job.Products {
 			k.unchecked[name] = true
@@ -67,18 +67,18 @@ func (k *Keeper) Sync(ctx context.Context, job Job, dry bool) (changes []string,
 }
 
 // Move updates the DNS records of the named products only. It skips those that the job does not have.
-func (k *Keeper) Move(ctx context.Context, job Job, products []string) (changes []string, err error) {
+func (k *Syncer) Move(ctx context.Context, job Job, products []string) (changes []string, err error) {
 	ours := slices.DeleteFunc(slices.Clone(products), func(name string) bool { return job.Products[name] == Names{} })
-	return k.begin(job, false).run(ctx, ours)
+	return k.newRun(job, false).run(ctx, ours)
 }
 
-func (k *Keeper) begin(job Job, dry bool) *visit {
+func (k *Syncer) newRun(job Job, dry bool) *syncRun {
 	if k.compared == nil {
-		k.compared, k.unchecked = map[string]comparison{}, map[string]bool{}
+		k.compared, k.unchecked = map[string]lastComparison{}, map[string]bool{}
 	}
 	job.TTL = cmp.Or(job.TTL, DefaultTTL)
-	return &visit{Job: job, dry: dry, failures: Failures{}, done: func(product string, failed bool) {
-		k.compared[product] = comparison{job.Document.Products[product], failed}
+	return &syncRun{Job: job, dry: dry, failures: Failures{}, done: func(product string, failed bool) {
+		k.compared[product] = lastComparison{job.Document.Products[product], failed}
 		delete(k.unchecked, product)
 	}}
 }

@@ -28,40 +28,40 @@ func (p picky) Change(_ context.Context, updates []Update) error {
 	return nil
 }
 
-func TestWhatFailsForOneProductKeepsNoOtherBack(t *testing.T) {
+func TestFailingProductDoesNotBlockOtherDNSUpdates(t *testing.T) {
 	p := publish.Product{Epoch: 1, Writer: &publish.Server{Host: "db1.example.net", Port: 3306}}
 	d := &publish.Document{Version: 1, Products: map[string]publish.Product{"a": p, "b": p}}
-	changes, err := new(Keeper).Sync(t.Context(), Job{Zone: picky{"a.x.org."}, Document: d, Lookup: lookup,
+	changes, err := new(Syncer).Sync(t.Context(), Job{Zone: picky{"a.x.org."}, Document: d, Lookup: lookup,
 		Products: map[string]Names{"a": {Writer: "a.x.org"}, "b": {Writer: "b.x.org"}, "c": {Writer: "c.x.org"}}}, false)
 	assert.Equal(t, []string{"b.x.org CNAME db1.example.net, TTL 5s"}, changes)
 	require.ErrorContains(t, err, "product a: refused")
 	require.ErrorContains(t, err, "product c: it is not published, and its records stay; there are: a, b")
 }
 
-func TestABatchStaysWithinEachLimit(t *testing.T) {
+func TestUpdateBatchStaysWithinSizeLimits(t *testing.T) {
 	one := Update{Add: []Set{{Values: []string{"10.0.0.1", "10.0.0.2"}}}}
 	updates := slices.Repeat([]Update{one}, 10)
-	assert.Equal(t, 10, Size{10, 20, 200}.fit(updates))
-	assert.Equal(t, 3, Size{3, 20, 200}.fit(updates))
-	assert.Equal(t, 2, Size{10, 5, 200}.fit(updates))
-	assert.Equal(t, 4, Size{10, 20, 99}.fit(updates))
-	assert.Equal(t, 1, Size{}.fit(updates), "a product is never divided")
+	assert.Equal(t, 10, Size{10, 20, 200}.countFitting(updates))
+	assert.Equal(t, 3, Size{3, 20, 200}.countFitting(updates))
+	assert.Equal(t, 2, Size{10, 5, 200}.countFitting(updates))
+	assert.Equal(t, 4, Size{10, 20, 99}.countFitting(updates))
+	assert.Equal(t, 1, Size{}.countFitting(updates), "a product is never divided")
 }
 
 // Between the reading of the writer and that of the stamp, another follower wrote epoch 2, which has another writer.
-func TestANewEpochWritesAWriterThatLookedRight(t *testing.T) {
+func TestNewEpochRewritesWriterRecordEvenIfUnchanged(t *testing.T) {
 	n := Names{Writer: "shop.x.org"}
 	writer := Set{Name: "shop.x.org.", Type: A, TTL: DefaultTTL, Values: []string{"10.0.0.1"}}
-	u, err := updateOf("shop", n, []Set{writer, Stamp{2, 2}.set(n, DefaultTTL)}, []Set{writer}, Stamp{3, 3}, DefaultTTL)
+	u, err := planUpdate("shop", n, []Set{writer, Stamp{2, 2}.recordSet(n, DefaultTTL)}, []Set{writer}, Stamp{3, 3}, DefaultTTL)
 	require.NoError(t, err)
 	assert.Contains(t, u.Remove, writer)
 	assert.Contains(t, u.Add, writer)
 }
 
-func TestAStampIsReadAsItWasWritten(t *testing.T) {
+func TestStampRoundTripsThroughTXTRecord(t *testing.T) {
 	n := Names{Writer: "shop.example.net"}
 	stamp := Stamp{Epoch: 7, Version: 42}
-	found, set, ok := findStamp([]Set{stamp.set(n, DefaultTTL)}, n)
+	found, set, ok := findStamp([]Set{stamp.recordSet(n, DefaultTTL)}, n)
 	assert.True(t, ok)
 	assert.Equal(t, stamp, found)
 	assert.Equal(t, "_failoverd.shop.example.net.", set.Name)

@@ -23,8 +23,8 @@ func (s Stamp) After(other Stamp) bool {
 	return s.Epoch > other.Epoch || s.Epoch == other.Epoch && s.Version > other.Version
 }
 
-// set returns the stamp as a TXT record set.
-func (s Stamp) set(n Names, ttl time.Duration) Set {
+// recordSet returns the stamp as a TXT record set.
+func (s Stamp) recordSet(n Names, ttl time.Duration) Set {
 	return Set{Name: stampName(n), Type: TXT, TTL: ttl, Values: []string{s.String()}}
 }
 

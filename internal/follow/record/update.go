@@ -29,8 +29,8 @@ func (u Update) equal(other Update) bool {
 	return slices.EqualFunc(u.Remove, other.Remove, Set.equal) && slices.EqualFunc(u.Add, other.Add, Set.equal)
 }
 
-// updateOf returns the Update that turns a product's record sets from have into want, or nil if none is needed.
-func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
+// planUpdate returns the Update that turns a product's record sets from have into want, or nil if none is needed.
+func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
 	held, set, stamped := findStamp(have, n)
 	if held.Epoch > stamp.Epoch {
 		return nil, fmt.Errorf("the records are from epoch %d, and this config is from epoch %d: they stay until a newer config arrives here; "+
@@ -41,11 +41,11 @@ func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.D
 		return nil, nil
 	}
 	u := &Update{product: product, urgent: stamped && held.Epoch != stamp.Epoch}
-	u.Remove, u.Add = difference(have, want)
+	u.Remove, u.Add = diffSets(have, want)
 	if len(u.Remove)+len(u.Add) == 0 && stamped && !u.urgent {
 		return nil, nil
 	}
-	if u.changes = describe(u.Remove, u.Add); len(u.changes) == 0 {
+	if u.changes = describeChanges(u.Remove, u.Add); len(u.changes) == 0 {
 		u.changes = []string{fmt.Sprintf("%s is from epoch %d", strings.TrimSuffix(n.all()[0], "."), stamp.Epoch)}
 	}
 	// The stamp may have been read after the writer, and another follower may have changed both in between. So a new epoch writes
@@ -58,12 +58,12 @@ func updateOf(product string, n Names, have, want []Set, stamp Stamp, ttl time.D
 	if stamped {
 		u.Remove = append(u.Remove, set)
 	}
-	u.Add = append(u.Add, stamp.set(n, ttl))
+	u.Add = append(u.Add, stamp.recordSet(n, ttl))
 	return u, nil
 }
 
-// difference returns the record sets to remove and to add to get from have to want. It ignores stamps, and names that are not in want.
-func difference(have, want []Set) (remove, add []Set) {
+// diffSets returns the record sets to remove and to add to get from have to want. It ignores stamps, and names that are not in want.
+func diffSets(have, want []Set) (remove, add []Set) {
 	for _, h := range have {
 		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })
 		if ours && h.Type != TXT && !slices.ContainsFunc(want, h.equal) {
@@ -78,7 +78,7 @@ func difference(have, want []Set) (remove, add []Set) {
 	return remove, add
 }
 
-func describe(remove, add []Set) (changes []string) {
+func describeChanges(remove, add []Set) (changes []string) {
 	for _, s := range add {
 		changes = append(changes, s.String())
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// visit is the state of one sync: it compares products with their records in a DNS zone, and writes the differences.
-type visit struct {
+// syncRun is the state of one sync: it compares products with their records in a DNS zone, and writes the differences.
+type syncRun struct {
 	Job
 	dry bool
 	// done hears of each product for which nothing is left to try.
@@ -24,17 +24,17 @@ type visit struct {
 	failures Failures
 }
 
-// tries limits how often an update is replanned after concurrent changes to the same records.
-const tries = 5
+// maxAttempts limits how often an update is replanned after concurrent changes to the same records.
+const maxAttempts = 5
 
-// whileBusy is the backoff for a throttled request. It is short, because a new writer may be waiting for the request.
-var whileBusy = retry.Backoff{First: 50 * time.Millisecond, Max: 400 * time.Millisecond}
+// busyBackoff is the backoff for a throttled request. It is short, because a new writer may be waiting for the request.
+var busyBackoff = retry.Backoff{First: 50 * time.Millisecond, Max: 400 * time.Millisecond}
 
 // run updates the groups of products in order. It stops if the zone is unavailable.
-func (v *visit) run(ctx context.Context, groups ...[]string) (changes []string, err error) {
+func (v *syncRun) run(ctx context.Context, groups ...[]string) (changes []string, err error) {
 	v.left = len(slices.Concat(groups...))
 	for _, products := range groups {
-		if err := v.bring(ctx, products); err != nil {
+		if err := v.update(ctx, products); err != nil {
 			return v.changes, errors.Join(fmt.Errorf("%w; %d of %d products wait for the next try", err, v.left, len(v.Products)),
 				v.failures.Err())
 		}
@@ -42,8 +42,8 @@ func (v *visit) run(ctx context.Context, groups ...[]string) (changes []string, 
 	return v.changes, v.failures.Err()
 }
 
-// bring compares and updates the products' records. It writes a changed epoch at once, and other updates after all products are read.
-func (v *visit) bring(ctx context.Context, products []string) error {
+// update compares and updates the products' records. It writes a changed epoch at once, and other updates after all products are read.
+func (v *syncRun) update(ctx context.Context, products []string) error {
 	var later []Update
 	err := v.compare(ctx, products, func(updates []Update) error {
 		var now []Update
@@ -54,16 +54,16 @@ func (v *visit) bring(ctx context.Context, products []string) error {
 				later = append(later, u)
 			}
 		}
-		return v.write(ctx, now, tries)
+		return v.write(ctx, now, maxAttempts)
 	})
 	if err != nil {
 		return err
 	}
-	return v.write(ctx, later, tries)
+	return v.write(ctx, later, maxAttempts)
 }
 
 // compare reads the products' records once. After each request it calls found with the updates that are known to be needed.
-func (v *visit) compare(ctx context.Context, products []string, found func([]Update) error) error {
+func (v *syncRun) compare(ctx context.Context, products []string, found func([]Update) error) error {
 	var names []string
 	lastNameOf := map[string]string{} // a product can be judged when its last name is read
 	for _, product := range products {
@@ -73,13 +73,13 @@ func (v *visit) compare(ctx context.Context, products []string, found func([]Upd
 			continue
 		}
 		own := v.Products[product].all()
-		names, lastNameOf[slices.MaxFunc(own, inZoneOrder)] = append(names, own...), product
+		names, lastNameOf[slices.MaxFunc(own, compareNames)] = append(names, own...), product
 	}
-	slices.SortFunc(names, inZoneOrder)
+	slices.SortFunc(names, compareNames)
 	read := map[string]Entry{}
 	for len(names) > 0 {
 		var entries []Entry
-		if err := patiently(ctx, func() (err error) { entries, err = v.Zone.Read(ctx, names); return err }); err != nil {
+		if err := retryWhileBusy(ctx, func() (err error) { entries, err = v.Zone.Read(ctx, names); return err }); err != nil {
 			return err
 		}
 		var ready []string
@@ -90,7 +90,7 @@ func (v *visit) compare(ctx context.Context, products []string, found func([]Upd
 			}
 		}
 		names = names[len(entries):]
-		known := Resolve(ctx, v.hosts(ready), v.Lookup)
+		known := Resolve(ctx, v.hostsToResolve(ready), v.Lookup)
 		if ctx.Err() != nil { // the addresses are missing for that reason alone
 			return ctx.Err()
 		}
@@ -101,20 +101,20 @@ func (v *visit) compare(ctx context.Context, products []string, found func([]Upd
 	return nil
 }
 
-func inZoneOrder(a, b string) int { return strings.Compare(SortKey(a), SortKey(b)) }
+func compareNames(a, b string) int { return strings.Compare(SortKey(a), SortKey(b)) }
 
-// hosts returns the host names whose IP addresses the products' records need.
-func (v *visit) hosts(products []string) (hosts []string) {
+// hostsToResolve returns the host names whose IP addresses the products' records need.
+func (v *syncRun) hostsToResolve(products []string) (hosts []string) {
 	for _, product := range products {
-		for _, l := range leads(v.Document.Products[product], v.Products[product]) {
-			hosts = append(hosts, l.hosts()...)
+		for _, l := range mappingsOf(v.Document.Products[product], v.Products[product]) {
+			hosts = append(hosts, l.hostsToResolve()...)
 		}
 	}
 	return hosts
 }
 
 // plan returns the updates that the products need, and marks those that need none as finished.
-func (v *visit) plan(products []string, read map[string]Entry, known Addresses) (updates []Update) {
+func (v *syncRun) plan(products []string, read map[string]Entry, known Addresses) (updates []Update) {
 	for _, product := range products {
 		if u, err := v.updateFor(product, read, known); u != nil {
 			updates = append(updates, *u)
@@ -126,7 +126,7 @@ func (v *visit) plan(products []string, read map[string]Entry, known Addresses) 
 }
 
 // updateFor returns the Update that one product needs, or nil. A host that does not resolve is recorded as a failure and left out.
-func (v *visit) updateFor(product string, read map[string]Entry, known Addresses) (*Update, error) {
+func (v *syncRun) updateFor(product string, read map[string]Entry, known Addresses) (*Update, error) {
 	p, n := v.Document.Products[product], v.Products[product]
 	var have, want []Set
 	for _, name := range n.all() {
@@ -136,18 +136,18 @@ func (v *visit) updateFor(product string, read map[string]Entry, known Addresses
 		have = append(have, read[name].Sets...)
 	}
 	delete(v.failures, product)
-	for _, l := range leads(p, n) {
-		sets, err := l.sets(v.TTL, known)
+	for _, l := range mappingsOf(p, n) {
+		sets, err := l.recordSets(v.TTL, known)
 		v.fail(product, err)
 		want = append(want, sets...)
 	}
-	return updateOf(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
+	return planUpdate(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
 }
 
 // write sends the updates to the zone, in batches within its size limit.
-func (v *visit) write(ctx context.Context, updates []Update, tries int) error {
+func (v *syncRun) write(ctx context.Context, updates []Update, tries int) error {
 	for len(updates) > 0 {
-		n := v.Zone.Limit().fit(updates)
+		n := v.Zone.Limit().countFitting(updates)
 		if err := v.writeBatch(ctx, updates[:n], tries); err != nil {
 			return err
 		}
@@ -156,11 +156,11 @@ func (v *visit) write(ctx context.Context, updates []Update, tries int) error {
 	return nil
 }
 
-func (v *visit) writeBatch(ctx context.Context, batch []Update, tries int) error {
+func (v *syncRun) writeBatch(ctx context.Context, batch []Update, tries int) error {
 	if !v.dry {
-		err := patiently(ctx, func() error { return v.Zone.Change(ctx, batch) })
+		err := retryWhileBusy(ctx, func() error { return v.Zone.Change(ctx, batch) })
 		if refusal, refused := errors.AsType[Refusal](err); refused {
-			return v.afterRefusal(ctx, batch, refusal, tries)
+			return v.retryRefused(ctx, batch, refusal, tries)
 		}
 		if err != nil {
 			return err
@@ -173,9 +173,9 @@ func (v *visit) writeBatch(ctx context.Context, batch []Update, tries int) error
 	return nil
 }
 
-// afterRefusal rereads the products of a refused batch and retries. If their records have changed, another follower was faster. Otherwise
+// retryRefused rereads the products of a refused batch and retries. If their records have changed, another follower was faster. Otherwise
 // the zone rejects one of the updates, and bisecting the batch finds it.
-func (v *visit) afterRefusal(ctx context.Context, batch []Update, refusal Refusal, tries int) error {
+func (v *syncRun) retryRefused(ctx context.Context, batch []Update, refusal Refusal, tries int) error {
 	var products []string
 	for _, u := range batch {
 		products = append(products, u.product)
@@ -198,22 +198,22 @@ func (v *visit) afterRefusal(ctx context.Context, batch []Update, refusal Refusa
 	return nil
 }
 
-func (v *visit) fail(product string, err error) {
+func (v *syncRun) fail(product string, err error) {
 	if err != nil {
 		v.failures[product] = errors.Join(v.failures[product], err)
 	}
 }
 
 // finish marks a product as done for this sync, and as failed if err is not nil.
-func (v *visit) finish(product string, err error) {
+func (v *syncRun) finish(product string, err error) {
 	v.fail(product, err)
 	v.left--
 	v.done(product, v.failures[product] != nil)
 }
 
-// patiently repeats a request with backoff while it returns ErrBusy, until ctx ends.
-func patiently(ctx context.Context, request func() error) error {
-	for pause := whileBusy.First; ; pause = whileBusy.Next(pause) {
+// retryWhileBusy repeats a request with backoff while it returns ErrBusy, until ctx ends.
+func retryWhileBusy(ctx context.Context, request func() error) error {
+	for pause := busyBackoff.First; ; pause = busyBackoff.Next(pause) {
 		if err := request(); !errors.Is(err, ErrBusy) || !retry.Sleep(ctx, retry.Jitter(pause)) {
 			return err
 		}

@@ -11,32 +11,32 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// lead is a DNS name and the servers that it should point to.
-type lead struct {
+// mapping is a DNS name and the servers that it should point to.
+type mapping struct {
 	name    string
 	servers []publish.Server
 }
 
-// leads returns the servers that each DNS name of a product should point to. It omits a name that has no servers.
-func leads(p publish.Product, n Names) (out []lead) {
+// mappingsOf returns the servers that each DNS name of a product should point to. It omits a name that has no servers.
+func mappingsOf(p publish.Product, n Names) (out []mapping) {
 	if n.Writer != "" && p.Writer != nil {
-		out = append(out, lead{FullName(n.Writer), []publish.Server{*p.Writer}})
+		out = append(out, mapping{FullName(n.Writer), []publish.Server{*p.Writer}})
 	}
 	if n.Readers == "" {
 		return out
 	}
 	if len(p.Readers) > 0 {
-		return append(out, lead{FullName(n.Readers), p.Readers})
+		return append(out, mapping{FullName(n.Readers), p.Readers})
 	}
 	if p.Writer != nil {
-		out = append(out, lead{FullName(n.Readers), []publish.Server{*p.Writer}})
+		out = append(out, mapping{FullName(n.Readers), []publish.Server{*p.Writer}})
 	}
 	return out
 }
 
-// alias returns the host that the name can be a CNAME of, if it has exactly one server with a full name. A host name without a dot
+// cnameTarget returns the host that the name can be a CNAME of, if it has exactly one server with a full name. A host name without a dot
 // does not qualify: it depends on the client's search list.
-func (l lead) alias() (target string, ok bool) {
+func (l mapping) cnameTarget() (target string, ok bool) {
 	if len(l.servers) != 1 {
 		return "", false
 	}
@@ -47,9 +47,9 @@ func (l lead) alias() (target string, ok bool) {
 	return FullName(host), true
 }
 
-// hosts returns the hosts whose IP addresses the name's records need: none for a CNAME.
-func (l lead) hosts() (out []string) {
-	if _, ok := l.alias(); ok {
+// hostsToResolve returns the hosts whose IP addresses the name's records need: none for a CNAME.
+func (l mapping) hostsToResolve() (out []string) {
+	if _, ok := l.cnameTarget(); ok {
 		return nil
 	}
 	for _, s := range l.servers {
@@ -58,11 +58,11 @@ func (l lead) hosts() (out []string) {
 	return out
 }
 
-// sets returns the name's CNAME, or its A and AAAA records. The error lists hosts that did not resolve; the sets are valid without
+// recordSets returns the name's CNAME, or its A and AAAA records. The error lists hosts that did not resolve; the sets are valid without
 // them.
-func (l lead) sets(ttl time.Duration, known Addresses) ([]Set, error) {
+func (l mapping) recordSets(ttl time.Duration, known Addresses) ([]Set, error) {
 	short := strings.TrimSuffix(l.name, ".")
-	if target, ok := l.alias(); ok {
+	if target, ok := l.cnameTarget(); ok {
 		if target == l.name {
 			return nil, fmt.Errorf("%s is the server's own name in the inventory: give its clients another one", short)
 		}

@@ -32,7 +32,7 @@ func servers(hosts ...string) (out []publish.Server) {
 	return out
 }
 
-func TestWhatNamesLeadTo(t *testing.T) {
+func TestNamesGetCNAMEOrAddressRecordsOfTheirServers(t *testing.T) {
 	for name, c := range map[string]struct {
 		servers []publish.Server
 		want    []string
@@ -51,8 +51,8 @@ func TestWhatNamesLeadTo(t *testing.T) {
 		"a circle":               {servers("x.org"), nil, "x.org is the server's own name in the inventory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := lead{"x.org.", c.servers}
-			sets, err := l.sets(5*time.Second, Resolve(t.Context(), l.hosts(), lookup))
+			l := mapping{"x.org.", c.servers}
+			sets, err := l.recordSets(5*time.Second, Resolve(t.Context(), l.hostsToResolve(), lookup))
 			var got []string
 			for _, s := range sets {
 				got = append(got, s.String())
@@ -67,11 +67,11 @@ func TestWhatNamesLeadTo(t *testing.T) {
 	}
 }
 
-func TestANameWithoutKnownServersKeepsItsRecords(t *testing.T) {
+func TestNameWithoutKnownServersKeepsItsRecords(t *testing.T) {
 	n := Names{Writer: "shop.example.net", Readers: "shop-ro.example.net"}
-	assert.Empty(t, leads(publish.Product{}, n))
+	assert.Empty(t, mappingsOf(publish.Product{}, n))
 	old := []Set{{Name: "shop.example.net.", Type: A, TTL: time.Second, Values: []string{"10.0.0.1"}}}
-	remove, add := difference(old, nil)
+	remove, add := diffSets(old, nil)
 	assert.Empty(t, remove)
 	assert.Empty(t, add)
 }

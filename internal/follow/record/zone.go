@@ -50,8 +50,8 @@ func (s Size) plus(u Update) Size {
 	return s
 }
 
-// fit returns how many leading updates fit within the limit s. The first always counts, because it cannot be split.
-func (s Size) fit(updates []Update) int {
+// countFitting returns how many leading updates fit within the limit s. The first always counts, because it cannot be split.
+func (s Size) countFitting(updates []Update) int {
 	var sum Size
 	for i, u := range updates {
 		if sum = sum.plus(u); i > 0 && (sum.Sets > s.Sets || sum.Records > s.Records || sum.Chars > s.Chars) {

@@ -8,12 +8,12 @@ import (
 	"github.com/miekg/dns"
 )
 
-// refusal returns the error for a DNS response that refuses a request, with advice.
-func (s *session) refusal(answer *dns.Msg) error {
-	return fmt.Errorf("DNS server %s refuses with %s: %s", s.address(), code(answer), s.reason(answer))
+// refusalError returns the error for a DNS response that refuses a request, with advice.
+func (s *session) refusalError(answer *dns.Msg) error {
+	return fmt.Errorf("DNS server %s refuses with %s: %s", s.address(), rcodeName(answer), s.explainRefusal(answer))
 }
 
-func code(answer *dns.Msg) string {
+func rcodeName(answer *dns.Msg) string {
 	if tsig := answer.IsTsig(); tsig != nil && tsig.Error != 0 {
 		return dns.RcodeToString[int(tsig.Error)]
 	}
@@ -23,7 +23,7 @@ func code(answer *dns.Msg) string {
 	return fmt.Sprintf("code %d", answer.Rcode)
 }
 
-func (s *session) reason(answer *dns.Msg) string {
+func (s *session) explainRefusal(answer *dns.Msg) string {
 	if tsig := answer.IsTsig(); tsig != nil {
 		switch int(tsig.Error) {
 		case dns.RcodeBadKey:
@@ -32,7 +32,7 @@ func (s *session) reason(answer *dns.Msg) string {
 		case dns.RcodeBadSig: // the same number as BADVERS
 			return fmt.Sprintf("its key %s has another secret; correct key.secret", s.Key.Name)
 		case dns.RcodeBadTime:
-			return "the clocks differ" + s.apart(tsig) + "; both machines need the time from the network (NTP)"
+			return "the clocks differ" + s.describeClockSkew(tsig) + "; both machines need the time from the network (NTP)"
 		}
 	}
 	switch answer.Rcode {
@@ -50,8 +50,8 @@ func (s *session) reason(answer *dns.Msg) string {
 	return "its own log may say why"
 }
 
-// apart describes the clock skew to the DNS server, which sends its own time with a BADTIME error (RFC 8945, 5.2.3).
-func (s *session) apart(tsig *dns.TSIG) string {
+// describeClockSkew describes the clock skew to the DNS server, which sends its own time with a BADTIME error (RFC 8945, 5.2.3).
+func (s *session) describeClockSkew(tsig *dns.TSIG) string {
 	raw, err := hex.DecodeString(tsig.OtherData)
 	if err != nil || len(raw) != 6 {
 		return ""

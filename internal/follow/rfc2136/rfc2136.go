@@ -25,7 +25,7 @@ type Config struct {
 	Key      Key                     `yaml:"key"`
 	Products map[string]record.Names `yaml:"products"`
 
-	keeper record.Keeper
+	keeper record.Syncer
 }
 
 // Key is a TSIG key, as tsig-keygen makes it.
@@ -70,23 +70,23 @@ func (c *Config) Name() string { return "dns " + c.Server + " " + c.Zone }
 
 // Sync implements follow.Sink.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
-	return c.visit(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Sync(ctx, job, dry) })
+	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Sync(ctx, job, dry) })
 }
 
 // Move implements follow.Mover.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
-	return c.visit(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
+	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
 }
 
-// visit connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends.
-func (c *Config) visit(ctx context.Context, d *publish.Document, work func(record.Job) ([]string, error)) ([]string, error) {
+// withSession connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends.
+func (c *Config) withSession(ctx context.Context, d *publish.Document, work func(record.Job) ([]string, error)) ([]string, error) {
 	s, err := c.dial(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer s.connection.Close()
 	defer context.AfterFunc(ctx, func() { _ = s.connection.Close() })()
-	return work(record.Job{Zone: s, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.System})
+	return work(record.Job{Zone: s, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.SystemLookup})
 }
 
 func (c *Config) address() string {

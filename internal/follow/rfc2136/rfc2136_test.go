@@ -44,7 +44,7 @@ func ask(t *testing.T, c *Config, name string, of uint16) (values []string) {
 	return values
 }
 
-func TestNamesFollowTheServers(t *testing.T) {
+func TestDNSRecordsFollowWriterAndReaders(t *testing.T) {
 	c := bind(t)
 	sync := func(d *publish.Document, dry bool) []string {
 		t.Helper()
@@ -81,8 +81,8 @@ func TestNamesFollowTheServers(t *testing.T) {
 	assert.Equal(t, []string{"A 300 10.0.0.80"}, ask(t, c, "www.db.example.net", dns.TypeA), "no name of ours")
 }
 
-// TestOfTwoFollowersTheNewerOneWins lets another follower write between the question and the update of the first.
-func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
+// TestNewerConfigWinsWhenTwoFollowersUpdateDNS lets another follower write between the question and the update of the first.
+func TestNewerConfigWinsWhenTwoFollowersUpdateDNS(t *testing.T) {
 	c := bind(t)
 	for _, epoch := range []uint64{1, 11} { // without a stamp in the zone, and with one
 		slow, err := c.dial(t.Context())
@@ -91,8 +91,8 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 			_, err := c.Sync(t.Context(), document(epoch+1, epoch+1, "new.example.net"), false)
 			require.NoError(t, err)
 		}}
-		job := record.Job{Zone: &late, Document: document(epoch, epoch, "old.example.net"), Products: c.Products, Lookup: record.System}
-		_, err = new(record.Keeper).Sync(t.Context(), job, false)
+		job := record.Job{Zone: &late, Document: document(epoch, epoch, "old.example.net"), Products: c.Products, Lookup: record.SystemLookup}
+		_, err = new(record.Syncer).Sync(t.Context(), job, false)
 		require.ErrorContains(t, err, fmt.Sprintf("the records are from epoch %d", epoch+1))
 		require.NoError(t, slow.connection.Close())
 		assert.Equal(t, []string{"CNAME 5 new.example.net."}, ask(t, c, "shop.db.example.net", dns.TypeCNAME))
@@ -129,7 +129,7 @@ func (c *counted) Change(ctx context.Context, updates []record.Update) error {
 	return c.session.Change(ctx, updates)
 }
 
-func TestAFleetNeedsFewRoundTrips(t *testing.T) {
+func TestSyncOfManyProductsNeedsFewRoundTrips(t *testing.T) {
 	t.Parallel()
 	c := bind(t)
 	c.Products = map[string]record.Names{}
@@ -143,7 +143,7 @@ func TestAFleetNeedsFewRoundTrips(t *testing.T) {
 	require.NoError(t, err)
 	defer s.connection.Close()
 	zone := &counted{session: s}
-	changes, err := new(record.Keeper).Sync(t.Context(), record.Job{Zone: zone, Document: d, Products: c.Products}, false)
+	changes, err := new(record.Syncer).Sync(t.Context(), record.Job{Zone: zone, Document: d, Products: c.Products}, false)
 	require.NoError(t, err)
 	assert.Len(t, changes, 400)
 	assert.Equal(t, [2]int{10, 10}, [2]int{zone.reads, zone.changes})
@@ -159,7 +159,7 @@ func TestAFleetNeedsFewRoundTrips(t *testing.T) {
 	assert.Empty(t, changes)
 }
 
-func TestASilentServerIsLeftWhenTheContextEnds(t *testing.T) {
+func TestSyncStopsWaitingForDNSServerWhenContextEnds(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer listener.Close()
@@ -180,7 +180,7 @@ func TestASilentServerIsLeftWhenTheContextEnds(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 }
 
-func TestARefusalSaysWhatToDo(t *testing.T) {
+func TestDNSRefusalErrorGivesAdvice(t *testing.T) {
 	c := bind(t)
 	wrong := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(wrong, []byte(other), 0o600))
@@ -219,7 +219,7 @@ func names(writer string) map[string]record.Names {
 	return map[string]record.Names{"shop": {Writer: writer}}
 }
 
-func TestAWrongSectionIsRefused(t *testing.T) {
+func TestCheckRejectsInvalidDNSSettings(t *testing.T) {
 	good := Config{Server: "10.0.0.53", Zone: "db.example.net.", Key: Key{Name: "follow", Secret: config.Secret{Env: "X"}},
 		Products: names("shop.db.example.net")}
 	_, why := good.Check()

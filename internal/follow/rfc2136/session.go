@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	askTimeout = 3 * time.Second // for one answer
-	fudge      = 300             // seconds that the clocks may differ (RFC 8945, 10)
-	// namesAtOnce is how many names are queried before the first response is read. Their queries fit into the socket's buffer.
-	namesAtOnce = 60
+	responseTimeout  = 3 * time.Second // for one answer
+	tsigFudgeSeconds = 300             // seconds that the clocks may differ (RFC 8945, 10)
+	// maxPipelinedNames is how many names are queried before the first response is read. Their queries fit into the socket's buffer.
+	maxPipelinedNames = 60
 )
 
 // updateLimit keeps an update below the 64 kB limit of a DNS message, even with the longest names.
@@ -40,7 +40,7 @@ func (c *Config) dial(ctx context.Context) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	connection, err := (&dns.Client{Net: "tcp", Timeout: askTimeout}).DialContext(ctx, c.address())
+	connection, err := (&dns.Client{Net: "tcp", Timeout: responseTimeout}).DialContext(ctx, c.address())
 	if err != nil {
 		return nil, fmt.Errorf("the DNS server does not answer: %w", err)
 	}
@@ -56,20 +56,20 @@ func (s *session) exchange(ctx context.Context, messages ...*dns.Msg) ([]*dns.Ms
 	}
 	for _, answer := range answers {
 		if tsig := answer.IsTsig(); tsig != nil && tsig.Error != 0 {
-			return nil, s.refusal(answer)
+			return nil, s.refusalError(answer)
 		}
 	}
 	return answers, nil
 }
 
 func (s *session) pipeline(messages []*dns.Msg) ([]*dns.Msg, error) {
-	if err := s.connection.SetWriteDeadline(time.Now().Add(askTimeout)); err != nil {
+	if err := s.connection.SetWriteDeadline(time.Now().Add(responseTimeout)); err != nil {
 		return nil, err
 	}
 	signatures := make([]string, len(messages))
 	for i, m := range messages {
 		m.Id = uint16(i)
-		m.SetTsig(dns.CanonicalName(s.Key.Name), s.algorithm(), fudge, s.now().Unix())
+		m.SetTsig(dns.CanonicalName(s.Key.Name), s.algorithm(), tsigFudgeSeconds, s.now().Unix())
 		signed, signature, err := dns.TsigGenerate(m, s.secret, "", false)
 		if err != nil {
 			return nil, err
@@ -81,7 +81,7 @@ func (s *session) pipeline(messages []*dns.Msg) ([]*dns.Msg, error) {
 	}
 	answers := make([]*dns.Msg, len(messages))
 	for range messages {
-		if err := s.connection.SetReadDeadline(time.Now().Add(askTimeout)); err != nil {
+		if err := s.connection.SetReadDeadline(time.Now().Add(responseTimeout)); err != nil {
 			return nil, err
 		}
 		raw, err := s.connection.ReadMsgHeader(nil)
@@ -116,7 +116,7 @@ func isRefusal(answer *dns.Msg) bool {
 
 // Read implements record.Zone.
 func (s *session) Read(ctx context.Context, names []string) ([]record.Entry, error) {
-	names = names[:min(len(names), namesAtOnce)]
+	names = names[:min(len(names), maxPipelinedNames)]
 	var questions []*dns.Msg
 	var about []int // the name of each question
 	for i, name := range names {
@@ -139,21 +139,21 @@ func (s *session) Read(ctx context.Context, names []string) ([]record.Entry, err
 		name, entry := names[about[i]], &entries[about[i]]
 		switch {
 		case isRefusal(answer):
-			entry.Err = s.refusal(answer)
+			entry.Err = s.refusalError(answer)
 		case !answer.Authoritative:
 			entry.Err = fmt.Errorf("DNS server %s does not have the zone %s itself: name its primary server", s.address(), s.Zone)
 		}
 		for _, rr := range answer.Answer {
 			if strings.EqualFold(rr.Header().Name, name) {
-				entry.Sets = add(entry.Sets, name, rr)
+				entry.Sets = addRecord(entry.Sets, name, rr)
 			}
 		}
 	}
 	return entries, nil
 }
 
-// add adds a DNS record to the set of its name and type. It ignores types that failoverd does not manage.
-func add(sets []record.Set, name string, rr dns.RR) []record.Set {
+// addRecord adds a DNS record to the set of its name and type. It ignores types that failoverd does not manage.
+func addRecord(sets []record.Set, name string, rr dns.RR) []record.Set {
 	of, value := record.Type(dns.TypeToString[rr.Header().Rrtype]), ""
 	switch rr := rr.(type) {
 	case *dns.A:
@@ -188,15 +188,15 @@ func (s *session) Change(ctx context.Context, updates []record.Update) error {
 	var aliases []record.Set
 	for _, u := range updates {
 		if expected, next := u.Stamps(); expected != nil {
-			m.Used(records(*expected))
+			m.Used(toRRs(*expected))
 		} else {
-			m.RRsetNotUsed(records(next))
+			m.RRsetNotUsed(toRRs(next))
 		}
 		for _, set := range u.Remove {
-			m.RemoveRRset(records(set)[:1])
+			m.RemoveRRset(toRRs(set)[:1])
 		}
 		for _, set := range u.Add {
-			m.Insert(records(set))
+			m.Insert(toRRs(set))
 			if set.Type == record.CNAME {
 				aliases = append(aliases, set)
 			}
@@ -208,19 +208,19 @@ func (s *session) Change(ctx context.Context, updates []record.Update) error {
 	}
 	switch answer := answers[0]; answer.Rcode {
 	case dns.RcodeSuccess:
-		return s.kept(ctx, aliases)
+		return s.verifyCNAMEs(ctx, aliases)
 	case dns.RcodeNXRrset, dns.RcodeYXRrset:
 		return record.Refusal{Reason: errors.New("somebody else changed the records at the same time")}
 	case dns.RcodeRefused, dns.RcodeNotZone:
-		return record.Refusal{Reason: s.refusal(answer)}
+		return record.Refusal{Reason: s.refusalError(answer)}
 	default:
-		return s.refusal(answer)
+		return s.refusalError(answer)
 	}
 }
 
-// kept checks that the server has stored the CNAMEs that it accepted. It silently ignores one whose name has other records (RFC
+// verifyCNAMEs checks that the server has stored the CNAMEs that it accepted. It silently ignores one whose name has other records (RFC
 // 2136, 3.4.2.2).
-func (s *session) kept(ctx context.Context, aliases []record.Set) error {
+func (s *session) verifyCNAMEs(ctx context.Context, aliases []record.Set) error {
 	var questions []*dns.Msg
 	for _, set := range aliases {
 		m := new(dns.Msg).SetQuestion(set.Name, dns.TypeCNAME)
@@ -233,7 +233,7 @@ func (s *session) kept(ctx context.Context, aliases []record.Set) error {
 	}
 	for i, answer := range answers {
 		if isRefusal(answer) {
-			return s.refusal(answer)
+			return s.refusalError(answer)
 		}
 		if !slices.ContainsFunc(answer.Answer, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeCNAME }) {
 			return record.Refusal{Reason: fmt.Errorf("%s does not become a CNAME of %s: it has records of other types, and a CNAME cannot "+
@@ -243,7 +243,7 @@ func (s *session) kept(ctx context.Context, aliases []record.Set) error {
 	return nil
 }
 
-func records(set record.Set) []dns.RR {
+func toRRs(set record.Set) []dns.RR {
 	var out []dns.RR
 	for _, value := range set.Values {
 		header := dns.RR_Header{Name: set.Name, Class: dns.ClassINET, Ttl: uint32(set.TTL / time.Second)}

@@ -110,7 +110,7 @@ func (f *fleet) moveDuringVisits(name string, after time.Duration, followers ...
 	return time.Since(began)
 }
 
-func TestAFleetIsWrittenInBatchesAndComparedInOneListing(t *testing.T) {
+func TestSyncWritesManyProductsInBatchesAndReadsOneListing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		c := f.follower(f.names)
@@ -140,7 +140,7 @@ func TestAFleetIsWrittenInBatchesAndComparedInOneListing(t *testing.T) {
 }
 
 // The clock is synctest's: these times are the service's latency, its limits and our pauses.
-func TestAMovedWriterWaitsForNoComparison(t *testing.T) {
+func TestWriterChangeDoesNotWaitForFullSync(t *testing.T) {
 	for name, prepare := range map[string]func(*fleet) *fleet{
 		"the zone is up to date":         (*fleet).fill,
 		"the zone is being filled":       func(f *fleet) *fleet { return f },
@@ -158,7 +158,7 @@ func TestAMovedWriterWaitsForNoComparison(t *testing.T) {
 	}
 }
 
-func TestAtTheStartAnOldEpochGoesBeforeOtherDifferences(t *testing.T) {
+func TestFirstSyncUpdatesOutdatedEpochsFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t).fill()
 		for name, p := range f.document.Products {
@@ -172,7 +172,7 @@ func TestAtTheStartAnOldEpochGoesBeforeOtherDifferences(t *testing.T) {
 	})
 }
 
-func TestTwoFollowersFillOneZone(t *testing.T) {
+func TestTwoFollowersCanPopulateOneZone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		var wg sync.WaitGroup
@@ -193,7 +193,7 @@ func TestTwoFollowersFillOneZone(t *testing.T) {
 	})
 }
 
-func TestTwoFollowersStayWithinTheLimitOfRequests(t *testing.T) {
+func TestTwoFollowersStayWithinRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t).fill()
 		f.latency = time.Millisecond
@@ -212,7 +212,7 @@ func TestTwoFollowersStayWithinTheLimitOfRequests(t *testing.T) {
 	})
 }
 
-func TestAComparisonGoesOnWhereItsTimeEnded(t *testing.T) {
+func TestSyncResumesWhereItTimedOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t).fill().crowd(3)
 		f.latency = 3 * time.Second
@@ -226,7 +226,7 @@ func TestAComparisonGoesOnWhereItsTimeEnded(t *testing.T) {
 	})
 }
 
-func TestARefusedProductKeepsNoneOfItsBatchBack(t *testing.T) {
+func TestRejectedProductDoesNotBlockItsBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		f.put(rrset{Name: product(5) + ".example.net.", Type: "MX", TTL: 300, Records: []value{{"10 mx.example."}}})

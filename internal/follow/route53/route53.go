@@ -18,11 +18,11 @@ type Config struct {
 	Products map[string]record.Names `yaml:"products"`
 
 	zone   *zone // nil before the first visit
-	keeper record.Keeper
+	keeper record.Syncer
 }
 
-// lookAgain is long, because all programs of an AWS account share its request rate limit.
-const lookAgain = 5 * time.Minute
+// resyncInterval is long, because all programs of an AWS account share its request rate limit.
+const resyncInterval = 5 * time.Minute
 
 var zonePattern = regexp.MustCompile(`^Z[0-9A-Z]{1,31}$`)
 
@@ -41,7 +41,7 @@ func (c *Config) Check() (key, why string) {
 func (c *Config) Name() string { return "route53 " + c.Zone }
 
 // LookAgain returns how often the zone is synced without a new config.
-func (c *Config) LookAgain() time.Duration { return lookAgain }
+func (c *Config) LookAgain() time.Duration { return resyncInterval }
 
 // Sync implements follow.Sink.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
@@ -69,5 +69,5 @@ func (c *Config) job(ctx context.Context, d *publish.Document) (record.Job, erro
 		}
 		c.zone = newZone(cfg, c.Zone)
 	}
-	return record.Job{Zone: c.zone, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.System}, nil
+	return record.Job{Zone: c.zone, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.SystemLookup}, nil
 }

@@ -45,7 +45,7 @@ func document(epoch uint64, writer string, readers ...string) *publish.Document 
 	return &publish.Document{Version: epoch, Products: map[string]publish.Product{"shop": p}}
 }
 
-func TestNamesFollowTheServers(t *testing.T) {
+func TestRoute53RecordsFollowWriterAndReaders(t *testing.T) {
 	s, c := begin(t)
 	sync := func(d *publish.Document) []string {
 		t.Helper()
@@ -65,7 +65,7 @@ func TestNamesFollowTheServers(t *testing.T) {
 	assert.Equal(t, []string{"MX 300 [{10 mx.example.}]"}, s.has("mail.example.net."))
 }
 
-func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
+func TestNewerConfigWinsWhenTwoFollowersUpdateRoute53(t *testing.T) {
 	s, c := begin(t)
 	for _, epoch := range []uint64{1, 11} { // without a stamp in the zone, and with one
 		s.before = func() {
@@ -78,7 +78,7 @@ func TestOfTwoFollowersTheNewerOneWins(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeChangedIsSaid(t *testing.T) {
+func TestSyncReportsRecordsThatItCannotChange(t *testing.T) {
 	_, c := begin(t)
 	for name, want := range map[string]string{
 		"weighted.example.net": "weighted.example.net is an alias or has a routing policy",

@@ -28,10 +28,10 @@ const (
 	connectTimeout = 3 * time.Second
 	// maxBackoff keeps the SDK's waits between attempts within the timeout of a sync.
 	maxBackoff = time.Second
-	// region is used to sign requests if no region is configured. Route 53 is global.
-	region = "us-east-1"
-	// pageSets is the most record sets that one listing returns.
-	pageSets = 300
+	// defaultRegion is used to sign requests if no region is configured. Route 53 is global.
+	defaultRegion = "us-east-1"
+	// maxSetsPerPage is the most record sets that one listing returns.
+	maxSetsPerPage = 300
 	// An account may send 50 requests at once, and then 10 a second (developer guide, "Throttling for Amazon Route 53 API requests").
 	// Two followers with this share leave a fifth to other programs.
 	requestsAtOnce, requestsPerSecond = 20, 4
@@ -63,10 +63,10 @@ func loadAWS(ctx context.Context) (aws.Config, error) {
 }
 
 func newZone(cfg aws.Config, id string) *zone {
-	cfg.Region = cmp.Or(cfg.Region, region)
+	cfg.Region = cmp.Or(cfg.Region, defaultRegion)
 	// The SDK would repeat a throttled request too, but outside of the pace and with pauses of up to maxBackoff.
 	notWhenBusy := retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
-		if isBusy(err) {
+		if isThrottled(err) {
 			return aws.FalseTernary
 		}
 		return aws.UnknownTernary
@@ -79,19 +79,19 @@ func newZone(cfg aws.Config, id string) *zone {
 	return &zone{client: client, id: id, pace: rate.NewLimiter(requestsPerSecond, requestsAtOnce)}
 }
 
-// isBusy reports whether err is Route 53's Throttling or PriorRequestNotComplete.
-func isBusy(err error) bool {
+// isThrottled reports whether err is Route 53's Throttling or PriorRequestNotComplete.
+func isThrottled(err error) bool {
 	return retry.IsErrorThrottles(retry.DefaultThrottles).IsErrorThrottle(err).Bool()
 }
 
-// ask runs request when the rate limiter allows it. A throttled request returns record.ErrBusy.
-func (z *zone) ask(ctx context.Context, request func() error) error {
+// call runs request when the rate limiter allows it. A throttled request returns record.ErrBusy.
+func (z *zone) call(ctx context.Context, request func() error) error {
 	if err := z.pace.Wait(ctx); err != nil {
 		return fmt.Errorf("the target's timeout is over at %d requests a second: %w", requestsPerSecond,
 			cause.Plain(cmp.Or(ctx.Err(), context.DeadlineExceeded)))
 	}
 	err := cause.OfRequest(request())
-	if isBusy(err) {
+	if isThrottled(err) {
 		return fmt.Errorf("%w: %w", record.ErrBusy, err)
 	}
 	return err
@@ -100,9 +100,9 @@ func (z *zone) ask(ctx context.Context, request func() error) error {
 // Read implements record.Zone. It lists one page, starting at the first name, so unrelated records between two pages are skipped.
 func (z *zone) Read(ctx context.Context, names []string) ([]record.Entry, error) {
 	var page *route53.ListResourceRecordSetsOutput
-	err := z.ask(ctx, func() (err error) {
+	err := z.call(ctx, func() (err error) {
 		page, err = z.client.ListResourceRecordSets(ctx, &route53.ListResourceRecordSetsInput{HostedZoneId: &z.id,
-			StartRecordName: &names[0], MaxItems: aws.Int32(pageSets)})
+			StartRecordName: &names[0], MaxItems: aws.Int32(maxSetsPerPage)})
 		return err
 	})
 	if err != nil {
@@ -135,12 +135,12 @@ func entryOf(name string, listed []types.ResourceRecordSet) (entry record.Entry)
 			return record.Entry{Err: fmt.Errorf("%s is an alias or has a routing policy, and stays as it is: remove its %s records, "+
 				"or name another one under products", strings.TrimSuffix(name, "."), found.Type)}
 		}
-		entry.Sets = append(entry.Sets, read(name, found))
+		entry.Sets = append(entry.Sets, fromAWSSet(name, found))
 	}
 	return entry
 }
 
-func read(name string, found types.ResourceRecordSet) record.Set {
+func fromAWSSet(name string, found types.ResourceRecordSet) record.Set {
 	set := record.Set{Name: name, Type: record.Type(found.Type), TTL: time.Duration(aws.ToInt64(found.TTL)) * time.Second}
 	for _, r := range found.ResourceRecords {
 		value := aws.ToString(r.Value)
@@ -166,13 +166,13 @@ func (z *zone) Change(ctx context.Context, updates []record.Update) error {
 	var changes []types.Change
 	for _, u := range updates {
 		for _, s := range u.Remove {
-			changes = append(changes, types.Change{Action: types.ChangeActionDelete, ResourceRecordSet: write(s)})
+			changes = append(changes, types.Change{Action: types.ChangeActionDelete, ResourceRecordSet: toAWSSet(s)})
 		}
 		for _, s := range u.Add {
-			changes = append(changes, types.Change{Action: types.ChangeActionCreate, ResourceRecordSet: write(s)})
+			changes = append(changes, types.Change{Action: types.ChangeActionCreate, ResourceRecordSet: toAWSSet(s)})
 		}
 	}
-	err := z.ask(ctx, func() error {
+	err := z.call(ctx, func() error {
 		_, err := z.client.ChangeResourceRecordSets(ctx, &route53.ChangeResourceRecordSetsInput{HostedZoneId: &z.id,
 			ChangeBatch: &types.ChangeBatch{Changes: changes}})
 		return err
@@ -189,7 +189,7 @@ func isRefusal(err error) bool {
 	return answered && slices.Contains([]string{"InvalidChangeBatch", "InvalidInput", "AccessDenied"}, failed.ErrorCode())
 }
 
-func write(s record.Set) *types.ResourceRecordSet {
+func toAWSSet(s record.Set) *types.ResourceRecordSet {
 	out := &types.ResourceRecordSet{Name: &s.Name, Type: types.RRType(s.Type), TTL: aws.Int64(int64(s.TTL / time.Second))}
 	for _, value := range s.Values {
 		if s.Type == record.TXT {

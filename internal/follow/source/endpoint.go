@@ -89,7 +89,7 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 			}}))
 	}
 	if has != nil && !s.whole.Load() {
-		publish.AskForChanges(request, has.Bytes)
+		publish.RequestDelta(request, has.Bytes)
 	}
 	response, err := s.cfg.Client.Do(request)
 	if err != nil {
@@ -107,11 +107,11 @@ func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, 
 		if err != nil {
 			return nil, fmt.Errorf("read the answer: %w", err)
 		}
-		if response.Header.Get("Content-Encoding") != publish.ChangesEncoding {
+		if response.Header.Get("Content-Encoding") != publish.DeltaEncoding {
 			return body, nil
 		}
 		if has != nil {
-			body, err = publish.ApplyChanges(has.Bytes, body)
+			body, err = publish.ApplyDelta(has.Bytes, body)
 		}
 		s.whole.Store(err != nil || has == nil) // the next answer has all of it
 		if err != nil {

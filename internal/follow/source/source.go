@@ -177,7 +177,7 @@ func (s *Source) Refresh(ctx context.Context) error {
 	asks := map[string]func() error{}
 	for name, store := range s.cfg.Stores {
 		asks[name] = func() error {
-			o, err := (&storeFiles{store: store, products: s.cfg.Products}).getIfChanged(ctx, "")
+			o, err := (&storeReader{store: store, products: s.cfg.Products}).getIfChanged(ctx, "")
 			if err != nil {
 				return err
 			}

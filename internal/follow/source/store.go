@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	// quietPoll is how often a store is polled while a watcher sends heartbeats. Stores charge for each request.
-	quietPoll = time.Minute
-	// silenceLimit is how long after the last heartbeat the stores are polled at the full rate again. One heartbeat may be missed.
-	silenceLimit = 2*publish.HeartbeatEvery + 200*time.Millisecond
-	// productFileRest is the backoff for a product's own config file after only the file of all products could be read.
-	productFileRest = 10 * time.Minute
+	// slowPollInterval is how often a store is polled while a watcher sends heartbeats. Stores charge for each request.
+	slowPollInterval = time.Minute
+	// heartbeatTimeout is how long after the last heartbeat the stores are polled at the full rate again. One heartbeat may be missed.
+	heartbeatTimeout = 2*publish.HeartbeatEvery + 200*time.Millisecond
+	// productFileBackoff is the backoff for a product's own config file after only the file of all products could be read.
+	productFileBackoff = 10 * time.Minute
 )
 
 // pollStore polls one object store for newer configs until ctx ends. It sends the ETag, so an unchanged config costs little.
 func (s *Source) pollStore(ctx context.Context, name string, store object.Store) {
 	etag, sourceHealth := "", sourceHealth{logger: s.logger, source: name}
-	files := storeFiles{store: store, products: s.cfg.Products}
+	files := storeReader{store: store, products: s.cfg.Products}
 	for ctx.Err() == nil {
 		o, err := files.getIfChanged(ctx, etag)
 		if err == nil {
@@ -35,7 +35,7 @@ func (s *Source) pollStore(ctx context.Context, name string, store object.Store)
 			err = sourceHealth.refused
 		}
 		if ctx.Err() == nil {
-			due := time.Now().Add(retry.Jitter(quietPoll))
+			due := time.Now().Add(retry.Jitter(slowPollInterval))
 			retry.Sleep(ctx, sourceHealth.record(err, s.cfg.Poll))
 			s.awaitSilence(ctx, due)
 		}
@@ -54,7 +54,7 @@ func (s *Source) noteHeartbeat() {
 func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
 	for s.Head() != nil {
 		s.mu.Lock()
-		wait := min(time.Until(s.heartbeat.Add(silenceLimit)), time.Until(due))
+		wait := min(time.Until(s.heartbeat.Add(heartbeatTimeout)), time.Until(due))
 		s.mu.Unlock()
 		if wait <= 0 || !retry.Sleep(ctx, wait) {
 			return
@@ -62,8 +62,8 @@ func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
 	}
 }
 
-// storeFiles reads the published config from one object store.
-type storeFiles struct {
+// storeReader reads the published config from one object store.
+type storeReader struct {
 	store    object.Store
 	products []string
 	// wholeUntil is until when the product's own file is not tried.
@@ -72,7 +72,7 @@ type storeFiles struct {
 
 // getIfChanged reads the config, or returns object.ErrNotModified if its ETag is still etag.
 // If only one product is wanted, it tries that product's own file before the file of all products.
-func (f *storeFiles) getIfChanged(ctx context.Context, etag string) (object.Object, error) {
+func (f *storeReader) getIfChanged(ctx context.Context, etag string) (object.Object, error) {
 	own := len(f.products) == 1 && !time.Now().Before(f.wholeUntil)
 	if own {
 		o, err := f.store.GetIfChanged(ctx, publish.ProductKey(f.products[0]), etag)
@@ -84,7 +84,7 @@ func (f *storeFiles) getIfChanged(ctx context.Context, etag string) (object.Obje
 	if err != nil && !errors.Is(err, object.ErrNotModified) {
 		f.wholeUntil = time.Time{}
 	} else if own {
-		f.wholeUntil = time.Now().Add(productFileRest)
+		f.wholeUntil = time.Now().Add(productFileBackoff)
 	}
 	return o, err
 }

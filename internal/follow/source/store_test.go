@@ -142,7 +142,7 @@ func TestWebServerFollowsWithinTwoSecondsWhenOnlyStoreIsLeft(t *testing.T) {
 		"dead":              func(s *site) { s.server.Close() },
 		"frozen or cut off": func(s *site) { s.muted.Store(true) },
 		"without a leader":  func(s *site) { s.leaderless.Store(true) },
-		"behind the store":  func(s *site) { s.publish(); time.Sleep(3 * quietPoll) },
+		"behind the store":  func(s *site) { s.publish(); time.Sleep(3 * slowPollInterval) },
 		"of an old release": func(s *site) { s.feed.HeartbeatWhile(nil) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -3,14 +3,14 @@ package wire
 
 import "time"
 
-// Path is the URL path at which followers post a Report to a watcher.
-const Path = "/v1/followers"
+// ReportPath is the URL path at which followers post a Report to a watcher.
+const ReportPath = "/v1/followers"
 
 // IDHeader carries Report.ID in requests for the config, so that a watcher can distinguish followers.
 const IDHeader = "Failoverd-Follower"
 
-// Every is how often a follower sends a Report when nothing changes.
-const Every = 20 * time.Second
+// ReportInterval is how often a follower sends a Report when nothing changes.
+const ReportInterval = 20 * time.Second
 
 // Report is a follower's status: which config it has applied. Ages are in milliseconds by the web server's own clock, so no two machines'
 // clocks are compared.

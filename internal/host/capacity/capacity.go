@@ -13,9 +13,9 @@ import (
 	"syscall"
 )
 
-// Memory returns the bytes that this process and its children can use without swapping: the lowest of the kernel's MemAvailable
+// AvailableMemory returns the bytes that this process and its children can use without swapping: the lowest of the kernel's MemAvailable
 // and the cgroup limits. It returns 0 if the system reports neither.
-func Memory() int64 { return memoryIn(os.DirFS("/")) }
+func AvailableMemory() int64 { return memoryIn(os.DirFS("/")) }
 
 // memoryIn returns the available memory in bytes, from the /proc and /sys files under root.
 func memoryIn(root fs.FS) (least int64) {
@@ -24,14 +24,14 @@ func memoryIn(root fs.FS) (least int64) {
 			least = bytes
 		}
 	}
-	for line := range strings.Lines(read(root, "proc/meminfo")) {
+	for line := range strings.Lines(readText(root, "proc/meminfo")) {
 		var kilobytes int64
 		if _, err := fmt.Sscanf(line, "MemAvailable: %d kB", &kilobytes); err == nil {
 			bound(kilobytes << 10)
 		}
 	}
-	for _, file := range limitFiles(read(root, "proc/self/cgroup")) {
-		if bytes, err := strconv.ParseInt(read(root, file), 10, 64); err == nil { // a group without a limit says "max"
+	for _, file := range limitFiles(readText(root, "proc/self/cgroup")) {
+		if bytes, err := strconv.ParseInt(readText(root, file), 10, 64); err == nil { // a group without a limit says "max"
 			bound(bytes)
 		}
 	}
@@ -56,14 +56,14 @@ func limitFiles(groups string) (files []string) {
 	return files
 }
 
-// read returns a file's text, or "" if it cannot be read.
-func read(root fs.FS, name string) string {
+// readText returns a file's text, or "" if it cannot be read.
+func readText(root fs.FS, name string) string {
 	text, _ := fs.ReadFile(root, name)
 	return strings.TrimSpace(string(text))
 }
 
-// Disk returns the bytes that are free in dir. If dir does not exist yet, its nearest parent counts.
-func Disk(dir string) (int64, error) {
+// FreeDisk returns the bytes that are free in dir. If dir does not exist yet, its nearest parent counts.
+func FreeDisk(dir string) (int64, error) {
 	for {
 		space, err := SpaceOf(dir)
 		if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMemoryIsTheLowestLimit(t *testing.T) {
+func TestAvailableMemoryIsLowestOfKernelAndCgroupLimits(t *testing.T) {
 	const meminfo = "MemTotal:       16777216 kB\nMemAvailable:    8388608 kB\n"
 	for name, c := range map[string]struct {
 		files map[string]string
@@ -33,8 +33,8 @@ func TestMemoryIsTheLowestLimit(t *testing.T) {
 	}
 }
 
-func TestDiskOfADirectoryThatIsNotThereYet(t *testing.T) {
-	free, err := Disk(filepath.Join(t.TempDir(), "not", "yet"))
+func TestFreeDiskOfMissingDirectoryUsesItsParent(t *testing.T) {
+	free, err := FreeDisk(filepath.Join(t.TempDir(), "not", "yet"))
 	require.NoError(t, err)
 	assert.Positive(t, free)
 }

@@ -92,12 +92,12 @@ func networkText(err error) string {
 }
 
 // WithText returns an error that wraps err and has text as its message.
-func WithText(err error, text string) error { return &reworded{text, err} }
+func WithText(err error, text string) error { return &rewordedError{text, err} }
 
-type reworded struct {
+type rewordedError struct {
 	text string
 	err  error
 }
 
-func (e *reworded) Error() string { return e.text }
-func (e *reworded) Unwrap() error { return e.err }
+func (e *rewordedError) Error() string { return e.text }
+func (e *rewordedError) Unwrap() error { return e.err }

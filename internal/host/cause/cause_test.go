@@ -24,7 +24,7 @@ func TestPlainRewordsNetworkErrorsAndKeepsTheirIdentity(t *testing.T) {
 	assert.NoError(t, Plain(nil))
 }
 
-func TestOfRequestSaysTheCauseInOneLine(t *testing.T) {
+func TestRequestErrorIsShortenedToOneLineCause(t *testing.T) {
 	sdk := func(service string, err error) error {
 		return &smithy.OperationError{ServiceID: service, OperationName: "Get", Err: fmt.Errorf("exceeded 3 attempts, %w", err)}
 	}

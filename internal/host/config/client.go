@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// SystemClient is the machine-wide configuration file of the command-line client.
-const SystemClient = "/etc/failoverd/client.yaml"
+// SystemClientPath is the machine-wide configuration file of the command-line client.
+const SystemClientPath = "/etc/failoverd/client.yaml"
 
 // Client is client.yaml: the watchers' addresses and the client certificate for the command line.
 type Client struct {

@@ -184,7 +184,7 @@ func (c *Config) paths() []*string {
 
 // check validates the configuration and fills in defaults. place is the YAML path of the first invalid value.
 func (c *Config) check() (place string, err error) {
-	if place, err := missing([]need{
+	if place, err := checkRequired([]requiredValue{
 		{"$.id", c.ID, "a name for this watcher, such as w1"},
 		{"$.data", c.Data, "a directory for the raft log"},
 		{"$.raft.bind", c.Raft.Bind, "host:port to listen on for the other watchers"},

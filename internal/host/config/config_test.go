@@ -28,7 +28,7 @@ signing: {key: publish.key}
 `
 
 // parse loads text as if it were a file in dir.
-func parse(t *testing.T, text []byte, dir string, c file) error {
+func parse(t *testing.T, text []byte, dir string, c configFile) error {
 	t.Helper()
 	real := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(real, "file.yaml"), text, 0o600))
@@ -41,7 +41,7 @@ func parse(t *testing.T, text []byte, dir string, c file) error {
 	return err
 }
 
-func TestGoodFileIsRead(t *testing.T) {
+func TestLoadReadsValidWatcherConfig(t *testing.T) {
 	var c Config
 	err := parse(t, []byte(good), "/etc/failoverd", &c)
 	require.NoError(t, err)
@@ -52,7 +52,7 @@ func TestGoodFileIsRead(t *testing.T) {
 	assert.Equal(t, Clone{DataRate: 200}, c.MySQL.Clone)
 }
 
-func TestBadFileShowsTheLine(t *testing.T) {
+func TestWatcherConfigErrorNamesTheLine(t *testing.T) {
 	t.Setenv("LONG_PASSWORD", strings.Repeat("x", 33))
 	for _, c := range []struct{ fact, old, new, says, shows string }{
 		{"unknown key", "store: file", "stroe: x\nstore: file", "stroe", "file.yaml:14: "},

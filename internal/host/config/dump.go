@@ -154,8 +154,8 @@ const (
 	DefaultLoaders   = 4
 )
 
-// minEvery is the shortest allowed interval between snapshots.
-const minEvery = 10 * time.Second
+// minSnapshotInterval is the shortest allowed interval between snapshots.
+const minSnapshotInterval = 10 * time.Second
 
 // LoadDump reads and validates a dump service's configuration file. Its error names the faulty line.
 func LoadDump(path string) (Dump, error) {
@@ -193,7 +193,7 @@ func (c *Dump) paths() []*string {
 }
 
 func (c *Dump) check() (place string, err error) {
-	if place, err := missing([]need{
+	if place, err := checkRequired([]requiredValue{
 		{"$.product", c.Product, "the product's name, as in the inventory"},
 		{"$.server.name", c.Server.Name, "the name of the server to back up, as in the inventory"},
 		{"$.server.addr", c.Server.Addr, "host:port of the server to back up"},
@@ -227,7 +227,7 @@ func (c *Dump) checkWatchers() (place string, err error) {
 	if len(c.Watchers.Endpoints) == 0 {
 		return "", nil
 	}
-	return missing([]need{
+	return checkRequired([]requiredValue{
 		{"$.watchers.tls.ca", c.Watchers.TLS.CA, "the CA file of the watchers"},
 		{"$.watchers.tls.cert", c.Watchers.TLS.Cert, "this service's certificate: \"failoverd tls cert --role dump\" makes one"},
 		{"$.watchers.tls.key", c.Watchers.TLS.Key, "this service's key"},
@@ -295,7 +295,7 @@ func (c *Dump) checkTimes() (place string, err error) {
 		place        string
 		value, least time.Duration
 	}{
-		{"$.every", c.Every, minEvery}, {"$.retention.all", all, 0}, {"$.retention.hourly", hourly, 0},
+		{"$.every", c.Every, minSnapshotInterval}, {"$.retention.all", all, 0}, {"$.retention.hourly", hourly, 0},
 		{"$.retention.daily", daily, 0},
 		{"$.drill.every", c.Drill.Every, 0}, {"$.scrub.every", c.Scrub.Every, 0},
 	} {
@@ -326,8 +326,8 @@ func (c *Dump) checkBase() (place string, err error) {
 	switch every := c.Base.Every; {
 	case every == 0:
 		return "", nil
-	case every < minEvery:
-		return "$.base.every", fmt.Errorf("%s is too short, the least is %s", every, minEvery)
+	case every < minSnapshotInterval:
+		return "$.base.every", fmt.Errorf("%s is too short, the least is %s", every, minSnapshotInterval)
 	case kept > 0 && every > kept:
 		return "$.base.every", fmt.Errorf("%s is longer than retention keeps any backup (%s)", every, kept)
 	case c.Base.Dir == "":

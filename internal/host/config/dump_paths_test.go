@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRelativeDumpFileGivesAbsolutePaths(t *testing.T) {
+func TestDumpConfigAtRelativePathGetsAbsolutePaths(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	require.NoError(t, os.WriteFile("dump.yaml", []byte(`product: shop

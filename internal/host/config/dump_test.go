@@ -23,7 +23,7 @@ drill: {every: 168h, dir: drill}
 bytesPerSecond: 1000
 `
 
-func TestGoodDumpFileIsRead(t *testing.T) {
+func TestLoadDumpReadsValidConfig(t *testing.T) {
 	c := defaultDump()
 	err := parse(t, []byte(goodDump), "/etc/failoverd", &c)
 	require.NoError(t, err)
@@ -40,7 +40,7 @@ func TestGoodDumpFileIsRead(t *testing.T) {
 	assert.Equal(t, ObjectLock{Mode: "compliance", Days: 7}, c.Stores[0].ObjectLock)
 }
 
-func TestBadDumpFileShowsTheLine(t *testing.T) {
+func TestDumpConfigErrorNamesTheLine(t *testing.T) {
 	for _, c := range []struct{ fact, old, new, says, shows string }{
 		{"unknown key", "every: 10m", "evry: 10m", "evry", "file.yaml:10: "},
 		{"no product", "product: shop\n", "", "product: missing", ""},

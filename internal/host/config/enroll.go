@@ -18,7 +18,7 @@ func (e Enroll) check() (place string, err error) {
 	if !e.Given() {
 		return "", nil
 	}
-	if place, err := missing([]need{
+	if place, err := checkRequired([]requiredValue{
 		{"$.enroll.issuer.cert", e.Issuer.Cert, "the issuer's certificate: \"failoverd tls issuer\" makes one"},
 		{"$.enroll.issuer.key", e.Issuer.Key, "the issuer's key"},
 		{"$.enroll.dump.user", e.Dump.User, "the account of the dump services, such as failoverd_dump"},

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/yamlfile"
 )
 
-// file is a YAML configuration that load can read: Config, Dump or Client.
-type file interface {
+// configFile is a YAML configuration that load can read: Config, Dump or Client.
+type configFile interface {
 	// paths are those in it, which are relative to the directory that it is in.
 	paths() []*string
 	// addresses are the watchers' addresses in it, of which each may be a path.
@@ -20,7 +20,7 @@ type file interface {
 }
 
 // load reads a YAML file into c, which holds the defaults, and validates it. The warnings are about values that may be mistakes.
-func load(path string, c file) (warnings []error, err error) {
+func load(path string, c configFile) (warnings []error, err error) {
 	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("configuration: %w", err)
@@ -67,11 +67,11 @@ func ResolveAddresses(dir string, addresses []string) {
 	}
 }
 
-// need is a mandatory setting: its YAML path, its value, and a description for the error.
-type need struct{ place, value, what string }
+// requiredValue is a mandatory setting: its YAML path, its value, and a description for the error.
+type requiredValue struct{ place, value, what string }
 
-// missing returns the YAML path and an error for the first mandatory setting that is empty.
-func missing(needs []need) (place string, err error) {
+// checkRequired returns the YAML path and an error for the first mandatory setting that is empty.
+func checkRequired(needs []requiredValue) (place string, err error) {
 	for _, n := range needs {
 		if n.value == "" {
 			return n.place, fmt.Errorf("missing: %s", n.what)

@@ -22,9 +22,9 @@ type Hook struct {
 }
 
 const (
-	hookTimeout = 5 * time.Second
-	// hookMost is far below the time after which a watcher considers itself stalled.
-	hookMost = time.Minute
+	defaultHookTimeout = 5 * time.Second
+	// maxHookTimeout is far below the time after which a watcher considers itself stalled.
+	maxHookTimeout = time.Minute
 )
 
 // The valid values of Hook.Moment and Hook.Kinds.
@@ -48,8 +48,8 @@ func (c *Config) checkHooks() (place string, err error) {
 			return at + ".moment", fmt.Errorf("%q is not before, after or failed", h.Moment)
 		case !filepath.IsAbs(h.Command[0]):
 			return at + ".command", fmt.Errorf("%q is not the whole path of a program", h.Command[0])
-		case h.Timeout < 0 || h.Timeout > hookMost:
-			return at + ".timeout", fmt.Errorf("%s is not a time of up to %s", h.Timeout, hookMost)
+		case h.Timeout < 0 || h.Timeout > maxHookTimeout:
+			return at + ".timeout", fmt.Errorf("%s is not a time of up to %s", h.Timeout, maxHookTimeout)
 		case h.Required && h.Moment != "before":
 			return at + ".required", errors.New("only a hook with the moment \"before\" can stop a switchover")
 		}
@@ -62,7 +62,7 @@ func (c *Config) checkHooks() (place string, err error) {
 		if len(h.Kinds) == 0 {
 			h.Kinds = Promotions
 		}
-		h.Timeout = cmp.Or(h.Timeout, hookTimeout)
+		h.Timeout = cmp.Or(h.Timeout, defaultHookTimeout)
 	}
 	return "", nil
 }

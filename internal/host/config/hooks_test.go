@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestHooks(t *testing.T) {
+func TestHookSettingsAreLoadedAndValidated(t *testing.T) {
 	var c Config
 	require.NoError(t, parse(t, []byte(good+"hooks: [{name: warm, moment: after, command: [/bin/warm, -v]}]\n"), "/", &c))
 	assert.Equal(t, []Hook{{Name: "warm", Moment: "after", Kinds: Promotions, Command: []string{"/bin/warm", "-v"},

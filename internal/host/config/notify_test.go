@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNotify(t *testing.T) {
+func TestNotifySettingsAreLoadedAndValidated(t *testing.T) {
 	t.Setenv("CHAT_URL", "https://chat.example/T0000/hunter2")
 	t.Setenv("NO_URL", "chat.example/hunter2")
 	var c Config

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheLoginServiceIsChecked(t *testing.T) {
+func TestOIDCSettingsAreValidated(t *testing.T) {
 	good := func() OIDC {
 		return OIDC{Issuer: "https://login.example.com", ClientID: "failoverd", ClientSecret: Secret{Env: "X"},
 			Grants: []Grant{{Value: "dba", Role: "admin"}}}

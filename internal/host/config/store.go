@@ -16,8 +16,8 @@ type Store struct {
 	S3  S3     `yaml:"s3"`
 }
 
-// storeName matches a valid store name, which is used as a metric label and a command argument.
-var storeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
+// storeNamePattern matches a valid store name, which is used as a metric label and a command argument.
+var storeNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 
 // CheckStores validates a list of stores. place is the YAML path of the first invalid value, relative to the list.
 func CheckStores(stores []Store) (place string, err error) {
@@ -25,7 +25,7 @@ func CheckStores(stores []Store) (place string, err error) {
 	for i, s := range stores {
 		at := fmt.Sprintf("[%d]", i)
 		switch {
-		case !storeName.MatchString(s.Name):
+		case !storeNamePattern.MatchString(s.Name):
 			return at, fmt.Errorf("a store needs a name of letters, digits, dots, - and _, not %q", s.Name)
 		case seen[s.Name]:
 			return at + ".name", fmt.Errorf("two stores have the name %q", s.Name)

@@ -39,9 +39,9 @@ func Expand(entries []string) ([]string, error) {
 	return all, nil
 }
 
-// Follow returns a function that gives the current addresses, which read derives from entries. If an entry is a file, each call rereads
+// Reloading returns a function that gives the current addresses, which read derives from entries. If an entry is a file, each call rereads
 // it, and falls back to the initial addresses while it is unreadable. The error is that of the initial read.
-func Follow(entries []string, read func(entries []string) ([]string, error)) (present func() []string, err error) {
+func Reloading(entries []string, read func(entries []string) ([]string, error)) (present func() []string, err error) {
 	first, err := read(entries)
 	if err != nil {
 		return nil, err

@@ -39,10 +39,10 @@ type entry[V any] struct {
 }
 
 const (
-	// patience is how overdue a read may be before callers wait for it. A caller that asks every second waits only for the first read.
-	patience = 2 * time.Second
-	// forgetAfter is how long an unused result is kept.
-	forgetAfter = time.Hour
+	// maxStaleness is how overdue a read may be before callers wait for it. A caller that asks every second waits only for the first read.
+	maxStaleness = 2 * time.Second
+	// idleTimeout is how long an unused result is kept.
+	idleTimeout = time.Hour
 )
 
 // Get returns the cached result for key, and starts read in the background if it is due. It waits only if there is no recent result.
@@ -67,7 +67,7 @@ func (c *Cache[V]) refresh(ctx context.Context, key string, read func(context.Co
 		if c.entries == nil {
 			c.entries = map[string]*entry[V]{}
 		}
-		maps.DeleteFunc(c.entries, func(_ string, old *entry[V]) bool { return now.Sub(old.asked) > forgetAfter })
+		maps.DeleteFunc(c.entries, func(_ string, old *entry[V]) bool { return now.Sub(old.asked) > idleTimeout })
 		e = &entry[V]{}
 		c.entries[key] = e
 	}
@@ -76,7 +76,7 @@ func (c *Cache[V]) refresh(ctx context.Context, key string, read func(context.Co
 		due = e.ended.Add(c.Retry)
 	}
 	if e.asked = now; e.running == nil && !now.Before(due) {
-		e.running, e.awaited = make(chan struct{}), now.Sub(due) > patience
+		e.running, e.awaited = make(chan struct{}), now.Sub(due) > maxStaleness
 		go c.run(context.WithoutCancel(ctx), e, read) // others wait for it too
 	}
 	if e.awaited {

@@ -15,7 +15,7 @@ func newCache() *Cache[int32] {
 	return &Cache[int32]{Every: 2 * time.Second, Retry: 30 * time.Second, Timeout: 3 * time.Second, Wait: time.Second}
 }
 
-func TestCallersShareOneRead(t *testing.T) {
+func TestCacheSharesOneReadAmongCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCache()
 		var reads atomic.Int32
@@ -32,13 +32,13 @@ func TestCallersShareOneRead(t *testing.T) {
 		assert.EqualValues(t, 1, reads.Load(), "nobody asked")
 		assert.EqualValues(t, 2, c.Get(t.Context(), "a", read).Value, "an old result is worth a wait")
 
-		time.Sleep(2 * forgetAfter)
+		time.Sleep(2 * idleTimeout)
 		c.Get(t.Context(), "b", read)
 		assert.Zero(t, c.Last("a"))
 	})
 }
 
-func TestAReadThatHangsHoldsNobodyUpAndIsRepeatedLate(t *testing.T) {
+func TestHangingReadBlocksNoCallerAndIsRetriedAfterPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCache()
 		first := c.Get(t.Context(), "a", func(context.Context) (int32, error) { return 7, nil })

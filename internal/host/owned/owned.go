@@ -30,7 +30,7 @@ func MkdirAll(path string, mode fs.FileMode) error {
 }
 
 // Adopt gives a file the owner of its directory, when run as root. It ignores a failure, as on some network file systems.
-func Adopt(path string) { give(path, filepath.Dir(path)) }
+func Adopt(path string) { chownLike(path, filepath.Dir(path)) }
 
 // AdoptAll gives everything under dir the owner of dir, when run as root.
 func AdoptAll(dir string) {
@@ -38,13 +38,13 @@ func AdoptAll(dir string) {
 		dir = real
 	}
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		give(path, dir)
+		chownLike(path, dir)
 		return err
 	})
 }
 
-// give gives path the owner and group of like, when run as root. It ignores errors.
-func give(path, like string) {
+// chownLike gives path the owner and group of like, when run as root. It ignores errors.
+func chownLike(path, like string) {
 	if os.Geteuid() != 0 {
 		return
 	}

@@ -26,7 +26,7 @@ func belongsToTheService(t *testing.T, dir string) {
 	}))
 }
 
-func TestWhatRootMakesBelongsToTheService(t *testing.T) {
+func TestFilesCreatedByRootGetDirectoryOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}

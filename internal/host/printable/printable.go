@@ -41,11 +41,11 @@ func CheckName(text string) error {
 }
 
 // Reason returns a text as one line of at most MaxReason characters.
-func Reason(text string) string { return Cut(Line(Cut(text, MaxReason)), MaxReason) }
+func Reason(text string) string { return Truncate(Line(Truncate(text, MaxReason)), MaxReason) }
 
 // Name returns a text as one line of at most MaxName bytes.
 func Name(text string) string {
-	if text = Line(Cut(text, MaxName)); len(text) > MaxName {
+	if text = Line(Truncate(text, MaxName)); len(text) > MaxName {
 		return strings.ToValidUTF8(text[:MaxName-len(cutMark)], "") + cutMark
 	}
 	return text
@@ -53,8 +53,8 @@ func Name(text string) string {
 
 const cutMark = "…"
 
-// Cut shortens text to the given number of characters. A shortened text ends in "…".
-func Cut(text string, most int) string {
+// Truncate shortens text to the given number of characters. A shortened text ends in "…".
+func Truncate(text string, most int) string {
 	count, last := 0, 0
 	for i := range text {
 		if count++; count > most {
@@ -67,7 +67,7 @@ func Cut(text string, most int) string {
 
 // Line returns a text with a space for each line break and tab, and an escape such as \x1b for any other control character.
 func Line(text string) string {
-	return replace(text, func(r rune, _ string) string {
+	return replaceControls(text, func(r rune, _ string) string {
 		if r == '\n' || r == '\r' || r == '\t' {
 			return " "
 		}
@@ -85,7 +85,7 @@ type Writer struct {
 
 // Write implements io.Writer.
 func (w *Writer) Write(text []byte) (int, error) {
-	out := replace(string(text), func(r rune, rest string) string {
+	out := replaceControls(string(text), func(r rune, rest string) string {
 		if r == '\n' || r == '\t' || slices.ContainsFunc(w.Keep, func(kept string) bool { return strings.HasPrefix(rest, kept) }) {
 			return string(r)
 		}
@@ -102,9 +102,9 @@ func isControl(r rune) bool {
 	return unicode.IsControl(r) || r > unicode.MaxLatin1 && unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
 }
 
-// replace replaces each control character by the result of with, and invalid UTF-8 by U+FFFD. rest is the text from that character
+// replaceControls replaces each control character by the result of with, and invalid UTF-8 by U+FFFD. rest is the text from that character
 // on.
-func replace(text string, with func(r rune, rest string) string) string {
+func replaceControls(text string, with func(r rune, rest string) string) string {
 	if utf8.ValidString(text) && !strings.ContainsFunc(text, isControl) {
 		return text
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestALineKeepsWordsAndLosesControls(t *testing.T) {
+func TestLineKeepsTextAndEscapesControlCharacters(t *testing.T) {
 	assert.Equal(t, `a b \x1b[2J\x7f\u009b\u202e\u2028`+"\ufffd", Line("a\nb\r\x1b[2J\x7f\u009b\u202e\u2028\xff"))
 	const words = "Müller, می\u200cخواهم, 👩\u200d💻"
 	assert.Equal(t, words, Line(words))
 }
 
-func TestLimits(t *testing.T) {
+func TestReasonsAndNamesAreLimitedInLength(t *testing.T) {
 	longest := strings.Repeat("é", MaxReason)
 	assert.NoError(t, CheckReason(longest))
 	assert.Equal(t, longest, Reason(longest))
@@ -27,7 +27,7 @@ func TestLimits(t *testing.T) {
 	assert.ErrorContains(t, CheckName("a\u202eb"), "one line")
 }
 
-func TestWriterKeepsJSONAndItsOwnColours(t *testing.T) {
+func TestWriterKeepsJSONValidAndPassesAllowedColors(t *testing.T) {
 	var b strings.Builder
 	w := &Writer{To: &b, Keep: []string{"\x1b[1m"}}
 	require.NoError(t, json.NewEncoder(w).Encode("\u009b\u202e\x7f"))

@@ -21,8 +21,8 @@ type Command struct {
 	Timeout   time.Duration
 }
 
-// outputTail is how much of a command's output an error quotes, in bytes.
-const outputTail = 1 << 10
+// outputTailBytes is how much of a command's output an error quotes, in bytes.
+const outputTailBytes = 1 << 10
 
 // Run runs the command. At the timeout, or when ctx ends, it kills the command's process group. A daemon that the command started
 // survives.
@@ -45,7 +45,7 @@ func (c Command) Run(ctx context.Context) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	if err = cmd.Start(); err == nil {
-		err = within(ctx, cmd.Wait)
+		err = waitBounded(ctx, cmd.Wait)
 	}
 	if err == nil {
 		return nil
@@ -53,7 +53,7 @@ func (c Command) Run(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && !errors.Is(err, errStuck) {
 		err = fmt.Errorf("killed after %s", c.Timeout)
 	}
-	if said := tail(output); said != "" {
+	if said := readTail(output); said != "" {
 		return fmt.Errorf("%w: %s", err, said)
 	}
 	return err
@@ -62,11 +62,11 @@ func (c Command) Run(ctx context.Context) error {
 // errStuck means that a command did not exit after SIGKILL. It is blocked in the kernel, as on a dead file system, and is abandoned.
 var errStuck = errors.New("it was killed and does not end")
 
-// stuckAfter is how long a killed command may take to exit.
-const stuckAfter = 2 * time.Second
+// killTimeout is how long a killed command may take to exit.
+const killTimeout = 2 * time.Second
 
-// within returns the result of wait, or errStuck if wait has not returned stuckAfter after ctx ended.
-func within(ctx context.Context, wait func() error) error {
+// waitBounded returns the result of wait, or errStuck if wait has not returned killTimeout after ctx ended.
+func waitBounded(ctx context.Context, wait func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- wait() }()
 	select {
@@ -77,17 +77,17 @@ func within(ctx context.Context, wait func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(stuckAfter):
+	case <-time.After(killTimeout):
 		return errStuck
 	}
 }
 
-func tail(output *os.File) string {
+func readTail(output *os.File) string {
 	size, err := output.Seek(0, io.SeekEnd)
 	if err != nil {
 		return ""
 	}
-	said := make([]byte, min(size, outputTail))
+	said := make([]byte, min(size, outputTailBytes))
 	n, _ := output.ReadAt(said, size-int64(len(said)))
 	return strings.TrimSpace(strings.ToValidUTF8(string(said[:n]), ""))
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestACommandShowsTheEndOfItsOutput(t *testing.T) {
+func TestCommandErrorQuotesEndOfOutput(t *testing.T) {
 	run := func(timeout time.Duration, script string) error {
 		return Command{Args: []string{"/bin/sh", "-c", script}, Timeout: timeout}.Run(t.Context())
 	}
@@ -18,18 +18,18 @@ func TestACommandShowsTheEndOfItsOutput(t *testing.T) {
 	require.EqualError(t, run(10*time.Second, "echo it is full >&2; exit 4"), "exit status 4: it is full")
 	require.EqualError(t, run(100*time.Millisecond, "sleep 60 & wait"), "killed after 100ms")
 	err := run(10*time.Second, "yes | head -c 100000; exit 1")
-	assert.Less(t, len(err.Error()), 2*outputTail)
+	assert.Less(t, len(err.Error()), 2*outputTailBytes)
 	require.ErrorContains(t, Command{Args: []string{"/no/such/program"}, Timeout: time.Second}.Run(t.Context()), "no such file")
 }
 
-// TestNobodyWaitsForACommandThatCannotBeKilled: it may wait for a file system that is away.
-func TestNobodyWaitsForACommandThatCannotBeKilled(t *testing.T) {
+// TestUnkillableCommandIsAbandonedAfterTimeout: it may wait for a file system that is away.
+func TestUnkillableCommandIsAbandonedAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		began, forever := time.Now(), make(chan error)
-		assert.ErrorIs(t, within(ctx, func() error { return <-forever }), errStuck)
-		assert.Equal(t, 5*time.Second+stuckAfter, time.Since(began))
+		assert.ErrorIs(t, waitBounded(ctx, func() error { return <-forever }), errStuck)
+		assert.Equal(t, 5*time.Second+killTimeout, time.Since(began))
 		close(forever)
 	})
 }

@@ -34,8 +34,8 @@ type Service struct {
 }
 
 const (
-	pauseMin = time.Second
-	pauseMax = time.Minute
+	minRestartBackoff = time.Second
+	maxRestartBackoff = time.Minute
 )
 
 // NewService returns an initialized copy of s. It does not start the command.
@@ -70,32 +70,32 @@ func (s *Service) Run(ctx context.Context) {
 	defer runtime.UnlockOSThread()
 	var c *child
 	var again <-chan time.Time
-	pause := pauseMin
+	pause := minRestartBackoff
 	for {
 		select {
 		case <-ctx.Done():
 			c.stop(s.Grace)
 			return
 		case answer := <-s.news:
-			again, pause = nil, pauseMin
+			again, pause = nil, minRestartBackoff
 			var err error
-			c, err = s.renew(ctx, c)
+			c, err = s.signalOrRestart(ctx, c)
 			answer <- err
-		case err := <-c.end():
-			if time.Since(c.since) > pauseMax {
-				pause = pauseMin
+		case err := <-c.exited():
+			if time.Since(c.since) > maxRestartBackoff {
+				pause = minRestartBackoff
 			}
 			s.Ended(err, pause)
 			c, again = nil, time.After(pause)
-			pause = retry.Backoff{First: pauseMin, Max: pauseMax}.Next(pause)
+			pause = retry.Backoff{First: minRestartBackoff, Max: maxRestartBackoff}.Next(pause)
 		case <-again:
 			c, again = s.start(), nil
 		}
 	}
 }
 
-// renew signals the running command c, or restarts it if that is not possible. It fails if the command exits within Settle.
-func (s *Service) renew(ctx context.Context, c *child) (*child, error) {
+// signalOrRestart signals the running command c, or restarts it if that is not possible. It fails if the command exits within Settle.
+func (s *Service) signalOrRestart(ctx context.Context, c *child) (*child, error) {
 	if c == nil || s.Signal == 0 || c.cmd.Process.Signal(s.Signal) != nil {
 		c.stop(s.Grace)
 		c = s.start()
@@ -132,8 +132,8 @@ func (s *Service) start() *child {
 	return c
 }
 
-// end returns the channel that gets the process's exit error. For a nil child it blocks forever.
-func (c *child) end() <-chan error {
+// exited returns the channel that gets the process's exit error. For a nil child it blocks forever.
+func (c *child) exited() <-chan error {
 	if c == nil {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (c *child) stop(grace time.Duration) {
 	for _, last := range []struct {
 		signal syscall.Signal
 		wait   time.Duration
-	}{{syscall.SIGTERM, grace}, {syscall.SIGKILL, stuckAfter}} {
+	}{{syscall.SIGTERM, grace}, {syscall.SIGKILL, killTimeout}} {
 		_ = syscall.Kill(-c.cmd.Process.Pid, last.signal) // it may have ended
 		select {
 		case <-c.ended:

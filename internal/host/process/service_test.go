@@ -39,7 +39,7 @@ func serve(t *testing.T, script string, change func(*Service)) (s *Service, wrot
 
 const patient = `trap 'echo hup >>$LOG' HUP; trap 'echo term >>$LOG; exit' TERM; echo start >>$LOG; while :; do sleep 0.02; done`
 
-func TestAServiceIsToldOfNews(t *testing.T) {
+func TestRenewSignalsRunningService(t *testing.T) {
 	s, wrote, stop := serve(t, patient, func(s *Service) { s.Signal = syscall.SIGHUP })
 	wrote("") // nobody asked for it yet
 	require.NoError(t, s.Renew())
@@ -51,7 +51,7 @@ func TestAServiceIsToldOfNews(t *testing.T) {
 	require.NoError(t, s.Renew(), "after the end")
 }
 
-func TestAServiceWithoutASignalIsStartedAnew(t *testing.T) {
+func TestRenewRestartsServiceThatHasNoSignal(t *testing.T) {
 	s, wrote, _ := serve(t, patient, nil)
 	require.NoError(t, s.Renew())
 	wrote("start ")
@@ -59,7 +59,7 @@ func TestAServiceWithoutASignalIsStartedAnew(t *testing.T) {
 	wrote("start term start ")
 }
 
-func TestAServiceThatEndsAtOnceHasFailed(t *testing.T) {
+func TestRenewFailsIfServiceExitsAtOnce(t *testing.T) {
 	s, wrote, _ := serve(t, "echo start >>$LOG; exit 3", func(s *Service) { s.Settle = time.Minute })
 	require.EqualError(t, s.Renew(), "/bin/sh ended at once: exit status 3")
 	s.Args = []string{"/no/such/program"}
@@ -67,7 +67,7 @@ func TestAServiceThatEndsAtOnceHasFailed(t *testing.T) {
 	wrote("start ") // it is left alone
 }
 
-func TestAServiceThatEndsIsStartedAgain(t *testing.T) {
+func TestServiceIsRestartedAfterExit(t *testing.T) {
 	ended := make(chan time.Duration, 9)
 	s, wrote, _ := serve(t, "echo start >>$LOG; sleep 0.5", func(s *Service) {
 		s.Settle = time.Millisecond
@@ -82,7 +82,7 @@ func TestAServiceThatEndsIsStartedAgain(t *testing.T) {
 	wrote("start start ")
 }
 
-func TestAServiceThatDoesNotEndIsKilled(t *testing.T) {
+func TestServiceThatIgnoresSIGTERMIsKilled(t *testing.T) {
 	s, wrote, stop := serve(t, `trap '' TERM; echo start >>$LOG; while :; do sleep 0.02; done`, func(s *Service) {
 		s.Grace = 50 * time.Millisecond
 	})

@@ -30,7 +30,7 @@ func TestSleepEndsWithItsContext(t *testing.T) {
 	})
 }
 
-func TestJitterStaysWithinAFifth(t *testing.T) {
+func TestJitterStaysWithinTwentyPercent(t *testing.T) {
 	seen := map[time.Duration]bool{}
 	for range 100 {
 		d := Jitter(time.Second)

@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// longestPath is the longest Unix socket path that works on every system (unix(7), sun_path).
-	longestPath = 103
-	// askTimeout limits the connection attempt that checks whether an existing socket is still in use.
-	askTimeout = time.Second
+	// maxPathBytes is the longest Unix socket path that works on every system (unix(7), sun_path).
+	maxPathBytes = 103
+	// staleCheckTimeout limits the connection attempt that checks whether an existing socket is still in use.
+	staleCheckTimeout = time.Second
 )
 
 // CheckPath returns an error if path is too long for a Unix socket.
 func CheckPath(path string) error {
-	if len(path) > longestPath {
-		return fmt.Errorf("the path of a socket has %d bytes at most, and this one has %d", longestPath, len(path))
+	if len(path) > maxPathBytes {
+		return fmt.Errorf("the path of a socket has %d bytes at most, and this one has %d", maxPathBytes, len(path))
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func removeStale(path string) error {
 	if info.Mode().Type() != fs.ModeSocket {
 		return errors.New("a file that is no socket is there: give another path, or remove it")
 	}
-	connection, err := net.DialTimeout("unix", path, askTimeout)
+	connection, err := net.DialTimeout("unix", path, staleCheckTimeout)
 	if err == nil {
 		_ = connection.Close()
 		return errors.New("another process listens there: give another path, or stop that process")

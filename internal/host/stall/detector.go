@@ -24,7 +24,7 @@ type Loop struct {
 	what     string
 	timeout  time.Duration
 	beatAt   time.Duration
-	resting  bool
+	idle     bool
 }
 
 // Operation describes a running operation or loop, and the time since its last progress.
@@ -50,7 +50,7 @@ func (d *Detector) Start(what string) (done func()) {
 func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	l := &Loop{detector: d, what: what, timeout: timeout, resting: true}
+	l := &Loop{detector: d, what: what, timeout: timeout, idle: true}
 	d.loops[l] = struct{}{}
 	return l
 }
@@ -59,14 +59,14 @@ func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 func (l *Loop) Beat() {
 	l.detector.mu.Lock()
 	defer l.detector.mu.Unlock()
-	l.beatAt, l.resting = l.detector.ran, false
+	l.beatAt, l.idle = l.detector.ran, false
 }
 
-// Rest marks the loop as waiting for its next round. It cannot count as stalled until the next Beat.
-func (l *Loop) Rest() {
+// Idle marks the loop as waiting for its next round. It cannot count as stalled until the next Beat.
+func (l *Loop) Idle() {
 	l.detector.mu.Lock()
 	defer l.detector.mu.Unlock()
-	l.resting = true
+	l.idle = true
 }
 
 // End removes the loop from its Detector.
@@ -89,7 +89,7 @@ func (d *Detector) Running() []Operation {
 	defer d.mu.Unlock()
 	var out []Operation
 	for l := range d.loops {
-		if !l.resting {
+		if !l.idle {
 			out = append(out, Operation{l.what, d.ran - l.beatAt, l.timeout})
 		}
 	}

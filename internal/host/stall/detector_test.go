@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestLoopThatRestsOrGetsOnDoesNotStall(t *testing.T) {
+func TestIdleOrProgressingLoopIsNotStalled(t *testing.T) {
 	d := New()
 	after := func(ran time.Duration) (what string, age time.Duration) {
 		d.Advance(ran)
@@ -24,7 +24,7 @@ func TestLoopThatRestsOrGetsOnDoesNotStall(t *testing.T) {
 	a.Beat()
 	what, _ = after(time.Minute)
 	assert.Empty(t, what)
-	a.Rest()
+	a.Idle()
 	what, _ = after(30 * time.Minute)
 	assert.Empty(t, what)
 	what, age := after(30 * time.Minute)
@@ -35,7 +35,7 @@ func TestLoopThatRestsOrGetsOnDoesNotStall(t *testing.T) {
 	assert.Empty(t, what)
 }
 
-func TestOperationsAreKnownUntilTheyEnd(t *testing.T) {
+func TestDetectorListsOperationsUntilTheyEnd(t *testing.T) {
 	d := New()
 	write := d.Start("write")
 	d.Advance(time.Second)
@@ -48,7 +48,7 @@ func TestOperationsAreKnownUntilTheyEnd(t *testing.T) {
 	assert.Empty(t, d.Running())
 }
 
-func TestStoppedProcessDidNotRun(t *testing.T) {
+func TestClockIgnoresTimeWhileProcessIsSuspended(t *testing.T) {
 	now := time.Unix(0, 0)
 	c := NewClock(time.Second, now)
 	for _, tick := range []struct{ after, ran time.Duration }{{time.Second, time.Second}, {1900 * time.Millisecond, 1900 * time.Millisecond},

@@ -28,13 +28,13 @@ type FileStore struct {
 }
 
 const (
-	storedName = "handover"
-	// firstPassed is the descriptor of the first file that systemd passes.
-	firstPassed = 3
-	// filesAMessage is the kernel's limit, SCM_MAX_FD.
-	filesAMessage = 253
-	// notifyLimit limits how long systemd may take to read a notification.
-	notifyLimit = 2 * time.Second
+	fdStoreName = "handover"
+	// firstPassedFD is the descriptor of the first file that systemd passes.
+	firstPassedFD = 3
+	// maxFDsPerMessage is the kernel's limit, SCM_MAX_FD.
+	maxFDsPerMessage = 253
+	// notifyTimeout limits how long systemd may take to read a notification.
+	notifyTimeout = 2 * time.Second
 )
 
 // OpenFileStore returns the files and state of the previous process, or nil if NOTIFY_SOCKET is not set. It empties systemd's store, so
@@ -44,19 +44,19 @@ func OpenFileStore() *FileStore {
 	if s.notifySocket == "" {
 		return nil
 	}
-	passed := os.Getenv("LISTEN_PID") == strconv.Itoa(os.Getpid()) && os.Getenv("LISTEN_FDNAMES") == storedName
+	passed := os.Getenv("LISTEN_PID") == strconv.Itoa(os.Getpid()) && os.Getenv("LISTEN_FDNAMES") == fdStoreName
 	for _, name := range []string{"NOTIFY_SOCKET", "LISTEN_PID", "LISTEN_FDS", "LISTEN_FDNAMES"} {
 		_ = os.Unsetenv(name) // it fails only for a wrong name
 	}
 	if passed {
-		s.Lost = errors.Join(s.unpack(firstPassed), syscall.Close(firstPassed), s.notify("FDSTOREREMOVE=1\nFDNAME="+storedName))
+		s.Lost = errors.Join(s.receiveFiles(firstPassedFD), syscall.Close(firstPassedFD), s.notify("FDSTOREREMOVE=1\nFDNAME="+fdStoreName))
 	}
 	return s
 }
 
-// unpack reads the previous process's files and state from the socket descriptor parcel.
-func (s *FileStore) unpack(parcel int) error {
-	rights := make([]byte, syscall.CmsgSpace(4*filesAMessage))
+// receiveFiles reads the previous process's files and state from the socket descriptor parcel.
+func (s *FileStore) receiveFiles(parcel int) error {
+	rights := make([]byte, syscall.CmsgSpace(4*maxFDsPerMessage))
 	for {
 		_, n, flags, _, err := syscall.Recvmsg(parcel, make([]byte, 1), rights, syscall.MSG_DONTWAIT)
 		if errors.Is(err, syscall.EAGAIN) {
@@ -75,7 +75,7 @@ func (s *FileStore) unpack(parcel int) error {
 		}
 		for _, fd := range fds {
 			syscall.CloseOnExec(fd)
-			s.Files = append(s.Files, os.NewFile(uintptr(fd), storedName))
+			s.Files = append(s.Files, os.NewFile(uintptr(fd), fdStoreName))
 		}
 	}
 	if len(s.Files) == 0 {
@@ -91,7 +91,7 @@ func (s *FileStore) unpack(parcel int) error {
 
 // Keep hands the state and the files to systemd for the next process, and returns when systemd has them. The caller closes its own files.
 func (s *FileStore) Keep(state []byte, files []*os.File) error {
-	memory, err := memoryFile(storedName)
+	memory, err := memoryFile(fdStoreName)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (s *FileStore) Keep(state []byte, files []*os.File) error {
 	}
 	defer syscall.Close(ends[0])
 	defer syscall.Close(ends[1])
-	for some := range slices.Chunk(append([]*os.File{memory}, files...), filesAMessage) {
+	for some := range slices.Chunk(append([]*os.File{memory}, files...), maxFDsPerMessage) {
 		var fds []int
 		for _, f := range some {
 			fds = append(fds, int(f.Fd()))
@@ -114,7 +114,7 @@ func (s *FileStore) Keep(state []byte, files []*os.File) error {
 			return fmt.Errorf("%d files are not kept: %w", len(files), err)
 		}
 	}
-	if err := s.notify("FDSTORE=1\nFDNAME="+storedName, ends[1]); err != nil {
+	if err := s.notify("FDSTORE=1\nFDNAME="+fdStoreName, ends[1]); err != nil {
 		return err
 	}
 	return s.barrier()
@@ -127,7 +127,7 @@ func (s *FileStore) barrier() error {
 		return err
 	}
 	defer r.Close()
-	if err := errors.Join(s.notify("BARRIER=1", int(w.Fd())), w.Close(), r.SetReadDeadline(time.Now().Add(notifyLimit))); err != nil {
+	if err := errors.Join(s.notify("BARRIER=1", int(w.Fd())), w.Close(), r.SetReadDeadline(time.Now().Add(notifyTimeout))); err != nil {
 		return err
 	}
 	if _, err := io.ReadAll(r); err != nil {
@@ -146,7 +146,7 @@ func (s *FileStore) notify(message string, fds ...int) error {
 	if len(fds) > 0 {
 		rights = syscall.UnixRights(fds...)
 	}
-	_ = c.SetWriteDeadline(time.Now().Add(notifyLimit))
+	_ = c.SetWriteDeadline(time.Now().Add(notifyTimeout))
 	_, _, err = c.WriteMsgUnix([]byte(message), rights, &net.UnixAddr{Name: s.notifySocket, Net: "unixgram"})
 	return err
 }

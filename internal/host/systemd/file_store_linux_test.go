@@ -26,7 +26,7 @@ func TestFileStoreKeepsMoreFilesThanOneMessageHolds(t *testing.T) {
 	require.NoError(t, err)
 	defer last.Close()
 	var files []*os.File
-	for range filesAMessage {
+	for range maxFDsPerMessage {
 		files = append(files, last)
 	}
 	kept := make(chan error)
@@ -50,10 +50,10 @@ func TestFileStoreKeepsMoreFilesThanOneMessageHolds(t *testing.T) {
 	require.NoError(t, writer.Close())
 
 	var next FileStore
-	require.NoError(t, next.unpack(parcel))
+	require.NoError(t, next.receiveFiles(parcel))
 	assert.Equal(t, "state", string(next.State))
-	require.Len(t, next.Files, filesAMessage+1)
-	_, err = next.Files[filesAMessage].WriteString("still open")
+	require.Len(t, next.Files, maxFDsPerMessage+1)
+	_, err = next.Files[maxFDsPerMessage].WriteString("still open")
 	require.NoError(t, err)
 	for _, f := range next.Files {
 		require.NoError(t, f.Close())

@@ -43,14 +43,14 @@ func Load(ctx context.Context, name string) (Service, error) {
 	if err != nil {
 		return Service{}, fmt.Errorf("%w: %w", ErrNoService, err)
 	}
-	return parse(name, text)
+	return parseUnit(name, text)
 }
 
-// supervision are the prefixes of the unit settings that control how systemd starts, monitors and stops a service. Try omits them.
-var supervision = []string{"Type", "Exec", "Restart", "Watchdog", "NotifyAccess", "FileDescriptorStore", "Timeout", "PIDFile",
+// supervisionPrefixes are the prefixes of the unit settings that control how systemd starts, monitors and stops a service. Try omits them.
+var supervisionPrefixes = []string{"Type", "Exec", "Restart", "Watchdog", "NotifyAccess", "FileDescriptorStore", "Timeout", "PIDFile",
 	"RemainAfterExit", "Standard"}
 
-func parse(name string, text []byte) (Service, error) {
+func parseUnit(name string, text []byte) (Service, error) {
 	options, err := unit.DeserializeOptions(bytes.NewReader(text))
 	if err != nil {
 		return Service{}, fmt.Errorf("the unit of %s: %w", name, err)
@@ -62,7 +62,7 @@ func parse(name string, text []byte) (Service, error) {
 		case o.Section != "Service":
 		case o.Name == "ExecStart":
 			s.Command = strings.Fields(o.Value)
-		case !slices.ContainsFunc(supervision, func(start string) bool { return strings.HasPrefix(o.Name, start) }):
+		case !slices.ContainsFunc(supervisionPrefixes, func(start string) bool { return strings.HasPrefix(o.Name, start) }):
 			s.settings = append(s.settings, o)
 		}
 	}
@@ -84,7 +84,7 @@ func CanTry() error {
 // code. The service itself is not touched. The transient unit is stopped when ctx ends.
 func (s Service) Try(ctx context.Context, args []string, stdout, stderr io.Writer) (code int, err error) {
 	name := fmt.Sprintf("%s-check-%d.service", s.Name, os.Getpid())
-	cmd := exec.CommandContext(ctx, "systemd-run", s.trial(name, args)...)
+	cmd := exec.CommandContext(ctx, "systemd-run", s.systemdRunArgs(name, args)...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = stdout, stderr, time.Second
 	err = cmd.Run()
 	if ctx.Err() != nil {
@@ -99,8 +99,8 @@ func (s Service) Try(ctx context.Context, args []string, stdout, stderr io.Write
 	return 0, err
 }
 
-// trial returns the arguments of systemd-run for the transient unit with this name.
-func (s Service) trial(name string, args []string) []string {
+// systemdRunArgs returns the arguments of systemd-run for the transient unit with this name.
+func (s Service) systemdRunArgs(name string, args []string) []string {
 	// systemd-run resolves no specifiers. Credentials belong to the transient unit, everything else to the service.
 	specifiers := strings.NewReplacer("%%", "%", "/run/credentials/%n", "/run/credentials/"+name, "%d", "/run/credentials/"+name,
 		"/run/credentials/"+s.Name+".service", "/run/credentials/"+name, "%n", s.Name+".service", "%N", s.Name, "%p", s.Name,

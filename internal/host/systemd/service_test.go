@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestATrialHasTheSettingsOfTheUnitAndItsDropIns(t *testing.T) {
-	s, err := parse("web", []byte(`# /usr/lib/systemd/system/web.service
+func TestTransientUnitGetsSettingsOfServiceAndDropIns(t *testing.T) {
+	s, err := parseUnit("web", []byte(`# /usr/lib/systemd/system/web.service
 [Unit]
 After=network.target
 [Service]
@@ -32,10 +32,10 @@ ReadWritePaths=/etc/shop
 	assert.Equal(t, []string{"--quiet", "--pipe", "--wait", "--collect", "--unit=try.service", "--setenv=FAILOVERD_TRIAL_OF=web",
 		"--property=User=failoverd", "--property=LoadCredential=aws:/etc/aws", "--property=Environment=KEYS=/run/credentials/try.service/aws",
 		"--property=ReadWritePaths=/etc/shop", "--property=RuntimeDirectoryPreserve=yes",
-		"--", "failoverd", "follow", "--config", "/etc/other.yaml", "--noop"}, s.trial("try.service", []string{"--noop"}))
+		"--", "failoverd", "follow", "--config", "/etc/other.yaml", "--noop"}, s.systemdRunArgs("try.service", []string{"--noop"}))
 }
 
-func TestAnEnvironmentFileIsReadAsSystemdDoes(t *testing.T) {
+func TestEnvironmentFileIsParsedAsSystemdDoes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "guard.env")
 	require.NoError(t, os.WriteFile(path, []byte("# A=comment\nA = w1:7480,\\\nw2:7480\r\n\nB=\"/a b\"\nC='c'\nD=\n"), 0o600))
 	env, err := ReadEnvironmentFile(path)

@@ -14,8 +14,8 @@ import (
 // MaxBytes is the size of the largest file that is read.
 const MaxBytes = 8 << 20
 
-// TooLong returns the error for a file of more than MaxBytes.
-func TooLong(name string) error {
+// TooLongError returns the error for a file of more than MaxBytes.
+func TooLongError(name string) error {
 	return fmt.Errorf("%s is longer than %d MiB, which is the limit", name, MaxBytes>>20)
 }
 
@@ -36,7 +36,7 @@ func ReadFrom(name string, r io.Reader) ([]byte, error) {
 		return nil, err
 	}
 	if len(data) > MaxBytes {
-		return nil, TooLong(name)
+		return nil, TooLongError(name)
 	}
 	return Decode(data), nil
 }

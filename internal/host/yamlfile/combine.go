@@ -6,14 +6,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// combiner merges the documents of a YAML file. Maps are merged key by key. Any other value may be repeated, but not changed.
-type combiner struct {
+// documentMerger merges the documents of a YAML file. Maps are merged key by key. Any other value may be repeated, but not changed.
+type documentMerger struct {
 	// keys has the position of each key in the mappings that the combiner made. Others may be shared, so it never changes them.
 	keys map[*yaml.Node]map[string]int
 }
 
-// own returns a copy of the mapping n that may be modified, or n itself if it is such a copy.
-func (c combiner) own(n *yaml.Node) *yaml.Node {
+// mutableCopy returns a copy of the mapping n that may be modified, or n itself if it is such a copy.
+func (c documentMerger) mutableCopy(n *yaml.Node) *yaml.Node {
 	if c.keys[n] != nil {
 		return n
 	}
@@ -25,8 +25,8 @@ func (c combiner) own(n *yaml.Node) *yaml.Node {
 	return owned
 }
 
-// add merges the pairs of more into to, which must come from mutableCopy. Two different values for a key are an error.
-func (c combiner) add(to, more *yaml.Node, at *place) *fault {
+// merge merges the pairs of more into to, which must come from mutableCopy. Two different values for a key are an error.
+func (c documentMerger) merge(to, more *yaml.Node, at *keyPath) *lineError {
 	for pair := range slices.Chunk(more.Content, 2) {
 		key, value := pair[0], pair[1]
 		i, known := c.keys[to][key.Value]
@@ -42,18 +42,18 @@ func (c combiner) add(to, more *yaml.Node, at *place) *fault {
 		case isNull(earlier):
 			copy(to.Content[i:], pair)
 		case earlier.Kind == yaml.MappingNode && value.Kind == yaml.MappingNode:
-			to.Content[i+1] = c.own(earlier)
-			if wrong := c.add(to.Content[i+1], value, at.under(key.Value)); wrong != nil {
+			to.Content[i+1] = c.mutableCopy(earlier)
+			if wrong := c.merge(to.Content[i+1], value, at.withKey(key.Value)); wrong != nil {
 				return wrong
 			}
-		case !same(earlier, value):
-			return faultf(key.Line, at.under(key.Value), "line %d, in an earlier document, gives it another value: keep one of the two",
+		case !equalNodes(earlier, value):
+			return lineErrorf(key.Line, at.withKey(key.Value), "line %d, in an earlier document, gives it another value: keep one of the two",
 				to.Content[i].Line)
 		}
 	}
 	return nil
 }
 
-func same(a, b *yaml.Node) bool {
-	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, same)
+func equalNodes(a, b *yaml.Node) bool {
+	return a.Kind == b.Kind && a.Value == b.Value && slices.EqualFunc(a.Content, b.Content, equalNodes)
 }

@@ -22,23 +22,23 @@ type Unmarshaler interface {
 	UnmarshalYAML(unmarshal func(any) error) error
 }
 
-// maxDoubts limits the warnings about one file.
-const maxDoubts = 10
+// maxWarnings limits the warnings about one file.
+const maxWarnings = 10
 
 // decoder fills Go values from resolved YAML nodes. The library's decoder is not used: it does not stop at the first error, compares each
 // key with every other, and its errors quote values but name no key.
 type decoder struct {
-	file   *File
-	fields map[reflect.Type]map[string]int // the index of each field, by key
-	doubts []*fault
+	file     *File
+	fields   map[reflect.Type]map[string]int // the index of each field, by key
+	warnings []*lineError
 }
 
-func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if isNull(n) {
 		return nil
 	}
 	if own, ok := reflect.TypeAssert[Unmarshaler](out.Addr()); ok {
-		return d.delegate(n, own, at)
+		return d.decodeCustom(n, own, at)
 	}
 	switch out.Kind() {
 	case reflect.Pointer:
@@ -46,7 +46,7 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *place) *fault {
 		return d.decode(n, out.Elem(), at)
 	case reflect.Struct, reflect.Map:
 		if n.Kind != yaml.MappingNode {
-			return faultf(n.Line, at, "want a map of keys and values, not %s", kindOf(n))
+			return lineErrorf(n.Line, at, "want a map of keys and values, not %s", kindOf(n))
 		}
 		if out.Kind() == reflect.Map {
 			return d.decodeMap(n, out, at)
@@ -58,43 +58,43 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *place) *fault {
 	return d.decodeScalar(n, out, at)
 }
 
-// delegate decodes n with the type's own UnmarshalYAML, and adds the line and key to its error.
-func (d *decoder) delegate(n *yaml.Node, own Unmarshaler, at *place) *fault {
+// decodeCustom decodes n with the type's own UnmarshalYAML, and adds the line and key to its error.
+func (d *decoder) decodeCustom(n *yaml.Node, own Unmarshaler, at *keyPath) *lineError {
 	err := own.UnmarshalYAML(func(out any) error {
 		if wrong := d.decode(n, reflect.ValueOf(out).Elem(), at); wrong != nil {
 			return wrong
 		}
 		return nil
 	})
-	if wrong, located := errors.AsType[*fault](err); located || err == nil {
+	if wrong, located := errors.AsType[*lineError](err); located || err == nil {
 		return wrong
 	}
-	return faultf(n.Line, at, "%v", err)
+	return lineErrorf(n.Line, at, "%v", err)
 }
 
-func (d *decoder) decodeList(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decodeList(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if n.Kind != yaml.SequenceNode {
-		return faultf(n.Line, at, "want a list such as [a, b], not %s", kindOf(n))
+		return lineErrorf(n.Line, at, "want a list such as [a, b], not %s", kindOf(n))
 	}
 	out.Set(reflect.MakeSlice(out.Type(), len(n.Content), len(n.Content)))
 	for i, item := range n.Content {
 		if isNull(item) && out.Type().Elem().Kind() == reflect.Struct {
-			return faultf(item.Line, at.item(i), "the item is empty: remove it")
+			return lineErrorf(item.Line, at.withIndex(i), "the item is empty: remove it")
 		}
-		if wrong := d.decode(item, out.Index(i), at.item(i)); wrong != nil {
+		if wrong := d.decode(item, out.Index(i), at.withIndex(i)); wrong != nil {
 			return wrong
 		}
 	}
 	return nil
 }
 
-func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	out.Set(reflect.MakeMap(out.Type()))
 	for pair := range slices.Chunk(n.Content, 2) {
 		key, value := reflect.New(out.Type().Key()).Elem(), reflect.New(out.Type().Elem()).Elem()
 		key.SetString(pair[0].Value)
-		d.doubtSpaces(pair[0], at)
-		if wrong := d.decode(pair[1], value, at.under(pair[0].Value)); wrong != nil {
+		d.warnInvisible(pair[0], at)
+		if wrong := d.decode(pair[1], value, at.withKey(pair[0].Value)); wrong != nil {
 			return wrong
 		}
 		out.SetMapIndex(key, value)
@@ -102,7 +102,7 @@ func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *place) *fault {
 	return nil
 }
 
-func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	fields := d.fieldsOf(out.Type())
 	for pair := range slices.Chunk(n.Content, 2) {
 		key, value := pair[0], pair[1]
@@ -110,15 +110,15 @@ func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *place) *faul
 		if !known {
 			keys := strings.Join(slices.Sorted(maps.Keys(fields)), ", ")
 			if n.Style&yaml.FlowStyle != 0 && isEmpty(value) { // the word may be a secret, or the rest of one after a comma
-				return faultf(key.Line, at, "the word at column %d is not \"key: value\"; the keys here are %s", key.Column, keys)
+				return lineErrorf(key.Line, at, "the word at column %d is not \"key: value\"; the keys here are %s", key.Column, keys)
 			}
 			where := "at the top"
 			if at != nil {
 				where = "in " + at.String()
 			}
-			return faultf(key.Line, nil, "unknown field %q %s; the keys there are %s", shorten(key.Value, longestShown), where, keys)
+			return lineErrorf(key.Line, nil, "unknown field %q %s; the keys there are %s", shorten(key.Value, maxQuotedChars), where, keys)
 		}
-		if wrong := d.decode(value, out.Field(index), at.under(key.Value)); wrong != nil {
+		if wrong := d.decode(value, out.Field(index), at.withKey(key.Value)); wrong != nil {
 			return wrong
 		}
 	}
@@ -138,24 +138,24 @@ func (d *decoder) fieldsOf(t reflect.Type) map[string]int {
 	return d.fields[t]
 }
 
-func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if n.Kind != yaml.ScalarNode {
-		return faultf(n.Line, at, "want a single value, not %s: put it in quotes if it has brackets, or a colon before a space", kindOf(n))
+		return lineErrorf(n.Line, at, "want a single value, not %s: put it in quotes if it has brackets, or a colon before a space", kindOf(n))
 	}
 	switch {
 	case out.Kind() == reflect.String:
-		d.doubtSpaces(n, at)
+		d.warnInvisible(n, at)
 		out.SetString(n.Value)
 	case out.Type() == reflect.TypeFor[time.Duration]():
 		length, err := duration.Parse(n.Value)
 		if err != nil {
-			return faultf(n.Line, at, "%s is %v", d.quote(n), err)
+			return lineErrorf(n.Line, at, "%s is %v", d.quote(n), err)
 		}
 		out.SetInt(int64(length))
 	case out.Kind() == reflect.Bool:
 		word := strings.ToLower(n.Value)
 		if word != "true" && word != "false" {
-			return faultf(n.Line, at, "%s is neither true nor false", d.quote(n))
+			return lineErrorf(n.Line, at, "%s is neither true nor false", d.quote(n))
 		}
 		out.SetBool(word == "true")
 	default:
@@ -165,20 +165,20 @@ func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *place) *faul
 }
 
 // decodeNumber decodes an integer. For compatibility it accepts a leading zero (octal) and a fraction (truncated), with a warning.
-func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *place) *fault {
+func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	number, err := strconv.ParseInt(n.Value, 0, 64)
 	decimal, decimalErr := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64)
 	switch {
 	case err == nil && isPlain(n):
 		if decimalErr == nil && decimal != float64(number) {
-			d.doubt(n, at, "YAML reads a number with a leading zero as octal, so %s is %d: write %.0f or %d", n.Value, number, decimal, number)
+			d.warn(n, at, "YAML reads a number with a leading zero as octal, so %s is %d: write %.0f or %d", n.Value, number, decimal, number)
 		}
 	case decimalErr == nil && math.Abs(decimal) < math.MaxInt64:
 		if number = int64(decimal); decimal != float64(number) {
-			d.doubt(n, at, "%s is cut to %d: write a whole number", n.Value, number)
+			d.warn(n, at, "%s is cut to %d: write a whole number", n.Value, number)
 		}
 	default:
-		return faultf(n.Line, at, "%s is not an integer", d.quote(n))
+		return lineErrorf(n.Line, at, "%s is not an integer", d.quote(n))
 	}
 	switch {
 	case out.CanInt() && !out.OverflowInt(number):
@@ -186,21 +186,21 @@ func (d *decoder) decodeNumber(n *yaml.Node, out reflect.Value, at *place) *faul
 	case out.CanUint() && number >= 0 && !out.OverflowUint(uint64(number)):
 		out.SetUint(uint64(number))
 	default:
-		return faultf(n.Line, at, "%d is out of range", number)
+		return lineErrorf(n.Line, at, "%d is out of range", number)
 	}
 	return nil
 }
 
-// doubtSpaces adds a warning if an unquoted scalar contains an invisible character.
-func (d *decoder) doubtSpaces(n *yaml.Node, at *place) {
+// warnInvisible adds a warning if an unquoted scalar contains an invisible character.
+func (d *decoder) warnInvisible(n *yaml.Node, at *keyPath) {
 	if isPlain(n) && strings.ContainsFunc(n.Value, isInvisible) {
-		d.doubt(n, at, "the text has an invisible character, which is right only in quotes")
+		d.warn(n, at, "the text has an invisible character, which is right only in quotes")
 	}
 }
 
-func (d *decoder) doubt(n *yaml.Node, at *place, format string, args ...any) {
-	if len(d.doubts) < maxDoubts {
-		d.doubts = append(d.doubts, faultf(n.Line, at, format, args...))
+func (d *decoder) warn(n *yaml.Node, at *keyPath, format string, args ...any) {
+	if len(d.warnings) < maxWarnings {
+		d.warnings = append(d.warnings, lineErrorf(n.Line, at, format, args...))
 	}
 }
 
@@ -209,5 +209,5 @@ func (d *decoder) quote(n *yaml.Node) string {
 	if !bytes.Contains(lineOf(d.file.text, n.Line), []byte(n.Value)) {
 		return "the value, with the lines that are indented below it,"
 	}
-	return fmt.Sprintf("%q", shorten(n.Value, longestShown))
+	return fmt.Sprintf("%q", shorten(n.Value, maxQuotedChars))
 }

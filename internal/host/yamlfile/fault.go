@@ -9,44 +9,44 @@ import (
 )
 
 const (
-	// longestShown limits how much of a key or value an error quotes.
-	longestShown = 80
-	// longestMessage limits the length of an error message.
-	longestMessage = 600
+	// maxQuotedChars limits how much of a key or value an error quotes.
+	maxQuotedChars = 80
+	// maxMessageChars limits the length of an error message.
+	maxMessageChars = 600
 )
 
-// fault is an error at a line and key of a YAML file.
-type fault struct {
+// lineError is an error at a line and key of a YAML file.
+type lineError struct {
 	line    int
-	at      *place
+	at      *keyPath
 	message string
 	// syntax says that the parser stopped at this line. The cause may be in an earlier one.
 	syntax bool
 }
 
-func faultf(line int, at *place, format string, args ...any) *fault {
-	return &fault{line: line, at: at, message: fmt.Sprintf(format, args...)}
+func lineErrorf(line int, at *keyPath, format string, args ...any) *lineError {
+	return &lineError{line: line, at: at, message: fmt.Sprintf(format, args...)}
 }
 
 // Error implements error, so that the value can pass through an Unmarshaler.
-func (f *fault) Error() string { return f.message }
+func (f *lineError) Error() string { return f.message }
 
-// invisible names the space-like characters that come with text copied from a web page or a chat. YAML does not treat them as spaces.
-var invisible = map[rune]string{
+// invisibleChars names the space-like characters that come with text copied from a web page or a chat. YAML does not treat them as spaces.
+var invisibleChars = map[rune]string{
 	'\u00a0': "a no-break space", '\u202f': "a narrow no-break space", '\u2007': "a figure space", '\u2009': "a thin space",
 	'\u2002': "an en space", '\u2003': "an em space", '\u3000': "an ideographic space", '\u200b': "a zero-width space",
 	'\ufeff': "a byte-order mark",
 }
 
-func isInvisible(r rune) bool { return r > '~' && invisible[r] != "" }
+func isInvisible(r rune) bool { return r > '~' && invisibleChars[r] != "" }
 
-// explain returns wrong as "FILE:LINE: key: message", with a hint if an invisible character may be the cause.
-func (f *File) explain(wrong *fault) error {
+// formatError returns wrong as "FILE:LINE: key: message", with a hint if an invisible character may be the cause.
+func (f *File) formatError(wrong *lineError) error {
 	message := wrong.message
 	if wrong.at != nil {
 		message = wrong.at.String() + ": " + message
 	}
-	message = shorten(message, longestMessage)
+	message = shorten(message, maxMessageChars)
 	number, hint := 0, ""
 	for line := range bytes.Lines(f.text) {
 		if number++; number > wrong.line {
@@ -57,7 +57,7 @@ func (f *File) explain(wrong *fault) error {
 		}
 		if i := bytes.IndexFunc(line, isInvisible); i >= 0 && !bytes.Contains(line[:i], []byte("#")) {
 			r, _ := utf8.DecodeRune(line[i:])
-			hint = fmt.Sprintf("; line %d has %s (%U): type a plain space instead", number, invisible[r], r)
+			hint = fmt.Sprintf("; line %d has %s (%U): type a plain space instead", number, invisibleChars[r], r)
 		}
 	}
 	message += hint
@@ -65,7 +65,7 @@ func (f *File) explain(wrong *fault) error {
 }
 
 // shorten returns text as one printable line, truncated to most characters.
-func shorten(text string, most int) string { return printable.Line(printable.Cut(text, most)) }
+func shorten(text string, most int) string { return printable.Line(printable.Truncate(text, most)) }
 
 // lineOf returns the line with this number, from 1, or nil.
 func lineOf(text []byte, number int) []byte {

@@ -29,43 +29,43 @@ const (
 	maxExpandedBytes  = 16 << 20
 )
 
-func tooDeep(line int) *fault {
-	return faultf(line, nil, "lists and maps are nested more than %d deep, which is the limit", maxDepth)
+func tooDeep(line int) *lineError {
+	return lineErrorf(line, nil, "lists and maps are nested more than %d deep, which is the limit", maxDepth)
 }
 
 // checkText rejects text that is not plain UTF-8 or has too many values, before the parser sees it. It returns the estimated number of
 // values.
-func checkText(text []byte) (int, *fault) {
-	var values counter
+func checkText(text []byte) (int, *lineError) {
+	var values valueCounter
 	number := 0
 	for line := range bytes.Lines(text) {
 		number++
 		if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
-			return 0, faultf(number, nil, "this line is not UTF-8: save the file in that encoding")
+			return 0, lineErrorf(number, nil, "this line is not UTF-8: save the file in that encoding")
 		}
-		if i := bytes.IndexFunc(line, isForbidden); i >= 0 {
+		if i := bytes.IndexFunc(line, isForbiddenRune); i >= 0 {
 			r, _ := utf8.DecodeRune(line[i:])
-			return 0, faultf(number, nil, "this line has the control character %U: remove it", r)
+			return 0, lineErrorf(number, nil, "this line has the control character %U: remove it", r)
 		}
 		if bytes.HasPrefix(line, []byte("%TAG")) { // each use of a tag would copy its prefix
-			return 0, faultf(number, nil, "failoverd reads no %%TAG directive: remove this line")
+			return 0, lineErrorf(number, nil, "failoverd reads no %%TAG directive: remove this line")
 		}
 		if values.add(line, isComment(line)); values.total > maxValues || number > maxValues {
-			return 0, faultf(number, nil, "the file has more than %d lines, or keys and values, which is the limit", maxValues)
+			return 0, lineErrorf(number, nil, "the file has more than %d lines, or keys and values, which is the limit", maxValues)
 		}
 	}
 	return values.total, nil
 }
 
-// manyValues is the number of keys and values from which SaveMemory treats a file as large.
-const manyValues = 100_000
+// largeFileValues is the number of keys and values from which SaveMemory treats a file as large.
+const largeFileValues = 100_000
 
 var oneLargeFile sync.Mutex
 
 // SaveMemory limits memory use while a large file is processed: until done is called, other large files wait and the GC runs more often. A
 // file at the limit would take 200 MB otherwise. It does nothing for a small file.
 func (f *File) SaveMemory() (done func()) {
-	if f.values < manyValues {
+	if f.values < largeFileValues {
 		return func() {}
 	}
 	oneLargeFile.Lock()
@@ -76,13 +76,13 @@ func (f *File) SaveMemory() (done func()) {
 	}
 }
 
-func isForbidden(r rune) bool {
+func isForbiddenRune(r rune) bool {
 	return unicode.IsControl(r) && r != '\t' && r != '\n' || r == '\u2028' || r == '\u2029' || r == '\ufffe' || r == '\uffff'
 }
 
-// counter estimates the number of keys and values in YAML text from its punctuation, without parsing. Punctuation in quotes counts
+// valueCounter estimates the number of keys and values in YAML text from its punctuation, without parsing. Punctuation in quotes counts
 // too.
-type counter struct {
+type valueCounter struct {
 	total int
 	// paid says that a comma or a brace has counted the pair whose colon comes next.
 	paid bool
@@ -99,7 +99,7 @@ func isComment(line []byte) bool {
 }
 
 // add counts a line, or a part of it. A comment costs the parser as much as a pair.
-func (c *counter) add(line []byte, comment bool) {
+func (c *valueCounter) add(line []byte, comment bool) {
 	if comment || line[0] == '.' || line[0] == '%' { // the end of a document, or a directive
 		c.total += 2
 	}
@@ -150,26 +150,26 @@ func (c *counter) add(line []byte, comment bool) {
 	}
 }
 
-// meter feeds text to the YAML parser in small parts, and stops it when the nesting or one pair of brackets exceeds its limit. It
+// limitReader feeds text to the YAML parser in small parts, and stops it when the nesting or one pair of brackets exceeds its limit. It
 // implements io.Reader and yaml.LoaderLimitsPlugin.
-type meter struct {
+type limitReader struct {
 	rest, line []byte // what is left of the text, and of the present line
 	number     int    // of the present line
 	comment    bool   // the present line is one
-	values     counter
+	values     valueCounter
 	// opened is the line where the parser last began a list or map outside all brackets, and before is the count of values then.
 	opened, before int
 	// streamed is how many levels of brackets the parser is known to read without keeping their tokens.
 	streamed int
 	// longest is the most values between two such beginnings.
 	longest int
-	wrong   *fault
+	wrong   *lineError
 }
 
 var errLimit = errors.New("past a limit")
 
 // Read implements io.Reader.
-func (m *meter) Read(p []byte) (int, error) {
+func (m *limitReader) Read(p []byte) (int, error) {
 	if len(m.line) == 0 {
 		if len(m.rest) == 0 {
 			return 0, io.EOF
@@ -186,15 +186,16 @@ func (m *meter) Read(p []byte) (int, error) {
 	m.line = m.line[n:]
 	m.longest = max(m.longest, m.values.total-m.before)
 	if m.values.total+(bracketWeight-1)*m.longest > maxValues {
-		m.wrong = faultf(max(m.opened, 1), nil, "the file has more than %d keys and values, which is the limit. Those in the largest pair of "+
-			"brackets count %d times: close the bracket, or write the list or map with indentation", maxValues, bracketWeight)
+		m.wrong = lineErrorf(max(m.opened, 1), nil,
+			"the file has more than %d keys and values, which is the limit. Those in the largest pair of "+
+				"brackets count %d times: close the bracket, or write the list or map with indentation", maxValues, bracketWeight)
 		return 0, errLimit
 	}
 	return n, nil
 }
 
 // CheckDepth implements yaml.LoaderLimitsPlugin.
-func (m *meter) CheckDepth(depth int, ctx *yaml.DepthContext) error {
+func (m *limitReader) CheckDepth(depth int, ctx *yaml.DepthContext) error {
 	if depth > maxDepth {
 		m.wrong = tooDeep(m.number)
 		return errLimit
@@ -206,4 +207,4 @@ func (m *meter) CheckDepth(depth int, ctx *yaml.DepthContext) error {
 }
 
 // CheckAlias implements yaml.LoaderLimitsPlugin. The parser expands no alias: resolve does, and counts them.
-func (*meter) CheckAlias(int, int) error { return nil }
+func (*limitReader) CheckAlias(int, int) error { return nil }

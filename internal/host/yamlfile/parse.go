@@ -12,14 +12,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// maxReparsed limits the total bytes that are parsed again after syntax repairs.
-const maxReparsed = 256 << 10
+// maxReparsedBytes limits the total bytes that are parsed again after syntax repairs.
+const maxReparsedBytes = 256 << 10
 
 // version12 matches the directive "%YAML 1.2", which the parser rejects although it reads that version.
 var version12 = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b`)
 
 // parse parses YAML text within the size limits, and returns the root node of each document.
-func parse(text []byte) ([]*yaml.Node, *fault) {
+func parse(text []byte) ([]*yaml.Node, *lineError) {
 	if head := text[:min(len(text), 4096)]; version12.Match(head) {
 		text = append(version12.ReplaceAll(head, []byte("%YAML 1.1")), text[len(head):]...)
 	}
@@ -29,24 +29,24 @@ func parse(text []byte) ([]*yaml.Node, *fault) {
 		text, streamed = append([]byte("--- "), text...), 2
 	}
 	for reparsed := len(text); ; reparsed += len(text) {
-		m := &meter{rest: text, streamed: streamed}
-		documents, err := load(m)
+		m := &limitReader{rest: text, streamed: streamed}
+		documents, err := loadDocuments(m)
 		if m.wrong != nil || err == nil {
 			return documents, m.wrong
 		}
 		syntax, ok := errors.AsType[*yaml.LoadError](err)
 		if !ok || syntax.Mark.Line == 0 {
-			return nil, faultf(max(m.number, 1), nil, "not valid YAML: %v", err)
+			return nil, lineErrorf(max(m.number, 1), nil, "not valid YAML: %v", err)
 		}
-		repaired := repair(text, syntax.Mark)
-		if repaired == nil || reparsed > maxReparsed {
-			return nil, syntaxFault(text, syntax)
+		repaired := repairSyntax(text, syntax.Mark)
+		if repaired == nil || reparsed > maxReparsedBytes {
+			return nil, syntaxError(text, syntax)
 		}
 		text = repaired
 	}
 }
 
-func load(m *meter) (documents []*yaml.Node, err error) {
+func loadDocuments(m *limitReader) (documents []*yaml.Node, err error) {
 	loader, err := yaml.NewLoader(m, yaml.WithPlugin(m))
 	for err == nil {
 		var document yaml.Node
@@ -54,7 +54,7 @@ func load(m *meter) (documents []*yaml.Node, err error) {
 			documents = append(documents, document.Content...)
 		}
 		if len(documents) > maxEntries {
-			m.wrong = faultf(document.Line, nil, "the file has more than %d documents, which is the limit", maxEntries)
+			m.wrong = lineErrorf(document.Line, nil, "the file has more than %d documents, which is the limit", maxEntries)
 			return nil, errLimit
 		}
 	}
@@ -64,9 +64,9 @@ func load(m *meter) (documents []*yaml.Node, err error) {
 	return nil, err
 }
 
-// repair fixes two invalid forms that failoverd accepts for compatibility: a lone dash in a flow list, and a comment directly after
+// repairSyntax fixes two invalid forms that failoverd accepts for compatibility: a lone dash in a flow list, and a comment directly after
 // a quote or bracket. It returns nil if the error at the mark is something else.
-func repair(text []byte, at yaml.Mark) []byte {
+func repairSyntax(text []byte, at yaml.Mark) []byte {
 	i := 0
 	for range at.Line - 1 {
 		i += bytes.IndexByte(text[i:], '\n') + 1
@@ -88,8 +88,8 @@ func repair(text []byte, at yaml.Mark) []byte {
 // bracketedAddress finds an IPv6 address with a port that has no quotes around it.
 var bracketedAddress = regexp.MustCompile(`(^|[\s\[{,])(\w+://)?\[[0-9A-Fa-f:.]+\]:\d`)
 
-func syntaxFault(text []byte, e *yaml.LoadError) *fault {
-	wrong := faultf(e.Mark.Line, nil, "not valid YAML at column %d: %s", e.Mark.Column, e.Message)
+func syntaxError(text []byte, e *yaml.LoadError) *lineError {
+	wrong := lineErrorf(e.Mark.Line, nil, "not valid YAML at column %d: %s", e.Mark.Column, e.Message)
 	if e.Stage == yaml.ComposerStage { // its message repeats the word, which may be a password that begins with *
 		wrong.message = fmt.Sprintf("the alias at column %d has no anchor above it in this document: "+
 			"define one with &NAME, or put the value in quotes", e.Mark.Column)

@@ -31,7 +31,7 @@ func nextNode(decoder *json.Decoder) (*yaml.Node, error) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: "null"}, nil
 	case string:
 		text := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: token}
-		if quoted.MatchString(token) {
+		if needsQuotes.MatchString(token) {
 			text.Style = yaml.DoubleQuotedStyle
 		}
 		return text, nil
@@ -53,6 +53,6 @@ func nextNode(decoder *json.Decoder) (*yaml.Node, error) {
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: fmt.Sprint(token)}, nil
 }
 
-// quoted matches strings that are printed in quotes although YAML 1.2 needs none: booleans and times of day in YAML 1.1, and what
+// needsQuotes matches strings that are printed in quotes although YAML 1.2 needs none: booleans and times of day in YAML 1.1, and what
 // released versions print in quotes.
-var quoted = regexp.MustCompile(`^(?:[yYnN]|[yY]es|YES|[nN]o|NO|[oO]n|ON|[oO]ff|OFF|\d\d?:\d\d?)$|[#\\]|[:-] `)
+var needsQuotes = regexp.MustCompile(`^(?:[yYnN]|[yY]es|YES|[nN]o|NO|[oO]n|ON|[oO]ff|OFF|\d\d?:\d\d?)$|[#\\]|[:-] `)

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFromJSONKeepsOrderAndQuotesWhatIsNotReadAsText(t *testing.T) {
+func TestFromJSONKeepsKeyOrderAndQuotesAmbiguousStrings(t *testing.T) {
 	long := strings.Repeat("word ", 60) + "end"
 	for document, want := range map[string]string{
 		`{"z": [1, {"b": null}], "a": {}, "m": []}`:     "z:\n- 1\n- b: null\na: {}\nm: []\n",

@@ -8,10 +8,10 @@ import (
 )
 
 // resolve merges the documents into one mapping, and expands aliases and merge keys. It modifies their nodes.
-func resolve(documents []*yaml.Node) (*yaml.Node, *fault) {
-	r := resolver{anchored: map[*yaml.Node]extent{}}
-	c := combiner{keys: map[*yaml.Node]map[string]int{}}
-	root := c.own(&yaml.Node{Kind: yaml.MappingNode, Line: 1})
+func resolve(documents []*yaml.Node) (*yaml.Node, *lineError) {
+	r := resolver{anchored: map[*yaml.Node]expandedSize{}}
+	c := documentMerger{keys: map[*yaml.Node]map[string]int{}}
+	root := c.mutableCopy(&yaml.Node{Kind: yaml.MappingNode, Line: 1})
 	for _, document := range documents {
 		if _, wrong := r.walk(&document, nil, 0); wrong != nil {
 			return nil, wrong
@@ -20,52 +20,52 @@ func resolve(documents []*yaml.Node) (*yaml.Node, *fault) {
 			continue
 		}
 		if document.Kind != yaml.MappingNode {
-			return nil, faultf(document.Line, nil, "want lines of the form \"key: value\", not %s", kindOf(document))
+			return nil, lineErrorf(document.Line, nil, "want lines of the form \"key: value\", not %s", kindOf(document))
 		}
 		root.Style |= document.Style
-		if wrong := c.add(root, document, nil); wrong != nil {
+		if wrong := c.merge(root, document, nil); wrong != nil {
 			return nil, wrong
 		}
 	}
 	return root, nil
 }
 
-// extent is the size of a YAML node with its aliases expanded.
-type extent struct{ values, bytes, depth int }
+// expandedSize is the size of a YAML node with its aliases expanded.
+type expandedSize struct{ values, bytes, depth int }
 
 // resolver replaces each alias by its anchored node, which is shared and not copied, and each merge key by the merged pairs.
 type resolver struct {
-	total extent
+	total expandedSize
 	// anchored has the nodes with an anchor that were walked to their end.
-	anchored map[*yaml.Node]extent
+	anchored map[*yaml.Node]expandedSize
 }
 
 // walk resolves aliases and merge keys under *slot, which is at nesting level depth. It returns how many levels the node itself has.
-func (r *resolver) walk(slot **yaml.Node, at *place, depth int) (levels int, wrong *fault) {
+func (r *resolver) walk(slot **yaml.Node, at *keyPath, depth int) (levels int, wrong *lineError) {
 	n, before := *slot, r.total
 	if n.Kind == yaml.AliasNode {
 		size, ended := r.anchored[n.Alias]
 		if !ended {
-			return 0, faultf(n.Line, at, "the alias is inside its own anchor")
+			return 0, lineErrorf(n.Line, at, "the alias is inside its own anchor")
 		}
 		if depth+size.depth > maxDepth {
 			return 0, tooDeep(n.Line)
 		}
 		*slot = n.Alias
-		return size.depth, r.count(n, size)
+		return size.depth, r.addSize(n, size)
 	}
 	if wrong := checkNode(n, at, depth); wrong != nil {
 		return 0, wrong
 	}
-	if wrong := r.count(n, extent{values: 1, bytes: len(n.Value)}); wrong != nil {
+	if wrong := r.addSize(n, expandedSize{values: 1, bytes: len(n.Value)}); wrong != nil {
 		return 0, wrong
 	}
 	for i := range n.Content {
 		below := at
 		if n.Kind == yaml.SequenceNode {
-			below = at.item(i)
+			below = at.withIndex(i)
 		} else if i%2 == 1 {
-			below = at.under(n.Content[i-1].Value)
+			below = at.withKey(n.Content[i-1].Value)
 		}
 		inner, wrong := r.walk(&n.Content[i], below, depth+1)
 		if wrong != nil {
@@ -74,54 +74,54 @@ func (r *resolver) walk(slot **yaml.Node, at *place, depth int) (levels int, wro
 		levels = max(levels, inner+1)
 	}
 	if n.Kind == yaml.MappingNode {
-		wrong = flatten(n, at)
+		wrong = applyMergeKey(n, at)
 	}
 	if n.Anchor != "" {
-		r.anchored[n] = extent{r.total.values - before.values, r.total.bytes - before.bytes, levels}
+		r.anchored[n] = expandedSize{r.total.values - before.values, r.total.bytes - before.bytes, levels}
 	}
 	return levels, wrong
 }
 
-// count adds size to the file's expanded size, and fails if that exceeds the limit.
-func (r *resolver) count(n *yaml.Node, size extent) *fault {
+// addSize adds size to the file's expanded size, and fails if that exceeds the limit.
+func (r *resolver) addSize(n *yaml.Node, size expandedSize) *lineError {
 	r.total.values += size.values
 	r.total.bytes += size.bytes
 	if r.total.values > maxExpandedValues || r.total.bytes > maxExpandedBytes {
-		return faultf(n.Line, nil, "the aliases expand to more than %d keys and values or %d MiB, which is the limit",
+		return lineErrorf(n.Line, nil, "the aliases expand to more than %d keys and values or %d MiB, which is the limit",
 			maxExpandedValues, maxExpandedBytes>>20)
 	}
 	return nil
 }
 
-func checkNode(n *yaml.Node, at *place, depth int) *fault {
+func checkNode(n *yaml.Node, at *keyPath, depth int) *lineError {
 	switch {
 	case n.Kind != yaml.ScalarNode && depth >= maxDepth:
 		return tooDeep(n.Line)
 	case len(n.Value) > maxScalar:
-		return faultf(n.Line, at, "a key or value is longer than %d KiB, which is the limit", maxScalar>>10)
+		return lineErrorf(n.Line, at, "a key or value is longer than %d KiB, which is the limit", maxScalar>>10)
 	case n.Kind == yaml.SequenceNode && len(n.Content) > maxEntries, len(n.Content) > 2*maxEntries:
 		return tooManyEntries(n, at)
 	case n.Tag == "!!binary":
-		return faultf(n.Line, at, "failoverd reads no !!binary value: write the text itself")
+		return lineErrorf(n.Line, at, "failoverd reads no !!binary value: write the text itself")
 	}
 	return nil
 }
 
-func tooManyEntries(n *yaml.Node, at *place) *fault {
-	return faultf(n.Line, at, "a list or map has more than %d entries, which is the limit", maxEntries)
+func tooManyEntries(n *yaml.Node, at *keyPath) *lineError {
+	return lineErrorf(n.Line, at, "a list or map has more than %d entries, which is the limit", maxEntries)
 }
 
-// flatten checks the keys of a mapping and applies its merge key. The mapping's own keys win, then the earlier merged mappings.
-func flatten(n *yaml.Node, at *place) *fault {
+// applyMergeKey checks the keys of a mapping and applies its merge key. The mapping's own keys win, then the earlier merged mappings.
+func applyMergeKey(n *yaml.Node, at *keyPath) *lineError {
 	lines, merge := make(map[string]int, len(n.Content)/2), -1
 	for i := 0; i < len(n.Content); i += 2 {
 		splitPair(n, i)
 		key := n.Content[i]
 		if key.Kind != yaml.ScalarNode {
-			return faultf(key.Line, at, "a key is %s: put the value in quotes if it has brackets, as in \"[::1]:3306\"", kindOf(key))
+			return lineErrorf(key.Line, at, "a key is %s: put the value in quotes if it has brackets, as in \"[::1]:3306\"", kindOf(key))
 		}
 		if first, twice := lines[key.Value]; twice {
-			return faultf(key.Line, at.under(key.Value), "duplicate key, it is in line %d too", first)
+			return lineErrorf(key.Line, at.withKey(key.Value), "duplicate key, it is in line %d too", first)
 		}
 		if lines[key.Value] = key.Line; key.Value == "<<" && isPlain(key) {
 			merge = i
@@ -137,7 +137,7 @@ func flatten(n *yaml.Node, at *place) *fault {
 	n.Content = slices.Delete(n.Content, merge, merge+2)
 	for _, source := range sources {
 		if source.Kind != yaml.MappingNode {
-			return faultf(line, at, "<< takes a map or a list of maps, not %s", kindOf(source))
+			return lineErrorf(line, at, "<< takes a map or a list of maps, not %s", kindOf(source))
 		}
 		for pair := range slices.Chunk(source.Content, 2) {
 			if _, overridden := lines[pair[0].Value]; !overridden {

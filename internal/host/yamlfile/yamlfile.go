@@ -37,15 +37,15 @@ func Read(path string) (*File, error) {
 // Parse parses YAML source. name is the file name for error messages.
 func Parse(name string, source []byte) (*File, error) {
 	if len(source) > textfile.MaxBytes {
-		return nil, textfile.TooLong(name)
+		return nil, textfile.TooLongError(name)
 	}
 	f := &File{name: name, text: textfile.Decode(source)}
 	if bytes.IndexByte(f.text, '\r') >= 0 {
 		f.text = bytes.ReplaceAll(bytes.ReplaceAll(f.text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 	}
-	var wrong *fault
+	var wrong *lineError
 	if f.values, wrong = checkText(f.text); wrong != nil {
-		return nil, f.explain(wrong)
+		return nil, f.formatError(wrong)
 	}
 	defer f.SaveMemory()()
 	documents, wrong := parse(f.text)
@@ -53,7 +53,7 @@ func Parse(name string, source []byte) (*File, error) {
 		f.root, wrong = resolve(documents)
 	}
 	if wrong != nil {
-		return nil, f.explain(wrong)
+		return nil, f.formatError(wrong)
 	}
 	return f, nil
 }
@@ -63,17 +63,17 @@ func Parse(name string, source []byte) (*File, error) {
 func (f *File) Decode(out any) (doubts []error, err error) {
 	d := decoder{file: f, fields: map[reflect.Type]map[string]int{}}
 	if wrong := d.decode(f.root, reflect.ValueOf(out).Elem(), nil); wrong != nil {
-		return nil, f.explain(wrong)
+		return nil, f.formatError(wrong)
 	}
-	for _, doubt := range d.doubts {
-		doubts = append(doubts, f.explain(doubt))
+	for _, doubt := range d.warnings {
+		doubts = append(doubts, f.formatError(doubt))
 	}
 	return doubts, nil
 }
 
 // Has reports whether a top-level key is present and not null.
 func (f *File) Has(key string) bool {
-	_, value := child(f.root, key)
+	_, value := lookupKey(f.root, key)
 	return value != nil && !isNull(value)
 }
 
@@ -81,10 +81,10 @@ func (f *File) Has(key string) bool {
 // A place is written $.targets[0].path, with a key in single quotes if it may hold a dot.
 func (f *File) ErrorAt(place, message string) error {
 	line, node := 1, f.root
-	for _, step := range steps.FindAllStringSubmatch(place, -1) {
+	for _, step := range pathStepPattern.FindAllStringSubmatch(place, -1) {
 		var start *yaml.Node
 		if index, err := strconv.Atoi(step[3]); err != nil {
-			start, node = child(node, step[1]+step[2])
+			start, node = lookupKey(node, step[1]+step[2])
 		} else if node.Kind == yaml.SequenceNode && index < len(node.Content) {
 			start, node = node.Content[index], node.Content[index]
 		}
@@ -93,13 +93,13 @@ func (f *File) ErrorAt(place, message string) error {
 		}
 		line = start.Line
 	}
-	return f.explain(&fault{line: line, message: message})
+	return f.formatError(&lineError{line: line, message: message})
 }
 
-var steps = regexp.MustCompile(`\.'([^']*)'|\.([^.\[]+)|\[(\d+)\]`)
+var pathStepPattern = regexp.MustCompile(`\.'([^']*)'|\.([^.\[]+)|\[(\d+)\]`)
 
-// child returns a key of a mapping and its value, or nil for both.
-func child(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+// lookupKey returns a key of a mapping and its value, or nil for both.
+func lookupKey(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; mapping.Kind == yaml.MappingNode && i < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == name {
 			return mapping.Content[i], mapping.Content[i+1]
@@ -110,23 +110,23 @@ func child(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!!null" }
 
-// place is the path from the root of a YAML file to a value, such as targets[0].path. The root is nil.
-type place struct {
-	parent *place
+// keyPath is the path from the root of a YAML file to a value, such as targets[0].path. The root is nil.
+type keyPath struct {
+	parent *keyPath
 	key    string
 	index  int // in a list, from 1; 0 under a key
 }
 
-func (p *place) under(key string) *place { return &place{parent: p, key: key} }
-func (p *place) item(i int) *place       { return &place{parent: p, index: i + 1} }
+func (p *keyPath) withKey(key string) *keyPath { return &keyPath{parent: p, key: key} }
+func (p *keyPath) withIndex(i int) *keyPath    { return &keyPath{parent: p, index: i + 1} }
 
 // String formats the path as the manual does: targets[0].path.
-func (p *place) String() string {
+func (p *keyPath) String() string {
 	switch {
 	case p == nil:
 		return ""
 	case p.index > 0:
 		return fmt.Sprintf("%s[%d]", p.parent, p.index-1)
 	}
-	return strings.TrimPrefix(p.parent.String()+"."+shorten(p.key, longestShown), ".")
+	return strings.TrimPrefix(p.parent.String()+"."+shorten(p.key, maxQuotedChars), ".")
 }

@@ -28,7 +28,7 @@ func read(text string) (s sample, doubts []error, err error) {
 	return s, doubts, err
 }
 
-func TestWhatIsRead(t *testing.T) {
+func TestDecodeAcceptsSupportedYAMLForms(t *testing.T) {
 	type m = map[string]sample
 	for text, want := range map[string]sample{
 		"": {},
@@ -65,7 +65,7 @@ func TestWhatIsRead(t *testing.T) {
 	}
 }
 
-func TestDoubtfulValuesKeepTheirMeaningAndAreNamed(t *testing.T) {
+func TestAmbiguousValuesAreDecodedWithWarning(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		want sample
@@ -83,7 +83,7 @@ func TestDoubtfulValuesKeepTheirMeaningAndAreNamed(t *testing.T) {
 	}
 }
 
-func TestErrorsNameTheirPlaceAndNoSecret(t *testing.T) {
+func TestErrorsNameLineAndKeyButNoSecret(t *testing.T) {
 	for text, says := range map[string]string{
 		"map: {a: {port: 1}}\n---\nmap:\n  a: {port: 2}": "f.yaml:4: map.a.port: line 1, in an earlier document, gives it another value",
 		"list: [a]\n---\nlist: [b]":                      "f.yaml:3: list: line 1, in an earlier document",
@@ -129,7 +129,7 @@ func TestErrorAtFindsTheLineInAnyDocument(t *testing.T) {
 	}
 }
 
-func TestEachLimitIsExact(t *testing.T) {
+func TestParserEnforcesEachSizeLimitExactly(t *testing.T) {
 	for says, c := range map[string]struct {
 		most int
 		text func(n int) string

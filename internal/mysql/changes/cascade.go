@@ -39,23 +39,23 @@ func newCascades(tables []snapshot.Table) *cascades {
 		}
 		for _, k := range keys {
 			k.Parent = k.Parent.Lower()
-			k.Generated = slices.ContainsFunc(c.tables[k.Parent], func(t snapshot.Table) bool { return !stores(t, k.ParentColumns) })
+			k.Generated = slices.ContainsFunc(c.tables[k.Parent], func(t snapshot.Table) bool { return !hasStoredColumns(t, k.ParentColumns) })
 			c.graph.Add(k)
 		}
 	}
 	return c
 }
 
-// stores reports whether a table's rows contain all of these columns. Generated columns are not stored.
-func stores(t snapshot.Table, columns []string) bool {
+// hasStoredColumns reports whether a table's rows contain all of these columns. Generated columns are not stored.
+func hasStoredColumns(t snapshot.Table, columns []string) bool {
 	return !slices.ContainsFunc(columns, func(name string) bool {
 		name = strings.ToLower(name)
 		return !slices.ContainsFunc(t.Columns, func(c snapshot.Column) bool { return strings.ToLower(c.Name) == name })
 	})
 }
 
-// note records a delete or update, if a cascading foreign key refers to its table.
-func (c *cascades) note(cause cascade.Cause) {
+// addCause records a delete or update, if a cascading foreign key refers to its table.
+func (c *cascades) addCause(cause cascade.Cause) {
 	c.possible = true
 	if cause.Table = cause.Table.Lower(); len(c.graph[cause.Table]) > 0 {
 		c.causes[cause] = true
@@ -64,16 +64,16 @@ func (c *cascades) note(cause cascade.Cause) {
 
 // noteDelete notes that rows of a table were deleted.
 func (c *cascades) noteDelete(id snapshot.TableID) {
-	c.note(cascade.Cause{Change: cascade.Change{Table: id, Deletes: true}})
+	c.addCause(cascade.Cause{Change: cascade.Change{Table: id, Deletes: true}})
 }
 
 // noteUnknownUpdate records that rows of a table were updated in unknown columns.
 func (c *cascades) noteUnknownUpdate(id snapshot.TableID) {
-	c.note(cascade.Cause{Change: cascade.Change{Table: id}})
+	c.addCause(cascade.Cause{Change: cascade.Change{Table: id}})
 }
 
-// watches reports whether a foreign key to this table has an ON UPDATE action that changes rows.
-func (c *cascades) watches(id snapshot.TableID) bool {
+// cascadesUpdates reports whether a foreign key to this table has an ON UPDATE action that changes rows.
+func (c *cascades) cascadesUpdates(id snapshot.TableID) bool {
 	return slices.ContainsFunc(c.graph[id.Lower()], func(k cascade.Key) bool { return k.OnUpdate.ChangesRows() })
 }
 
@@ -90,14 +90,14 @@ func (c *cascades) noteUpdate(t *snapshot.Table, before, after []byte) error {
 	}
 	for i, column := range t.Columns {
 		if !bytes.Equal(was[i], is[i]) || (was[i] == nil) != (is[i] == nil) {
-			c.note(cascade.Cause{Change: cascade.Change{Table: t.ID()}, Column: strings.ToLower(column.Name)})
+			c.addCause(cascade.Cause{Change: cascade.Change{Table: t.ID()}, Column: strings.ToLower(column.Name)})
 		}
 	}
 	return nil
 }
 
-// reached returns the tables that the recorded deletes and updates may have cascaded to.
-func (c *cascades) reached() []snapshot.TableID {
+// affectedTables returns the tables that the recorded deletes and updates may have cascaded to.
+func (c *cascades) affectedTables() []snapshot.TableID {
 	if !c.possible {
 		return nil
 	}

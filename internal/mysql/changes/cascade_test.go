@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// TestOnlyWhatACascadeReachesIsReadWhole reads the log of a real server as if it were of one before 9.6.
-func TestOnlyWhatACascadeReachesIsReadWhole(t *testing.T) {
+// TestOnlyTablesAffectedByCascadeAreReadInFull reads the log of a real server as if it were of one before 9.6.
+func TestOnlyTablesAffectedByCascadeAreReadInFull(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.customer (id INT PRIMARY KEY, code INT UNIQUE, note INT)",
 		"CREATE TABLE work.orders (id INT PRIMARY KEY, c INT, FOREIGN KEY (c) REFERENCES work.customer (id) ON DELETE CASCADE)",
@@ -41,9 +41,9 @@ func TestOnlyWhatACascadeReachesIsReadWhole(t *testing.T) {
 		t.Run(c.fact, func(t *testing.T) {
 			from := executed(t, s)
 			exec(t, s, c.statements...)
-			g := newGatherer(executed(t, s).Minus(from), schemaOf(t, s), ample)
+			g := newCollector(executed(t, s).Minus(from), schemaOf(t, s), ample)
 			g.unlogged = true
-			require.NoError(t, configOf(s).ReadBinlog(t.Context(), from, g.event, func() (bool, error) { return false, nil }))
+			require.NoError(t, configOf(s).ReadBinlog(t.Context(), from, g.addRawEvent, func() (bool, error) { return false, nil }))
 			changed := g.result()
 			require.Empty(t, changed.Whole)
 			var whole []string
@@ -57,23 +57,24 @@ func TestOnlyWhatACascadeReachesIsReadWhole(t *testing.T) {
 	}
 }
 
-func TestAStatementReachesOnlyTheTablesThatItNames(t *testing.T) {
+func TestStatementAffectsOnlyTablesItNames(t *testing.T) {
 	schema := snapshot.Schema{Tables: []snapshot.Table{{Database: "a", Name: "t"}, {Database: "a", Name: "cache"},
 		{Database: "b", Name: "cache"}}}
 	for statement, place := range map[string]int{"TRUNCATE a.cache": 1, "truncate `Cache`": 1, "TRUNCATE /*!80000t*/": 0} {
-		assert.Equal(t, []snapshot.TableID{schema.Tables[place].ID()}, tablesOf(event.Query{Text: statement, Database: "a"}, named, &schema),
+		assert.Equal(t, []snapshot.TableID{schema.Tables[place].ID()},
+			tablesReachedBy(event.Query{Text: statement, Database: "a"}, reachTables, &schema),
 			statement)
 	}
 }
 
-func TestUpdateOfAnyColumnReachesTheChildOfAGeneratedOne(t *testing.T) {
+func TestAnyUpdateMayCascadeThroughGeneratedParentColumn(t *testing.T) {
 	const create = "CREATE TABLE `t` (FOREIGN KEY (`a`) REFERENCES `Parent` (`%s`) ON UPDATE CASCADE)"
 	parent := snapshot.Table{Name: "Parent", Columns: []snapshot.Column{{Name: "ID", Wire: snapshot.WireTiny},
 		{Name: "price", Wire: snapshot.WireTiny}}}
 	c := newCascades([]snapshot.Table{parent, {Name: "OfStored", Create: fmt.Sprintf(create, "id")},
 		{Name: "OfGenerated", Create: fmt.Sprintf(create, "total")}})
 	require.NoError(t, c.noteUpdate(&parent, []byte{0, 1, 1}, []byte{0, 1, 2}))
-	assert.Equal(t, []snapshot.TableID{{Name: "OfGenerated"}}, c.reached())
+	assert.Equal(t, []snapshot.TableID{{Name: "OfGenerated"}}, c.affectedTables())
 	require.NoError(t, c.noteUpdate(&parent, []byte{0, 1, 1}, []byte{0, 2, 1}))
-	assert.ElementsMatch(t, []snapshot.TableID{{Name: "OfGenerated"}, {Name: "OfStored"}}, c.reached())
+	assert.ElementsMatch(t, []snapshot.TableID{{Name: "OfGenerated"}, {Name: "OfStored"}}, c.affectedTables())
 }

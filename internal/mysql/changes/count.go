@@ -5,7 +5,7 @@ import "github.com/go-mysql-org/go-mysql/replication"
 // CountRows counts the rows in the images of a rows event, without decoding their values. It needs only the event's table
 // map. partial says that the event is a PARTIAL_UPDATE_ROWS_EVENT.
 func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int64, err error) {
-	l := layout{columns: make([]logColumn, e.Table.ColumnCount)} // none has a place, so none is decoded
+	l := rowDecoder{columns: make([]logColumn, e.Table.ColumnCount)} // none has a place, so none is decoded
 	for i := range l.columns {
 		l.columns[i] = logColumnOf(e.Table, i)
 	}
@@ -22,7 +22,7 @@ func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int6
 				size += (int(e.Table.JsonColumnCount()) + 7) / 8
 			}
 			if len(images) < size {
-				return rows, errImage
+				return rows, errRowImage
 			}
 			images = images[size:]
 		}
@@ -32,7 +32,7 @@ func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int6
 			}
 		}
 		if len(images) == before {
-			return rows, errImage
+			return rows, errRowImage
 		}
 	}
 	return max(rows, 1), nil // with binlog_row_image=MINIMAL, a row of defaults has no bytes

@@ -30,7 +30,7 @@ func appendDecimal(dst, packed []byte, precision, scale, zeros int) []byte {
 	digits := make([]byte, 0, precision)
 	take := func(count int) {
 		size := digitBytes[count]
-		text := strconv.FormatUint(big(raw[:size]), 10)
+		text := strconv.FormatUint(bigEndian(raw[:size]), 10)
 		raw = raw[size:]
 		for range count - len(text) {
 			digits = append(digits, '0')

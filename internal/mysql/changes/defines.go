@@ -15,16 +15,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Defines reports whether a binary log history may change a definition in scope, or change rows without row events. In doubt it returns
+// HasDDL reports whether a binary log history may change a definition in scope, or change rows without row events. In doubt it returns
 // true. It need not open compressed transactions: the server compresses none that holds a statement.
-func Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
+func HasDDL(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
 	errFound := errors.New("found")
 	err := h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
 		switch event.Type(e.Raw) {
 		case replication.EXECUTE_LOAD_QUERY_EVENT, replication.INCIDENT_EVENT:
 			return errFound
 		case replication.QUERY_EVENT:
-			if q, ok := event.CutQuery(e.Raw); !ok || mayDefine(q, scope) {
+			if q, ok := event.ParseQuery(e.Raw); !ok || mayChangeSchema(q, scope) {
 				return errFound
 			}
 		}
@@ -39,7 +39,7 @@ func Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, 
 // ViewDefiners returns the definers of the views that a history makes, as user@host.
 func ViewDefiners(ctx context.Context, h *binlog.History) (names []string, err error) {
 	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
-		if q, ok := event.CutQuery(e.Raw); ok && begins(q, "CREATE ALGORITHM", "CREATE OR REPLACE ALGORITHM", "ALTER ALGORITHM") {
+		if q, ok := event.ParseQuery(e.Raw); ok && startsWith(q, "CREATE ALGORITHM", "CREATE OR REPLACE ALGORITHM", "ALTER ALGORITHM") {
 			tokens, _ := q.Tokens() // the server writes the head itself, with DEFINER=user@host
 			if at := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("DEFINER") }); at >= 0 && at+4 < len(tokens) {
 				names = append(names, tokens[at+2].Name()+"@"+tokens[at+4].Name())
@@ -51,21 +51,22 @@ func ViewDefiners(ctx context.Context, h *binlog.History) (names []string, err e
 	return slices.Compact(names), err
 }
 
-// mayDefine reports whether one statement may change a definition in scope, or rows without row events.
-func mayDefine(q event.Query, scope binlog.Scope) bool {
-	if q.Delimits() || begins(q, "SAVEPOINT", "ROLLBACK") {
+// mayChangeSchema reports whether one statement may change a definition in scope, or rows without row events.
+func mayChangeSchema(q event.Query, scope binlog.Scope) bool {
+	if q.Delimits() || startsWith(q, "SAVEPOINT", "ROLLBACK") {
 		return false
 	}
 	r := reachOf(q)
-	if r == anything || begins(q, "XA") {
+	if r == reachUnknown || startsWith(q, "XA") {
 		return true
 	}
-	if len(scope.Users) > 0 && begins(q, aboutAccounts...) { // an account loses a role that is dropped
-		return begins(q, "DROP", "RENAME") || slices.ContainsFunc(scope.Users, func(user string) bool { return strings.Contains(q.Text, user) })
+	if len(scope.Users) > 0 && startsWith(q, accountPrefixes...) { // an account loses a role that is dropped
+		return startsWith(q, "DROP", "RENAME") || slices.ContainsFunc(scope.Users,
+			func(user string) bool { return strings.Contains(q.Text, user) })
 	}
 	names := namesIn(q)
 	return slices.ContainsFunc(scope.Databases, func(name string) bool { return strings.EqualFold(name, q.Database) || names.has(name) }) ||
 		slices.ContainsFunc(scope.Tables, func(id snapshot.TableID) bool {
-			return names.has(id.Name) || r == databases && names.has(id.Database)
+			return names.has(id.Name) || r == reachDatabases && names.has(id.Database)
 		})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/jsondoc"
 )
 
-var errDocument = errors.New("JSON document in the binary log is cut off")
+var errTruncatedJSON = errors.New("JSON document in the binary log is cut off")
 
 // The types of values in a binary JSON document (MySQL source, sql-common/json_binary.h).
 const (
@@ -34,8 +34,8 @@ const (
 	jsonOpaque = 15
 )
 
-// maxDepth is deeper than the 100 levels that MySQL allows.
-const maxDepth = 200
+// maxJSONDepth is deeper than the 100 levels that MySQL allows.
+const maxJSONDepth = 200
 
 // appendDocument appends the text of a binary JSON document, exactly as the server
 // prints the column. That it does is tested against the server. If typed is true, the marks of package jsondoc follow.
@@ -43,16 +43,16 @@ func appendDocument(dst, document []byte, typed bool) ([]byte, error) {
 	if len(document) == 0 {
 		return append(dst, "null"...), nil // what a column without a value means
 	}
-	p := printer{start: len(dst)}
-	dst, err := p.appendValue(dst, document[0], document[1:], maxDepth)
+	p := jsonPrinter{start: len(dst)}
+	dst, err := p.appendValue(dst, document[0], document[1:], maxJSONDepth)
 	if err != nil || !typed {
 		return dst, err
 	}
 	return jsondoc.AppendMarks(dst, p.marks), nil
 }
 
-// printer converts one binary JSON document to text, and records the value types that the text does not show.
-type printer struct {
+// jsonPrinter converts one binary JSON document to text, and records the value types that the text does not show.
+type jsonPrinter struct {
 	start int // where the text begins in dst
 	marks []jsondoc.Mark
 }
@@ -62,7 +62,7 @@ var opaqueTypes = map[byte]jsondoc.Type{gomysql.MYSQL_TYPE_NEWDECIMAL: jsondoc.D
 	gomysql.MYSQL_TYPE_TIME: jsondoc.Time, gomysql.MYSQL_TYPE_DATETIME: jsondoc.Datetime, gomysql.MYSQL_TYPE_TIMESTAMP: jsondoc.Timestamp}
 
 // appendValue appends one JSON value, and records its type if the text does not show it.
-func (p *printer) appendValue(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
+func (p *jsonPrinter) appendValue(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	at := len(dst)
 	dst, err := p.appendJSON(dst, kind, data, depth)
 	if err != nil {
@@ -77,20 +77,20 @@ func (p *printer) appendValue(dst []byte, kind byte, data []byte, depth int) ([]
 	case jsonOpaque:
 		t = cmp.Or(opaqueTypes[data[0]], jsondoc.Opaque)
 	}
-	if t != 0 && jsondoc.Hidden(dst[at:], t) {
+	if t != 0 && jsondoc.NeedsMark(dst[at:], t) {
 		p.marks = append(p.marks, jsondoc.Mark{At: at - p.start, Type: t})
 	}
 	return dst, nil
 }
 
-func (p *printer) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
+func (p *jsonPrinter) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	if depth == 0 {
-		return nil, errDocument
+		return nil, errTruncatedJSON
 	}
 	need := map[byte]int{jsonLiteral: 1, jsonInt16: 2, jsonUint16: 2, jsonInt32: 4, jsonUint32: 4, jsonInt64: 8, jsonUint64: 8,
 		jsonDouble: 8}[kind]
 	if len(data) < need {
-		return nil, errDocument
+		return nil, errTruncatedJSON
 	}
 	switch kind {
 	case jsonSmallObject:
@@ -108,27 +108,27 @@ func (p *printer) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]b
 		}
 		return append(dst, literal...), nil
 	case jsonInt16:
-		return strconv.AppendInt(dst, int64(int16(little(data[:2]))), 10), nil
+		return strconv.AppendInt(dst, int64(int16(littleEndian(data[:2]))), 10), nil
 	case jsonUint16:
-		return strconv.AppendUint(dst, little(data[:2]), 10), nil
+		return strconv.AppendUint(dst, littleEndian(data[:2]), 10), nil
 	case jsonInt32:
-		return strconv.AppendInt(dst, int64(int32(little(data[:4]))), 10), nil
+		return strconv.AppendInt(dst, int64(int32(littleEndian(data[:4]))), 10), nil
 	case jsonUint32:
-		return strconv.AppendUint(dst, little(data[:4]), 10), nil
+		return strconv.AppendUint(dst, littleEndian(data[:4]), 10), nil
 	case jsonInt64:
-		return strconv.AppendInt(dst, int64(little(data[:8])), 10), nil
+		return strconv.AppendInt(dst, int64(littleEndian(data[:8])), 10), nil
 	case jsonUint64:
-		return strconv.AppendUint(dst, little(data[:8]), 10), nil
+		return strconv.AppendUint(dst, littleEndian(data[:8]), 10), nil
 	case jsonDouble:
-		return appendDouble(dst, math.Float64frombits(little(data[:8]))), nil
+		return appendDouble(dst, math.Float64frombits(littleEndian(data[:8]))), nil
 	case jsonString:
-		text, err := variable(data)
+		text, err := readVarBytes(data)
 		if err != nil {
 			return nil, err
 		}
 		return appendQuoted(dst, text), nil
 	case jsonOpaque:
-		text, err := variable(data[min(1, len(data)):])
+		text, err := readVarBytes(data[min(1, len(data)):])
 		if err != nil {
 			return nil, err
 		}
@@ -140,18 +140,18 @@ func (p *printer) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]b
 // appendContainer prints an object or an array: the count of its elements, its
 // size, an entry for each key and each value, then keys and values; word is how
 // large counts and offsets are.
-func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]byte, error) {
+func (p *jsonPrinter) appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]byte, error) {
 	if len(data) < 2*word {
-		return nil, errDocument
+		return nil, errTruncatedJSON
 	}
-	count := int(little(data[:word]))
+	count := int(littleEndian(data[:word]))
 	keyEntry, valueEntry := 0, 1+word
 	if isObject {
 		keyEntry = word + 2
 	}
 	values := 2*word + count*keyEntry
 	if count > len(data) || values+count*valueEntry > len(data) {
-		return nil, errDocument
+		return nil, errTruncatedJSON
 	}
 	ends := "[]"
 	if isObject {
@@ -164,9 +164,9 @@ func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, dep
 		}
 		if isObject {
 			entry := data[2*word+i*keyEntry:]
-			start, size := int(little(entry[:word])), int(little(entry[word:word+2]))
+			start, size := int(littleEndian(entry[:word])), int(littleEndian(entry[word:word+2]))
 			if start+size > len(data) {
-				return nil, errDocument
+				return nil, errTruncatedJSON
 			}
 			dst = append(appendQuoted(dst, data[start:start+size]), ": "...)
 		}
@@ -174,9 +174,9 @@ func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, dep
 		kind, value := entry[0], entry[1:1+word]
 		isInlined := kind == jsonLiteral || kind == jsonInt16 || kind == jsonUint16 || word == 4 && (kind == jsonInt32 || kind == jsonUint32)
 		if !isInlined {
-			start := int(little(value))
+			start := int(littleEndian(value))
 			if start > len(data) {
-				return nil, errDocument
+				return nil, errTruncatedJSON
 			}
 			value = data[start:]
 		}
@@ -188,11 +188,11 @@ func (p *printer) appendContainer(dst, data []byte, word int, isObject bool, dep
 	return append(dst, ends[1]), nil
 }
 
-// variable returns the bytes that follow a variable-length size prefix.
-func variable(data []byte) ([]byte, error) {
+// readVarBytes returns the bytes that follow a variable-length size prefix.
+func readVarBytes(data []byte) ([]byte, error) {
 	size, used := binary.Uvarint(data)
 	if used <= 0 || size > uint64(len(data)-used) {
-		return nil, errDocument
+		return nil, errTruncatedJSON
 	}
 	return data[used : used+int(size)], nil
 }
@@ -202,19 +202,19 @@ func appendOpaque(dst []byte, kind byte, data []byte) ([]byte, error) {
 	switch kind {
 	case gomysql.MYSQL_TYPE_NEWDECIMAL:
 		if len(data) < 3 || len(data)-2 != decimalSize(int(data[0]), int(data[1])) {
-			return nil, errDocument
+			return nil, errTruncatedJSON
 		}
 		return appendDecimal(dst, data[2:], int(data[0]), int(data[1]), 0), nil
 	case gomysql.MYSQL_TYPE_DATE, gomysql.MYSQL_TYPE_DATETIME, gomysql.MYSQL_TYPE_TIMESTAMP, gomysql.MYSQL_TYPE_TIME:
 		if len(data) != 8 {
-			return nil, errDocument
+			return nil, errTruncatedJSON
 		}
-		packed := int64(little(data))
+		packed := int64(littleEndian(data))
 		negative := packed < 0
 		if negative {
 			packed = -packed
 		}
-		m := ofPacked(packed >> 24)
+		m := unpackDatetime(packed >> 24)
 		m.micro = int(packed & (1<<24 - 1))
 		switch kind {
 		case gomysql.MYSQL_TYPE_DATE:

@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestDoublesInDocumentsAreAsTheServerPrintsThem: shortest digits, and an exponent
+// TestJSONDoublesArePrintedAsMySQLPrintsThem: shortest digits, and an exponent
 // exactly where the server writes one. What has sixteen digits before the point and one
 // behind it has none.
-func TestDoublesInDocumentsAreAsTheServerPrintsThem(t *testing.T) {
+func TestJSONDoublesArePrintedAsMySQLPrintsThem(t *testing.T) {
 	s := mysqld(t, "a")
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)

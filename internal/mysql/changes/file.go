@@ -25,7 +25,7 @@ type FileWriter struct {
 	format, written []byte // the format description of the events that come, and that of the file
 	size            int64
 	event           []byte
-	payloads        event.Payloads
+	payloads        event.PayloadCodec
 }
 
 const checksumBytes = replication.BinlogChecksumLength
@@ -36,12 +36,12 @@ func (w *FileWriter) Event(e binlog.Event) error {
 		return fmt.Errorf("binary log: an event of %d bytes", len(e.Raw))
 	}
 	if e.Format {
-		w.format = continued(e.Raw)
+		w.format = withoutCreationTime(e.Raw)
 		w.format[event.FlagsAt] &^= byte(replication.LOG_EVENT_BINLOG_IN_USE_F) // or mysqlbinlog warns of a crash
 		return nil
 	}
 	if e.Begins && w.format != nil && (w.out == nil || w.size >= w.MaxBytes || !sameFormat(w.format, w.written)) {
-		if err := w.begin(); err != nil {
+		if err := w.nextFile(); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ func sameFormat(a, b []byte) bool {
 	return bytes.Equal(a[replication.EventHeaderSize:len(a)-checksumBytes], b[replication.EventHeaderSize:len(b)-checksumBytes])
 }
 
-func (w *FileWriter) begin() error {
+func (w *FileWriter) nextFile() error {
 	if err := w.Flush(); err != nil {
 		return err
 	}

@@ -36,8 +36,8 @@ type index struct {
 	plain, foreign bool
 }
 
-// indexes reads the B-tree indexes of all tables.
-func (r *replay) indexes(ctx context.Context) (map[snapshot.TableID][]index, error) {
+// readIndexes reads the B-tree indexes of all tables.
+func (r *replay) readIndexes(ctx context.Context) (map[snapshot.TableID][]index, error) {
 	read := func(query string) (map[snapshot.TableID][]index, error) {
 		all := map[snapshot.TableID][]index{}
 		var i index
@@ -77,7 +77,7 @@ func (i index) coveredBy(others []index) string {
 // noteKeptIndexes adds a note for each index that was a foreign key's only index before the replay and is now redundant. The source may
 // have dropped it.
 func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableID][]index) error {
-	after, err := r.indexes(ctx)
+	after, err := r.readIndexes(ctx)
 	if err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 			sole := !known && i.foreign || slices.ContainsFunc(was, func(old index) bool {
 				return old.name == i.name && old.plain && old.foreign && old.coveredBy(was) == ""
 			})
-			if later := i.coveredBy(now); sole && i.plain && later != "" && (known || hadSole(before, after, i.name)) {
+			if later := i.coveredBy(now); sole && i.plain && later != "" && (known || hadSoleKeyIndex(before, after, i.name)) {
 				kept = append(kept, snapshot.Note{Text: fmt.Sprintf("table %s keeps index %s beside the later index %s. If MySQL made it for a "+
 					"foreign key, the source has dropped it", table, i.name, later),
 					SQL: fmt.Sprintf(dropIndexSQL, sqltext.Identifier(table.Database, table.Name), sqltext.Identifier(i.name))})
@@ -101,8 +101,8 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 	return nil
 }
 
-// hadSole reports whether a table that was renamed or dropped had an index of this name as the only index of a foreign key.
-func hadSole(before, after map[snapshot.TableID][]index, name string) bool {
+// hadSoleKeyIndex reports whether a table that was renamed or dropped had an index of this name as the only index of a foreign key.
+func hadSoleKeyIndex(before, after map[snapshot.TableID][]index, name string) bool {
 	for table, was := range before {
 		if after[table] == nil && slices.ContainsFunc(was, func(i index) bool { return i.name == name && i.foreign && i.coveredBy(was) == "" }) {
 			return true
@@ -111,18 +111,18 @@ func hadSole(before, after map[snapshot.TableID][]index, name string) bool {
 	return false
 }
 
-// takenName matches the index name in the message of error 1061, in any language.
-var takenName = regexp.MustCompile(`^[^']*'[^']*'([^']+)'`)
+// duplicateIndexName matches the index name in the message of error 1061, in any language.
+var duplicateIndexName = regexp.MustCompile(`^[^']*'[^']*'([^']+)'`)
 
-// yieldIndex handles a duplicate index name: it drops or replaces the old index and restarts the applier. It returns stopped
+// freeIndexName handles a duplicate index name: it drops or replaces the old index and restarts the applier. It returns stopped
 // unless MySQL may have generated that index for a foreign key.
-func (r *replay) yieldIndex(ctx context.Context, t logged, stopped *StoppedError) error {
-	all, err := r.indexes(ctx)
+func (r *replay) freeIndexName(ctx context.Context, t transaction, stopped *StoppedError) error {
+	all, err := r.readIndexes(ctx)
 	if err != nil {
 		return err
 	}
-	name := takenName.FindStringSubmatch(stopped.Message)
-	target, known := alteredBy(t)
+	name := duplicateIndexName.FindStringSubmatch(stopped.Message)
+	target, known := alteredTable(t)
 	at := slices.IndexFunc(all[target], func(i index) bool { return name != nil && i.plain && strings.EqualFold(i.name, name[1]) })
 	if !known || at < 0 {
 		return stopped
@@ -131,21 +131,21 @@ func (r *replay) yieldIndex(ctx context.Context, t logged, stopped *StoppedError
 	table, old := sqltext.Identifier(target.Database, target.Name), sqltext.Identifier(i.name)
 	change := []string{fmt.Sprintf(dropIndexSQL, table, old)} // its foreign key may be gone
 	if i.foreign && i.coveredBy(all[target]) == "" {
-		if change, err = r.regenerating(ctx, i); err != nil || change == nil {
+		if change, err = r.regenerateIndexSQL(ctx, i); err != nil || change == nil {
 			return cmp.Or(err, error(stopped))
 		}
 	}
 	if err := r.execUnlogged(ctx, change); err != nil {
 		return fmt.Errorf("%w, and index %s of table %s could not be replaced: %w", stopped, i.name, target, err)
 	}
-	r.note(fmt.Sprintf("table %s: transaction %s takes the name of index %s, so the source had dropped that, as MySQL does with an index "+
+	r.addNote(fmt.Sprintf("table %s: transaction %s takes the name of index %s, so the source had dropped that, as MySQL does with an index "+
 		"that it made for a foreign key. The replay has dropped it too", target, t.gtid, i.name), "")
-	return r.applyAll(ctx)
+	return r.restartApplier(ctx)
 }
 
-// regenerating returns the statements that replace the only index of a foreign key by a generated one of another name. A second,
+// regenerateIndexSQL returns the statements that replace the only index of a foreign key by a generated one of another name. A second,
 // equal foreign key makes that index and leaves it behind.
-func (r *replay) regenerating(ctx context.Context, i index) ([]string, error) {
+func (r *replay) regenerateIndexSQL(ctx context.Context, i index) ([]string, error) {
 	table := sqltext.Identifier(i.table.Database, i.table.Name)
 	var name, create string
 	if err := r.db.QueryRowContext(ctx, fmt.Sprintf(showCreateSQL, table)).Scan(&name, &create); err != nil {
@@ -163,8 +163,8 @@ func (r *replay) regenerating(ctx context.Context, i index) ([]string, error) {
 	return nil, nil
 }
 
-// dropTwins drops the temporary foreign keys of regenerateIndexSQL that an interrupted replay has left.
-func (r *replay) dropTwins(ctx context.Context) error {
+// dropTempForeignKeys drops the temporary foreign keys of regenerateIndexSQL that an interrupted replay has left.
+func (r *replay) dropTempForeignKeys(ctx context.Context) error {
 	var drops []string
 	var database, table, name string
 	err := conn.EachRow(ctx, r.db, twinsSQL, []any{&database, &table, &name}, func() {
@@ -177,11 +177,11 @@ func (r *replay) dropTwins(ctx context.Context) error {
 }
 
 func (r *replay) execUnlogged(ctx context.Context, statements []string) error {
-	return r.unlogged(ctx, func(cn *sql.Conn) error { return conn.Exec(ctx, cn, statements...) })
+	return r.withoutBinlog(ctx, func(cn *sql.Conn) error { return conn.Exec(ctx, cn, statements...) })
 }
 
-// alteredBy returns the table of an ALTER TABLE or a CREATE INDEX.
-func alteredBy(t logged) (id snapshot.TableID, known bool) {
+// alteredTable returns the table of an ALTER TABLE or a CREATE INDEX.
+func alteredTable(t transaction) (id snapshot.TableID, known bool) {
 	tokens, _ := t.statement.Tokens()
 	at := slices.IndexFunc(tokens, func(token sqltext.Token) bool { return token.Is("TABLE", "ON") })
 	if at < 0 || at+2 >= len(tokens) {

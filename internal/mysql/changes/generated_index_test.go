@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestReplayDropsOrNamesGeneratedIndex(t *testing.T) {
+func TestReplayDropsOrReportsImplicitForeignKeyIndex(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	create := func(s *testenv.Server, table string) (text string) {
 		require.NoError(t, s.DB().QueryRowContext(t.Context(), "SHOW CREATE TABLE work."+table).Scan(&table, &text))

@@ -39,10 +39,10 @@ func loadHorrors(t *testing.T, s *testenv.Server) {
 	})
 }
 
-// TestRowsOfTheLogAreExact takes a snapshot of the horrors with their tables empty, lets
+// TestBinlogRowsOfEdgeCaseTablesDecodeExactly takes a snapshot of the horrors with their tables empty, lets
 // the log say how every row came back, and holds that against the rows that the server
 // sends when everything is read.
-func TestRowsOfTheLogAreExact(t *testing.T) {
+func TestBinlogRowsOfEdgeCaseTablesDecodeExactly(t *testing.T) {
 	s := mysqld(t, "a")
 	loadHorrors(t, s)
 	cfg := mysql.Config{Addr: s.Addr(), Account: mysql.Account{User: "taker", Password: "taker-secret"}}

@@ -12,12 +12,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// errImage says that a row image in the binary log does not match its table map.
-var errImage = errors.New("row image in the binary log does not fit its table map")
+// errRowImage says that a row image in the binary log does not match its table map.
+var errRowImage = errors.New("row image in the binary log does not fit its table map")
 
-// layout converts one table's row images from the binary log to canonical rows (see snapshot/row.go). These equal, byte for byte, what
+// rowDecoder converts one table's row images from the binary log to canonical rows (see snapshot/row.go). These equal, byte for byte, what
 // the server sends for the same rows.
-type layout struct {
+type rowDecoder struct {
 	table snapshot.Table
 	wires []snapshot.Wire
 	// Of the log's columns, which are the table's and the generated ones.
@@ -35,9 +35,9 @@ type logColumn struct {
 	zeros   int // digits of a DECIMAL ZEROFILL before its point, 0 without
 }
 
-// newLayout matches the log's columns with the table's, by name where the log has
+// newRowDecoder matches the log's columns with the table's, by name where the log has
 // names (binlog_row_metadata=FULL). The error says what does not fit.
-func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) {
+func newRowDecoder(t snapshot.Table, m *replication.TableMapEvent) (*rowDecoder, error) {
 	names := m.ColumnNameString()
 	if len(names) != int(m.ColumnCount) {
 		if int(m.ColumnCount) != len(t.Columns) {
@@ -46,7 +46,7 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 		}
 		names = nil
 	}
-	l := &layout{table: t, wires: t.Wires(), fields: make([][]byte, len(t.Columns))}
+	l := &rowDecoder{table: t, wires: t.Wires(), fields: make([][]byte, len(t.Columns))}
 	found := 0
 	for i := range int(m.ColumnCount) {
 		c := logColumnOf(m, i)
@@ -64,7 +64,7 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 			if c.storage == gomysql.MYSQL_TYPE_NEWDECIMAL && strings.Contains(c.column.Type, "zerofill") {
 				c.zeros = c.meta>>8 - c.meta&0xff
 			}
-			if !c.fits() {
+			if !c.matchesWireType() {
 				return nil, fmt.Errorf("column %s is %s, but of type %d in the binary log", c.column.Name, c.column.Type, c.storage)
 			}
 		}
@@ -80,14 +80,14 @@ func newLayout(t snapshot.Table, m *replication.TableMapEvent) (*layout, error) 
 func logColumnOf(m *replication.TableMapEvent, i int) logColumn {
 	c := logColumn{storage: m.ColumnType[i], meta: int(m.ColumnMeta[i]), place: -1}
 	if c.storage == gomysql.MYSQL_TYPE_STRING {
-		c.unfold()
+		c.decodeStringMeta()
 	}
 	return c
 }
 
-// unfold finds what a column that is logged as STRING really is, and its length: the
+// decodeStringMeta finds what a column that is logged as STRING really is, and its length: the
 // type's byte also holds two bits of it (MySQL source, "Field_string::do_save_field_metadata").
-func (c *logColumn) unfold() {
+func (c *logColumn) decodeStringMeta() {
 	kind, length := byte(c.meta>>8), c.meta&0xff
 	if kind&0x30 != 0x30 {
 		length |= int((kind&0x30)^0x30) << 4
@@ -96,8 +96,8 @@ func (c *logColumn) unfold() {
 	c.storage, c.meta = kind, length
 }
 
-// fits reports whether the column's type in the binary log matches its type in the snapshot's schema.
-func (c *logColumn) fits() bool {
+// matchesWireType reports whether the column's type in the binary log matches its type in the snapshot's schema.
+func (c *logColumn) matchesWireType() bool {
 	w := c.column.Wire
 	switch c.storage {
 	case gomysql.MYSQL_TYPE_TINY:
@@ -131,10 +131,10 @@ func (c *logColumn) fits() bool {
 // next appends the canonical row of the first image to dst and returns what
 // follows it. present is the event's bitmap of the columns that it logs: an image
 // without some column of the table is an error.
-func (l *layout) next(dst, image, present []byte) (row, rest []byte, err error) {
+func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err error) {
 	logged := 0
 	for i := range l.columns {
-		if bit(present, i) {
+		if isBitSet(present, i) {
 			logged++
 		} else if l.columns[i].place >= 0 {
 			return nil, nil, fmt.Errorf("column %s is not in the image (binlog_row_image=FULL helps)", l.columns[i].column.Name)
@@ -142,23 +142,23 @@ func (l *layout) next(dst, image, present []byte) (row, rest []byte, err error) 
 	}
 	size := (logged + 7) / 8
 	if len(image) < size {
-		return nil, nil, errImage
+		return nil, nil, errRowImage
 	}
 	nulls, rest := image[:size], image[size:]
 	l.scratch = l.scratch[:0]
 	at := 0
 	for i := range l.columns {
 		c := &l.columns[i]
-		if !bit(present, i) {
+		if !isBitSet(present, i) {
 			continue
 		}
-		isNull := bit(nulls, at)
+		isNull := isBitSet(nulls, at)
 		at++
 		var value []byte
 		if !isNull {
-			prefix, size := c.size(rest)
+			prefix, size := c.valueSize(rest)
 			if size < 0 || prefix+size > len(rest) {
-				return nil, nil, errImage
+				return nil, nil, errRowImage
 			}
 			value, rest = rest[prefix:prefix+size], rest[prefix+size:]
 		}
@@ -170,7 +170,7 @@ func (l *layout) next(dst, image, present []byte) (row, rest []byte, err error) 
 			continue
 		}
 		start := len(l.scratch)
-		if l.scratch, err = c.canonical(l.scratch, value); err != nil {
+		if l.scratch, err = c.appendCanonical(l.scratch, value); err != nil {
 			return nil, nil, fmt.Errorf("column %s: %w", c.column.Name, err)
 		}
 		// When scratch grows, earlier fields keep its former memory, which is as good.
@@ -182,10 +182,10 @@ func (l *layout) next(dst, image, present []byte) (row, rest []byte, err error) 
 	return snapshot.JoinRow(dst, l.wires, l.fields), rest, nil
 }
 
-func bit(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }
+func isBitSet(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }
 
-// size returns the bytes of the length prefix and of the value at the start of rest. size is -1 for an unknown type.
-func (c *logColumn) size(rest []byte) (prefix, size int) {
+// valueSize returns the bytes of the length prefix and of the value at the start of rest. size is -1 for an unknown type.
+func (c *logColumn) valueSize(rest []byte) (prefix, size int) {
 	fraction := (c.meta + 1) / 2 // of the second, for the temporal types
 	switch c.storage {
 	case gomysql.MYSQL_TYPE_TINY, gomysql.MYSQL_TYPE_YEAR:
@@ -212,37 +212,37 @@ func (c *logColumn) size(rest []byte) (prefix, size int) {
 		return 0, c.meta
 	case gomysql.MYSQL_TYPE_STRING, gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING:
 		if c.meta > 255 {
-			return sized(rest, 2)
+			return prefixedSize(rest, 2)
 		}
-		return sized(rest, 1)
+		return prefixedSize(rest, 1)
 	case gomysql.MYSQL_TYPE_BLOB, gomysql.MYSQL_TYPE_GEOMETRY, gomysql.MYSQL_TYPE_JSON, gomysql.MYSQL_TYPE_VECTOR:
-		return sized(rest, c.meta)
+		return prefixedSize(rest, c.meta)
 	}
 	return 0, -1
 }
 
-// sized returns prefix and the length that the first prefix bytes of rest encode. The length is -1 if it cannot be read.
-func sized(rest []byte, prefix int) (int, int) {
+// prefixedSize returns prefix and the length that the first prefix bytes of rest encode. The length is -1 if it cannot be read.
+func prefixedSize(rest []byte, prefix int) (int, int) {
 	if prefix < 1 || prefix > 4 || len(rest) < prefix {
 		return 0, -1
 	}
-	return prefix, int(little(rest[:prefix]))
+	return prefix, int(littleEndian(rest[:prefix]))
 }
 
-func little(b []byte) uint64 {
+func littleEndian(b []byte) uint64 {
 	var word [8]byte
 	copy(word[:], b)
 	return binary.LittleEndian.Uint64(word[:])
 }
 
-func big(b []byte) uint64 {
+func bigEndian(b []byte) uint64 {
 	var word [8]byte
 	copy(word[8-len(b):], b)
 	return binary.BigEndian.Uint64(word[:])
 }
 
-// canonical converts a value from the binary log to the binary protocol's form, and appends it without a length prefix.
-func (c *logColumn) canonical(dst, value []byte) ([]byte, error) {
+// appendCanonical converts a value from the binary log to the binary protocol's form, and appends it without a length prefix.
+func (c *logColumn) appendCanonical(dst, value []byte) ([]byte, error) {
 	switch c.storage {
 	case gomysql.MYSQL_TYPE_INT24:
 		sign := byte(0)
@@ -257,18 +257,18 @@ func (c *logColumn) canonical(dst, value []byte) ([]byte, error) {
 		}
 		return binary.LittleEndian.AppendUint16(dst, year), nil
 	case gomysql.MYSQL_TYPE_DATE, gomysql.MYSQL_TYPE_NEWDATE:
-		v := little(value)
-		return moment{year: int(v >> 9), month: int(v >> 5 & 15), day: int(v & 31)}.date(dst), nil
+		v := littleEndian(value)
+		return temporal{year: int(v >> 9), month: int(v >> 5 & 15), day: int(v & 31)}.appendDate(dst), nil
 	case gomysql.MYSQL_TYPE_DATETIME2:
-		return datetime2(value).date(dst), nil
+		return decodeDatetime2(value).appendDate(dst), nil
 	case gomysql.MYSQL_TYPE_TIMESTAMP2:
-		return timestamp2(value).date(dst), nil
+		return decodeTimestamp2(value).appendDate(dst), nil
 	case gomysql.MYSQL_TYPE_TIME2:
-		return time2(value).time(dst), nil
+		return decodeTime2(value).appendTime(dst), nil
 	case gomysql.MYSQL_TYPE_NEWDECIMAL:
 		return appendDecimal(dst, value, c.meta>>8, c.meta&0xff, c.zeros), nil
 	case gomysql.MYSQL_TYPE_ENUM, gomysql.MYSQL_TYPE_SET:
-		return binary.LittleEndian.AppendUint64(dst, little(value)), nil
+		return binary.LittleEndian.AppendUint64(dst, littleEndian(value)), nil
 	case gomysql.MYSQL_TYPE_STRING:
 		dst = append(dst, value...)
 		if strings.HasPrefix(c.column.Type, "binary") { // the log leaves zeros at its end out

@@ -16,15 +16,15 @@ import (
 )
 
 // What a restore left out must not stop the replay. Nothing is filtered beforehand, for a table of the same name may be
-// made again. When the applier stops, goOn looks at why:
+// made again. When the applier stops, resumeApplier looks at why:
 //
 //   - Rows of a table that was left out are ignored, up to the next statement that names it.
 //   - For such a statement an empty table stands in, so that DROP and RENAME do the rest of their work. Whatever the
 //     stand-in is called afterwards is left out from then on.
 //   - A statement on an account, a view, a routine or an event is skipped if what it needs is missing. It changes no rows.
 
-// omissions is a replay's state for handling the tables that the restore left out.
-type omissions struct {
+// leftOutState is a replay's state for handling the tables that the restore left out.
+type leftOutState struct {
 	pausing  bool             // the applier was told where to stop
 	standIns bool             // there may be some
 	tried    topology.GTIDSet // the latest transaction that was tried again
@@ -32,67 +32,67 @@ type omissions struct {
 }
 
 var (
-	// lacksTable are the server's errors for a table that is not there.
-	lacksTable = []int{1017, 1051, 1146}
-	// lacksObject are its errors for a missing table or column, account, grant or role, plugin or library, routine, trigger,
+	// noTableErrors are the server's errors for a table that is not there.
+	noTableErrors = []int{1017, 1051, 1146}
+	// noObjectErrors are its errors for a missing table or column, account, grant or role, plugin or library, routine, trigger,
 	// event or server, and keyring.
-	lacksObject = []int{1051, 1054, 1143, 1146, 1356, 1133, 1396, 1410, 3162, 1141, 1147, 1149, 1403, 3523, 3530, 3619, 1126, 1127,
+	noObjectErrors = []int{1051, 1054, 1143, 1146, 1356, 1133, 1396, 1410, 3162, 1141, 1147, 1149, 1403, 3523, 3530, 3619, 1126, 1127,
 		1128, 1524, 1305, 1360, 1539, 1477, 3185}
 )
 
-// goOn restarts an applier that stopped at something that the restore left out. Otherwise it returns why the applier stopped.
-func (r *replay) goOn(ctx context.Context, executed topology.GTIDSet) error {
+// resumeApplier restarts an applier that stopped at something that the restore left out. Otherwise it returns why the applier stopped.
+func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) error {
 	var number int
 	var message, gtid string
 	err := r.db.QueryRowContext(ctx, applierErrorSQL).Scan(&number, &message, &gtid)
 	switch {
 	case errors.Is(err, sql.ErrNoRows) && r.pausing:
-		return r.applyAll(ctx)
+		return r.restartApplier(ctx)
 	case errors.Is(err, sql.ErrNoRows):
 		return errors.New("somebody stopped the server's applier")
 	case err != nil:
 		return err
 	}
-	t, err := r.find(ctx, executed, func(t logged) bool { return gtid == "" || t.gtid.String() == gtid })
+	t, err := r.findTransaction(ctx, executed, func(t transaction) bool { return gtid == "" || t.gtid.String() == gtid })
 	if err != nil || t.gtid.Empty() {
-		return errors.Join(fmt.Errorf("the server stopped: %s (error %d)", stoppedAt(t, number, message).Message, number), err)
+		return errors.Join(fmt.Errorf("the server stopped: %s (error %d)", newStoppedError(t, number, message).Message, number), err)
 	}
-	stopped := stoppedAt(t, number, message)
+	stopped := newStoppedError(t, number, message)
 	again := r.tried.Equal(t.gtid)
 	r.tried = t.gtid
 	switch {
-	case len(t.tables) == 0 && reachOf(t.statement) == nothing && slices.Contains(lacksObject, number):
-		return r.skip(ctx, stopped)
-	case again && r.standIns && !stopped.Passing() && !begins(t.statement, "CREATE TABLE"): // it needs the table's columns
-		return r.skip(ctx, stopped)
+	case len(t.tables) == 0 && reachOf(t.statement) == reachNone && slices.Contains(noObjectErrors, number):
+		return r.skipTransaction(ctx, stopped)
+	case again && r.standIns && !stopped.IsTransient() && !startsWith(t.statement, "CREATE TABLE"): // it needs the table's columns
+		return r.skipTransaction(ctx, stopped)
 	case number == duplicateKeyName: // each try removes an index, so this ends
-		return r.yieldIndex(ctx, t, stopped)
-	case again || !slices.Contains(lacksTable, number):
+		return r.freeIndexName(ctx, t, stopped)
+	case again || !slices.Contains(noTableErrors, number):
 		return stopped
 	}
-	missing, err := r.missing(ctx)
+	missing, err := r.missingTables(ctx)
 	switch {
 	case err != nil:
 		return err
 	case slices.ContainsFunc(t.tables, func(id snapshot.TableID) bool { return slices.Contains(missing, id) }):
 		return r.ignoreRows(ctx, executed, missing, t)
-	case len(namedIn(t, missing)) > 0:
-		return r.standIn(ctx, t, namedIn(t, missing))
+	case len(tablesNamedIn(t, missing)) > 0:
+		return r.applyWithPlaceholders(ctx, t, tablesNamedIn(t, missing))
 	}
 	return stopped
 }
 
-// namedIn returns those of tables that the transaction's DDL statement may name.
-func namedIn(t logged, tables []snapshot.TableID) []snapshot.TableID {
-	if reachOf(t.statement) == nothing {
+// tablesNamedIn returns those of tables that the transaction's DDL statement may name.
+func tablesNamedIn(t transaction, tables []snapshot.TableID) []snapshot.TableID {
+	if reachOf(t.statement) == reachNone {
 		return nil
 	}
 	names := namesIn(t.statement)
 	return slices.DeleteFunc(slices.Clone(tables), func(id snapshot.TableID) bool { return !names.hasTable(id) })
 }
 
-// missing returns the tables that the restore left out and the replay has not created since.
-func (r *replay) missing(ctx context.Context) (ids []snapshot.TableID, err error) {
+// missingTables returns the tables that the restore left out and the replay has not created since.
+func (r *replay) missingTables(ctx context.Context) (ids []snapshot.TableID, err error) {
 	for _, id := range r.LeftOut {
 		var there int
 		if err := r.db.QueryRowContext(ctx, tableThereSQL, id.Database, id.Name).Scan(&there); err != nil {
@@ -105,10 +105,10 @@ func (r *replay) missing(ctx context.Context) (ids []snapshot.TableID, err error
 	return ids, nil
 }
 
-// applyAll drops any placeholder tables, and starts the applier without filters or an UNTIL condition.
-func (r *replay) applyAll(ctx context.Context) error {
+// restartApplier drops any placeholder tables, and starts the applier without filters or an UNTIL condition.
+func (r *replay) restartApplier(ctx context.Context) error {
 	if r.standIns {
-		if err := r.dropStandIns(ctx); err != nil {
+		if err := r.dropPlaceholders(ctx); err != nil {
 			return err
 		}
 	}
@@ -116,33 +116,33 @@ func (r *replay) applyAll(ctx context.Context) error {
 	return r.exec(ctx, noFiltersSQL, startApplierSQL)
 }
 
-// mostSkipNotes bounds how many skipped statements get a note of their own.
-const mostSkipNotes = 50
+// maxSkipNotes bounds how many skipped statements get a note of their own.
+const maxSkipNotes = 50
 
-// skip adds the failed transaction to gtid_purged, notes that, and restarts the applier.
-func (r *replay) skip(ctx context.Context, e *StoppedError) error {
-	if r.skipped++; r.skipped <= mostSkipNotes {
-		r.note(fmt.Sprintf("the replay skipped transaction %s (%s), for this server lacks what it needs: %s", e.GTID, e.Statement, e.Message),
+// skipTransaction adds the failed transaction to gtid_purged, notes that, and restarts the applier.
+func (r *replay) skipTransaction(ctx context.Context, e *StoppedError) error {
+	if r.skipped++; r.skipped <= maxSkipNotes {
+		r.addNote(fmt.Sprintf("the replay skipped transaction %s (%s), for this server lacks what it needs: %s", e.GTID, e.Statement, e.Message),
 			e.Statement)
 	} else {
-		r.note(fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", mostSkipNotes), "")
+		r.addNote(fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", maxSkipNotes), "")
 	}
 	if err := r.exec(ctx, fmt.Sprintf(skipSQL, e.GTID)); err != nil {
 		return err
 	}
-	return r.applyAll(ctx)
+	return r.restartApplier(ctx)
 }
 
 // ignoreRows has the applier ignore the missing tables, up to the next statement that names one of them.
-func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, missing []snapshot.TableID, at logged) error {
-	next, err := r.find(ctx, executed, func(t logged) bool { return len(namedIn(t, missing)) > 0 })
+func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, missing []snapshot.TableID, at transaction) error {
+	next, err := r.findTransaction(ctx, executed, func(t transaction) bool { return len(tablesNamedIn(t, missing)) > 0 })
 	if err != nil {
 		return err
 	}
 	var names []string
 	for _, id := range missing {
 		if names = append(names, sqltext.Identifier(id.Database, id.Name)); slices.Contains(at.tables, id) {
-			r.note(fmt.Sprintf("table %s is not in the snapshot, so the replay skipped the changes of its rows", id), "")
+			r.addNote(fmt.Sprintf("table %s is not in the snapshot, so the replay skipped the changes of its rows", id), "")
 		}
 	}
 	start := startApplierSQL
@@ -152,36 +152,36 @@ func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, miss
 	return r.exec(ctx, fmt.Sprintf(ignoreTablesSQL, strings.Join(names, ", ")), start)
 }
 
-// standIn creates empty placeholders for the missing tables, and lets the applier execute one statement.
-func (r *replay) standIn(ctx context.Context, t logged, missing []snapshot.TableID) error {
+// applyWithPlaceholders creates empty placeholders for the missing tables, and lets the applier execute one statement.
+func (r *replay) applyWithPlaceholders(ctx context.Context, t transaction, missing []snapshot.TableID) error {
 	r.standIns, r.pausing = true, true
-	if err := r.defineTables(ctx, makeStandInSQL, missing); err != nil {
+	if err := r.execPerTable(ctx, makeStandInSQL, missing); err != nil {
 		return err
 	}
 	r.LeftOut = slices.DeleteFunc(r.LeftOut, func(id snapshot.TableID) bool { return slices.Contains(missing, id) })
 	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
-// dropStandIns drops the placeholder tables under their current names, which then count as left out.
-func (r *replay) dropStandIns(ctx context.Context) error {
+// dropPlaceholders drops the placeholder tables under their current names, which then count as left out.
+func (r *replay) dropPlaceholders(ctx context.Context) error {
 	var found []snapshot.TableID
 	var id snapshot.TableID
 	if err := conn.EachRow(ctx, r.db, standInsSQL, []any{&id.Database, &id.Name}, func() { found = append(found, id) }); err != nil {
 		return err
 	}
 	for _, id := range found {
-		r.note(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")
+		r.addNote(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")
 	}
 	r.standIns, r.LeftOut = false, append(r.LeftOut, found...)
-	return r.defineTables(ctx, dropStandInSQL, found)
+	return r.execPerTable(ctx, dropStandInSQL, found)
 }
 
-// defineTables runs a statement for each table, without binary logging.
-func (r *replay) defineTables(ctx context.Context, format string, tables []snapshot.TableID) error {
+// execPerTable runs a statement for each table, without binary logging.
+func (r *replay) execPerTable(ctx context.Context, format string, tables []snapshot.TableID) error {
 	if len(tables) == 0 {
 		return nil
 	}
-	return r.unlogged(ctx, func(cn *sql.Conn) error {
+	return r.withoutBinlog(ctx, func(cn *sql.Conn) error {
 		for _, id := range tables {
 			if _, err := cn.ExecContext(ctx, fmt.Sprintf(format, sqltext.Identifier(id.Database, id.Name))); err != nil {
 				return fmt.Errorf("stand-in for table %s: %w", id, err)
@@ -191,11 +191,11 @@ func (r *replay) defineTables(ctx context.Context, format string, tables []snaps
 	})
 }
 
-// unlogged runs do with sql_log_bin=0, and with super_read_only turned off meanwhile.
-func (r *replay) unlogged(ctx context.Context, do func(*sql.Conn) error) (err error) {
+// withoutBinlog runs do with sql_log_bin=0, and with super_read_only turned off meanwhile.
+func (r *replay) withoutBinlog(ctx context.Context, do func(*sql.Conn) error) (err error) {
 	before, _, err := variables.Change(ctx, r.db, []variables.Setting{{Name: "super_read_only", Value: "OFF"}})
 	defer func() {
-		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 		defer cancel()
 		err = errors.Join(err, variables.PutBack(closing, r.db, before))
 	}()

@@ -31,7 +31,7 @@ func replayAfter(t *testing.T, a, b *testenv.Server, store object.Store, stateme
 	require.NoError(t, err)
 	shipAll(t, a, store, codec, from, 2000)
 	h, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: from,
-		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	return binlog.Replay{From: from, History: h}
 }
@@ -43,7 +43,7 @@ func column(t *testing.T, s *testenv.Server, query string) []string {
 	return values
 }
 
-func TestWhatWasLeftOutDoesNotStopAReplay(t *testing.T) {
+func TestReplayContinuesPastObjectsThatRestoreLeftOut(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	for _, s := range []*testenv.Server{a, b} {
 		exec(t, s, "CREATE TABLE work.kept (id INT PRIMARY KEY)", "CREATE TABLE work.doomed (id INT PRIMARY KEY)")
@@ -69,7 +69,7 @@ func TestWhatWasLeftOutDoesNotStopAReplay(t *testing.T) {
 	assert.NotContains(t, fmt.Sprintf("%#v", notes), "$A$", "no hash of a password")
 }
 
-func TestAMissingTableThatWasNotLeftOutStopsAReplay(t *testing.T) {
+func TestReplayStopsAtUnexpectedlyMissingTable(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	exec(t, a, "CREATE TABLE work.lost (id INT PRIMARY KEY)")
 	_, err := NewPlayer(configOf(b)).Play(t.Context(), replayAfter(t, a, b, objecttest.NewMemory(), "ALTER TABLE work.lost ADD v INT"))
@@ -77,7 +77,7 @@ func TestAMissingTableThatWasNotLeftOutStopsAReplay(t *testing.T) {
 		uuidOf(t, a)))
 }
 
-func TestAReplayRunsUnderTheSourcesSettingsAndPutsTheOwnersBack(t *testing.T) {
+func TestReplayUsesSourceSettingsAndRestoresTargetSettings(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	set := func(s *testenv.Server, settings ...variables.Setting) {
 		before, refused, err := variables.Change(t.Context(), s.DB(), settings)
@@ -125,7 +125,7 @@ func (s *slowStore) Get(ctx context.Context, key string) (object.Object, error) 
 	return s.Store.Get(ctx, key)
 }
 
-func TestAReplayWaitsForASlowStoreButNotForEver(t *testing.T) {
+func TestReplayWaitsForSlowStoreUntilIdleTimeout(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	exec(t, b, "SET GLOBAL replica_net_timeout = 1")
 	store := &slowStore{Store: objecttest.NewMemory()}
@@ -133,12 +133,12 @@ func TestAReplayWaitsForASlowStoreButNotForEver(t *testing.T) {
 	player := NewPlayer(configOf(b))
 
 	store.delay.Store(int64(time.Hour))
-	player.patience = 200 * time.Millisecond
+	player.idleTimeout = 200 * time.Millisecond
 	_, err := player.Play(t.Context(), r)
 	require.ErrorContains(t, err, "for the store to give the next segment")
 
 	store.delay.Store(int64(1500 * time.Millisecond))
-	player.patience = 10 * time.Second
+	player.idleTimeout = 10 * time.Second
 	var last binlog.ReplayProgress
 	r.Progress = func(p binlog.ReplayProgress) { last = p }
 	_, err = player.Play(t.Context(), r)

@@ -19,7 +19,7 @@ var _ binlog.Log = (*Reader)(nil)
 
 // Follow implements binlog.Log.
 func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
-	var stream event.Transactions
+	var stream event.BoundaryTracker
 	err := r.config.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
 		step, err := stream.Next(raw)
 		if err != nil {
@@ -48,7 +48,7 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	}
 	defer conn.Close()
 	// The link first: what it had received is in the set that is read after it, or it is not all executed.
-	link, err := linkOf(ctx, conn)
+	link, err := readLink(ctx, conn)
 	if err != nil {
 		return s, fmt.Errorf("state of the binary log: %w", err)
 	}
@@ -70,7 +70,7 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	if s.Mutual, err = hasReplica(ctx, conn, link.source); err != nil {
 		return s, fmt.Errorf("state of the binary log: %w", err)
 	}
-	s.Master, s.Disconnected, s.Relayed = link.source, !link.receives, !s.Mutual && link.relays(s.Executed)
+	s.Master, s.Disconnected, s.Relayed = link.source, !link.receives, !s.Mutual && link.sourceRelays(s.Executed)
 	switch backlog := !s.Executed.Contains(link.received); {
 	case backlog && !link.applies:
 		s.Behind = "its applier is stopped (START REPLICA starts it)"
@@ -94,8 +94,8 @@ func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err e
 	return has, err
 }
 
-// link is the state of a replica's connection to its source.
-type link struct {
+// replicationLink is the state of a replica's connection to its source.
+type replicationLink struct {
 	source                     string // its UUID
 	receives, applies, delayed bool
 	received                   topology.GTIDSet
@@ -104,17 +104,17 @@ type link struct {
 	heartbeatAge sql.NullInt64 // microseconds
 }
 
-// relays reports whether the source passes on the transactions of another server, as far as a replica with executed can tell.
-func (l *link) relays(executed topology.GTIDSet) bool {
+// sourceRelays reports whether the source passes on the transactions of another server, as far as a replica with executed can tell.
+func (l *replicationLink) sourceRelays(executed topology.GTIDSet) bool {
 	if origin, _, is := strings.Cut(l.queued, ":"); is {
 		return origin != l.source
 	}
 	return !executed.Empty() && executed.OfServer(l.source).Empty()
 }
 
-// linkOf reads the state of the replication link. It returns nil if the server is not a replica.
-func linkOf(ctx context.Context, conn *sql.Conn) (*link, error) {
-	var l link
+// readLink reads the state of the replication link. It returns nil if the server is not a replica.
+func readLink(ctx context.Context, conn *sql.Conn) (*replicationLink, error) {
+	var l replicationLink
 	var received string
 	var queued sql.NullString
 	err := conn.QueryRowContext(ctx, linkSQL).Scan(&l.source, &l.receives, &received, &queued, &l.heartbeatAge, &l.applies, &l.delayed)

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestWitnessTellsReplicaFromMaster(t *testing.T) {
+func TestBinlogStateDistinguishesReplicaFromMaster(t *testing.T) {
 	master, replica := mysqld(t, "a"), mysqld(t, "b")
 	var witness, ofMaster binlog.Witness
 	unwatched := func() binlog.Chain { return binlog.Chain{} }

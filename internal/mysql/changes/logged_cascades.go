@@ -17,12 +17,12 @@ const (
 
 // withoutSecondCascade turns foreign key checks off in a delete event whose cascaded changes are in the log already. MySQL 9.7 logs
 // REPLACE as a delete and an insert, but keeps the row's children. An applier would delete those children, or fail on them.
-func withoutSecondCascade(payloads *event.Payloads, raw []byte) ([]byte, error) {
-	return payloads.Edit(raw, cascadesAgain, func(raw []byte) { raw[rowsFlagsAt] |= noForeignKeyChecks })
+func withoutSecondCascade(payloads *event.PayloadCodec, raw []byte) ([]byte, error) {
+	return payloads.Edit(raw, wouldCascadeAgain, func(raw []byte) { raw[rowsFlagsAt] |= noForeignKeyChecks })
 }
 
-// cascadesAgain reports whether an applier would cascade a delete event whose cascaded changes are in the log already.
-func cascadesAgain(raw []byte) bool {
+// wouldCascadeAgain reports whether an applier would cascade a delete event whose cascaded changes are in the log already.
+func wouldCascadeAgain(raw []byte) bool {
 	return event.Type(raw) == replication.DELETE_ROWS_EVENTv2 && len(raw) > rowsFlagsAt &&
 		raw[rowsFlagsAt]&(cascadesAreLogged|noForeignKeyChecks) == cascadesAreLogged
 }

@@ -37,7 +37,7 @@ func TestReplayCascadesAsTheSourceDid(t *testing.T) {
 			store := objecttest.NewMemory()
 			shipAll(t, a, store, codec, from, 20_000)
 			history, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: from, ToGTIDs: executed(t, a),
-				Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+				Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 			require.NoError(t, err)
 			_, err = NewPlayer(configOf(b)).Play(t.Context(), binlog.Replay{From: from, History: history})
 			require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestReplayCascadesAsTheSourceDid(t *testing.T) {
 	}
 }
 
-func TestReplaceThatCascadedOnlyAtTheReplicaIsNamed(t *testing.T) {
+func TestReaderWarnsOfReplaceThatCascadedOnlyOnReplica(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	exec(t, a, family...)
 	exec(t, a, "REPLACE INTO work.parent VALUES (1, 11), (12, 2)", "DELETE FROM work.parent WHERE id = 3")

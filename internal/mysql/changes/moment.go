@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// moment is a MySQL date, time or both, in its parts. It need not be a valid calendar date.
-type moment struct {
+// temporal is a MySQL date, time or both, in its parts. It need not be a valid calendar date.
+type temporal struct {
 	negative          bool
 	year, month, day  int
 	hour, minute, sec int
 	micro             int
 }
 
-// date appends the protocol's form of a DATE, DATETIME or TIMESTAMP: as short as it
+// appendDate appends the protocol's form of a DATE, DATETIME or TIMESTAMP: as short as it
 // can be (MySQL source documentation, "Binary Protocol Value").
-func (m moment) date(dst []byte) []byte {
+func (m temporal) appendDate(dst []byte) []byte {
 	hasTime := m.hour|m.minute|m.sec != 0
 	if !hasTime && m.micro == 0 && m.year|m.month|m.day == 0 {
 		return dst
@@ -31,8 +31,8 @@ func (m moment) date(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(m.micro))
 }
 
-// time appends the protocol's form of a TIME.
-func (m moment) time(dst []byte) []byte {
+// appendTime appends the protocol's form of a TIME.
+func (m temporal) appendTime(dst []byte) []byte {
 	if m.hour|m.minute|m.sec|m.micro == 0 {
 		return dst
 	}
@@ -48,41 +48,41 @@ func (m moment) time(dst []byte) []byte {
 	return binary.LittleEndian.AppendUint32(dst, uint32(m.micro))
 }
 
-// microsOf returns the microseconds of a fraction of one to three bytes, each of which holds two digits.
-func microsOf(fraction []byte) int {
-	micros := int(big(fraction))
+// decodeMicros returns the microseconds of a fraction of one to three bytes, each of which holds two digits.
+func decodeMicros(fraction []byte) int {
+	micros := int(bigEndian(fraction))
 	for range 3 - len(fraction) {
 		micros *= 100
 	}
 	return micros
 }
 
-func datetime2(value []byte) moment {
-	m := ofPacked(int64(big(value[:5])) - 1<<39)
-	m.micro = microsOf(value[5:])
+func decodeDatetime2(value []byte) temporal {
+	m := unpackDatetime(int64(bigEndian(value[:5])) - 1<<39)
+	m.micro = decodeMicros(value[5:])
 	return m
 }
 
-// ofPacked reads year*13+month, day, hour, minute and second from their bits.
-func ofPacked(v int64) moment {
+// unpackDatetime reads year*13+month, day, hour, minute and second from their bits.
+func unpackDatetime(v int64) temporal {
 	date, clock := v>>17, int(v&(1<<17-1))
 	month := int(date >> 5)
-	return moment{year: month / 13, month: month % 13, day: int(date & 31), hour: clock >> 12, minute: clock >> 6 & 63, sec: clock & 63}
+	return temporal{year: month / 13, month: month % 13, day: int(date & 31), hour: clock >> 12, minute: clock >> 6 & 63, sec: clock & 63}
 }
 
-func timestamp2(value []byte) moment {
-	seconds, micros := int64(big(value[:4])), microsOf(value[4:])
+func decodeTimestamp2(value []byte) temporal {
+	seconds, micros := int64(bigEndian(value[:4])), decodeMicros(value[4:])
 	if seconds == 0 && micros == 0 {
-		return moment{}
+		return temporal{}
 	}
 	t := time.Unix(seconds, 0).UTC()
-	return moment{year: t.Year(), month: int(t.Month()), day: t.Day(), hour: t.Hour(), minute: t.Minute(), sec: t.Second(), micro: micros}
+	return temporal{year: t.Year(), month: int(t.Month()), day: t.Day(), hour: t.Hour(), minute: t.Minute(), sec: t.Second(), micro: micros}
 }
 
-func time2(value []byte) moment {
+func decodeTime2(value []byte) temporal {
 	// As one number, the fraction is negative when the whole is.
 	fraction := value[3:]
-	whole := int64(big(value)) - 1<<(8*len(value)-1)
+	whole := int64(bigEndian(value)) - 1<<(8*len(value)-1)
 	negative := whole < 0
 	if negative {
 		whole = -whole
@@ -92,5 +92,5 @@ func time2(value []byte) moment {
 	for range 3 - len(fraction) {
 		micros *= 100
 	}
-	return moment{negative: negative, hour: seconds >> 12 & 1023, minute: seconds >> 6 & 63, sec: seconds & 63, micro: micros}
+	return temporal{negative: negative, hour: seconds >> 12 & 1023, minute: seconds >> 6 & 63, sec: seconds & 63, micro: micros}
 }

@@ -41,7 +41,7 @@ func NativeAccounts(ctx context.Context, h *binlog.History, settings map[string]
 		return nil, nil
 	}
 	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
-		if q, ok := event.CutQuery(e.Raw); ok && !q.Delimits() {
+		if q, ok := event.ParseQuery(e.Raw); ok && !q.Delimits() {
 			accounts = append(accounts, variables.NativeAccounts(q.Text)...)
 		}
 		return nil

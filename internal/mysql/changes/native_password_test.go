@@ -38,7 +38,7 @@ func TestReplayThatNeedsNativePasswordIsRefusedBeforehand(t *testing.T) {
 	exec(t, a, "CREATE USER older IDENTIFIED BY 'p'", "DROP USER older")
 	shipLog(t, nativeLog{NewReader(configOf(a))}, executed(t, a), store, codec, base, 20_000)
 	history, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: base, ToGTIDs: executed(t, a),
-		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	replay := binlog.Replay{From: base, History: history, Settings: map[string]string{"version": "8.0.34"}}
 

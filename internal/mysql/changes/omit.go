@@ -29,27 +29,27 @@ func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 		o.grantTables = nil
 	}
 	if alone {
-		if q, ok := event.CutQuery(e.Raw); ok && o.omits(q) {
-			if err := send(event.QueryLike(e.Raw, "BEGIN")); err != nil {
+		if q, ok := event.ParseQuery(e.Raw); ok && o.omits(q) {
+			if err := send(event.NewQueryEvent(e.Raw, "BEGIN")); err != nil {
 				return err
 			}
-			return send(event.QueryLike(e.Raw, "COMMIT"))
+			return send(event.NewQueryEvent(e.Raw, "COMMIT"))
 		}
 	}
-	if o.omit.Accounts && o.ofGrantTable(e.Raw) {
+	if o.omit.Accounts && o.isGrantTableEvent(e.Raw) {
 		return nil
 	}
 	return send(e.Raw)
 }
 
 func (o *omitter) omits(q event.Query) bool {
-	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && begins(q, aboutAccounts...) || o.omit.Events && isAboutEvent(q)
+	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && startsWith(q, accountPrefixes...) || o.omit.Events && isEventDDL(q)
 }
 
-// isAboutEvent reports whether a statement creates, alters or drops a scheduled event.
-func isAboutEvent(q event.Query) bool {
-	if !begins(q, "CREATE DEFINER", "ALTER DEFINER") {
-		return begins(q, "CREATE EVENT", "ALTER EVENT", "DROP EVENT")
+// isEventDDL reports whether a statement creates, alters or drops a scheduled event.
+func isEventDDL(q event.Query) bool {
+	if !startsWith(q, "CREATE DEFINER", "ALTER DEFINER") {
+		return startsWith(q, "CREATE EVENT", "ALTER EVENT", "DROP EVENT")
 	}
 	tokens, _ := q.Tokens()
 	for i := 2; i < len(tokens); i++ {
@@ -63,9 +63,9 @@ func isAboutEvent(q event.Query) bool {
 var grantTable = regexp.MustCompile(`^\x05mysql\x00(?s:.)(?:user|db|global_grants|tables_priv|columns_priv|procs_priv|proxies_priv|` +
 	`default_roles|role_edges|password_history)\x00`)
 
-// ofGrantTable reports whether an event maps or changes a table of accounts, as after UPDATE mysql.user. Both kinds begin with the
+// isGrantTableEvent reports whether an event maps or changes a table of accounts, as after UPDATE mysql.user. Both kinds begin with the
 // table's number in six bytes and two of flags (MySQL source documentation, "Table_map_event").
-func (o *omitter) ofGrantTable(raw []byte) bool {
+func (o *omitter) isGrantTableEvent(raw []byte) bool {
 	body := raw[replication.EventHeaderSize:]
 	switch event.Type(raw) {
 	case replication.TABLE_MAP_EVENT:

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-func TestAccountsAndEventsBecomeEmptyTransactions(t *testing.T) {
+func TestOmittedAccountAndEventDDLBecomesEmptyTransactions(t *testing.T) {
 	header := make([]byte, replication.EventHeaderSize)
 	header[4] = byte(replication.QUERY_EVENT)
 	for _, like := range [][]byte{header, binary.LittleEndian.AppendUint32(slices.Clone(header), crc32.ChecksumIEEE(header))} {
@@ -27,8 +27,8 @@ func TestAccountsAndEventsBecomeEmptyTransactions(t *testing.T) {
 		} {
 			var sent []string
 			o := omitter{omit: binlog.Omit{Accounts: true, Events: true}, second: true}
-			require.NoError(t, o.send(binlog.Event{Raw: event.QueryLike(like, statement), Ends: true}, func(raw []byte) error {
-				q, _ := event.CutQuery(raw)
+			require.NoError(t, o.send(binlog.Event{Raw: event.NewQueryEvent(like, statement), Ends: true}, func(raw []byte) error {
+				q, _ := event.ParseQuery(raw)
 				sent = append(sent, q.Text)
 				assert.Equal(t, event.HasChecksum(like), event.HasChecksum(raw))
 				return nil
@@ -38,17 +38,17 @@ func TestAccountsAndEventsBecomeEmptyTransactions(t *testing.T) {
 	}
 }
 
-func TestOnlyStatementsThatCannotReachAPartAreIgnored(t *testing.T) {
+func TestPartialRestoreIgnoresOnlyUnrelatedStatements(t *testing.T) {
 	scope := binlog.Scope{Databases: []string{"blog"}, Tables: []snapshot.TableID{{Database: "shop", Name: "orders"}}}
 	for statement, want := range map[string]bool{
 		"BEGIN": false, "ALTER TABLE items ADD n INT": false, "CREATE USER a": false, "DROP DATABASE other": false,
 		"RENAME TABLE a TO b, c TO Orders": true, "ALTER TABLE p EXCHANGE PARTITION x WITH TABLE orders": true, "DROP DATABASE shop": true,
 		"CREATE TABLE blog.new (i INT)": true, "UPDATE items SET n = f()": true, "XA COMMIT X'61',X'',1": true,
 	} {
-		assert.Equal(t, want, mayDefine(event.Query{Text: statement, Database: "shop"}, scope), statement)
+		assert.Equal(t, want, mayChangeSchema(event.Query{Text: statement, Database: "shop"}, scope), statement)
 	}
-	assert.True(t, mayDefine(event.Query{Text: "DROP PROCEDURE p", Database: "blog"}, scope))
+	assert.True(t, mayChangeSchema(event.Query{Text: "DROP PROCEDURE p", Database: "blog"}, scope))
 	for statement, want := range map[string]bool{"ALTER USER 'app'@'%' ACCOUNT LOCK": true, "DROP ROLE r": true, "CREATE USER b": false} {
-		assert.Equal(t, want, mayDefine(event.Query{Text: statement}, binlog.Scope{Users: []string{"app"}}), statement)
+		assert.Equal(t, want, mayChangeSchema(event.Query{Text: statement}, binlog.Scope{Users: []string{"app"}}), statement)
 	}
 }

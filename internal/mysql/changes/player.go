@@ -33,17 +33,17 @@ type Player struct {
 	// Synced has the server sync each commit as it is set to. A replay is then slower, and can be resumed after a power cut.
 	Synced bool
 
-	config   mysql.Config
-	patience time.Duration // see watch
+	config      mysql.Config
+	idleTimeout time.Duration // see watch
 }
 
 // NewPlayer returns a Player into the server that config names. Its Account needs all privileges.
 func NewPlayer(config mysql.Config) *Player {
-	return &Player{config: config, patience: 10 * time.Minute}
+	return &Player{config: config, idleTimeout: 10 * time.Minute}
 }
 
-// ErrNotAsLeft says that a server is not in the state that a restore or an interrupted replay left. Nothing was done to it.
-var ErrNotAsLeft = errors.New("the server is not as the restore left it")
+// ErrServerChanged says that a server is not in the state that a restore or an interrupted replay left. Nothing was done to it.
+var ErrServerChanged = errors.New("the server is not as the restore left it")
 
 // Play implements binlog.Player. The server may have super_read_only on. It must not be a replica, except after a killed Play. Transactions
 // that it has executed are skipped. Even after a failure, the server ends up as no replica, with its own settings, and with all that it
@@ -68,15 +68,15 @@ type replay struct {
 	all    topology.GTIDSet // what the server has in the end
 	source *source
 	notes  []snapshot.Note
-	omissions
+	leftOutState
 }
 
 func (r *replay) run(ctx context.Context) (err error) {
-	version, err := r.check(ctx)
+	version, err := r.checkServer(ctx)
 	if err != nil || r.History.GTIDs.Empty() {
 		return err
 	}
-	host, err := hostSeenBy(ctx, r.player.config.Addr)
+	host, err := localIPFor(ctx, r.player.config.Addr)
 	if err != nil {
 		return err
 	}
@@ -88,16 +88,16 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if r.source, err = serve(ctx, host, version, r.History, hasKeyring, encrypted); err != nil {
+	if r.source, err = startSource(ctx, host, version, r.History, hasKeyring, encrypted); err != nil {
 		return err
 	}
 	var before []variables.Setting
 	defer func() {
 		r.source.close()
 		if r.source.unencrypted.Load() {
-			r.note("tables or databases that the binary log encrypts are NOT ENCRYPTED here, for this server has no keyring", "")
+			r.addNote("tables or databases that the binary log encrypts are NOT ENCRYPTED here, for this server has no keyring", "")
 		}
-		err = errors.Join(err, r.clean(context.WithoutCancel(ctx), before))
+		err = errors.Join(err, r.cleanUp(context.WithoutCancel(ctx), before))
 	}()
 	// The link comes before the settings: a restore that finds one knows that they must be put back.
 	if err := r.exec(ctx, stopReplicaSQL, forgetSourceSQL); err != nil {
@@ -112,34 +112,34 @@ func (r *replay) run(ctx context.Context) (err error) {
 	}
 	before, refused, err := variables.Change(ctx, r.db, variables.During(phases, r.Settings))
 	for _, text := range refused {
-		r.note("during the replay "+text, "")
+		r.addNote("during the replay "+text, "")
 	}
 	if err != nil {
 		return err
 	}
 	if len(r.LeftOut) > 0 { // a replay that was killed may have left some
-		if err := r.dropStandIns(ctx); err != nil {
+		if err := r.dropPlaceholders(ctx); err != nil {
 			return err
 		}
 	}
-	if err := r.dropTwins(ctx); err != nil {
+	if err := r.dropTempForeignKeys(ctx); err != nil {
 		return err
 	}
-	indexes, err := r.indexes(ctx)
+	indexes, err := r.readIndexes(ctx)
 	if err != nil {
 		return err
 	}
 	if err := r.exec(ctx, startStatements(r.History.Omit)...); err != nil {
 		return err
 	}
-	if err := r.watch(ctx); err != nil {
+	if err := r.awaitEnd(ctx); err != nil {
 		return err
 	}
 	return r.noteKeptIndexes(ctx, indexes)
 }
 
-// check refuses a server that holds or receives other transactions, and returns its version.
-func (r *replay) check(ctx context.Context) (version string, err error) {
+// checkServer refuses a server that holds or receives other transactions, and returns its version.
+func (r *replay) checkServer(ctx context.Context) (version string, err error) {
 	var executed, other string
 	if err := r.db.QueryRowContext(ctx, serverSQL).Scan(&version, &executed); err != nil {
 		return "", err
@@ -149,27 +149,27 @@ func (r *replay) check(ctx context.Context) (version string, err error) {
 		return "", err
 	}
 	if more := have.Minus(r.all); !more.Empty() {
-		return "", fmt.Errorf("%w: it has executed more than is wanted: %s", ErrNotAsLeft, more)
+		return "", fmt.Errorf("%w: it has executed more than is wanted: %s", ErrServerChanged, more)
 	}
 	if err := r.db.QueryRowContext(ctx, otherSourcesSQL).Scan(&other); err == nil {
-		return "", fmt.Errorf("%w: it is a replica of %s", ErrNotAsLeft, other)
+		return "", fmt.Errorf("%w: it is a replica of %s", ErrServerChanged, other)
 	} else if !errors.Is(err, sql.ErrNoRows) {
 		return "", err
 	}
 	return version, nil
 }
 
-// cleanTimeout bounds how long a server takes to stop the replay and write it to disk.
-const cleanTimeout = 2 * time.Minute
+// cleanupTimeout bounds how long a server takes to stop the replay and write it to disk.
+const cleanupTimeout = 2 * time.Minute
 
-// clean stops replication, restores the settings, syncs the logs and removes the link. If a step fails, the link stays, so that the next
+// cleanUp stops replication, restores the settings, syncs the logs and removes the link. If a step fails, the link stays, so that the next
 // attempt of the restore does the rest.
-func (r *replay) clean(ctx context.Context, before []variables.Setting) error {
-	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
+func (r *replay) cleanUp(ctx context.Context, before []variables.Setting) error {
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
 	err := errors.Join(r.exec(ctx, stopReplicaSQL), variables.PutBack(ctx, r.db, before))
 	if err == nil && r.standIns {
-		err = r.dropStandIns(ctx)
+		err = r.dropPlaceholders(ctx)
 	}
 	if err == nil {
 		err = r.exec(ctx, syncBinlogSQL, forgetSourceSQL, syncEnginesSQL)
@@ -189,15 +189,15 @@ func (r *replay) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// note adds a note unless it is a duplicate.
-func (r *replay) note(text, statement string) {
+// addNote adds a note unless it is a duplicate.
+func (r *replay) addNote(text, statement string) {
 	if n := (snapshot.Note{Text: text, SQL: statement}); !slices.Contains(r.notes, n) {
 		r.notes = append(r.notes, n)
 	}
 }
 
-// hostSeenBy returns the local IP address that this machine uses to connect to addr.
-func hostSeenBy(ctx context.Context, addr string) (string, error) {
+// localIPFor returns the local IP address that this machine uses to connect to addr.
+func localIPFor(ctx context.Context, addr string) (string, error) {
 	dialer := net.Dialer{Timeout: connectTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", addr)
 	if err != nil {
@@ -208,15 +208,15 @@ func hostSeenBy(ctx context.Context, addr string) (string, error) {
 	return host, err
 }
 
-// serve starts a replication source for h on a free port of host.
-func serve(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
+// startSource starts a replication source for h on a free port of host.
+func startSource(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		return nil, err
 	}
 	var secure *tls.Config
 	if useTLS {
-		if secure, err = selfSigned(key); err != nil {
+		if secure, err = selfSignedTLS(key); err != nil {
 			return nil, err
 		}
 	}

@@ -54,7 +54,7 @@ func checksums(t *testing.T, s *testenv.Server, tables ...string) (out []string)
 	return out
 }
 
-func TestHistoryIsPlayedIntoAServer(t *testing.T) {
+func TestPlayerReplaysBinlogIntoServer(t *testing.T) {
 	for _, setting := range []string{"binlog_transaction_compression = OFF", "binlog_transaction_compression = ON"} {
 		t.Run(setting, func(t *testing.T) { playHistory(t, setting) })
 	}
@@ -100,7 +100,7 @@ func playHistory(t *testing.T, setting string) {
 	exec(t, a, "DELETE FROM work.kept", "DROP TABLE work.made")
 	shipAll(t, a, store, codec, base, 20_000)
 
-	r := binlog.HistoryRequest{Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}},
+	r := binlog.HistoryRequest{Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}},
 		From: snapshotOfA, ToTime: toTime}
 	byTime, err := binlog.FindHistory(t.Context(), r)
 	require.NoError(t, err)
@@ -135,7 +135,7 @@ func playHistory(t *testing.T, setting string) {
 	require.NoError(t, play(ctx, snapshotOfA, byTime))
 	exec(t, b, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = 'another'")
 	err = play(ctx, snapshotOfA, byTime)
-	require.ErrorIs(t, err, ErrNotAsLeft)
+	require.ErrorIs(t, err, ErrServerChanged)
 	assert.ErrorContains(t, err, "is a replica of 127.0.0.1:1")
 	exec(t, b, "RESET REPLICA ALL")
 
@@ -161,7 +161,7 @@ func playHistory(t *testing.T, setting string) {
 
 	exec(t, b, "CREATE TABLE work.own (id INT PRIMARY KEY)")
 	err = play(ctx, middle, end)
-	require.ErrorIs(t, err, ErrNotAsLeft)
+	require.ErrorIs(t, err, ErrServerChanged)
 	assert.ErrorContains(t, err, "executed more than is wanted: "+uuidOf(t, b)+":1")
 }
 

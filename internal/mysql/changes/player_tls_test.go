@@ -19,7 +19,7 @@ func TestReplayUsesTLSWhereTheSessionDoes(t *testing.T) {
 	exec(t, a, "CREATE TABLE work.kept (id INT PRIMARY KEY, v LONGTEXT)", "INSERT INTO work.kept VALUES (1, REPEAT('long ', 100000))")
 	shipAll(t, a, store, codec, base, 20_000)
 	history, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: base, ToGTIDs: executed(t, a),
-		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	exec(t, b, "GRANT ALL ON *.* TO copier@'%'", "RESET BINARY LOGS AND GTIDS",
 		"SET GLOBAL log_output = 'TABLE'", "TRUNCATE mysql.general_log", "RESET BINARY LOGS AND GTIDS", "SET GLOBAL general_log = ON")

@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-var _ snapshot.Changes = (*Reader)(nil)
+var _ snapshot.ChangeReader = (*Reader)(nil)
 
 // Reader reads the binary log of one server. Its account needs REPLICATION SLAVE
 // and REPLICATION CLIENT.
@@ -30,52 +30,52 @@ func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 
 // Since implements snapshot.Changes.
 func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
-	memory snapshot.Memory) (snapshot.Changed, error) {
+	memory snapshot.MemoryLimit) (snapshot.ChangeSet, error) {
 	wanted := upto.Minus(from)
 	if missing := from.Minus(upto); !missing.Empty() {
-		return snapshot.Changed{Whole: fmt.Sprintf("the server lacks transactions that the earlier snapshot has: %s", missing)}, nil
+		return snapshot.ChangeSet{Whole: fmt.Sprintf("the server lacks transactions that the earlier snapshot has: %s", missing)}, nil
 	}
 	if wanted.Empty() {
-		return snapshot.Changed{}, nil
+		return snapshot.ChangeSet{}, nil
 	}
 	native, err := r.nativeForeignKeys(ctx)
 	if err != nil {
-		return snapshot.Changed{}, err
+		return snapshot.ChangeSet{}, err
 	}
-	g := newGatherer(wanted, schema, memory)
+	g := newCollector(wanted, schema, memory)
 	g.unlogged = native
-	err = r.config.ReadBinlog(ctx, from, g.event, func() (bool, error) { return false, nil })
+	err = r.config.ReadBinlog(ctx, from, g.addRawEvent, func() (bool, error) { return false, nil })
 	switch {
 	case mysql.IsPurged(err):
-		return snapshot.Changed{Whole: "the server no longer has all of its binary log since the earlier snapshot"}, nil
+		return snapshot.ChangeSet{Whole: "the server no longer has all of its binary log since the earlier snapshot"}, nil
 	case err != nil:
-		return snapshot.Changed{}, err
+		return snapshot.ChangeSet{}, err
 	}
 	return g.result(), nil
 }
 
-// gatherer collects the row changes of the wanted transactions from binary log events.
-type gatherer struct {
+// collector collects the row changes of the wanted transactions from binary log events.
+type collector struct {
 	wanted, found topology.GTIDSet
 	schema        snapshot.Schema
 	tables        map[snapshot.TableID]*snapshot.Table
-	memory        snapshot.Memory
+	memory        snapshot.MemoryLimit
 	cascades      *cascades
-	replacements  replacements
-	changed       snapshot.Changed
+	replacements  replaceDetector
+	changed       snapshot.ChangeSet
 	parser        *replication.BinlogParser
 
-	stream   event.Transactions
+	stream   event.BoundaryTracker
 	keep     bool // the present transaction is wanted
-	layouts  map[uint64]*layout
+	layouts  map[uint64]*rowDecoder
 	unlogged bool     // some server enforces foreign keys without logging what that changes
 	pending  [][]byte // the images of rows events that are not yet taken
 	unshed   int64    // bytes of rows since memory was looked at
 }
 
-func newGatherer(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.Memory) *gatherer {
-	g := &gatherer{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
-		tables: map[snapshot.TableID]*snapshot.Table{}, layouts: map[uint64]*layout{}}
+func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
+	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
+		tables: map[snapshot.TableID]*snapshot.Table{}, layouts: map[uint64]*rowDecoder{}}
 	for i := range g.schema.Tables {
 		t := &g.schema.Tables[i]
 		g.tables[t.ID()] = t
@@ -94,8 +94,8 @@ func newGatherer(wanted topology.GTIDSet, schema snapshot.Schema, memory snapsho
 	return g
 }
 
-// event processes one raw event, and reports whether more events are needed.
-func (g *gatherer) event(raw []byte) (more bool, err error) {
+// addRawEvent processes one raw event, and reports whether more events are needed.
+func (g *collector) addRawEvent(raw []byte) (more bool, err error) {
 	g.changed.ReadBytes += int64(len(raw))
 	if g.changed.Whole != "" {
 		return false, nil
@@ -118,41 +118,41 @@ func (g *gatherer) event(raw []byte) (more bool, err error) {
 		clear(g.layouts)
 	}
 	if step.Artificial || g.keep {
-		if err := g.parse(raw); err != nil {
+		if err := g.parseAndAdd(raw); err != nil {
 			return false, err
 		}
 	}
 	return !step.Ends || !g.found.Contains(g.wanted), nil
 }
 
-func (g *gatherer) parse(raw []byte) error {
+func (g *collector) parseAndAdd(raw []byte) error {
 	e, err := g.parser.Parse(raw)
 	if err != nil {
 		return fmt.Errorf("binary log: %w", err)
 	}
-	return g.take(e)
+	return g.addEvent(e)
 }
 
-func (g *gatherer) take(e *replication.BinlogEvent) error {
+func (g *collector) addEvent(e *replication.BinlogEvent) error {
 	switch parsed := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
 		for _, inner := range parsed.Events {
-			if err := g.take(inner); err != nil {
+			if err := g.addEvent(inner); err != nil {
 				return err
 			}
 		}
 	case *replication.RowsEvent:
 		images := g.pending[0]
 		g.pending = g.pending[1:]
-		g.noteReplacement(parsed, images)
+		g.detectReplace(parsed, images)
 		if e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT {
-			g.cascades.noteUnknownUpdate(idOf(parsed.Table))
-			g.changed.For(idOf(parsed.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
+			g.cascades.noteUnknownUpdate(tableIDOf(parsed.Table))
+			g.changed.For(tableIDOf(parsed.Table)).ReadWhole("the binary log has parts of JSON documents (binlog_row_value_options='' helps)")
 			return nil
 		}
-		return g.rows(parsed, images)
+		return g.addRows(parsed, images)
 	case *replication.QueryEvent:
-		g.statement(event.QueryOf(parsed))
+		g.addStatement(event.QueryOf(parsed))
 	case *replication.BeginLoadQueryEvent, *replication.ExecuteLoadQueryEvent, *replication.IntVarEvent:
 		g.changed.Whole = "the binary log has statements instead of rows (binlog_format=ROW helps)"
 	}
@@ -167,32 +167,32 @@ func (g *gatherer) take(e *replication.BinlogEvent) error {
 	return nil
 }
 
-func (g *gatherer) statement(q event.Query) {
+func (g *collector) addStatement(q event.Query) {
 	switch {
 	case q.Text == "BEGIN": // nearly all of them
 		return
-	case begins(q, "XA"): // what was prepared before the earlier snapshot is not in this log
+	case startsWith(q, "XA"): // what was prepared before the earlier snapshot is not in this log
 		g.changed.Whole = "the binary log has distributed transactions (XA)"
 		return
 	}
 	r := reachOf(q)
 	switch r {
-	case nothing:
+	case reachNone:
 		return
-	case anything:
-		g.changed.Whole = "the binary log has a statement whose changes are not known: " + head(q)
+	case reachUnknown:
+		g.changed.Whole = "the binary log has a statement whose changes are not known: " + statementPrefix(q)
 		return
 	}
 	clear(g.layouts)
-	for _, id := range tablesOf(q, r, &g.schema) {
+	for _, id := range tablesReachedBy(q, r, &g.schema) {
 		g.cascades.redefined[id.Lower()] = true
-		g.changed.For(id).ReadWhole("it may have been changed by " + head(q))
+		g.changed.For(id).ReadWhole("it may have been changed by " + statementPrefix(q))
 	}
 }
 
-// head returns the first words of a statement, without values, which may be secret.
-func head(q event.Query) string {
-	tokens := q.Head(2 * headTokens)
+// statementPrefix returns the first words of a statement, without values, which may be secret.
+func statementPrefix(q event.Query) string {
+	tokens := q.Head(2 * maxPrefixTokens)
 	if at := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Kind == sqltext.Literal }); at >= 0 {
 		tokens = tokens[:at]
 	}
@@ -200,13 +200,13 @@ func head(q event.Query) string {
 	return strings.Join(words[:min(len(words), 3)], " ") + " …"
 }
 
-func idOf(m *replication.TableMapEvent) snapshot.TableID {
+func tableIDOf(m *replication.TableMapEvent) snapshot.TableID {
 	return snapshot.TableID{Database: string(m.Schema), Name: string(m.Table)}
 }
 
-// rows records the changes of a rows event.
-func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
-	id := idOf(e.Table)
+// addRows records the changes of a rows event.
+func (g *collector) addRows(e *replication.RowsEvent, images []byte) error {
+	id := tableIDOf(e.Table)
 	isUpdate := e.Type() == replication.EnumRowsEventTypeUpdate
 	if e.Type() == replication.EnumRowsEventTypeDelete {
 		g.cascades.noteDelete(id)
@@ -214,8 +214,8 @@ func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
 	g.cascades.possible = g.cascades.possible || isUpdate
 	table, known := g.tables[id]
 	decoded := false
-	if watched := isUpdate && g.cascades.watches(id); known && (watched || g.changed.For(id).Whole == "") {
-		if err := g.decode(table, e, images, watched); err != nil {
+	if watched := isUpdate && g.cascades.cascadesUpdates(id); known && (watched || g.changed.For(id).Whole == "") {
+		if err := g.decodeRows(table, e, images, watched); err != nil {
 			g.changed.For(id).ReadWhole(err.Error())
 		} else {
 			decoded = true
@@ -231,10 +231,10 @@ func (g *gatherer) rows(e *replication.RowsEvent, images []byte) error {
 	return g.changed.LimitMemory(g.memory)
 }
 
-// decode records each row of an event. watched says that cascades depend on which columns were updated. After an error, the table's
+// decodeRows records each row of an event. watched says that cascades depend on which columns were updated. After an error, the table's
 // changes cannot be taken from the log.
-func (g *gatherer) decode(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
-	l, err := g.layoutOf(table, e)
+func (g *collector) decodeRows(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
+	l, err := g.decoderFor(table, e)
 	if err != nil {
 		return err
 	}
@@ -266,9 +266,9 @@ func (g *gatherer) decode(table *snapshot.Table, e *replication.RowsEvent, image
 	return nil
 }
 
-func (g *gatherer) layoutOf(table *snapshot.Table, e *replication.RowsEvent) (l *layout, err error) {
+func (g *collector) decoderFor(table *snapshot.Table, e *replication.RowsEvent) (l *rowDecoder, err error) {
 	if l = g.layouts[e.TableID]; l == nil {
-		if l, err = newLayout(*table, e.Table); err == nil {
+		if l, err = newRowDecoder(*table, e.Table); err == nil {
 			g.layouts[e.TableID] = l
 		}
 	}
@@ -276,15 +276,15 @@ func (g *gatherer) layoutOf(table *snapshot.Table, e *replication.RowsEvent) (l 
 }
 
 // result returns the collected changes, once reading has ended.
-func (g *gatherer) result() snapshot.Changed {
+func (g *collector) result() snapshot.ChangeSet {
 	if missing := g.wanted.Minus(g.found); !missing.Empty() && g.changed.Whole == "" {
 		g.changed.Whole = fmt.Sprintf("the server's binary log lacks %s", missing)
 	}
 	if g.changed.Whole != "" {
-		return snapshot.Changed{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes, Warnings: g.changed.Warnings}
+		return snapshot.ChangeSet{Whole: g.changed.Whole, ReadBytes: g.changed.ReadBytes, Warnings: g.changed.Warnings}
 	}
 	if g.unlogged {
-		for _, id := range g.cascades.reached() {
+		for _, id := range g.cascades.affectedTables() {
 			g.changed.For(id).ReadWhole("its foreign keys may have changed rows, which servers before 9.6 do not log")
 		}
 	}

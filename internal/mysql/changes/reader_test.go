@@ -139,7 +139,7 @@ func keyed(t *testing.T, table *snapshot.Table, rows [][]byte) map[string]string
 	t.Helper()
 	byKey := map[string]string{}
 	for _, row := range rows {
-		key, err := snapshot.KeyRow(nil, table, row)
+		key, err := snapshot.AppendKeyRow(nil, table, row)
 		require.NoError(t, err)
 		byKey[string(key)] = string(row)
 	}
@@ -161,7 +161,7 @@ func describe(table *snapshot.Table, want, got string) string {
 	return strings.Join(out, "\n")
 }
 
-func TestRowsOfTheLogAreThoseThatTheServerSends(t *testing.T) {
+func TestDecodedBinlogRowsEqualSelectedRows(t *testing.T) {
 	for _, setting := range []string{"binlog_row_metadata = FULL", "binlog_transaction_compression = ON"} {
 		t.Run(setting, func(t *testing.T) { compareRows(t, setting) })
 	}
@@ -253,10 +253,10 @@ func compareRows(t *testing.T, setting string) {
 }
 
 // ample is more memory than any of these tests fills.
-var ample = snapshot.Memory{Limit: 1 << 30}
+var ample = snapshot.MemoryLimit{Limit: 1 << 30}
 
 // sinceDoing is what the reader says of statements.
-func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.Changed {
+func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.ChangeSet {
 	t.Helper()
 	from := executed(t, s)
 	exec(t, s, statements...)
@@ -265,7 +265,7 @@ func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.
 	return changed
 }
 
-func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
+func TestReaderRequestsFullReadWhenBinlogIsInsufficient(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.keyed (id INT PRIMARY KEY, v INT, j JSON)", "CREATE TABLE work.loose (v INT)",
 		"CREATE TABLE work.other (id INT PRIMARY KEY)",
@@ -275,7 +275,7 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 		snapshot.TableID{Database: "work", Name: "other"}
 
 	t.Run("nothing happened", func(t *testing.T) {
-		assert.Equal(t, snapshot.Changed{}, sinceDoing(t, s))
+		assert.Equal(t, snapshot.ChangeSet{}, sinceDoing(t, s))
 	})
 	t.Run("what was undone is told as rows that are as they were", func(t *testing.T) {
 		changed := sinceDoing(t, s, "INSERT INTO work.keyed VALUES (9, 9, NULL)", "DELETE FROM work.keyed WHERE id = 9")
@@ -370,7 +370,7 @@ func TestWhatTheLogCannotTellIsReadWhole(t *testing.T) {
 		exec(t, s, "INSERT INTO work.keyed WITH RECURSIVE n AS (SELECT 100 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 600) SELECT i, i, "+
 			"JSON_ARRAY(REPEAT('x', 500)) FROM n")
 		rows := 0
-		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), snapshot.Memory{Limit: 50_000,
+		changed, err := NewReader(configOf(s)).Since(t.Context(), from, executed(t, s), schemaOf(t, s), snapshot.MemoryLimit{Limit: 50_000,
 			Settle: func(id snapshot.TableID, c *snapshot.TableChanges) error {
 				assert.Equal(t, keyedID, id)
 				assert.Less(t, c.Bytes, int64(100_000))

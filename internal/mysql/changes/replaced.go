@@ -11,9 +11,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// replacements detects, in a replica's binary log, a REPLACE that cascaded there but not at its source (see withoutSecondCascade).
+// replaceDetector detects, in a replica's binary log, a REPLACE that cascaded there but not at its source (see withoutSecondCascade).
 // The pattern within one statement is a cascade, the parent's delete, and an insert with the same referenced values.
-type replacements struct {
+type replaceDetector struct {
 	cascaded bool     // the event before was of a cascade
 	deleted  [][]byte // the canonical rows whose deletion cascaded, since the last insertion
 }
@@ -21,27 +21,27 @@ type replacements struct {
 // maxIndexes is MySQL's limit on indexes per table. REPLACE deletes at most one row for each before it inserts.
 const maxIndexes = 64
 
-// noteReplacement checks a rows event for a REPLACE that cascaded. Only the event's first row can follow a cascade or a delete.
-func (g *gatherer) noteReplacement(e *replication.RowsEvent, images []byte) {
+// detectReplace checks a rows event for a REPLACE that cascaded. Only the event's first row can follow a cascade or a delete.
+func (g *collector) detectReplace(e *replication.RowsEvent, images []byte) {
 	r := &g.replacements
 	follows := r.cascaded
 	r.cascaded = e.Flags&cascadesAreLogged != 0 && e.Flags&noForeignKeyChecks != 0
-	switch table := g.tables[idOf(e.Table)]; {
+	switch table := g.tables[tableIDOf(e.Table)]; {
 	case r.cascaded || table == nil:
 	case follows && e.Type() == replication.EnumRowsEventTypeDelete:
 		r.deleted = append(r.deleted[max(0, len(r.deleted)-maxIndexes):], g.firstRow(table, e, images))
 	case len(r.deleted) > 0 && e.Type() == replication.EnumRowsEventTypeInsert:
-		g.warnOfReplacement(table, g.firstRow(table, e, images))
+		g.warnOfCascadedReplace(table, g.firstRow(table, e, images))
 		r.deleted = nil
 	}
 	if e.Flags&endsStatement != 0 {
-		*r = replacements{}
+		*r = replaceDetector{}
 	}
 }
 
 // firstRow returns the first row of an event, or nil if the log does not have all its columns.
-func (g *gatherer) firstRow(table *snapshot.Table, e *replication.RowsEvent, images []byte) []byte {
-	l, err := g.layoutOf(table, e)
+func (g *collector) firstRow(table *snapshot.Table, e *replication.RowsEvent, images []byte) []byte {
+	l, err := g.decoderFor(table, e)
 	if err != nil {
 		return nil
 	}
@@ -52,9 +52,9 @@ func (g *gatherer) firstRow(table *snapshot.Table, e *replication.RowsEvent, ima
 	return row
 }
 
-func (g *gatherer) warnOfReplacement(parent *snapshot.Table, inserted []byte) {
+func (g *collector) warnOfCascadedReplace(parent *snapshot.Table, inserted []byte) {
 	for _, key := range g.cascades.graph[parent.ID().Lower()] {
-		isAgain := func(deleted []byte) bool { return agreeIn(key.ParentColumns, parent, deleted, inserted) }
+		isAgain := func(deleted []byte) bool { return equalInColumns(key.ParentColumns, parent, deleted, inserted) }
 		if !key.OnDelete.ChangesRows() || !slices.ContainsFunc(g.replacements.deleted, isAgain) {
 			continue
 		}
@@ -67,8 +67,8 @@ func (g *gatherer) warnOfReplacement(parent *snapshot.Table, inserted []byte) {
 	}
 }
 
-// agreeIn reports whether two canonical rows have the same values in these columns. An unknown (nil) row counts as equal.
-func agreeIn(columns []string, t *snapshot.Table, a, b []byte) bool {
+// equalInColumns reports whether two canonical rows have the same values in these columns. An unknown (nil) row counts as equal.
+func equalInColumns(columns []string, t *snapshot.Table, a, b []byte) bool {
 	if a == nil || b == nil {
 		return true
 	}

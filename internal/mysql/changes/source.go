@@ -160,8 +160,8 @@ func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.
 	defer cancel()
 	defer s.conn.Close()
 	context.AfterFunc(ctx, func() { s.conn.Close() })
-	stream := newStream(s.out)
-	err = s.source.feed(ctx, stream, set)
+	stream := newEventWriter(s.out)
+	err = s.source.sendHistory(ctx, stream, set)
 	switch {
 	case ctx.Err() != nil || stream.flush() != nil: // the replica is gone, and may come again
 	case err != nil:
@@ -189,8 +189,8 @@ func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 // The source names itself, and a log file that does not exist.
 const sourceID, sourceFile = 0xfffffffe, "replay.000001"
 
-// feed sends the history to a replica, except for the transactions in has.
-func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet) error {
+// sendHistory sends the history to a replica, except for the transactions in has.
+func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topology.GTIDSet) error {
 	add := func(raw []byte) error {
 		if !s.hasKeyring {
 			if plain := withoutEncryption(raw); plain != nil {
@@ -205,15 +205,15 @@ func (s *source) feed(ctx context.Context, stream *stream, has topology.GTIDSet)
 		return nil // the source is closed
 	}
 	skip, omitting := false, omitter{omit: s.history.Omit}
-	var files fileChanges
-	var payloads event.Payloads
+	var files fileRotations
+	var payloads event.PayloadCodec
 	err := s.history.Play(ctx, has, func(e binlog.Event) error {
 		if e.Format { // a replica takes one within a transaction for a source that crashed
-			return files.describe(e.Raw)
+			return files.setFormat(e.Raw)
 		}
 		if e.Begins {
 			skip = has.Contains(e.GTID)
-			first, err := files.before(e.Raw)
+			first, err := files.eventsBefore(e.Raw)
 			if err != nil {
 				return err
 			}

@@ -9,31 +9,31 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
-// fileChanges generates rotate events where a history crosses binary log files, which the store does not record. Each file numbers its
+// fileRotations generates rotate events where a history crosses binary log files, which the store does not record. Each file numbers its
 // transactions from 1, and a parallel applier stops with error 1755 if the numbers go back without a rotate event.
-type fileChanges struct {
+type fileRotations struct {
 	parser       *replication.BinlogParser
 	format, told []byte // the latest format description, and the latest that was sent
 	sequence     int64  // of the latest transaction
 }
 
-// describe records a format description event.
-func (f *fileChanges) describe(format []byte) error {
-	f.parser, f.format = replication.NewBinlogParser(), continued(format)
+// setFormat records a format description event.
+func (f *fileRotations) setFormat(format []byte) error {
+	f.parser, f.format = replication.NewBinlogParser(), withoutCreationTime(format)
 	if _, err := f.parser.Parse(f.format); err != nil {
 		return fmt.Errorf("binary log: %w", err)
 	}
 	return nil
 }
 
-// before returns the events to send before the transaction that has this first event.
-func (f *fileChanges) before(first []byte) (events [][]byte, err error) {
+// eventsBefore returns the events to send before the transaction that has this first event.
+func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) {
 	e, err := f.parser.Parse(first)
 	if err != nil {
 		return nil, fmt.Errorf("binary log: %w", err)
 	}
 	last, told := f.sequence, f.told
-	f.sequence, f.told = event.Sequence(e), f.format
+	f.sequence, f.told = event.SequenceNumber(e), f.format
 	switch {
 	case told == nil:
 		return [][]byte{f.format}, nil
@@ -48,9 +48,9 @@ func hasChecksums(format []byte) bool {
 	return replication.BinlogChecksum(format[len(format)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
 }
 
-// continued returns a copy of a format description event with its creation time zeroed, which tells a replica that the source has
+// withoutCreationTime returns a copy of a format description event with its creation time zeroed, which tells a replica that the source has
 // not just restarted.
-func continued(format []byte) []byte {
+func withoutCreationTime(format []byte) []byte {
 	format = append([]byte(nil), format...)
 	const created = replication.EventHeaderSize + 2 + 50
 	if len(format) >= created+4 {

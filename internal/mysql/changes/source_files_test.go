@@ -34,7 +34,7 @@ func TestReplayCrossesBinaryLogFiles(t *testing.T) {
 	shipAll(t, a, store, codec, base, 20_000)
 
 	history, err := binlog.FindHistory(t.Context(), binlog.HistoryRequest{From: base, ToGTIDs: executed(t, a),
-		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	_, err = NewPlayer(configOf(b)).Play(t.Context(), binlog.Replay{From: base, History: history})
 	require.NoError(t, err)

@@ -9,7 +9,7 @@ import (
 )
 
 // The library keeps closed results in a pool, with the types of their columns. A drill has closed some before it replays.
-func TestSourceAnswersAfterOtherResultsWereClosed(t *testing.T) {
+func TestReplaySourceAnswersQueriesAfterResultPoolReuse(t *testing.T) {
 	for range 20 { // the pool may drop one
 		used := gomysql.NewResultset(1)
 		used.Fields[0] = &gomysql.Field{Type: gomysql.MYSQL_TYPE_DOUBLE}

@@ -14,9 +14,9 @@ import (
 	"github.com/go-mysql-org/go-mysql/server"
 )
 
-// selfSigned returns the TLS settings of one replay. The replica cannot verify the certificate, for it takes a CA only from a file
+// selfSignedTLS returns the TLS settings of one replay. The replica cannot verify the certificate, for it takes a CA only from a file
 // on its own host.
-func selfSigned(key *rsa.PrivateKey) (*tls.Config, error) {
+func selfSignedTLS(key *rsa.PrivateKey) (*tls.Config, error) {
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: "failoverd replay"}, NotAfter: time.Now().AddDate(1, 0, 0),
 		NotBefore: time.Now().AddDate(0, 0, -1)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

@@ -14,14 +14,14 @@ import (
 type reach int
 
 const (
-	nothing   reach = iota // no rows
-	named                  // rows of the tables that it names
-	databases              // rows of the databases that it names
-	anything               // not known
+	reachNone      reach = iota // no rows
+	reachTables                 // rows of the tables that it names
+	reachDatabases              // rows of the databases that it names
+	reachUnknown                // not known
 )
 
-// harmless begin the statements that change no rows of base tables. ROLLBACK is not one: it undoes logged rows.
-var harmless = []string{
+// harmlessPrefixes begin the statements that change no rows of base tables. ROLLBACK is not one: it undoes logged rows.
+var harmlessPrefixes = []string{
 	"BEGIN", "START TRANSACTION", "COMMIT", "SAVEPOINT", "RELEASE SAVEPOINT", "XA",
 	"CREATE DATABASE", "CREATE SCHEMA", "ALTER DATABASE", "ALTER SCHEMA",
 	"CREATE TEMPORARY TABLE", "DROP TEMPORARY TABLE", "DROP TEMPORARY TABLES",
@@ -37,81 +37,81 @@ var harmless = []string{
 	"ALTER DEFINER", "ALTER ALGORITHM", "ALTER SQL", "ALTER VIEW", "ALTER EVENT",
 }
 
-var aboutAccounts = []string{"CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "SET PASSWORD",
+var accountPrefixes = []string{"CREATE USER", "ALTER USER", "DROP USER", "RENAME USER", "CREATE ROLE", "DROP ROLE", "SET PASSWORD",
 	"SET DEFAULT ROLE", "GRANT", "REVOKE"}
 
-// aboutTables begin the statements that may change the tables they name.
-var aboutTables = []string{"CREATE TABLE", "ALTER TABLE", "DROP TABLE", "DROP TABLES", "TRUNCATE", "RENAME TABLE", "RENAME TABLES",
+// tableDDLPrefixes begin the statements that may change the tables they name.
+var tableDDLPrefixes = []string{"CREATE TABLE", "ALTER TABLE", "DROP TABLE", "DROP TABLES", "TRUNCATE", "RENAME TABLE", "RENAME TABLES",
 	"CREATE INDEX", "CREATE UNIQUE INDEX",
 	"CREATE FULLTEXT INDEX", "CREATE SPATIAL INDEX", "DROP INDEX", "OPTIMIZE", "REPAIR", "IMPORT TABLE", "CHECK TABLE"}
 
-var aboutDatabases = []string{"DROP DATABASE", "DROP SCHEMA"}
+var dropDatabasePrefixes = []string{"DROP DATABASE", "DROP SCHEMA"}
 
-// headTokens is the number of tokens in the longest statement prefix.
-const headTokens = 4
+// maxPrefixTokens is the number of tokens in the longest statement prefix.
+const maxPrefixTokens = 4
 
-// begins reports whether a statement certainly starts with one of these keyword sequences.
-func begins(q event.Query, beginnings ...string) bool {
-	head := q.Head(headTokens)
+// startsWith reports whether a statement certainly starts with one of these keyword sequences.
+func startsWith(q event.Query, beginnings ...string) bool {
+	head := q.Head(maxPrefixTokens)
 	return slices.ContainsFunc(beginnings, func(beginning string) bool { return sqltext.Begins(head, beginning) })
 }
 
 // reachOf classifies a statement by its first keywords. One that cannot be parsed with certainty may have changed anything.
 func reachOf(q event.Query) reach {
 	switch {
-	case begins(q, harmless...), begins(q, aboutAccounts...), len(q.Head(1)) == 0:
-		return nothing
-	case begins(q, aboutDatabases...) && namesIn(q).certain:
-		return databases
-	case begins(q, aboutTables...) && namesIn(q).certain:
-		return named
+	case startsWith(q, harmlessPrefixes...), startsWith(q, accountPrefixes...), len(q.Head(1)) == 0:
+		return reachNone
+	case startsWith(q, dropDatabasePrefixes...) && namesIn(q).certain:
+		return reachDatabases
+	case startsWith(q, tableDDLPrefixes...) && namesIn(q).certain:
+		return reachTables
 	}
-	return anything
+	return reachUnknown
 }
 
-// tablesOf are the tables of the schema that the statement may reach. It errs on the side of too many, by looking for their
+// tablesReachedBy are the tables of the schema that the statement may reach. It errs on the side of too many, by looking for their
 // names anywhere in it.
-func tablesOf(q event.Query, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
+func tablesReachedBy(q event.Query, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
 	names := namesIn(q)
 	for i := range schema.Tables {
-		if id := schema.Tables[i].ID(); r == named && names.hasTable(id) || r == databases && names.has(id.Database) {
+		if id := schema.Tables[i].ID(); r == reachTables && names.hasTable(id) || r == reachDatabases && names.has(id.Database) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
 }
 
-// mentions holds the identifiers that a statement may contain.
-type mentions struct {
+// mentionedNames holds the identifiers that a statement may contain.
+type mentionedNames struct {
 	names    map[string]bool // in lower case
 	database string          // the statement's default one
 	foreign  bool            // some name is not ASCII
 	certain  bool
 }
 
-func namesIn(q event.Query) mentions {
+func namesIn(q event.Query) mentionedNames {
 	tokens, certain := q.Tokens()
-	m := mentions{names: map[string]bool{}, database: q.Database, certain: certain}
+	m := mentionedNames{names: map[string]bool{}, database: q.Database, certain: certain}
 	for _, t := range tokens {
 		name := t.Name()
 		if certain && t.Text[0] == '"' { // a prepared statement is logged with the sql_mode of its execution
-			name = sqltext.Name(t.Text)
+			name = sqltext.Unquote(t.Text)
 		}
-		m.names[strings.ToLower(name)], m.foreign = true, m.foreign || isForeign(name)
+		m.names[strings.ToLower(name)], m.foreign = true, m.foreign || hasNonASCII(name)
 	}
 	return m
 }
 
 // has reports whether the statement may contain name. All non-ASCII names count as equal, because their bytes depend on the client's
 // character set.
-func (m mentions) has(name string) bool {
-	return !m.certain || m.names[strings.ToLower(name)] || m.foreign && isForeign(name)
+func (m mentionedNames) has(name string) bool {
+	return !m.certain || m.names[strings.ToLower(name)] || m.foreign && hasNonASCII(name)
 }
 
-func (m mentions) hasTable(id snapshot.TableID) bool {
+func (m mentionedNames) hasTable(id snapshot.TableID) bool {
 	return m.has(id.Name) && (strings.EqualFold(id.Database, m.database) || m.has(id.Database))
 }
 
-func isForeign(name string) bool {
+func hasNonASCII(name string) bool {
 	return strings.ContainsFunc(name, func(r rune) bool { return r >= utf8.RuneSelf })
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // readWhole names the tables that a snapshot reads whole. It is * for all of them.
-func readWhole(changed snapshot.Changed) (names []string) {
+func readWhole(changed snapshot.ChangeSet) (names []string) {
 	if changed.Whole != "" {
 		return []string{"*"}
 	}
@@ -30,17 +30,17 @@ func readWhole(changed snapshot.Changed) (names []string) {
 	return names
 }
 
-func TestCommentsChangeNoAnswer(t *testing.T) {
+func TestStatementClassificationIgnoresSQLComments(t *testing.T) {
 	big := snapshot.TableID{Database: "a", Name: "big"}
 	schema := snapshot.Schema{Tables: []snapshot.Table{{Database: "a", Name: "small"}, {Database: "a", Name: "big"}}}
 	answers := func(sql string) ([]string, string) {
 		q := event.Query{Text: sql, Database: "a"}
-		g := newGatherer(topology.GTIDSet{}, schema, ample)
-		g.statement(q)
-		t := logged{statement: q}
-		return readWhole(g.changed), fmt.Sprintln(g.changed.Whole, mayDefine(q, binlog.Scope{Tables: []snapshot.TableID{big}}),
-			(&omitter{omit: binlog.Omit{Accounts: true}}).omits(q), isAboutEvent(q), namedIn(t, []snapshot.TableID{big}),
-			withoutEncryption(queryEvent(sql)) != nil, stoppedAt(t, 1, "").Statement)
+		g := newCollector(topology.GTIDSet{}, schema, ample)
+		g.addStatement(q)
+		t := transaction{statement: q}
+		return readWhole(g.changed), fmt.Sprintln(g.changed.Whole, mayChangeSchema(q, binlog.Scope{Tables: []snapshot.TableID{big}}),
+			(&omitter{omit: binlog.Omit{Accounts: true}}).omits(q), isEventDDL(q), tablesNamedIn(t, []snapshot.TableID{big}),
+			withoutEncryption(queryEvent(sql)) != nil, newStoppedError(t, 1, "").Statement)
 	}
 	for statement, whole := range map[string][]string{
 		"alter table a . small add d int": {"small"}, "RENAME TABLE small TO _small_del , _small_gho TO small": {"small"},
@@ -59,26 +59,26 @@ func TestCommentsChangeNoAnswer(t *testing.T) {
 	}
 }
 
-func TestUnclearStatementMayHaveDoneAnything(t *testing.T) {
+func TestUnparsableStatementMayAffectAllTables(t *testing.T) {
 	scope := binlog.Scope{Tables: []snapshot.TableID{{Database: "a", Name: "big"}}}
 	for _, sql := range []string{"/* TRUNCATE t", "/*!1 DROP USER */ u", "TRUNCATE\xa0big", "DROP TABLE t,\xa0big",
 		"ALTER TABLE t COMMENT '\x95\\', RENAME big -- '"} {
 		q := event.Query{Text: sql, Mode: sqltext.Mode{OtherCharset: true}}
-		assert.Equal(t, anything, reachOf(q), sql)
-		assert.True(t, mayDefine(q, scope), sql)
+		assert.Equal(t, reachUnknown, reachOf(q), sql)
+		assert.True(t, mayChangeSchema(q, scope), sql)
 	}
 }
 
-func TestTableWithUnclearForeignKeysIsReachedByEveryCascade(t *testing.T) {
+func TestTableWithUnparsableForeignKeysIsAffectedByEveryCascade(t *testing.T) {
 	tables := []snapshot.Table{{Name: "child", Create: "CREATE TABLE `child` (FOREIGN KEY (`a`) REFERENCES `p` (`i`) ON DELETE LATER)"},
 		{Name: "grandchild", Create: "CREATE TABLE `grandchild` (FOREIGN KEY (`a`) REFERENCES `child` (`i`) ON DELETE CASCADE)"}}
 	c := newCascades(tables)
-	assert.Empty(t, c.reached())
+	assert.Empty(t, c.affectedTables())
 	c.noteDelete(snapshot.TableID{Name: "p"})
-	assert.Len(t, c.reached(), 2)
+	assert.Len(t, c.affectedTables(), 2)
 }
 
-func TestLoggedStatementsReachTheirTables(t *testing.T) {
+func TestBinlogStatementsAreMappedToAffectedTables(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.small (id INT PRIMARY KEY)", "CREATE TABLE work.big (id INT PRIMARY KEY)")
 	for _, c := range []struct {

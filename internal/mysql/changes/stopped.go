@@ -46,13 +46,13 @@ func (e *StoppedError) Error() string {
 // LacksXA reports whether the transaction ends an XA transaction that the server does not know.
 func (e *StoppedError) LacksXA() bool { return e.Number == 1397 }
 
-// Passing reports whether the server ran out of disk, memory or time, or was interrupted, so that another try may succeed.
-func (e *StoppedError) Passing() bool {
+// IsTransient reports whether the server ran out of disk, memory or time, or was interrupted, so that another try may succeed.
+func (e *StoppedError) IsTransient() bool {
 	return slices.Contains([]int{3, 1021, 1030, 1037, 1038, 1041, 1053, 1114, 1205, 1206, 1213, 1317}, e.Number)
 }
 
-// logged is the GTID, statement and changed tables of one transaction in the binary log.
-type logged struct {
+// transaction is the GTID, statement and changed tables of one transaction in the binary log.
+type transaction struct {
 	gtid      topology.GTIDSet
 	statement event.Query // empty for one of rows alone
 	tables    []snapshot.TableID
@@ -60,14 +60,14 @@ type logged struct {
 
 var errFound = errors.New("the transaction is found")
 
-// find returns the first transaction of the history that is not in has and satisfies such. Its gtid is empty if there is none.
-func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logged) bool) (logged, error) {
+// findTransaction returns the first transaction of the history that is not in has and satisfies such. Its gtid is empty if there is none.
+func (r *replay) findTransaction(ctx context.Context, has topology.GTIDSet, such func(transaction) bool) (transaction, error) {
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
-	var t logged
+	var t transaction
 	err := r.History.Play(ctx, has, func(e binlog.Event) error {
 		if e.Begins {
-			t = logged{gtid: e.GTID}
+			t = transaction{gtid: e.GTID}
 		}
 		switch event.Type(e.Raw) {
 		case replication.FORMAT_DESCRIPTION_EVENT, replication.QUERY_EVENT, replication.TABLE_MAP_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
@@ -75,7 +75,7 @@ func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logge
 			if err != nil {
 				return fmt.Errorf("transaction %s: %w", t.gtid, err)
 			}
-			t.add(parsed)
+			t.addEvent(parsed)
 		}
 		if e.Ends && !has.Contains(t.gtid) && such(t) {
 			return errFound
@@ -85,10 +85,10 @@ func (r *replay) find(ctx context.Context, has topology.GTIDSet, such func(logge
 	if errors.Is(err, errFound) {
 		return t, nil
 	}
-	return logged{}, err
+	return transaction{}, err
 }
 
-func (t *logged) add(e *replication.BinlogEvent) {
+func (t *transaction) addEvent(e *replication.BinlogEvent) {
 	switch parsed := e.Event.(type) {
 	case *replication.QueryEvent:
 		if q := event.QueryOf(parsed); t.statement.Text == "" && !q.Delimits() {
@@ -100,13 +100,13 @@ func (t *logged) add(e *replication.BinlogEvent) {
 		}
 	case *replication.TransactionPayloadEvent:
 		for _, inner := range parsed.Events {
-			t.add(inner)
+			t.addEvent(inner)
 		}
 	}
 }
 
-// shown is the beginning of a statement on one line, without passwords and row values.
-func shown(statement string) string {
+// redactedStatement is the beginning of a statement on one line, without passwords and row values.
+func redactedStatement(statement string) string {
 	words := strings.Fields(strings.ToValidUTF8(sqltext.WithoutValues(sqltext.WithoutSecrets(statement)), "?"))
 	if line := []rune(strings.Join(words, " ")); len(line) > 300 {
 		return string(line[:300]) + "…"
@@ -114,17 +114,17 @@ func shown(statement string) string {
 	return strings.Join(words, " ")
 }
 
-// aroundReason matches the parts of an applier's error message that are dropped: the worker, the position in a file that does not
+// applierErrorNoise matches the parts of an applier's error message that are dropped: the worker, the position in a file that does not
 // exist, and the whole statement.
-var aroundReason = regexp.MustCompile(
+var applierErrorNoise = regexp.MustCompile(
 	`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
 
-func stoppedAt(t logged, number int, message string) *StoppedError {
-	message = sqltext.ErrorWithoutValues(number, aroundReason.ReplaceAllString(message, ""))
+func newStoppedError(t transaction, number int, message string) *StoppedError {
+	message = sqltext.ErrorWithoutValues(number, applierErrorNoise.ReplaceAllString(message, ""))
 	tokens, _ := t.statement.Tokens()
 	statement := sqltext.Join(tokens)
 	if number == 1064 && sqltext.WithoutSecrets(statement) != statement { // a syntax error quotes the statement
 		message = "this version does not know a part of the statement"
 	}
-	return &StoppedError{GTID: t.gtid.String(), Statement: shown(statement), Tables: t.tables, Number: number, Message: message}
+	return &StoppedError{GTID: t.gtid.String(), Statement: redactedStatement(statement), Tables: t.tables, Number: number, Message: message}
 }

@@ -7,19 +7,19 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 )
 
-// stream writes events to a replica as the answer to its request, many in one system call (MySQL source documentation,
+// eventWriter writes events to a replica as the answer to its request, many in one system call (MySQL source documentation,
 // "Binlog Network Stream"). After an error every call fails.
-type stream struct {
+type eventWriter struct {
 	out      *bufio.Writer
 	sequence byte
 }
 
-func newStream(conn io.Writer) *stream {
-	return &stream{out: bufio.NewWriterSize(conn, 64<<10), sequence: 1}
+func newEventWriter(conn io.Writer) *eventWriter {
+	return &eventWriter{out: bufio.NewWriterSize(conn, 64<<10), sequence: 1}
 }
 
 // send writes an OK byte and the event, in as many packets as that takes. A packet of the largest size is never the last.
-func (s *stream) send(event []byte) error {
+func (s *eventWriter) send(event []byte) error {
 	for mark := []byte{gomysql.OK_HEADER}; ; mark = nil {
 		size := min(len(mark)+len(event), gomysql.MaxPayloadLen)
 		head := append(s.out.AvailableBuffer(), byte(size), byte(size>>8), byte(size>>16), s.sequence)
@@ -32,4 +32,4 @@ func (s *stream) send(event []byte) error {
 	}
 }
 
-func (s *stream) flush() error { return s.out.Flush() }
+func (s *eventWriter) flush() error { return s.out.Flush() }

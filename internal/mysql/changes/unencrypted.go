@@ -7,14 +7,14 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
-var mayEncrypt = []string{"CREATE TABLE", "ALTER TABLE", "CREATE DATABASE", "ALTER DATABASE", "CREATE SCHEMA", "ALTER SCHEMA",
+var encryptablePrefixes = []string{"CREATE TABLE", "ALTER TABLE", "CREATE DATABASE", "ALTER DATABASE", "CREATE SCHEMA", "ALTER SCHEMA",
 	"CREATE TABLESPACE", "ALTER TABLESPACE"}
 
 // withoutEncryption returns a copy of an event whose statement asks for encryption, changed so that it does not. It
 // returns nil for all other events.
 func withoutEncryption(raw []byte) []byte {
-	q, ok := event.CutQuery(raw)
-	if !ok || q.Delimits() || !begins(q, mayEncrypt...) {
+	q, ok := event.ParseQuery(raw)
+	if !ok || q.Delimits() || !startsWith(q, encryptablePrefixes...) {
 		return nil
 	}
 	plain := event.EditQuery(raw, func(text []byte, vars event.StatusVars) {

@@ -21,7 +21,7 @@ func queryEvent(statement string, status ...byte) []byte {
 	return binary.LittleEndian.AppendUint32(raw, crc32.ChecksumIEEE(raw))
 }
 
-func TestStatementsLoseTheirEncryption(t *testing.T) {
+func TestReplayRemovesEncryptionClauseFromDDL(t *testing.T) {
 	assert.Equal(t, queryEvent("alter table t encryption 'N'"), withoutEncryption(queryEvent("alter table t encryption 'y'")))
 	assert.Equal(t, queryEvent("CREATE DATABASE a", defaultTableEncryption, 0),
 		withoutEncryption(queryEvent("CREATE DATABASE a", defaultTableEncryption, 1)))
@@ -31,9 +31,9 @@ func TestStatementsLoseTheirEncryption(t *testing.T) {
 	}
 }
 
-func TestNoPasswordIsShownOfAStatement(t *testing.T) {
+func TestReportedStatementContainsNoPassword(t *testing.T) {
 	const statement = "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' AS 'hash'"
-	e := stoppedAt(logged{statement: event.Query{Text: statement}}, 1524,
+	e := newStoppedError(transaction{statement: event.Query{Text: statement}}, 1524,
 		"Worker 1 failed executing transaction 'g' at source log replay.000001, "+
 			"end_log_pos 5; Error 'Plugin 'plug' is not loaded' on query. Default database: ''. Query: '"+statement+"'")
 	assert.Equal(t, "ALTER USER 'a'@'%' IDENTIFIED WITH 'plug' …", e.Statement)

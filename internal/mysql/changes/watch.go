@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// longestLook and shortestLook bound the wait between two probes of the server. It is shortest after the applier starts.
-	longestLook, shortestLook = 500 * time.Millisecond, 20 * time.Millisecond
-	// answerTimeout limits one probe.
-	answerTimeout = time.Minute
-	// quietWait is how long a replay makes no progress before it reports why.
-	quietWait = 5 * time.Second
+	// maxProbeInterval and minProbeInterval bound the wait between two probes of the server. It is shortest after the applier starts.
+	maxProbeInterval, minProbeInterval = 500 * time.Millisecond, 20 * time.Millisecond
+	// probeTimeout limits one probe.
+	probeTimeout = time.Minute
+	// stallReportDelay is how long a replay makes no progress before it reports why.
+	stallReportDelay = 5 * time.Second
 )
 
-// threads is the state of a replaying server's replication threads at one moment.
-type threads struct {
+// replayStatus is the state of a replaying server's replication threads at one moment.
+type replayStatus struct {
 	executed            topology.GTIDSet
 	receiving, applying bool
 	receiverError       string
@@ -30,14 +30,14 @@ type threads struct {
 	gtid, state string
 }
 
-// watch returns when the server has executed the whole history, or cannot. It reports what a stalled replay waits for, and gives
+// awaitEnd returns when the server has executed the whole history, or cannot. It reports what a stalled replay waits for, and gives
 // up after the Player's idleTimeout, unless the server is working: an ALTER TABLE may take hours.
-func (r *replay) watch(ctx context.Context) error {
+func (r *replay) awaitEnd(ctx context.Context) error {
 	total := r.History.GTIDs.Count()
 	var done, sent int64
-	advanced, wait := time.Now(), shortestLook
+	advanced, wait := time.Now(), minProbeInterval
 	for {
-		t, err := r.look(ctx, wait)
+		t, err := r.probe(ctx, wait)
 		if err = cmp.Or(r.source.failure(), err); err != nil {
 			return err
 		}
@@ -46,35 +46,35 @@ func (r *replay) watch(ctx context.Context) error {
 			done, sent, advanced = nowDone, nowSent, time.Now()
 		}
 		progress := binlog.ReplayProgress{Done: done, Total: total}
-		what, atWork := t.waitsFor(r.source.complete.Load())
+		what, atWork := t.describeWait(r.source.complete.Load())
 		still := time.Since(advanced)
-		if still >= quietWait {
-			progress.Waiting = fmt.Sprintf("waiting %s for %s", still.Truncate(quietWait), what)
+		if still >= stallReportDelay {
+			progress.Waiting = fmt.Sprintf("waiting %s for %s", still.Truncate(stallReportDelay), what)
 		}
 		if r.Progress != nil {
 			r.Progress(progress)
 		}
-		wait = min(2*wait, longestLook)
+		wait = min(2*wait, maxProbeInterval)
 		switch {
 		case left.Empty():
 			return nil
 		case !t.applying:
-			if err := r.goOn(ctx, t.executed); err != nil {
+			if err := r.resumeApplier(ctx, t.executed); err != nil {
 				return err
 			}
-			advanced, wait = time.Now(), shortestLook
+			advanced, wait = time.Now(), minProbeInterval
 		case !t.receiving:
 			return fmt.Errorf("the server does not receive from %s, where this program listens: %s", r.source.listener.Addr(),
 				cmp.Or(t.receiverError, "somebody stopped its replication"))
-		case still > r.player.patience && !atWork:
+		case still > r.player.idleTimeout && !atWork:
 			return fmt.Errorf("gave up after waiting %s for %s; %d of %d transactions are done", still.Round(time.Second), what, done, total)
 		}
 	}
 }
 
-// look waits up to wait for the replay to end, then reads the server's replication state.
-func (r *replay) look(ctx context.Context, wait time.Duration) (t threads, err error) {
-	limited, cancel := context.WithTimeout(ctx, answerTimeout)
+// probe waits up to wait for the replay to end, then reads the server's replication state.
+func (r *replay) probe(ctx context.Context, wait time.Duration) (t replayStatus, err error) {
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var late int
 	var version, executed string
@@ -86,7 +86,7 @@ func (r *replay) look(ctx context.Context, wait time.Duration) (t threads, err e
 		err = r.db.QueryRowContext(limited, serverSQL).Scan(&version, &executed)
 	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		return t, fmt.Errorf("the server did not answer within %s", answerTimeout)
+		return t, fmt.Errorf("the server did not answer within %s", probeTimeout)
 	} else if err != nil {
 		return t, err
 	}
@@ -94,8 +94,8 @@ func (r *replay) look(ctx context.Context, wait time.Duration) (t threads, err e
 	return t, err
 }
 
-// waitsFor returns what a stalled replay waits for, and whether the server is executing a transaction.
-func (t threads) waitsFor(allSent bool) (what string, atWork bool) {
+// describeWait returns what a stalled replay waits for, and whether the server is executing a transaction.
+func (t replayStatus) describeWait(allSent bool) (what string, atWork bool) {
 	state := strings.ToLower(t.state)
 	switch {
 	case t.gtid != "" && strings.HasPrefix(state, "waiting for") && strings.HasSuffix(state, " lock"):

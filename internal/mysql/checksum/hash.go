@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
-// rowHash returns an SQL expression for 64 bits of a row's SHA-256. Each string is preceded by its length, because it may look like NULL
+// rowHashSQL returns an SQL expression for 64 bits of a row's SHA-256. Each string is preceded by its length, because it may look like NULL
 // or contain a comma.
-func rowHash(t verify.Table) string {
+func rowHashSQL(t verify.Table) string {
 	parts := []string{"_binary''"}
 	for _, c := range t.Columns {
 		value := sqltext.Identifier(c.Name)
@@ -30,8 +30,8 @@ func rowHash(t verify.Table) string {
 	return "CAST(CONV(LEFT(SHA2(CONCAT(" + strings.Join(parts, ", ',', ") + "), 256), 16), 16, 10) AS UNSIGNED)"
 }
 
-// total returns a select list that counts rows and adds up their hashes. With XOR, two equal rows would cancel out. A row without
+// countAndSumSQL returns a select list that counts rows and adds up their hashes. With XOR, two equal rows would cancel out. A row without
 // a hash makes the sum negative.
-func total(hash string) string {
+func countAndSumSQL(hash string) string {
 	return fmt.Sprintf("COUNT(*), SUM(IFNULL(%s, -1%s))", hash, strings.Repeat("0", 35))
 }

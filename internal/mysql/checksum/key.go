@@ -11,14 +11,14 @@ import (
 	"github.com/failoverd/failoverd/internal/verify"
 )
 
-// inRange returns the FROM, WHERE, ORDER BY and LIMIT clauses that select the first rows of a key range.
-func inRange(t verify.Table, r verify.Range, limit int) string {
+// rangeClauses returns the FROM, WHERE, ORDER BY and LIMIT clauses that select the first rows of a key range.
+func rangeClauses(t verify.Table, r verify.Range, limit int) string {
 	where := "TRUE"
 	if r.After != nil {
-		where += " AND (" + beyond(t.Key, r.After, true) + ")"
+		where += " AND (" + keyBeyondSQL(t.Key, r.After, true) + ")"
 	}
 	if r.UpTo != nil {
-		where += " AND (" + beyond(t.Key, r.UpTo, false) + " OR " + equal(t.Key, r.UpTo) + ")"
+		where += " AND (" + keyBeyondSQL(t.Key, r.UpTo, false) + " OR " + keyEqualsSQL(t.Key, r.UpTo) + ")"
 	}
 	var order []string
 	for _, c := range t.Key {
@@ -28,17 +28,19 @@ func inRange(t verify.Table, r verify.Range, limit int) string {
 		}
 		order = append(order, name)
 	}
-	return fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d", from(t), where, strings.Join(order, ", "), limit)
+	return fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d", fromClause(t), where, strings.Join(order, ", "), limit)
 }
 
-// atKey returns the FROM and WHERE clauses that select the row with this key.
-func atKey(t verify.Table, key verify.Key) string { return from(t) + " WHERE " + equal(t.Key, key) }
+// rowClauses returns the FROM and WHERE clauses that select the row with this key.
+func rowClauses(t verify.Table, key verify.Key) string {
+	return fromClause(t) + " WHERE " + keyEqualsSQL(t.Key, key)
+}
 
-func from(t verify.Table) string {
+func fromClause(t verify.Table) string {
 	return fmt.Sprintf("FROM %s AS t FORCE INDEX (%s)", t.Name, sqltext.Identifier(t.Index))
 }
 
-func equal(columns []verify.Column, key verify.Key) string {
+func keyEqualsSQL(columns []verify.Column, key verify.Key) string {
 	parts := []string{"TRUE"}
 	for i, c := range columns {
 		parts = append(parts, sqltext.Identifier(c.Name)+" = "+key[i].SQL)
@@ -46,17 +48,17 @@ func equal(columns []verify.Column, key verify.Key) string {
 	return strings.Join(parts, " AND ")
 }
 
-// beyond returns the SQL condition for rows that sort after key, or before it. MySQL uses no index range for (a, b) > (1, 2).
-func beyond(columns []verify.Column, key verify.Key, after bool) string {
+// keyBeyondSQL returns the SQL condition for rows that sort after key, or before it. MySQL uses no index range for (a, b) > (1, 2).
+func keyBeyondSQL(columns []verify.Column, key verify.Key, after bool) string {
 	var parts []string
 	for i, c := range columns {
-		parts = append(parts, equal(columns[:i], key)+" AND "+unequal(c, key[i], after != c.Descending))
+		parts = append(parts, keyEqualsSQL(columns[:i], key)+" AND "+compareColumnSQL(c, key[i], after != c.Descending))
 	}
 	return strings.Join(parts, " OR ")
 }
 
-// unequal returns the SQL condition that column c is greater than v, or less.
-func unequal(c verify.Column, v verify.Value, greater bool) string {
+// compareColumnSQL returns the SQL condition that column c is greater than v, or less.
+func compareColumnSQL(c verify.Column, v verify.Value, greater bool) string {
 	name := sqltext.Identifier(c.Name)
 	switch {
 	case c.Type == "enum": // nor for < and > of an ENUM
@@ -74,8 +76,8 @@ func unequal(c verify.Column, v verify.Value, greater bool) string {
 	return name + " < " + v.SQL
 }
 
-// keyValues returns the select list of the table's key columns, in the form that keyOf parses.
-func keyValues(t verify.Table) string {
+// keySelectList returns the select list of the table's key columns, in the form that parseKey parses.
+func keySelectList(t verify.Table) string {
 	var parts []string
 	for _, c := range t.Key {
 		value := sqltext.Identifier(c.Name)
@@ -90,16 +92,16 @@ func keyValues(t verify.Table) string {
 	return strings.Join(parts, ", ")
 }
 
-func keyOf(t verify.Table, values []string) verify.Key {
+func parseKey(t verify.Table, values []string) verify.Key {
 	key := make(verify.Key, len(t.Key))
 	for i, c := range t.Key {
-		key[i] = valueOf(c, values[i])
+		key[i] = parseKeyValue(c, values[i])
 	}
 	return key
 }
 
-// valueOf converts a key column's raw value into an SQL literal and a text for display.
-func valueOf(c verify.Column, raw string) verify.Value {
+// parseKeyValue converts a key column's raw value into an SQL literal and a text for display.
+func parseKeyValue(c verify.Column, raw string) verify.Value {
 	switch c.Type {
 	case "tinyint", "smallint", "mediumint", "int", "bigint", "decimal", "year", "enum", "set", "bit":
 		return verify.Value{SQL: raw, Text: raw}

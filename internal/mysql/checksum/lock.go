@@ -18,22 +18,22 @@ const innoDB = "InnoDB"
 // else while it holds the lock, so it causes no deadlock.
 func (s *server) Lock(ctx context.Context, t verify.Table, key verify.Key) (unlock func() error, err error) {
 	if key == nil || t.Engine != innoDB {
-		_, unlock, err = s.hold(ctx, "UNLOCK TABLES", fmt.Sprintf(lockTableSQL, t.Name))
+		_, unlock, err = s.holdLocks(ctx, "UNLOCK TABLES", fmt.Sprintf(lockTableSQL, t.Name))
 	} else {
-		_, unlock, err = s.hold(ctx, "ROLLBACK", beginSQL, fmt.Sprintf(lockRowSQL, verify.LockFor.Milliseconds(), atKey(t, key)))
+		_, unlock, err = s.holdLocks(ctx, "ROLLBACK", beginSQL, fmt.Sprintf(lockRowSQL, verify.MaxLockTime.Milliseconds(), rowClauses(t, key)))
 	}
 	return unlock, err
 }
 
 // Snapshot opens a consistent snapshot of a table, to checksum later. A table that is not InnoDB is checksummed at once.
 func (s *server) Snapshot(ctx context.Context, t verify.Table) (verify.Snapshot, error) {
-	statement := fmt.Sprintf("SELECT %s FROM %s", total(rowHash(t)), t.Name)
+	statement := fmt.Sprintf("SELECT %s FROM %s", countAndSumSQL(rowHashSQL(t)), t.Name)
 	if t.Engine != innoDB {
-		sum, err := sumOf(s.read(ctx, statement))
-		return readAlready(sum), err
+		sum, err := parseSum(s.queryLong(ctx, statement))
+		return precomputedSum(sum), err
 	}
 	// The SELECT takes the metadata lock, which keeps the definition as it is.
-	conn, release, err := s.hold(ctx, "ROLLBACK", snapshotSQL, fmt.Sprintf("SELECT 1 FROM %s LIMIT 0", t.Name))
+	conn, release, err := s.holdLocks(ctx, "ROLLBACK", snapshotSQL, fmt.Sprintf("SELECT 1 FROM %s LIMIT 0", t.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -51,19 +51,19 @@ type snapshot struct {
 // Sum checksums the whole table and closes the snapshot.
 func (s snapshot) Sum(ctx context.Context) (verify.Sum, error) {
 	defer s.Close()
-	return sumOf(s.server.yielding(ctx, s.conn, s.statement))
+	return parseSum(s.server.queryYielding(ctx, s.conn, s.statement))
 }
 
 func (s snapshot) Close() { _ = s.release() } // the session is closed when it fails
 
-// readAlready is the verify.Snapshot of a non-InnoDB table, whose checksum was taken at once.
-type readAlready verify.Sum
+// precomputedSum is the verify.Snapshot of a non-InnoDB table, whose checksum was taken at once.
+type precomputedSum verify.Sum
 
-func (r readAlready) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
-func (readAlready) Close()                                    {}
+func (r precomputedSum) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
+func (precomputedSum) Close()                                    {}
 
-// hold runs the statements in take, on a session that the server closes when it is idle. release runs the statement end.
-func (s *server) hold(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
+// holdLocks runs the statements in take, on a session that the server closes when it is idle. release runs the statement end.
+func (s *server) holdLocks(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
 	if conn, err = s.session(ctx); err != nil {
 		return nil, nil, err
 	}
@@ -76,7 +76,7 @@ func (s *server) hold(ctx context.Context, end string, take ...string) (conn *sq
 		}
 		return nil
 	}
-	if err := run(ctx, askTimeout, append([]string{holdSQL}, take...)...); err != nil {
+	if err := run(ctx, shortQueryTimeout, append([]string{holdSQL}, take...)...); err != nil {
 		return nil, nil, err
 	}
 	return conn, sync.OnceValue(func() error {

@@ -13,7 +13,7 @@ import (
 )
 
 // The INSERT waits for the lock, so the lock is gone when it returns.
-func TestTheServerEndsTheLockOfAFrozenWatcher(t *testing.T) {
+func TestServerReleasesLockOfFrozenWatcher(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)")
 	s := l.open(l.master)
@@ -25,7 +25,7 @@ func TestTheServerEndsTheLockOfAFrozenWatcher(t *testing.T) {
 	}
 }
 
-func TestALongReadGivesWay(t *testing.T) {
+func TestLongChecksumYieldsToWaitingSession(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)", "INSERT INTO v.t VALUES (1)")
 	s := l.open(l.master).(*server)
@@ -33,7 +33,7 @@ func TestALongReadGivesWay(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
 		go func() {
-			_, err := s.read(ctx, "SELECT SLEEP(100) FROM v.t")
+			_, err := s.queryLong(ctx, "SELECT SLEEP(100) FROM v.t")
 			ended <- err
 		}()
 		l.awaitSession(s, "User sleep")
@@ -46,7 +46,7 @@ func TestALongReadGivesWay(t *testing.T) {
 	}
 }
 
-func TestThePositionHasCommitsThatAreUnderWay(t *testing.T) {
+func TestPositionIncludesCommitsInProgress(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)")
 	s := l.open(l.master).(*server)
@@ -66,7 +66,7 @@ func TestThePositionHasCommitsThatAreUnderWay(t *testing.T) {
 func (l lab) awaitSession(s *server, state string) {
 	l.Helper()
 	require.Eventually(l, func() bool {
-		rows, _ := s.ask(l.Context(), "SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_USER IN ('root', 'checker') "+
+		rows, _ := s.queryShort(l.Context(), "SELECT 1 FROM performance_schema.threads WHERE PROCESSLIST_USER IN ('root', 'checker') "+
 			"AND PROCESSLIST_STATE LIKE '"+state+"' AND PROCESSLIST_INFO IS NOT NULL")
 		return len(rows) > 0
 	}, time.Minute, 20*time.Millisecond)

@@ -18,7 +18,7 @@ import (
 )
 
 // Both tools look at the same damage, under writes.
-func TestAgainstPtTableChecksum(t *testing.T) {
+func TestVerifyAgreesWithPtTableChecksum(t *testing.T) {
 	testenv.Long(t)
 	tools, err := testenv.FindTools(t.Context(), "percona-toolkit", nil, "percona-toolkit")
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestAgainstPtTableChecksum(t *testing.T) {
 
 // perconaFound reads the tables that differ. It takes the columns by position, whatever a version calls them.
 func (l lab) perconaFound(s *testenv.Server, where string) (tables []string) {
-	rows, err := l.open(s).(*server).ask(l.Context(), `SELECT DISTINCT tbl FROM (SELECT * FROM v.checksums)
+	rows, err := l.open(s).(*server).queryShort(l.Context(), `SELECT DISTINCT tbl FROM (SELECT * FROM v.checksums)
 		AS c (db, tbl, chunk, took, idx, lower_boundary, upper_boundary, crc, cnt, source_crc, source_cnt, ts)
 		WHERE NOT (crc <=> source_crc AND cnt <=> source_cnt) AND `+where)
 	require.NoError(l, err)

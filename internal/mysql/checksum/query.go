@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	askTimeout = 15 * time.Second
+	shortQueryTimeout = 15 * time.Second
 	// readTimeout bounds a statement that reads many rows.
 	readTimeout = 2 * time.Minute
-	// yieldEvery is how often it is checked whether a session waits for such a statement.
-	yieldEvery = 250 * time.Millisecond
+	// waiterCheckInterval is how often it is checked whether a session waits for such a statement.
+	waiterCheckInterval = 250 * time.Millisecond
 )
 
 // Error numbers of the MySQL Error Message Reference.
@@ -29,14 +29,14 @@ const (
 	errExecutionTime = 3024
 )
 
-// ask runs a short statement.
-func (s *server) ask(ctx context.Context, statement string) ([][]string, error) {
-	return s.query(ctx, s.db, askTimeout, statement)
+// queryShort runs a short statement.
+func (s *server) queryShort(ctx context.Context, statement string) ([][]string, error) {
+	return s.query(ctx, s.db, shortQueryTimeout, statement)
 }
 
-// value runs a short query that always returns one value.
-func (s *server) value(ctx context.Context, statement string) (string, error) {
-	rows, err := s.ask(ctx, statement)
+// queryValue runs a short query that always returns one value.
+func (s *server) queryValue(ctx context.Context, statement string) (string, error) {
+	rows, err := s.queryShort(ctx, statement)
 	if err != nil {
 		return "", err
 	}
@@ -44,26 +44,26 @@ func (s *server) value(ctx context.Context, statement string) (string, error) {
 }
 
 func (s *server) session(ctx context.Context) (*sql.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shortQueryTimeout)
 	defer cancel()
 	conn, err := s.db.Conn(ctx)
-	return conn, s.explain(err)
+	return conn, s.wrapError(err)
 }
 
-// read runs a statement that reads many rows.
-func (s *server) read(ctx context.Context, statement string) ([][]string, error) {
+// queryLong runs a statement that reads many rows.
+func (s *server) queryLong(ctx context.Context, statement string) ([][]string, error) {
 	conn, err := s.session(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	return s.yielding(ctx, conn, statement)
+	return s.queryYielding(ctx, conn, statement)
 }
 
-// yielding runs a long query, and kills it when ctx ends or another session waits for a table. Otherwise the server would continue
+// queryYielding runs a long query, and kills it when ctx ends or another session waits for a table. Otherwise the server would continue
 // with it, and all writers would queue behind an ALTER TABLE that waits for it.
-func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string) ([][]string, error) {
-	id, err := s.query(ctx, conn, askTimeout, sessionSQL)
+func (s *server) queryYielding(ctx context.Context, conn *sql.Conn, statement string) ([][]string, error) {
+	id, err := s.query(ctx, conn, shortQueryTimeout, sessionSQL)
 	if err != nil {
 		return nil, err
 	}
@@ -71,15 +71,15 @@ func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string)
 	defer stop(nil)
 	go func() {
 		for {
-			if !retry.Sleep(reading, yieldEvery) {
+			if !retry.Sleep(reading, waiterCheckInterval) {
 				return
 			}
-			if waiters, _ := s.value(reading, waitersSQL); waiters != "0" { // without an answer, somebody may wait
+			if waiters, _ := s.queryValue(reading, waitersSQL); waiters != "0" { // without an answer, somebody may wait
 				stop(fmt.Errorf("%w: the read at %s gave way to a session that waited for a table", verify.ErrBusy, s.cfg.Addr))
 			}
 		}
 	}()
-	rows, err := s.query(reading, conn, readTimeout+askTimeout, statement)
+	rows, err := s.query(reading, conn, readTimeout+shortQueryTimeout, statement)
 	if err != nil && reading.Err() != nil {
 		discard(conn)
 		// Not waited for: the caller may hold a lock. If it fails, max_execution_time ends the statement.
@@ -93,12 +93,12 @@ func (s *server) yielding(ctx context.Context, conn *sql.Conn, statement string)
 func (s *server) query(ctx context.Context, q conn.Querier, timeout time.Duration, statement string) ([][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	rows, err := conn.Texts(ctx, q, statement)
-	return rows, s.explain(err)
+	rows, err := conn.QueryStrings(ctx, q, statement)
+	return rows, s.wrapError(err)
 }
 
-// explain adds the server's address to err and masks row values. Lock and query timeouts and deadlocks become verify.ErrBusy.
-func (s *server) explain(err error) error {
+// wrapError adds the server's address to err and masks row values. Lock and query timeouts and deadlocks become verify.ErrBusy.
+func (s *server) wrapError(err error) error {
 	if err == nil {
 		return nil
 	}

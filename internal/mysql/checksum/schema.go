@@ -18,7 +18,7 @@ func (s *server) Tables(ctx context.Context) (map[verify.Name]verify.Listing, er
 	if err != nil {
 		return nil, err
 	}
-	estimates, _ := s.ask(ctx, estimatesSQL) // they serve the progress line only
+	estimates, _ := s.queryShort(ctx, estimatesSQL) // they serve the progress line only
 	rows := map[verify.Name]int64{}
 	for _, row := range estimates {
 		rows[verify.Name{Database: row[0], Table: row[1]}], _ = strconv.ParseInt(row[2], 10, 64)
@@ -36,21 +36,21 @@ func (s *server) Tables(ctx context.Context) (map[verify.Name]verify.Listing, er
 func (s *server) Describe(ctx context.Context, name verify.Name) (verify.Table, error) {
 	t := verify.Table{Name: name}
 	where := fmt.Sprintf("TABLE_SCHEMA = %s AND TABLE_NAME = %s", sqltext.String(name.Database), sqltext.String(name.Table))
-	table, err := s.ask(ctx, fmt.Sprintf(tableSQL, where))
+	table, err := s.queryShort(ctx, fmt.Sprintf(tableSQL, where))
 	if err != nil || len(table) == 0 {
 		return t, err
 	}
 	t.Engine, t.Created = table[0][0], table[0][1]
 	t.NoRows = slices.Contains([]string{"BLACKHOLE", "FEDERATED", "MRG_MYISAM"}, t.Engine)
 	t.Definition = []string{"ENGINE=" + t.Engine}
-	columns, err := s.ask(ctx, fmt.Sprintf(columnsSQL, where))
+	columns, err := s.queryShort(ctx, fmt.Sprintf(columnsSQL, where))
 	if err != nil {
 		return t, err
 	}
 	for i, row := range columns {
 		addColumn(&t, i+1, row)
 	}
-	parts, err := s.ask(ctx, fmt.Sprintf(indexesSQL, where))
+	parts, err := s.queryShort(ctx, fmt.Sprintf(indexesSQL, where))
 	for len(parts) > 0 {
 		n := 1
 		for n < len(parts) && parts[n][0] == parts[0][0] {
@@ -68,8 +68,10 @@ var (
 	introducer   = regexp.MustCompile(`\b_[a-z0-9]+(\\?')`)
 )
 
-// expression removes character set introducers from an SQL expression, and puts it in parentheses.
-func expression(text string) string { return "(" + introducer.ReplaceAllString(text, "$1") + ")" }
+// normalizeExpression removes character set introducers from an SQL expression, and puts it in parentheses.
+func normalizeExpression(text string) string {
+	return "(" + introducer.ReplaceAllString(text, "$1") + ")"
+}
 
 // addColumn adds to t the column that a row of columnsSQL describes.
 func addColumn(t *verify.Table, number int, row []string) {
@@ -83,11 +85,11 @@ func addColumn(t *verify.Table, number int, row []string) {
 	extra, computed := strings.CutPrefix(extra, "DEFAULT_GENERATED")
 	switch {
 	case generated != "":
-		words = append(words, "AS", expression(generated))
+		words = append(words, "AS", normalizeExpression(generated))
 	case computed:
-		words = append(words, "DEFAULT", expression(value))
+		words = append(words, "DEFAULT", normalizeExpression(value))
 	case hasDefault:
-		words = append(words, "DEFAULT", sqltext.Line(value))
+		words = append(words, "DEFAULT", sqltext.OneLineString(value))
 	}
 	words = slices.DeleteFunc(append(words, strings.TrimSpace(extra)), func(word string) bool { return word == "" })
 	t.Definition = append(t.Definition, strings.Join(words, " "))
@@ -106,7 +108,7 @@ func addIndex(t *verify.Table, parts [][]string) {
 		column, nullable, descending, prefix := part[3], part[4] == "YES", part[5] == "D", part[6]
 		text := sqltext.Identifier(column)
 		if column == "" {
-			text = expression(part[7])
+			text = normalizeExpression(part[7])
 		}
 		if prefix != "" {
 			text += "(" + prefix + ")"

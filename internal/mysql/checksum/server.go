@@ -28,17 +28,17 @@ type server struct {
 
 // Open returns a verify.Server for cfg. It connects on first use.
 func Open(cfg mysql.Config) (verify.Server, error) {
-	db, err := mysql.OpenPool(cfg, variables)
+	db, err := mysql.OpenPool(cfg, sessionVariables)
 	if err != nil {
 		return nil, err
 	}
-	db.SetMaxOpenConns(sessions)
-	db.SetMaxIdleConns(sessions)
+	db.SetMaxOpenConns(maxSessions)
+	db.SetMaxIdleConns(maxSessions)
 	return &server{cfg: cfg, db: db}, nil
 }
 
-// sessions is the pool size: one session holds a lock, one reads, and one watches the reader.
-const sessions = 3
+// maxSessions is the pool size: one session holds a lock, one reads, and one watches the reader.
+const maxSessions = 3
 
 func (s *server) Close() {
 	s.killing.Wait()
@@ -49,13 +49,13 @@ func (s *server) Close() {
 func (s *server) Check(ctx context.Context) (string, error) {
 	defer func() { // a session keeps the privileges that it began with
 		s.db.SetMaxIdleConns(0)
-		s.db.SetMaxIdleConns(sessions)
+		s.db.SetMaxIdleConns(maxSessions)
 	}()
-	uuid, err := s.value(ctx, uuidSQL)
+	uuid, err := s.queryValue(ctx, uuidSQL)
 	if err != nil {
 		return "", err
 	}
-	lines, err := s.ask(ctx, grantsSQL)
+	lines, err := s.queryShort(ctx, grantsSQL)
 	if err != nil {
 		return "", err
 	}
@@ -70,7 +70,7 @@ func (s *server) Check(ctx context.Context) (string, error) {
 	if !lacks {
 		return uuid, nil
 	}
-	account, err := s.value(ctx, accountSQL)
+	account, err := s.queryValue(ctx, accountSQL)
 	if err != nil {
 		return "", err
 	}
@@ -88,7 +88,7 @@ var (
 // their locks before its GTID is in gtid_executed.
 func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error) {
 	for _, statement := range []string{ownedSQL, executedSQL} {
-		text, err := s.value(ctx, statement)
+		text, err := s.queryValue(ctx, statement)
 		if err != nil {
 			return all, err
 		}
@@ -101,13 +101,13 @@ func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error)
 	return all, nil
 }
 
-// Await waits up to verify.LockFor for the server to execute set. It fails if the server is behind and replication is stopped.
+// Await waits up to verify.MaxLockTime for the server to execute set. It fails if the server is behind and replication is stopped.
 func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) {
-	late, err := s.value(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.LockFor.Seconds()))
+	late, err := s.queryValue(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.MaxLockTime.Seconds()))
 	if err != nil || late == "0" {
 		return err == nil, err
 	}
-	running, err := s.value(ctx, replicatingSQL)
+	running, err := s.queryValue(ctx, replicatingSQL)
 	if err == nil && running == "0" {
 		err = errors.New("it is behind the master, and its replication is stopped")
 	}
@@ -116,40 +116,41 @@ func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) 
 
 // Bound returns the key of the nth row after the given key, or nil if there are fewer rows.
 func (s *server) Bound(ctx context.Context, t verify.Table, after verify.Key, n int) (verify.Key, error) {
-	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keyValues(t), inRange(t, verify.Range{After: after}, 1), n-1))
+	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s %s OFFSET %d", keySelectList(t), rangeClauses(t, verify.Range{After: after}, 1), n-1))
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
-	return keyOf(t, rows[0]), nil
+	return parseKey(t, rows[0]), nil
 }
 
 // Sum returns the count and checksum of up to limit rows in a key range.
 func (s *server) Sum(ctx context.Context, t verify.Table, r verify.Range, limit int) (verify.Sum, error) {
-	return sumOf(s.read(ctx, fmt.Sprintf("SELECT %s FROM (SELECT %s AS h %s) AS chunk", total("h"), rowHash(t), inRange(t, r, limit))))
+	return parseSum(s.queryLong(ctx, fmt.Sprintf("SELECT %s FROM (SELECT %s AS h %s) AS chunk", countAndSumSQL("h"), rowHashSQL(t),
+		rangeClauses(t, r, limit))))
 }
 
 // Row returns the checksum of the row with this key.
 func (s *server) Row(ctx context.Context, t verify.Table, key verify.Key) (verify.Sum, error) {
-	return sumOf(s.ask(ctx, "SELECT "+total(rowHash(t))+" "+atKey(t, key)))
+	return parseSum(s.queryShort(ctx, "SELECT "+countAndSumSQL(rowHashSQL(t))+" "+rowClauses(t, key)))
 }
 
 // Rows returns the key and hash of up to limit rows in a key range.
 func (s *server) Rows(ctx context.Context, t verify.Table, r verify.Range, limit int) ([]verify.Row, error) {
-	rows, err := s.read(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHash(t), keyValues(t), inRange(t, r, limit)))
+	rows, err := s.queryLong(ctx, fmt.Sprintf("SELECT %s, %s %s", rowHashSQL(t), keySelectList(t), rangeClauses(t, r, limit)))
 	out := make([]verify.Row, len(rows))
 	for i, row := range rows {
 		if row[0] == "" {
 			return nil, errNoHash
 		}
-		out[i] = verify.Row{Hash: row[0], Key: keyOf(t, row[1:])}
+		out[i] = verify.Row{Hash: row[0], Key: parseKey(t, row[1:])}
 	}
 	return out, err
 }
 
 var errNoHash = errors.New("the server gave no checksum for a row: raise max_allowed_packet")
 
-// sumOf parses the row count and checksum that a query returned. It passes on err, the query's error.
-func sumOf(rows [][]string, err error) (verify.Sum, error) {
+// parseSum parses the row count and checksum that a query returned. It passes on err, the query's error.
+func parseSum(rows [][]string, err error) (verify.Sum, error) {
 	if err != nil {
 		return verify.Sum{}, err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/horrors"
 )
 
-func TestDifferencesAreNamedByTableAndKeyRange(t *testing.T) {
+func TestVerifyReportsDifferencesByTableAndKeyRange(t *testing.T) {
 	l := newLab(t)
 	const odd = "`v`.`o``d'd ?%s 日\\`"
 	l.everywhere("CREATE TABLE v.big (id INT PRIMARY KEY, n INT)", "INSERT INTO v.big"+numbers("4000")+"SELECT n, n FROM s",
@@ -59,7 +59,7 @@ var subtleChanges = []string{"a = 'A,'", "b = 'b '", "a = 'a', b = ',b'", "nothi
 	"d = 0.10000000000000002", `j = '{"a": "1"}'`, "l = CONCAT(REPEAT('x', 99999), 'y')", "g = POINT(1, 2)", "bits = 257",
 	"at = '2020-01-01 00:00:00.000001'", "hidden = 0"}
 
-func TestTheSmallestChangeOfAValueIsFound(t *testing.T) {
+func TestChecksumDetectsSmallestValueChange(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t" + subtleColumns)
 	var want []string
@@ -71,7 +71,7 @@ func TestTheSmallestChangeOfAValueIsFound(t *testing.T) {
 	assert.Equal(t, want, findings(l.compare()))
 }
 
-func TestHotRowsNeitherMakeNorHideADifference(t *testing.T) {
+func TestConcurrentWritesNeitherCauseNorHideDifferences(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.hot (id INT PRIMARY KEY, n INT, cold INT)", "INSERT INTO v.hot"+numbers("1000")+"SELECT n, 0, 0 FROM s",
 		"CREATE TABLE v.log (n INT)", "SET GLOBAL binlog_row_image = MINIMAL")
@@ -93,7 +93,7 @@ func TestHotRowsNeitherMakeNorHideADifference(t *testing.T) {
 	assert.Contains(t, got[1], "`v`.`log`: rows differ")
 }
 
-func TestAStoppedReplicaIsUnknown(t *testing.T) {
+func TestVerifyReportsStoppedReplicaAsUnknown(t *testing.T) {
 	l := newLab(t)
 	l.at(l.last, "STOP REPLICA SQL_THREAD")
 	defer l.at(l.last, "START REPLICA SQL_THREAD")
@@ -102,7 +102,7 @@ func TestAStoppedReplicaIsUnknown(t *testing.T) {
 		Why: "it is behind the master, and its replication is stopped"}, l.compare())
 }
 
-func TestAnAccountThatCannotReadEverythingIsRefused(t *testing.T) {
+func TestVerifyRejectsAccountWithoutFullReadAccess(t *testing.T) {
 	l := newLab(t)
 	s := l.open(l.master)
 	for _, revoke := range []string{"LOCK TABLES ON *.*", "SELECT ON v.*"} {
@@ -116,7 +116,7 @@ func TestAnAccountThatCannotReadEverythingIsRefused(t *testing.T) {
 	}
 }
 
-func TestTheHorrorsAreEqual(t *testing.T) {
+func TestVerifyFindsReplicatedEdgeCaseTablesEqual(t *testing.T) {
 	testenv.Long(t)
 	l := newLab(t)
 	require.NoError(t, horrors.Load(t.Context(), l.master))

@@ -2,8 +2,8 @@ package checksum
 
 import "strconv"
 
-// variables make the answers independent of the server's defaults, and bound what a session of a dead or frozen watcher holds.
-var variables = map[string]string{
+// sessionVariables make the answers independent of the server's defaults, and bound what a session of a dead or frozen watcher holds.
+var sessionVariables = map[string]string{
 	"autocommit":            "1",
 	"completion_type":       "NO_CHAIN",
 	"transaction_isolation": "'REPEATABLE-READ'", // for snapshots, and for locks on rows that do not exist

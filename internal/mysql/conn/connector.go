@@ -30,7 +30,7 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS
 		config.TLS, config.AllowFallbackToPlaintext = secure, c.config.TLS == nil
 		if c.shown != nil {
-			c.noteCertificates(config.TLS)
+			c.recordCertificates(config.TLS)
 		}
 		once, err := mysqldriver.NewConnector(config)
 		if err == nil {
@@ -46,8 +46,8 @@ func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	return cn, err
 }
 
-// noteCertificates makes the next TLS handshake store the server's certificates in c.shown. secure is nil for plain text.
-func (c connector) noteCertificates(secure *tls.Config) {
+// recordCertificates makes the next TLS handshake store the server's certificates in c.shown. secure is nil for plain text.
+func (c connector) recordCertificates(secure *tls.Config) {
 	if secure == nil {
 		return
 	}

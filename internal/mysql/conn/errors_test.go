@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestOnlyTheKernelAndSilenceCountAsSignsOfDeath(t *testing.T) {
+func TestOnlyNetworkErrorsAndTimeoutsSuggestDeadServer(t *testing.T) {
 	dial := func(err error) error {
 		return &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", err)}
 	}

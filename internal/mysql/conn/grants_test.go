@@ -90,7 +90,7 @@ func TestGrantsNameOnlyPrivilegesThatExist(t *testing.T) {
 	assert.NotContains(t, PrivilegesAt("8.4.0", ControlPrivileges), "SET_USER_ID")
 }
 
-func TestCommonGrantsAreAlikeForEverySeries(t *testing.T) {
+func TestCommonGrantsAreTheSameForEveryMySQLSeries(t *testing.T) {
 	for _, statement := range CommonGrants(accounts) {
 		assert.Equal(t, asReadBy(t, "8.0.34", statement), asReadBy(t, "9.7.4", statement))
 	}

@@ -26,8 +26,8 @@ func (a Account) Passwords() []string {
 	return []string{a.Password}
 }
 
-// try calls login with each password, until one is not refused. It returns that one, or else the newest.
-func (a Account) try(login func(password string) error) (string, error) {
+// tryPasswords calls login with each password, until one is not refused. It returns that one, or else the newest.
+func (a Account) tryPasswords(login func(password string) error) (string, error) {
 	all := a.Passwords()
 	for _, password := range all {
 		if err := login(password); len(all) == 1 || ErrorNumber(err) != CodeAccessDenied {
@@ -50,7 +50,7 @@ type keyringConnector struct {
 
 // Connect implements driver.Connector.
 func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err error) {
-	_, err = c.account.try(func(password string) (err error) {
+	_, err = c.account.tryPasswords(func(password string) (err error) {
 		once, config := c.connector, *c.config
 		config.Passwd, once.config = password, &config
 		cn, err = once.Connect(ctx)
@@ -66,7 +66,7 @@ func (l Login) Accepted(ctx context.Context) Account {
 	if all := account.Passwords(); len(all) == 1 {
 		return Account{User: account.User, Password: all[0]}
 	}
-	password, _ := account.try(func(password string) error {
+	password, _ := account.tryPasswords(func(password string) error {
 		l.Account = Account{User: account.User, Password: password}
 		s := Open(ctx, l, ForReading)
 		defer s.Close()

@@ -33,8 +33,8 @@ func Column[T any](ctx context.Context, q Querier, query string, args ...any) (v
 	return values, err
 }
 
-// Texts runs a query and returns all rows as strings, exactly as the server sent them. NULL is empty.
-func Texts(ctx context.Context, q Querier, query string) (all [][]string, err error) {
+// QueryStrings runs a query and returns all rows as strings, exactly as the server sent them. NULL is empty.
+func QueryStrings(ctx context.Context, q Querier, query string) (all [][]string, err error) {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {
 		return nil, WithoutValues(err)

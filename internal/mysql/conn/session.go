@@ -49,7 +49,7 @@ func Open(ctx context.Context, cfg Login, why Purpose) *Session {
 	dialer, d := net.Dialer{Timeout: ConnectTimeout}, s.Login.DriverConfig()
 	if why == ForReading {
 		d.MultiStatements = true
-		d.ConnectionAttributes += "," + ReadsOnly + ":1"
+		d.ConnectionAttributes += "," + ReadOnlyAttribute + ":1"
 	}
 	stop := func() bool { return false }
 	defer func() { stop() }()
@@ -157,8 +157,8 @@ func (s *Session) Grants(ctx context.Context) (lines []string, err error) {
 	return s.Lines(ctx, "log in as "+s.Login.Account.User, GrantsSQL)
 }
 
-// With opens a session, runs f on it, and closes it. cfg.Timeout limits the login and f together. op is the prefix of errors.
-func With(ctx context.Context, cfg Login, op string, f func(context.Context, *sql.Conn) error) error {
+// WithSession opens a session, runs f on it, and closes it. cfg.Timeout limits the login and f together. op is the prefix of errors.
+func WithSession(ctx context.Context, cfg Login, op string, f func(context.Context, *sql.Conn) error) error {
 	cfg, err := cfg.WithDefaults()
 	if err != nil {
 		return err

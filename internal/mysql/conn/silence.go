@@ -19,9 +19,9 @@ func (e *SilenceError) Error() string {
 	return fmt.Sprintf("the MySQL server %s has not answered for %s", e.Addr, e.For)
 }
 
-// WhileAnswering returns a context for long statements, and pings the server on a separate session. The context is canceled with a
+// CancelOnSilence returns a context for long statements, and pings the server on a separate session. The context is canceled with a
 // *SilenceError if the server does not answer for limit. A refusal counts as an answer, because the caller's own statements report it.
-func WhileAnswering(ctx context.Context, l Login, limit time.Duration) (_ context.Context, stop func()) {
+func CancelOnSilence(ctx context.Context, l Login, limit time.Duration) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	silence := time.AfterFunc(limit, func() { cancel(&SilenceError{l.Addr, limit}) })
 	l.Timeout = limit

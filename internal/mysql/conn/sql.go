@@ -18,6 +18,6 @@ const (
 	// needsCertificateSQL asks whether a user must present a client certificate. It needs SELECT on all of mysql.user.
 	needsCertificateSQL = `SELECT COUNT(*) > 0 FROM mysql.user WHERE User = ? AND ssl_type IN ('X509', 'SPECIFIED')`
 
-	// ReadsOnly is the connection attribute that marks a read-only session. A new leading watcher does not kill such sessions.
-	ReadsOnly = "failoverd_reads_only"
+	// ReadOnlyAttribute is the connection attribute that marks a read-only session. A new leading watcher does not kill such sessions.
+	ReadOnlyAttribute = "failoverd_reads_only"
 )

@@ -34,7 +34,7 @@ func checkBinlogExpiry(examinations []Examination) (out []Finding) {
 		if longest == 0 || x.Facts == nil || x.Server.Seat == topology.Dump || x.delay() > 0 {
 			continue
 		}
-		kept, setting := binlogsKept(x.gathered.Boot)
+		kept, setting := binlogRetention(x.gathered.Boot)
 		found := fmt.Sprintf("%s, and %s has a delay of %s", setting, replica, longest)
 		if kept == 0 || kept > longest.Std() {
 			out = append(out, x.at.met("binlog-expiry", found))
@@ -64,8 +64,8 @@ func (x Examination) delay() topology.Duration {
 // expireDays exists in MySQL 8.0 alone, and counts while expireSeconds is 0.
 const expireSeconds, expireDays = "binlog_expire_logs_seconds", "expire_logs_days"
 
-// binlogsKept returns how long a server keeps its binary logs, 0 for ever, and the setting that says so.
-func binlogsKept(values mysql.BootValues) (time.Duration, string) {
+// binlogRetention returns how long a server keeps its binary logs, 0 for ever, and the setting that says so.
+func binlogRetention(values mysql.BootValues) (time.Duration, string) {
 	const autoPurge = "binlog_expire_logs_auto_purge"
 	seconds, _ := strconv.Atoi(values[expireSeconds].Now)
 	days, _ := strconv.Atoi(values[expireDays].Now)

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAdoptWritesTheDelay(t *testing.T) {
+func TestDiscoveryRecordsSourceDelayInInventory(t *testing.T) {
 	const hour = topology.Duration(time.Hour)
 	star := drawn("a", "b<a+", "c<a")
 	star[1].facts.Link.Delay = hour
@@ -29,7 +29,7 @@ func TestAdoptWritesTheDelay(t *testing.T) {
 	assert.Zero(t, candidate.Delay, "the only replica stays one that can be promoted")
 }
 
-func TestBinaryLogsMustOutlastTheDelay(t *testing.T) {
+func TestDoctorRequiresBinlogRetentionAboveReplicaDelay(t *testing.T) {
 	const twice = "SET PERSIST binlog_expire_logs_seconds = 172800"
 	for name, c := range map[string]struct {
 		values mysql.BootValues

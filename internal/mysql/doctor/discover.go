@@ -75,11 +75,11 @@ func (w *discovery) visit(ctx context.Context, addr, uuid string) error {
 	control := conn.Login{Addr: addr, Account: w.credentials.Control, TLS: w.credentials.TLS}
 	var facts topology.Facts
 	var place string
-	err := conn.With(ctx, control, "discover "+addr, func(ctx context.Context, cn *sql.Conn) (err error) {
+	err := conn.WithSession(ctx, control, "discover "+addr, func(ctx context.Context, cn *sql.Conn) (err error) {
 		if err := cn.QueryRowContext(ctx, instanceSQL).Scan(&place); err != nil {
 			return err
 		}
-		facts, err = mysql.LookAt(ctx, cn)
+		facts, err = mysql.ReadFacts(ctx, cn)
 		return err
 	})
 	if err != nil {
@@ -164,7 +164,7 @@ type replicaRow struct{ host, port, uuid string }
 // replicasOf returns a server's replicas as SHOW REPLICAS lists them, and the hosts that they are connected from.
 func (w *discovery) replicasOf(ctx context.Context, addr string) (replicas []replicaRow, peers []string, err error) {
 	cfg := conn.Login{Addr: addr, Account: w.credentials.Replication.Account, TLS: w.credentials.TLS}
-	err = conn.With(ctx, cfg, "list replicas of "+addr, func(ctx context.Context, cn *sql.Conn) error {
+	err = conn.WithSession(ctx, cfg, "list replicas of "+addr, func(ctx context.Context, cn *sql.Conn) error {
 		var id, port, source int64
 		var host, uuid string
 		err := conn.EachRow(ctx, cn, replicasSQL, []any{&id, &host, &port, &source, &uuid}, func() {

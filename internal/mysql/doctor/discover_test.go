@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-// TestDiscoverTakesADumpServiceForNoServer: it reads the binary log as a replica does.
-func TestDiscoverTakesADumpServiceForNoServer(t *testing.T) {
+// TestDiscoverIgnoresDumpServiceConnection: it reads the binary log as a replica does.
+func TestDiscoverIgnoresDumpServiceConnection(t *testing.T) {
 	replicating(t)
 	source := mysqltest.Servers.Started().Server("a")
 	reader := mysql.Config{Addr: source.Addr(), Account: credentials.Replication.Account}
@@ -29,9 +29,9 @@ func TestDiscoverTakesADumpServiceForNoServer(t *testing.T) {
 	}, func() (bool, error) { return true, nil }))
 }
 
-// TestDiscoverNamesATwin: a replica that was made from its source's files, auto.cnf included, does not replicate. A walk
+// TestDiscoverReportsDuplicateServerUUID: a replica that was made from its source's files, auto.cnf included, does not replicate. A walk
 // that starts there would see only this server.
-func TestDiscoverNamesATwin(t *testing.T) {
+func TestDiscoverReportsDuplicateServerUUID(t *testing.T) {
 	replicating(t)
 	c, ctx := mysqltest.Servers.Started(), t.Context()
 	source, twin := c.Server("a"), c.Server("b")
@@ -58,7 +58,7 @@ func TestDiscoverNamesATwin(t *testing.T) {
 	}
 }
 
-func TestNamesThatAreAddressesAreToldOf(t *testing.T) {
+func TestDiscoverWarnsOfServersNamedByIPAddress(t *testing.T) {
 	found := ipNameFindings(topology.Chain{Servers: []topology.Server{{Name: "10.0.0.1", Host: "10.0.0.1"},
 		{Name: "db2", Host: "db2.example.org"}}})
 	require.Len(t, found, 1)

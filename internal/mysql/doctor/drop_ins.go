@@ -21,21 +21,21 @@ const (
 	markStop2, markRewind2 = "failoverd-stop-2", "failoverd-rewind-2"
 )
 
-// dropIns holds the markers that failoverd's systemd drop-ins leave in a running mysqld. They show how it was started.
-type dropIns struct {
+// dropInMarkers holds the markers that failoverd's systemd drop-ins leave in a running mysqld. They show how it was started.
+type dropInMarkers struct {
 	marks []string
 	// packageSocket is the socket of a mysqld that the postinst of a package started for itself. It is empty for any other.
 	packageSocket string
 }
 
-// readDropIns reads the markers of the systemd drop-ins. An account that may not read them sees none.
-func readDropIns(ctx context.Context, cn *sql.Conn) dropIns {
+// readDropInMarkers reads the markers of the systemd drop-ins. An account that may not read them sees none.
+func readDropInMarkers(ctx context.Context, cn *sql.Conn) dropInMarkers {
 	var marks, socket sql.NullString
 	_ = cn.QueryRowContext(ctx, dropInMarkersSQL).Scan(&marks, &socket)
-	return dropIns{marks: strings.Split(marks.String, ","), packageSocket: socket.String}
+	return dropInMarkers{marks: strings.Split(marks.String, ","), packageSocket: socket.String}
 }
 
-func (d dropIns) has(mark string) bool { return slices.Contains(d.marks, mark) }
+func (d dropInMarkers) has(mark string) bool { return slices.Contains(d.marks, mark) }
 
 const (
 	notWaiting = "commits do not wait for another server"
@@ -44,7 +44,7 @@ const (
 )
 
 // stopFinding checks that systemd makes mysqld read-only before it stops it.
-func (d dropIns) stopFinding(at position, name string) Finding {
+func (d dropInMarkers) stopFinding(at serverContext, name string) Finding {
 	switch {
 	case d.packageSocket != "":
 		f := at.unmet(name, "this mysqld runs outside its unit: the upgrade of a package started it, and waits for it")
@@ -60,7 +60,7 @@ func (d dropIns) stopFinding(at position, name string) Finding {
 
 // handOverFinding checks that stopping a master's mysqld triggers a switchover first. It returns a zero Finding while stopFinding asks
 // for the drop-in.
-func (d dropIns) handOverFinding(at position, name string) Finding {
+func (d dropInMarkers) handOverFinding(at serverContext, name string) Finding {
 	switch {
 	case !d.has(markStop) && at.chain.Policy.Durability != topology.Async:
 		return Finding{}
@@ -76,7 +76,7 @@ func (d dropIns) handOverFinding(at position, name string) Finding {
 }
 
 // rewindFinding checks that "failoverd rewind" ran before this mysqld started.
-func (d dropIns) rewindFinding(at position, name string) Finding {
+func (d dropInMarkers) rewindFinding(at serverContext, name string) Finding {
 	switch ran, current := d.has(markRewind), d.has(markRewind2); {
 	case at.chain.Policy.Durability == topology.Async:
 		return at.met(name, notWaiting)

@@ -23,15 +23,15 @@ type Examination struct {
 	// Facts are nil when no account could log in.
 	Facts    *topology.Facts
 	Findings []Finding
-	at       position
+	at       serverContext
 	gathered serverState
 	version  string // empty if it could not be read
-	lacking  []lackingGrants
+	lacking  []missingGrants
 }
 
 // Examine checks one server and its accounts, without the requirements that need its chain. It changes nothing. Errors become findings.
 func Examine(ctx context.Context, server topology.Server, c mysql.Credentials) Examination {
-	return examineAll(ctx, Alone(server), c)[0]
+	return examineAll(ctx, SingleServerChain(server), c)[0]
 }
 
 // controlAccount and replicationAccount name two requirements that doctor checks by logging in.
@@ -41,14 +41,14 @@ const controlAccount, replicationAccount = "control-account", "replication-accou
 const HeartbeatTable = "heartbeat-table"
 
 // examine checks the version and failoverd's three accounts on the server at.server, and reads its state. examineAll checks that state.
-func examine(ctx context.Context, at position, c mysql.Credentials) Examination {
+func examine(ctx context.Context, at serverContext, c mysql.Credentials) Examination {
 	server := at.server
 	x := Examination{Server: server, at: at}
 	control := x.openSession(ctx, c, c.Control, versionSQL)
 	defer control.Close()
 	version, contact, err := sessionVersion(ctx, control)
 	if version == "" && !contact.Missed() {
-		version, contact, err = versionOf(ctx, server, c)
+		version, contact, err = queryVersion(ctx, server, c)
 	}
 	if version == "" {
 		x.add(unreachableFinding(at, contact, err, c.Probe))
@@ -90,9 +90,9 @@ func (x *Examination) openSession(ctx context.Context, c mysql.Credentials, a my
 
 func (x *Examination) add(f Finding) { x.Findings = append(x.Findings, f) }
 
-// versionOf reads VERSION() on a new connection with the control account, or with the probe account if the server rejects that login.
+// queryVersion reads VERSION() on a new connection with the control account, or with the probe account if the server rejects that login.
 // It sets no session variables, because MariaDB lacks some of them. contact says how the server answered.
-func versionOf(ctx context.Context, server topology.Server, c mysql.Credentials) (version string, contact topology.Contact, err error) {
+func queryVersion(ctx context.Context, server topology.Server, c mysql.Credentials) (version string, contact topology.Contact, err error) {
 	for _, account := range []mysql.Account{c.Control, c.Probe} {
 		cfg, wrong := conn.Login{Addr: server.Addr(), Account: account, TLS: c.TLS}.WithDefaults()
 		if wrong != nil {
@@ -120,7 +120,7 @@ func versionWithoutSettings(ctx context.Context, cfg conn.Login) (version string
 }
 
 // unreachableFinding returns the finding for a server that could not be read. The remedy depends on contact and err, and may name account.
-func unreachableFinding(at position, contact topology.Contact, err error, account mysql.Account) Finding {
+func unreachableFinding(at serverContext, contact topology.Contact, err error, account mysql.Account) Finding {
 	server, f := at.server, at.unmet("reachable", fmt.Sprintf("%s: %v", contact, cause.Plain(err)))
 	switch contact {
 	case topology.Refused:
@@ -160,7 +160,7 @@ func (x *Examination) checkAccount(ctx context.Context, name string, g *conn.Ses
 	if grave {
 		find = x.at.unmet
 	}
-	x.lacking = append(x.lacking, lackingGrants{finding: len(x.Findings), account: a, missing: missing})
+	x.lacking = append(x.lacking, missingGrants{finding: len(x.Findings), account: a, missing: missing})
 	x.add(find(name, "lacks "+strings.Join(missing, ", ")))
 	return !grave
 }
@@ -195,13 +195,13 @@ func (x *Examination) checkReplicationAccount(ctx context.Context, control *conn
 }
 
 // readServer reads the state of at.server, with by as its session. If the policy has a write probe, it also tests the heartbeat table.
-func readServer(ctx context.Context, at position, c mysql.Credentials, by *conn.Session) (serverState, error) {
+func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *conn.Session) (serverState, error) {
 	e := serverState{place: at, probe: mysql.Account{User: c.Probe.User}}
 	err := by.Do(ctx, "examine", func(ctx context.Context, cn *sql.Conn) (err error) {
 		if e.Inspection, err = mysql.Inspect(ctx, by, cn, dropInMarkersSQL, namedHostsSQL); err != nil {
 			return err
 		}
-		e.dropIns = readDropIns(ctx, cn)
+		e.dropIns = readDropInMarkers(ctx, cn)
 		e.keys = readKeys(ctx, cn, by.Certificates)
 		if e.named.unasked = by.Login.Account != c.Control; !e.named.unasked {
 			e.named = readNamedHosts(ctx, cn)
@@ -219,7 +219,7 @@ func readServer(ctx context.Context, at position, c mysql.Credentials, by *conn.
 	if err != nil || at.chain.Policy.WriteProbe == 0 {
 		return e, err
 	}
-	e.heartbeat = mysql.TryHeartbeat(ctx, conn.Login{Addr: at.server.Addr(), Account: c.Probe, TLS: c.TLS})
+	e.heartbeat = mysql.CheckHeartbeatAccess(ctx, conn.Login{Addr: at.server.Addr(), Account: c.Probe, TLS: c.TLS})
 	return e, nil
 }
 
@@ -233,7 +233,7 @@ func examineAll(ctx context.Context, chain topology.Chain, c mysql.Credentials) 
 	out := make([]Examination, len(chain.Servers))
 	var all sync.WaitGroup
 	for i, s := range chain.Servers {
-		all.Go(func() { out[i] = examine(ctx, positionIn(chain, s), c) })
+		all.Go(func() { out[i] = examine(ctx, newServerContext(chain, s), c) })
 	}
 	all.Wait()
 	adviseGrants(out)

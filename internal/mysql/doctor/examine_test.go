@@ -39,7 +39,7 @@ func finding(t *testing.T, findings []Finding, server, requirement string) Findi
 	return Finding{}
 }
 
-func TestExamineFindsWhatIsBroken(t *testing.T) {
+func TestExamineReportsMisconfiguredServer(t *testing.T) {
 	replicating(t)
 	c, ctx := mysqltest.Servers.Started(), t.Context()
 	persist := []string{"SET PERSIST_ONLY super_read_only = ON", "SET PERSIST_ONLY rpl_semi_sync_replica_enabled = OFF",
@@ -165,7 +165,7 @@ func TestExamineFindsWhatIsBroken(t *testing.T) {
 	})
 }
 
-func TestDoctorNamesOutsidersDoubtWeakLinksAndPreparedXA(t *testing.T) {
+func TestDoctorReportsUnknownReplicasDoubtWeakTLSAndPreparedXA(t *testing.T) {
 	a, b, c := replicating(t)
 	ctx := t.Context()
 	seated := func(n node, seat topology.Seat) topology.Server {
@@ -233,7 +233,7 @@ func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {
 	assert.Equal(t, Fail, finding(t, findings, "", "one-master").Level)
 }
 
-func TestDoctorTellsWhatAServerLeavesOut(t *testing.T) {
+func TestDoctorReportsFiltersThatLeaveDataOut(t *testing.T) {
 	a, ctx := mysqltest.Filtering(t), t.Context()
 	findings := Examine(ctx, topology.Server{Name: "a", Host: a.Host, Port: a.Port}, credentials).Findings
 	for name, found := range map[string]string{"filters": "replicate_ignore_db = logs", "binlog-filters": "binlog_ignore_db = logs",

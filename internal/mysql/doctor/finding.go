@@ -37,8 +37,8 @@ func (f Finding) withRemedy(mend string) Finding {
 	return f
 }
 
-// position is a server together with its chain and its roles there (master, semi-sync replica). Its methods create its findings.
-type position struct {
+// serverContext is a server together with its chain and its roles there (master, semi-sync replica). Its methods create its findings.
+type serverContext struct {
 	chain    topology.Chain
 	server   topology.Server
 	isMaster bool
@@ -47,20 +47,22 @@ type position struct {
 }
 
 // wholeChain creates the findings that are about the chain and name no server.
-var wholeChain position
+var wholeChain serverContext
 
 // serverNamed returns a context for findings that holds only a server's name.
-func serverNamed(name string) position { return position{server: topology.Server{Name: name}} }
+func serverNamed(name string) serverContext {
+	return serverContext{server: topology.Server{Name: name}}
+}
 
-// Alone returns a chain of only this server, so that a server can be examined before it belongs to a product.
-func Alone(server topology.Server) topology.Chain {
+// SingleServerChain returns a chain of only this server, so that a server can be examined before it belongs to a product.
+func SingleServerChain(server topology.Server) topology.Chain {
 	server.Seat, server.Standing = "", topology.In
 	return topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{server}}
 }
 
-// positionIn returns the server together with its roles in the chain.
-func positionIn(chain topology.Chain, server topology.Server) position {
-	p := position{chain: chain, server: server, isMaster: server.Name == chain.Master()}
+// newServerContext returns the server together with its roles in the chain.
+func newServerContext(chain topology.Chain, server topology.Server) serverContext {
+	p := serverContext{chain: chain, server: server, isMaster: server.Name == chain.Master()}
 	if chain.Policy.Durability == topology.SemiSync && !p.isMaster {
 		p.acks = slices.Contains(chain.Policy.Ackers, server.Seat) && server.Promote != topology.PromoteNever || chain.IsAcker(server.Name)
 		p.mayAck = p.acks || chain.NextAcker() == server.Name
@@ -69,7 +71,7 @@ func positionIn(chain topology.Chain, server topology.Server) position {
 }
 
 // criticalRoles returns the roles that the server has or may get in a failover. It is empty unless it is the master or p.mayAck is set.
-func (p position) criticalRoles() topology.Role {
+func (p serverContext) criticalRoles() topology.Role {
 	switch {
 	case p.isMaster:
 		return topology.AsMaster | topology.AsSource
@@ -80,25 +82,25 @@ func (p position) criticalRoles() topology.Role {
 }
 
 // met returns an OK finding for the named requirement. found describes the observed state.
-func (p position) met(name, found string) Finding {
+func (p serverContext) met(name, found string) Finding {
 	return Finding{Requirement: name, Server: p.server.Name, Level: OK, Found: found, Why: topology.RequirementNamed(name).Why}
 }
 
 // warning returns a Warn finding for an inconclusive or harmless check of the named requirement. found describes the observed state.
-func (p position) warning(name, found string) Finding {
+func (p serverContext) warning(name, found string) Finding {
 	f := p.met(name, found)
 	f.Level, f.Mend = Warn, topology.RequirementNamed(name).MendAt(cmp.Or(p.chain.Product, "PRODUCT"), p.server.Name)
 	return f
 }
 
 // unmet is unmetRequirement for the requirement with this name: it returns a Warn or Fail finding. found describes the observed state.
-func (p position) unmet(name, found string) Finding {
+func (p serverContext) unmet(name, found string) Finding {
 	return p.unmetRequirement(topology.RequirementNamed(name), found)
 }
 
 // unmetRequirement returns the finding that the server fails r. found describes the observed state.
 // The level is Fail if r is an error at every server (r.Error) or matters for one of this server's criticalRoles. Otherwise it is Warn.
-func (p position) unmetRequirement(r topology.Requirement, found string) Finding {
+func (p serverContext) unmetRequirement(r topology.Requirement, found string) Finding {
 	f := p.warning(r.Name, found)
 	if r.SemiSync && p.chain.Policy.Durability != topology.SemiSync {
 		r.Bars, r.Weakens = 0, 0

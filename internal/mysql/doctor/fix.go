@@ -27,7 +27,7 @@ type Fix struct {
 	// Note is an optional remark for the operator, such as when the fix takes effect.
 	Note string
 
-	at position
+	at serverContext
 }
 
 // Unfixed is a finding that doctor cannot fix, with the reason why.
@@ -45,7 +45,7 @@ func PlanFixes(ctx context.Context, chain topology.Chain, c mysql.Credentials) (
 			if f.Level == OK {
 				continue
 			}
-			change, reason := repairOf(f.Requirement, x.gathered)
+			change, reason := planRepair(f.Requirement, x.gathered)
 			if reason != "" {
 				left = append(left, Unfixed{f, reason})
 				continue
@@ -56,7 +56,7 @@ func PlanFixes(ctx context.Context, chain topology.Chain, c mysql.Credentials) (
 	if len(chain.Servers) > 1 {
 		for _, f := range chainFindings(chain, examinations) {
 			if f.Level != OK {
-				_, reason := repairOf(f.Requirement, serverState{})
+				_, reason := planRepair(f.Requirement, serverState{})
 				left = append(left, Unfixed{f, reason})
 			}
 		}
@@ -85,7 +85,7 @@ func (f Fix) Apply(ctx context.Context, c mysql.Credentials) (after string, err 
 	if now.Level == OK {
 		return now.Found, nil
 	}
-	change, reason := repairOf(f.Requirement, e)
+	change, reason := planRepair(f.Requirement, e)
 	if reason != "" {
 		return "", fmt.Errorf("%s: this can no longer be repaired here: %s", op, reason)
 	}
@@ -150,8 +150,8 @@ func awaitAcknowledgement(ctx context.Context, master *conn.Session) bool {
 	}
 }
 
-// change holds the SQL statements that a Fix runs, including those that must run even after a failure.
-type change struct {
+// sqlChange holds the SQL statements that a Fix runs, including those that must run even after a failure.
+type sqlChange struct {
 	statements []string
 	finally    []string // run whatever became of the others
 	note       string
@@ -159,10 +159,10 @@ type change struct {
 }
 
 // all returns every statement of the change, in the order of execution.
-func (c change) all() []string { return append(slices.Clone(c.statements), c.finally...) }
+func (c sqlChange) all() []string { return append(slices.Clone(c.statements), c.finally...) }
 
 // run executes c.statements until one fails. It then always executes c.finally, even if ctx is done.
-func (c change) run(ctx context.Context, cfg conn.Login) error {
+func (c sqlChange) run(ctx context.Context, cfg conn.Login) error {
 	err := runStatements(ctx, cfg, c.statements)
 	if len(c.finally) == 0 {
 		return err
@@ -172,7 +172,7 @@ func (c change) run(ctx context.Context, cfg conn.Login) error {
 
 // runStatements runs the statements in a session of their own, until one fails.
 func runStatements(ctx context.Context, cfg conn.Login, statements []string) error {
-	return conn.With(ctx, cfg, "change", func(ctx context.Context, cn *sql.Conn) error {
+	return conn.WithSession(ctx, cfg, "change", func(ctx context.Context, cn *sql.Conn) error {
 		for _, statement := range statements {
 			if _, err := cn.ExecContext(ctx, statement); err != nil {
 				return fmt.Errorf("%s: %w", statement, err)

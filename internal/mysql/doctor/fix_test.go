@@ -27,7 +27,7 @@ func shop(policy topology.Policy) topology.Chain {
 	return chain
 }
 
-func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
+func TestFixRepairsSettingsOnRunningServers(t *testing.T) {
 	replicating(t)
 	c, ctx := mysqltest.Servers.Started(), t.Context()
 	exec := func(server string, statements ...string) {
@@ -92,7 +92,7 @@ func TestFixMendsWhatCanBeMendedWhileTheServersWork(t *testing.T) {
 }
 
 // What --fix does not do, and why not.
-func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
+func TestFixDoesNotDisturbAckersOrWritableServers(t *testing.T) {
 	settled := topology.Facts{SuperReadOnly: true,
 		Link: &topology.Link{IO: topology.On, SQL: topology.On, Heartbeat: topology.Duration(30 * time.Second)}}
 	with := func(change func(*serverState)) serverState {
@@ -147,7 +147,7 @@ func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 		{"the heartbeat table at a replica", "heartbeat-table", with(func(*serverState) {}), "left: the table comes from the master"},
 		{"what is new", "no-such-requirement", with(func(*serverState) {}), "left: only a person"},
 	} {
-		change, reason := repairOf(c.requirement, c.e)
+		change, reason := planRepair(c.requirement, c.e)
 		got := strings.Join(change.all(), "; ")
 		if reason != "" {
 			got = "left: " + reason
@@ -156,7 +156,7 @@ func TestFixLeavesAckersAndOpenServersAlone(t *testing.T) {
 	}
 }
 
-func TestEveryRequirementIsFixedOrLeftForAReason(t *testing.T) {
+func TestEveryRequirementHasAFixOrAReasonForNone(t *testing.T) {
 	for _, r := range topology.Requirements {
 		fixed, left := r.Repair.Kind != topology.Manual, r.Repair.Note != ""
 		assert.True(t, fixed || left || r.Bars|r.Weakens == 0, r.Name)
@@ -165,7 +165,7 @@ func TestEveryRequirementIsFixedOrLeftForAReason(t *testing.T) {
 
 // The receiver may be given another heartbeat while the applier still has work: the
 // relay log stays, though the source is gone for good.
-func TestChangingTheHeartbeatKeepsTheRelayLogWhileTheApplierRuns(t *testing.T) {
+func TestHeartbeatChangeKeepsRelayLogWhileApplierRuns(t *testing.T) {
 	a, b, _ := replicating(t)
 	ctx := t.Context()
 	lock, err := b.mysqld.DB().Conn(ctx)
@@ -183,7 +183,7 @@ func TestChangingTheHeartbeatKeepsTheRelayLogWhileTheApplierRuns(t *testing.T) {
 	require.False(t, before.Link.Received.Minus(before.Executed).Empty())
 	cfg := conn.Login{Addr: b.mysqld.Addr(), Account: credentials.Control, Timeout: fixTimeout}
 	began := time.Now()
-	require.NoError(t, change{statements: []string{mysql.StopReceiverSQL, mysql.HeartbeatPeriodSQL},
+	require.NoError(t, sqlChange{statements: []string{mysql.StopReceiverSQL, mysql.HeartbeatPeriodSQL},
 		finally: []string{mysql.StartReceiverSQL}}.run(ctx, cfg))
 	t.Logf("stopped, changed and started in %s", time.Since(began))
 	after, err := b.server.Look(ctx)

@@ -20,8 +20,8 @@ func isOptional(privilege string, missing []string) bool {
 	return slices.Contains(optionalPrivileges, privilege) || hasSuper && slices.Contains(partOfSuper, privilege)
 }
 
-// lackingGrants are the privileges that an account lacks at one server. finding is an index into Examination.Findings.
-type lackingGrants struct {
+// missingGrants are the privileges that an account lacks at one server. finding is an index into Examination.Findings.
+type missingGrants struct {
 	finding int
 	account conn.Account
 	missing []string
@@ -49,7 +49,7 @@ func adviseGrants(all []Examination) {
 
 // remedy returns the SQL that grants the missing privileges. It keeps a privilege that some server does not know out of the binary log,
 // because that server's applier would stop at it.
-func (l lackingGrants) remedy(everywhere func(privilege string) bool, readOnly bool) string {
+func (l missingGrants) remedy(everywhere func(privilege string) bool, readOnly bool) string {
 	var logged, local []string
 	for _, m := range l.missing {
 		if strings.HasPrefix(m, "SELECT ON performance_schema.") {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAdvisedGrantStopsNoReplica(t *testing.T) {
+func TestSuggestedGrantDoesNotBreakReplication(t *testing.T) {
 	const tag, old = "GRANT TRANSACTION_GTID_TAG ON *.* TO 'c'@'%'", "GRANT SET_USER_ID ON *.* TO 'c'@'%'"
 	for name, c := range map[string]struct {
 		privilege, here, other string
@@ -28,7 +28,7 @@ func TestAdvisedGrantStopsNoReplica(t *testing.T) {
 		server := topology.Server{Seat: topology.Slave}
 		all := []Examination{{Server: server, version: c.other}, {Server: server, version: c.here, Findings: make([]Finding, 1),
 			Facts:   &topology.Facts{SuperReadOnly: c.readOnly},
-			lacking: []lackingGrants{{account: conn.Account{User: "c"}, missing: []string{c.privilege + " ON *.*"}}}}}
+			lacking: []missingGrants{{account: conn.Account{User: "c"}, missing: []string{c.privilege + " ON *.*"}}}}}
 		adviseGrants(all)
 		assert.Equal(t, c.want, all[1].Findings[0].Mend, name)
 	}

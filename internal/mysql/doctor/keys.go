@@ -79,7 +79,7 @@ func checkKeys(examinations []Examination, now time.Time) (out []Finding) {
 }
 
 // checkCertificate warns of a server without TLS, and from 30 days before its certificate expires.
-func (k serverKeys) checkCertificate(at position, now time.Time) Finding {
+func (k serverKeys) checkCertificate(at serverContext, now time.Time) Finding {
 	if len(k.certificates) == 0 {
 		return at.unmet("server-tls", "it offers no TLS that failoverd speaks")
 	}

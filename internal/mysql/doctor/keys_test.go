@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestKeysThatBreakLoginsAfterAPromotionAreNamed(t *testing.T) {
+func TestDoctorReportsKeysThatBreakLoginsAfterPromotion(t *testing.T) {
 	now := time.Now()
 	signedBy := func(ca string) []*x509.Certificate {
 		return []*x509.Certificate{{NotAfter: now.AddDate(1, 0, 0)}, {RawSubjectPublicKeyInfo: []byte(ca)}}
@@ -25,7 +25,7 @@ func TestKeysThatBreakLoginsAfterAPromotionAreNamed(t *testing.T) {
 			assert.Contains(t, found[0], want)
 		}
 	}
-	assert.Equal(t, OK, master.checkCertificate(position{}, now).Level)
-	assert.Equal(t, Warn, master.checkCertificate(position{}, now.AddDate(1, 0, -7)).Level)
-	assert.Equal(t, Warn, serverKeys{}.checkCertificate(position{}, now).Level)
+	assert.Equal(t, OK, master.checkCertificate(serverContext{}, now).Level)
+	assert.Equal(t, Warn, master.checkCertificate(serverContext{}, now.AddDate(1, 0, -7)).Level)
+	assert.Equal(t, Warn, serverKeys{}.checkCertificate(serverContext{}, now).Level)
 }

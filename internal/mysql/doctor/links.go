@@ -69,7 +69,7 @@ func tlsGrade(t topology.LinkTLS) int {
 
 // checkLinkTLS checks that tls, the TLS of this server's link, is on, and no weaker than configured or required of another link.
 // drift is the caller's comparison with the configuration: it is not empty if the link is weaker.
-func checkLinkTLS(at position, facts map[string]topology.Facts, tls topology.LinkTLS, drift string) Finding {
+func checkLinkTLS(at serverContext, facts map[string]topology.Facts, tls topology.LinkTLS, drift string) Finding {
 	grade := tlsGrade(tls)
 	switch {
 	case drift != "":
@@ -90,15 +90,15 @@ func checkLinkTLS(at position, facts map[string]topology.Facts, tls topology.Lin
 
 // checkVersions returns a finding if the servers run different MySQL release series.
 func checkVersions(chain topology.Chain, facts map[string]topology.Facts) []Finding {
-	mix := chain.Fitness(facts).Mix()
+	mix := chain.Fitness(facts).VersionMix()
 	if mix == "" {
 		return nil
 	}
-	return []Finding{position{chain: chain}.unmet("one-version", mix)}
+	return []Finding{serverContext{chain: chain}.unmet("one-version", mix)}
 }
 
 // checkSource checks that the server, whose status is f, replicates from the source that the chain assigns it. The master must have none.
-func checkSource(at position, facts map[string]topology.Facts, f topology.Facts) Finding {
+func checkSource(at serverContext, facts map[string]topology.Facts, f topology.Facts) Finding {
 	want, hasSource := at.chain.Server(at.chain.SourceOf(at.server.Name))
 	switch {
 	case !hasSource && f.Link == nil:
@@ -118,7 +118,7 @@ func checkSource(at position, facts map[string]topology.Facts, f topology.Facts)
 }
 
 // checkReadOnly checks that the server is read-only, unless it is the master.
-func checkReadOnly(at position, f topology.Facts) Finding {
+func checkReadOnly(at serverContext, f topology.Facts) Finding {
 	switch {
 	case at.isMaster:
 		return at.met("closed", fmt.Sprintf("master, open: %t", f.Open()))
@@ -129,7 +129,7 @@ func checkReadOnly(at position, f topology.Facts) Finding {
 }
 
 // checkEventScheduler checks that a replica's event_scheduler is ON if the master's is.
-func checkEventScheduler(at position, master, f topology.Facts) Finding {
+func checkEventScheduler(at serverContext, master, f topology.Facts) Finding {
 	here, mend := f.Settings["event_scheduler"], "SET PERSIST event_scheduler = ON"
 	switch {
 	case here == "ON" || master.Settings["event_scheduler"] != "ON":
@@ -142,7 +142,7 @@ func checkEventScheduler(at position, master, f topology.Facts) Finding {
 
 // checkErrant checks that the replica, whose status is f, has executed no transaction that the master lacks.
 // It ignores GTIDs with the master's UUID, because a healthy replica can be briefly ahead in those.
-func checkErrant(at position, master, f topology.Facts) Finding {
+func checkErrant(at serverContext, master, f topology.Facts) Finding {
 	if errant := f.Executed.Minus(master.Executed).Minus(master.Imported).WithoutServer(master.UUID); !errant.Empty() {
 		return at.unmet(Errant, errant.String())
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDoctorNamesAMixOfVersions(t *testing.T) {
+func TestDoctorReportsMixedMySQLVersions(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	assert.Empty(t, checkVersions(chain, map[string]topology.Facts{"a": {Version: "8.4.3"}, "b": {Version: "8.4.4"}}))
 	found := checkVersions(chain, map[string]topology.Facts{"a": {Version: "8.0.41"}, "b": {Version: "8.4.4"}})

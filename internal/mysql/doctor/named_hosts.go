@@ -32,7 +32,7 @@ func readNamedHosts(ctx context.Context, cn *sql.Conn) (n namedHosts) {
 const maxListedAccounts = 10
 
 // finding returns the finding on accounts whose host is a DNS name, or a zero Finding if the control account could not log in.
-func (n namedHosts) finding(at position) Finding {
+func (n namedHosts) finding(at serverContext) Finding {
 	const name = "named-hosts"
 	switch {
 	case n.unasked:

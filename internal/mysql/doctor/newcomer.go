@@ -47,11 +47,11 @@ func newServerFinding(chain topology.Chain, facts map[string]topology.Facts, s t
 	if !known || !isOutOrQuarantined(s) || s.CloneMark != "" || !f.Held().Common(master.Executed).Empty() {
 		return Finding{}, false
 	}
-	at := positionIn(chain, s)
+	at := newServerContext(chain, s)
 	if len(tables) > 0 {
 		return at.unmet(ForeignData, strings.Join(tables, ", ")+", and nothing of this chain"), true
 	}
-	donor, against := donorFor(chain, facts, s, master)
+	donor, against := chooseDonor(chain, facts, s, master)
 	if against != "" {
 		first := at.unmet(FirstCopy, "holds nothing of this chain, and no server can be cloned")
 		first.Why = against
@@ -62,12 +62,12 @@ func newServerFinding(chain topology.Chain, facts map[string]topology.Facts, s t
 	return first, true
 }
 
-// donorFor returns the name of the server that s would be cloned from, or "". against is the reason if the policy or a check forbids it.
-func donorFor(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, master topology.Facts) (donor, against string) {
+// chooseDonor returns the name of the server that s would be cloned from, or "". against is the reason if the policy or a check forbids it.
+func chooseDonor(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, master topology.Facts) (donor, against string) {
 	if chain.Policy.Rebuild == topology.RebuildNever {
 		return "", "the policy says rebuild: never"
 	}
-	order := topology.Replacement{Chain: chain, Target: s.Name, Facts: facts, Lag: topology.AckerBehind}
+	order := topology.Replacement{Chain: chain, Target: s.Name, Facts: facts, Lag: topology.MaxAckerBacklog}
 	order.Saved = chain.Errant(s, facts[s.Name], master).Minus(facts[s.Name].Purged)
 	for _, seat := range []topology.Seat{topology.Dump, topology.Slave, topology.Candidate, topology.Master} {
 		for _, other := range chain.Servers {
@@ -79,7 +79,7 @@ func donorFor(chain topology.Chain, facts map[string]topology.Facts, s topology.
 			if len(objections) == 0 {
 				return other.Name, ""
 			}
-			against = topology.Texts(objections)
+			against = topology.JoinObjections(objections)
 		}
 	}
 	return "", against

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestWhatBecomesOfTheDataOfANewServer(t *testing.T) {
+func TestDoctorReportsWhetherNewServerWillBeCloned(t *testing.T) {
 	const master, replica, fresh = "3e11fa47-71ca-11e1-9e33-c80aa9429561", "3e11fa47-71ca-11e1-9e33-c80aa9429562",
 		"3e11fa47-71ca-11e1-9e33-c80aa9429565"
 	whole := topology.MustGTIDSet(master + ":1-1000")

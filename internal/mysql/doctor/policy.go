@@ -12,7 +12,7 @@ import (
 // choice. probe is the account that would write the heartbeats.
 func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 	has, wants := chain.Policy, chain.Policy.Recommended()
-	var all position
+	var all serverContext
 	advise := func(f Finding, first, keys string) {
 		out = append(out, f.withRemedy(fmt.Sprintf(
 			`%ssave "failoverd inventory" as products.yaml, add %s to %s, and run "failoverd apply -f products.yaml"`, first, keys, chain.Product)))
@@ -38,6 +38,6 @@ func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 
 // heartbeatRemedy returns the instructions for creating the heartbeat table, which write probes use.
 func heartbeatRemedy(chain topology.Chain, probe mysql.Account) string {
-	statements := mysql.HeartbeatTable(mysql.Credentials{Probe: probe})
+	statements := mysql.HeartbeatTableSQL(mysql.Credentials{Probe: probe})
 	return fmt.Sprintf("as root on the master %s: %s", chain.Master(), strings.Join(statements, "; "))
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestAdvisedKeysGiveRecommendedPolicy(t *testing.T) {
+func TestSuggestedPolicyKeysProduceRecommendedPolicy(t *testing.T) {
 	hasty, own := topology.DefaultPolicy(), topology.DefaultPolicy()
 	hasty.HangAfter, own.MaxApplyLag = topology.Duration(2*time.Second), topology.Duration(9*time.Second)
 	for _, policy := range []topology.Policy{topology.DefaultPolicy(), hasty, own} {
@@ -37,7 +37,7 @@ func TestAdvisedKeysGiveRecommendedPolicy(t *testing.T) {
 }
 
 // The accounts of "failoverd grants" can neither create the table nor grant its use.
-func TestHeartbeatTableIsLeftToRootWithStatementsThatWork(t *testing.T) {
+func TestDoctorGivesRootWorkingSQLForHeartbeatTable(t *testing.T) {
 	a, _, _ := replicating(t)
 	ctx := t.Context()
 	t.Cleanup(func() {

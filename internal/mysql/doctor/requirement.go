@@ -13,8 +13,8 @@ import (
 // serverState is everything that doctor has read from one server.
 type serverState struct {
 	mysql.Inspection
-	place   position
-	dropIns dropIns
+	place   serverContext
+	dropIns dropInMarkers
 	// probe is the account that writes heartbeats, without its password.
 	probe mysql.Account
 	// heartbeat is why the probe account cannot write heartbeats, nil when it can or need not.
@@ -37,7 +37,7 @@ type serverState struct {
 func checkRequirements(fitness *topology.Fitness, e *serverState) []Finding {
 	out := make([]Finding, 0, len(topology.Requirements))
 	for _, r := range topology.Requirements {
-		if f := e.refine(r.Name, e.checkByFacts(fitness, r)); f.Level != "" {
+		if f := e.refineFinding(r.Name, e.checkByFacts(fitness, r)); f.Level != "" {
 			f.Found, f.Mend = e.Facts.Spell(f.Found), e.Facts.Spell(f.Mend)
 			out = append(out, f)
 		}
@@ -67,8 +67,9 @@ func (e *serverState) checkByFacts(fitness *topology.Fitness, r topology.Require
 	return e.place.unmetRequirement(r, found)
 }
 
-// refine corrects f, the probe's finding for the named requirement, with data that only doctor reads. A zero result means no finding.
-func (e *serverState) refine(name string, f Finding) Finding {
+// refineFinding corrects f, the probe's finding for the named requirement, with data that only doctor reads. A zero result means no
+// finding.
+func (e *serverState) refineFinding(name string, f Finding) Finding {
 	at := &e.place
 	switch name {
 	case controlAccount, replicationAccount:

@@ -22,13 +22,13 @@ import (
 
 // judged are the findings of a server db1 that is examined by itself.
 func judged(e serverState) []Finding {
-	chain := Alone(topology.Server{Name: "db1"})
+	chain := SingleServerChain(topology.Server{Name: "db1"})
 	chain.Policy.WriteProbe = 1
-	e.place, e.Facts.BootsOpen = positionIn(chain, chain.Servers[0]), e.Boot.Next("super_read_only") == "OFF"
+	e.place, e.Facts.BootsOpen = newServerContext(chain, chain.Servers[0]), e.Boot.Next("super_read_only") == "OFF"
 	return checkRequirementsAlone(e)
 }
 
-func TestEveryFindingHasARowAndEveryRowIsChecked(t *testing.T) {
+func TestFindingsAndRequirementTableCoverEachOther(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	used := map[string]bool{FirstCopy: true, Errant: true, "guard": true} // only the leader knows of guards: package control checks that
@@ -36,7 +36,7 @@ func TestEveryFindingHasARowAndEveryRowIsChecked(t *testing.T) {
 		used[account], used[account+"-expiry"] = true, true
 	}
 	known := mysql.Inspection{PreparedXAKnown: true, Facts: topology.Facts{Logins: &topology.Logins{}}}
-	for _, f := range judged(serverState{Inspection: known, dropIns: dropIns{marks: []string{markStop}}}) {
+	for _, f := range judged(serverState{Inspection: known, dropIns: dropInMarkers{marks: []string{markStop}}}) {
 		used[f.Requirement] = true
 	}
 	named := regexp.MustCompile(`(?:\.(?:met|unmet|warning)\(|Warning\{(?:Check: )?)"([a-z-]+)"`)
@@ -62,7 +62,7 @@ func TestEveryFindingHasARowAndEveryRowIsChecked(t *testing.T) {
 
 var update = flag.Bool("update", false, "write the table of docs/requirements.md")
 
-func TestTheManualHasTheTableOfRequirements(t *testing.T) {
+func TestManualListsAllRequirements(t *testing.T) {
 	const path, begin, end = "../../../docs/requirements.md", "<!-- requirements -->\n", "<!-- /requirements -->"
 	roles := "| check | may not be | unprotected as | why |\n|---|---|---|---|\n"
 	others := "\nNo role depends on the other checks. Some name a state that a [rule](operations.md#verdicts) acts on.\n\n" +
@@ -100,7 +100,7 @@ func TestTheManualHasTheTableOfRequirements(t *testing.T) {
 	assert.Equal(t, roles+others, table, "go test ./internal/mysql -run TestTheManual -update")
 }
 
-func TestWhatDoctorCouldNotReadIsNotShownAsWell(t *testing.T) {
+func TestDoctorDoesNotReportUnreadableSettingsAsOK(t *testing.T) {
 	findings := judged(serverState{heartbeat: errors.New("no table"), Inspection: mysql.Inspection{Facts: topology.Facts{
 		Settings: map[string]string{"gtid_mode": "ON"},
 		Link:     &topology.Link{IO: topology.Connecting, IOError: "error 2003: no"},
@@ -112,14 +112,14 @@ func TestWhatDoctorCouldNotReadIsNotShownAsWell(t *testing.T) {
 	assert.Equal(t, "CONNECTING error 2003: no", finding(t, findings, "db1", "receiver").Found)
 }
 
-func TestAnAckersRelayLogIsGraver(t *testing.T) {
+func TestRelayLogFindingIsMoreSevereOnSemiSyncReplica(t *testing.T) {
 	chain := topology.Chain{Policy: topology.DefaultPolicy(), Servers: []topology.Server{
 		{Name: "m", Seat: topology.Master}, {Name: "c", Seat: topology.Candidate, Standing: topology.In},
 		{Name: "s1", Seat: topology.Slave, Standing: topology.In}, {Name: "s2", Seat: topology.Slave, Standing: topology.In},
 		{Name: "d", Seat: topology.Dump, Standing: topology.In}}}
 	levels := func(chain topology.Chain) (out []Level) {
 		for _, s := range chain.Servers {
-			findings := checkRequirementsAlone(serverState{place: positionIn(chain, s),
+			findings := checkRequirementsAlone(serverState{place: newServerContext(chain, s),
 				Inspection: mysql.Inspection{Facts: topology.Facts{Settings: map[string]string{"sync_relay_log": "0"}}}})
 			out = append(out, finding(t, findings, s.Name, "sync-relay-log").Level)
 		}
@@ -135,7 +135,7 @@ func TestAnAckersRelayLogIsGraver(t *testing.T) {
 	assert.Equal(t, []Level{Warn, Warn, Warn, Warn, Warn}, levels(chain))
 }
 
-func TestWhatIsPersistedForTheNextStartIsTold(t *testing.T) {
+func TestDoctorReportsValuesPersistedForNextStart(t *testing.T) {
 	for _, c := range []struct {
 		now, persisted string
 		met            bool
@@ -151,7 +151,7 @@ func TestWhatIsPersistedForTheNextStartIsTold(t *testing.T) {
 	}
 }
 
-func TestBootValueIsThePersistedOneAndUnknownWhenSetAtRunTime(t *testing.T) {
+func TestBootValueIsPersistedValueOrUnknownIfSetAtRunTime(t *testing.T) {
 	for _, c := range []struct {
 		boot mysql.BootValue
 		want Level
@@ -168,7 +168,7 @@ func TestBootValueIsThePersistedOneAndUnknownWhenSetAtRunTime(t *testing.T) {
 	}
 }
 
-func TestGrantsAreReadFromBothSpellings(t *testing.T) {
+func TestMissingPrivilegesAreParsedFromShowGrants(t *testing.T) {
 	lines := []string{
 		"GRANT RELOAD ON *.* TO `c`@`%`", "GRANT CONNECTION_ADMIN,SYSTEM_VARIABLES_ADMIN ON *.* TO `c`@`%`",
 		"GRANT SELECT ON `performance_schema`.`t1` TO `c`@`%`", "GRANT `role`@`%` TO `c`@`%`",

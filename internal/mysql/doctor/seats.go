@@ -14,7 +14,7 @@ import (
 func proposeSeats(discovered []foundServer) (topology.Chain, []Finding) {
 	chain := topology.Chain{Policy: topology.DefaultPolicy(), Mode: topology.Observe, Epoch: 1}
 	slices.SortFunc(discovered, func(a, b foundServer) int { return strings.Compare(a.addr, b.addr) })
-	g := graphOf(discovered)
+	g := buildGraph(discovered)
 	switch {
 	case len(g.roots) == 0:
 		return chain, []Finding{wholeChain.unmet("one-master", "circular replication: every server has a source")}
@@ -50,16 +50,16 @@ func proposeSeats(discovered []foundServer) (topology.Chain, []Finding) {
 	return chain, findings
 }
 
-// graph holds the replication links between the found servers, by UUID. Its roots are the servers without a source.
-type graph struct {
+// replicationGraph holds the replication links between the found servers, by UUID. Its roots are the servers without a source.
+type replicationGraph struct {
 	roots    []*foundServer
 	replicas map[string][]*foundServer
 	source   map[string]string
 }
 
-// graphOf builds the replication graph of the found servers.
-func graphOf(discovered []foundServer) graph {
-	g := graph{replicas: map[string][]*foundServer{}, source: map[string]string{}}
+// buildGraph builds the replication graph of the found servers.
+func buildGraph(discovered []foundServer) replicationGraph {
+	g := replicationGraph{replicas: map[string][]*foundServer{}, source: map[string]string{}}
 	byAddr := map[string]string{}
 	for i := range discovered {
 		byAddr[discovered[i].addr] = discovered[i].facts.UUID
@@ -82,7 +82,7 @@ func graphOf(discovered []foundServer) graph {
 
 // pickCandidate returns the master's replica that a failover should promote, or nil if the master has none. A guess adds a finding.
 // It prefers a replica that has replicas of its own, then a semi-sync one. A delayed one is taken only if there is no other.
-func (g graph) pickCandidate(master *foundServer) (*foundServer, []Finding) {
+func (g replicationGraph) pickCandidate(master *foundServer) (*foundServer, []Finding) {
 	direct := g.replicas[master.facts.UUID]
 	if len(direct) == 0 {
 		return nil, nil
@@ -121,7 +121,7 @@ func (g graph) pickCandidate(master *foundServer) (*foundServer, []Finding) {
 
 // pickSeat returns Dump (the backup replica) if s is an undelayed leaf replica of the master and *dump is still empty; it then sets *dump.
 // Otherwise it returns Slave, with a warning if s does not replicate from the candidate. s must be neither master nor candidate.
-func (g graph) pickSeat(s foundServer, master foundServer, candidate *foundServer, dump *string) (topology.Seat, *Finding) {
+func (g replicationGraph) pickSeat(s foundServer, master foundServer, candidate *foundServer, dump *string) (topology.Seat, *Finding) {
 	uuid := s.facts.UUID
 	leaf := len(g.replicas[uuid]) == 0
 	switch {

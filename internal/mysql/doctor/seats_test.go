@@ -28,7 +28,7 @@ func drawn(lines ...string) []foundServer {
 	return discovered
 }
 
-func TestSeatsFollowFromWhoReplicatesFromWhom(t *testing.T) {
+func TestDiscoveryDerivesSeatsFromReplicationTopology(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		discovered []foundServer

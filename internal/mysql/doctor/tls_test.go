@@ -27,7 +27,7 @@ func authorities(t *testing.T, path string) *x509.CertPool {
 }
 
 // mysqld makes certificates for itself that name no host.
-func TestServersWithTheirOwnCertificatesAreReached(t *testing.T) {
+func TestDoctorConnectsToServersWithSelfSignedCertificates(t *testing.T) {
 	c, ctx := mysqltest.Chain(t), t.Context()
 	a, b := c.Server("a"), c.Server("b")
 	mysqltest.SetGlobals(t, "require_secure_transport = ON")
@@ -55,7 +55,7 @@ func TestServersWithTheirOwnCertificatesAreReached(t *testing.T) {
 	require.NoError(t, b.AwaitReplicating(ctx))
 }
 
-func TestExpiringAccountsAreTold(t *testing.T) {
+func TestDoctorReportsExpiringPasswords(t *testing.T) {
 	c, ctx := mysqltest.Chain(t), t.Context()
 	a := c.Server("a")
 	mysqltest.SetGlobals(t, "default_password_lifetime = 90")

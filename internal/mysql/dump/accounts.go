@@ -25,11 +25,11 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 	defaults := map[[2]string][]string{}
 	for _, row := range roles {
 		who := [2]string{row[0], row[1]}
-		defaults[who] = append(defaults[who], account(row[2], row[3]))
+		defaults[who] = append(defaults[who], quoteAccount(row[2], row[3]))
 	}
 	var out []snapshot.Account
 	for _, row := range rows {
-		who := account(row[0], row[1])
+		who := quoteAccount(row[0], row[1])
 		a := snapshot.Account{User: row[0], Host: row[1], SecondPassword: row[2]}
 		create, err := s.row(ctx, fmt.Sprintf(createUserSQL, who))
 		if err != nil {
@@ -52,8 +52,8 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 	return out, nil
 }
 
-// account returns 'user'@'host' for use in a statement.
-func account(user, host string) string { return sqltext.String(user) + "@" + sqltext.String(host) }
+// quoteAccount returns 'user'@'host' for use in a statement.
+func quoteAccount(user, host string) string { return sqltext.String(user) + "@" + sqltext.String(host) }
 
 var defaultRole = regexp.MustCompile("^(CREATE USER `(?:[^`]|``)*`@`(?:[^`]|``)*` .*?) DEFAULT ROLE " +
 	"(?:`(?:[^`]|``)*`@`(?:[^`]|``)*`,?)+( REQUIRE )")

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// stopWithin bounds the wait for the transaction that is being applied.
-	stopWithin = 10 * time.Second
+	// applierStopTimeout bounds the wait for the transaction that is being applied.
+	applierStopTimeout = 10 * time.Second
 	// longTransaction is the age from which a transaction is waited for before the applier is told to stop. STOP REPLICA may
 	// roll it back, and the applier would then begin it anew for each try.
 	longTransaction = time.Second
-	// pauseFor is how long the server keeps an applier stopped if this client hangs.
-	pauseFor = 10 * time.Second
-	// startWithin bounds the wait for START REPLICA.
-	startWithin = time.Minute
+	// maxApplierPause is how long the server keeps an applier stopped if this client hangs.
+	maxApplierPause = 10 * time.Second
+	// applierStartTimeout bounds the wait for START REPLICA.
+	applierStartTimeout = time.Minute
 )
 
 // awaitLongTransaction waits until the appliers are in no long transaction. If one long transaction follows the other, it
@@ -41,7 +41,7 @@ func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, wit
 			return nil
 		case waited:
 			return fmt.Errorf("the applier of %s has been in transaction %s for %s, and was left running; SHOW PROCESSLIST there shows what "+
-				"it does: %w", cfg.Addr, rows[0][0], age.Round(time.Second), ErrNotNow)
+				"it does: %w", cfg.Addr, rows[0][0], age.Round(time.Second), ErrBusy)
 		}
 		if !retry.Sleep(ctx, 50*time.Millisecond) {
 			return context.Cause(ctx)
@@ -49,9 +49,9 @@ func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, wit
 	}
 }
 
-// pause is a short stop of a server's appliers. The server gets STOP REPLICA and START REPLICA in one request, with a wait for a
+// applierPause is a short stop of a server's appliers. The server gets STOP REPLICA and START REPLICA in one request, with a wait for a
 // named lock between them. So it starts the applier by itself when the holder of that lock is killed, frozen or cut off.
-type pause struct {
+type applierPause struct {
 	cfg      mysql.Config
 	gate     *session // holds the named locks
 	channels []*pausedChannel
@@ -68,7 +68,7 @@ type pausedChannel struct {
 }
 
 // begin stops every applier that runs. The caller calls end, whatever begin returns.
-func (p *pause) begin(ctx context.Context, s *session) error {
+func (p *applierPause) begin(ctx context.Context, s *session) error {
 	running, err := s.rows(ctx, appliersSQL)
 	if err != nil {
 		return fmt.Errorf("state of the appliers: %w", err)
@@ -84,15 +84,15 @@ func (p *pause) begin(ctx context.Context, s *session) error {
 		if err := p.gate.exec(ctx, fmt.Sprintf(lockSQL, lock)); err != nil {
 			return err
 		}
-		if err := p.stop(ctx, row[0], lock); err != nil {
-			return lockFailed("stop the applier", err)
+		if err := p.stopChannel(ctx, row[0], lock); err != nil {
+			return wrapLockError("stop the applier", err)
 		}
 	}
 	return nil
 }
 
-// stop sends the pause request for one channel, and waits until its applier has stopped.
-func (p *pause) stop(ctx context.Context, channel, lock string) error {
+// stopChannel sends the pause request for one channel, and waits until its applier has stopped.
+func (p *applierPause) stopChannel(ctx context.Context, channel, lock string) error {
 	s, err := connect(ctx, p.cfg, gomysql.CLIENT_MULTI_STATEMENTS, gomysql.CLIENT_MULTI_RESULTS)
 	if err != nil {
 		return err
@@ -102,15 +102,15 @@ func (p *pause) stop(ctx context.Context, channel, lock string) error {
 	}
 	c := &pausedChannel{name: channel, session: s, stopped: make(chan struct{}), ended: make(chan struct{})}
 	p.channels = append(p.channels, c)
-	go c.run(fmt.Sprintf(pauseSQL, sqltext.String(channel), lock, int(pauseFor.Seconds())))
+	go c.run(fmt.Sprintf(pauseSQL, sqltext.String(channel), lock, int(maxApplierPause.Seconds())))
 	select {
 	case <-c.stopped:
 		return nil
 	case <-c.ended:
 		return c.err
-	case <-time.After(stopWithin):
-		return fmt.Errorf("the applier of %s did not finish its transaction within %s, and goes on by itself: %w", p.cfg.Addr, stopWithin,
-			ErrNotNow)
+	case <-time.After(applierStopTimeout):
+		return fmt.Errorf("the applier of %s did not finish its transaction within %s, and goes on by itself: %w", p.cfg.Addr, applierStopTimeout,
+			ErrBusy)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -124,20 +124,20 @@ func (c *pausedChannel) run(request string) {
 		if answers++; answers == 1 && err == nil {
 			close(c.stopped)
 		}
-		c.err = plain(err)
+		c.err = withoutStack(err)
 	})
 	c.err = errors.Join(c.err, err)
 }
 
 // end resumes the appliers and returns how long they were stopped. It completes even if ctx is cancelled.
-func (p *pause) end(ctx context.Context) (time.Duration, error) {
+func (p *applierPause) end(ctx context.Context) (time.Duration, error) {
 	if p.gate != nil {
 		p.gate.close()
 	}
 	if len(p.channels) == 0 {
 		return 0, nil
 	}
-	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), startWithin, errors.New("it did not start in time"))
+	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), applierStartTimeout, errors.New("it did not start in time"))
 	defer cancel()
 	var errs []error
 	for _, c := range p.channels {

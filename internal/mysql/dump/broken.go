@@ -9,35 +9,35 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// brokenTable are the server's errors for a table without readable rows: discarded or
+// brokenTableErrors are the server's errors for a table without readable rows: discarded or
 // missing tablespace, crashed table, corrupt index.
-var brokenTable = []uint16{1814, 1812, 1194, 1195, 1034, 1712}
+var brokenTableErrors = []uint16{1814, 1812, 1194, 1195, 1034, 1712}
 
-// leaveOutBroken returns the readable tables, and a warning for each of the others. One broken table must not stop the backup.
-func leaveOutBroken(ctx context.Context, s *session, tables []snapshot.Table) (whole []snapshot.Table, warnings []string, err error) {
-	if try(ctx, s, tables) == nil {
+// skipBrokenTables returns the readable tables, and a warning for each of the others. One broken table must not stop the backup.
+func skipBrokenTables(ctx context.Context, s *session, tables []snapshot.Table) (whole []snapshot.Table, warnings []string, err error) {
+	if probeTables(ctx, s, tables) == nil {
 		return tables, nil, nil
 	}
 	for _, t := range tables {
-		err := try(ctx, s, []snapshot.Table{t})
+		err := probeTables(ctx, s, []snapshot.Table{t})
 		switch {
 		case err == nil:
 			whole = append(whole, t)
-		case slices.Contains(brokenTable, number(err)):
+		case slices.Contains(brokenTableErrors, errorNumber(err)):
 			warnings = append(warnings, fmt.Sprintf("table %s cannot be read and is left out: %s", t.ID(), err))
 		default:
-			return nil, nil, lockFailed("read "+t.ID().String(), err)
+			return nil, nil, wrapLockError("read "+t.ID().String(), err)
 		}
 	}
 	return whole, warnings, nil
 }
 
-// try reads a row of each table.
-func try(ctx context.Context, s *session, tables []snapshot.Table) error {
+// probeTables reads a row of each table.
+func probeTables(ctx context.Context, s *session, tables []snapshot.Table) error {
 	var parts []string
 	for _, t := range tables {
-		if !slices.Contains(elsewhere, t.Engine) {
-			parts = append(parts, "(SELECT 1 FROM "+name(t.ID())+" LIMIT 1)")
+		if !slices.Contains(rowlessEngines, t.Engine) {
+			parts = append(parts, "(SELECT 1 FROM "+quoteTable(t.ID())+" LIMIT 1)")
 		}
 	}
 	if len(parts) == 0 {

@@ -9,19 +9,19 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// listings returns the expressions that list the value types in each JSON column of t. They are selected after its columns.
-func listings(t snapshot.Table) (all []string) {
+// jsonTypeExprs returns the expressions that list the value types in each JSON column of t. They are selected after its columns.
+func jsonTypeExprs(t snapshot.Table) (all []string) {
 	for _, c := range t.Columns {
 		if c.Typed {
-			all = append(all, jsondoc.ListingSQL(sqltext.Identifier(t.Database, t.Name, c.Name)))
+			all = append(all, jsondoc.TypeListSQL(sqltext.Identifier(t.Database, t.Name, c.Name)))
 		}
 	}
 	return all
 }
 
-// withTypes wraps yield so that it gets canonical rows: the type lists selected after the columns are merged into their JSON values.
-func withTypes(t snapshot.Table, yield func(row []byte) error) func(row []byte) error {
-	count := len(listings(t))
+// withJSONTypes wraps yield so that it gets canonical rows: the type lists selected after the columns are merged into their JSON values.
+func withJSONTypes(t snapshot.Table, yield func(row []byte) error) func(row []byte) error {
+	count := len(jsonTypeExprs(t))
 	if count == 0 {
 		return yield
 	}
@@ -41,7 +41,7 @@ func withTypes(t snapshot.Table, yield func(row []byte) error) func(row []byte) 
 				continue
 			}
 			if fields[i] != nil {
-				if documents[i], err = jsondoc.AppendListed(documents[i][:0], fields[i], rest[0]); err != nil {
+				if documents[i], err = jsondoc.AppendWithTypes(documents[i][:0], fields[i], rest[0]); err != nil {
 					return fmt.Errorf("column %s: %w", c.Name, err)
 				}
 				fields[i] = documents[i]

@@ -19,7 +19,7 @@ const dynamicPrivileges = "SHOW_ROUTINE, BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, 
 // Grants returns the statements that create the backup account. They contain its password. The account can read all password hashes: guard
 // it like root.
 func Grants(a mysql.Account) []string {
-	who := account(a.User, "%")
+	who := quoteAccount(a.User, "%")
 	return []string{
 		"CREATE USER IF NOT EXISTS " + who + " IDENTIFIED BY " + sqltext.String(a.Password) + " PASSWORD EXPIRE NEVER",
 		"GRANT " + privileges + " ON *.* TO " + who,
@@ -31,7 +31,7 @@ func Grants(a mysql.Account) []string {
 // grantTemporary returns the GRANT that reading snapshot.Members needs. Accounts of earlier releases lack it, and only snapshots that need
 // it warn.
 func grantTemporary(a mysql.Account) string {
-	return "GRANT CREATE TEMPORARY TABLES ON *.* TO " + account(a.User, "%")
+	return "GRANT CREATE TEMPORARY TABLES ON *.* TO " + quoteAccount(a.User, "%")
 }
 
 // MissingGrants logs in with the configured account and returns the statements that

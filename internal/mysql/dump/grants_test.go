@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestAccountLogsInFromItsHostsAndNeverExpires(t *testing.T) {
+func TestBackupAccountLogsInFromItsHostsAndNeverExpires(t *testing.T) {
 	master, _ := servers(t)
 	near, far := mysql.Account{User: "near", Password: `a'@'%'`}, mysql.Account{User: "far", Password: "p"}
 	mysqltest.AsRoot(t, master, append(conn.ForHost(Grants(near), "127.%"), conn.ForHost(Grants(far), "192.0.2.0/24")...)...)

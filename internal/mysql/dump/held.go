@@ -22,7 +22,7 @@ func newHeldTables(tables []snapshot.Table) *heldTables {
 		aside: map[snapshot.TableID][]batch{}, scans: map[*scan]bool{}}
 	for _, t := range tables {
 		h.unread[t.ID()] = true
-		if !slices.Contains(elsewhere, t.Engine) {
+		if !slices.Contains(rowlessEngines, t.Engine) {
 			h.held[t.ID()] = t
 		}
 	}
@@ -49,8 +49,8 @@ func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 	return batches, is
 }
 
-// putAside notes that the spool has all rows of a table, so that no further scan of it begins.
-func (h *heldTables) putAside(id snapshot.TableID, batches []batch) {
+// spoolTable notes that the spool has all rows of a table, so that no further scan of it begins.
+func (h *heldTables) markSpooled(id snapshot.TableID, batches []batch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.aside[id] = batches
@@ -64,8 +64,8 @@ func (h *heldTables) release(id snapshot.TableID) {
 	delete(h.held, id)
 }
 
-// done records that the snapshot has stored a table, and reports whether it was the last.
-func (h *heldTables) done(id snapshot.TableID) (last bool) {
+// markDone records that the snapshot has stored a table, and reports whether it was the last.
+func (h *heldTables) markDone(id snapshot.TableID) (last bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	last = h.unread[id] && len(h.unread) == 1
@@ -74,8 +74,8 @@ func (h *heldTables) done(id snapshot.TableID) (last bool) {
 	return last
 }
 
-// begin registers a scan. It returns false if the table is no longer held.
-func (h *heldTables) begin(c *scan) bool {
+// beginScan registers a scan. It returns false if the table is no longer held.
+func (h *heldTables) beginScan(c *scan) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	_, held := h.held[c.table]
@@ -85,15 +85,15 @@ func (h *heldTables) begin(c *scan) bool {
 	return held
 }
 
-// end unregisters a scan.
-func (h *heldTables) end(c *scan) {
+// endScan unregisters a scan.
+func (h *heldTables) endScan(c *scan) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.scans, c)
 }
 
-// running returns the scans that have not ended.
-func (h *heldTables) running() []*scan {
+// runningScans returns the scans that have not ended.
+func (h *heldTables) runningScans() []*scan {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return slices.Collect(maps.Keys(h.scans))

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 )
 
-func TestOneCopiesAServerAtATime(t *testing.T) {
+func TestLockAllowsOneBackupPerServer(t *testing.T) {
 	_, slave := servers(t)
 	server := New(mysql.Config{Addr: slave.Addr(), Account: credentials})
 	release, err := server.Lock(t.Context())
@@ -28,7 +28,7 @@ func TestOneCopiesAServerAtATime(t *testing.T) {
 	}, 30*time.Second, 20*time.Millisecond)
 }
 
-func TestWhatAnAccountLacksIsTold(t *testing.T) {
+func TestMissingGrantsListsPrivilegesTheAccountLacks(t *testing.T) {
 	master, slave := servers(t)
 	missing, err := MissingGrants(t.Context(), mysql.Config{Addr: slave.Addr(), Account: credentials})
 	require.NoError(t, err)

@@ -11,15 +11,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// versioned are the storage engines that support consistent reads.
-var versioned = []string{"InnoDB", "ndbcluster"}
+// mvccEngines are the storage engines that support consistent reads.
+var mvccEngines = []string{"InnoDB", "ndbcluster"}
 
-// elsewhere are the engines that store no rows, or show those of another table or another server.
-var elsewhere = []string{"BLACKHOLE", "MRG_MYISAM", "FEDERATED"}
+// rowlessEngines are the engines that store no rows, or show those of another table or another server.
+var rowlessEngines = []string{"BLACKHOLE", "MRG_MYISAM", "FEDERATED"}
 
-// isUnversioned says whether only a read lock keeps a table's rows as they are: MyISAM, ARCHIVE, CSV, MEMORY.
-func isUnversioned(t snapshot.Table) bool {
-	return !slices.Contains(versioned, t.Engine) && !slices.Contains(elsewhere, t.Engine)
+// needsReadLock says whether only a read lock keeps a table's rows as they are: MyISAM, ARCHIVE, CSV, MEMORY.
+func needsReadLock(t snapshot.Table) bool {
+	return !slices.Contains(mvccEngines, t.Engine) && !slices.Contains(rowlessEngines, t.Engine)
 }
 
 // tableLocks are locks of one kind on many tables. A session cannot release one of its locks and keep the others. So there
@@ -31,8 +31,8 @@ type tableLocks struct {
 	tables        map[snapshot.TableID]snapshot.Table
 }
 
-// note records which tables the holder locks.
-func (l *tableLocks) note(tables []snapshot.Table) {
+// setTables records which tables the holder locks.
+func (l *tableLocks) setTables(tables []snapshot.Table) {
 	l.tables = make(map[snapshot.TableID]snapshot.Table, len(tables))
 	for _, t := range tables {
 		l.tables[t.ID()] = t
@@ -56,7 +56,7 @@ func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) boo
 			kept = append(kept, t)
 		}
 	}
-	if err := l.take(ctx, l.spare, kept); number(err) == errDeadlock {
+	if err := l.take(ctx, l.spare, kept); errorNumber(err) == errDeadlock {
 		return err // its view is gone
 	} else if err != nil {
 		if released := l.spare.exec(ctx, l.releaseSQL); released != nil {
@@ -68,26 +68,26 @@ func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) boo
 		return fmt.Errorf("the session that locked the tables is lost: %w", err)
 	}
 	l.holder, l.spare = l.spare, l.holder
-	l.note(kept)
+	l.setTables(kept)
 	return nil
 }
 
 // openTables takes metadata locks on tables, and returns the readable ones with their CREATE TABLE. It works in batches, so that a server
 // with more tables than table_definition_cache loads each only once.
 func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readable []snapshot.Table, err error) {
-	p.definitionLocks.note(tables)
+	p.definitionLocks.setTables(tables)
 	s := p.definitionLocks.holder
-	for some := range slices.Chunk(tables, perLock) {
+	for some := range slices.Chunk(tables, tablesPerLock) {
 		if err := lockDefinitions(ctx, s, some); err != nil {
 			return nil, err
 		}
-		whole, broken, err := leaveOutBroken(ctx, s, some)
+		whole, broken, err := skipBrokenTables(ctx, s, some)
 		if err != nil {
 			return nil, err
 		}
 		p.about.Warnings = append(p.about.Warnings, broken...)
 		for _, t := range whole {
-			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, name(t.ID())))
+			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, quoteTable(t.ID())))
 			if err != nil {
 				return nil, fmt.Errorf("table %s: %w", t.ID(), err)
 			}
@@ -98,21 +98,21 @@ func (p *point) openTables(ctx context.Context, tables []snapshot.Table) (readab
 	return readable, nil
 }
 
-// lockUnversioned read-locks the tables whose engines have no consistent reads. DDL must be blocked when it is called.
-func (p *point) lockUnversioned(ctx context.Context, tables []snapshot.Table) error {
-	bounded, cancel := context.WithTimeoutCause(ctx, lockFor, fmt.Errorf("lock tables that are not InnoDB: %w", errBlocked))
+// lockNonMVCC read-locks the tables whose engines have no consistent reads. DDL must be blocked when it is called.
+func (p *point) lockNonMVCC(ctx context.Context, tables []snapshot.Table) error {
+	bounded, cancel := context.WithTimeoutCause(ctx, maxWriteStall, fmt.Errorf("lock tables that are not InnoDB: %w", errBlocked))
 	defer cancel()
-	p.rowLocks.note(tables)
+	p.rowLocks.setTables(tables)
 	if err := lockRows(bounded, p.rowLocks.holder, tables); err != nil {
-		return errors.Join(err, endSession(ctx, p.cfg, p.rowLocks.holder))
+		return errors.Join(err, killSession(ctx, p.cfg, p.rowLocks.holder))
 	}
 	return nil
 }
 
-// listUnversioned returns the tables whose rows must be locked, and connects the sessions for that.
-func (p *point) listUnversioned(ctx context.Context) ([]snapshot.Table, error) {
+// listNonMVCC returns the tables whose rows must be locked, and connects the sessions for that.
+func (p *point) listNonMVCC(ctx context.Context) ([]snapshot.Table, error) {
 	tables, err := listTables(ctx, p.control)
-	tables = slices.DeleteFunc(tables, func(t snapshot.Table) bool { return !isUnversioned(t) })
+	tables = slices.DeleteFunc(tables, func(t snapshot.Table) bool { return !needsReadLock(t) })
 	if err != nil || len(tables) == 0 {
 		return nil, err
 	}
@@ -126,45 +126,45 @@ func lockRows(ctx context.Context, s *session, tables []snapshot.Table) error {
 	}
 	var parts []string
 	for _, t := range tables {
-		parts = append(parts, name(t.ID())+" READ")
+		parts = append(parts, quoteTable(t.ID())+" READ")
 	}
 	if err := s.exec(ctx, "LOCK TABLES "+strings.Join(parts, ", ")); err != nil {
-		return lockFailed("lock tables that are not InnoDB", err)
+		return wrapLockError("lock tables that are not InnoDB", err)
 	}
 	return nil
 }
 
-// perLock is how many tables one statement locks. A join can have at most 61.
-const perLock = 50
+// tablesPerLock is how many tables one statement locks. A join can have at most 61.
+const tablesPerLock = 50
 
 // lockDefinitions keeps DDL out of tables until the session returns to its savepoint.
 func lockDefinitions(ctx context.Context, s *session, tables []snapshot.Table) error {
-	for some := range slices.Chunk(tables, perLock) {
-		err := hold(ctx, s, some...)
+	for some := range slices.Chunk(tables, tablesPerLock) {
+		err := lockMetadata(ctx, s, some...)
 		if err == nil {
 			continue
 		}
-		if number(err) == errLockWait || number(err) == errDeadlock {
-			return lockFailed("hold the definitions of tables", err)
+		if errorNumber(err) == errLockWait || errorNumber(err) == errDeadlock {
+			return wrapLockError("hold the definitions of tables", err)
 		}
 		for _, t := range some { // which of them is it?
-			if err := hold(ctx, s, t); err != nil {
-				return lockFailed("hold the definition of "+t.ID().String(), err)
+			if err := lockMetadata(ctx, s, t); err != nil {
+				return wrapLockError("hold the definition of "+t.ID().String(), err)
 			}
 		}
 	}
 	return nil
 }
 
-// hold takes metadata locks by opening tables without reading them. The locks last until the transaction ends or rolls back
+// lockMetadata takes metadata locks by opening tables without reading them. The locks last until the transaction ends or rolls back
 // to a savepoint (MySQL manual, "Metadata Locking").
-func hold(ctx context.Context, s *session, tables ...snapshot.Table) error {
+func lockMetadata(ctx context.Context, s *session, tables ...snapshot.Table) error {
 	names := make([]string, len(tables))
 	for i, t := range tables {
-		names[i] = name(t.ID())
+		names[i] = quoteTable(t.ID())
 	}
 	return s.exec(ctx, "SELECT 1 FROM "+strings.Join(names, ", ")+" WHERE FALSE")
 }
 
-// name returns `database`.`table` for use in a statement.
-func name(id snapshot.TableID) string { return sqltext.Identifier(id.Database, id.Name) }
+// quoteTable returns `database`.`table` for use in a statement.
+func quoteTable(id snapshot.TableID) string { return sqltext.Identifier(id.Database, id.Name) }

@@ -12,35 +12,35 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// hiddenMembers is an ENUM or SET column whose members SHOW CREATE TABLE may print inexactly. See snapshot.Members.
-type hiddenMembers struct {
+// enumColumn is an ENUM or SET column whose members SHOW CREATE TABLE may print inexactly. See snapshot.Members.
+type enumColumn struct {
 	table  *snapshot.Table
 	column snapshot.Column
 }
 
-// mayShowOtherMembers reports whether c is an ENUM or SET whose members may print inexactly. In latin1 and binary every byte prints
+// mayMisprintMembers reports whether c is an ENUM or SET whose members may print inexactly. In latin1 and binary every byte prints
 // exactly.
-func mayShowOtherMembers(c snapshot.Column) bool {
+func mayMisprintMembers(c snapshot.Column) bool {
 	return (c.Kind == "enum" || c.Kind == "set") && c.Charset != "latin1" && c.Charset != "binary"
 }
 
-// errLogged says that a temporary table would be written to the binary log, as an errant transaction.
-var errLogged = errors.New("binlog_format is not ROW")
+// errTempTableLogged says that a temporary table would be written to the binary log, as an errant transaction.
+var errTempTableLogged = errors.New("binlog_format is not ROW")
 
-// readMembers reads the exact members of ENUM and SET columns, and stores those that SHOW CREATE TABLE misprints. If the server does
+// readEnumMembers reads the exact members of ENUM and SET columns, and stores those that SHOW CREATE TABLE misprints. If the server does
 // not allow that, the snapshot gets a warning.
-func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error {
+func (p *point) readEnumMembers(ctx context.Context, columns []enumColumn) error {
 	var unread []string
 	var remedy string
 	for _, c := range columns {
 		id := c.table.ID()
 		tokens, _ := sqltext.Tokens(c.column.Type, sqltext.Mode{})
-		shown, _ := sqltext.Members(tokens)
+		shown, _ := sqltext.EnumMembers(tokens)
 		members, err := membersOf(ctx, p.control, id, c.column, len(shown))
-		switch n := number(err); {
+		switch n := errorNumber(err); {
 		case err == nil:
-		case n == errLockWait, n == errDeadlock, n == 0 && !errors.Is(err, errLogged):
-			return lockFailed(fmt.Sprintf("members of column %s of table %s", c.column.Name, id), err)
+		case n == errLockWait, n == errDeadlock, n == 0 && !errors.Is(err, errTempTableLogged):
+			return wrapLockError(fmt.Sprintf("members of column %s of table %s", c.column.Name, id), err)
 		case n == errDatabaseDenied:
 			remedy = "Later snapshots have the true members after this at the master: " + grantTemporary(p.cfg.Account)
 		default:
@@ -51,13 +51,14 @@ func (p *point) readMembers(ctx context.Context, columns []hiddenMembers) error 
 		} else if err != nil {
 			unread = append(unread, id.String())
 		}
-		if c.column.MayHideMembers() || err == nil && !slices.EqualFunc(shown, members, sqltext.ShowsMember) {
+		if c.column.MayHideMembers() || err == nil && !slices.EqualFunc(shown, members, sqltext.MemberEqualsHex) {
 			c.table.Members = append(c.table.Members, snapshot.Members{Column: c.column.Name, Hex: members})
 		}
 	}
 	if len(unread) > 0 {
 		p.about.Warnings = append(p.about.Warnings, fmt.Sprintf("the ENUM and SET members of %s are not checked. If CONVERT TO CHARACTER SET "+
-			"was run on such a table, its non-ASCII members are restored cut short. %s", printable.List(slices.Compact(unread), maxNames), remedy))
+			"was run on such a table, its non-ASCII members are restored cut short. %s", printable.List(slices.Compact(unread), maxWarningNames),
+			remedy))
 	}
 	return nil
 }
@@ -68,7 +69,7 @@ func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.
 	if unlogged, err := s.row(ctx, unloggedSQL); err != nil {
 		return nil, err
 	} else if unlogged[0] != "1" {
-		return nil, errLogged
+		return nil, errTempTableLogged
 	}
 	values := make([]string, count)
 	for i := range count {
@@ -79,7 +80,7 @@ func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.
 		values[i] = fmt.Sprintf("(%d, %d)", i, value)
 	}
 	temporary := sqltext.Identifier(id.Database, "failoverd_members")
-	if err := s.exec(ctx, fmt.Sprintf(makeMembersSQL, temporary, sqltext.Identifier(c.Name), name(id))); err != nil {
+	if err := s.exec(ctx, fmt.Sprintf(makeMembersSQL, temporary, sqltext.Identifier(c.Name), quoteTable(id))); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.exec(ctx, fmt.Sprintf(dropMembersSQL, temporary))) }()
@@ -93,15 +94,15 @@ func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.
 	return members, err
 }
 
-// warnOfResults warns of functions that return an ENUM or SET with "?" in a member. Their exact members cannot be read at all.
-func warnOfResults(objects []snapshot.Object) (warnings []string) {
+// enumResultWarnings warns of functions that return an ENUM or SET with "?" in a member. Their exact members cannot be read at all.
+func enumResultWarnings(objects []snapshot.Object) (warnings []string) {
 	for _, o := range objects {
 		if o.Kind != "function" || !strings.Contains(o.Create, "?") {
 			continue
 		}
 		tokens, _ := sqltext.Tokens(o.Create, sqltext.Mode{})
 		returns := slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("RETURNS") })
-		members, _ := sqltext.Members(tokens[returns+1:])
+		members, _ := sqltext.EnumMembers(tokens[returns+1:])
 		if slices.ContainsFunc(members, func(t sqltext.Token) bool { return strings.Contains(t.Text, "?") }) {
 			warnings = append(warnings, fmt.Sprintf("the result of function %s.%s has members with \"?\". MySQL shows four-byte characters "+
 				"such as emoji in this way, and they are restored as \"?\": create the function again after a restore", o.Database, o.Name))

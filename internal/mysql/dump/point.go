@@ -28,7 +28,7 @@ type point struct {
 	sizes  map[snapshot.TableID]int64
 
 	mu    sync.Mutex // for about, once the point is open
-	about snapshot.About
+	about snapshot.PointInfo
 
 	// control stops, locks and asks. It has no view and holds no definition: after UNLOCK
 	// INSTANCE a session held none any more (seen with MySQL 9.7.4).
@@ -49,27 +49,27 @@ type point struct {
 }
 
 const (
-	// attempts limits the tries to open a point when transactions commit meanwhile or a lock times out.
-	attempts = 5
-	// quietAttempts is how many of the first tries do not lock a writable server.
-	quietAttempts = 2
-	// between is the wait before the next try, in which the applier catches up. After a lock timeout it grows each time, because other
+	// maxAttempts limits the tries to open a point when transactions commit meanwhile or a lock times out.
+	maxAttempts = 5
+	// locklessAttempts is how many of the first tries do not lock a writable server.
+	locklessAttempts = 2
+	// retryBackoff is the wait before the next try, in which the applier catches up. After a lock timeout it grows each time, because other
 	// sessions waited too.
-	between = 200 * time.Millisecond
+	retryBackoff = 200 * time.Millisecond
 )
 
 // openPoint opens a consistent view of the server, and retries after concurrent commits and lock timeouts.
 func openPoint(ctx context.Context, server *Server, workers int) (*point, error) {
 	for try := 1; ; try++ {
-		p, err := tryPoint(ctx, server, workers, try)
-		if err == nil || try == attempts {
+		p, err := tryOpenPoint(ctx, server, workers, try)
+		if err == nil || try == maxAttempts {
 			return p, err
 		}
-		rest := between
+		rest := retryBackoff
 		switch {
 		case errors.Is(err, errBlocked):
-			rest = between << try
-		case !errors.Is(err, errMoved) && number(err) != errDeadlock:
+			rest = retryBackoff << try
+		case !errors.Is(err, errNotConsistent) && errorNumber(err) != errDeadlock:
 			return p, err
 		}
 		if !retry.Sleep(ctx, rest) {
@@ -78,11 +78,11 @@ func openPoint(ctx context.Context, server *Server, workers int) (*point, error)
 	}
 }
 
-// errMoved says that transactions committed, or were prepared, while the read views were being opened.
-var errMoved = fmt.Errorf("transactions came in between: %w", ErrNotNow)
+// errNotConsistent says that transactions committed, or were prepared, while the read views were being opened.
+var errNotConsistent = fmt.Errorf("transactions came in between: %w", ErrBusy)
 
-// tryPoint makes one attempt to open a point. The last attempt accepts prepared XA transactions, and leaves them out with a warning.
-func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
+// tryOpenPoint makes one attempt to open a point. The last attempt accepts prepared XA transactions, and leaves them out with a warning.
+func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
 	cfg := server.cfg
 	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
 		definitionLocks: tableLocks{take: lockDefinitions, releaseSQL: releaseSQL},
@@ -92,7 +92,7 @@ func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, 
 			p.Close()
 		}
 		if errors.Is(err, errBlocked) {
-			err = nameBlockers(ctx, cfg, err)
+			err = withBlockers(ctx, cfg, err)
 		}
 	}()
 	// Whatever can be done before the applier stands still is.
@@ -113,25 +113,25 @@ func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, 
 	}
 	p.closed = about[3] == "1"
 	if p.sizes, err = readSizes(ctx, p.control); err != nil {
-		return nil, lockFailed("look at the tables", err)
+		return nil, wrapLockError("look at the tables", err)
 	}
 	if err := awaitLongTransaction(ctx, cfg, p.control, server.stopWithin); err != nil {
 		return nil, err
 	}
-	prepared, err := p.freeze(ctx, try <= quietAttempts)
+	prepared, err := p.freeze(ctx, try <= locklessAttempts)
 	if err != nil {
 		return nil, err
 	}
 	if len(prepared) > 0 {
-		if try < attempts {
-			return nil, errMoved
+		if try < maxAttempts {
+			return nil, errNotConsistent
 		}
 		p.schema.Prepared = prepared
 		p.about.Warnings = append(p.about.Warnings, fmt.Sprintf(
 			"%d XA transactions were prepared and neither committed nor rolled back (%s): the snapshot lacks them, "+
 				"and counts their preparation as executed", len(prepared), strings.Join(prepared, ", ")))
 	}
-	for _, s := range p.viewers() {
+	for _, s := range p.viewSessions() {
 		if err := s.exec(ctx, savepointSQL); err != nil {
 			return nil, err
 		}
@@ -152,7 +152,7 @@ func tryPoint(ctx context.Context, server *Server, workers, try int) (_ *point, 
 // freeze opens the read views of all sessions at one GTID set. It leaves DDL blocked and the applier as it was. A writable server is locked
 // briefly; with quietly, it waits for a moment without commits instead.
 func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, err error) {
-	appliers := &pause{cfg: p.cfg}
+	appliers := &applierPause{cfg: p.cfg}
 	defer func() {
 		stall, startErr := appliers.end(ctx)
 		err = errors.Join(err, startErr)
@@ -162,37 +162,37 @@ func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, er
 		return nil, err
 	}
 	if err := p.control.exec(ctx, lockInstanceSQL); err != nil {
-		return nil, lockFailed("lock definitions", err)
+		return nil, wrapLockError("lock definitions", err)
 	}
-	unversioned, err := p.listUnversioned(ctx)
+	unversioned, err := p.listNonMVCC(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if !p.closed && !quietly {
-		return p.lockWrites(ctx, unversioned)
+		return p.openViewsUnderLock(ctx, unversioned)
 	}
-	if err := p.lockUnversioned(ctx, unversioned); err != nil {
+	if err := p.lockNonMVCC(ctx, unversioned); err != nil {
 		return nil, err
 	}
 	if !p.closed {
-		return p.findQuiet(ctx)
+		return p.openViewsWhenIdle(ctx)
 	}
 	paused := len(appliers.channels) > 0
-	if prepared, err = p.openViews(ctx, paused); err != nil { // a pause may have ended by itself
+	if prepared, err = p.openReadViews(ctx, paused); err != nil { // a pause may have ended by itself
 		return nil, err
 	}
 	return prepared, p.readStaleness(ctx, paused)
 }
 
-// openViews starts a consistent snapshot in each reading session, and fails with errMoved if they may differ. idle also requires
-// that no commit is in progress, because a transaction becomes visible before it is in gtid_executed.
-func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, err error) {
+// openReadViews starts a consistent snapshot in each reading session, and fails with errNotConsistent if they may differ. idle also
+// requires that no commit is in progress, because a transaction becomes visible before it is in gtid_executed.
+func (p *point) openReadViews(ctx context.Context, idle bool) (prepared []string, err error) {
 	before, err := p.control.row(ctx, executedSQL)
 	if err != nil {
 		return nil, err
 	}
 	all, allCtx := errgroup.WithContext(ctx)
-	for _, s := range p.viewers() {
+	for _, s := range p.viewSessions() {
 		all.Go(func() error { return s.exec(allCtx, beginSQL) })
 	}
 	if err := all.Wait(); err != nil {
@@ -204,7 +204,7 @@ func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, er
 		if owned, err := p.control.row(ctx, ownedSQL); err != nil {
 			return nil, err
 		} else if owned[0] != "" {
-			return nil, errMoved
+			return nil, errNotConsistent
 		}
 	}
 	xids, err := p.control.rows(ctx, preparedSQL)
@@ -219,21 +219,21 @@ func (p *point) openViews(ctx context.Context, idle bool) (prepared []string, er
 		return nil, err
 	}
 	if before[0] != after[0] {
-		return nil, errMoved
+		return nil, errNotConsistent
 	}
 	p.about.GTIDs, err = topology.ParseGTIDSet(after[0])
 	return prepared, err
 }
 
-// quietFor limits the search for a moment without commits. DDL is blocked meanwhile.
-const quietFor = 300 * time.Millisecond
+// idleSearchTimeout limits the search for a moment without commits. DDL is blocked meanwhile.
+const idleSearchTimeout = 300 * time.Millisecond
 
-// findQuiet opens the views of a server that takes writes, and repeats this until no transaction commits meanwhile. It
+// openViewsWhenIdle opens the views of a server that takes writes, and repeats this until no transaction commits meanwhile. It
 // blocks no client.
-func (p *point) findQuiet(ctx context.Context) (prepared []string, err error) {
+func (p *point) openViewsWhenIdle(ctx context.Context) (prepared []string, err error) {
 	for began := time.Now(); ; {
-		prepared, err = p.openViews(ctx, true)
-		if !errors.Is(err, errMoved) || time.Since(began) > quietFor {
+		prepared, err = p.openReadViews(ctx, true)
+		if !errors.Is(err, errNotConsistent) || time.Since(began) > idleSearchTimeout {
 			return prepared, err
 		}
 		if !retry.Sleep(ctx, time.Millisecond) {
@@ -242,18 +242,19 @@ func (p *point) findQuiet(ctx context.Context) (prepared []string, err error) {
 	}
 }
 
-// viewers returns the sessions that have a read view.
-func (p *point) viewers() []*session {
+// viewSessions returns the sessions that have a read view.
+func (p *point) viewSessions() []*session {
 	return append([]*session{p.seeker, p.definitionLocks.holder, p.definitionLocks.spare}, p.workers...)
 }
 
 // sessions returns all connected sessions.
 func (p *point) sessions() []*session {
-	return slices.DeleteFunc(append(p.viewers(), p.control, p.rowLocks.holder, p.rowLocks.spare), func(s *session) bool { return s == nil })
+	return slices.DeleteFunc(append(p.viewSessions(), p.control, p.rowLocks.holder, p.rowLocks.spare),
+		func(s *session) bool { return s == nil })
 }
 
 // About implements snapshot.Point.
-func (p *point) About() snapshot.About {
+func (p *point) About() snapshot.PointInfo {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.about

@@ -42,7 +42,7 @@ func take(t *testing.T, source snapshot.Source) snapshot.Manifest {
 func open(t *testing.T, s *testenv.Server, workers int) (snapshot.Point, snapshot.Schema) {
 	t.Helper()
 	p, err := New(config(s)).Open(t.Context(), workers)
-	for began := time.Now(); errors.Is(err, ErrNotNow) && time.Since(began) < soon; {
+	for began := time.Now(); errors.Is(err, ErrBusy) && time.Since(began) < soon; {
 		p, err = New(config(s)).Open(t.Context(), workers)
 	}
 	require.NoError(t, err)
@@ -74,7 +74,7 @@ func tableOf(t *testing.T, schema snapshot.Schema, database, name string) snapsh
 	return schema.Tables[i]
 }
 
-func TestHorrorsAreTheSameTwice(t *testing.T) {
+func TestSnapshotOfEdgeCaseSchemaIsRepeatable(t *testing.T) {
 	_, slave := servers(t)
 	once := take(t, New(config(slave)))
 	secure := config(slave)
@@ -88,7 +88,7 @@ func TestHorrorsAreTheSameTwice(t *testing.T) {
 	assert.True(t, applierRuns(t, slave))
 }
 
-func TestEveryRowSplitsAndJoins(t *testing.T) {
+func TestDumpedRowsSurviveSplitAndJoin(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	for _, table := range schema.Tables {
@@ -103,14 +103,14 @@ func TestEveryRowSplitsAndJoins(t *testing.T) {
 	}
 }
 
-// TestRangesLeaveNothingOut: however a table is cut, its rows are the same.
-func TestRangesLeaveNothingOut(t *testing.T) {
+// TestKeyRangesCoverAllRows: however a table is cut, its rows are the same.
+func TestKeyRangesCoverAllRows(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	cut := 0
 	for _, table := range schema.Tables {
 		whole := [][]byte{}
-		if slices.Contains(elsewhere, table.Engine) {
+		if slices.Contains(rowlessEngines, table.Engine) {
 			continue
 		}
 		require.NoError(t, p.Read(t.Context(), 0, table, snapshot.Range{}, func(row []byte) error {
@@ -140,7 +140,7 @@ func TestRangesLeaveNothingOut(t *testing.T) {
 	assert.Greater(t, cut, 50)
 }
 
-func TestFloatsAreExactToTheBit(t *testing.T) {
+func TestDumpedFloatsAreBitExact(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	table := tableOf(t, schema, "horrors", "floats")
@@ -217,9 +217,9 @@ func write(t *testing.T, master *testenv.Server) {
 	})
 }
 
-// TestAPointIsOfItsTransactionsExactly: at a dump slave, whose applier is stopped for
+// TestSnapshotRowsMatchItsGTIDSetExactly: at a dump slave, whose applier is stopped for
 // it, and at a server that takes writes.
-func TestAPointIsOfItsTransactionsExactly(t *testing.T) {
+func TestSnapshotRowsMatchItsGTIDSetExactly(t *testing.T) {
 	master, slave := servers(t)
 	write(t, master)
 	caughtUp(t, master, slave)
@@ -264,14 +264,14 @@ func TestAPointIsOfItsTransactionsExactly(t *testing.T) {
 	assert.True(t, applierRuns(t, slave))
 }
 
-// TestTheApplierIsNeverLeftStopped, whatever goes wrong.
-func TestTheApplierIsNeverLeftStopped(t *testing.T) {
+// TestSnapshotNeverLeavesApplierStopped, whatever goes wrong.
+func TestSnapshotNeverLeavesApplierStopped(t *testing.T) {
 	_, slave := servers(t)
 	t.Run("writes cannot be locked", func(t *testing.T) {
 		require.NoError(t, slave.Exec(t.Context(), "SET GLOBAL super_read_only = OFF"))
 		held := holdLock(t, slave, "LOCK TABLES horrors.floats WRITE")
 		_, err := New(config(slave)).Open(t.Context(), 2)
-		assert.ErrorIs(t, err, ErrNotNow)
+		assert.ErrorIs(t, err, ErrBusy)
 		assert.True(t, applierRuns(t, slave))
 		held()
 		require.NoError(t, slave.Exec(t.Context(), "SET GLOBAL super_read_only = ON"))
@@ -279,7 +279,7 @@ func TestTheApplierIsNeverLeftStopped(t *testing.T) {
 	t.Run("definitions are locked", func(t *testing.T) {
 		held := holdLock(t, slave, "LOCK INSTANCE FOR BACKUP")
 		_, err := New(config(slave)).Open(t.Context(), 2)
-		assert.ErrorIs(t, err, ErrNotNow)
+		assert.ErrorIs(t, err, ErrBusy)
 		assert.True(t, applierRuns(t, slave))
 		held()
 	})
@@ -306,9 +306,9 @@ func TestTheApplierIsNeverLeftStopped(t *testing.T) {
 	})
 }
 
-// TestNobodyWaitsForASnapshotToBegin: a long statement keeps a table open, and after a lock of the whole server every
+// TestSnapshotStartDoesNotBlockClients: a long statement keeps a table open, and after a lock of the whole server every
 // use of that table would wait for it.
-func TestNobodyWaitsForASnapshotToBegin(t *testing.T) {
+func TestSnapshotStartDoesNotBlockClients(t *testing.T) {
 	master, _ := servers(t)
 	for _, statement := range []string{"CREATE TABLE shop.long_read (id INT PRIMARY KEY)", "INSERT INTO shop.long_read VALUES (1)"} {
 		require.NoError(t, master.Exec(t.Context(), statement))
@@ -362,7 +362,7 @@ func TestNobodyWaitsForASnapshotToBegin(t *testing.T) {
 		_, err = commits.ExecContext(t.Context(), "SET gtid_next = '11111111-1111-1111-1111-111111111111:1'") // as in the midst of a commit
 		require.NoError(t, err)
 		_, err = New(config(master)).Open(t.Context(), 2)
-		require.ErrorIs(t, err, ErrNotNow)
+		require.ErrorIs(t, err, ErrBusy)
 		assert.Contains(t, err.Error(), fmt.Sprintf("session %d of root@localhost (shop.long_read, for ", id))
 		use()
 		for _, statement := range []string{"ROLLBACK", "SET gtid_next = AUTOMATIC"} {
@@ -372,8 +372,8 @@ func TestNobodyWaitsForASnapshotToBegin(t *testing.T) {
 	})
 }
 
-// TestWhoChangesATableDoesNotWaitForASnapshot, and neither do those behind.
-func TestWhoChangesATableDoesNotWaitForASnapshot(t *testing.T) {
+// TestDDLDoesNotWaitForSnapshot, and neither do those behind.
+func TestDDLDoesNotWaitForSnapshot(t *testing.T) {
 	master, _ := servers(t)
 	require.NoError(t, master.Exec(t.Context(), "CREATE TABLE shop.changed (id INT PRIMARY KEY)"))
 	t.Cleanup(func() { assert.NoError(t, master.Exec(context.Background(), "DROP TABLE shop.changed")) })
@@ -383,7 +383,7 @@ func TestWhoChangesATableDoesNotWaitForASnapshot(t *testing.T) {
 	require.NoError(t, master.Exec(waiting, "ALTER TABLE shop.changed ADD COLUMN v INT"))
 	err := p.Read(t.Context(), 0, tableOf(t, schema, "shop", "changed"), snapshot.Range{}, func([]byte) error { return nil })
 	if err != nil { // on a machine so busy that even an empty table takes too long
-		require.ErrorIs(t, err, snapshot.ErrGaveWay)
+		require.ErrorIs(t, err, snapshot.ErrBlocksServer)
 	}
 }
 
@@ -403,7 +403,7 @@ func holdLock(t *testing.T, s *testenv.Server, statement string) (release func()
 	}
 }
 
-func TestWhatIsPreparedIsNamed(t *testing.T) {
+func TestSnapshotReportsPreparedXATransactions(t *testing.T) {
 	master, slave := servers(t)
 	conn, err := master.DB().Conn(t.Context())
 	require.NoError(t, err)
@@ -421,7 +421,7 @@ func TestWhatIsPreparedIsNamed(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestReadingEndsWithItsContext(t *testing.T) {
+func TestReadStopsWhenContextIsCancelled(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	cause := errors.New("a failover begins")

@@ -13,33 +13,33 @@ import (
 // Ranges implements snapshot.Point. It halves a table's key range repeatedly, at two index seeks for each split. Each part begins and ends
 // at an existing key, so gaps drop out and the parts soon have similar row counts, however the keys are distributed.
 func (p *point) Ranges(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
-	if slices.Contains(elsewhere, t.Engine) {
+	if slices.Contains(rowlessEngines, t.Engine) {
 		return nil, nil
 	}
 	whole := []snapshot.Range{{}}
-	if !t.Seekable() || n < 2 || !slices.Contains(versioned, t.Engine) {
+	if !t.Seekable() || n < 2 || !slices.Contains(mvccEngines, t.Engine) {
 		return whole, nil
 	}
 	p.seeking.Lock()
 	defer p.seeking.Unlock()
 	var ranges []snapshot.Range
-	err := hold(ctx, p.seeker, t)
-	if number(err) == errLockWait || !p.tables.isHeld(t.ID()) { // somebody changes it, so its rows come from the spool
+	err := lockMetadata(ctx, p.seeker, t)
+	if errorNumber(err) == errLockWait || !p.tables.isHeld(t.ID()) { // somebody changes it, so its rows come from the spool
 		ranges, err = whole, nil
 	} else if err == nil {
-		ranges, err = p.cut(ctx, t, n)
+		ranges, err = p.splitTable(ctx, t, n)
 	}
-	if number(err) == errLockWait { // behind a FLUSH TABLES
+	if errorNumber(err) == errLockWait { // behind a FLUSH TABLES
 		ranges, err = whole, nil
 	}
 	if err == nil {
 		err = p.seeker.exec(ctx, releaseSQL)
 	}
-	return ranges, p.explain(err)
+	return ranges, p.abortCause(err)
 }
 
-// cut splits a table into at most n key ranges.
-func (p *point) cut(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
+// splitTable splits a table into at most n key ranges.
+func (p *point) splitTable(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	whole := []snapshot.Range{{}}
 	seek := func(where, order string) (snapshot.RowKey, error) {
 		rows, err := p.seeker.rows(ctx, selectKey(t, where, order))
@@ -85,7 +85,7 @@ func selectKey(t snapshot.Table, where, order string) string {
 	if where != "" {
 		where = " WHERE " + where
 	}
-	return "SELECT " + keyColumns(t, "") + " FROM " + name(t.ID()) + " FORCE INDEX (" + sqltext.Identifier(t.KeyName) + ")" +
+	return "SELECT " + keyColumns(t, "") + " FROM " + quoteTable(t.ID()) + " FORCE INDEX (" + sqltext.Identifier(t.KeyName) + ")" +
 		where + " ORDER BY " + keyColumns(t, order) + " LIMIT 1"
 }
 
@@ -101,7 +101,7 @@ func bisect(whole span, n int, seek func(prefix snapshot.RowKey, at string) (bel
 		cut = false
 		var next []span
 		for i, s := range spans {
-			prefix, at := middle(s)
+			prefix, at := midpoint(s)
 			if at == "" || len(next)+len(spans)-i >= n {
 				next = append(next, s)
 				continue
@@ -120,9 +120,9 @@ func bisect(whole span, n int, seek func(prefix snapshot.RowKey, at string) (bel
 	return spans, nil
 }
 
-// middle returns where to split a span: the leading values that its keys share, and a value of the next column above the first key and
+// midpoint returns where to split a span: the leading values that its keys share, and a value of the next column above the first key and
 // not above the last. at is empty for a single key.
-func middle(s span) (prefix snapshot.RowKey, at string) {
+func midpoint(s span) (prefix snapshot.RowKey, at string) {
 	for i := range s.first {
 		if s.first[i] == s.last[i] {
 			continue

@@ -48,8 +48,8 @@ func compare(a, b snapshot.RowKey) int {
 	return 0
 }
 
-// TestEveryKeyIsInOneRange, however keys lie.
-func TestEveryKeyIsInOneRange(t *testing.T) {
+// TestBisectPutsEveryKeyInExactlyOneRange, however keys lie.
+func TestBisectPutsEveryKeyInExactlyOneRange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		columns := rapid.IntRange(1, 3).Draw(t, "columns")
 		value := rapid.OneOf(rapid.Int64Range(-3, 3), rapid.Int64(), rapid.Int64Range(1<<62, 1<<62+50))
@@ -91,7 +91,7 @@ func TestEveryKeyIsInOneRange(t *testing.T) {
 	})
 }
 
-func TestRangesAreOfLikeSize(t *testing.T) {
+func TestKeyRangesHaveSimilarSizes(t *testing.T) {
 	var table []snapshot.RowKey
 	for i := range 4000 { // two heaps with a wide gap between, and one key far off
 		table = append(table, snapshot.RowKey{strconv.Itoa(i)}, snapshot.RowKey{strconv.Itoa(1<<40 + i)})
@@ -110,7 +110,7 @@ func TestRangesAreOfLikeSize(t *testing.T) {
 	assert.True(t, slices.IsSortedFunc(spans, func(a, b span) int { return cmp.Compare(compare(a.first, b.first), 0) }))
 }
 
-func TestRangeCondition(t *testing.T) {
+func TestRangeConditionComparesKeyColumnByColumn(t *testing.T) {
 	table := snapshot.Table{Database: "d", Name: "t", Key: []int{1, 0},
 		Columns: []snapshot.Column{{Name: "a", Wire: snapshot.WireLong}, {Name: "b`", Wire: snapshot.WireLong}}}
 	assert.Equal(t, "(`b``` > 1 OR `b``` = 1 AND `a` > -2) AND (`b``` < 3 OR `b``` = 3 AND `a` <= 4)",

@@ -28,11 +28,11 @@ func selectRows(t snapshot.Table, r snapshot.Range) string {
 	if len(t.Columns) == 0 {
 		b.WriteString("0")
 	}
-	for _, listing := range listings(t) {
+	for _, listing := range jsonTypeExprs(t) {
 		b.WriteString(", " + listing)
 	}
-	b.WriteString(" FROM " + name(t.ID()))
-	if len(t.Key) == 0 || !slices.Contains(versioned, t.Engine) && !t.Seekable() {
+	b.WriteString(" FROM " + quoteTable(t.ID()))
+	if len(t.Key) == 0 || !slices.Contains(mvccEngines, t.Engine) && !t.Seekable() {
 		return b.String()
 	}
 	b.WriteString(" FORCE INDEX (" + sqltext.Identifier(t.KeyName) + ")")
@@ -83,7 +83,7 @@ func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) st
 // checkColumns compares what the server is about to send with the schema. A row would
 // otherwise be cut at the wrong places, or be of other columns.
 func checkColumns(t snapshot.Table, columns []column) error {
-	if len(columns) != max(len(t.Columns), 1)+len(listings(t)) {
+	if len(columns) != max(len(t.Columns), 1)+len(jsonTypeExprs(t)) {
 		return fmt.Errorf("the server sent %d columns, and the table had %d when this snapshot began", len(columns), len(t.Columns))
 	}
 	for i, c := range t.Columns {

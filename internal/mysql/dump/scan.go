@@ -27,7 +27,7 @@ type scan struct {
 // Read implements snapshot.Point.
 func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	if err := p.read(ctx, p.workers[worker], t, r, yield); err != nil {
-		return fmt.Errorf("read %s: %w", t.ID(), p.explain(err))
+		return fmt.Errorf("read %s: %w", t.ID(), p.abortCause(err))
 	}
 	return nil
 }
@@ -42,19 +42,19 @@ func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapsh
 			}
 			return errors.New("the snapshot has released this table")
 		}
-		err := hold(ctx, s, t)
+		err := lockMetadata(ctx, s, t)
 		if err == nil {
 			c := &scan{table: t.ID(), whole: r.After == nil && r.Upto == nil, began: time.Now(), hurried: make(chan struct{}),
 				ended: make(chan struct{})}
 			c.hurry = sync.OnceFunc(func() { close(c.hurried) })
-			if p.tables.begin(c) {
+			if p.tables.beginScan(c) {
 				if again, err := p.runScan(ctx, s, c, t, r, yield); !again {
 					return err
 				}
 				continue
 			}
 		}
-		if err != nil && number(err) != errLockWait && p.tables.isHeld(t.ID()) {
+		if err != nil && errorNumber(err) != errLockWait && p.tables.isHeld(t.ID()) {
 			return err
 		}
 		if err := s.exec(ctx, releaseSQL); err != nil {
@@ -72,12 +72,12 @@ func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Tab
 	go func() {
 		defer close(live)
 		defer close(c.ended)
-		defer p.tables.end(c)
+		defer p.tables.endScan(c)
 		c.err = streamBatches(ctx, s, t, r, func(plain []byte) ([]byte, error) {
 			if len(c.rest) == 0 {
 				select {
 				case live <- plain:
-					return takeFree(free), nil
+					return takeFreeBuffer(free), nil
 				case <-ctx.Done():
 					return nil, context.Cause(ctx)
 				case <-c.hurried:
@@ -87,7 +87,7 @@ func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Tab
 			c.rest = append(c.rest, b)
 			return plain[:0], err
 		})
-		if c.err != nil && number(c.err) == 0 {
+		if c.err != nil && errorNumber(c.err) == 0 {
 			s.close() // it is in the midst of an answer, and the server would keep the table
 		} else if err := s.exec(ctx, releaseSQL); c.err == nil {
 			c.err = err
@@ -109,7 +109,7 @@ func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Tab
 	case err != nil:
 		return false, err
 	case c.err != nil:
-		return first && len(c.rest) == 0 && number(c.err) == errLockWait, c.err
+		return first && len(c.rest) == 0 && errorNumber(c.err) == errLockWait, c.err
 	}
 	if err := p.readSpooled(ctx, t, snapshot.Range{}, c.rest, yield); err != nil {
 		return false, err
@@ -117,8 +117,8 @@ func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Tab
 	return false, context.Cause(ctx)
 }
 
-// takeFree returns a buffer that was used before, or nil.
-func takeFree(free <-chan []byte) []byte {
+// takeFreeBuffer returns a buffer that was used before, or nil.
+func takeFreeBuffer(free <-chan []byte) []byte {
 	select {
 	case b := <-free:
 		return b
@@ -131,7 +131,7 @@ func takeFree(free <-chan []byte) []byte {
 func streamBatches(ctx context.Context, s *session, t snapshot.Table, r snapshot.Range, send func(plain []byte) ([]byte, error)) error {
 	var plain []byte
 	check := func(columns []column) error { return checkColumns(t, columns) }
-	err := s.stream(ctx, selectRows(t, r), check, withTypes(t, func(row []byte) (err error) {
+	err := s.stream(ctx, selectRows(t, r), check, withJSONTypes(t, func(row []byte) (err error) {
 		if plain = snapshot.AppendRow(plain, row); len(plain) >= batchBytes {
 			plain, err = send(plain)
 		}

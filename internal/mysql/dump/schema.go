@@ -50,17 +50,17 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.TimeZones, err = readTimeZones(ctx, s); err != nil {
 		return err
 	}
-	own, ownTables, err := warnOfOwn(ctx, s)
+	own, ownTables, err := systemSchemaWarnings(ctx, s)
 	if err != nil {
 		return err
 	}
-	p.about.Warnings = slices.Concat(p.about.Warnings, own, warnOfResults(p.schema.Objects))
-	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, lacking(tables, whole)...)
+	p.about.Warnings = slices.Concat(p.about.Warnings, own, enumResultWarnings(p.schema.Objects))
+	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, missingTables(tables, whole)...)
 	return p.describeTables(ctx, whole)
 }
 
-// lacking names the tables of all that are not in some, which has the same order.
-func lacking(all, some []snapshot.Table) (ids []snapshot.TableID) {
+// missingTables names the tables of all that are not in some, which has the same order.
+func missingTables(all, some []snapshot.Table) (ids []snapshot.TableID) {
 	for _, t := range all {
 		if len(some) > 0 && some[0].ID() == t.ID() {
 			some = some[1:]
@@ -158,14 +158,14 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 			said[i] = append(said[i], row[2:]...)
 		}
 	}
-	var hidden []hiddenMembers
+	var hidden []enumColumn
 	for _, row := range columns {
 		i, known := place[snapshot.TableID{Database: row[0], Name: row[1]}]
 		if !known {
 			continue // a view's
 		}
-		if c := (snapshot.Column{Name: row[2], Kind: row[3], Type: row[4], Charset: row[5]}); mayShowOtherMembers(c) {
-			hidden = append(hidden, hiddenMembers{&tables[i], c})
+		if c := (snapshot.Column{Name: row[2], Kind: row[3], Type: row[4], Charset: row[5]}); mayMisprintMembers(c) {
+			hidden = append(hidden, enumColumn{&tables[i], c})
 		}
 		if row[6] == "1" {
 			continue // generated
@@ -176,7 +176,7 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 		}
 		tables[i].Columns = append(tables[i].Columns, c)
 	}
-	if err := p.readMembers(ctx, hidden); err != nil {
+	if err := p.readEnumMembers(ctx, hidden); err != nil {
 		return err
 	}
 	parts, err := s.rows(ctx, keysSQL)
@@ -243,8 +243,8 @@ func autoIncrementOf(create string) uint64 {
 	return next
 }
 
-// wires maps DATA_TYPE to the column type in the binary protocol.
-var wires = map[string]snapshot.Wire{
+// wireTypes maps DATA_TYPE to the column type in the binary protocol.
+var wireTypes = map[string]snapshot.Wire{
 	"tinyint": snapshot.WireTiny, "smallint": snapshot.WireShort, "mediumint": snapshot.WireInt24, "int": snapshot.WireLong,
 	"bigint": snapshot.WireLongLong,
 	"float":  snapshot.WireFloat, "double": snapshot.WireDouble, "decimal": 246, "year": snapshot.WireYear,
@@ -257,7 +257,7 @@ var wires = map[string]snapshot.Wire{
 }
 
 func columnOf(name, dataType, columnType, charset string) (snapshot.Column, error) {
-	wire, known := wires[dataType]
+	wire, known := wireTypes[dataType]
 	if !known {
 		return snapshot.Column{}, fmt.Errorf("column %s has the type %s, which is not known here", name, columnType)
 	}
@@ -278,12 +278,12 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 	return c, nil
 }
 
-// maxNames bounds how many names a warning has.
-const maxNames = 10
+// maxWarningNames bounds how many names a warning has.
+const maxWarningNames = 10
 
-// warnOfOwn warns of objects that users created in the databases mysql and sys, and returns the tables among them. These
+// systemSchemaWarnings warns of objects that users created in the databases mysql and sys, and returns the tables among them. These
 // databases are not backed up, because the target of a restore has its own.
-func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
+func systemSchemaWarnings(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
 	rows, err := s.rows(ctx, ownSQL)
 	if err != nil {
 		return nil, nil, fmt.Errorf("what was made in the database mysql: %w", err)
@@ -296,7 +296,7 @@ func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []sna
 			if err != nil {
 				return nil, nil, fmt.Errorf("%s: %w", what, err)
 			}
-			if strings.Contains(create[1], serversTablespace) {
+			if strings.Contains(create[1], mysqlTablespace) {
 				continue
 			}
 		}
@@ -309,8 +309,8 @@ func warnOfOwn(ctx context.Context, s *session) (warnings []string, tables []sna
 	}
 	return []string{fmt.Sprintf("not backed up, for the databases mysql and sys are the server's own: %s. "+
 		"Move them to a database of yours (RENAME TABLE moves a table), and the next snapshot has them",
-		printable.List(own, maxNames))}, tables, nil
+		printable.List(own, maxWarningNames))}, tables, nil
 }
 
-// serversTablespace is the tablespace of the server's own tables. User tables are refused there (error 3723).
-const serversTablespace = "\n) /*!50100 TABLESPACE `mysql` */ "
+// mysqlTablespace is the tablespace of the server's own tables. User tables are refused there (error 3723).
+const mysqlTablespace = "\n) /*!50100 TABLESPACE `mysql` */ "

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestSchemaOfTheHorrors(t *testing.T) {
+func TestSnapshotReadsEdgeCaseSchema(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	columns := func(table snapshot.Table) (names []string) {
@@ -101,7 +101,7 @@ func TestSchemaOfTheHorrors(t *testing.T) {
 	assert.Equal(t, "ON", schema.Settings["partial_revokes"])
 }
 
-func TestDefaultRoleIsTakenOut(t *testing.T) {
+func TestDefaultRoleIsRemovedFromCreateUser(t *testing.T) {
 	for was, want := range map[string]string{
 		"CREATE USER `f`@`%` IDENTIFIED WITH 'x' AS 0xAB DEFAULT ROLE `a`@`%`,`b``c`@`h` REQUIRE NONE PASSWORD EXPIRE": "CREATE USER `f`@`%` " +
 			"IDENTIFIED WITH 'x' AS 0xAB REQUIRE NONE PASSWORD EXPIRE",

@@ -25,11 +25,11 @@ var _ snapshot.Source = (*Server)(nil)
 
 // New returns the Server at cfg.Addr. cfg.Account needs the privileges of Grants.
 func New(cfg mysql.Config) *Server {
-	return &Server{cfg: cfg, applierWaits: applierWaits, stopWithin: stopWithin, yielded: map[snapshot.TableID]int{}}
+	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, yielded: map[snapshot.TableID]int{}}
 }
 
-// ErrNotNow says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
-var ErrNotNow = errors.New("the server cannot be backed up now")
+// ErrBusy says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
+var ErrBusy = errors.New("the server cannot be backed up now")
 
 // Open implements snapshot.Source.
 func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) {
@@ -40,20 +40,20 @@ func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) 
 	return p, nil
 }
 
-// yields returns how many snapshots were aborted to release this table since the last complete one.
-func (s *Server) yields(id snapshot.TableID) int {
+// abortCount returns how many snapshots were aborted to release this table since the last complete one.
+func (s *Server) abortCount(id snapshot.TableID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.yielded[id]
 }
 
-func (s *Server) noteYield(id snapshot.TableID) {
+func (s *Server) countAbort(id snapshot.TableID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.yielded[id]++
 }
 
-func (s *Server) forgetYields() {
+func (s *Server) resetAborts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	clear(s.yielded)

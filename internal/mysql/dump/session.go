@@ -66,13 +66,13 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 	if stopped := stop(); err == nil && !stopped {
 		err = context.Cause(ctx)
 	}
-	if err != nil && over(ctx) {
+	if err != nil && isExpired(ctx) {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w", cfg.Addr, plain(err))
+		return nil, fmt.Errorf("connect to %s: %w", cfg.Addr, withoutStack(err))
 	}
-	if err := s.exec(ctx, settleSQL); err != nil {
+	if err := s.exec(ctx, initSessionSQL); err != nil {
 		s.close()
 		return nil, fmt.Errorf("connect to %s: %w", cfg.Addr, err)
 	}
@@ -101,7 +101,7 @@ func (s *session) exec(ctx context.Context, statement string) error {
 // rows runs a statement and returns its rows as text; what is NULL is empty.
 func (s *session) rows(ctx context.Context, statement string) ([][]string, error) {
 	var out [][]string
-	err := s.during(ctx, func() error {
+	err := s.runCancelable(ctx, func() error {
 		result, err := s.conn.Execute(statement)
 		if err != nil {
 			return err
@@ -142,11 +142,11 @@ func (s *session) row(ctx context.Context, statement string) ([]string, error) {
 
 // stream runs a query and gives its rows in the binary protocol to yield.
 func (s *session) stream(ctx context.Context, statement string, check func([]column) error, yield func(row []byte) error) error {
-	return s.during(ctx, func() error { return s.wire.query(statement, check, yield) })
+	return s.runCancelable(ctx, func() error { return s.wire.query(statement, check, yield) })
 }
 
-// during runs f, and closes the connection if ctx ends meanwhile.
-func (s *session) during(ctx context.Context, f func() error) error {
+// runCancelable runs f, and closes the connection if ctx ends meanwhile.
+func (s *session) runCancelable(ctx context.Context, f func() error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -156,27 +156,27 @@ func (s *session) during(ctx context.Context, f func() error) error {
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return plain(err)
+	return withoutStack(err)
 }
 
-// over reports whether ctx has ended or reached its deadline. A call with that deadline can time out before ctx.Err is set.
-func over(ctx context.Context) bool {
+// isExpired reports whether ctx has ended or reached its deadline. A call with that deadline can time out before ctx.Err is set.
+func isExpired(ctx context.Context) bool {
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		<-ctx.Done()
 	}
 	return ctx.Err() != nil
 }
 
-// plain returns MySQL's error without the stack trace that the client library adds.
-func plain(err error) error {
+// withoutStack returns MySQL's error without the stack trace that the client library adds.
+func withoutStack(err error) error {
 	if refusal, ok := errors.AsType[*gomysql.MyError](err); ok {
 		return refusal
 	}
 	return err
 }
 
-// number returns the MySQL error number of err, or 0 if the error is not the server's.
-func number(err error) uint16 {
+// errorNumber returns the MySQL error number of err, or 0 if the error is not the server's.
+func errorNumber(err error) uint16 {
 	if refusal, ok := errors.AsType[*gomysql.MyError](err); ok {
 		return refusal.Code
 	}

@@ -4,11 +4,11 @@ package dump
 // names and columns (read.go, locks.go, ranges.go). "Privilege" is the least one that
 // suffices, as given by Grants.
 const (
-	// settleSQL settles everything on which the answers could depend. Nothing is
+	// initSessionSQL settles everything on which the answers could depend. Nothing is
 	// converted on the way, times are UTC, no statement is ended for its length, and the
 	// server waits while the store is slow. Definitions come whole, passwords in
 	// hexadecimal. 8.0.17; generated invisible primary keys exist since 8.0.30.
-	settleSQL = `SET SESSION sql_mode = '', time_zone = '+00:00', character_set_results = NULL,
+	initSessionSQL = `SET SESSION sql_mode = '', time_zone = '+00:00', character_set_results = NULL,
  transaction_isolation = 'REPEATABLE-READ', transaction_read_only = 0, autocommit = 1, completion_type = 'NO_CHAIN', lock_wait_timeout = 1, max_execution_time = 0,
  wait_timeout = 604800, net_write_timeout = 86400, net_read_timeout = 600, group_concat_max_len = 4294967295,
  sql_select_limit = 18446744073709551615, sql_safe_updates = 0, sql_big_selects = 1, sql_quote_show_create = 1, information_schema_stats_expiry = 0,
@@ -190,7 +190,7 @@ FROM information_schema.ST_SPATIAL_REFERENCE_SYSTEMS WHERE SRS_ID <> 0 AND COALE
 	// ownSQL lists what is in the server's own databases and was not made by it, and InnoDB
 	// tables of which the definition has to tell: a later version may have more. 8.0.
 	ownSQL = `SELECT 'table', TABLE_SCHEMA, TABLE_NAME, TABLE_SCHEMA = 'mysql' AND ENGINE = 'InnoDB' FROM information_schema.TABLES
-WHERE TABLE_TYPE = 'BASE TABLE' AND (TABLE_SCHEMA = 'mysql' AND TABLE_NAME NOT IN (` + serversTables + `) OR TABLE_SCHEMA = 'sys' AND TABLE_NAME <> 'sys_config')
+WHERE TABLE_TYPE = 'BASE TABLE' AND (TABLE_SCHEMA = 'mysql' AND TABLE_NAME NOT IN (` + systemTables + `) OR TABLE_SCHEMA = 'sys' AND TABLE_NAME <> 'sys_config')
 UNION ALL SELECT 'view', TABLE_SCHEMA, TABLE_NAME, 0 FROM information_schema.VIEWS WHERE TABLE_SCHEMA IN ('mysql', 'sys') AND DEFINER <> 'mysql.sys@localhost'
 UNION ALL SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, 0 FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA IN ('mysql', 'sys') AND DEFINER <> 'mysql.sys@localhost'
 UNION ALL SELECT 'event', EVENT_SCHEMA, EVENT_NAME, 0 FROM information_schema.EVENTS WHERE EVENT_SCHEMA IN ('mysql', 'sys')
@@ -202,9 +202,9 @@ UNION ALL SELECT PLUGIN_NAME, 'ON' FROM information_schema.PLUGINS
 WHERE PLUGIN_NAME = %s AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NULL`
 )
 
-// serversTables lists the tables of the database mysql in 8.0 to 9.7. Reading each one's definition instead would take longer than a small
+// systemTables lists the tables of the database mysql in 8.0 to 9.7. Reading each one's definition instead would take longer than a small
 // snapshot.
-const serversTables = `'columns_priv', 'component', 'db', 'default_roles', 'engine_cost', 'func', 'general_log', 'global_grants', 'gtid_executed',
+const systemTables = `'columns_priv', 'component', 'db', 'default_roles', 'engine_cost', 'func', 'general_log', 'global_grants', 'gtid_executed',
  'help_category', 'help_keyword', 'help_relation', 'help_topic', 'innodb_index_stats', 'innodb_table_stats', 'ndb_binlog_index', 'password_history', 'plugin', 'procs_priv', 'proxies_priv',
  'replication_asynchronous_connection_failover', 'replication_asynchronous_connection_failover_managed', 'replication_group_configuration_version', 'replication_group_member_actions',
  'role_edges', 'server_cost', 'servers', 'slave_master_info', 'slave_relay_log_info', 'slave_worker_info', 'slow_log', 'tables_priv',

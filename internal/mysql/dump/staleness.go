@@ -10,11 +10,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// mostLag is the replication lag up to which a replica's data counts as current.
-const mostLag = 10 * time.Second
+// maxLag is the replication lag up to which a replica's data counts as current.
+const maxLag = 10 * time.Second
 
-// replication is the state of a replica's link at a point. Times are zero where the server does not know them.
-type replication struct {
+// replicaState is the state of a replica's link at a point. Times are zero where the server does not know them.
+type replicaState struct {
 	applies, receives bool
 	// backlog says that it has received transactions that the point lacks.
 	backlog bool
@@ -24,7 +24,7 @@ type replication struct {
 }
 
 // staleness returns why and since when the replica's data is behind its source, or nil if it is current.
-func (r replication) staleness() *snapshot.Staleness {
+func (r replicaState) staleness() *snapshot.Staleness {
 	s := &snapshot.Staleness{Current: r.committed}
 	switch {
 	case r.receives && !r.backlog:
@@ -33,7 +33,7 @@ func (r replication) staleness() *snapshot.Staleness {
 		s.Why = "its applier is stopped (START REPLICA starts it)"
 	case !r.receives:
 		s.Why = "it is not connected to its source (SHOW REPLICA STATUS says why)"
-	case r.applied.Sub(r.committed) > mostLag:
+	case r.applied.Sub(r.committed) > maxLag:
 		s.Why = "its applier lags behind"
 	default:
 		return nil
@@ -59,8 +59,8 @@ func (p *point) readStaleness(ctx context.Context, paused bool) error {
 	if err != nil {
 		return err
 	}
-	r := replication{applies: paused, receives: row[0] == "ON", backlog: !p.about.GTIDs.Contains(received), heartbeat: timeOf(row[2]),
-		committed: timeOf(row[3]), applied: timeOf(row[4])}
+	r := replicaState{applies: paused, receives: row[0] == "ON", backlog: !p.about.GTIDs.Contains(received), heartbeat: parseMicros(row[2]),
+		committed: parseMicros(row[3]), applied: parseMicros(row[4])}
 	if p.about.Stale = r.staleness(); p.about.Stale == nil && !paused {
 		p.about.Warnings = append(p.about.Warnings, "the server's applier is stopped, so later changes will not be backed up: "+
 			"START REPLICA starts it")
@@ -68,8 +68,8 @@ func (p *point) readStaleness(ctx context.Context, paused bool) error {
 	return nil
 }
 
-// timeOf converts microseconds since 1970. It returns the zero time for 0 and NULL.
-func timeOf(micros string) time.Time {
+// parseMicros converts microseconds since 1970. It returns the zero time for 0 and NULL.
+func parseMicros(micros string) time.Time {
 	if n, err := strconv.ParseInt(micros, 10, 64); err == nil && n > 0 {
 		return time.UnixMicro(n)
 	}

@@ -26,8 +26,8 @@ type wire struct {
 
 const (
 	receiveBytes = 256 << 10
-	// wholePacket is the length of a packet that goes on in the next one.
-	wholePacket = 1<<24 - 1
+	// maxPacketBytes is the length of a packet that goes on in the next one.
+	maxPacketBytes = 1<<24 - 1
 )
 
 const (
@@ -74,7 +74,7 @@ func (w *wire) prepare(statement string) (id uint32, err error) {
 	if err := w.send(append([]byte{comPrepare}, statement...)); err != nil {
 		return 0, err
 	}
-	answer, err := w.answer()
+	answer, err := w.readPayload()
 	if err != nil {
 		return 0, err
 	}
@@ -86,7 +86,7 @@ func (w *wire) prepare(statement string) (id uint32, err error) {
 	if parameters := binary.LittleEndian.Uint16(answer[7:]); parameters != 0 || columns == 0 {
 		return 0, fmt.Errorf("%w: a statement with %d columns and %d parameters", errProtocol, columns, parameters)
 	}
-	_, err = w.columns(columns)
+	_, err = w.readColumns(columns)
 	return id, err
 }
 
@@ -97,15 +97,15 @@ func (w *wire) execute(id uint32, check func([]column) error, yield func(row []b
 	if err := w.send(command); err != nil {
 		return err
 	}
-	answer, err := w.answer()
+	answer, err := w.readPayload()
 	if err != nil {
 		return err
 	}
-	count, used := snapshot.LengthEncoded(answer)
+	count, used := snapshot.ReadLengthEncoded(answer)
 	if used != len(answer) || count == 0 {
 		return fmt.Errorf("%w: execute", errProtocol)
 	}
-	columns, err := w.columns(int(count))
+	columns, err := w.readColumns(int(count))
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (w *wire) execute(id uint32, check func([]column) error, yield func(row []b
 		return err
 	}
 	for {
-		row, err := w.answer()
+		row, err := w.readPayload()
 		switch {
 		case err != nil:
 			return err
@@ -128,11 +128,11 @@ func (w *wire) execute(id uint32, check func([]column) error, yield func(row []b
 	}
 }
 
-// columns reads count column definitions and the EOF packet after them.
-func (w *wire) columns(count int) ([]column, error) {
+// readColumns reads count column definitions and the EOF packet after them.
+func (w *wire) readColumns(count int) ([]column, error) {
 	columns := make([]column, count)
 	for i := range columns {
-		packet, err := w.answer()
+		packet, err := w.readPayload()
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +140,7 @@ func (w *wire) columns(count int) ([]column, error) {
 			return nil, err
 		}
 	}
-	end, err := w.answer()
+	end, err := w.readPayload()
 	if err == nil && (len(end) == 0 || len(end) >= 9 || end[0] != headEOF) {
 		err = fmt.Errorf("%w: the columns do not end", errProtocol)
 	}
@@ -152,7 +152,7 @@ func (w *wire) columns(count int) ([]column, error) {
 func parseColumn(packet []byte) (column, error) {
 	var c column
 	for i := range 6 {
-		n, used := snapshot.LengthEncoded(packet)
+		n, used := snapshot.ReadLengthEncoded(packet)
 		if used == 0 || n > uint64(len(packet)-used) {
 			return c, fmt.Errorf("%w: a column is cut off", errProtocol)
 		}
@@ -173,8 +173,8 @@ func (w *wire) send(payload []byte) error {
 	if w.at != w.end {
 		return fmt.Errorf("%w: %d bytes are left of the last answer", errProtocol, w.end-w.at)
 	}
-	if len(payload) >= wholePacket {
-		return fmt.Errorf("the statement has %d bytes, and the most is %d", len(payload), wholePacket-1)
+	if len(payload) >= maxPacketBytes {
+		return fmt.Errorf("the statement has %d bytes, and the most is %d", len(payload), maxPacketBytes-1)
 	}
 	packet := append([]byte{byte(len(payload)), byte(len(payload) >> 8), byte(len(payload) >> 16), 0}, payload...)
 	w.sequence = 1
@@ -182,11 +182,11 @@ func (w *wire) send(payload []byte) error {
 	return err
 }
 
-// answer returns the next complete payload. An ERR packet becomes an error.
-func (w *wire) answer() ([]byte, error) {
-	packet, err := w.packet()
-	if err != nil || len(packet) == wholePacket {
-		packet, err = w.join(packet, err)
+// readPayload returns the next complete payload. An ERR packet becomes an error.
+func (w *wire) readPayload() ([]byte, error) {
+	packet, err := w.readPacket()
+	if err != nil || len(packet) == maxPacketBytes {
+		packet, err = w.joinPackets(packet, err)
 	}
 	if err == nil && len(packet) > 0 && packet[0] == headErr {
 		err = parseError(packet)
@@ -194,8 +194,8 @@ func (w *wire) answer() ([]byte, error) {
 	return packet, err
 }
 
-// packet returns the next packet, which is valid until the next call.
-func (w *wire) packet() ([]byte, error) {
+// readPacket returns the next packet, which is valid until the next call.
+func (w *wire) readPacket() ([]byte, error) {
 	if err := w.fill(4); err != nil {
 		return nil, err
 	}
@@ -213,15 +213,15 @@ func (w *wire) packet() ([]byte, error) {
 	return packet, nil
 }
 
-// join puts a payload together that did not fit in one packet.
-func (w *wire) join(packet []byte, err error) ([]byte, error) {
+// joinPackets puts a payload together that did not fit in one packet.
+func (w *wire) joinPackets(packet []byte, err error) ([]byte, error) {
 	w.joined = w.joined[:0]
 	for err == nil {
 		w.joined = append(w.joined, packet...)
-		if len(packet) < wholePacket {
+		if len(packet) < maxPacketBytes {
 			return w.joined, nil
 		}
-		packet, err = w.packet()
+		packet, err = w.readPacket()
 	}
 	return nil, err
 }

@@ -47,12 +47,12 @@ func packets(groups ...[][]byte) [][]byte {
 		number := byte(1)
 		for _, payload := range group {
 			for {
-				part := payload[:min(len(payload), wholePacket)]
+				part := payload[:min(len(payload), maxPacketBytes)]
 				payload = payload[len(part):]
 				out = append(out, byte(len(part)), byte(len(part)>>8), byte(len(part)>>16), number)
 				out = append(out, part...)
 				number++
-				if len(part) < wholePacket {
+				if len(part) < maxPacketBytes {
 					break
 				}
 			}
@@ -85,10 +85,10 @@ func run(s *script) (columns []column, rows [][]byte, err error) {
 	return columns, rows, err
 }
 
-func TestQuery(t *testing.T) {
+func TestWireQueryReadsRowsAcrossPacketBoundaries(t *testing.T) {
 	a := definition("a", 8, unsignedFlag)
-	large := append([]byte{0}, bytes.Repeat([]byte("x"), 2*wholePacket)...)
-	exact := append([]byte{0}, bytes.Repeat([]byte("y"), wholePacket-1)...)
+	large := append([]byte{0}, bytes.Repeat([]byte("x"), 2*maxPacketBytes)...)
+	exact := append([]byte{0}, bytes.Repeat([]byte("y"), maxPacketBytes-1)...)
 	s := &script{answers: packets(
 		[][]byte{prepared(1, 0), a, eof},
 		[][]byte{{1}, a, eof, {0, 0, 1}, large, {0, 0, 2}, exact, {0}, append([]byte{0, 0xfe}, make([]byte, 300000)...), {0, 3}, eof},
@@ -109,7 +109,7 @@ func TestQuery(t *testing.T) {
 	assert.Equal(t, "\x0a\x00\x00\x00\x17\x07\x00\x00\x00\x00\x01\x00\x00\x00"+"\x05\x00\x00\x00\x19\x07\x00\x00\x00", asked[20:])
 }
 
-func TestQueryRefusesWhatIsNoAnswer(t *testing.T) {
+func TestWireQueryRefusesMalformedResponses(t *testing.T) {
 	a := definition("a", 8, 0)
 	refusal := append([]byte{0xff, 0x15, 0x04, '#'}, "28000access denied"...)
 	begin := [][]byte{prepared(1, 0), a, eof}
@@ -144,7 +144,7 @@ func TestQueryRefusesWhatIsNoAnswer(t *testing.T) {
 	require.ErrorIs(t, err, errProtocol)
 }
 
-func TestQueryAllocatesNothingForARow(t *testing.T) {
+func TestWireQueryDoesNotAllocatePerRow(t *testing.T) {
 	a := definition("a", 8, 0)
 	rows := make([][]byte, 0, 20003)
 	rows = append(rows, []byte{1}, a, eof)

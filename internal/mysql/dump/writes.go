@@ -13,35 +13,35 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// errBlocked says that a lock was not granted within lockFor.
-var errBlocked = fmt.Errorf("a session holds a lock: %w", ErrNotNow)
+// errBlocked says that a lock was not granted within maxWriteStall.
+var errBlocked = fmt.Errorf("a session holds a lock: %w", ErrBusy)
 
-// lockFor is the longest that writes on a writable server are blocked, including the wait for the lock.
-const lockFor = time.Second
+// maxWriteStall is the longest that writes on a writable server are blocked, including the wait for the lock.
+const maxWriteStall = time.Second
 
-// lockWrites opens the read views under FLUSH TABLES WITH READ LOCK. That makes every later use of a table wait for the statements
+// openViewsUnderLock opens the read views under FLUSH TABLES WITH READ LOCK. That makes every later use of a table wait for the statements
 // that have it open, even after the lock is given up. So it is not tried while a long statement runs.
-func (p *point) lockWrites(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
-	if who, err := blockers(ctx, p.seeker); err != nil {
+func (p *point) openViewsUnderLock(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
+	if who, err := describeBlockers(ctx, p.seeker); err != nil {
 		return nil, err
 	} else if len(who) > 0 {
 		return nil, errBlocked
 	}
 	began := time.Now()
-	bounded, cancel := context.WithTimeoutCause(ctx, lockFor, fmt.Errorf("lock against writes: %w", errBlocked))
+	bounded, cancel := context.WithTimeoutCause(ctx, maxWriteStall, fmt.Errorf("lock against writes: %w", errBlocked))
 	defer cancel()
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, endSession(ctx, p.cfg, p.control))
+			err = errors.Join(err, killSession(ctx, p.cfg, p.control))
 		}
 	}()
 	if err := p.control.exec(bounded, lockReadSQL); err != nil {
-		return nil, lockFailed("lock against writes", err)
+		return nil, wrapLockError("lock against writes", err)
 	}
-	if err := p.lockUnversioned(bounded, unversioned); err != nil {
+	if err := p.lockNonMVCC(bounded, unversioned); err != nil {
 		return nil, err
 	}
-	if prepared, err = p.openViews(bounded, false); err != nil {
+	if prepared, err = p.openReadViews(bounded, false); err != nil {
 		return nil, err
 	}
 	if err := p.control.exec(bounded, unlockReadSQL); err != nil {
@@ -51,9 +51,9 @@ func (p *point) lockWrites(ctx context.Context, unversioned []snapshot.Table) (p
 	return prepared, nil
 }
 
-// endSession kills a session that waits for a lock: the server would not notice a closed connection, and others queue behind it. It
+// killSession kills a session that waits for a lock: the server would not notice a closed connection, and others queue behind it. It
 // completes even if ctx is cancelled.
-func endSession(ctx context.Context, cfg mysql.Config, s *session) error {
+func killSession(ctx context.Context, cfg mysql.Config, s *session) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	other, err := connect(ctx, cfg)
@@ -62,14 +62,14 @@ func endSession(ctx context.Context, cfg mysql.Config, s *session) error {
 	}
 	defer other.close()
 	err = other.exec(ctx, fmt.Sprintf(killSQL, s.conn.GetConnectionID()))
-	if number(err) == errNoSuchThread {
+	if errorNumber(err) == errNoSuchThread {
 		return nil
 	}
 	return err
 }
 
-// blockers describes each session that holds a lock for long.
-func blockers(ctx context.Context, s *session) (who []string, err error) {
+// describeBlockers describes each session that holds a lock for long.
+func describeBlockers(ctx context.Context, s *session) (who []string, err error) {
 	rows, err := s.rows(ctx, blockersSQL)
 	if err != nil {
 		return nil, fmt.Errorf("who holds locks: %w", err)
@@ -80,15 +80,15 @@ func blockers(ctx context.Context, s *session) (who []string, err error) {
 	return who, nil
 }
 
-// nameBlockers adds to an error the sessions that hold the lock, and the prepared XA transactions: they keep their locks
+// withBlockers adds to an error the sessions that hold the lock, and the prepared XA transactions: they keep their locks
 // without a session.
-func nameBlockers(ctx context.Context, cfg mysql.Config, err error) error {
+func withBlockers(ctx context.Context, cfg mysql.Config, err error) error {
 	s, connectErr := connect(ctx, cfg)
 	if connectErr != nil {
 		return err
 	}
 	defer s.close()
-	who, _ := blockers(ctx, s)
+	who, _ := describeBlockers(ctx, s)
 	xids, _ := s.rows(ctx, preparedSQL)
 	for _, row := range xids {
 		who = append(who, describePrepared(row))
@@ -108,9 +108,9 @@ func describePrepared(row []string) string {
 	return fmt.Sprintf("the prepared XA transaction %q (XA COMMIT or XA ROLLBACK X'%s',X'%s',%s ends it)", text, global, branch, row[0])
 }
 
-// lockFailed adds op to err, and wraps errBlocked if the error is a lock timeout.
-func lockFailed(op string, err error) error {
-	switch number(err) {
+// wrapLockError adds op to err, and wraps errBlocked if the error is a lock timeout.
+func wrapLockError(op string, err error) error {
+	switch errorNumber(err) {
 	case errLockWait, errInstanceLocked:
 		return fmt.Errorf("%s: %w: %w", op, errBlocked, err)
 	}

@@ -13,14 +13,14 @@ import (
 )
 
 const (
-	// lookForWaiting is how often the server is asked whether a session waits for the snapshot.
-	lookForWaiting = 100 * time.Millisecond
-	// applierWaits and clientWaits limit how long a replica's applier, and a client of a writable server, wait while rows are
+	// waiterPollInterval is how often the server is asked whether a session waits for the snapshot.
+	waiterPollInterval = 100 * time.Millisecond
+	// maxApplierWait and maxClientWait limit how long a replica's applier, and a client of a writable server, wait while rows are
 	// spooled.
-	applierWaits = 5 * time.Second
-	clientWaits  = 700 * time.Millisecond
-	// mostYields is how many snapshots in a row are aborted to release one table. The next one reads it, however long that takes.
-	mostYields = 2
+	maxApplierWait = 5 * time.Second
+	maxClientWait  = 700 * time.Millisecond
+	// maxAborts is how many snapshots in a row are aborted to release one table. The next one reads it, however long that takes.
+	maxAborts = 2
 )
 
 // waiter is a session that waits for a lock of the point, or for a table that the point has open.
@@ -51,17 +51,17 @@ func (p *point) yieldToWaiters(ctx context.Context) {
 	defer close(p.released)
 	y := &yielder{point: p, limit: p.server.applierWaits, byName: map[string][]snapshot.TableID{}}
 	if !p.closed {
-		y.limit = clientWaits
+		y.limit = maxClientWait
 	}
 	for id := range p.definitionLocks.tables {
-		key := strings.ToLower(name(id))
+		key := strings.ToLower(quoteTable(id))
 		y.byName[key] = append(y.byName[key], id)
 	}
 	err := y.run(ctx)
 	if err == nil || ctx.Err() != nil {
 		return
 	}
-	err = p.explain(err)
+	err = p.abortCause(err)
 	p.gaveWay.Store(&err)
 	for _, s := range p.sessions() {
 		if s != p.control {
@@ -73,13 +73,13 @@ func (p *point) yieldToWaiters(ctx context.Context) {
 
 func (y *yielder) run(ctx context.Context) error {
 	for {
-		waiters, err := y.look(ctx)
+		waiters, err := y.findWaiters(ctx)
 		if err != nil {
 			return fmt.Errorf("look for sessions that wait for the snapshot: %w", err)
 		}
-		rest := lookForWaiting
+		rest := waiterPollInterval
 		if len(waiters) > 0 {
-			if err := y.yield(ctx, waiters); err != nil {
+			if err := y.releaseFor(ctx, waiters); err != nil {
 				return err
 			}
 			rest = 5 * time.Millisecond // the statement may want the next table
@@ -95,14 +95,14 @@ func (y *yielder) run(ctx context.Context) error {
 	}
 }
 
-// look returns the sessions that wait for the snapshot. It reads metadata_locks only if some session waits, because there may be
+// findWaiters returns the sessions that wait for the snapshot. It reads metadata_locks only if some session waits, because there may be
 // thousands of locks.
-func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
+func (y *yielder) findWaiters(ctx context.Context) (waiters []waiter, err error) {
 	stalled, err := y.control.rows(ctx, stalledSQL)
 	if err != nil {
 		return nil, err
 	}
-	scans, flushes := y.tables.running(), map[string]time.Time{}
+	scans, flushes := y.tables.runningScans(), map[string]time.Time{}
 	for _, row := range stalled {
 		if row[2] != "1" {
 			continue
@@ -128,7 +128,7 @@ func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
 	}
 	pending, err := y.control.rows(ctx, waitingSQL)
 	for _, row := range pending {
-		for _, id := range y.byName[strings.ToLower(name(snapshot.TableID{Database: row[2], Name: row[3]}))] {
+		for _, id := range y.byName[strings.ToLower(quoteTable(snapshot.TableID{Database: row[2], Name: row[3]}))] {
 			w := waiter{who: fmt.Sprintf("session %s of %s", row[0], row[1]), table: id, exclusive: row[4] == "1"}
 			if y.rowLocks.has(id) || w.exclusive && y.definitionLocks.has(id) {
 				waiters = append(waiters, w)
@@ -138,8 +138,8 @@ func (y *yielder) look(ctx context.Context) (waiters []waiter, err error) {
 	return waiters, err
 }
 
-// yield releases the tables that these sessions wait for.
-func (y *yielder) yield(ctx context.Context, waiters []waiter) error {
+// releaseFor releases the tables that these sessions wait for.
+func (y *yielder) releaseFor(ctx context.Context, waiters []waiter) error {
 	executed, err := y.control.row(ctx, executedSQL)
 	if err != nil {
 		return err
@@ -150,32 +150,32 @@ func (y *yielder) yield(ctx context.Context, waiters []waiter) error {
 	}
 	var definitions, rows bool
 	for _, w := range waiters {
-		if err := y.free(ctx, w); err != nil {
+		if err := y.finishTable(ctx, w); err != nil {
 			return err
 		}
 		definitions, rows = definitions || w.exclusive, rows || y.rowLocks.has(w.table)
 	}
 	if definitions {
-		err = y.definitionLocks.keepOnly(ctx, func(t snapshot.Table) bool { return !isUnversioned(t) && y.tables.isHeld(t.ID()) })
+		err = y.definitionLocks.keepOnly(ctx, func(t snapshot.Table) bool { return !needsReadLock(t) && y.tables.isHeld(t.ID()) })
 	}
 	if rows && err == nil {
 		err = y.rowLocks.keepOnly(ctx, func(t snapshot.Table) bool { return y.tables.isHeld(t.ID()) })
 	}
 	y.last = time.Now()
-	y.noteStall(y.last.Sub(began), "")
+	y.recordStall(y.last.Sub(began), "")
 	if errors.Is(err, errBlocked) { // behind a session that has begun to wait since; the next look finds it
 		return nil
 	}
 	return err
 }
 
-// free reads what the snapshot still needs of the waiter's table. It returns snapshot.ErrGaveWay if that takes too long.
-func (y *yielder) free(ctx context.Context, w waiter) error {
+// finishTable reads what the snapshot still needs of the waiter's table. It returns snapshot.ErrBlocksServer if that takes too long.
+func (y *yielder) finishTable(ctx context.Context, w waiter) error {
 	t, held := y.tables.table(w.table)
 	// The clients of a server that takes writes queue up behind DDL, so it never waits for long there.
-	patient := y.server.yields(w.table) >= mostYields && (y.closed || !w.exclusive)
-	tooLong := fmt.Errorf("%w to %s at %s, which waited for %s: that table cannot be read within %s: %w", snapshot.ErrGaveWay, w.who,
-		y.cfg.Addr, w.table, y.limit, ErrNotNow)
+	patient := y.server.abortCount(w.table) >= maxAborts && (y.closed || !w.exclusive)
+	tooLong := fmt.Errorf("%w to %s at %s, which waited for %s: that table cannot be read within %s: %w", snapshot.ErrBlocksServer, w.who,
+		y.cfg.Addr, w.table, y.limit, ErrBusy)
 	bounded := ctx
 	if !patient {
 		var cancel context.CancelFunc
@@ -189,18 +189,18 @@ func (y *yielder) free(ctx context.Context, w waiter) error {
 	case whole:
 		y.tables.release(w.table)
 	default:
-		if err = y.putAside(bounded, t); err == nil {
+		if err = y.spoolTable(bounded, t); err == nil {
 			_, err = y.finishScans(bounded, w.table)
 		}
 	}
-	if errors.Is(err, snapshot.ErrGaveWay) {
-		y.server.noteYield(w.table)
+	if errors.Is(err, snapshot.ErrBlocksServer) {
+		y.server.countAbort(w.table)
 	}
 	if took := time.Since(began); patient && err == nil {
 		y.since = y.since.Add(took)
 		if took > y.limit {
-			y.noteStall(took, fmt.Sprintf("%s waited %s for %s (%s), and log shipping with it: %d snapshots before had given way over that table",
-				w.who, took.Round(time.Millisecond), w.table, t.Engine, mostYields))
+			y.recordStall(took, fmt.Sprintf("%s waited %s for %s (%s), and log shipping with it: %d snapshots before had given way over that table",
+				w.who, took.Round(time.Millisecond), w.table, t.Engine, maxAborts))
 		}
 	}
 	return err
@@ -208,7 +208,7 @@ func (y *yielder) free(ctx context.Context, w waiter) error {
 
 // finishScans hurries the scans of a table and waits for them. whole says that one of them has read all of it.
 func (y *yielder) finishScans(ctx context.Context, id snapshot.TableID) (whole bool, err error) {
-	scans := slices.DeleteFunc(y.tables.running(), func(c *scan) bool { return c.table != id })
+	scans := slices.DeleteFunc(y.tables.runningScans(), func(c *scan) bool { return c.table != id })
 	for _, c := range scans {
 		c.hurry()
 	}
@@ -223,11 +223,11 @@ func (y *yielder) finishScans(ctx context.Context, id snapshot.TableID) (whole b
 	return whole, nil
 }
 
-// putAside reads a table into the spool. The session that has its lock does that, for any other would queue behind the waiter.
+// spoolTable reads a table into the spool. The session that has its lock does that, for any other would queue behind the waiter.
 // It stops when the snapshot turns out not to need the table.
-func (y *yielder) putAside(ctx context.Context, t snapshot.Table) error {
+func (y *yielder) spoolTable(ctx context.Context, t snapshot.Table) error {
 	s := y.definitionLocks.holder
-	if isUnversioned(t) {
+	if needsReadLock(t) {
 		s = y.rowLocks.holder
 	}
 	for y.tables.isHeld(t.ID()) {
@@ -246,20 +246,20 @@ func (y *yielder) putAside(ctx context.Context, t snapshot.Table) error {
 			return plain[:0], err
 		})
 		switch {
-		case needless && (err == nil || number(err) == errInterrupted):
-		case number(err) == errLockWait: // behind a FLUSH TABLES
-			retry.Sleep(ctx, lookForWaiting)
+		case needless && (err == nil || errorNumber(err) == errInterrupted):
+		case errorNumber(err) == errLockWait: // behind a FLUSH TABLES
+			retry.Sleep(ctx, waiterPollInterval)
 		case err != nil:
 			return fmt.Errorf("read %s: %w", t.ID(), err)
 		default:
-			y.tables.putAside(t.ID(), batches)
+			y.tables.markSpooled(t.ID(), batches)
 		}
 	}
 	return nil
 }
 
-// noteStall records in About how long other sessions were blocked, and the warning unless it is empty.
-func (p *point) noteStall(took time.Duration, warning string) {
+// recordStall records in About how long other sessions were blocked, and the warning unless it is empty.
+func (p *point) recordStall(took time.Duration, warning string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.about.Stall = max(p.about.Stall, took)
@@ -270,7 +270,7 @@ func (p *point) noteStall(took time.Duration, warning string) {
 
 // Done implements snapshot.Point. After the last table it waits for the release of all locks, which proves that they were held.
 func (p *point) Done(ctx context.Context, t snapshot.Table) error {
-	if !p.tables.done(t.ID()) {
+	if !p.tables.markDone(t.ID()) {
 		return nil
 	}
 	close(p.allDone)
@@ -282,17 +282,17 @@ func (p *point) Done(ctx context.Context, t snapshot.Table) error {
 	if gone := p.gaveWay.Load(); gone != nil {
 		return *gone
 	}
-	p.server.forgetYields()
+	p.server.resetAborts()
 	return nil
 }
 
-// explain returns why the snapshot was aborted, if it was, and otherwise err.
-func (p *point) explain(err error) error {
+// abortCause returns why the snapshot was aborted, if it was, and otherwise err.
+func (p *point) abortCause(err error) error {
 	if gone := p.gaveWay.Load(); err != nil && gone != nil {
 		return *gone
 	}
-	if number(err) == errDeadlock { // DROP DATABASE waits for a table, and keeps it from being opened
-		return fmt.Errorf("%w to DDL at %s: %w: %w", snapshot.ErrGaveWay, p.cfg.Addr, err, ErrNotNow)
+	if errorNumber(err) == errDeadlock { // DROP DATABASE waits for a table, and keeps it from being opened
+		return fmt.Errorf("%w to DDL at %s: %w: %w", snapshot.ErrBlocksServer, p.cfg.Addr, err, ErrBusy)
 	}
 	return err
 }

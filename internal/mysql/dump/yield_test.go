@@ -44,8 +44,8 @@ func filled(table, engine string, bytes int) []string {
 		table, table[0], bytes)}
 }
 
-// TestTheApplierGoesOnWhileAPointIsOpen, and the point has the rows of its time.
-func TestTheApplierGoesOnWhileAPointIsOpen(t *testing.T) {
+// TestApplierKeepsRunningDuringSnapshot, and the point has the rows of its time.
+func TestApplierKeepsRunningDuringSnapshot(t *testing.T) {
 	var statements []string
 	for _, table := range []string{"truncated", "altered", "left_", "right_", "dropped", "finished", "last"} {
 		statements = append(statements, filled(table, "InnoDB", 30_000)...)
@@ -84,8 +84,8 @@ func TestTheApplierGoesOnWhileAPointIsOpen(t *testing.T) {
 	}
 }
 
-// TestATableIsReleasedWhileItsRowsWaitForTheStore: it is larger than the buffers of a connection.
-func TestATableIsReleasedWhileItsRowsWaitForTheStore(t *testing.T) {
+// TestSnapshotReleasesTableLockWhileStoreIsSlow: it is larger than the buffers of a connection.
+func TestSnapshotReleasesTableLockWhileStoreIsSlow(t *testing.T) {
 	master, slave := busyDatabase(t, filled("large", "InnoDB", 500_000)...)
 	p, schema := open(t, slave, 1)
 	table := tableOf(t, schema, "busy", "large")
@@ -103,11 +103,11 @@ func TestATableIsReleasedWhileItsRowsWaitForTheStore(t *testing.T) {
 	}
 }
 
-func TestASnapshotGivesWayOverALargeTableButNotForEver(t *testing.T) {
+func TestSnapshotAbortsForBlockedLargeTableOnlyAFewTimes(t *testing.T) {
 	master, slave := busyDatabase(t, filled("hot", "MyISAM", 10)...)
 	server := New(config(slave))
 	server.applierWaits = 0 // every table is too large
-	for try := range mostYields + 1 {
+	for try := range maxAborts + 1 {
 		p, err := server.Open(t.Context(), 1)
 		require.NoError(t, err)
 		defer p.Close()
@@ -115,18 +115,18 @@ func TestASnapshotGivesWayOverALargeTableButNotForEver(t *testing.T) {
 		replicate(t, master, slave, "INSERT INTO busy.hot VALUES (0, '')")
 		rows := 0
 		err = p.Read(t.Context(), 0, tableOf(t, schema, "busy", "hot"), snapshot.Range{}, func([]byte) error { rows++; return nil })
-		if try < mostYields {
-			require.ErrorIs(t, err, snapshot.ErrGaveWay)
+		if try < maxAborts {
+			require.ErrorIs(t, err, snapshot.ErrBlocksServer)
 			assert.ErrorContains(t, err, "busy.hot")
 			continue
 		}
 		require.NoError(t, err)
-		assert.Equal(t, 30+mostYields, rows)
+		assert.Equal(t, 30+maxAborts, rows)
 		assert.Contains(t, strings.Join(p.About().Warnings, "\n"), "for busy.hot (MyISAM)")
 	}
 }
 
-func TestAPointWhoseLocksWereKilledIsNoSnapshot(t *testing.T) {
+func TestSnapshotFailsIfItsLockSessionIsKilled(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	require.NoError(t, slave.Exec(t.Context(), fmt.Sprintf("KILL %d", p.(*point).definitionLocks.holder.conn.GetConnectionID())))
@@ -157,7 +157,7 @@ func awaitSession(t *testing.T, s *testenv.Server, condition string) {
 	}, soon, 10*time.Millisecond, condition)
 }
 
-func TestTheApplierRunsAfterALongStatementAndAfterAKill(t *testing.T) {
+func TestApplierResumesAfterLongStatementAndAfterKill(t *testing.T) {
 	master, slave := busyDatabase(t, "CREATE TABLE busy.t (id INT PRIMARY KEY)")
 	t.Run("it is not told to stop within a long statement", func(t *testing.T) {
 		release := blockApplier(t, master, slave, "a")
@@ -167,7 +167,7 @@ func TestTheApplierRunsAfterALongStatementAndAfterAKill(t *testing.T) {
 		server := New(config(slave))
 		server.stopWithin = 0
 		_, err := server.Open(t.Context(), 1)
-		assert.ErrorIs(t, err, ErrNotNow)
+		assert.ErrorIs(t, err, ErrBusy)
 		assert.ErrorContains(t, err, "was left running")
 		release()
 		replicate(t, master, slave, "INSERT INTO busy.t (id) VALUES (1)")
@@ -175,12 +175,12 @@ func TestTheApplierRunsAfterALongStatementAndAfterAKill(t *testing.T) {
 	s, err := connect(t.Context(), config(slave))
 	require.NoError(t, err)
 	defer s.close()
-	kill := func(p *pause) {
+	kill := func(p *applierPause) {
 		p.channels[0].session.close()
 		p.gate.close()
 	}
 	t.Run("the service is killed while it stands still", func(t *testing.T) {
-		p := &pause{cfg: config(slave)}
+		p := &applierPause{cfg: config(slave)}
 		require.NoError(t, p.begin(t.Context(), s))
 		require.False(t, applierRuns(t, slave))
 		kill(p)
@@ -188,7 +188,7 @@ func TestTheApplierRunsAfterALongStatementAndAfterAKill(t *testing.T) {
 	})
 	t.Run("the service is killed before it has stopped", func(t *testing.T) {
 		release := blockApplier(t, master, slave, "b")
-		p, begun := &pause{cfg: config(slave)}, make(chan error)
+		p, begun := &applierPause{cfg: config(slave)}, make(chan error)
 		ctx, cancel := context.WithCancel(t.Context())
 		go func() { begun <- p.begin(ctx, s) }()
 		awaitSession(t, slave, "PROCESSLIST_INFO LIKE 'STOP REPLICA%'")
@@ -201,7 +201,7 @@ func TestTheApplierRunsAfterALongStatementAndAfterAKill(t *testing.T) {
 	})
 }
 
-func TestAReplicaThatIsBehindSaysSinceWhen(t *testing.T) {
+func TestSnapshotOfLaggingReplicaReportsItsStaleness(t *testing.T) {
 	before := time.Now()
 	master, slave := busyDatabase(t)
 	require.NoError(t, slave.Exec(t.Context(), "STOP REPLICA"))
@@ -215,7 +215,7 @@ func TestAReplicaThatIsBehindSaysSinceWhen(t *testing.T) {
 	assert.WithinRange(t, stale.Current, before, stopped)
 }
 
-func TestARefusalNamesThePreparedTransaction(t *testing.T) {
+func TestLockErrorNamesPreparedXATransaction(t *testing.T) {
 	master, _ := busyDatabase(t, "CREATE TABLE busy.t (id INT PRIMARY KEY)")
 	conn, err := master.DB().Conn(t.Context())
 	require.NoError(t, err)
@@ -224,7 +224,7 @@ func TestARefusalNamesThePreparedTransaction(t *testing.T) {
 		_, err := conn.ExecContext(t.Context(), statement)
 		require.NoError(t, err)
 	}
-	_, err = tryPoint(t.Context(), New(config(master)), 1, attempts)
+	_, err = tryOpenPoint(t.Context(), New(config(master)), 1, maxAttempts)
 	assert.ErrorContains(t, err, `the prepared XA transaction "pay" (XA COMMIT or XA ROLLBACK X'706179',X'62',1 ends it)`)
 	_, err = conn.ExecContext(t.Context(), "XA ROLLBACK X'706179',X'62',1")
 	require.NoError(t, err)

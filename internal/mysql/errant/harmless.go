@@ -15,18 +15,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Engines is a Source that can also look up a table's storage engine.
-type Engines interface {
+// EngineSource is a Source that can also look up a table's storage engine.
+type EngineSource interface {
 	Source
 	// Engine is the storage engine of a table as it is now, empty when there is no such table.
 	Engine(ctx context.Context, schema, table string) (string, error)
 }
 
-// Change reads the transactions of set from the server's binary log, and describes the first that may have changed data or
+// FindDataChange reads the transactions of set from the server's binary log, and describes the first that may have changed data or
 // schema. It returns "" if all are harmless. A read-only server logs harmless ones by itself: FLUSH, ANALYZE, and the emptying of a
 // MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). A transaction that is not known to be harmless, or is
 // no longer in the log, counts as a change.
-func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what string, err error) {
+func FindDataChange(ctx context.Context, source EngineSource, set topology.GTIDSet) (what string, err error) {
 	facts, err := source.Look(ctx)
 	if err != nil {
 		return "", err
@@ -34,8 +34,8 @@ func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what str
 	if gone := set.Minus(facts.Executed.Minus(facts.Purged)); !gone.Empty() {
 		return fmt.Sprintf("%s is not in its binary log any more", gone), nil
 	}
-	j := &judge{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set}
-	if err := source.ReadBinlog(ctx, facts.Executed.Minus(set).Union(facts.Purged), j.event); err != nil {
+	j := &changeFinder{ctx: ctx, source: source, parser: replication.NewBinlogParser(), wanted: set}
+	if err := source.ReadBinlog(ctx, facts.Executed.Minus(set).Union(facts.Purged), j.handleEvent); err != nil {
 		return "", err
 	}
 	if left := set.Minus(j.found); j.what == "" && (j.open || !left.Empty()) {
@@ -44,11 +44,11 @@ func Change(ctx context.Context, source Engines, set topology.GTIDSet) (what str
 	return j.what, nil
 }
 
-// judge scans binary log events for the first one that may have changed data or schema.
-type judge struct {
+// changeFinder scans binary log events for the first one that may have changed data or schema.
+type changeFinder struct {
 	ctx    context.Context // of the one Change that this is part of
-	source Engines
-	stream event.Transactions
+	source EngineSource
+	stream event.BoundaryTracker
 	parser *replication.BinlogParser
 	wanted topology.GTIDSet
 	found  topology.GTIDSet
@@ -58,8 +58,8 @@ type judge struct {
 	what string
 }
 
-// event processes one raw event, and reports whether more are needed.
-func (j *judge) event(raw []byte) (more bool, err error) {
+// handleEvent processes one raw event, and reports whether more are needed.
+func (j *changeFinder) handleEvent(raw []byte) (more bool, err error) {
 	step, err := j.stream.Next(raw)
 	switch {
 	case err != nil:
@@ -68,15 +68,15 @@ func (j *judge) event(raw []byte) (more bool, err error) {
 			j.found = j.found.Union(j.gtid)
 		}
 	case step.Format, j.open && !step.Artificial:
-		err = j.weigh(raw, step.Ends)
+		err = j.classifyEvent(raw, step.Ends)
 	}
 	j.open = j.open && !step.Ends
 	return err == nil && j.what == "" && (j.open || !j.found.Contains(j.wanted)), err
 }
 
-// weigh sets j.what unless the event is harmless. A harmless transaction is one harmless statement, or nothing between BEGIN and
+// classifyEvent sets j.what unless the event is harmless. A harmless transaction is one harmless statement, or nothing between BEGIN and
 // COMMIT.
-func (j *judge) weigh(raw []byte, last bool) error {
+func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 	e, err := j.parser.Parse(raw)
 	if err != nil {
 		return fmt.Errorf("binary log: %w", err)
@@ -87,7 +87,7 @@ func (j *judge) weigh(raw []byte, last bool) error {
 		q := event.QueryOf(parsed)
 		harmless := q.Delimits()
 		if !harmless && last {
-			harmless, err = j.harmless(q)
+			harmless, err = j.isHarmless(q)
 		}
 		if !harmless { // two words tell what it is, and never a password
 			j.what = fmt.Sprintf("%s: %s", j.gtid, sqltext.Join(q.Head(2)))
@@ -123,13 +123,13 @@ var harmlessSQL = sync.OnceValue(func() []*regexp.Regexp {
 // emptyingSQL matches the statement that a server logs for a MEMORY table after a restart. It is a DELETE before 8.0.22.
 var emptyingSQL = regexp.MustCompile(`^(?:TRUNCATE TABLE|DELETE FROM) ` + ident + ` \. ` + ident + `$`)
 
-// harmless reports whether a statement is known to change neither data nor schema.
-func (j *judge) harmless(q event.Query) (bool, error) {
+// isHarmless reports whether a statement is known to change neither data nor schema.
+func (j *changeFinder) isHarmless(q event.Query) (bool, error) {
 	tokens, certain := q.Tokens()
 	if !certain {
 		return false, nil
 	}
-	words := wordsOf(tokens)
+	words := normalizeTokens(tokens)
 	for _, one := range harmlessSQL() {
 		if one.MatchString(words) {
 			return true, nil
@@ -142,8 +142,8 @@ func (j *judge) harmless(q event.Query) (bool, error) {
 	return engine == "MEMORY", err
 }
 
-// wordsOf joins tokens with single spaces. A quoted or non-ASCII name becomes an underscore, and a string becomes a quote.
-func wordsOf(tokens []sqltext.Token) string {
+// normalizeTokens joins tokens with single spaces. A quoted or non-ASCII name becomes an underscore, and a string becomes a quote.
+func normalizeTokens(tokens []sqltext.Token) string {
 	words := make([]string, len(tokens))
 	for i, t := range tokens {
 		switch {

@@ -28,13 +28,13 @@ func (kept) Engine(_ context.Context, schema, table string) (string, error) {
 func changeOf(t *testing.T, asked topology.GTIDSet, events ...[]byte) string {
 	t.Helper()
 	source := &fakeSource{facts: topology.Facts{Executed: set("1-3")}, events: append([][]byte{format()}, events...)}
-	what, err := Change(t.Context(), kept{source}, asked)
+	what, err := FindDataChange(t.Context(), kept{source}, asked)
 	require.NoError(t, err)
 	return what
 }
 
-// TestStatements: those of the first list were seen in binary logs of closed servers.
-func TestStatements(t *testing.T) {
+// TestStatementsAreClassifiedAsHarmlessOrDataChanging: those of the first list were seen in binary logs of closed servers.
+func TestStatementsAreClassifiedAsHarmlessOrDataChanging(t *testing.T) {
 	for _, harmless := range []string{
 		"FLUSH PRIVILEGES", "flush  /* hi */ slow logs", "/* lead */ FLUSH ERROR LOGS", "-- x\nFLUSH GENERAL LOGS", "FLUSH ENGINE LOGS",
 		"FLUSH STATUS",
@@ -62,7 +62,7 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-func TestCommentsChangeNoAnswer(t *testing.T) {
+func TestSQLCommentsDoNotAffectHarmlessClassification(t *testing.T) {
 	for _, statement := range []string{"FLUSH SLOW LOGS", "TRUNCATE TABLE `shop` . `sessions`", "OPTIMIZE TABLE a , b", "DROP TABLE t"} {
 		want := changeOf(t, set("1"), gtid(1), query("", statement))
 		for _, sql := range sqltest.Commented(statement, sqltest.Comments) {
@@ -71,10 +71,10 @@ func TestCommentsChangeNoAnswer(t *testing.T) {
 	}
 }
 
-func TestSavedSQLSurvivesComments(t *testing.T) {
+func TestSavedSQLStaysValidWithTrailingComments(t *testing.T) {
 	rendered := func(sql string) string {
-		r := renderer{out: &parts{}}
-		require.NoError(t, r.query(&replication.EventHeader{}, &replication.QueryEvent{Query: []byte(sql)}))
+		r := sqlWriter{out: &partWriter{}}
+		require.NoError(t, r.writeQuery(&replication.EventHeader{}, &replication.QueryEvent{Query: []byte(sql)}))
 		return r.out.buffer.String()
 	}
 	for _, sql := range sqltest.Commented("ALTER USER a IDENTIFIED BY 'secret'", sqltest.Comments) {
@@ -83,7 +83,7 @@ func TestSavedSQLSurvivesComments(t *testing.T) {
 	assert.Equal(t, "TRUNCATE t -- why\n;\n", rendered("TRUNCATE t -- why"))
 }
 
-func TestTransactions(t *testing.T) {
+func TestTransactionsAreClassifiedAsHarmlessOrDataChanging(t *testing.T) {
 	flush, begin, commit := query("", "FLUSH STATUS"), query("", "BEGIN"), query("", "COMMIT")
 	assert.Empty(t, changeOf(t, set("1-2"), gtid(1), begin, commit, gtid(2), flush), "an empty one")
 	assert.Empty(t, changeOf(t, set("1-2"), gtid(1), begin, rawEvent(replication.XID_EVENT, make([]byte, 8)), gtid(2), flush))

@@ -11,29 +11,29 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// reader copies the wanted transactions out of a binary log, as raw events and as SQL.
-type reader struct {
-	stream event.Transactions
+// extractor copies the wanted transactions out of a binary log, as raw events and as SQL.
+type extractor struct {
+	stream event.BoundaryTracker
 	parser *replication.BinlogParser
 	wanted topology.GTIDSet
 	found  topology.GTIDSet
-	binlog *parts
-	sql    *renderer
+	binlog *partWriter
+	sql    *sqlWriter
 
 	format  []byte // the format description that what follows needs
 	written []byte // the one that was written last
 	open    bool   // the present transaction is wanted and has not ended
 }
 
-func newReader(wanted topology.GTIDSet, binlog *parts, sql *renderer) *reader {
+func newExtractor(wanted topology.GTIDSet, binlog *partWriter, sql *sqlWriter) *extractor {
 	parser := replication.NewBinlogParser()
 	parser.SetTimestampStringLocation(time.UTC)
 	parser.SetRenderJSONAsMySQLText(true)
-	return &reader{parser: parser, wanted: wanted, binlog: binlog, sql: sql}
+	return &extractor{parser: parser, wanted: wanted, binlog: binlog, sql: sql}
 }
 
-// event processes one raw event, and reports whether more are needed.
-func (r *reader) event(raw []byte) (more bool, err error) {
+// handleEvent processes one raw event, and reports whether more are needed.
+func (r *extractor) handleEvent(raw []byte) (more bool, err error) {
 	step, err := r.stream.Next(raw)
 	if err != nil {
 		return false, err
@@ -52,7 +52,7 @@ func (r *reader) event(raw []byte) (more bool, err error) {
 		r.format = raw
 		return true, nil
 	case step.Begins:
-		err = r.begin(step, e.Header)
+		err = r.beginTransaction(step, e.Header)
 	default:
 		err = r.render(e)
 	}
@@ -63,8 +63,8 @@ func (r *reader) event(raw []byte) (more bool, err error) {
 	return err == nil && (r.open || !r.found.Contains(r.wanted)), err
 }
 
-// begin starts a wanted transaction in both outputs. It first writes the file header and format description if needed.
-func (r *reader) begin(step event.Step, header *replication.EventHeader) (err error) {
+// beginTransaction starts a wanted transaction in both outputs. It first writes the file header and format description if needed.
+func (r *extractor) beginTransaction(step event.Step, header *replication.EventHeader) (err error) {
 	r.found = r.found.Union(step.GTID)
 	if r.written == nil {
 		err = r.binlog.write(replication.BinLogFileHeader)
@@ -76,11 +76,11 @@ func (r *reader) begin(step event.Step, header *replication.EventHeader) (err er
 	if err != nil {
 		return err
 	}
-	return r.sql.begin(step.GTID, step.Committed, header.ServerID)
+	return r.sql.writeTransactionHeader(step.GTID, step.Committed, header.ServerID)
 }
 
 // render writes an event as SQL.
-func (r *reader) render(e *replication.BinlogEvent) error {
+func (r *extractor) render(e *replication.BinlogEvent) error {
 	switch parsed := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
 		for _, inner := range parsed.Events {
@@ -90,16 +90,16 @@ func (r *reader) render(e *replication.BinlogEvent) error {
 		}
 		return nil
 	case *replication.QueryEvent:
-		return r.sql.query(e.Header, parsed)
+		return r.sql.writeQuery(e.Header, parsed)
 	case *replication.XIDEvent:
-		return r.sql.line("COMMIT;")
+		return r.sql.writeLine("COMMIT;")
 	case *replication.RowsEvent:
-		return r.sql.rows(parsed)
+		return r.sql.writeRows(parsed)
 	case *replication.TableMapEvent, *replication.RowsQueryEvent:
 		return nil
 	}
 	if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT {
-		return r.sql.comment("prepared here: XA PREPARE")
+		return r.sql.writeComment("prepared here: XA PREPARE")
 	}
-	return r.sql.comment("an event of type %s, in the binary log only", e.Header.EventType)
+	return r.sql.writeComment("an event of type %s, in the binary log only", e.Header.EventType)
 }

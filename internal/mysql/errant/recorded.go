@@ -12,24 +12,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Recorded is a Source that reads a binary log file in memory instead of a running server. It knows column names only if the log was
+// BinlogFile is a Source that reads a binary log file in memory instead of a running server. It knows column names only if the log was
 // written with binlog_row_metadata=FULL.
-type Recorded struct {
+type BinlogFile struct {
 	UUID, Version string
 	Set           topology.GTIDSet // what the file holds
 	Log           []byte
 }
 
 // Look returns the UUID, version and GTIDs of the file. It implements Source.
-func (r Recorded) Look(context.Context) (topology.Facts, error) {
+func (r BinlogFile) Look(context.Context) (topology.Facts, error) {
 	return topology.Facts{UUID: r.UUID, Version: r.Version, Executed: r.Set}, nil
 }
 
 // Columns returns nothing, because there is no server to ask. It implements Source.
-func (r Recorded) Columns(context.Context, string, string) ([]Column, error) { return nil, nil }
+func (r BinlogFile) Columns(context.Context, string, string) ([]Column, error) { return nil, nil }
 
 // ReadBinlog passes every event of the file to yield. It implements Source.
-func (r Recorded) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func(raw []byte) (more bool, err error)) error {
+func (r BinlogFile) ReadBinlog(ctx context.Context, _ topology.GTIDSet, yield func(raw []byte) (more bool, err error)) error {
 	rest, ok := bytes.CutPrefix(r.Log, replication.BinLogFileHeader)
 	if !ok {
 		return errors.New("what the server sent is no binary log")

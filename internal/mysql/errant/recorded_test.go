@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestWhatARewoundServerHeldIsNotMissing: the file of its log was saved before it started, and now it has these transactions
+// TestSaveDoesNotReportRewoundTransactionsAsMissing: the file of its log was saved before it started, and now it has these transactions
 // in its data alone.
-func TestWhatARewoundServerHeldIsNotMissing(t *testing.T) {
+func TestSaveDoesNotReportRewoundTransactionsAsMissing(t *testing.T) {
 	store := objecttest.NewMemory()
 	log := bytes.Join([][]byte{replication.BinLogFileHeader, format(), gtid(7), query("shop", "CREATE TABLE t (i INT)"), gtid(8),
 		query("shop", "DROP TABLE t")}, nil)
-	_, err := Save(t.Context(), Recorded{UUID: origin, Version: "9.7.4", Set: set("7-8"), Log: log}, store,
+	_, err := Save(t.Context(), BinlogFile{UUID: origin, Version: "9.7.4", Set: set("7-8"), Log: log}, store,
 		Request{Product: "shop", Server: "a", Set: set("7-8"), CutOff: true})
 	require.NoError(t, err)
 
@@ -26,11 +26,11 @@ func TestWhatARewoundServerHeldIsNotMissing(t *testing.T) {
 	_, err = Save(t.Context(), now, store, Request{Product: "shop", Server: "a", Set: set("7")})
 	assert.NoError(t, err)
 	_, err = Save(t.Context(), now, store, Request{Product: "shop", Server: "a", Set: set("6-7")})
-	var unsaved *topology.Unsaved
+	var unsaved *topology.UnsavedError
 	require.ErrorAs(t, err, &unsaved)
 	assert.Equal(t, set("6").String(), unsaved.Set.String())
 
-	_, err = Save(t.Context(), Recorded{UUID: origin, Set: set("7-8"), Log: log[:len(log)-3]}, objecttest.NewMemory(),
+	_, err = Save(t.Context(), BinlogFile{UUID: origin, Set: set("7-8"), Log: log[:len(log)-3]}, objecttest.NewMemory(),
 		Request{Product: "shop", Server: "a", Set: set("7-8"), CutOff: true})
 	assert.ErrorContains(t, err, "event of")
 }

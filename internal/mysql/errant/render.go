@@ -15,39 +15,39 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// rowsMode is the sql_mode of the generated statements: backslashes escape, strict mode is off, and 0 stays 0 in an AUTO_INCREMENT
+// replaySQLMode is the sql_mode of the generated statements: backslashes escape, strict mode is off, and 0 stays 0 in an AUTO_INCREMENT
 // column.
-const rowsMode = "'NO_AUTO_VALUE_ON_ZERO'"
+const replaySQLMode = "'NO_AUTO_VALUE_ON_ZERO'"
 
-// preamble returns the start of the SQL file: an explanatory comment and the session settings for a replay.
-func preamble(m Manifest) []byte {
+// sqlFileHeader returns the start of the SQL file: an explanatory comment and the session settings for a replay.
+func sqlFileHeader(m Manifest) []byte {
 	var b strings.Builder
 	b.WriteString("-- Transactions that server " + oneLine(m.Server) + " (" + m.UUID + ") of " + oneLine(m.Product) +
 		" executed and its chain did not.\n")
 	b.WriteString("-- " + m.Set.String() + "\n")
 	b.WriteString("-- Read before you replay: other rows may have taken their place meanwhile. Lines like this one are comments;\n")
 	b.WriteString("-- where a change could not be written exactly, it is one, and the binary log has it.\n")
-	b.WriteString("SET NAMES utf8mb4;\nSET time_zone = '+00:00';\nSET sql_mode = " + rowsMode + ";\n")
+	b.WriteString("SET NAMES utf8mb4;\nSET time_zone = '+00:00';\nSET sql_mode = " + replaySQLMode + ";\n")
 	return []byte(b.String())
 }
 
-// renderer writes binary log events as SQL that a person can read and replay.
-type renderer struct {
+// sqlWriter writes binary log events as SQL that a person can read and replay.
+type sqlWriter struct {
 	ctx    context.Context // of the one Save that this is part of
 	source Source
-	out    *parts
+	out    *partWriter
 	tables map[string][]Column // as the server described them
 }
 
-func (r *renderer) line(text string) error { return r.out.write([]byte(text + "\n")) }
+func (r *sqlWriter) writeLine(text string) error { return r.out.write([]byte(text + "\n")) }
 
-func (r *renderer) comment(format string, args ...any) error {
+func (r *sqlWriter) writeComment(format string, args ...any) error {
 	text := fmt.Sprintf(format, args...)
-	return r.line("-- " + strings.NewReplacer("\r", " ", "\n", "\n-- ").Replace(text))
+	return r.writeLine("-- " + strings.NewReplacer("\r", " ", "\n", "\n-- ").Replace(text))
 }
 
-func (r *renderer) begin(gtid topology.GTIDSet, at time.Time, serverID uint32) error {
-	return r.line(fmt.Sprintf("\n-- transaction %s, committed %s at server id %d", gtid,
+func (r *sqlWriter) writeTransactionHeader(gtid topology.GTIDSet, at time.Time, serverID uint32) error {
+	return r.writeLine(fmt.Sprintf("\n-- transaction %s, committed %s at server id %d", gtid,
 		at.UTC().Format("2006-01-02 15:04:05.000000"), serverID))
 }
 
@@ -55,21 +55,21 @@ func (r *renderer) begin(gtid topology.GTIDSet, at time.Time, serverID uint32) e
 // create or drop (LOG_EVENT_SUPPRESS_USE_F).
 const suppressUse = 0x8
 
-// query writes the statement of a query event, usually DDL, with its database and sql_mode. It omits statements with password hashes.
-func (r *renderer) query(header *replication.EventHeader, e *replication.QueryEvent) error {
+// writeQuery writes the statement of a query event, usually DDL, with its database and sql_mode. It omits statements with password hashes.
+func (r *sqlWriter) writeQuery(header *replication.EventHeader, e *replication.QueryEvent) error {
 	q := event.QueryOf(e)
 	if q.Delimits() {
-		return r.line(strings.Replace(q.Text, "BEGIN", "START TRANSACTION", 1) + ";")
+		return r.writeLine(strings.Replace(q.Text, "BEGIN", "START TRANSACTION", 1) + ";")
 	}
 	r.tables = nil // they may be others now
 	head := q.Head(2)
 	for _, secret := range []string{"CREATE USER", "ALTER USER", "SET PASSWORD"} {
 		if sqltext.Begins(head, secret) {
-			return r.comment("%s: left out here, for it holds a password's hash", secret)
+			return r.writeComment("%s: left out here, for it holds a password's hash", secret)
 		}
 	}
 	if !utf8.ValidString(q.Text) {
-		return r.comment("a statement that is no UTF-8: %x", q.Text)
+		return r.writeComment("a statement that is no UTF-8: %x", q.Text)
 	}
 	// The form that CREATE TABLE ... SELECT is logged in; its rows follow.
 	query := strings.TrimSuffix(strings.TrimSpace(q.Text), " START TRANSACTION")
@@ -89,18 +89,18 @@ func (r *renderer) query(header *replication.EventHeader, e *replication.QueryEv
 		b.WriteString(query + ";\n")
 	}
 	if known {
-		b.WriteString("SET sql_mode = " + rowsMode + ";\n")
+		b.WriteString("SET sql_mode = " + replaySQLMode + ";\n")
 	}
 	return r.out.write([]byte(b.String()))
 }
 
-// rows writes each changed row as a statement.
-func (r *renderer) rows(e *replication.RowsEvent) error {
-	columns, err := r.columns(e.Table)
+// writeRows writes each changed row as a statement.
+func (r *sqlWriter) writeRows(e *replication.RowsEvent) error {
+	columns, err := r.tableColumns(e.Table)
 	if err != nil {
 		return err
 	}
-	w := rowWriter{table: e.Table, columns: columns, name: sqltext.Identifier(string(e.Table.Schema), string(e.Table.Table))}
+	w := rowFormatter{table: e.Table, columns: columns, name: sqltext.Identifier(string(e.Table.Schema), string(e.Table.Table))}
 	w.collations = e.Table.CollationMap()
 	step := 1
 	if e.Type() == replication.EnumRowsEventTypeUpdate {
@@ -120,9 +120,9 @@ func (r *renderer) rows(e *replication.RowsEvent) error {
 			statement, w.inexact = "rows of an unknown kind of event in "+w.name, true
 		}
 		if w.inexact {
-			err = r.comment("%s", statement)
+			err = r.writeComment("%s", statement)
 		} else {
-			err = r.line(statement)
+			err = r.writeLine(statement)
 		}
 		if err != nil {
 			return err
@@ -131,9 +131,9 @@ func (r *renderer) rows(e *replication.RowsEvent) error {
 	return nil
 }
 
-// columns returns the columns of a row event's table, or nil if they are unknown. The event names them with binlog_row_metadata=FULL.
+// tableColumns returns the columns of a row event's table, or nil if they are unknown. The event names them with binlog_row_metadata=FULL.
 // Otherwise the present table does, if it still has the same number.
-func (r *renderer) columns(t *replication.TableMapEvent) ([]Column, error) {
+func (r *sqlWriter) tableColumns(t *replication.TableMapEvent) ([]Column, error) {
 	key := sqltext.Identifier(string(t.Schema), string(t.Table))
 	now, known := r.tables[key]
 	if !known {

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// rowWriter formats the row changes of one table as INSERT, UPDATE and DELETE statements.
-type rowWriter struct {
+// rowFormatter formats the row changes of one table as INSERT, UPDATE and DELETE statements.
+type rowFormatter struct {
 	table      *replication.TableMapEvent
 	name       string
 	columns    []Column // nil when they are not known
@@ -25,35 +25,35 @@ type rowWriter struct {
 	inexact bool
 }
 
-func (w *rowWriter) insert(row []any, skipped []int) string {
+func (w *rowFormatter) insert(row []any, skipped []int) string {
 	var names, values []string
 	for i, v := range row {
 		if slices.Contains(skipped, i) || w.column(i).Generated {
 			continue
 		}
-		names = append(names, w.label(i))
+		names = append(names, w.columnName(i))
 		values = append(values, w.literal(i, v))
 	}
 	return "INSERT INTO " + w.name + " (" + strings.Join(names, ", ") + ") VALUES (" + strings.Join(values, ", ") + ");"
 }
 
-func (w *rowWriter) update(before []any, skippedBefore []int, after []any, skippedAfter []int) string {
+func (w *rowFormatter) update(before []any, skippedBefore []int, after []any, skippedAfter []int) string {
 	var sets []string
 	for i, v := range after {
 		if slices.Contains(skippedAfter, i) || w.column(i).Generated {
 			continue
 		}
-		sets = append(sets, w.label(i)+" = "+w.literal(i, v))
+		sets = append(sets, w.columnName(i)+" = "+w.literal(i, v))
 	}
-	return "UPDATE " + w.name + " SET " + strings.Join(sets, ", ") + " WHERE " + w.where(before, skippedBefore) + " LIMIT 1;"
+	return "UPDATE " + w.name + " SET " + strings.Join(sets, ", ") + " WHERE " + w.whereClause(before, skippedBefore) + " LIMIT 1;"
 }
 
-func (w *rowWriter) delete(row []any, skipped []int) string {
-	return "DELETE FROM " + w.name + " WHERE " + w.where(row, skipped) + " LIMIT 1;"
+func (w *rowFormatter) delete(row []any, skipped []int) string {
+	return "DELETE FROM " + w.name + " WHERE " + w.whereClause(row, skipped) + " LIMIT 1;"
 }
 
-// where returns a condition that matches the row by its primary key, or else by all columns that compare exactly.
-func (w *rowWriter) where(row []any, skipped []int) string {
+// whereClause returns a condition that matches the row by its primary key, or else by all columns that compare exactly.
+func (w *rowFormatter) whereClause(row []any, skipped []int) string {
 	byKey := slices.ContainsFunc(w.columns, func(c Column) bool { return c.Key })
 	var terms []string
 	for i, v := range row {
@@ -61,7 +61,7 @@ func (w *rowWriter) where(row []any, skipped []int) string {
 		case slices.Contains(skipped, i), byKey && !w.column(i).Key, !byKey && !w.isComparable(i):
 			continue
 		}
-		terms = append(terms, w.label(i)+" <=> "+w.literal(i, v))
+		terms = append(terms, w.columnName(i)+" <=> "+w.literal(i, v))
 	}
 	if len(terms) == 0 {
 		w.inexact = true
@@ -70,15 +70,15 @@ func (w *rowWriter) where(row []any, skipped []int) string {
 	return strings.Join(terms, " AND ")
 }
 
-func (w *rowWriter) column(i int) Column {
+func (w *rowFormatter) column(i int) Column {
 	if i < len(w.columns) {
 		return w.columns[i]
 	}
 	return Column{}
 }
 
-// label is the column's name, or @1, @2 and so on as mysqlbinlog has it.
-func (w *rowWriter) label(i int) string {
+// columnName is the column's name, or @1, @2 and so on as mysqlbinlog has it.
+func (w *rowFormatter) columnName(i int) string {
 	if i < len(w.columns) {
 		return sqltext.Identifier(w.columns[i].Name)
 	}
@@ -86,7 +86,7 @@ func (w *rowWriter) label(i int) string {
 }
 
 // isComparable reports whether column i can be matched exactly against a literal.
-func (w *rowWriter) isComparable(i int) bool {
+func (w *rowFormatter) isComparable(i int) bool {
 	switch w.table.ColumnType[i] {
 	case mysql.MYSQL_TYPE_FLOAT, mysql.MYSQL_TYPE_JSON, mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_VECTOR:
 		return false
@@ -95,7 +95,7 @@ func (w *rowWriter) isComparable(i int) bool {
 }
 
 // literal returns an SQL literal that stores exactly v in column i.
-func (w *rowWriter) literal(i int, v any) string {
+func (w *rowFormatter) literal(i int, v any) string {
 	switch v := v.(type) {
 	case nil:
 		return "NULL"
@@ -114,28 +114,28 @@ func (w *rowWriter) literal(i int, v any) string {
 		if w.table.ColumnType[i] == mysql.MYSQL_TYPE_JSON {
 			return "'null'" // what an empty document means
 		}
-		return w.text(i, string(v))
+		return w.stringLiteral(i, string(v))
 	case string:
 		switch w.table.ColumnType[i] {
 		case mysql.MYSQL_TYPE_NEWDECIMAL:
 			return v
 		case mysql.MYSQL_TYPE_JSON:
-			return sqltext.Line(v)
+			return sqltext.OneLineString(v)
 		case mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_VAR_STRING, mysql.MYSQL_TYPE_STRING, mysql.MYSQL_TYPE_BLOB:
-			return w.text(i, v)
+			return w.stringLiteral(i, v)
 		}
-		return sqltext.Line(v) // times
+		return sqltext.OneLineString(v) // times
 	}
 	w.inexact = true // a partial update of a JSON document
 	return fmt.Sprintf("/* %T */ NULL", v)
 }
 
-// text returns v as a quoted string if it reads the same in UTF-8. Otherwise it returns a hex literal, which any character set
+// stringLiteral returns v as a quoted string if it reads the same in UTF-8. Otherwise it returns a hex literal, which any character set
 // takes unchanged.
-func (w *rowWriter) text(i int, v string) string {
+func (w *rowFormatter) stringLiteral(i int, v string) string {
 	collation, isText := w.collations[i]
-	if isText && isReadable(v) && (isUTF8(collation) || isLatin1(collation) && isASCII(v)) {
-		return sqltext.Line(v)
+	if isText && isPrintable(v) && (isUTF8(collation) || isLatin1(collation) && isASCII(v)) {
+		return sqltext.OneLineString(v)
 	}
 	return "x'" + hex.EncodeToString([]byte(v)) + "'"
 }
@@ -151,7 +151,7 @@ func isASCII(v string) bool {
 	return strings.IndexFunc(v, func(r rune) bool { return r >= utf8.RuneSelf }) < 0
 }
 
-// isReadable reports whether v is valid UTF-8 without control characters other than newline and tab.
-func isReadable(v string) bool {
+// isPrintable reports whether v is valid UTF-8 without control characters other than newline and tab.
+func isPrintable(v string) bool {
 	return utf8.ValidString(v) && strings.IndexFunc(v, func(r rune) bool { return r < ' ' && r != '\n' && r != '\t' || r == 0x7f }) < 0
 }

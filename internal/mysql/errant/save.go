@@ -96,19 +96,19 @@ const manifestName = "manifest.json"
 func Save(ctx context.Context, source Source, store object.Store, r Request) (where string, err error) {
 	sum := sha256.Sum256([]byte(r.Set.String()))
 	prefix := fmt.Sprintf("errant/%s/%s/%s", r.Product, r.Server, hex.EncodeToString(sum[:6]))
-	saved, err := manifestAt(ctx, store, prefix)
+	saved, err := readManifest(ctx, store, prefix)
 	if err == nil && saved.Set.Contains(r.Set) {
-		return saved.where(r.at(prefix))
+		return saved.describeLocation(r.location(prefix))
 	}
 	if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return "", err
 	}
-	m, err := collect(ctx, source, store, prefix, r)
+	m, err := writeParts(ctx, source, store, prefix, r)
 	if err != nil {
 		return "", fmt.Errorf("save errant transactions of %s: %w", r.Server, err)
 	}
 	if !m.Missing.Empty() {
-		earlier, err := cutOff(ctx, store, fmt.Sprintf("errant/%s/%s/", r.Product, r.Server))
+		earlier, err := rewoundGTIDs(ctx, store, fmt.Sprintf("errant/%s/%s/", r.Product, r.Server))
 		if err != nil {
 			return "", err
 		}
@@ -122,18 +122,18 @@ func Save(ctx context.Context, source Source, store object.Store, r Request) (wh
 	if _, err := store.Put(ctx, prefix+"/"+manifestName, body, object.IfAbsent); err != nil && !errors.Is(err, object.ErrConflict) {
 		return "", err
 	}
-	return m.where(r.at(prefix))
+	return m.describeLocation(r.location(prefix))
 }
 
-// at returns the key prefix together with the store's name, for messages.
-func (r Request) at(prefix string) string {
+// location returns the key prefix together with the store's name, for messages.
+func (r Request) location(prefix string) string {
 	if r.Store == "" {
 		return prefix
 	}
 	return prefix + " in the store " + r.Store
 }
 
-func manifestAt(ctx context.Context, store object.Store, prefix string) (Manifest, error) {
+func readManifest(ctx context.Context, store object.Store, prefix string) (Manifest, error) {
 	var m Manifest
 	o, err := store.Get(ctx, prefix+"/"+manifestName)
 	if err != nil {
@@ -145,8 +145,8 @@ func manifestAt(ctx context.Context, store object.Store, prefix string) (Manifes
 	return m, nil
 }
 
-// cutOff returns all transactions that rewind has cut off a server's binary log, according to the manifests under the prefix server.
-func cutOff(ctx context.Context, store object.Store, server string) (topology.GTIDSet, error) {
+// rewoundGTIDs returns all transactions that rewind has cut off a server's binary log, according to the manifests under the prefix server.
+func rewoundGTIDs(ctx context.Context, store object.Store, server string) (topology.GTIDSet, error) {
 	var found topology.GTIDSet
 	entries, err := store.List(ctx, server)
 	if err != nil {
@@ -157,7 +157,7 @@ func cutOff(ctx context.Context, store object.Store, server string) (topology.GT
 		if !ok {
 			continue
 		}
-		m, err := manifestAt(ctx, store, prefix)
+		m, err := readManifest(ctx, store, prefix)
 		if err != nil {
 			return found, err
 		}
@@ -168,8 +168,8 @@ func cutOff(ctx context.Context, store object.Store, server string) (topology.GT
 	return found, nil
 }
 
-// where returns where the transactions are saved, and a *topology.Unsaved if some are missing.
-func (m Manifest) where(prefix string) (string, error) {
+// describeLocation returns where the transactions are saved, and a *topology.Unsaved if some are missing.
+func (m Manifest) describeLocation(prefix string) (string, error) {
 	if len(m.Recipients) > 0 {
 		prefix += " (encrypted like the backups: \"age -d -i IDENTITY FILE\" reads a file)"
 	}
@@ -177,11 +177,11 @@ func (m Manifest) where(prefix string) (string, error) {
 		return prefix, nil
 	}
 	where := fmt.Sprintf("%s (without %d of %d transactions, which the binary log no longer holds)", prefix, m.Missing.Count(), m.Set.Count())
-	return where, &topology.Unsaved{Set: m.Missing, Where: where}
+	return where, &topology.UnsavedError{Set: m.Missing, Where: where}
 }
 
-// collect reads the binary log once, and stores the requested transactions both as a binary log and as SQL.
-func collect(ctx context.Context, source Source, store object.Store, prefix string, r Request) (_ Manifest, err error) {
+// writeParts reads the binary log once, and stores the requested transactions both as a binary log and as SQL.
+func writeParts(ctx context.Context, source Source, store object.Store, prefix string, r Request) (_ Manifest, err error) {
 	recipients, err := parseRecipients(r.Recipients)
 	if err != nil {
 		return Manifest{}, err
@@ -195,20 +195,20 @@ func collect(ctx context.Context, source Source, store object.Store, prefix stri
 	// A server refuses to send a log that begins after what its reader lacks.
 	without := facts.Executed.Minus(r.Set).Union(facts.Purged)
 	there := r.Set.Minus(r.Set.Minus(facts.Executed)).Minus(facts.Purged)
-	binlog := &parts{ctx: ctx, store: store, prefix: prefix + "/binlog", recipients: recipients}
-	text := &parts{ctx: ctx, store: store, prefix: prefix + "/changes", suffix: ".sql", recipients: recipients}
+	binlog := &partWriter{ctx: ctx, store: store, prefix: prefix + "/binlog", recipients: recipients}
+	text := &partWriter{ctx: ctx, store: store, prefix: prefix + "/changes", suffix: ".sql", recipients: recipients}
 	defer func() {
 		if err != nil {
 			binlog.abandon()
 			text.abandon()
 		}
 	}()
-	if err := text.write(preamble(m)); err != nil {
+	if err := text.write(sqlFileHeader(m)); err != nil {
 		return Manifest{}, err
 	}
-	reader := newReader(there, binlog, &renderer{ctx: ctx, source: source, out: text})
+	reader := newExtractor(there, binlog, &sqlWriter{ctx: ctx, source: source, out: text})
 	if !there.Empty() {
-		if err := source.ReadBinlog(ctx, without, reader.event); err != nil {
+		if err := source.ReadBinlog(ctx, without, reader.handleEvent); err != nil {
 			return Manifest{}, err
 		}
 	}
@@ -224,12 +224,12 @@ func collect(ctx context.Context, source Source, store object.Store, prefix stri
 	return m, err
 }
 
-// maxPart is the largest size of a part, before encryption.
-const maxPart = 16 << 20
+// maxPartBytes is the largest size of a part, before encryption.
+const maxPartBytes = 16 << 20
 
-// parts writes one file to a store as a series of objects. Their names contain the hash of their content, so that the parts of two
+// partWriter writes one file to a store as a series of objects. Their names contain the hash of their content, so that the parts of two
 // concurrent savers do not mix.
-type parts struct {
+type partWriter struct {
 	ctx            context.Context // of the one Save that this is part of
 	store          object.Store
 	prefix, suffix string
@@ -239,25 +239,25 @@ type parts struct {
 }
 
 // write appends text. It splits text only if that is larger than one part.
-func (p *parts) write(text []byte) error {
-	for p.buffer.Len() > 0 && p.buffer.Len()+len(text) > maxPart {
+func (p *partWriter) write(text []byte) error {
+	for p.buffer.Len() > 0 && p.buffer.Len()+len(text) > maxPartBytes {
 		if err := p.flush(); err != nil {
 			return err
 		}
 	}
-	for len(text) > maxPart {
-		p.buffer.Write(text[:maxPart])
+	for len(text) > maxPartBytes {
+		p.buffer.Write(text[:maxPartBytes])
 		if err := p.flush(); err != nil {
 			return err
 		}
-		text = text[maxPart:]
+		text = text[maxPartBytes:]
 	}
 	p.buffer.Write(text)
 	return nil
 }
 
-func (p *parts) flush() error {
-	body, extension, err := seal(p.buffer.Bytes(), p.recipients)
+func (p *partWriter) flush() error {
+	body, extension, err := encryptPart(p.buffer.Bytes(), p.recipients)
 	if err != nil {
 		return err
 	}
@@ -272,7 +272,7 @@ func (p *parts) flush() error {
 	return nil
 }
 
-func (p *parts) finish() ([]Part, error) {
+func (p *partWriter) finish() ([]Part, error) {
 	if p.buffer.Len() == 0 {
 		return p.done, nil
 	}
@@ -282,7 +282,7 @@ func (p *parts) finish() ([]Part, error) {
 
 // abandon deletes the encrypted parts of a failed save, because each attempt gives them new names. It keeps unencrypted parts, which a
 // concurrent save may share.
-func (p *parts) abandon() {
+func (p *partWriter) abandon() {
 	if len(p.recipients) == 0 {
 		return
 	}

@@ -96,7 +96,7 @@ func manifest(t *testing.T, store object.Store, where string) Manifest {
 	return m
 }
 
-func TestOnlyTheWantedTransactionsAreSaved(t *testing.T) {
+func TestSaveStoresOnlyRequestedTransactions(t *testing.T) {
 	source := &fakeSource{facts: topology.Facts{UUID: origin, Version: "9.7.4", Executed: set("1-9")}, events: logOf(9)}
 	store := objecttest.NewMemory()
 	r := Request{Product: "shop", Server: "db1", Epoch: 3, Set: set("4:6")}
@@ -124,11 +124,11 @@ func TestOnlyTheWantedTransactionsAreSaved(t *testing.T) {
 	assert.Equal(t, 1, source.reads)
 }
 
-func TestWhatIsNotThereIsNamed(t *testing.T) {
+func TestSaveReportsTransactionsMissingFromBinlog(t *testing.T) {
 	source := &fakeSource{facts: topology.Facts{UUID: origin, Executed: set("1-9"), Purged: set("1-3")}, events: logOf(5)}
 	store := objecttest.NewMemory()
 	where, err := Save(t.Context(), source, store, Request{Product: "shop", Server: "db1", Set: set("3-6:20")})
-	var unsaved *topology.Unsaved
+	var unsaved *topology.UnsavedError
 	require.ErrorAs(t, err, &unsaved, "whoever would replace the server's data must know")
 	assert.Equal(t, set("3:6:20").String(), unsaved.Set.String())
 	m := manifest(t, store, where)
@@ -142,7 +142,7 @@ func TestWhatIsNotThereIsNamed(t *testing.T) {
 	assert.Zero(t, source.reads, "all of it is purged")
 }
 
-func TestASaveThatFailsLeavesNoManifestAndCanBeRepeated(t *testing.T) {
+func TestFailedSaveLeavesNoManifestAndCanBeRetried(t *testing.T) {
 	source := &fakeSource{facts: topology.Facts{UUID: origin, Executed: set("1-9")}, events: logOf(9)}
 	source.events = append(source.events[:4:4], gtid(2), query("", "BEGIN")) // cut off
 	store := objecttest.NewMemory()
@@ -174,28 +174,28 @@ func TestASaveThatFailsLeavesNoManifestAndCanBeRepeated(t *testing.T) {
 	require.ErrorContains(t, err, "away")
 }
 
-func TestPartsAreBounded(t *testing.T) {
+func TestSavedPartsStayWithinSizeLimit(t *testing.T) {
 	store := objecttest.NewMemory()
-	p := &parts{ctx: t.Context(), store: store, prefix: "errant/p/s/x/binlog"}
+	p := &partWriter{ctx: t.Context(), store: store, prefix: "errant/p/s/x/binlog"}
 	var want int
-	for _, size := range []int{10, maxPart - 5, 2*maxPart + 7, 100} {
+	for _, size := range []int{10, maxPartBytes - 5, 2*maxPartBytes + 7, 100} {
 		require.NoError(t, p.write(make([]byte, size)))
 		want += size
 	}
 	done, err := p.finish()
 	require.NoError(t, err)
 	for _, part := range done {
-		assert.LessOrEqual(t, part.Bytes, maxPart)
+		assert.LessOrEqual(t, part.Bytes, maxPartBytes)
 		want -= part.Bytes
 	}
 	assert.Zero(t, want)
 	assert.Equal(t, 10, done[0].Bytes, "what fits into a part is not cut")
 }
 
-func TestLiteralsMeanWhatWasStored(t *testing.T) {
+func TestSQLLiteralsReproduceStoredValues(t *testing.T) {
 	types := []byte{mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_VARCHAR, mysql.MYSQL_TYPE_BLOB, mysql.MYSQL_TYPE_BIT, mysql.MYSQL_TYPE_JSON,
 		mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_DATETIME2, mysql.MYSQL_TYPE_FLOAT}
-	w := rowWriter{table: &replication.TableMapEvent{ColumnType: types, ColumnMeta: make([]uint16, len(types)),
+	w := rowFormatter{table: &replication.TableMapEvent{ColumnType: types, ColumnMeta: make([]uint16, len(types)),
 		ColumnCount: uint64(len(types))},
 		collations: map[int]uint64{0: 255, 1: 8, 2: 63}}
 	for _, c := range []struct {
@@ -215,8 +215,8 @@ func TestLiteralsMeanWhatWasStored(t *testing.T) {
 	assert.True(t, w.inexact, "a part of a document is not the document")
 }
 
-func TestRowsAreFoundByTheirKey(t *testing.T) {
-	w := rowWriter{name: "`s`.`t`", table: &replication.TableMapEvent{ColumnType: []byte{mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONG,
+func TestGeneratedSQLMatchesRowsByPrimaryKey(t *testing.T) {
+	w := rowFormatter{name: "`s`.`t`", table: &replication.TableMapEvent{ColumnType: []byte{mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONG,
 		mysql.MYSQL_TYPE_FLOAT}, ColumnMeta: make([]uint16, 3), ColumnCount: 3}}
 	w.columns = []Column{{Name: "id", Key: true}, {Name: "a`b", Generated: true}, {Name: "f"}}
 	row, other := []any{int32(1), int32(2), float32(3)}, []any{int32(1), int32(3), float32(4)}

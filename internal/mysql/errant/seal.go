@@ -8,9 +8,9 @@ import (
 	"filippo.io/age"
 )
 
-// seal encrypts a part with age if there are recipients, and returns the extension for its name. It is not compressed, so that "age
+// encryptPart encrypts a part with age if there are recipients, and returns the extension for its name. It is not compressed, so that "age
 // -d" alone reads it.
-func seal(plain []byte, recipients []age.Recipient) (stored []byte, extension string, err error) {
+func encryptPart(plain []byte, recipients []age.Recipient) (stored []byte, extension string, err error) {
 	if len(recipients) == 0 {
 		return bytes.Clone(plain), "", nil
 	}

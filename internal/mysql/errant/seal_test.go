@@ -47,7 +47,7 @@ func TestSavedTransactionsAreEncryptedForTheRecipients(t *testing.T) {
 	assert.Equal(t, where, again)
 }
 
-func TestInvalidRecipientSavesNothing(t *testing.T) {
+func TestSaveWritesNothingWithInvalidAgeRecipient(t *testing.T) {
 	source := &fakeSource{facts: topology.Facts{UUID: origin, Executed: set("1-9")}, events: logOf(9)}
 	store := objecttest.NewMemory()
 	_, err := Save(t.Context(), source, store, Request{Product: "shop", Server: "db1", Set: set("4"), Recipients: []string{"age1"}})

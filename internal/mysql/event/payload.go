@@ -25,8 +25,8 @@ const (
 	uncompressed = 255
 )
 
-// Payloads decompresses and recompresses transaction payload events. Its zero value is ready, and keeps its buffers from call to call.
-type Payloads struct {
+// PayloadCodec decompresses and recompresses transaction payload events. Its zero value is ready, and keeps its buffers from call to call.
+type PayloadCodec struct {
 	unpacker *zstd.Decoder
 	packer   *zstd.Encoder
 	event    bytes.Buffer
@@ -34,8 +34,8 @@ type Payloads struct {
 
 // Each calls take for each event in the body of a payload event. It streams them, whereas go-mysql would hold all at once. The events have
 // no checksums, and are valid only during the call.
-func (p *Payloads) Each(body []byte, take func(raw []byte) error) error {
-	events, err := p.open(body)
+func (p *PayloadCodec) Each(body []byte, take func(raw []byte) error) error {
+	events, err := p.decompress(body)
 	if err != nil {
 		return err
 	}
@@ -57,8 +57,8 @@ func (p *Payloads) Each(body []byte, take func(raw []byte) error) error {
 	}
 }
 
-// open returns a reader of the events in a payload body. Each header field before them is a type, a length and a value.
-func (p *Payloads) open(body []byte) (_ io.Reader, err error) {
+// decompress returns a reader of the events in a payload body. Each header field before them is a type, a length and a value.
+func (p *PayloadCodec) decompress(body []byte) (_ io.Reader, err error) {
 	compression := uint64(byZstd)
 	for len(body) > 0 && body[0] != fieldsEnd {
 		if len(body) < 2 || len(body) < 2+int(body[1]) {
@@ -84,7 +84,7 @@ func (p *Payloads) open(body []byte) (_ io.Reader, err error) {
 
 // Edit applies edit to the event if it matches, or to each matching event in its compressed payload. It never modifies raw: the result is a
 // copy, unless nothing matches.
-func (p *Payloads) Edit(raw []byte, matches func(raw []byte) bool, edit func(raw []byte)) (edited []byte, err error) {
+func (p *PayloadCodec) Edit(raw []byte, matches func(raw []byte) bool, edit func(raw []byte)) (edited []byte, err error) {
 	isPayload := Type(raw) == replication.TRANSACTION_PAYLOAD_EVENT
 	if !isPayload && !matches(raw) {
 		return raw, nil
@@ -111,7 +111,7 @@ func (p *Payloads) Edit(raw []byte, matches func(raw []byte) bool, edit func(raw
 }
 
 // repack returns the body of a payload event with edited events, and nil if none matches.
-func (p *Payloads) repack(body []byte, matches func(raw []byte) bool, edit func(raw []byte)) (repacked []byte, err error) {
+func (p *PayloadCodec) repack(body []byte, matches func(raw []byte) bool, edit func(raw []byte)) (repacked []byte, err error) {
 	size, found := 0, false
 	err = p.Each(body, func(raw []byte) error {
 		size, found = size+len(raw), found || matches(raw)
@@ -137,11 +137,12 @@ func (p *Payloads) repack(body []byte, matches func(raw []byte) bool, edit func(
 	if err := errors.Join(err, p.packer.Close()); err != nil {
 		return nil, err
 	}
-	return slices.Concat(field(fieldCompression, byZstd), field(fieldUnpackedSize, size), field(fieldPackedSize, packed.Len()),
+	return slices.Concat(encodePayloadField(fieldCompression, byZstd), encodePayloadField(fieldUnpackedSize, size),
+		encodePayloadField(fieldPackedSize, packed.Len()),
 		[]byte{fieldsEnd}, packed.Bytes()), nil
 }
 
-func field(kind byte, value int) []byte {
+func encodePayloadField(kind byte, value int) []byte {
 	encoded := gomysql.PutLengthEncodedInt(uint64(value))
 	return append([]byte{kind, byte(len(encoded))}, encoded...)
 }

@@ -42,14 +42,14 @@ const (
 	loadFixed        = queryFixed + 13
 )
 
-// CutQuery returns the statement of a raw query event. ok is false for another kind of event, or a truncated one.
-func CutQuery(raw []byte) (q Query, ok bool) {
-	e, ok := cut(raw)
+// ParseQuery returns the statement of a raw query event. ok is false for another kind of event, or a truncated one.
+func ParseQuery(raw []byte) (q Query, ok bool) {
+	e, ok := splitQueryEvent(raw)
 	return QueryOf(&e), ok
 }
 
-// cut returns the status variables, database and text of a raw query event, as slices of raw.
-func cut(raw []byte) (e replication.QueryEvent, ok bool) {
+// splitQueryEvent returns the status variables, database and text of a raw query event, as slices of raw.
+func splitQueryEvent(raw []byte) (e replication.QueryEvent, ok bool) {
 	statusAt := queryFixed
 	if t := Type(raw); t == replication.EXECUTE_LOAD_QUERY_EVENT {
 		statusAt = loadFixed
@@ -70,18 +70,18 @@ func cut(raw []byte) (e replication.QueryEvent, ok bool) {
 	return replication.QueryEvent{StatusVars: raw[statusAt:from], Schema: raw[from:to], Query: raw[to+1:]}, true
 }
 
-// EditQuery returns a copy of an event that CutQuery accepts, after edit has overwritten bytes of its text or its variables.
+// EditQuery returns a copy of an event that ParseQuery accepts, after edit has overwritten bytes of its text or its variables.
 func EditQuery(raw []byte, edit func(text []byte, vars StatusVars)) []byte {
 	edited := slices.Clone(raw)
-	e, _ := cut(edited)
+	e, _ := splitQueryEvent(edited)
 	if edit(e.Query, e.StatusVars); HasChecksum(raw) {
 		SetChecksum(edited)
 	}
 	return edited
 }
 
-// QueryLike builds a query event for statement, with the timestamp and server ID of raw, and without a database or status variables.
-func QueryLike(raw []byte, statement string) []byte {
+// NewQueryEvent builds a query event for statement, with the timestamp and server ID of raw, and without a database or status variables.
+func NewQueryEvent(raw []byte, statement string) []byte {
 	like := slices.Concat(raw[:replication.EventHeaderSize], make([]byte, queryFixed-replication.EventHeaderSize+1), []byte(statement))
 	binary.LittleEndian.PutUint16(like[FlagsAt:], replication.LOG_EVENT_SUPPRESS_USE_F)
 	if !HasChecksum(raw) {

@@ -42,13 +42,13 @@ const (
 
 // HasXid reports whether the statement is atomic DDL with an XID. InnoDB rolls its part back if the binary log lacks the statement.
 func (v StatusVars) HasXid() bool {
-	xid := v.value(ddlXid)
+	xid := v.lookup(ddlXid)
 	return xid != nil && binary.LittleEndian.Uint64(xid) != 0
 }
 
 // SQLMode is sql_mode as a number.
 func (v StatusVars) SQLMode() (bits uint64, known bool) {
-	if mode := v.value(sqlMode); mode != nil {
+	if mode := v.lookup(sqlMode); mode != nil {
 		return binary.LittleEndian.Uint64(mode), true
 	}
 	return 0, false
@@ -58,7 +58,7 @@ func (v StatusVars) SQLMode() (bits uint64, known bool) {
 func (v StatusVars) Mode() sqltext.Mode {
 	const ansiQuotes, noBackslashEscapes = 1 << 2, 1 << 20 // MySQL source, system_variables.h
 	bits, known := v.SQLMode()
-	sets := v.value(characterSets)
+	sets := v.lookup(characterSets)
 	if !known || sets == nil {
 		return sqltext.Mode{Unknown: true}
 	}
@@ -67,20 +67,20 @@ func (v StatusVars) Mode() sqltext.Mode {
 }
 
 // ClearDefaultEncryption sets default_table_encryption to OFF, in place.
-func (v StatusVars) ClearDefaultEncryption() { clear(v.value(defaultTableEncryption)) }
+func (v StatusVars) ClearDefaultEncryption() { clear(v.lookup(defaultTableEncryption)) }
 
 // IsUTF8 reports whether a collation ID of information_schema.COLLATIONS belongs to utf8mb3 or utf8mb4.
 func IsUTF8(id uint16) bool {
 	return id == 33 || id == 45 || id == 46 || id == 76 || id == 83 || 192 <= id && id <= 247 || 255 <= id && id <= 323
 }
 
-// value returns the value of the variable with this code. It returns nil if that is absent, or follows an unknown variable.
-func (v StatusVars) value(wanted byte) []byte {
+// lookup returns the value of the variable with this code. It returns nil if that is absent, or follows an unknown variable.
+func (v StatusVars) lookup(wanted byte) []byte {
 	for vars := v; len(vars) > 1; {
 		code, rest := vars[0], vars[1:]
 		length, known := statusLengths[code]
 		if length < 0 {
-			length = lengthOf(code, rest)
+			length = variableLength(code, rest)
 		}
 		if !known || length > len(rest) {
 			return nil
@@ -93,8 +93,8 @@ func (v StatusVars) value(wanted byte) []byte {
 	return nil
 }
 
-// lengthOf returns the length of a variable-length status variable whose value begins rest.
-func lengthOf(code byte, rest []byte) int {
+// variableLength returns the length of a variable-length status variable whose value begins rest.
+func variableLength(code byte, rest []byte) int {
 	first := 1 + int(rest[0])
 	switch code {
 	case 11: // two texts

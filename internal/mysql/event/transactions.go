@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Transactions finds where transactions begin and end in a stream of raw events. The zero value is before the first event.
-type Transactions struct {
+// BoundaryTracker finds where transactions begin and end in a stream of raw events. The zero value is before the first event.
+type BoundaryTracker struct {
 	parser *replication.BinlogParser
 	inside bool // a transaction has begun and not ended
 	group  bool // it has BEGIN, so it ends with a commit
@@ -33,11 +33,11 @@ type Step struct {
 	Artificial, Format bool
 }
 
-// noVersion is the server version in a GTID event whose original server reported none (UNDEFINED_SERVER_VERSION).
-const noVersion = 999999
+// undefinedVersion is the server version in a GTID event whose original server reported none (UNDEFINED_SERVER_VERSION).
+const undefinedVersion = 999999
 
 // Next consumes the next raw event, and returns whether it begins or ends a transaction.
-func (s *Transactions) Next(raw []byte) (Step, error) {
+func (s *BoundaryTracker) Next(raw []byte) (Step, error) {
 	if len(raw) < replication.EventHeaderSize {
 		return Step{}, fmt.Errorf("binary log: an event of %d bytes", len(raw))
 	}
@@ -54,30 +54,30 @@ func (s *Transactions) Next(raw []byte) (Step, error) {
 		case *replication.FormatDescriptionEvent:
 			return Step{Artificial: true, Format: true}, nil
 		case *replication.QueryEvent:
-			return s.query(string(event.Query))
+			return s.handleQuery(string(event.Query))
 		}
-		return s.begin(e)
+		return s.beginTransaction(e)
 	case replication.ANONYMOUS_GTID_EVENT:
 		return Step{}, errors.New("binary log: a transaction without a GTID (gtid_mode=ON helps)")
 	case replication.ROTATE_EVENT, replication.HEARTBEAT_EVENT, replication.HEARTBEAT_LOG_EVENT_V2, replication.PREVIOUS_GTIDS_EVENT,
 		replication.STOP_EVENT:
 		return Step{Artificial: true}, nil
 	case replication.XID_EVENT, replication.XA_PREPARE_LOG_EVENT, replication.TRANSACTION_PAYLOAD_EVENT:
-		return s.end()
+		return s.endTransaction()
 	case replication.INCIDENT_EVENT:
 		if !s.group { // it is a transaction of its own
-			return s.end()
+			return s.endTransaction()
 		}
 	}
 	if !s.inside && binary.LittleEndian.Uint16(raw[FlagsAt:])&replication.LOG_EVENT_IGNORABLE_F != 0 {
 		return Step{Artificial: true}, nil // of a later MySQL, which lets readers that do not know it go on
 	}
-	return Step{}, s.within()
+	return Step{}, s.requireTransaction()
 }
 
 // GTIDOf returns the GTID of the transaction that e begins. first is nil if e is not a GTID event.
 func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
-	if first = gtidEvent(e); first == nil {
+	if first = asGTIDEvent(e); first == nil {
 		return gtid, nil, nil
 	}
 	next, err := first.GTIDNext()
@@ -88,15 +88,15 @@ func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replicati
 	return gtid, first, err
 }
 
-// Sequence returns the sequence_number of a GTID event, which counts transactions within a file. It returns 0 for other events.
-func Sequence(e *replication.BinlogEvent) int64 {
-	if first := gtidEvent(e); first != nil {
+// SequenceNumber returns the sequence_number of a GTID event, which counts transactions within a file. It returns 0 for other events.
+func SequenceNumber(e *replication.BinlogEvent) int64 {
+	if first := asGTIDEvent(e); first != nil {
 		return first.SequenceNumber
 	}
 	return 0
 }
 
-func gtidEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
+func asGTIDEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
 	switch event := e.Event.(type) {
 	case *replication.GTIDEvent:
 		return event
@@ -106,7 +106,7 @@ func gtidEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
 	return nil
 }
 
-func (s *Transactions) begin(first *replication.BinlogEvent) (Step, error) {
+func (s *BoundaryTracker) beginTransaction(first *replication.BinlogEvent) (Step, error) {
 	gtid, e, err := GTIDOf(first)
 	if err != nil {
 		return Step{}, fmt.Errorf("binary log: %w", err)
@@ -119,31 +119,31 @@ func (s *Transactions) begin(first *replication.BinlogEvent) (Step, error) {
 	if e.OriginalServerVersion != 0 {
 		oldest = min(oldest, e.OriginalServerVersion)
 	}
-	if oldest == noVersion || e.OriginalServerVersion == noVersion {
+	if oldest == undefinedVersion || e.OriginalServerVersion == undefinedVersion {
 		oldest = 0
 	}
 	version := topology.VersionOfID(int(oldest))
 	return Step{Begins: true, GTID: gtid, Committed: e.OriginalCommitTime().UTC(), OldestVersion: version}, nil
 }
 
-func (s *Transactions) query(query string) (Step, error) {
+func (s *BoundaryTracker) handleQuery(query string) (Step, error) {
 	switch {
 	case query == "BEGIN" || strings.HasPrefix(query, "XA START "):
 		s.group = true
-		return Step{}, s.within()
+		return Step{}, s.requireTransaction()
 	case query == "COMMIT" || query == "ROLLBACK" || !s.group:
-		return s.end()
+		return s.endTransaction()
 	}
-	return Step{}, s.within()
+	return Step{}, s.requireTransaction()
 }
 
-func (s *Transactions) end() (Step, error) {
-	err := s.within()
+func (s *BoundaryTracker) endTransaction() (Step, error) {
+	err := s.requireTransaction()
 	s.inside = false
 	return Step{Ends: true}, err
 }
 
-func (s *Transactions) within() error {
+func (s *BoundaryTracker) requireTransaction() error {
 	if !s.inside {
 		return errors.New("binary log: an event outside of any transaction")
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEventsThatMayBeIgnoredEndNothing(t *testing.T) {
+func TestIgnorableEventsDoNotEndTransactions(t *testing.T) {
 	raw := make([]byte, replication.EventHeaderSize+4)
 	raw[4], raw[9] = 200, byte(len(raw)) // of no kind that is known
-	var s Transactions
+	var s BoundaryTracker
 	_, err := s.Next(raw)
 	require.ErrorContains(t, err, "outside of any transaction")
 	raw[FlagsAt] = byte(replication.LOG_EVENT_IGNORABLE_F)
@@ -30,10 +30,10 @@ func TestTransactionsEndWithTheirLastEvent(t *testing.T) {
 		raw[typeAt], raw[sizeAt] = byte(kind), byte(len(raw))
 		return raw
 	}
-	query := func(text string) []byte { return QueryLike(of(replication.QUERY_EVENT), text) }
+	query := func(text string) []byte { return NewQueryEvent(of(replication.QUERY_EVENT), text) }
 	gtid := of(replication.GTID_EVENT, append(make([]byte, 1+16), 1, 0, 0, 0, 0, 0, 0, 0)...)
 	rows, xid := of(replication.WRITE_ROWS_EVENTv2), of(replication.XID_EVENT)
-	var s Transactions
+	var s BoundaryTracker
 	for name, events := range map[string][][]byte{
 		"rows":                    {query("BEGIN"), rows, query("SAVEPOINT `s`"), query("ROLLBACK TO `s`"), xid},
 		"empty":                   {query("BEGIN"), query("COMMIT")},

@@ -30,29 +30,29 @@ func Cast(token []byte, t Type) (expression string, text []byte) {
 	case Datetime:
 		return "CAST(%s AS DATETIME(6))", text
 	case Timestamp:
-		return throughColumn("TIMESTAMP(6)", "CAST(%s AS DATETIME(6))"), text
+		return castViaJSONTable("TIMESTAMP(6)", "CAST(%s AS DATETIME(6))"), text
 	}
-	column, data, _ := opaque(token)
-	value := fmt.Sprintf("UNHEX(CAST(%%s AS CHAR(%d) CHARACTER SET ascii))", 2*maxOpaque)
+	column, data, _ := decodeOpaque(token)
+	value := fmt.Sprintf("UNHEX(CAST(%%s AS CHAR(%d) CHARACTER SET ascii))", 2*maxOpaqueBytes)
 	switch {
 	case strings.HasPrefix(column, "BIT"):
 		value = "CAST(CONV(%s, 16, 10) AS UNSIGNED)"
 	case column == "YEAR":
 		value = "CAST(UNHEX(%s) AS UNSIGNED)"
 	}
-	return throughColumn(column, value), hex.AppendEncode(nil, data)
+	return castViaJSONTable(column, value), hex.AppendEncode(nil, data)
 }
 
-// maxOpaque bounds the bytes of an opaque value: JSON_TABLE takes the bytes only of a VARBINARY, and of others their text.
-const maxOpaque = 65000
+// maxOpaqueBytes bounds the bytes of an opaque value: JSON_TABLE takes the bytes only of a VARBINARY, and of others their text.
+const maxOpaqueBytes = 65000
 
-// throughColumn returns SQL that converts value to JSON through a JSON_TABLE column, for types that CAST does not offer.
-func throughColumn(column, value string) string {
+// castViaJSONTable returns SQL that converts value to JSON through a JSON_TABLE column, for types that CAST does not offer.
+func castViaJSONTable(column, value string) string {
 	return "(SELECT CAST(v AS JSON) FROM JSON_TABLE(JSON_ARRAY(" + value + "), '$' COLUMNS (v " + column + " PATH '$[0]')) failoverd_value)"
 }
 
-// opaque returns the bytes of an opaque value, and a column type that the server prints with the same number.
-func opaque(token []byte) (column string, data []byte, known bool) {
+// decodeOpaque returns the bytes of an opaque value, and a column type that the server prints with the same number.
+func decodeOpaque(token []byte) (column string, data []byte, known bool) {
 	number, encoded, _ := strings.Cut(strings.TrimPrefix(strings.Trim(string(token), `"`), "base64:type"), ":")
 	data, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(encoded, `\n`, ""))
 	switch number {
@@ -73,5 +73,5 @@ func opaque(token []byte) (column string, data []byte, known bool) {
 	case "254":
 		column = fmt.Sprintf("BINARY(%d)", len(data))
 	}
-	return column, data, err == nil && column != "" && len(data) <= maxOpaque
+	return column, data, err == nil && column != "" && len(data) <= maxOpaqueBytes
 }

@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// ListingSQL is an expression that lists the types in a JSON column, because no function returns a document's binary
+// TypeListSQL is an expression that lists the types in a JSON column, because no function returns a document's binary
 // form. Each entry is a number and a type. The document itself is 0, the members of objects count up from 1, and the
 // elements of arrays count down from -1. The session needs a large group_concat_max_len.
-func ListingSQL(column string) string {
+func TypeListSQL(column string) string {
 	return fmt.Sprintf(`CONCAT_WS(',', CONCAT('0 ', JSON_TYPE(%[1]s)),
  (SELECT GROUP_CONCAT(COALESCE(CAST(m AS SIGNED), -CAST(e AS SIGNED)), ' ', JSON_TYPE(COALESCE(mv, ev)))
   FROM JSON_TABLE(%[1]s, '$' COLUMNS (NESTED PATH '$**.*' COLUMNS (m FOR ORDINALITY, mv JSON PATH '$'),
@@ -21,8 +21,8 @@ func ListingSQL(column string) string {
 var typeNames = map[string]Type{"UNSIGNED INTEGER": Unsigned, "DECIMAL": Decimal, "DATE": Date, "TIME": Time, "DATETIME": Datetime,
 	"TIMESTAMP": Timestamp, "BLOB": Opaque, "BIT": Opaque, "OPAQUE": Opaque}
 
-// AppendListed appends a document's text and its type marks to dst. listing is the value of ListingSQL for it.
-func AppendListed(dst, text, listing []byte) ([]byte, error) {
+// AppendWithTypes appends a document's text and its type marks to dst. listing is the value of TypeListSQL for it.
+func AppendWithTypes(dst, text, listing []byte) ([]byte, error) {
 	var types map[int]Type
 	for entry := range bytes.SplitSeq(listing, []byte(",")) {
 		number, name, _ := bytes.Cut(entry, []byte(" "))
@@ -42,12 +42,12 @@ func AppendListed(dst, text, listing []byte) ([]byte, error) {
 		return dst, nil
 	}
 	var marks []Mark
-	for _, s := range scalars(text) {
+	for _, s := range findScalars(text) {
 		t, listed := types[s.number]
 		if !listed && IsNumber(s.token) && !bytes.ContainsAny(s.token, ".eE") {
 			t, listed = Signed, true
 		}
-		if listed && Hidden(s.token, t) {
+		if listed && NeedsMark(s.token, t) {
 			marks = append(marks, Mark{At: s.at, Type: t})
 		}
 	}
@@ -67,7 +67,7 @@ func hasTenDigits(text []byte) bool {
 	return false
 }
 
-// scalar is a number or a string in a JSON document, with its ordinal in the result of ListingSQL.
+// scalar is a number or a string in a JSON document, with its ordinal in the result of TypeListSQL.
 type scalar struct {
 	at     int
 	token  []byte
@@ -82,9 +82,9 @@ type container struct {
 	before int // how many those of its kind have that begin before it
 }
 
-// scalars returns the numbers and strings of a JSON text. It numbers them as the server does: container by container, in the order in
+// findScalars returns the numbers and strings of a JSON text. It numbers them as the server does: container by container, in the order in
 // which those begin.
-func scalars(text []byte) (all []scalar) {
+func findScalars(text []byte) (all []scalar) {
 	var containers, open []*container
 	isKey := false
 	EachToken(text, func(at int, token []byte) {

@@ -34,15 +34,15 @@ type Mark struct {
 	Type Type
 }
 
-// Hidden reports whether a value's type would be lost in JSON text, and so needs a Mark. A server reads whole numbers from 2^32 on as
+// NeedsMark reports whether a value's type would be lost in JSON text, and so needs a Mark. A server reads whole numbers from 2^32 on as
 // unsigned, and smaller ones as signed. Opaque values that no statement can make again get no mark.
-func Hidden(token []byte, t Type) bool {
+func NeedsMark(token []byte, t Type) bool {
 	switch t {
 	case Signed, Unsigned:
 		n, err := strconv.ParseUint(string(token), 10, 64)
 		return (err == nil && n > math.MaxUint32) != (t == Unsigned)
 	case Opaque:
-		_, _, known := opaque(token)
+		_, _, known := decodeOpaque(token)
 		return known
 	}
 	return true

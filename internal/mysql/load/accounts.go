@@ -28,7 +28,7 @@ func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 		}
 		name, how, rest := cutPassword(create)
 		if s.isSelf(a) {
-			if err := s.leave("account "+accountName(a), "", hushed(exec(ctx, cn, "ALTER USER "+name+how+rest))); err != nil {
+			if err := s.noteFailure("account "+accountName(a), "", redactError(exec(ctx, cn, "ALTER USER "+name+how+rest))); err != nil {
 				return err
 			}
 		} else if err := s.createAccount(ctx, cn, a, name, how, rest); err != nil {
@@ -54,16 +54,16 @@ func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Acc
 	if err := execf(ctx, cn, dropUserSQL, who); err != nil {
 		return fmt.Errorf("account %s: %w", accountName(a), err)
 	}
-	err := hushed(exec(ctx, cn, "CREATE USER "+name+how+rest))
+	err := redactError(exec(ctx, cn, "CREATE USER "+name+how+rest))
 	if conn.ErrorNumber(err) == 0 {
 		return err
 	}
-	if execf(ctx, cn, lockedSQL, who, locked(rest)) == nil {
-		s.note(snapshot.Note{Of: "account " + accountName(a), Differs: !slices.Contains(lacking, conn.ErrorNumber(err)),
+	if execf(ctx, cn, lockedSQL, who, withAccountLock(rest)) == nil {
+		s.addNote(snapshot.Note{Of: "account " + accountName(a), Differs: !slices.Contains(noFeatureErrors, conn.ErrorNumber(err)),
 			Text: fmt.Sprintf("account %s is locked: %s", accountName(a), err), SQL: unlockStatement(a)})
 		return nil
 	}
-	return s.leave("account "+accountName(a), "CREATE USER "+who+" IDENTIFIED BY '…'", err)
+	return s.noteFailure("account "+accountName(a), "CREATE USER "+who+" IDENTIFIED BY '…'", err)
 }
 
 // unlockStatement returns the ALTER USER that unlocks an account which was restored locked. The operator fills in the password.
@@ -71,8 +71,8 @@ func unlockStatement(a snapshot.Account) string {
 	return "ALTER USER " + quoteAccount(a.User, a.Host) + " IDENTIFIED BY '…' ACCOUNT UNLOCK"
 }
 
-// locked returns the last part of a CREATE USER statement with ACCOUNT LOCK set.
-func locked(rest string) string {
+// withAccountLock returns the last part of a CREATE USER statement with ACCOUNT LOCK set.
+func withAccountLock(rest string) string {
 	if at := indexUnquoted(rest, " ACCOUNT UNLOCK"); at >= 0 {
 		return rest[:at] + " ACCOUNT LOCK" + rest[at+len(" ACCOUNT UNLOCK"):]
 	}
@@ -82,8 +82,8 @@ func locked(rest string) string {
 	return rest
 }
 
-// hushed replaces the text of a syntax error, because it quotes the statement, which may contain a password hash.
-func hushed(err error) error {
+// redactError replaces the text of a syntax error, because it quotes the statement, which may contain a password hash.
+func redactError(err error) error {
 	if conn.ErrorNumber(err) == errSyntax {
 		return &driver.MySQLError{Number: errSyntax, Message: "this version does not know a part of its definition"}
 	}
@@ -110,15 +110,15 @@ func cutPassword(create string) (name, how, rest string) {
 // emptyPassword matches the IDENTIFIED WITH clause of an account without a password.
 var emptyPassword = regexp.MustCompile(`^ IDENTIFIED WITH '(?:caching_sha2_password|sha256_password|mysql_native_password)'$`)
 
-// waitingGrant is a grant that must wait until its object exists.
-type waitingGrant struct {
+// deferredGrant is a grant that must wait until its object exists.
+type deferredGrant struct {
 	account   snapshot.Account
 	statement string
 }
 
 // grantFirst grants privileges before views and routines are created: a view on another view needs that view's definer to have read access.
 // It returns the grants that the server does not accept yet.
-func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []waitingGrant, err error) {
+func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []deferredGrant, err error) {
 	for _, a := range s.job.Schema.Accounts {
 		if s.isSelf(a) {
 			continue
@@ -131,7 +131,7 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []waitin
 			}
 			for _, part := range splitGrant(statement) {
 				if err := exec(ctx, cn, part); conn.ErrorNumber(err) != 0 {
-					waiting = append(waiting, waitingGrant{a, part})
+					waiting = append(waiting, deferredGrant{a, part})
 				} else if err != nil {
 					return nil, err
 				}
@@ -143,7 +143,7 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []waitin
 
 // grantLast runs the deferred grants and sets default roles. It restores the privileges of this session's own account only now, because
 // that account may lose some that the restore needs.
-func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingGrant) error {
+func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferredGrant) error {
 	for _, w := range waiting {
 		if err := s.grant(ctx, cn, w); err != nil {
 			return err
@@ -161,7 +161,7 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingG
 				continue
 			}
 			for _, part := range splitGrant(statement) {
-				if err := s.grant(ctx, cn, waitingGrant{a, part}); err != nil {
+				if err := s.grant(ctx, cn, deferredGrant{a, part}); err != nil {
 					return err
 				}
 			}
@@ -171,34 +171,34 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []waitingG
 		if a.DefaultRole == "" {
 			continue
 		}
-		if err := s.leave("account "+accountName(a), a.DefaultRole, exec(ctx, cn, a.DefaultRole)); err != nil {
+		if err := s.noteFailure("account "+accountName(a), a.DefaultRole, exec(ctx, cn, a.DefaultRole)); err != nil {
 			return err
 		}
 	}
-	return s.others(ctx, cn)
+	return s.noteExtraAccounts(ctx, cn)
 }
 
 // grant grants one privilege. If that fails, it tries a stub for a dropped table, then the privilege's newer names. A grant that still
 // fails gets a note.
-func (s *Server) grant(ctx context.Context, cn *sql.Conn, w waitingGrant) error {
+func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error {
 	err := exec(ctx, cn, w.statement)
 	table, _, isOnTable := tableOfGrant(w.statement)
-	stale := conn.ErrorNumber(err) == errNoSuchTable && isOnTable && !holds(s.job, table)
+	stale := conn.ErrorNumber(err) == errNoSuchTable && isOnTable && !snapshotHas(s.job, table)
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errNoSuchColumn || n == errBadField {
-		err = s.grantOnNothing(ctx, cn, w.statement, err)
+		err = s.grantOnDroppedTable(ctx, cn, w.statement, err)
 	}
 	if conn.ErrorNumber(err) == errNoSuchColumn {
-		s.note(snapshot.Note{Of: "account " + accountName(w.account),
+		s.addNote(snapshot.Note{Of: "account " + accountName(w.account),
 			Text: "a grant to " + accountName(w.account) + " is left out: its column does not exist", SQL: w.statement})
 		return nil
 	}
-	if later := renamed(w.statement); err != nil && len(later) > 0 {
+	if later := successorGrants(w.statement); err != nil && len(later) > 0 {
 		err = nil
 		for _, statement := range later {
 			err = errors.Join(err, exec(ctx, cn, statement))
 		}
 	}
-	return s.leaveStale("account "+accountName(w.account), w.statement, err, stale)
+	return s.noteFailureOrStale("account "+accountName(w.account), w.statement, err, stale)
 }
 
 func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {
@@ -234,7 +234,7 @@ func tableOfGrant(statement string) (id snapshot.TableID, columns []string, foun
 	for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
 		columns = append(columns, splitList(list[1])...)
 	}
-	return snapshot.TableID{Database: sqltext.Name(statement[m[2]:m[3]]), Name: sqltext.Name(statement[m[4]:m[5]])}, columns, true
+	return snapshot.TableID{Database: sqltext.Unquote(statement[m[2]:m[3]]), Name: sqltext.Unquote(statement[m[4]:m[5]])}, columns, true
 }
 
 // stubTable returns a CREATE TABLE with these quoted columns. The stub replaces a dropped table that a view or grant still names.
@@ -244,14 +244,14 @@ func stubTable(id snapshot.TableID, columns []string) string {
 	return fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
 }
 
-// grantOnNothing restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such
+// grantOnDroppedTable restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such
 // grants, and applies them to a new table of the same name.
-func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement string, cause error) error {
+func (s *Server) grantOnDroppedTable(ctx context.Context, cn *sql.Conn, statement string, cause error) error {
 	id, columns, found := tableOfGrant(statement)
 	if !found {
 		return cause
 	}
-	if there, err := one[int](ctx, cn, tableThereSQL, id.Database, id.Name); err != nil {
+	if there, err := one[int](ctx, cn, tableExistsSQL, id.Database, id.Name); err != nil {
 		return err
 	} else if there > 0 {
 		return cause // it is there, and lacks a column that is gone
@@ -264,37 +264,37 @@ func (s *Server) grantOnNothing(ctx context.Context, cn *sql.Conn, statement str
 	return conn.Exec(ctx, cn, append(do, undo)...)
 }
 
-// others notes the accounts that the server has and the snapshot does not. On a server that was made for the restore,
+// noteExtraAccounts notes the accounts that the server has and the snapshot does not. On a server that was made for the restore,
 // the caller removes its own account.
-func (s *Server) others(ctx context.Context, cn *sql.Conn) error {
+func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 	if s.job.WithoutAccounts {
 		return nil
 	}
 	var user, host string
 	return conn.EachRow(ctx, cn, accountsSQL, []any{&user, &host}, func() {
 		name := user + "@" + host
-		if !s.has(name) && user != passingUser && !(name == s.self && s.opts.Passing) {
-			s.note(snapshot.Note{Of: "account " + name,
+		if !s.hasAccount(name) && user != scratchUser && !(name == s.self && s.opts.Passing) {
+			s.addNote(snapshot.Note{Of: "account " + name,
 				Text: fmt.Sprintf("account %s is not of the snapshot: it was there before and still is", name)})
 		}
 	})
 }
 
-// passingUser is the temporary account on servers that package scratch creates.
-const passingUser = "failoverd_restore"
+// scratchUser is the temporary account on servers that package scratch creates.
+const scratchUser = "failoverd_restore"
 
 // isSelf reports whether a is the account that the restore logs in with.
 func (s *Server) isSelf(a snapshot.Account) bool { return a.User+"@"+a.Host == s.self }
 
-// has reports whether the snapshot has the account user@host.
-func (s *Server) has(name string) bool {
+// hasAccount reports whether the snapshot has the account user@host.
+func (s *Server) hasAccount(name string) bool {
 	return slices.ContainsFunc(s.job.Schema.Accounts, func(a snapshot.Account) bool { return a.User+"@"+a.Host == name })
 }
 
 func accountName(a snapshot.Account) string { return a.User + "@" + a.Host }
 
-// accountText quotes an account given as user@host, the form of CURRENT_USER(). A host contains no @.
-func accountText(name string) string {
+// quoteUserHost quotes an account given as user@host, the form of CURRENT_USER(). A host contains no @.
+func quoteUserHost(name string) string {
 	at := strings.LastIndexByte(name, '@')
 	return quoteAccount(name[:at], name[at+1:])
 }

@@ -23,22 +23,22 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 	}
 	var done restore.Checkpoint
 	err := s.namedSession(ctx, func(cn *sql.Conn) error {
-		resumed, err := s.check(ctx, cn)
+		resumed, err := s.checkTarget(ctx, cn)
 		if err != nil {
 			return err
 		}
-		if err := s.checkFixed(ctx, cn); err != nil {
+		if err := s.checkStartupOptions(ctx, cn); err != nil {
 			return err
 		}
-		if err := s.openFor(ctx, cn, resumed); err != nil {
+		if err := s.prepareGlobals(ctx, cn, resumed); err != nil {
 			return err
 		}
 		if !s.sealed {
-			if err := errors.Join(s.makeParts(ctx, cn), s.makeZones(ctx, cn)); err != nil {
+			if err := errors.Join(s.createParts(ctx, cn), s.createTimeZones(ctx, cn)); err != nil {
 				return err
 			}
 		}
-		done, err = s.resume(ctx, cn)
+		done, err = s.readCheckpoint(ctx, cn)
 		return err
 	})
 	if err != nil {
@@ -49,8 +49,8 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 	return done, nil
 }
 
-// check refuses a server that must not be restored into. resumed reports that it holds an unfinished attempt of this job.
-func (s *Server) check(ctx context.Context, cn *sql.Conn) (resumed bool, err error) {
+// checkTarget refuses a server that must not be restored into. resumed reports that it holds an unfinished attempt of this job.
+func (s *Server) checkTarget(ctx context.Context, cn *sql.Conn) (resumed bool, err error) {
 	if s.self, err = one[string](ctx, cn, selfSQL); err != nil {
 		return false, err
 	}
@@ -60,23 +60,23 @@ func (s *Server) check(ctx context.Context, cn *sql.Conn) (resumed bool, err err
 		return false, fmt.Errorf("its UUID is %s, not %s: it is another server than was meant, or has another data directory by now",
 			uuid, s.opts.UUID)
 	}
-	if err := s.checkKind(ctx, cn); err != nil {
+	if err := s.checkCompatible(ctx, cn); err != nil {
 		return false, err
 	}
 	if resumed, err = s.isResumed(ctx, cn); err != nil {
 		return false, err
 	}
-	return resumed, s.checkWhole(ctx, cn, resumed)
+	return resumed, s.checkEmpty(ctx, cn, resumed)
 }
 
-// checkKind refuses a server whose version or lower_case_table_names does not fit the snapshot. It also detects whether the server
+// checkCompatible refuses a server whose version or lower_case_table_names does not fit the snapshot. It also detects whether the server
 // misreads JSON doubles.
-func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
+func (s *Server) checkCompatible(ctx context.Context, cn *sql.Conn) error {
 	version, err := one[string](ctx, cn, versionSQL)
 	if err != nil {
 		return err
 	}
-	if err := versionFits(version, s.job.Version); err != nil {
+	if err := checkVersion(version, s.job.Version); err != nil {
 		return err
 	}
 	if s.misreads, err = one[bool](ctx, cn, misreadsSQL); err != nil {
@@ -93,9 +93,9 @@ func (s *Server) checkKind(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// checkWhole refuses a server that is unfit for a full restore: it must be empty (unless resumed), use GTIDs, and have no source and no
+// checkEmpty refuses a server that is unfit for a full restore: it must be empty (unless resumed), use GTIDs, and have no source and no
 // replicas.
-func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) error {
+func (s *Server) checkEmpty(ctx context.Context, cn *sql.Conn, resumed bool) error {
 	if mode, err := variables.Global(ctx, cn, "gtid_mode"); err != nil {
 		return err
 	} else if mode != "ON" {
@@ -114,7 +114,7 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 	} else if len(links) > 0 {
 		return fmt.Errorf("it is a replica of %s: to restore into it, run RESET REPLICA ALL there first", strings.Join(links, ", "))
 	}
-	if followers, err := one[int](ctx, cn, followersSQL); err != nil {
+	if followers, err := one[int](ctx, cn, countReplicasSQL); err != nil {
 		return err
 	} else if followers > 0 {
 		return fmt.Errorf("%d replicas replicate from it, but a restore is not replicated: use a server without replicas", followers)
@@ -146,7 +146,7 @@ func (s *Server) checkWhole(ctx context.Context, cn *sql.Conn, resumed bool) err
 
 // isResumed reports whether the server holds an unfinished restore of this job. One of another job is an error.
 func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
-	id, err := s.rememberedJob(ctx, cn)
+	id, err := s.readSavedJob(ctx, cn)
 	if err != nil || id == "" {
 		return false, err
 	}
@@ -157,9 +157,9 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	return true, nil
 }
 
-// rememberedJob returns the job ID of an unfinished restore, or "". It also sets s.sealed.
-func (s *Server) rememberedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
-	there, err := one[int](ctx, cn, stateThereSQL)
+// readSavedJob returns the job ID of an unfinished restore, or "". It also sets s.sealed.
+func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
+	there, err := one[int](ctx, cn, stateExistsSQL)
 	if err != nil || there == 0 {
 		return "", err
 	}
@@ -170,16 +170,16 @@ func (s *Server) rememberedJob(ctx context.Context, cn *sql.Conn) (id string, er
 // Unfinished returns the snapshot of an earlier restore into the server that did not finish, empty when there is none.
 func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 	err = plainSession(ctx, cfg, Options{}, func(s *Server, cn *sql.Conn) (err error) {
-		id, err = s.rememberedJob(ctx, cn)
+		id, err = s.readSavedJob(ctx, cn)
 		return err
 	})
 	id, _, _ = strings.Cut(id, " ") // what is left out follows it
 	return id, err
 }
 
-// versionFits refuses a target of an older MySQL series than the snapshot's, which may not understand its definitions. Patch levels
+// checkVersion refuses a target of an older MySQL series than the snapshot's, which may not understand its definitions. Patch levels
 // are ignored.
-func versionFits(target, source string) error {
+func checkVersion(target, source string) error {
 	switch have, want := topology.ParseVersion(target), topology.ParseVersion(source); {
 	case topology.IsMariaDB(target):
 		return fmt.Errorf("it is %s, not MySQL", target)
@@ -193,14 +193,14 @@ func versionFits(target, source string) error {
 	return nil
 }
 
-// letIn turns super_read_only off and read_only on, so that only privileged accounts can write until closeAgain.
-func (s *Server) letIn(ctx context.Context, cn *sql.Conn) error {
+// allowAdminWrites turns super_read_only off and read_only on, so that only privileged accounts can write until blockWrites.
+func (s *Server) allowAdminWrites(ctx context.Context, cn *sql.Conn) error {
 	s.closed = true
 	return conn.Exec(ctx, cn, fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON"))
 }
 
-// closeAgain turns super_read_only on again, if letIn has turned it off.
-func (s *Server) closeAgain(ctx context.Context, cn *sql.Conn) error {
+// blockWrites turns super_read_only on again, if allowAdminWrites has turned it off.
+func (s *Server) blockWrites(ctx context.Context, cn *sql.Conn) error {
 	if !s.closed {
 		return nil
 	}
@@ -209,9 +209,9 @@ func (s *Server) closeAgain(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// resume reads the progress of an earlier attempt. A non-transactional table may hold half a piece, so it is restored from the
+// readCheckpoint reads the progress of an earlier attempt. A non-transactional table may hold half a piece, so it is restored from the
 // start.
-func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, error) {
+func (s *Server) readCheckpoint(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, error) {
 	done := restore.Checkpoint{}
 	var id snapshot.TableID
 	var indexed bool
@@ -226,7 +226,7 @@ func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, 
 	}
 	for _, t := range s.job.Schema.Tables {
 		emptied := strings.EqualFold(t.Engine, "MEMORY") && !s.sealed // by a restart
-		if d := done[t.ID()]; d != nil && !transactional(t) && (!d.Indexed || emptied) {
+		if d := done[t.ID()]; d != nil && !isInnoDB(t) && (!d.Indexed || emptied) {
 			delete(done, t.ID())
 			if err := exec(ctx, cn, forgetTableSQL, t.Database, t.Name); err != nil {
 				return nil, err
@@ -242,7 +242,7 @@ func (s *Server) resume(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, 
 	return done, err
 }
 
-func transactional(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "InnoDB") }
+func isInnoDB(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "InnoDB") }
 
 // one runs a query and returns the single value of its first row.
 func one[T any](ctx context.Context, cn *sql.Conn, query string, args ...any) (T, error) {

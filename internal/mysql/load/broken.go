@@ -22,9 +22,9 @@ var (
 // maxStubs bounds how many tables and columns a broken view may lack.
 const maxStubs = 1000
 
-// createBroken creates a view that was already broken at the source, because a table or column was dropped. It creates stubs for those
+// createBrokenView creates a view that was already broken at the source, because a table or column was dropped. It creates stubs for those
 // and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own error.
-func (s *Server) createBroken(ctx context.Context, cn *sql.Conn, v snapshot.Object) (err error) {
+func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.Object) (err error) {
 	var stubs []snapshot.TableID
 	defer func() {
 		for _, id := range stubs {
@@ -52,15 +52,15 @@ func (s *Server) createBroken(ctx context.Context, cn *sql.Conn, v snapshot.Obje
 			return made
 		}
 		id := snapshot.TableID{Database: m[1], Name: m[2]}
-		if err := addColumn(ctx, cn, stubs, id, m[3]); err != nil {
+		if err := addStubColumn(ctx, cn, stubs, id, m[3]); err != nil {
 			return made
 		}
 	}
 	return fmt.Errorf("view %s.%s lacks too much", v.Database, v.Name)
 }
 
-// addColumn adds a column to a stub, never to a table that is real.
-func addColumn(ctx context.Context, cn *sql.Conn, stubs []snapshot.TableID, id snapshot.TableID, name string) error {
+// addStubColumn adds a column to a stub, never to a table that is real.
+func addStubColumn(ctx context.Context, cn *sql.Conn, stubs []snapshot.TableID, id snapshot.TableID, name string) error {
 	for _, stub := range stubs {
 		if stub == id {
 			return execf(ctx, cn, alterSQL, quoteID(id), "ADD "+sqltext.Identifier(name)+" INT")

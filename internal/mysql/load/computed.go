@@ -11,17 +11,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// computes says whether a table has stored generated columns. The server computes them again when rows are inserted, and
+// hasStoredColumns says whether a table has stored generated columns. The server computes them again when rows are inserted, and
 // the result of DATE(timestamp) depends on the session's time zone.
-func computes(t snapshot.Table) bool { return indexUnquoted(t.Create, ") STORED") >= 0 }
+func hasStoredColumns(t snapshot.Table) bool { return indexUnquoted(t.Create, ") STORED") >= 0 }
 
-// asComputed runs do in the source's global time zone if t has stored generated columns, so that they get the same values. A snapshot
+// inSourceZone runs do in the source's global time zone if t has stored generated columns, so that they get the same values. A snapshot
 // does not record the time zones of client sessions.
-func (s *Server) asComputed(ctx context.Context, cn *sql.Conn, t snapshot.Table, do func() error) error {
-	if !computes(t) {
+func (s *Server) inSourceZone(ctx context.Context, cn *sql.Conn, t snapshot.Table, do func() error) error {
+	if !hasStoredColumns(t) {
 		return do()
 	}
-	zone, err := s.zone(ctx, cn)
+	zone, err := s.sourceZone(ctx, cn)
 	if err != nil || zone == "" {
 		return errors.Join(err, do())
 	}
@@ -39,9 +39,9 @@ func (s *Server) asComputed(ctx context.Context, cn *sql.Conn, t snapshot.Table,
 	return execf(ctx, cn, setZoneSQL, "+00:00")
 }
 
-// zone returns the source's time zone, or "" for UTC. For SYSTEM only the abbreviation is known, so an equal abbreviation on this
+// sourceZone returns the source's time zone, or "" for UTC. For SYSTEM only the abbreviation is known, so an equal abbreviation on this
 // server counts as the same zone.
-func (s *Server) zone(ctx context.Context, cn *sql.Conn) (string, error) {
+func (s *Server) sourceZone(ctx context.Context, cn *sql.Conn) (string, error) {
 	settings := s.job.Schema.Settings
 	zone := settings["time_zone"]
 	if zone != "SYSTEM" {
@@ -65,10 +65,10 @@ func (s *Server) zoneNotes() []snapshot.Note {
 	if !s.otherZone.Load() {
 		return nil
 	}
-	return []snapshot.Note{{Text: otherZoneText(s.job.Schema.Settings)}}
+	return []snapshot.Note{{Text: zoneMismatchText(s.job.Schema.Settings)}}
 }
 
-func otherZoneText(settings map[string]string) string {
+func zoneMismatchText(settings map[string]string) string {
 	return fmt.Sprintf("stored generated columns were computed in UTC, for the source's time zone is not known here "+
 		"(%s, %s): days and hours in them may be others", settings["time_zone"], settings["system_time_zone"])
 }

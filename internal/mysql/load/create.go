@@ -10,18 +10,18 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// manyBytes is the table size from which secondary indexes are built after the load. For smaller tables, two more ALTER TABLEs cost
+// deferKeysBytes is the table size from which secondary indexes are built after the load. For smaller tables, two more ALTER TABLEs cost
 // more than they save.
-const manyBytes = 1 << 20
+const deferKeysBytes = 1 << 20
 
 // Create implements restore.Target. Foreign keys are always added later, when their parents exist. Secondary indexes are deferred if a
 // trial on the empty table shows that the definition comes out the same.
 func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) error {
-	return s.session(ctx, func(cn *sql.Conn) error {
+	return s.withSession(ctx, func(cn *sql.Conn) error {
 		if err := s.createDatabase(ctx, cn, t.Database); err != nil {
 			return err
 		}
-		if err := s.createTable(ctx, cn, t, bytes >= manyBytes && transactional(t)); err != nil {
+		if err := s.createTable(ctx, cn, t, bytes >= deferKeysBytes && isInnoDB(t)); err != nil {
 			return fmt.Errorf("CREATE TABLE: %w", err)
 		}
 		return exec(ctx, cn, addTableSQL, t.Database, t.Name)
@@ -31,7 +31,7 @@ func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) erro
 func (s *Server) createDatabase(ctx context.Context, cn *sql.Conn, name string) error {
 	for _, d := range s.job.Schema.Databases {
 		if d.Name == name {
-			rest, _ := strings.CutPrefix(s.plain(d.Create), "CREATE DATABASE ")
+			rest, _ := strings.CutPrefix(s.fitEncryption(d.Create), "CREATE DATABASE ")
 			if err := exec(ctx, cn, "CREATE DATABASE IF NOT EXISTS "+rest); err != nil {
 				return fmt.Errorf("database %s: %w", name, err)
 			}
@@ -57,13 +57,13 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 		return exec(ctx, cn, t.Create)
 	}
 	whole := d.without(isForeignKey)
-	keys := whole.deferrable(t)
+	keys := whole.deferrableKeys(t)
 	if deferKeys && len(keys) > 0 {
 		waiting := map[string]bool{}
 		for _, k := range keys {
 			waiting[k] = true
 		}
-		exact, err := tryDeferred(ctx, cn, t, whole, whole.without(func(item string) bool { return waiting[item] }), keys)
+		exact, err := tryDeferredKeys(ctx, cn, t, whole, whole.without(func(item string) bool { return waiting[item] }), keys)
 		if err != nil || exact {
 			return err
 		}
@@ -71,16 +71,16 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 			return err
 		}
 	}
-	return exec(ctx, cn, whole.statementFor(t))
+	return exec(ctx, cn, whole.createStatement(t))
 }
 
-// tryDeferred creates the table without keys (lean), and tests whether adding them gives exactly the definition whole. If so, it drops
+// tryDeferredKeys creates the table without keys (lean), and tests whether adding them gives exactly the definition whole. If so, it drops
 // the keys again and leaves the lean table.
-func tryDeferred(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
-	if err := exec(ctx, cn, lean.statementFor(t)); err != nil {
+func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
+	if err := exec(ctx, cn, lean.createStatement(t)); err != nil {
 		return false, err
 	}
-	if err := addItems(ctx, cn, t, keys); err != nil {
+	if err := addKeys(ctx, cn, t, keys); err != nil {
 		return false, nil // the whole statement may still be good, or says what is not
 	}
 	now, err := showCreate(ctx, cn, t.ID())
@@ -99,7 +99,7 @@ func tryDeferred(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lea
 
 // Index implements restore.Target.
 func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
-	return s.session(ctx, func(cn *sql.Conn) error {
+	return s.withSession(ctx, func(cn *sql.Conn) error {
 		if want, err := parseDefinition(t.Create); err == nil {
 			text, err := showCreate(ctx, cn, t.ID())
 			if err != nil {
@@ -115,7 +115,7 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 					keys = append(keys, item)
 				}
 			}
-			if err := addItems(ctx, cn, t, keys); err != nil {
+			if err := addKeys(ctx, cn, t, keys); err != nil {
 				return err
 			}
 		}
@@ -123,8 +123,8 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	})
 }
 
-// addItems adds indexes or constraints in one ALTER TABLE. Each FULLTEXT index gets its own, because InnoDB cannot add two in place.
-func addItems(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) error {
+// addKeys adds indexes or constraints in one ALTER TABLE. Each FULLTEXT index gets its own, because InnoDB cannot add two in place.
+func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err
 	}
@@ -148,9 +148,9 @@ func addItems(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []strin
 	return nil
 }
 
-// constrain adds a table's missing foreign keys and sets its AUTO_INCREMENT. It returns a note if the definition differs from the
+// finishTable adds a table's missing foreign keys and sets its AUTO_INCREMENT. It returns a note if the definition differs from the
 // source's.
-func constrain(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.Note, error) {
+func finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.Note, error) {
 	text, err := showCreate(ctx, cn, t.ID())
 	if err != nil || text == t.Create {
 		return nil, err
@@ -164,7 +164,7 @@ func constrain(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.
 				missing = append(missing, item)
 			}
 		}
-		if err := addItems(ctx, cn, t, missing); err != nil {
+		if err := addKeys(ctx, cn, t, missing); err != nil {
 			return nil, err
 		}
 	}
@@ -176,10 +176,10 @@ func constrain(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.
 	if text, err = showCreate(ctx, cn, t.ID()); err != nil {
 		return nil, err
 	}
-	switch sqltext.Comparable(text) {
-	case sqltext.Comparable(t.Create):
+	switch sqltext.NormalizeCreateTable(text) {
+	case sqltext.NormalizeCreateTable(t.Create):
 		return nil, nil
-	case sqltext.Comparable(placeless(t).Create):
+	case sqltext.NormalizeCreateTable(withoutLocation(t).Create):
 		return []snapshot.Note{{Of: "table " + t.ID().String(),
 			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create}}, nil
 	}

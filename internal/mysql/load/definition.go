@@ -91,9 +91,9 @@ func (d definition) missing(other definition) []string {
 	return other.without(func(item string) bool { return have[item] }).items
 }
 
-// inheriting removes the COLLATE clause from columns that only inherit the table's collation. SHOW CREATE TABLE prints those
+// withInheritedCollation removes the COLLATE clause from columns that only inherit the table's collation. SHOW CREATE TABLE prints those
 // with COLLATE alone, and explicit ones with CHARACTER SET too. Sending COLLATE back would make the collation explicit.
-func (d definition) inheriting() definition {
+func (d definition) withInheritedCollation() definition {
 	at := indexUnquoted(d.tail, " COLLATE=")
 	if at < 0 {
 		return d
@@ -137,9 +137,9 @@ func isForeignKey(item string) bool {
 	return len(head) == 4 && head[0].Is("CONSTRAINT") && sqltext.Begins(head[2:], "FOREIGN KEY")
 }
 
-// deferrable returns the indexes that can be built after the load. It excludes the key that identifies rows, indexes on an
+// deferrableKeys returns the indexes that can be built after the load. It excludes the key that identifies rows, indexes on an
 // AUTO_INCREMENT column (which needs one), and InnoDB's FTS_DOC_ID_INDEX.
-func (d definition) deferrable(t snapshot.Table) []string {
+func (d definition) deferrableKeys(t snapshot.Table) []string {
 	counted := ""
 	for _, item := range d.items {
 		if strings.HasPrefix(item, "`") && indexUnquoted(item, " AUTO_INCREMENT") >= 0 {

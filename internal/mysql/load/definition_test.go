@@ -22,14 +22,14 @@ const oddDefinition = "CREATE TABLE `a (``b,\n` (\n" +
 	"  CONSTRAINT `FOREIGN KEY (` CHECK ((`g` > 1))\n" +
 	") ENGINE=InnoDB COMMENT='),('\n/*!50100 PARTITION BY HASH (`id,`)\n(PARTITION p0) */"
 
-func TestDefinition(t *testing.T) {
+func TestParseDefinitionSplitsColumnsKeysAndOptions(t *testing.T) {
 	d, err := parseDefinition(oddDefinition)
 	require.NoError(t, err)
 	assert.Equal(t, "CREATE TABLE `a (``b,\n`", d.head)
 	assert.Len(t, d.items, 10)
 	assert.Equal(t, oddDefinition, d.String())
 	assert.Equal(t, []string{d.items[8]}, d.without(func(i string) bool { return !isForeignKey(i) }).items)
-	assert.Equal(t, []string{d.items[5], d.items[7]}, d.deferrable(snapshot.Table{KeyName: "first"}),
+	assert.Equal(t, []string{d.items[5], d.items[7]}, d.deferrableKeys(snapshot.Table{KeyName: "first"}),
 		"neither the key of the rows nor that of the counter")
 	assert.Equal(t, "`second ``(`", keyName(d.items[5]))
 	assert.Empty(t, keyName(d.items[3]), "the primary key is never deferred")
@@ -37,7 +37,7 @@ func TestDefinition(t *testing.T) {
 	assert.Equal(t, d.items[4:8], lean.missing(d))
 }
 
-func TestDefinitionsThatAreNotUnderstood(t *testing.T) {
+func TestParseDefinitionRefusesUnknownLayouts(t *testing.T) {
 	for _, text := range []string{
 		"", "(", "CREATE TABLE `a", "CREATE TABLE `a` (\n  `x` int", "CREATE TABLE `a` (`x` int)",
 		"CREATE TABLE `a` (\n  `x` int\n ) ENGINE=InnoDB",
@@ -56,7 +56,8 @@ func TestColumnsInheritTheTablesCollation(t *testing.T) {
 		") ENGINE=InnoDB DEFAULT CHARSET=x COLLATE=x_ci COMMENT='COLLATE=y'"
 	d, err := parseDefinition(create)
 	require.NoError(t, err)
-	assert.Equal(t, []string{"`a COLLATE x_ci` varchar(9) DEFAULT ' COLLATE x_ci'", d.items[1], d.items[2], "`d` text"}, d.inheriting().items)
+	assert.Equal(t, []string{"`a COLLATE x_ci` varchar(9) DEFAULT ' COLLATE x_ci'", d.items[1], d.items[2], "`d` text"},
+		d.withInheritedCollation().items)
 	assert.Equal(t, create, d.String(), "it is not changed")
 }
 

@@ -20,7 +20,7 @@ var typedValues = []string{"stamp", "moment", "day", "clock", "year", "bits", "f
 	"natural_", "price", "2.5", "CAST(7 AS DECIMAL)", "5000000000", "CAST('5000000000' AS JSON)", "1067488607958988.5e0", "x''",
 	"'2026-01-02'", "'base64:type15:AA=='"}
 
-func TestValuesInDocumentsKeepTheirTypes(t *testing.T) {
+func TestRestoreKeepsTypesOfJSONValues(t *testing.T) {
 	source, target := servers(t)
 	do(t, source, "CREATE DATABASE d", "CREATE TABLE d.docs (id INT PRIMARY KEY, m JSON, e JSON, pad TEXT)",
 		"CREATE TABLE d.given (stamp TIMESTAMP(3), moment DATETIME, day DATE, clock TIME(2), year YEAR, bits BIT(12), fixed BINARY(3), "+
@@ -58,7 +58,7 @@ func TestValuesInDocumentsKeepTheirTypes(t *testing.T) {
 	assert.Equal(t, words(t, source, types), words(t, target, types))
 }
 
-func TestExpressionsThatWarnDoNotStopALoad(t *testing.T) {
+func TestLoadIgnoresWarningsOfExpressions(t *testing.T) {
 	source, target := servers(t)
 	do(t, source, "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, house VARCHAR(9), nr INT AS (CAST(house AS UNSIGNED)), "+
 		"small TINYINT AS (id * 100) STORED, part INT AS (1 / (id - 1)) STORED)",

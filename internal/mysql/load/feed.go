@@ -12,9 +12,9 @@ import (
 // feedBytes is the approximate size of a feed's buffer. One buffer is filled while the driver sends the other.
 const feedBytes = 256 << 10
 
-// feed is an io.Reader of rows as LOAD DATA text. It encodes in its own goroutine, because rows are pushed and the driver pulls.
-type feed struct {
-	text *text
+// rowFeed is an io.Reader of rows as LOAD DATA text. It encodes in its own goroutine, because rows are pushed and the driver pulls.
+type rowFeed struct {
+	text *rowEncoder
 	rows restore.Rows
 
 	full chan []byte // text to be read; closed at the end
@@ -30,21 +30,21 @@ type feed struct {
 	current, rest []byte
 }
 
-func newFeed(t snapshot.Table, rows restore.Rows) *feed {
-	f := &feed{text: newText(t), rows: rows, full: make(chan []byte, 1), free: make(chan []byte, 2), quit: make(chan struct{})}
+func newRowFeed(t snapshot.Table, rows restore.Rows) *rowFeed {
+	f := &rowFeed{text: newRowEncoder(t), rows: rows, full: make(chan []byte, 1), free: make(chan []byte, 2), quit: make(chan struct{})}
 	f.free <- make([]byte, 0, feedBytes+feedBytes/4)
 	f.free <- make([]byte, 0, feedBytes+feedBytes/4)
 	return f
 }
 
 // reader starts the encoding. The driver calls it when the server asks for the data, so never for a refused statement.
-func (f *feed) reader() io.Reader {
-	f.begun.Do(func() { f.worker.Go(f.fill) })
+func (f *rowFeed) reader() io.Reader {
+	f.begun.Do(func() { f.worker.Go(f.encodeRows) })
 	return f
 }
 
 // stop ends the encoding and returns the number of rows encoded.
-func (f *feed) stop() int64 {
+func (f *rowFeed) stop() int64 {
 	f.ended.Do(func() { close(f.quit) })
 	f.worker.Wait()
 	return f.given
@@ -52,18 +52,18 @@ func (f *feed) stop() int64 {
 
 var errFeedStopped = errors.New("the reader was closed")
 
-func (f *feed) fill() {
+func (f *rowFeed) encodeRows() {
 	defer close(f.full)
 	buffer := <-f.free
 	f.err = f.rows(func(row []byte) (err error) {
-		if buffer, err = f.text.append(buffer, row); err != nil {
+		if buffer, err = f.text.appendRow(buffer, row); err != nil {
 			return err
 		}
 		f.given++
 		if len(buffer) < feedBytes {
 			return nil
 		}
-		if err := f.hand(buffer); err != nil {
+		if err := f.sendBuffer(buffer); err != nil {
 			return err
 		}
 		select {
@@ -74,11 +74,11 @@ func (f *feed) fill() {
 		}
 	})
 	if f.err == nil && len(buffer) > 0 {
-		f.err = f.hand(buffer)
+		f.err = f.sendBuffer(buffer)
 	}
 }
 
-func (f *feed) hand(buffer []byte) error {
+func (f *rowFeed) sendBuffer(buffer []byte) error {
 	select {
 	case f.full <- buffer:
 		return nil
@@ -88,7 +88,7 @@ func (f *feed) hand(buffer []byte) error {
 }
 
 // Read implements io.Reader. It returns an encoding error only after all buffers that were sent before it.
-func (f *feed) Read(p []byte) (int, error) {
+func (f *rowFeed) Read(p []byte) (int, error) {
 	if len(f.rest) == 0 {
 		if f.current != nil {
 			f.free <- f.current[:0] // there is room: no more than two are about

@@ -16,10 +16,10 @@ import (
 // Finish implements restore.Target. It drops the saved progress last, so that another attempt can finish after any error.
 func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) {
 	if s.sealed {
-		return s.notes, s.finished(ctx)
+		return s.notes, s.finishSealed(ctx)
 	}
 	err = s.namedSession(ctx, func(cn *sql.Conn) error {
-		if err := s.complete(ctx, cn); err != nil {
+		if err := s.createRemaining(ctx, cn); err != nil {
 			return err
 		}
 		return s.seal(ctx, cn)
@@ -27,23 +27,23 @@ func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) 
 	return s.notes, err
 }
 
-// complete creates everything except tables and rows: foreign keys, histograms, accounts, grants, views and stored programs.
-func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
+// createRemaining creates everything except tables and rows: foreign keys, histograms, accounts, grants, views and stored programs.
+func (s *Server) createRemaining(ctx context.Context, cn *sql.Conn) error {
 	for _, d := range s.job.Schema.Databases {
 		if err := s.createDatabase(ctx, cn, d.Name); err != nil { // those without tables
 			return err
 		}
 	}
-	if err := s.useStopwords(ctx, cn); err != nil {
+	if err := s.applyStopwords(ctx, cn); err != nil {
 		return err
 	}
 	for _, t := range s.job.Schema.Tables {
-		notes, err := constrain(ctx, cn, t)
-		if s.plain(t.Create) == t.Create { // or checkKeyring has said how it differs
+		notes, err := finishTable(ctx, cn, t)
+		if s.fitEncryption(t.Create) == t.Create { // or checkKeyring has said how it differs
 			s.notes = append(s.notes, notes...)
 		}
 		if err == nil {
-			err = s.makeHistograms(ctx, cn, t)
+			err = s.createHistograms(ctx, cn, t)
 		}
 		if err != nil {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
@@ -61,7 +61,7 @@ func (s *Server) complete(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	if !s.opts.Keep { // or the binary log brings more
-		asleep, err := sleepingEvents(ctx, cn)
+		asleep, err := disabledEvents(ctx, cn)
 		if s.notes = append(s.notes, asleep...); err != nil {
 			return err
 		}
@@ -93,10 +93,10 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 			return err
 		}
 	}
-	if err := s.putBack(ctx, cn); err != nil {
+	if err := s.resetGlobals(ctx, cn); err != nil {
 		return err
 	}
-	if err := s.settle(ctx, cn); err != nil {
+	if err := s.reconcileSettings(ctx, cn); err != nil {
 		return err
 	}
 	last := dropStateSQL
@@ -107,23 +107,23 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	if !s.opts.Keep {
-		if err := s.leaveNoAccount(ctx, cn); err != nil {
+		if err := s.dropTempAccount(ctx, cn); err != nil {
 			return err
 		}
 	}
-	return s.closeAgain(ctx, cn)
+	return s.blockWrites(ctx, cn)
 }
 
-// leaveNoAccount drops the account that the restore logs in with, if it exists only for the restore (Options.Passing).
-func (s *Server) leaveNoAccount(ctx context.Context, cn *sql.Conn) error {
-	if !s.opts.Passing || s.has(s.self) {
+// dropTempAccount drops the account that the restore logs in with, if it exists only for the restore (Options.Passing).
+func (s *Server) dropTempAccount(ctx context.Context, cn *sql.Conn) error {
+	if !s.opts.Passing || s.hasAccount(s.self) {
 		return nil
 	}
-	return execf(ctx, cn, dropUserSQL, accountText(s.self))
+	return execf(ctx, cn, dropUserSQL, quoteUserHost(s.self))
 }
 
-// finished is Finish for a server that an earlier attempt has loaded completely.
-func (s *Server) finished(ctx context.Context) error {
+// finishSealed is Finish for a server that an earlier attempt has loaded completely.
+func (s *Server) finishSealed(ctx context.Context) error {
 	if s.opts.Keep {
 		return nil
 	}
@@ -148,12 +148,12 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 // Forget drops the saved progress and the temporary account that Options.Keep has left. The server stays read-only.
 func (s *Server) Forget(ctx context.Context) error {
 	return s.namedSession(ctx, func(cn *sql.Conn) error {
-		if err := s.letIn(ctx, cn); err != nil {
+		if err := s.allowAdminWrites(ctx, cn); err != nil {
 			return err
 		}
-		if err := errors.Join(exec(ctx, cn, dropStateSQL), s.leaveNoAccount(ctx, cn)); err != nil {
+		if err := errors.Join(exec(ctx, cn, dropStateSQL), s.dropTempAccount(ctx, cn)); err != nil {
 			return err
 		}
-		return s.closeAgain(ctx, cn)
+		return s.blockWrites(ctx, cn)
 	})
 }

@@ -10,35 +10,35 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// openFor sets the global variables for the load. The first attempt saves the values that a load or a replay changes, so that a
+// prepareGlobals sets the global variables for the load. The first attempt saves the values that a load or a replay changes, so that a
 // later attempt can restore them if this one is killed.
-func (s *Server) openFor(ctx context.Context, cn *sql.Conn, resumed bool) error {
+func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool) error {
 	if s.sealed { // it is ready and closed, but a replay may have been killed
-		return s.afterKilledReplay(ctx, cn)
+		return s.cleanKilledReplay(ctx, cn)
 	}
 	wanted := variables.During(variables.Load, s.job.Schema.Settings)
 	changed := variables.During(variables.Load|variables.Replay|variables.Haste, s.job.Schema.Settings)
-	if err := s.letIn(ctx, cn); err != nil {
+	if err := s.allowAdminWrites(ctx, cn); err != nil {
 		return err
 	}
 	if !resumed {
-		if err := s.makeState(ctx, cn, changed); err != nil {
+		if err := s.createStateDB(ctx, cn, changed); err != nil {
 			return err
 		}
 	}
 	var err error
-	if s.before, err = remembered(ctx, cn); err != nil {
+	if s.before, err = readSavedGlobals(ctx, cn); err != nil {
 		return err
 	}
 	_, refused, err := variables.Change(ctx, cn, wanted)
 	for _, text := range refused {
-		s.tell(snapshot.Note{Text: text})
+		s.notify(snapshot.Note{Text: text})
 	}
 	return err
 }
 
-// makeState creates the database that records this job's progress, and saves the current values of the variables in it.
-func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
+// createStateDB creates the database that records this job's progress, and saves the current values of the variables in it.
+func (s *Server) createStateDB(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
 	if err := conn.Exec(ctx, cn, makeStateSQL...); err != nil {
 		return err
 	}
@@ -60,8 +60,8 @@ func (s *Server) makeState(ctx context.Context, cn *sql.Conn, changed []variable
 	return nil
 }
 
-// remembered returns the global variables as they were before the first attempt, in the order in which to restore them.
-func remembered(ctx context.Context, cn *sql.Conn) (before []variables.Setting, err error) {
+// readSavedGlobals returns the global variables as they were before the first attempt, in the order in which to restore them.
+func readSavedGlobals(ctx context.Context, cn *sql.Conn) (before []variables.Setting, err error) {
 	values := map[string]string{}
 	var name, value string
 	err = conn.EachRow(ctx, cn, settingsSQL, []any{&name, &value}, func() { values[name] = value })
@@ -73,8 +73,8 @@ func remembered(ctx context.Context, cn *sql.Conn) (before []variables.Setting, 
 	return before, err
 }
 
-// afterKilledReplay stops the replication that a killed replay has left, and restores the global variables that it had set.
-func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
+// cleanKilledReplay stops the replication that a killed replay has left, and restores the global variables that it had set.
+func (s *Server) cleanKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	links, err := one[int](ctx, cn, replayLinksSQL)
 	if err != nil || links == 0 {
 		return err
@@ -85,10 +85,10 @@ func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	if id, err := variables.Global(ctx, cn, "server_id"); err != nil {
 		return err
 	} else if id != variables.ReplayServerID && !s.opts.Passing {
-		s.tell(snapshot.Note{Text: "the server was restarted during the replay, which does not sync each commit. If its machine lost " +
+		s.notify(snapshot.Note{Text: "the server was restarted during the replay, which does not sync each commit. If its machine lost " +
 			"power or crashed, rows may be missing: restore into an empty server then"})
 	}
-	before, err := remembered(ctx, cn)
+	before, err := readSavedGlobals(ctx, cn)
 	if err != nil {
 		return err
 	}
@@ -96,14 +96,14 @@ func (s *Server) afterKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	s.before = slices.DeleteFunc(before, func(b variables.Setting) bool {
 		return !slices.ContainsFunc(replayed, func(r variables.Setting) bool { return r.Name == b.Name })
 	})
-	return s.putBack(ctx, cn)
+	return s.resetGlobals(ctx, cn)
 }
 
-// putBack restores the global variables that openFor changed.
-func (s *Server) putBack(ctx context.Context, cn *sql.Conn) error {
+// resetGlobals restores the global variables that prepareGlobals changed.
+func (s *Server) resetGlobals(ctx context.Context, cn *sql.Conn) error {
 	_, refused, err := variables.Change(ctx, cn, s.before)
 	for _, text := range refused {
-		s.note(snapshot.Note{Text: text})
+		s.addNote(snapshot.Note{Text: text})
 	}
 	if err == nil {
 		s.before = nil

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestStopWordsHistogramsAndLargeRowsComeBack(t *testing.T) {
+func TestRestoreKeepsStopwordsHistogramsAndLargeRows(t *testing.T) {
 	source, target := servers(t)
 	t.Cleanup(func() {
 		assert.NoError(t, source.Exec(context.Background(), "SET GLOBAL innodb_ft_server_stopword_table = NULL, GLOBAL sql_mode = DEFAULT"))
@@ -62,7 +62,7 @@ func oneTable(engine, options string) restore.Job {
 			Create: "CREATE TABLE `t` (\n  `id` int NOT NULL\n) ENGINE=" + engine + options}}}}
 }
 
-func TestWhatAServerCannotHaveIsSaidBeforeTheFirstRow(t *testing.T) {
+func TestRestoreReportsUnsupportedFeaturesBeforeLoading(t *testing.T) {
 	_, target := servers(t)
 	_, err := newTarget(t, target, Options{}).Begin(t.Context(), oneTable("ROCKSDB", ""))
 	require.ErrorContains(t, err, "table d.t has the engine ROCKSDB, which this server lacks")
@@ -84,7 +84,7 @@ func TestWhatAServerCannotHaveIsSaidBeforeTheFirstRow(t *testing.T) {
 	}
 }
 
-func TestTheSettingsOfAKilledReplayArePutBack(t *testing.T) {
+func TestRestoreResetsGlobalsAfterKilledReplay(t *testing.T) {
 	_, target := servers(t)
 	try := func() (notes []snapshot.Note) {
 		into := newTarget(t, target, Options{Keep: true})

@@ -55,8 +55,8 @@ func splitList(list string) []string {
 	return append(out, strings.TrimSpace(list[start:]))
 }
 
-// renamed returns the grants that replace a grant of one privilege in newer MySQL versions, if there are any.
-func renamed(statement string) (out []string) {
+// successorGrants returns the grants that replace a grant of one privilege in newer MySQL versions, if there are any.
+func successorGrants(statement string) (out []string) {
 	name, rest, _ := strings.Cut(strings.TrimPrefix(statement, "GRANT "), " ")
 	for _, later := range topology.PrivilegeSuccessors(name) {
 		out = append(out, "GRANT "+later+" "+rest)

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestGrantsAreCutIntoTheirParts(t *testing.T) {
+func TestSplitGrantReturnsOneStatementPerPrivilege(t *testing.T) {
 	for statement, want := range map[string][]string{
 		"GRANT SELECT (`a, b`, `c`), INSERT ON `d`.`t` TO `u`@`%`": {
 			"GRANT SELECT (`a, b`) ON `d`.`t` TO `u`@`%`", "GRANT SELECT (`c`) ON `d`.`t` TO `u`@`%`", "GRANT INSERT ON `d`.`t` TO `u`@`%`"},
@@ -19,11 +19,11 @@ func TestGrantsAreCutIntoTheirParts(t *testing.T) {
 		assert.Equal(t, want, splitGrant(statement))
 	}
 	assert.Equal(t, []string{"GRANT SET_ANY_DEFINER ON *.* TO `u`@`%`", "GRANT ALLOW_NONEXISTENT_DEFINER ON *.* TO `u`@`%`"},
-		renamed("GRANT SET_USER_ID ON *.* TO `u`@`%`"))
-	assert.Empty(t, renamed("GRANT SELECT ON *.* TO `u`@`%`"))
+		successorGrants("GRANT SET_USER_ID ON *.* TO `u`@`%`"))
+	assert.Empty(t, successorGrants("GRANT SELECT ON *.* TO `u`@`%`"))
 }
 
-func TestStubOfAGrantHasEachColumnOnce(t *testing.T) {
+func TestStubTableForGrantHasEachColumnOnce(t *testing.T) {
 	id, columns, found := tableOfGrant("GRANT SELECT (`a, b`, `c`), UPDATE (`C`, `Failoverd`) ON `d`.`t` TO `u`@`%`")
 	assert.True(t, found)
 	assert.Equal(t, "CREATE TABLE `d`.`t` (`a, b` INT, `c` INT, `Failoverd` INT)", stubTable(id, columns))

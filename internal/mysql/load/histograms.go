@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// makeHistograms computes a table's histograms from its restored rows. One that cannot be made is noted.
-func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) (err error) {
+// createHistograms computes a table's histograms from its restored rows. One that cannot be made is noted.
+func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) (err error) {
 	if len(t.Histograms) > 0 && s.opts.Settle {
 		// MySQL makes none under read_only, whoever asks. Only a server that nobody else uses is opened for that.
 		before, _, opening := variables.Change(ctx, cn, []variables.Setting{{Name: "read_only", Value: "OFF"}})
@@ -36,7 +36,7 @@ func (s *Server) makeHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 			return err
 		}
 		if problem != "" {
-			s.note(snapshot.Note{Text: fmt.Sprintf("the histogram of %s.%s could not be made: %s", t.ID(), h.Column, problem), SQL: statement})
+			s.addNote(snapshot.Note{Text: fmt.Sprintf("the histogram of %s.%s could not be made: %s", t.ID(), h.Column, problem), SQL: statement})
 		}
 	}
 	return nil

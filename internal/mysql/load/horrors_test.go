@@ -39,9 +39,9 @@ func take(t *testing.T, s *testenv.Server, store object.Store, codec *snapshot.C
 	return m, schema
 }
 
-// TestHorrorsSurvive copies what is known to be lost or changed on the way, and asks
+// TestRestorePreservesEdgeCaseSchemaAndRows copies what is known to be lost or changed on the way, and asks
 // failoverd, the server and mysqldump whether the copy is the same.
-func TestHorrorsSurvive(t *testing.T) {
+func TestRestorePreservesEdgeCaseSchemaAndRows(t *testing.T) {
 	source, target := servers(t)
 	do(t, source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")
 	t.Cleanup(func() { assert.NoError(t, source.Exec(context.Background(), "SET GLOBAL time_zone = DEFAULT")) })

@@ -22,17 +22,17 @@ import (
 // 123456789.1234568 (MySQL bug 116160). There all DOUBLEs of such a row are put in as
 // what they are: all, so that rows of the same shape remain of one kind.
 
-// odd is a value in a JSON document that the server would change when it parses the text. It is loaded with an explicit cast.
-type odd struct {
+// typedValue is a value in a JSON document that the server would change when it parses the text. It is loaded with an explicit cast.
+type typedValue struct {
 	column int
 	path   string // of MySQL's JSON paths, keys quoted
 	cast   string // the expression that makes it, with %s for token
 	token  []byte
 }
 
-// oddValues returns the JSON values of a row that need a cast; most rows have none. misreads says that the server misreads some
+// typedValuesInRow returns the JSON values of a row that need a cast; most rows have none. misreads says that the server misreads some
 // doubles.
-func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all []odd, err error) {
+func typedValuesInRow(columns []snapshot.Column, fields [][]byte, misreads bool) (all []typedValue, err error) {
 	for i, c := range columns {
 		if c.Kind != "json" || fields[i] == nil {
 			continue
@@ -45,11 +45,11 @@ func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all [
 		if !c.Typed {
 			types = guessTypes(doc)
 		}
-		doubles := misreads && has(doc, isLong)
+		doubles := misreads && hasToken(doc, isLongDouble)
 		if !doubles && len(types) == 0 {
 			continue
 		}
-		for _, o := range oddIn(doc, types, doubles) {
+		for _, o := range findTypedValues(doc, types, doubles) {
 			o.column = i
 			all = append(all, o)
 		}
@@ -59,7 +59,7 @@ func oddValues(columns []snapshot.Column, fields [][]byte, misreads bool) (all [
 
 // jsonExpression returns an SQL expression that gives exactly the stored JSON document on every server.
 func jsonExpression(c snapshot.Column, field []byte) (string, error) {
-	odds, err := oddValues([]snapshot.Column{c}, [][]byte{field}, true)
+	odds, err := typedValuesInRow([]snapshot.Column{c}, [][]byte{field}, true)
 	value := "CAST(CONVERT(" + sqltext.String(string(jsondoc.Text(field))) + " USING utf8mb4) AS JSON)"
 	if err != nil || len(odds) == 0 {
 		return value, err
@@ -74,7 +74,7 @@ func jsonExpression(c snapshot.Column, field []byte) (string, error) {
 // guessTypes returns, by offset, the numbers in a JSON text that can only be DECIMALs.
 func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	jsondoc.EachToken(doc, func(at int, token []byte) {
-		if isOdd(token) {
+		if isDecimal(token) {
 			if types == nil {
 				types = map[int]jsondoc.Type{}
 			}
@@ -84,8 +84,8 @@ func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	return types
 }
 
-// has reports whether any token of a JSON document satisfies such.
-func has(doc []byte, such func(token []byte) bool) bool {
+// hasToken reports whether any token of a JSON document satisfies such.
+func hasToken(doc []byte, such func(token []byte) bool) bool {
 	found := false
 	jsondoc.EachToken(doc, func(_ int, token []byte) {
 		found = found || such(token)
@@ -93,9 +93,9 @@ func has(doc []byte, such func(token []byte) bool) bool {
 	return found
 }
 
-// isOdd reports whether a JSON number would print differently after conversion to DOUBLE, and so must be a DECIMAL. The server prints a
+// isDecimal reports whether a JSON number would print differently after conversion to DOUBLE, and so must be a DECIMAL. The server prints a
 // DOUBLE with the fewest digits that identify it, and with an exponent if it is very small or at least 1e15.
-func isOdd(token []byte) bool {
+func isDecimal(token []byte) bool {
 	if !jsondoc.IsNumber(token) {
 		return false
 	}
@@ -130,9 +130,9 @@ func isDouble(token []byte) bool {
 	return jsondoc.IsNumber(token) && bytes.ContainsAny(token, ".eE")
 }
 
-// isLong reports whether a token is a DOUBLE that MySQL bug 116160 may misread. The server reads the digits as an integer and
+// isLongDouble reports whether a token is a DOUBLE that MySQL bug 116160 may misread. The server reads the digits as an integer and
 // scales it by a power of ten. That is exact if each of the two fits a DOUBLE, because only the result is then rounded.
-func isLong(token []byte) bool {
+func isLongDouble(token []byte) bool {
 	if !isDouble(token) {
 		return false
 	}
@@ -144,31 +144,31 @@ func isLong(token []byte) bool {
 	return err != nil || digits > 1<<53 || power < -22 || power > 22
 }
 
-// level is an object or array that encloses the current token of a JSON document.
-type level struct {
+// jsonLevel is an object or array that encloses the current token of a JSON document.
+type jsonLevel struct {
 	array bool
 	index int
 	key   string // the last one, quoted
 	value bool   // a value comes next, in an object
 }
 
-// oddIn returns the JSON paths and casts of the values in types, which is keyed by offset. With doubles, it includes every
+// findTypedValues returns the JSON paths and casts of the values in types, which is keyed by offset. With doubles, it includes every
 // DOUBLE.
-func oddIn(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []odd) {
-	var levels []level
+func findTypedValues(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []typedValue) {
+	var levels []jsonLevel
 	jsondoc.EachToken(doc, func(at int, token []byte) {
 		if t, marked := types[at]; marked {
 			cast, text := jsondoc.Cast(token, t)
-			all = append(all, odd{path: pathOf(levels), cast: cast, token: text})
+			all = append(all, typedValue{path: jsonPath(levels), cast: cast, token: text})
 			return
 		}
-		var in *level
+		var in *jsonLevel
 		if len(levels) > 0 {
 			in = &levels[len(levels)-1]
 		}
 		switch token[0] {
 		case '{', '[':
-			levels = append(levels, level{array: token[0] == '['})
+			levels = append(levels, jsonLevel{array: token[0] == '['})
 		case '}', ']':
 			levels = levels[:len(levels)-1]
 		case ',':
@@ -182,14 +182,14 @@ func oddIn(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []odd) {
 			}
 		default:
 			if doubles && isDouble(token) {
-				all = append(all, odd{path: pathOf(levels), cast: "CAST(%s AS DOUBLE)", token: token})
+				all = append(all, typedValue{path: jsonPath(levels), cast: "CAST(%s AS DOUBLE)", token: token})
 			}
 		}
 	})
 	return all
 }
 
-func pathOf(levels []level) string {
+func jsonPath(levels []jsonLevel) string {
 	var b strings.Builder
 	b.WriteByte('$')
 	for _, l := range levels {
@@ -202,15 +202,15 @@ func pathOf(levels []level) string {
 	return b.String()
 }
 
-// oddKind holds the JSON_REPLACE arguments, by column, that cast a row's typed values from the variables @odd0, @odd1 and so on. Rows with
+// castPlan holds the JSON_REPLACE arguments, by column, that cast a row's typed values from the variables @odd0, @odd1 and so on. Rows with
 // the same plan are loaded by one statement.
-type oddKind struct {
+type castPlan struct {
 	sets    map[int]string
 	numbers int
 }
 
-func kindOf(all []odd) oddKind {
-	k := oddKind{sets: map[int]string{}, numbers: len(all)}
+func castPlanOf(all []typedValue) castPlan {
+	k := castPlan{sets: map[int]string{}, numbers: len(all)}
 	sets := map[int]*strings.Builder{}
 	for n, o := range all {
 		if sets[o.column] == nil {

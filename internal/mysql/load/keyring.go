@@ -24,25 +24,25 @@ func (s *Server) checkKeyring(ctx context.Context, cn *sql.Conn) (err error) {
 		return err
 	}
 	warn := func(kind, name, statement string) {
-		s.tell(snapshot.Note{Of: kind + " " + name, SQL: statement + encrypted, Text: fmt.Sprintf(
+		s.notify(snapshot.Note{Of: kind + " " + name, SQL: statement + encrypted, Text: fmt.Sprintf(
 			"%s %s is encrypted at the source and NOT ENCRYPTED here, for this server has no keyring: set one up, then run %s",
 			kind, name, statement+encrypted)})
 	}
 	for _, d := range s.job.Schema.Databases {
-		if s.plain(d.Create) != d.Create {
+		if s.fitEncryption(d.Create) != d.Create {
 			warn("database", d.Name, "ALTER DATABASE "+sqltext.Identifier(d.Name))
 		}
 	}
 	for _, t := range s.job.Schema.Tables {
-		if s.plain(t.Create) != t.Create {
+		if s.fitEncryption(t.Create) != t.Create {
 			warn("table", t.ID().String(), "ALTER TABLE "+quoteID(t.ID()))
 		}
 	}
 	return nil
 }
 
-// plain returns a CREATE statement with encryption turned off if the server has no keyring.
-func (s *Server) plain(create string) string {
+// fitEncryption returns a CREATE statement with encryption turned off if the server has no keyring.
+func (s *Server) fitEncryption(create string) string {
 	if !s.noKeyring {
 		return create
 	}

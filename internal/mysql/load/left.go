@@ -9,25 +9,25 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// serverWide are MySQL errors that do not concern one object: missing privileges, exhausted resources, or a shutdown. Another
+// serverWideErrors are MySQL errors that do not concern one object: missing privileges, exhausted resources, or a shutdown. Another
 // attempt may succeed.
-var serverWide = []uint16{1021, 1037, 1038, 1040, 1041, 1044, 1045, 1053, 1114, 1205, 1206, 1213, 1227, 1290, 1317, 1410, 1836, 3024}
+var serverWideErrors = []uint16{1021, 1037, 1038, 1040, 1041, 1044, 1045, 1053, 1114, 1205, 1206, 1213, 1227, 1290, 1317, 1410, 1836, 3024}
 
-// lacking are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
+// noFeatureErrors are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
 // the backup.
-var lacking = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
+var noFeatureErrors = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
 
-// leave turns the server's refusal of one object into a note, so that the restore continues. of names the object as
+// noteFailure turns the server's refusal of one object into a note, so that the restore continues. of names the object as
 // snapshot.CompareSchemas does, and statement would create it. Other errors are returned.
-func (s *Server) leave(of, statement string, err error) error {
-	return s.leaveStale(of, statement, err, false)
+func (s *Server) noteFailure(of, statement string, err error) error {
+	return s.noteFailureOrStale(of, statement, err, false)
 }
 
-// leaveStale is noteFailure for an object that may have been broken at the source (stale). The lack of a stale object is not
+// noteFailureOrStale is noteFailure for an object that may have been broken at the source (stale). The lack of a stale object is not
 // a difference.
-func (s *Server) leaveStale(of, statement string, err error, stale bool) error {
+func (s *Server) noteFailureOrStale(of, statement string, err error, stale bool) error {
 	number := conn.ErrorNumber(err)
-	if err == nil || number == 0 || slices.Contains(serverWide, number) {
+	if err == nil || number == 0 || slices.Contains(serverWideErrors, number) {
 		if err != nil {
 			err = fmt.Errorf("%s: %w", of, err)
 		}
@@ -37,16 +37,16 @@ func (s *Server) leaveStale(of, statement string, err error, stale bool) error {
 	if stale {
 		text += "; it refers to something that the backup does not have"
 	}
-	s.note(snapshot.Note{Of: of, Differs: !stale && !slices.Contains(lacking, number), Text: text,
+	s.addNote(snapshot.Note{Of: of, Differs: !stale && !slices.Contains(noFeatureErrors, number), Text: text,
 		SQL: strings.ToValidUTF8(statement, "?")})
 	return nil
 }
 
-func (s *Server) note(n snapshot.Note) { s.notes = append(s.notes, n) }
+func (s *Server) addNote(n snapshot.Note) { s.notes = append(s.notes, n) }
 
-// tell records a note and passes it to Options.Tell at once. It is for problems that are known before the first row is loaded.
-func (s *Server) tell(n snapshot.Note) {
-	s.note(n)
+// notify records a note and passes it to Options.Tell at once. It is for problems that are known before the first row is loaded.
+func (s *Server) notify(n snapshot.Note) {
+	s.addNote(n)
 	if s.opts.Tell != nil {
 		s.opts.Tell(n)
 	}

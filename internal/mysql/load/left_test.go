@@ -81,8 +81,8 @@ func (o older) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	return o.Server.Begin(ctx, job)
 }
 
-// TestWhatCannotBeMadeIsNoted restores what once stopped a restore, all of it at once.
-func TestWhatCannotBeMadeIsNoted(t *testing.T) {
+// TestRestoreReportsObjectsItCannotCreate restores what once stopped a restore, all of it at once.
+func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	source, target := servers(t)
 	defer func() { undone(t, source); undone(t, target) }()
 	conn, err := source.DB().Conn(t.Context())
@@ -175,7 +175,7 @@ func replay(t *testing.T, source, target *testenv.Server, store object.Store, co
 		}})
 	require.ErrorIs(t, err, context.Canceled)
 	history, err := binlog.FindHistory(ctx, binlog.HistoryRequest{From: m.GTIDs,
-		Repository: &snapshot.Repository{Product: m.Product, Codec: codec, Places: []snapshot.NamedStore{{Store: store}}}})
+		Repository: &snapshot.Repository{Product: m.Product, Codec: codec, Stores: []snapshot.NamedStore{{Store: store}}}})
 	require.NoError(t, err)
 	_, err = changes.NewPlayer(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "bare"}}).Play(ctx,
 		binlog.Replay{From: m.GTIDs, History: history})

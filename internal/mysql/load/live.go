@@ -39,7 +39,7 @@ var _ restore.Target = (*Live)(nil)
 // earlier restore that was killed while it put its tables in place. If that was of the same part, finished is true and nothing
 // is left to do. Options.Tell hears each note once, and before the server is changed if it can be known then.
 func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
-	opts.Tell = once(opts.Tell)
+	opts.Tell = dedupeNotes(opts.Tell)
 	server, err := New(cfg, opts)
 	if err != nil {
 		return nil, false, err
@@ -54,14 +54,14 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 			if err := checkMaster(ctx, cn); err != nil {
 				return err
 			}
-			if finished, err = l.finishEarlier(ctx, cn); err != nil || finished {
+			if finished, err = l.finishInterrupted(ctx, cn); err != nil || finished {
 				return err
 			}
 			present, err := readTables(ctx, cn)
 			if err != nil {
 				return err
 			}
-			return checkFree(part.Tables, part, present)
+			return checkNamesFree(part.Tables, part, present)
 		})
 	}
 	if err != nil {
@@ -71,8 +71,8 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 	return l, finished, nil
 }
 
-// once returns a callback that passes each distinct note to tell only once. tell may be nil.
-func once(tell func(snapshot.Note)) func(snapshot.Note) {
+// dedupeNotes returns a callback that passes each distinct note to tell only once. tell may be nil.
+func dedupeNotes(tell func(snapshot.Note)) func(snapshot.Note) {
 	told := map[snapshot.Note]bool{}
 	return func(n snapshot.Note) {
 		if tell != nil && !told[n] {
@@ -82,7 +82,7 @@ func once(tell func(snapshot.Note)) func(snapshot.Note) {
 	}
 }
 
-func (l *Live) tell(notes ...snapshot.Note) {
+func (l *Live) notify(notes ...snapshot.Note) {
 	for _, n := range notes {
 		l.server.opts.Tell(n)
 	}
@@ -117,23 +117,23 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 		if err := checkMaster(ctx, cn); err != nil {
 			return err
 		}
-		if err := l.admitOlder(ctx, cn); err != nil {
+		if err := l.allowOlderServer(ctx, cn); err != nil {
 			return err
 		}
-		if err := s.checkKind(ctx, cn); err != nil {
+		if err := s.checkCompatible(ctx, cn); err != nil {
 			return err
 		}
-		if err := s.checkFixed(ctx, cn); err != nil {
+		if err := s.checkStartupOptions(ctx, cn); err != nil {
 			return err
 		}
 		p, err := l.plan(ctx, cn)
 		if err != nil {
 			return err
 		}
-		l.tell(slices.Concat(job.Notes, p.Notes)...)
+		l.notify(slices.Concat(job.Notes, p.Notes)...)
 		l.work = p.work
 		for i, d := range job.Schema.Databases {
-			if err := exec(ctx, cn, s.plain(databaseAs(d, workDatabase(i+1)))); err != nil {
+			if err := exec(ctx, cn, s.fitEncryption(createDatabaseAs(d, workDatabase(i+1)))); err != nil {
 				return err
 			}
 		}
@@ -141,13 +141,14 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	})
 }
 
-// admitOlder allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling
+// allowOlderServer allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling
 // upgrade. An incompatible table fails in its work database, before anything is replaced.
-func (l *Live) admitOlder(ctx context.Context, cn *sql.Conn) error {
+func (l *Live) allowOlderServer(ctx context.Context, cn *sql.Conn) error {
 	s := l.server
 	version, err := one[string](ctx, cn, versionSQL)
 	if err == nil && topology.SupportedVersion(version) && topology.ParseVersion(version).OlderSeries(topology.ParseVersion(s.job.Version)) {
-		s.tell(snapshot.Note{Text: fmt.Sprintf("this server has MySQL %s and the snapshot is of %s: it refuses definitions that it does not know",
+		s.notify(snapshot.Note{Text: fmt.Sprintf("this server has MySQL %s and the snapshot is of %s: it refuses definitions that it "+
+			"does not know",
 			version, s.job.Version)})
 		s.job.Version = version
 	}
@@ -166,8 +167,8 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 // workDatabase names the database in which the tables of the job's nth database are filled. Number 0 holds the plan.
 func workDatabase(n int) string { return fmt.Sprintf("%s%d", workPrefix, n) }
 
-// databaseAs is the statement that creates a database under another name.
-func databaseAs(d snapshot.Database, name string) string {
+// createDatabaseAs is the statement that creates a database under another name.
+func createDatabaseAs(d snapshot.Database, name string) string {
 	return strings.Replace(d.Create, sqltext.Identifier(d.Name), sqltext.Identifier(name), 1)
 }
 
@@ -178,21 +179,21 @@ func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
 
 // Load implements restore.Target, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
-	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.putPortions(ctx, cn, "", l.work[t.ID()], rows) })
+	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], rows) })
 }
 
 // Apply implements restore.Target, in many small transactions.
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		if deletes != nil {
-			if err := l.server.deletePortions(ctx, cn, l.work[t.ID()], deletes); err != nil {
+			if err := l.server.deleteBatches(ctx, cn, l.work[t.ID()], deletes); err != nil {
 				return err
 			}
 		}
 		if upserts == nil {
 			return nil
 		}
-		return l.server.putPortions(ctx, cn, "REPLACE ", l.work[t.ID()], upserts)
+		return l.server.insertBatches(ctx, cn, "REPLACE ", l.work[t.ID()], upserts)
 	})
 }
 
@@ -212,7 +213,7 @@ func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 		if err != nil {
 			return err
 		}
-		return l.place(ctx, cn, p, false)
+		return l.applyPlan(ctx, cn, p, false)
 	})
 	return append(s.notes, s.zoneNotes()...), err
 }
@@ -220,7 +221,7 @@ func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 // prepare completes the work tables, and stores the plan for putting them in place.
 func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	for _, t := range l.server.job.Schema.Tables { // they follow the table when it is renamed
-		if err := l.server.makeHistograms(ctx, cn, l.work[t.ID()]); err != nil {
+		if err := l.server.createHistograms(ctx, cn, l.work[t.ID()]); err != nil {
 			return nil, err
 		}
 	}
@@ -228,28 +229,28 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.tell(slices.Concat(l.server.notes, l.server.zoneNotes(), p.Notes)...) // the server may have changed since Begin
-	return p, l.remember(ctx, cn, p)
+	l.notify(slices.Concat(l.server.notes, l.server.zoneNotes(), p.Notes)...) // the server may have changed since Begin
+	return p, l.savePlan(ctx, cn, p)
 }
 
-// cleanTimeout bounds how long the work databases may take to be dropped after a failure.
-const cleanTimeout = time.Minute
+// cleanupTimeout bounds how long the work databases may take to be dropped after a failure.
+const cleanupTimeout = time.Minute
 
 // Close implements restore.Target. It drops what an unfinished restore has filled.
 func (l *Live) Close() (err error) {
 	defer l.release()
 	if l.work != nil && !l.placing {
-		ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return dropWork(ctx, cn) }); err != nil {
+		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return dropWorkDatabases(ctx, cn) }); err != nil {
 			err = fmt.Errorf("the databases %s… stay until the next restore of a table: %w", workPrefix, err)
 		}
 	}
 	return errors.Join(err, l.server.Close())
 }
 
-// dropWork drops the work databases. It drops the plan's first, because a plan without work tables counts as begun.
-func dropWork(ctx context.Context, cn *sql.Conn) error {
+// dropWorkDatabases drops the work databases. It drops the plan's first, because a plan without work tables counts as begun.
+func dropWorkDatabases(ctx context.Context, cn *sql.Conn) error {
 	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
 	if err != nil {
 		return err

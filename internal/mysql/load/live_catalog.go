@@ -20,7 +20,7 @@ type catalog struct {
 	// isView has all tables and views.
 	isView map[snapshot.TableID]bool
 	// owners has the table of each foreign key, check and trigger in the databases that the part goes to.
-	owners map[ownedName]owner
+	owners map[ownedName]nameOwner
 	// definitions has the tables of those databases that own something or are replaced, and their children and parents anywhere.
 	definitions map[snapshot.TableID]definition
 	// triggers has the statements of those databases' triggers.
@@ -53,8 +53,8 @@ func ownedAs(kind, database, name string) ownedName {
 	return ownedName{kind, database, strings.ToLower(name)}
 }
 
-// owner is the table that has a foreign key, check or trigger, with the exact spelling of that name.
-type owner struct {
+// nameOwner is the table that has a foreign key, check or trigger, with the exact spelling of that name.
+type nameOwner struct {
 	table snapshot.TableID
 	name  string
 }
@@ -69,7 +69,7 @@ func readTables(ctx context.Context, cn *sql.Conn) (map[snapshot.TableID]bool, e
 
 // readCatalog reads what planPlacement needs to know of the server.
 func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) (c catalog, err error) {
-	c = catalog{owners: map[ownedName]owner{}, definitions: map[snapshot.TableID]definition{}, triggers: map[ownedName]string{}}
+	c = catalog{owners: map[ownedName]nameOwner{}, definitions: map[snapshot.TableID]definition{}, triggers: map[ownedName]string{}}
 	if c.databases, err = conn.Column[string](ctx, cn, allDatabasesSQL); err != nil {
 		return c, err
 	}
@@ -84,7 +84,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 			var kind, name, table string
 			if err := conn.EachRow(ctx, cn, query, []any{&kind, &name, &table}, func() {
 				id := snapshot.TableID{Database: database, Name: table}
-				c.owners[ownedAs(kind, database, name)], c.definitions[id] = owner{id, name}, definition{}
+				c.owners[ownedAs(kind, database, name)], c.definitions[id] = nameOwner{id, name}, definition{}
 			}, database); err != nil {
 				return c, err
 			}
@@ -200,7 +200,7 @@ func showObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) (string, e
 	if err := execf(ctx, cn, useSQL, "mysql"); err != nil { // a view's names are qualified unless they are of the default database
 		return "", err
 	}
-	rows, err := conn.Texts(ctx, cn, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
+	rows, err := conn.QueryStrings(ctx, cn, fmt.Sprintf(showObjectSQL, o.Kind, sqltext.Identifier(o.Database, o.Name)))
 	if slices.Contains([]uint16{errNoSuchTable, errNotThatKind, errNoRoutine, errNoTrigger, errNoEvent}, conn.ErrorNumber(err)) {
 		return "", nil
 	} else if err != nil {

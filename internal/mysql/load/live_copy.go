@@ -59,7 +59,7 @@ func (p *planner) copyObjects() {
 			if why != "" {
 				left = append(left, o)
 				p.note(fmt.Sprintf("the copy has no %s %s.%s, so that it cannot write outside itself: %s", o.Kind, o.Database, o.Name, why),
-					inDatabase(o))
+					createWithUse(o))
 			}
 			return why != ""
 		})
@@ -70,9 +70,9 @@ func (p *planner) copyObjects() {
 		}
 		// A view reads with its user's privileges, for its definer may have none on the copy.
 		p.objects[i].Create = strings.Replace(o.Create, " SQL SECURITY DEFINER VIEW ", " SQL SECURITY INVOKER VIEW ", 1)
-		if tokens, _ := tokensOf(o); len(c.outside(tokens)) > 0 {
+		if tokens, _ := tokensOf(o); len(c.externalNames(tokens)) > 0 {
 			p.objects[i].Create = readOnlyView(p.objects[i].Create)
-			p.note(fmt.Sprintf("view %s.%s of the copy is read-only, for it reads %s", o.Database, o.Name, c.outside(tokens)[0].id), "")
+			p.note(fmt.Sprintf("view %s.%s of the copy is read-only, for it reads %s", o.Database, o.Name, c.externalNames(tokens)[0].id), "")
 		}
 	}
 }
@@ -85,8 +85,8 @@ func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 		OtherCharset:       o.Charset != "" && !strings.HasPrefix(o.Charset, "utf8")})
 }
 
-// dotted is a name of the form a.b: a database and an object in it, or a table and its column.
-type dotted struct {
+// dottedName is a name of the form a.b: a database and an object in it, or a table and its column.
+type dottedName struct {
 	id    snapshot.TableID
 	first sqltext.Token
 	// called says that CALL is before it, and bracket that one follows it.
@@ -95,8 +95,8 @@ type dotted struct {
 	member bool
 }
 
-// dottedIn returns a statement's dotted names. Of three names it returns the first two.
-func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
+// dottedNames returns a statement's dotted names. Of three names it returns the first two.
+func (c databaseCopy) dottedNames(tokens []sqltext.Token) (all []dottedName) {
 	// In these functions a value follows FROM.
 	fromValue := slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return t.Is("EXTRACT", "TRIM", "SUBSTRING", "SUBSTR", "MID") })
 	for i := 1; i+2 < len(tokens); i++ {
@@ -109,7 +109,7 @@ func (c databaseCopy) dottedIn(tokens []sqltext.Token) (all []dotted) {
 		}
 		before, called, bracket := tokens[i-1], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")
 		member := called || bracket || sqltext.Begins(tokens[i+3:], ".") || before.Is("JOIN", "INTO") || before.Is("FROM") && !fromValue
-		all = append(all, dotted{id, tokens[i], called, bracket, member})
+		all = append(all, dottedName{id, tokens[i], called, bracket, member})
 	}
 	return all
 }
@@ -121,9 +121,9 @@ func (c databaseCopy) requalify(o snapshot.Object) string {
 	var out strings.Builder
 	done := 0
 	// MySQL stores a view with three names for a table's column.
-	shadowed := o.Kind != "view" && c.shadowedIn(tokens)
-	for _, d := range c.dottedIn(tokens) {
-		if ambiguous := shadowed && !d.member && c.columns[strings.ToLower(d.id.Name)]; c.ofOriginal(d) && !ambiguous {
+	shadowed := o.Kind != "view" && c.isShadowedIn(tokens)
+	for _, d := range c.dottedNames(tokens) {
+		if ambiguous := shadowed && !d.member && c.columns[strings.ToLower(d.id.Name)]; c.namesOriginal(d) && !ambiguous {
 			out.WriteString(o.Create[done:d.first.At] + sqltext.Identifier(c.to))
 			done = d.first.End()
 		}
@@ -131,13 +131,13 @@ func (c databaseCopy) requalify(o snapshot.Object) string {
 	return out.String() + o.Create[done:]
 }
 
-// ofOriginal reports whether a dotted name may refer to a table or object of the original database.
-func (c databaseCopy) ofOriginal(d dotted) bool {
+// namesOriginal reports whether a dotted name may refer to a table or object of the original database.
+func (c databaseCopy) namesOriginal(d dottedName) bool {
 	return d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)]
 }
 
-// shadowedIn reports whether a statement may have a table or an alias that is named like the database.
-func (c databaseCopy) shadowedIn(tokens []sqltext.Token) bool {
+// isShadowedIn reports whether a statement may have a table or an alias that is named like the database.
+func (c databaseCopy) isShadowedIn(tokens []sqltext.Token) bool {
 	for i, t := range tokens {
 		if strings.EqualFold(t.Name(), c.from) && !sqltext.Begins(tokens[i+1:], ".") {
 			return true
@@ -146,10 +146,10 @@ func (c databaseCopy) shadowedIn(tokens []sqltext.Token) bool {
 	return false
 }
 
-// outside returns a statement's references to other databases. In system databases only procedure calls count, because a procedure
+// externalNames returns a statement's references to other databases. In system databases only procedure calls count, because a procedure
 // there can run any SQL.
-func (c databaseCopy) outside(tokens []sqltext.Token) []dotted {
-	return slices.DeleteFunc(c.dottedIn(tokens), func(d dotted) bool {
+func (c databaseCopy) externalNames(tokens []sqltext.Token) []dottedName {
+	return slices.DeleteFunc(c.dottedNames(tokens), func(d dottedName) bool {
 		switch database := d.id.Database; {
 		case database == c.to:
 			return true
@@ -172,8 +172,8 @@ func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) strin
 	if !certain {
 		return "its text cannot be read for certain"
 	}
-	for _, d := range c.dottedIn(tokens) {
-		if c.ofOriginal(d) {
+	for _, d := range c.dottedNames(tokens) {
+		if c.namesOriginal(d) {
 			return d.id.String() + " may be a column, or a table of the original"
 		}
 	}
@@ -195,7 +195,7 @@ func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) strin
 			}
 		}
 	}
-	for _, d := range c.outside(tokens) {
+	for _, d := range c.externalNames(tokens) {
 		if writes || d.bracket || d.id.Database == c.from {
 			return "it names " + d.id.String()
 		}

@@ -22,10 +22,10 @@ func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
 	return keys
 }
 
-// add returns the ALTER TABLE that adds the key. With foreign_key_checks off, it changes only the definition.
-func (k foreignKey) add() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.clause()) }
+// addSQL returns the ALTER TABLE that adds the key. With foreign_key_checks off, it changes only the definition.
+func (k foreignKey) addSQL() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.addClause()) }
 
-func (k foreignKey) clause() string {
+func (k foreignKey) addClause() string {
 	clause := fmt.Sprintf("ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)", sqltext.Identifier(k.Name),
 		sqltext.Identifiers(k.Columns, ", "), quoteID(k.Parent), sqltext.Identifiers(k.ParentColumns, ", "))
 	if k.OnDelete != "" {
@@ -37,15 +37,15 @@ func (k foreignKey) clause() string {
 	return clause
 }
 
-// actsAs reports whether two foreign keys on the same columns have the same parent, parent columns and actions.
-func (k foreignKey) actsAs(other foreignKey) bool {
+// isEquivalent reports whether two foreign keys on the same columns have the same parent, parent columns and actions.
+func (k foreignKey) isEquivalent(other foreignKey) bool {
 	same := func(a, b sqltext.Action) bool { return a == b || !a.ChangesRows() && !b.ChangesRows() }
 	return k.Parent == other.Parent && slices.Equal(k.ParentColumns, other.ParentColumns) && same(k.OnDelete, other.OnDelete) &&
 		same(k.OnUpdate, other.OnUpdate)
 }
 
-// orphans is the query that counts the child's rows whose parent is missing.
-func (k foreignKey) orphans() string {
+// countOrphansSQL is the query that counts the child's rows whose parent is missing.
+func (k foreignKey) countOrphansSQL() string {
 	var given, equal []string
 	for i, column := range k.Columns {
 		column = sqltext.Identifier(column)
@@ -54,14 +54,14 @@ func (k foreignKey) orphans() string {
 	return fmt.Sprintf(orphansSQL, quoteID(k.Child), strings.Join(given, " AND "), quoteID(k.Parent), strings.Join(equal, " AND "))
 }
 
-// misfit says why MySQL would refuse the key between tables with these definitions. It is empty if no reason is known.
-func (k foreignKey) misfit(child, parent definition) string {
+// whyIncompatible says why MySQL would refuse the key between tables with these definitions. It is empty if no reason is known.
+func (k foreignKey) whyIncompatible(child, parent definition) string {
 	for i, column := range k.ParentColumns {
 		from, _ := keyTypeOf(child, k.Columns[i])
 		switch to, there := keyTypeOf(parent, column); {
 		case !there:
 			return fmt.Sprintf("%s has no column %s", k.Parent, column)
-		case from.clashes(to):
+		case from.conflictsWith(to):
 			return fmt.Sprintf("%s.%s is %s and %s.%s is %s", k.Child, k.Columns[i], from, k.Parent, column, to)
 		}
 	}
@@ -102,7 +102,7 @@ type keyType struct{ base, collation string }
 
 func (t keyType) String() string { return cmp.Or(t.collation, t.base) }
 
-func (t keyType) clashes(other keyType) bool {
+func (t keyType) conflictsWith(other keyType) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
 	return differ(t.base, other.base) || differ(t.collation, other.collation)
 }
@@ -133,8 +133,8 @@ func keyTypeOf(d definition, column string) (t keyType, there bool) {
 	return t, true
 }
 
-// noteRelatives adds notes on the tables that are not restored but have foreign keys to or from restored ones.
-func (p *planner) noteRelatives() {
+// noteRelatedTables adds notes on the tables that are not restored but have foreign keys to or from restored ones.
+func (p *planner) noteRelatedTables() {
 	graph := cascade.GraphOf(slices.Concat(p.job.Schema.Tables, p.job.Others))
 	graph.Add(p.live.references...)
 	causes, reached := map[snapshot.TableID]bool{}, map[snapshot.TableID]bool{}
@@ -147,7 +147,7 @@ func (p *planner) noteRelatives() {
 	}
 	if len(reached) > 0 {
 		p.note(fmt.Sprintf("rows that a foreign key's cascade from %s has deleted or changed do not come back in %s: "+
-			"restore these tables too if you need those rows", listed(sortedIDs(causes)), listed(sortedIDs(reached))), "")
+			"restore these tables too if you need those rows", joinNames(sortedIDs(causes)), joinNames(sortedIDs(reached))), "")
 	}
 	staying := map[snapshot.TableID]bool{}
 	for _, k := range p.keys {
@@ -159,6 +159,6 @@ func (p *planner) noteRelatives() {
 	}
 	if len(staying) > 0 {
 		p.note(fmt.Sprintf("foreign keys tie the restored tables to others that are not restored, so rows may be left without their parent: %s",
-			listed(sortedIDs(staying))), "")
+			joinNames(sortedIDs(staying))), "")
 	}
 }

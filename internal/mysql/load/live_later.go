@@ -12,49 +12,51 @@ import (
 
 // This file says what a replaced table has gained since the restored point, and so loses.
 
-// member is a column, an index or a check of a table.
-type member struct {
+// tableElement is a column, an index or a check of a table.
+type tableElement struct {
 	kind, name string // the kind as ALTER TABLE … DROP has it
 	item       string
 }
 
 const kindColumn = "COLUMN"
 
-func (m member) String() string { return strings.TrimSpace(strings.ToLower(m.kind) + " " + m.name) }
+func (m tableElement) String() string {
+	return strings.TrimSpace(strings.ToLower(m.kind) + " " + m.name)
+}
 
-func (m member) is(other member) bool {
+func (m tableElement) hasSameName(other tableElement) bool {
 	return m.kind == other.kind && strings.EqualFold(m.name, other.name)
 }
 
-// drop returns the ALTER TABLE clause that drops the element.
-func (m member) drop() string {
+// dropClause returns the ALTER TABLE clause that drops the element.
+func (m tableElement) dropClause() string {
 	if m.name == "" {
 		return "DROP " + m.kind
 	}
 	return "DROP " + m.kind + " " + sqltext.Identifier(m.name)
 }
 
-// membersOf returns a table's columns, indexes and checks, with the names that they have after the table from is renamed to to.
-func membersOf(d definition, from, to snapshot.TableID) (all []member) {
-	for _, item := range d.inheriting().items {
+// elementsOf returns a table's columns, indexes and checks, with the names that they have after the table from is renamed to to.
+func elementsOf(d definition, from, to snapshot.TableID) (all []tableElement) {
+	for _, item := range d.withInheritedCollation().items {
 		switch name, rest := cutCheck(item); {
 		case columnOf(item) != "":
-			all = append(all, member{kindColumn, columnOf(item), item})
+			all = append(all, tableElement{kindColumn, columnOf(item), item})
 		case keyName(item) != "":
-			all = append(all, member{"INDEX", sqltext.Name(keyName(item)), item})
+			all = append(all, tableElement{"INDEX", sqltext.Unquote(keyName(item)), item})
 		case strings.HasPrefix(item, "PRIMARY KEY "):
-			all = append(all, member{"PRIMARY KEY", "", item})
+			all = append(all, tableElement{"PRIMARY KEY", "", item})
 		case name != "":
-			name = followed(name, "_chk_", from, to)
-			all = append(all, member{kindCheck, name, "CONSTRAINT " + sqltext.Identifier(name) + " " + rest})
+			name = nameAfterRename(name, "_chk_", from, to)
+			all = append(all, tableElement{kindCheck, name, "CONSTRAINT " + sqltext.Identifier(name) + " " + rest})
 		}
 	}
 	return all
 }
 
-// meaning returns the tokens of a definition without those that servers print differently: the table's own collation, and character set
+// normalize returns the tokens of a definition without those that servers print differently: the table's own collation, and character set
 // introducers.
-func meaning(text, collation string) (words []string) {
+func normalize(text, collation string) (words []string) {
 	tokens, _ := sqltext.Tokens(text, sqltext.Mode{})
 	for i := 0; i < len(tokens); i++ {
 		switch rest := tokens[i:]; {
@@ -68,41 +70,41 @@ func meaning(text, collation string) (words []string) {
 	return words
 }
 
-// meaningIn returns the element's tokens in a form that can be compared between servers. d is its table.
-func (m member) meaningIn(d definition) []string {
-	return meaning(sqltext.Comparable("CREATE TABLE t ("+m.item+")"), tableCollation(d))
+// normalized returns the element's tokens in a form that can be compared between servers. d is its table.
+func (m tableElement) normalized(d definition) []string {
+	return normalize(sqltext.NormalizeCreateTable("CREATE TABLE t ("+m.item+")"), tableCollation(d))
 }
 
-// noteLater adds notes on the schema changes that a live table loses when the restored table replaces it.
-func (p *planner) noteLater(former, to snapshot.TableID) {
+// noteLostChanges adds notes on the schema changes that a live table loses when the restored table replaces it.
+func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	now, known := p.live.definitions[former]
 	if !known {
 		p.note(fmt.Sprintf("the definition of %s cannot be read, so it is not known which later columns and indexes it loses", former), "")
 		return
 	}
 	then := p.restored[to]
-	has, had := membersOf(now, former, to), membersOf(then, to, to)
-	var later, changed, again []member
+	has, had := elementsOf(now, former, to), elementsOf(then, to, to)
+	var later, changed, again []tableElement
 	var adds, changes, drops []string
 	for _, m := range has {
-		switch at := slices.IndexFunc(had, m.is); {
+		switch at := slices.IndexFunc(had, m.hasSameName); {
 		case at < 0:
 			later, adds = append(later, m), append(adds, "ADD "+m.item)
-		case slices.Equal(m.meaningIn(now), had[at].meaningIn(then)):
+		case slices.Equal(m.normalized(now), had[at].normalized(then)):
 		case m.kind == kindColumn:
 			changed, changes = append(changed, m), append(changes, "MODIFY "+m.item)
 		default:
-			changed, changes = append(changed, m), append(changes, m.drop()+", ADD "+m.item)
+			changed, changes = append(changed, m), append(changes, m.dropClause()+", ADD "+m.item)
 		}
 	}
 	for _, m := range had {
-		if !slices.ContainsFunc(has, m.is) {
-			again, drops = append(again, m), append(drops, m.drop())
+		if !slices.ContainsFunc(has, m.hasSameName) {
+			again, drops = append(again, m), append(drops, m.dropClause())
 		}
 	}
-	note := func(format string, members []member, clauses []string) {
+	note := func(format string, members []tableElement, clauses []string) {
 		if len(members) > 0 {
-			p.note(fmt.Sprintf(format, to, listed(members)), fmt.Sprintf(alterSQL, quoteID(to), strings.Join(clauses, ", ")))
+			p.note(fmt.Sprintf(format, to, joinNames(members)), fmt.Sprintf(alterSQL, quoteID(to), strings.Join(clauses, ", ")))
 		}
 	}
 	note("%s loses what was added after the restored point: %s", later, adds)
@@ -111,10 +113,11 @@ func (p *planner) noteLater(former, to snapshot.TableID) {
 	p.noteOptions(to, now, then)
 	for _, m := range later {
 		if m.kind == kindColumn {
-			p.noteUsers(to, m.name)
+			p.noteColumnUsers(to, m.name)
 		} else if m.kind == kindCheck && !strings.HasPrefix(m.name, to.Name+"_chk_") { // its name must be free for the note's SQL
 			kept := p.keptAs[former]
-			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNoCheck, SQL: fmt.Sprintf(alterSQL, quoteID(kept), m.drop())})
+			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNoCheck,
+				SQL: fmt.Sprintf(alterSQL, quoteID(kept), m.dropClause())})
 		}
 	}
 	restored := p.job.Schema.Tables[slices.IndexFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return t.ID() == to })]
@@ -132,13 +135,13 @@ var counterOption = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
 func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
 	options, partitions, _ := strings.Cut(counterOption.ReplaceAllString(now.tail, ""), "\n")
 	oldOptions, oldPartitions, _ := strings.Cut(counterOption.ReplaceAllString(then.tail, ""), "\n")
-	unordered := func(text string) []string { return slices.Sorted(slices.Values(meaning(text, ""))) }
+	unordered := func(text string) []string { return slices.Sorted(slices.Values(normalize(text, ""))) }
 	if !slices.Equal(unordered(options), unordered(oldOptions)) {
 		p.note(fmt.Sprintf("%s loses its later options,%s, and gets%s", to, options, oldOptions),
 			fmt.Sprintf(alterSQL, quoteID(to), strings.TrimSpace(options)))
 	}
 	switch {
-	case slices.Equal(meaning(partitions, ""), meaning(oldPartitions, "")):
+	case slices.Equal(normalize(partitions, ""), normalize(oldPartitions, "")):
 	case partitions == "":
 		p.note(fmt.Sprintf("%s gets back its partitions", to), fmt.Sprintf(alterSQL, quoteID(to), "REMOVE PARTITIONING"))
 	default:
@@ -147,8 +150,8 @@ func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
 	}
 }
 
-// noteUsers adds a note on the views and stored programs that stay and name a column which the table loses.
-func (p *planner) noteUsers(table snapshot.TableID, column string) {
+// noteColumnUsers adds a note on the views and stored programs that stay and name a column which the table loses.
+func (p *planner) noteColumnUsers(table snapshot.TableID, column string) {
 	var users []string
 	for _, o := range p.live.bodies {
 		replaced := slices.ContainsFunc(p.objects, func(b snapshot.Object) bool { return b.Kind != "trigger" && nameOf(b) == nameOf(o) }) &&
@@ -168,8 +171,8 @@ func mentions(o snapshot.Object, name string) bool {
 	return slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return strings.EqualFold(t.Name(), name) })
 }
 
-// listed joins the names with commas.
-func listed[T fmt.Stringer](things []T) string {
+// joinNames joins the names with commas.
+func joinNames[T fmt.Stringer](things []T) string {
 	names := make([]string, len(things))
 	for i, thing := range things {
 		names[i] = thing.String()

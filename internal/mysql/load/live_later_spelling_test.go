@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestImpliedCollationIsNoLaterChange(t *testing.T) {
+func TestImpliedCollationIsNotReportedAsSchemaChange(t *testing.T) {
 	id := snapshot.TableID{Database: "a", Name: "t"}
 	table := func(item string) map[snapshot.TableID]definition {
 		return map[snapshot.TableID]definition{id: {items: []string{item}, tail: " DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci"}}
@@ -17,7 +17,7 @@ func TestImpliedCollationIsNoLaterChange(t *testing.T) {
 		p := planner{placement: &placement{}, live: catalog{definitions: table("`s` text CHARACTER SET latin1")},
 			restored: table("`s` text CHARACTER SET latin1 COLLATE " + collation)}
 		p.job.Schema.Tables = []snapshot.Table{{Database: "a", Name: "t"}}
-		p.noteLater(id, id)
+		p.noteLostChanges(id, id)
 		assert.Len(t, p.Notes, notes, collation)
 	}
 }

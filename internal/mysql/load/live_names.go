@@ -14,7 +14,7 @@ func columnOf(item string) string {
 	if !strings.HasPrefix(item, "`") {
 		return ""
 	}
-	return sqltext.Name(firstToken(item))
+	return sqltext.Unquote(firstToken(item))
 }
 
 // cutCheck returns the name of the check that an item defines, and the item from CHECK on. Both are empty for other items.
@@ -63,8 +63,8 @@ func triggerAs(o snapshot.Object, name string, table snapshot.TableID) snapshot.
 	return o
 }
 
-// shortened returns the first characters of name, no more than most.
-func shortened(name string, most int) string {
+// truncate returns the first characters of name, no more than most.
+func truncate(name string, most int) string {
 	runes := []rune(name)
 	return string(runes[:min(len(runes), most)])
 }

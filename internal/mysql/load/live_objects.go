@@ -24,20 +24,20 @@ func (p *planner) planObjects() {
 		if o.Kind == "trigger" {
 			continue
 		}
-		o = p.withStatus(o)
-		now, statement := p.live.objects[nameOf(o)], inDatabase(o)
+		o = p.withEventStatus(o)
+		now, statement := p.live.objects[nameOf(o)], createWithUse(o)
 		isView, taken := p.live.isView[snapshot.TableID{Database: o.Database, Name: o.Name}]
 		switch {
-		case now == awake(o):
+		case now == createSQLOf(o):
 			continue
 		case now != "" && !p.Part.Replace:
 			p.note(nameOf(o)+" stays as it is here; the backup has another form", statement)
 			continue
 		case o.Kind == "view" && taken && !isView:
-			p.lack(nameOf(o), "a table has its name now", statement)
+			p.noteSkipped(nameOf(o), "a table has its name now", statement)
 			continue
 		case o.Kind == "function" && p.live.distrustsFunctions && !declaresSafety(o):
-			p.lack(nameOf(o), "it is not DETERMINISTIC, NO SQL or READS SQL DATA, and log_bin_trust_function_creators is OFF", statement)
+			p.noteSkipped(nameOf(o), "it is not DETERMINISTIC, NO SQL or READS SQL DATA, and log_bin_trust_function_creators is OFF", statement)
 			continue
 		case now != "":
 			p.note(nameOf(o)+" is replaced; this was its form until now", now)
@@ -47,8 +47,8 @@ func (p *planner) planObjects() {
 	}
 }
 
-// withStatus sets whether a restored event is enabled. It is disabled in a copy, and when its status at the master is unknown.
-func (p *planner) withStatus(o snapshot.Object) snapshot.Object {
+// withEventStatus sets whether a restored event is enabled. It is disabled in a copy, and when its status at the master is unknown.
+func (p *planner) withEventStatus(o snapshot.Object) snapshot.Object {
 	if o.Kind == "event" && p.Part.Renames() {
 		o.AtMaster = snapshot.EventDisabled
 		if at := indexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
@@ -113,7 +113,7 @@ func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) er
 		if err != nil {
 			return err
 		}
-		if now == "" || now != awake(o) && p.Part.Replace {
+		if now == "" || now != createSQLOf(o) && p.Part.Replace {
 			byKind[o.Kind] = append(byKind[o.Kind], o)
 		}
 	}
@@ -122,7 +122,7 @@ func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) er
 	}
 	for _, grant := range p.Grants {
 		if err := exec(ctx, cn, grant); conn.ErrorNumber(err) != 0 {
-			s.note(snapshot.Note{Differs: true, Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
+			s.addNote(snapshot.Note{Differs: true, Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
 		} else if err != nil {
 			return err
 		}

@@ -18,16 +18,16 @@ import (
 )
 
 const (
-	// lockPatience is how long a restore tries to lock its tables.
-	lockPatience = 5 * time.Minute
+	// lockTimeout is how long a restore tries to lock its tables.
+	lockTimeout = 5 * time.Minute
 	// longLock is the age from which another session's lock counts as long. The restore does not queue behind such a lock.
 	longLock = 200 * time.Millisecond
 	// switchTimeout bounds the statements under the lock, which Ctrl-C does not interrupt.
 	switchTimeout = 10 * time.Minute
 )
 
-// remember stores the plan on the server.
-func (l *Live) remember(ctx context.Context, cn *sql.Conn, p *placement) error {
+// savePlan stores the plan on the server.
+func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	text, err := json.Marshal(p)
 	if err != nil {
 		return err
@@ -38,12 +38,12 @@ func (l *Live) remember(ctx context.Context, cn *sql.Conn, p *placement) error {
 	return exec(ctx, cn, addPlanSQL, string(text))
 }
 
-// finishEarlier completes a stored plan whose tables are in place, and drops whatever else an earlier restore has left.
+// finishInterrupted completes a stored plan whose tables are in place, and drops whatever else an earlier restore has left.
 // It reports whether it completed one for the same part.
-func (l *Live) finishEarlier(ctx context.Context, cn *sql.Conn) (same bool, err error) {
+func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, err error) {
 	texts, err := conn.Column[string](ctx, cn, readPlanSQL)
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errUnknownDB || err == nil && len(texts) == 0 {
-		return false, dropWork(ctx, cn)
+		return false, dropWorkDatabases(ctx, cn)
 	} else if err != nil {
 		return false, err
 	}
@@ -56,48 +56,48 @@ func (l *Live) finishEarlier(ctx context.Context, cn *sql.Conn) (same bool, err 
 		return false, err
 	}
 	if len(p.Moves) == 0 || hasKey(present, p.Moves[0].Work) {
-		return false, dropWork(ctx, cn)
+		return false, dropWorkDatabases(ctx, cn)
 	}
-	l.tell(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted after it had put %s in place: it is completed now",
+	l.notify(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted after it had put %s in place: it is completed now",
 		p.Moves[0].To)})
-	err = l.place(ctx, cn, &p, true)
+	err = l.applyPlan(ctx, cn, &p, true)
 	for _, n := range l.server.notes {
 		if n.Differs && err == nil {
 			err = restore.ErrIncomplete
 		}
-		l.tell(n)
+		l.notify(n)
 	}
 	l.server.notes = nil
 	return reflect.DeepEqual(p.Part, l.part), err
 }
 
-// place executes a plan and drops the work databases. renamed says that an earlier attempt has already run its RENAME TABLE.
-func (l *Live) place(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
+// applyPlan executes a plan and drops the work databases. renamed says that an earlier attempt has already run its RENAME TABLE.
+func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
 	s := l.server
 	l.placing = renamed
-	if err := exec(ctx, cn, impatientSQL); err != nil {
+	if err := exec(ctx, cn, shortLockWaitSQL); err != nil {
 		return err
 	}
 	if !renamed {
 		for _, statement := range p.Databases {
-			if err := exec(ctx, cn, s.plain(statement)); err != nil {
+			if err := exec(ctx, cn, s.fitEncryption(statement)); err != nil {
 				return err
 			}
 		}
 	}
 	if len(p.Moves) > 0 {
-		if err := l.whenFree(ctx, cn, p, func() error { return l.switchTables(ctx, cn, p) }); err != nil {
+		if err := l.retryOnLockWait(ctx, cn, p, func() error { return l.switchTables(ctx, cn, p) }); err != nil {
 			return err
 		}
 	}
 	s.notes = append(s.notes, p.Notes...)
-	if err := l.whenFree(ctx, cn, &placement{}, func() error { return l.createObjects(ctx, cn, p) }); err != nil {
+	if err := l.retryOnLockWait(ctx, cn, &placement{}, func() error { return l.createObjects(ctx, cn, p) }); err != nil {
 		return err
 	}
-	if err := exec(ctx, cn, patientSQL); err != nil {
+	if err := exec(ctx, cn, normalLockWaitSQL); err != nil {
 		return err
 	}
-	if err := dropWork(ctx, cn); err != nil {
+	if err := dropWorkDatabases(ctx, cn); err != nil {
 		return err
 	}
 	l.placing = false
@@ -117,12 +117,12 @@ func (p *placement) tables() map[snapshot.TableID]bool {
 	return all
 }
 
-// whenFree repeats do while it fails with a lock timeout or deadlock. It does not try while another session holds one of the plan's
+// retryOnLockWait repeats do while it fails with a lock timeout or deadlock. It does not try while another session holds one of the plan's
 // tables for long, because all clients of a table queue behind a waiting session.
-func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func() error) error {
+func (l *Live) retryOnLockWait(ctx context.Context, cn *sql.Conn, p *placement, do func() error) error {
 	told, notes := "", len(l.server.notes)
 	for began, pause := time.Now(), longLock; ; {
-		holder, err := longHolder(ctx, cn, p.tables())
+		holder, err := findLongLock(ctx, cn, p.tables())
 		if err != nil {
 			return err
 		}
@@ -133,12 +133,12 @@ func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func
 			}
 			holder, pause = "another session holds a lock that the restore needs", min(2*pause, 10*time.Second)
 		}
-		if time.Since(began) > lockPatience {
-			return fmt.Errorf("gave up after %s: %s. End that session with KILL, and repeat the command", lockPatience, holder)
+		if time.Since(began) > lockTimeout {
+			return fmt.Errorf("gave up after %s: %s. End that session with KILL, and repeat the command", lockTimeout, holder)
 		}
 		if holder != told && time.Since(began) > time.Second {
 			told = holder
-			l.tell(snapshot.Note{Text: fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder)})
+			l.notify(snapshot.Note{Text: fmt.Sprintf("waiting at %s: %s", l.server.cfg.Addr, holder)})
 		}
 		if !retry.Sleep(ctx, pause) {
 			return context.Cause(ctx)
@@ -146,8 +146,8 @@ func (l *Live) whenFree(ctx context.Context, cn *sql.Conn, p *placement, do func
 	}
 }
 
-// longHolder describes a session that has held a lock on one of the tables for longLock, or returns "".
-func longHolder(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID]bool) (string, error) {
+// findLongLock describes a session that has held a lock on one of the tables for longLock, or returns "".
+func findLongLock(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID]bool) (string, error) {
 	type lock struct {
 		table          snapshot.TableID
 		session, event uint64
@@ -207,7 +207,7 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 		}
 	}
 	for _, step := range p.After {
-		if err := l.server.leave(step.Of, step.SQL, step.run(ctx, cn)); err != nil {
+		if err := l.server.noteFailure(step.Of, step.SQL, step.run(ctx, cn)); err != nil {
 			return err
 		}
 	}
@@ -243,7 +243,7 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 			return err
 		}
 	}
-	err := exec(ctx, cn, p.rename())
+	err := exec(ctx, cn, p.renameStatement())
 	l.placing = conn.ErrorNumber(err) == 0 // without an answer it may have been done
 	return err
 }
@@ -252,13 +252,14 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 // noted, because the restore is complete without it.
 func (l *Live) noteOrphans(ctx context.Context, cn *sql.Conn, p *placement) {
 	for _, k := range p.keys {
-		switch rows, err := one[int64](ctx, cn, k.orphans()); {
+		switch rows, err := one[int64](ctx, cn, k.countOrphansSQL()); {
 		case conn.ErrorNumber(err) == errNoSuchTable || conn.ErrorNumber(err) == errUnknownDB: // the plan has a note on it
 		case err != nil:
-			l.server.note(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
-				k.Child, k.Parent, err), SQL: k.orphans()})
+			l.server.addNote(snapshot.Note{Text: fmt.Sprintf("it was not checked that all rows of %s have their parent in %s: %s",
+				k.Child, k.Parent, err), SQL: k.countOrphansSQL()})
 		case rows > 0:
-			l.server.note(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.Child, k.Parent, rows), SQL: k.orphans()})
+			l.server.addNote(snapshot.Note{Text: fmt.Sprintf("rows of %s without their parent in %s: %d", k.Child, k.Parent, rows),
+				SQL: k.countOrphansSQL()})
 		}
 	}
 }

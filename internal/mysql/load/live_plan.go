@@ -18,7 +18,7 @@ import (
 type placement struct {
 	Part      restore.Selection `json:"part"`
 	Databases []string          `json:"databases"` // statements that create those that are missing
-	Moves     []move            `json:"moves"`
+	Moves     []tableMove       `json:"moves"`
 	// Neighbours are the other tables that are locked meanwhile: parents, children, and tables that were renamed by hand.
 	Neighbours []snapshot.TableID `json:"neighbours"`
 	Before     []step             `json:"before"`
@@ -35,8 +35,8 @@ type placement struct {
 	keys []foreignKey                        // all that have a restored table at one end and another table at the other
 }
 
-// move takes a table from its work database to its place. Kept is the new name of the table that is there, if one is.
-type move struct {
+// tableMove takes a table from its work database to its place. Kept is the new name of the table that is there, if one is.
+type tableMove struct {
 	Work snapshot.TableID `json:"work"`
 	To   snapshot.TableID `json:"to"`
 	Kept snapshot.TableID `json:"kept,omitzero"`
@@ -51,8 +51,8 @@ type step struct {
 	Done uint16 `json:"done,omitempty"`
 }
 
-// rename returns the one RENAME TABLE that moves all tables into place.
-func (p *placement) rename() string {
+// renameStatement returns the one RENAME TABLE that moves all tables into place.
+func (p *placement) renameStatement() string {
 	var away, in []string
 	for _, m := range p.Moves {
 		if m.Kept.Name != "" {
@@ -82,10 +82,10 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
 		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
 		successor: map[snapshot.TableID]snapshot.TableID{}, keptAs: map[snapshot.TableID]snapshot.TableID{}, given: map[ownedName]bool{}}
-	if err := p.read(); err != nil {
+	if err := p.parseJob(); err != nil {
 		return nil, err
 	}
-	if err := checkFree(sortedIDs(p.restored), part, live.isView); err != nil {
+	if err := checkNamesFree(sortedIDs(p.restored), part, live.isView); err != nil {
 		return nil, err
 	}
 	if err := p.checkCopy(); err != nil {
@@ -96,9 +96,9 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 		return nil, err
 	}
 	for _, former := range sortedIDs(p.successor) {
-		p.noteLater(former, p.successor[former])
+		p.noteLostChanges(former, p.successor[former])
 	}
-	p.retire()
+	p.detachReplaced()
 	if err := p.repointChildren(); err != nil {
 		return nil, err
 	}
@@ -108,12 +108,12 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 		p.planTriggers(t.ID())
 	}
 	p.planObjects()
-	p.noteRelatives()
+	p.noteRelatedTables()
 	return p.placement, nil
 }
 
-// checkFree refuses to restore tables to names that are taken, unless the selection replaces tables.
-func checkFree(tables []snapshot.TableID, part restore.Selection, isView map[snapshot.TableID]bool) error {
+// checkNamesFree refuses to restore tables to names that are taken, unless the selection replaces tables.
+func checkNamesFree(tables []snapshot.TableID, part restore.Selection, isView map[snapshot.TableID]bool) error {
 	var taken []snapshot.TableID
 	for _, id := range tables {
 		to := part.Destination(id)
@@ -129,8 +129,8 @@ func checkFree(tables []snapshot.TableID, part restore.Selection, isView map[sna
 	return nil
 }
 
-// read parses the job's tables and finds their triggers.
-func (p *planner) read() (err error) {
+// parseJob parses the job's tables and finds their triggers.
+func (p *planner) parseJob() (err error) {
 	for _, t := range p.job.Schema.Tables {
 		if p.restored[t.ID()], err = parseDefinition(t.Create); err != nil {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
@@ -162,16 +162,16 @@ func (p *planner) planMoves(now time.Time) {
 	for i, d := range p.job.Schema.Databases {
 		work[d.Name] = workDatabase(i + 1)
 		if to := p.Part.Destination(snapshot.TableID{Database: d.Name}).Database; !slices.Contains(p.live.databases, to) {
-			p.Databases = append(p.Databases, databaseAs(d, to))
+			p.Databases = append(p.Databases, createDatabaseAs(d, to))
 		}
 	}
 	taken := maps.Clone(p.live.isView)
 	for _, t := range p.job.Schema.Tables {
 		to := p.Part.Destination(t.ID())
-		m := move{Work: snapshot.TableID{Database: work[t.Database], Name: to.Name}, To: to}
+		m := tableMove{Work: snapshot.TableID{Database: work[t.Database], Name: to.Name}, To: to}
 		if _, there := p.live.isView[to]; there {
 			// The name leaves room for _ibfk_N, which the server appends for the keys that it has named.
-			base := shortened(to.Name, 26) + "_replaced_" + now.UTC().Format("20060102_150405")
+			base := truncate(to.Name, 26) + "_replaced_" + now.UTC().Format("20060102_150405")
 			m.Kept = snapshot.TableID{Database: to.Database, Name: base}
 			for n := 2; hasKey(taken, m.Kept); n++ {
 				m.Kept.Name = fmt.Sprintf("%s_%d", base, n)
@@ -197,7 +197,7 @@ func (p *planner) findRenamed() error {
 	}
 	heirs := map[snapshot.TableID]snapshot.TableID{}
 	for _, id := range sortedIDs(p.restored) {
-		for _, name := range p.namesOf(id) {
+		for _, name := range p.ownedNamesOf(id) {
 			if o, there := p.live.owners[name]; there {
 				heirs[o.table] = id
 			}
@@ -217,15 +217,15 @@ func (p *planner) findRenamed() error {
 			return &restore.RenamedError{Table: id, To: heir}
 		}
 		p.successor[heir], p.keptAs[heir], p.Neighbours = id, heir, append(p.Neighbours, heir)
-		p.Moves[slices.IndexFunc(p.Moves, func(m move) bool { return m.To == id })].Former = heir
+		p.Moves[slices.IndexFunc(p.Moves, func(m tableMove) bool { return m.To == id })].Former = heir
 		p.note(fmt.Sprintf("%s is the former %s: its foreign keys and triggers are removed, and its children refer to %s again",
 			heir, id, id), "")
 	}
 	return nil
 }
 
-// namesOf returns the names of a restored table's foreign keys, checks and triggers.
-func (p *planner) namesOf(id snapshot.TableID) (names []ownedName) {
+// ownedNamesOf returns the names of a restored table's foreign keys, checks and triggers.
+func (p *planner) ownedNamesOf(id snapshot.TableID) (names []ownedName) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
 		names = append(names, ownedAs(kindForeignKey, id.Database, k.Name))
 	}
@@ -259,14 +259,14 @@ func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
 	return found, there
 }
 
-// retire plans to drop the foreign keys and triggers of the replaced tables. The keys would still restrict or cascade changes of
+// detachReplaced plans to drop the foreign keys and triggers of the replaced tables. The keys would still restrict or cascade changes of
 // the parents, and the restored tables need the names.
-func (p *planner) retire() {
+func (p *planner) detachReplaced() {
 	for _, id := range sortedIDs(p.keptAs) {
 		kept := p.keptAs[id]
 		for _, k := range foreignKeys(id, p.live.definitions[id]) {
 			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNothingToDrop,
-				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(followed(k.Name, "_ibfk_", id, kept)))})
+				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(nameAfterRename(k.Name, "_ibfk_", id, kept)))})
 			p.Neighbours = append(p.Neighbours, k.Parent)
 			k.Child = p.successor[id]
 			if parent, replaced := p.successor[k.Parent]; replaced {
@@ -275,10 +275,10 @@ func (p *planner) retire() {
 			then := slices.DeleteFunc(foreignKeys(k.Child, p.restored[k.Child]),
 				func(b foreignKey) bool { return !slices.Equal(b.Columns, k.Columns) })
 			if len(then) == 0 {
-				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.add())
-			} else if !slices.ContainsFunc(then, k.actsAs) {
+				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.addSQL())
+			} else if !slices.ContainsFunc(then, k.isEquivalent) {
 				p.note(fmt.Sprintf("%s loses the later form of the foreign key %s", k.Child, k.Name),
-					fmt.Sprintf(alterSQL, quoteID(k.Child), "DROP FOREIGN KEY "+sqltext.Identifier(then[0].Name))+"; "+k.add())
+					fmt.Sprintf(alterSQL, quoteID(k.Child), "DROP FOREIGN KEY "+sqltext.Identifier(then[0].Name))+"; "+k.addSQL())
 			}
 		}
 	}
@@ -299,14 +299,14 @@ func (p *planner) retire() {
 		}
 		if !slices.ContainsFunc(p.triggers[to], func(b snapshot.Object) bool { return b.Create == now.Create }) {
 			p.note(fmt.Sprintf("trigger %s.%s is dropped: %s did not have it in this form at the restored point", name.database, o.name, to),
-				inDatabase(now))
+				createWithUse(now))
 		}
 	}
 }
 
-// followed returns a constraint's name after RENAME TABLE. MySQL renames one that begins with the table's name and mark, such
+// nameAfterRename returns a constraint's name after RENAME TABLE. MySQL renames one that begins with the table's name and mark, such
 // as "_ibfk_".
-func followed(name, mark string, from, to snapshot.TableID) string {
+func nameAfterRename(name, mark string, from, to snapshot.TableID) string {
 	if rest, generated := strings.CutPrefix(name, from.Name+mark); generated {
 		return to.Name + mark + rest
 	}
@@ -326,7 +326,7 @@ func (p *planner) repointChildren() error {
 			} else if p.Part.Renames() || !hasKey(p.restored, k.Parent) {
 				continue
 			}
-			if why := k.misfit(p.live.definitions[child], p.restored[k.Parent]); why != "" {
+			if why := k.whyIncompatible(p.live.definitions[child], p.restored[k.Parent]); why != "" {
 				return fmt.Errorf("foreign key %s of %s would not fit the restored table, for %s: restore %s too, drop the key first, "+
 					"or restore the table under another name", k.Name, child, why, child)
 			}
@@ -343,20 +343,20 @@ func (p *planner) repointChildren() error {
 			}
 			p.After = append(p.After, step{Of: "table " + child.String(), Done: errNothingToDrop,
 				SQL: fmt.Sprintf(alterInPlace, quoteID(child), strings.Join(changes, ", "))})
-			p.addKey(k)
+			p.planAddForeignKey(k)
 		}
 	}
 	for _, k := range p.childKeysInBackup() {
 		if _, there := p.liveKey(k); !there && !p.Part.Renames() && hasKey(p.live.isView, k.Child) {
-			p.note(fmt.Sprintf("%s referred to %s at the restored point, and has lost that foreign key since", k.Child, k.Parent), k.add())
+			p.note(fmt.Sprintf("%s referred to %s at the restored point, and has lost that foreign key since", k.Child, k.Parent), k.addSQL())
 		}
 	}
 	return nil
 }
 
-func (p *planner) addKey(k foreignKey) {
+func (p *planner) planAddForeignKey(k foreignKey) {
 	p.After = append(p.After, step{Of: "foreign key " + k.Name + " of " + k.Child.String(), Done: errKeyNameTaken,
-		SQL: fmt.Sprintf(alterInPlace, quoteID(k.Child), k.clause())})
+		SQL: fmt.Sprintf(alterInPlace, quoteID(k.Child), k.addClause())})
 	p.Neighbours = append(p.Neighbours, k.Child, k.Parent)
 	if !p.Part.Renames() && hasKey(p.restored, k.Child) != hasKey(p.restored, k.Parent) {
 		p.keys = append(p.keys, k)
@@ -372,7 +372,7 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 			p.given[owned] = true
 			break
 		}
-		free = fmt.Sprintf("%s_%d", shortened(name, 60), n)
+		free = fmt.Sprintf("%s_%d", truncate(name, 60), n)
 	}
 	if free != name && !p.Part.Renames() {
 		p.note(fmt.Sprintf("%s %s of %s is named %s, for another table has that name", strings.ToLower(kind), name, table, free), "")
@@ -382,7 +382,7 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 
 // planWorkTable defines a table in its work database, with checks whose names are free where it goes. A check cannot be added or
 // renamed later without copying the table, so a replaced table gives up one whose name is needed.
-func (p *planner) planWorkTable(t snapshot.Table, m move) {
+func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
 	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
 	for i, item := range d.items {
@@ -390,10 +390,10 @@ func (p *planner) planWorkTable(t snapshot.Table, m move) {
 		if name == "" {
 			continue
 		}
-		name = p.freeName(kindCheck, m.To, shortened(followed(name, "_chk_", id, m.To), 64))
+		name = p.freeName(kindCheck, m.To, truncate(nameAfterRename(name, "_chk_", id, m.To), 64))
 		d.items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " " + rest
 		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
-			followed(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
+			nameAfterRename(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
 			p.Before = append(p.Before, step{Of: "table " + o.table.String(), Done: errNoCheck,
 				SQL: fmt.Sprintf(alterSQL, quoteID(o.table), "DROP CHECK "+sqltext.Identifier(o.name))})
 		}
@@ -407,23 +407,23 @@ func (p *planner) planWorkTable(t snapshot.Table, m move) {
 func (p *planner) planForeignKeys(id snapshot.TableID) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
 		k.Child = p.Part.Destination(id)
-		k.Name = p.freeName(kindForeignKey, k.Child, shortened(followed(k.Name, "_ibfk_", id, k.Child), 64))
+		k.Name = p.freeName(kindForeignKey, k.Child, truncate(nameAfterRename(k.Name, "_ibfk_", id, k.Child), 64))
 		switch {
 		case hasKey(p.restored, k.Parent):
 			k.Parent = p.Part.Destination(k.Parent)
 		case p.Part.Renames():
-			p.note(fmt.Sprintf("the copy %s has no foreign key to %s, so that it does not restrict that table", k.Child, k.Parent), k.add())
+			p.note(fmt.Sprintf("the copy %s has no foreign key to %s, so that it does not restrict that table", k.Child, k.Parent), k.addSQL())
 			continue
 		case !hasKey(p.live.isView, k.Parent):
 			p.note(fmt.Sprintf("%s refers to %s, which this server does not have: it takes no rows that refer to it until that table is "+
 				"restored too", k.Child, k.Parent), "")
 		case hasKey(p.live.definitions, k.Parent):
-			if why := k.misfit(p.restored[id], p.live.definitions[k.Parent]); why != "" {
-				p.lack("foreign key "+k.Name+" of "+k.Child.String(), why, k.add())
+			if why := k.whyIncompatible(p.restored[id], p.live.definitions[k.Parent]); why != "" {
+				p.noteSkipped("foreign key "+k.Name+" of "+k.Child.String(), why, k.addSQL())
 				continue
 			}
 		}
-		p.addKey(k)
+		p.planAddForeignKey(k)
 	}
 }
 
@@ -433,7 +433,7 @@ func (p *planner) planTriggers(id snapshot.TableID) {
 	for _, o := range p.triggers[id] {
 		o = triggerAs(o, p.freeName(kindTrigger, to, o.Name), to)
 		if p.Part.As.Name != "" {
-			p.note(fmt.Sprintf("the copy %s has no trigger %s, so that a change of it changes nothing else", to, o.Name), inDatabase(o))
+			p.note(fmt.Sprintf("the copy %s has no trigger %s, so that a change of it changes nothing else", to, o.Name), createWithUse(o))
 			continue
 		}
 		o.DatabaseCollation = "" // the database cannot be altered while tables are locked
@@ -446,14 +446,14 @@ func (p *planner) note(text, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Text: text, SQL: strings.ToValidUTF8(statement, "?")})
 }
 
-// lack notes an object that the server would refuse, so that the restore will be incomplete.
-func (p *planner) lack(what, why, statement string) {
+// noteSkipped notes an object that the server would refuse, so that the restore will be incomplete.
+func (p *planner) noteSkipped(what, why, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Of: what, Differs: true, Text: what + " cannot be made: " + why,
 		SQL: strings.ToValidUTF8(statement, "?")})
 }
 
-// inDatabase returns USE and the object's CREATE statement, for an operator to run.
-func inDatabase(o snapshot.Object) string {
+// createWithUse returns USE and the object's CREATE statement, for an operator to run.
+func createWithUse(o snapshot.Object) string {
 	return "USE " + sqltext.Identifier(o.Database) + "; " + o.Create
 }
 

@@ -15,15 +15,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// portionBytes and portionRows limit a batch: the rows of one transaction on a server in use. Other commits wait while it is written
+// batchBytes and batchRows limit a batch: the rows of one transaction on a server in use. Other commits wait while it is written
 // to the binary log and acknowledged, so it is small.
 const (
-	portionBytes = 256 << 10
-	portionRows  = 2000
+	batchBytes = 256 << 10
+	batchRows  = 2000
 )
 
-// inPortions passes rows to use, one batch at a time. A batch can be read more than once.
-func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
+// inBatches passes rows to use, one batch at a time. A batch can be read more than once.
+func inBatches(rows restore.Rows, use func(portion restore.Rows) error) error {
 	var held []byte
 	count := 0
 	flush := func() error {
@@ -35,7 +35,7 @@ func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
 		return err
 	}
 	err := rows(func(row []byte) error {
-		if count == portionRows || len(held)+len(row) > portionBytes {
+		if count == batchRows || len(held)+len(row) > batchBytes {
 			if err := flush(); err != nil {
 				return err
 			}
@@ -49,15 +49,15 @@ func inPortions(rows restore.Rows, use func(portion restore.Rows) error) error {
 	return flush()
 }
 
-// putPortions inserts rows in small transactions. replace is "" or "REPLACE ".
-func (s *Server) putPortions(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
-	return s.asComputed(ctx, cn, t, func() error {
-		return inPortions(rows, func(portion restore.Rows) error { return s.infile(ctx, cn, replace, quoteID(t.ID()), t, portion) })
+// insertBatches inserts rows in small transactions. replace is "" or "REPLACE ".
+func (s *Server) insertBatches(ctx context.Context, cn *sql.Conn, replace string, t snapshot.Table, rows restore.Rows) error {
+	return s.inSourceZone(ctx, cn, t, func() error {
+		return inBatches(rows, func(portion restore.Rows) error { return s.loadRows(ctx, cn, replace, quoteID(t.ID()), t, portion) })
 	})
 }
 
-// deletePortions deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
-func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
+// deleteBatches deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
+func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
 	doomed := sqltext.Identifier(t.Database, "failoverd_doomed_keys")
 	join := keyJoinOf(t, doomed)
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
@@ -66,8 +66,8 @@ func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 	if err := exec(ctx, cn, join.create); err != nil {
 		return err
 	}
-	err := inPortions(deletes, func(portion restore.Rows) error {
-		if err := s.infile(ctx, cn, "", doomed, join.keys, portion); err != nil {
+	err := inBatches(deletes, func(portion restore.Rows) error {
+		if err := s.loadRows(ctx, cn, "", doomed, join.keys, portion); err != nil {
 			return err
 		}
 		return conn.Exec(ctx, cn, join.delete, fmt.Sprintf(emptyKeysSQL, doomed))
@@ -80,18 +80,18 @@ func (s *Server) deletePortions(ctx context.Context, cn *sql.Conn, t snapshot.Ta
 
 // insertLines loads rows with one INSERT or REPLACE that has the effect of LOAD DATA with these fields and SET clause. LOAD DATA LOCAL
 // needs local_infile, which a restore must not change on a server in use.
-func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *feed) (
+func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *rowFeed) (
 	result sql.Result, given int64, err error) {
 	verb := "INSERT"
 	if replace != "" {
 		verb = "REPLACE"
 	}
-	columns, values := valuesOf(fields, set)
+	columns, values := insertTemplate(fields, set)
 	statement := fmt.Appendf(nil, insertSQL, verb, table, strings.Join(columns, ", "))
 	var line []byte
 	var large [][]byte
 	err = f.rows(func(row []byte) (err error) {
-		if line, err = f.text.append(line[:0], row); err != nil {
+		if line, err = f.text.appendRow(line[:0], row); err != nil {
 			return err
 		}
 		if given++; given > 1 {
@@ -102,8 +102,8 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 			statement = append(statement, v.before...)
 			switch {
 			case v.field < 0:
-			case len(line) > portionBytes && len(texts[v.field]) > literalBytes:
-				statement, large = append(statement, parameterSQL...), append(large, unescaped(texts[v.field]))
+			case len(line) > batchBytes && len(texts[v.field]) > maxLiteralBytes:
+				statement, large = append(statement, parameterSQL...), append(large, unescapeField(texts[v.field]))
 			default:
 				statement = appendLiteral(statement, texts[v.field])
 			}
@@ -124,8 +124,8 @@ func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set 
 	return result, given, conn.WithoutValues(err)
 }
 
-// literalBytes is the longest field of a large row that is sent as a literal. Longer ones are sent as parameters.
-const literalBytes = 256
+// maxLiteralBytes is the longest field of a large row that is sent as a literal. Longer ones are sent as parameters.
+const maxLiteralBytes = 256
 
 // execWithValues runs a prepared statement. The driver sends large values unencoded in their own packets, so max_allowed_packet limits each
 // value, not their sum or their hexadecimal form.
@@ -155,8 +155,8 @@ type valuePart struct {
 	field  int
 }
 
-// valuesOf turns the field list and the SET clause of LOAD DATA into the columns of an INSERT and the pattern of its rows.
-func valuesOf(fields, set string) (columns []string, parts []valuePart) {
+// insertTemplate turns the field list and the SET clause of LOAD DATA into the columns of an INSERT and the pattern of its rows.
+func insertTemplate(fields, set string) (columns []string, parts []valuePart) {
 	variables := map[string]int{}
 	var values []string
 	for i, field := range splitList(fields) {
@@ -181,10 +181,10 @@ func valuesOf(fields, set string) (columns []string, parts []valuePart) {
 	return columns, append(parts, valuePart{rest, -1})
 }
 
-// unescapes undoes appendEscaped.
-var unescapes = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`, "\x00")
+// fieldUnescaper undoes appendEscaped.
+var fieldUnescaper = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`, "\x00")
 
-func unescaped(field []byte) []byte { return []byte(unescapes.Replace(string(field))) }
+func unescapeField(field []byte) []byte { return []byte(fieldUnescaper.Replace(string(field))) }
 
 // appendLiteral writes a field of LOAD DATA as a binary string, which the server converts as it would the field. Both have the
 // same escapes. Bytes that are not UTF-8 go in hexadecimal, for the server warns of them in a statement.
@@ -193,7 +193,7 @@ func appendLiteral(dst, field []byte) []byte {
 	case string(field) == `\N`:
 		return append(dst, "NULL"...)
 	case !utf8.Valid(field):
-		dst = hex.AppendEncode(append(dst, "_binary X'"...), unescaped(field))
+		dst = hex.AppendEncode(append(dst, "_binary X'"...), unescapeField(field))
 	default:
 		dst = append(append(dst, "_binary'"...), bytes.ReplaceAll(field, []byte("'"), []byte("''"))...)
 	}

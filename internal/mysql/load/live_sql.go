@@ -65,13 +65,13 @@ const (
 	parameterSQL   = "CAST(? AS BINARY)"
 	packetLimitSQL = "SELECT @@SESSION.max_allowed_packet"
 	emptyKeysSQL   = `DELETE FROM %s`
-	// impatientSQL is the least that the server takes. Others queue behind a session that waits for a table.
-	impatientSQL  = "SET lock_wait_timeout = 1"
-	patientSQL    = "SET lock_wait_timeout = 60"
-	lockTablesSQL = "LOCK TABLES %s WRITE"
-	unlockSQL     = "UNLOCK TABLES"
-	renameSQL     = "RENAME TABLE %s"
-	alterInPlace  = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
+	// shortLockWaitSQL is the least that the server takes. Others queue behind a session that waits for a table.
+	shortLockWaitSQL  = "SET lock_wait_timeout = 1"
+	normalLockWaitSQL = "SET lock_wait_timeout = 60"
+	lockTablesSQL     = "LOCK TABLES %s WRITE"
+	unlockSQL         = "UNLOCK TABLES"
+	renameSQL         = "RENAME TABLE %s"
+	alterInPlace      = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
 )
 
 // The server's errors that a restore into a server in use does something about.

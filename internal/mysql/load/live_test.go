@@ -29,7 +29,7 @@ type undoing struct {
 
 func chosen(t *testing.T, store object.Store, codec *snapshot.Codec) restore.Choice {
 	t.Helper()
-	repository := &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "one", Store: store}}}
+	repository := &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "one", Store: store}}}
 	choice, err := restore.Choose(t.Context(), repository, restore.Wanted{SnapshotOnly: true})
 	require.NoError(t, err)
 	return choice
@@ -113,7 +113,7 @@ func (u undoing) assertWhole(t *testing.T, nextID string) {
 	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
 }
 
-func TestARestoredTableReplacesADamagedOneOnRequest(t *testing.T) {
+func TestLiveRestoreReplacesDamagedTableOnRequest(t *testing.T) {
 	u := shopInUse(t)
 	before := words(t, u.Server, executedSQL)
 	_, err := u.restore(t.Context(), orders(false))
@@ -135,7 +135,7 @@ func TestARestoredTableReplacesADamagedOneOnRequest(t *testing.T) {
 	assert.Contains(t, notes, "rows of a.item without their parent in a.orders: 1")
 }
 
-func TestARestoredTableTakesOverFromOneThatWasRenamed(t *testing.T) {
+func TestLiveRestoreTakesOverFromRenamedTable(t *testing.T) {
 	u := shopInUse(t)
 	do(t, u.Server, "RENAME TABLE a.orders TO a.purchases")
 	_, err := u.restore(t.Context(), orders(false))
@@ -146,7 +146,7 @@ func TestARestoredTableTakesOverFromOneThatWasRenamed(t *testing.T) {
 	u.assertWhole(t, "8")
 }
 
-func TestADroppedTableAndADroppedDatabaseComeBack(t *testing.T) {
+func TestLiveRestoreRecreatesDroppedTableAndDatabase(t *testing.T) {
 	u := shopInUse(t)
 	do(t, u.Server, "DROP DATABASE a")
 	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}})
@@ -166,7 +166,7 @@ func TestADroppedTableAndADroppedDatabaseComeBack(t *testing.T) {
 	u.assertWhole(t, "2")
 }
 
-func TestACopyUnderAnotherNameLeavesTheOriginalAlone(t *testing.T) {
+func TestLiveRestoreUnderNewNameLeavesOriginalUnchanged(t *testing.T) {
 	u := shopInUse(t)
 	before, part := u.ties(t, "a"), orders(false)
 	part.As = snapshot.TableID{Database: "a", Name: "then"}
@@ -185,7 +185,7 @@ func TestACopyUnderAnotherNameLeavesTheOriginalAlone(t *testing.T) {
 	assert.Equal(t, []string{"DISABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'b'"))
 }
 
-func TestALongTransactionIsWaitedForWithoutStallingOthers(t *testing.T) {
+func TestLiveRestoreAwaitsLongTransactionWithoutBlockingClients(t *testing.T) {
 	u := shopInUse(t)
 	long, err := u.DB().BeginTx(t.Context(), nil)
 	require.NoError(t, err)
@@ -231,7 +231,7 @@ func (k killedLive) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	})
 }
 
-func TestAKilledRestoreIsCompletedByTheNext(t *testing.T) {
+func TestLiveRestoreCompletesKilledEarlierRestore(t *testing.T) {
 	u := shopInUse(t)
 	want := u.ties(t, "a")
 	for _, steps := range []int{-1, 0, 5, 99} {
@@ -251,7 +251,7 @@ func TestAKilledRestoreIsCompletedByTheNext(t *testing.T) {
 	u.assertWhole(t, "8")
 }
 
-func TestAPartArrivesInSmallTransactionsAndOnlyAtAMaster(t *testing.T) {
+func TestLiveRestoreUsesSmallTransactionsAndRequiresMaster(t *testing.T) {
 	source, target := servers(t)
 	h := many(t)
 	part := restore.Selection{Tables: []snapshot.TableID{{Database: "d", Name: "many"}}}
@@ -292,7 +292,7 @@ func horrorsSurviveInUse(t *testing.T, s *testenv.Server, store object.Store, co
 	}
 }
 
-func TestADatabaseIsRenamedInNamesAlone(t *testing.T) {
+func TestDatabaseCopyRewritesNamesButNotStringsOrComments(t *testing.T) {
 	members := map[string]bool{"orders": true, "shop": true}
 	for statement, want := range map[string]string{
 		"select `shop`.`shop`.`id`, shop.id from shop.Orders": "select `old`.`shop`.`id`, shop.id from `old`.Orders",

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 )
 
-func TestOneRestoreAtATime(t *testing.T) {
+func TestLockAllowsOneRestorePerServer(t *testing.T) {
 	_, target := servers(t)
 	cfg := mysql.Config{Addr: target.Addr(), Account: loader}
 	for range 2 {

@@ -10,42 +10,42 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// statementFor returns the CREATE TABLE for t after which SHOW CREATE TABLE prints this definition.
-func (d definition) statementFor(t snapshot.Table) string {
-	d = d.inheriting()
+// createStatement returns the CREATE TABLE for t after which SHOW CREATE TABLE prints this definition.
+func (d definition) createStatement(t snapshot.Table) string {
+	d = d.withInheritedCollation()
 	d.items = slices.Clone(d.items)
 	for i, item := range d.items {
 		if strings.Contains(item, "?") || len(t.Members) > 0 {
-			d.items[i] = withTrueMembers(item, t)
+			d.items[i] = withExactMembers(item, t)
 		}
 	}
 	return d.String()
 }
 
-// withTrueMembers corrects the ENUM or SET members in a column definition that SHOW CREATE TABLE prints inexactly (see snapshot.Members).
+// withExactMembers corrects the ENUM or SET members in a column definition that SHOW CREATE TABLE prints inexactly (see snapshot.Members).
 // Other items are returned unchanged.
-func withTrueMembers(item string, t snapshot.Table) string {
+func withExactMembers(item string, t snapshot.Table) string {
 	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
 	if len(tokens) == 0 || tokens[0].Kind != sqltext.QuotedName {
 		return item
 	}
-	shown, rest := sqltext.Members(tokens[1:])
+	shown, rest := sqltext.EnumMembers(tokens[1:])
 	known, _ := t.MembersOf(tokens[0].Name())
 	if len(known.Hex) != len(shown) {
-		return withFittingDefault(item, shown, rest, tokens[1].Is("set"))
+		return withValidDefault(item, shown, rest, tokens[1].Is("set"))
 	}
 	for i, member := range slices.Backward(shown) {
-		if !sqltext.ShowsMember(member, known.Hex[i]) {
+		if !sqltext.MemberEqualsHex(member, known.Hex[i]) {
 			item = replaceToken(item, member, "x'"+known.Hex[i]+"'")
 		}
 	}
 	return item
 }
 
-// withFittingDefault repairs an ENUM or SET column whose exact members are unknown. MySQL prints a default with four-byte characters
+// withValidDefault repairs an ENUM or SET column whose exact members are unknown. MySQL prints a default with four-byte characters
 // exactly, in hexadecimal, and refuses it unless it is a member. If each value of the default matches only one member, that member is
 // recovered from it. Otherwise the default loses these characters too, because a guess would give rows another member's value.
-func withFittingDefault(item string, shown, rest []sqltext.Token, isSet bool) string {
+func withValidDefault(item string, shown, rest []sqltext.Token, isSet bool) string {
 	at := slices.IndexFunc(rest, func(t sqltext.Token) bool { return t.Is("DEFAULT") })
 	if at < 0 || at+1 == len(rest) {
 		return item
@@ -61,21 +61,21 @@ func withFittingDefault(item string, shown, rest []sqltext.Token, isSet bool) st
 	}
 	mended := item
 	for _, member := range slices.Backward(shown) {
-		i := slices.IndexFunc(chosen, func(c string) bool { return asShown(c) == member.Text })
+		i := slices.IndexFunc(chosen, func(c string) bool { return printedMember(c) == member.Text })
 		if i < 0 {
 			continue
 		}
 		if slices.ContainsFunc(shown, func(other sqltext.Token) bool { return other.Text == member.Text && other.At != member.At }) {
-			return replaceToken(item, rest[at+1], asShown(string(value)))
+			return replaceToken(item, rest[at+1], printedMember(string(value)))
 		}
 		mended = replaceToken(mended, member, "x'"+hex.EncodeToString([]byte(chosen[i]))+"'")
 	}
 	return mended
 }
 
-// asShown returns an ENUM or SET member as SHOW CREATE TABLE prints it, with "?" for each four-byte character.
-func asShown(member string) string {
-	return sqltext.Member(strings.Map(func(r rune) rune {
+// printedMember returns an ENUM or SET member as SHOW CREATE TABLE prints it, with "?" for each four-byte character.
+func printedMember(member string) string {
+	return sqltext.QuoteMember(strings.Map(func(r rune) rune {
 		if utf8.RuneLen(r) == utf8.UTFMax {
 			return '?'
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestFourByteMembersAreRestoredOrNamed(t *testing.T) {
+func TestFourByteEnumMembersAreRestoredOrReported(t *testing.T) {
 	source, target := servers(t)
 	copier := mysql.Account{User: "copier", Password: "copier"}
 	do(t, source, dump.Grants(copier)...)
@@ -84,11 +84,11 @@ func TestFourByteMembersAreRestoredOrNamed(t *testing.T) {
 	})
 }
 
-func TestAmbiguousDefaultGivesNoMemberBack(t *testing.T) {
-	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withTrueMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
+func TestEnumMemberIsNotGuessedFromAmbiguousDefault(t *testing.T) {
+	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withExactMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
 }
 
-func TestDeltaDeletesByNumberWhereMembersReadAlike(t *testing.T) {
+func TestDeltaDeletesByEnumNumberWhenMembersPrintTheSame(t *testing.T) {
 	_, target := servers(t)
 	mysqltest.AsRoot(t, target, "SET GLOBAL read_only = OFF", "CREATE DATABASE a", "SET sql_mode = ''",
 		"CREATE TABLE a.t (r ENUM('?', '?'), id INT, PRIMARY KEY (r, id))",

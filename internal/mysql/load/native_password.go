@@ -22,13 +22,13 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	if support != variables.NativeActive {
-		s.tell(snapshot.Note{Text: lockedNativeText(accounts, support)})
+		s.notify(snapshot.Note{Text: lockedNativeText(accounts, support)})
 		return nil
 	}
 	version, err := one[string](ctx, cn, versionSQL)
 	if s.opts.Settle && !topology.ParseVersion(version).NativePasswordByDefault() &&
 		topology.ParseVersion(s.job.Version).NativePasswordByDefault() {
-		s.tell(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+
+		s.notify(snapshot.Note{Text: fmt.Sprintf("the new my.cnf has %s=ON for the accounts %s. Every server that replicates from this one "+
 			"needs that option too", variables.NativePassword, variables.AccountsText(accounts))})
 	}
 	return err
@@ -39,7 +39,7 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 func (w *scriptWriter) checkNativePassword(logged []string) {
 	accounts := nativeAccounts(w.job.Schema)
 	for _, support := range []variables.NativeSupport{variables.NativeDisabled, variables.NativeRemoved} {
-		is := variables.NativeSupportSQL + " = " + sqltext.Line(string(support))
+		is := variables.NativeSupportSQL + " = " + sqltext.OneLineString(string(support))
 		if len(logged) > 0 {
 			w.expect("NOT ("+is+")", "the binary log needs "+variables.NativePassword+"; "+support.Remedy())
 		} else if len(accounts) > 0 {

@@ -20,7 +20,7 @@ import (
 // createObjects creates routines first, because views use functions, then views, triggers and events. One that fails only gets a note: it
 // may have been broken at the source, and must not stop the restore.
 func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
-	former, err := s.formerDefiners(ctx, cn)
+	former, err := s.missingDefiners(ctx, cn)
 	if err != nil {
 		return err
 	}
@@ -50,15 +50,15 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapshot.Object) error {
 	for _, o := range objects {
 		made := s.createObject(ctx, cn, o)
-		if err := s.leaveObject(o, made, isStale(s.job, o, made)); err != nil {
+		if err := s.noteObjectFailure(o, made, isStale(s.job, o, made)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *Server) leaveObject(o snapshot.Object, err error, stale bool) error {
-	return s.leaveStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+awake(o), err, stale)
+func (s *Server) noteObjectFailure(o snapshot.Object, err error, stale bool) error {
+	return s.noteFailureOrStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+createSQLOf(o), err, stale)
 }
 
 // createViews creates views in rounds, because views may depend on each other. Those that never succeed are tried with stub tables, or
@@ -77,12 +77,12 @@ func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot
 		if len(waiting) == len(views) {
 			stale := staleViews(s.job, waiting, reasons)
 			for i, v := range waiting {
-				if err := s.createBroken(ctx, cn, v); err == nil {
+				if err := s.createBrokenView(ctx, cn, v); err == nil {
 					continue
 				} else if conn.ErrorNumber(err) == 0 {
 					return err
 				}
-				if err := s.leaveObject(v, reasons[i], stale[i]); err != nil {
+				if err := s.noteObjectFailure(v, reasons[i], stale[i]); err != nil {
 					return err
 				}
 			}
@@ -101,15 +101,15 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	if err := execf(ctx, cn, dropSQL, strings.ToUpper(o.Kind), sqltext.Identifier(o.Name)); err != nil {
 		return err
 	}
-	restore, err := collate(ctx, cn, o)
+	restore, err := switchCollation(ctx, cn, o)
 	if err != nil {
 		return err
 	}
-	made := exec(ctx, cn, makerSession(o, s.job.At))
+	made := exec(ctx, cn, creatorSettings(o, s.job.At))
 	if made == nil {
-		made = exec(ctx, cn, awake(o))
+		made = exec(ctx, cn, createSQLOf(o))
 	}
-	if err := exec(ctx, cn, oursSQL); err != nil {
+	if err := exec(ctx, cn, resetSessionSQL); err != nil {
 		return err
 	}
 	if restore != "" {
@@ -120,20 +120,20 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	return made
 }
 
-// makerSession returns the SET statement for the session settings that an object was created with. It also sets the session's timestamp,
+// creatorSettings returns the SET statement for the session settings that an object was created with. It also sets the session's timestamp,
 // unless now is zero.
-func makerSession(o snapshot.Object, now time.Time) string {
+func creatorSettings(o snapshot.Object, now time.Time) string {
 	timestamp := "DEFAULT"
 	if !now.IsZero() {
 		timestamp = fmt.Sprintf("%.6f", float64(now.UnixMicro())/1e6)
 	}
-	return fmt.Sprintf(clientsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
+	return fmt.Sprintf(creatorSettingsSQL, o.SQLMode, cmp.Or(o.Charset, "utf8mb4"), cmp.Or(o.Collation, "utf8mb4_0900_ai_ci"),
 		cmp.Or(o.TimeZone, "+00:00"), timestamp)
 }
 
-// awake returns an object's CREATE statement. An event that is only disabled on the replica gets its status at the master, if that is
+// createSQLOf returns an object's CREATE statement. An event that is only disabled on the replica gets its status at the master, if that is
 // known. No event runs while the server is read-only.
-func awake(o snapshot.Object) string {
+func createSQLOf(o snapshot.Object) string {
 	status := " ENABLE"
 	switch {
 	case !o.Asleep || o.AtMaster == snapshot.EventUnknown:
@@ -149,9 +149,9 @@ func awake(o snapshot.Object) string {
 	return o.Create
 }
 
-// collate sets the database's collation to the one it had when the object was created, because MySQL stores that with the
+// switchCollation sets the database's collation to the one it had when the object was created, because MySQL stores that with the
 // object. It returns the statement that undoes this.
-func collate(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo string, err error) {
+func switchCollation(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo string, err error) {
 	if o.DatabaseCollation == "" {
 		return "", nil
 	}
@@ -173,20 +173,20 @@ func collate(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo string,
 	return undo, exec(ctx, cn, do)
 }
 
-// definer matches the DEFINER of a CREATE statement.
-var definer = regexp.MustCompile("^CREATE (?:ALGORITHM=\\w+ )?DEFINER=`((?:[^`]|``)*)`@`((?:[^`]|``)*)` ")
+// definerClause matches the DEFINER of a CREATE statement.
+var definerClause = regexp.MustCompile("^CREATE (?:ALGORITHM=\\w+ )?DEFINER=`((?:[^`]|``)*)`@`((?:[^`]|``)*)` ")
 
-// formerDefiners returns the definers that exist neither in the snapshot nor on the server. A view on such a definer's view can only be
+// missingDefiners returns the definers that exist neither in the snapshot nor on the server. A view on such a definer's view can only be
 // created while that account exists with read access. The caller drops them afterwards, so no account of the server's own is returned.
-func (s *Server) formerDefiners(ctx context.Context, cn *sql.Conn) (names []string, err error) {
+func (s *Server) missingDefiners(ctx context.Context, cn *sql.Conn) (names []string, err error) {
 	for _, o := range s.job.Schema.Objects {
-		m := definer.FindStringSubmatch(o.Create)
+		m := definerClause.FindStringSubmatch(o.Create)
 		if m == nil {
 			continue
 		}
 		user, host := strings.ReplaceAll(m[1], "``", "`"), strings.ReplaceAll(m[2], "``", "`")
 		name := quoteAccount(user, host)
-		if s.has(user+"@"+host) || slices.Contains(names, name) {
+		if s.hasAccount(user+"@"+host) || slices.Contains(names, name) {
 			continue
 		}
 		if there, err := one[int](ctx, cn, ownAccountSQL, user, host); err != nil {
@@ -198,18 +198,18 @@ func (s *Server) formerDefiners(ctx context.Context, cn *sql.Conn) (names []stri
 	return names, nil
 }
 
-// SleepingEvents returns a note on the events of a restored server that stay disabled because they were replicated. These are events whose
+// DisabledEvents returns a note on the events of a restored server that stay disabled because they were replicated. These are events whose
 // status at the master the snapshot does not know, and those created or altered after it.
-func SleepingEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Note, err error) {
+func DisabledEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, Options{}, func(_ *Server, cn *sql.Conn) (err error) {
-		notes, err = sleepingEvents(ctx, cn)
+		notes, err = disabledEvents(ctx, cn)
 		return err
 	})
 	return notes, err
 }
 
-func sleepingEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error) {
-	wake, err := conn.Column[string](ctx, q, sleepingEventsSQL)
+func disabledEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error) {
+	wake, err := conn.Column[string](ctx, q, enableEventsSQL)
 	if err != nil || len(wake) == 0 {
 		return nil, err
 	}

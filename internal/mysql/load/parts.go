@@ -14,17 +14,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// made are the kinds of snapshot.Part that a restore creates, because tables and accounts need them. Others, such as a thread
+// createdPartKinds are the kinds of snapshot.Part that a restore creates, because tables and accounts need them. Others, such as a thread
 // pool or a password policy, are left to the operator.
-var made = []string{"authentication plugin", "ftparser plugin", "library function", "server", "spatial reference system"}
+var createdPartKinds = []string{"authentication plugin", "ftparser plugin", "library function", "server", "spatial reference system"}
 
 var (
 	pluginOf       = regexp.MustCompile(`^ IDENTIFIED WITH '(\w+)'`)
 	serverPassword = regexp.MustCompile(`PASSWORD '(?:[^'\\]|''|\\.)*'`)
 )
 
-// makeParts creates the plugins, loadable functions, federated servers and spatial reference systems that accounts and tables need.
-func (s *Server) makeParts(ctx context.Context, cn *sql.Conn) error {
+// createParts creates the plugins, loadable functions, federated servers and spatial reference systems that accounts and tables need.
+func (s *Server) createParts(ctx context.Context, cn *sql.Conn) error {
 	there, err := conn.Column[string](ctx, cn, partsSQL)
 	if err != nil {
 		return err
@@ -44,15 +44,15 @@ func (s *Server) makeParts(ctx context.Context, cn *sql.Conn) error {
 			continue
 		}
 		err := errors.New("failoverd does not create this: create it yourself if you need it")
-		if slices.Contains(made, p.Kind) {
-			if err = hushed(exec(ctx, cn, p.Create)); err == nil {
+		if slices.Contains(createdPartKinds, p.Kind) {
+			if err = redactError(exec(ctx, cn, p.Create)); err == nil {
 				continue
 			} else if conn.ErrorNumber(err) == 0 {
 				return err
 			}
 			err = fmt.Errorf("%w. Remove that cause, then create it", err)
 		}
-		s.tell(snapshot.Note{Text: p.Kind + " " + p.Name + " is at the source and not here: " + err.Error(),
+		s.notify(snapshot.Note{Text: p.Kind + " " + p.Name + " is at the source and not here: " + err.Error(),
 			SQL: serverPassword.ReplaceAllString(p.Create, "PASSWORD '…'")})
 	}
 	return s.checkNativePassword(ctx, cn)

@@ -8,22 +8,22 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Settle persists the source's settings on a server that was restored from a physical backup, whose files hold none. The notes name
+// ApplySettings persists the source's settings on a server that was restored from a physical backup, whose files hold none. The notes name
 // the settings that the server did not get.
-func Settle(ctx context.Context, cfg mysql.Config, schema snapshot.Schema) ([]snapshot.Note, error) {
-	return settleWith(ctx, cfg, schema, Options{Settle: true})
+func ApplySettings(ctx context.Context, cfg mysql.Config, schema snapshot.Schema) ([]snapshot.Note, error) {
+	return reconcileWith(ctx, cfg, schema, Options{Settle: true})
 }
 
 // CompareSettings returns a note for each setting of the server that differs from the source's. It changes nothing.
 func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Schema) ([]snapshot.Note, error) {
-	return settleWith(ctx, cfg, schema, Options{})
+	return reconcileWith(ctx, cfg, schema, Options{})
 }
 
-// settleWith runs Server.settle on a new session with these options.
-func settleWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
+// reconcileWith runs Server.settle on a new session with these options.
+func reconcileWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
 		s.job.Schema = schema
-		err := s.settle(ctx, cn)
+		err := s.reconcileSettings(ctx, cn)
 		notes = s.notes
 		return err
 	})

@@ -20,16 +20,16 @@ var (
 // createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable notes
 // the latter.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
-	t.Create = s.plain(t.Create)
+	t.Create = s.fitEncryption(t.Create)
 	err := createTable(ctx, cn, t, deferKeys, s.job.Single)
-	home := placeless(t)
+	home := withoutLocation(t)
 	if conn.ErrorNumber(err) == 0 || home.Create == t.Create {
 		return err
 	}
 	if conn.ErrorNumber(err) == errNoTablespace {
 		for _, m := range tablespace.FindAllStringSubmatch(t.Create, -1) {
 			if fileName.MatchString(m[1]) {
-				_ = execf(ctx, cn, tablespaceSQL, m[1], sqltext.Name(m[1])) // another session may have made it: the table tells
+				_ = execf(ctx, cn, tablespaceSQL, m[1], sqltext.Unquote(m[1])) // another session may have made it: the table tells
 			}
 		}
 		if createTable(ctx, cn, t, deferKeys, s.job.Single) == nil {
@@ -42,8 +42,8 @@ func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 	return err
 }
 
-// placeless returns the table without its TABLESPACE and DIRECTORY clauses.
-func placeless(t snapshot.Table) snapshot.Table {
+// withoutLocation returns the table without its TABLESPACE and DIRECTORY clauses.
+func withoutLocation(t snapshot.Table) snapshot.Table {
 	d, err := parseDefinition(t.Create)
 	if err != nil {
 		return t

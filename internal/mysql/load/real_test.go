@@ -61,7 +61,7 @@ func empty(t *testing.T, s *testenv.Server) {
 		"SELECT CONCAT(User, '@', Host) FROM mysql.user WHERE User NOT LIKE 'mysql.%' AND User <> 'root'")
 	require.NoError(t, err)
 	for _, name := range accounts {
-		do(t, s, "DROP USER "+accountText(name))
+		do(t, s, "DROP USER "+quoteUserHost(name))
 	}
 	do(t, s, "CREATE USER "+quoteAccount(loader.User, "%")+` IDENTIFIED BY 'load''\\er'`,
 		"GRANT ALL ON *.* TO "+quoteAccount(loader.User, "%")+" WITH GRANT OPTION",

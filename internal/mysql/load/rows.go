@@ -20,10 +20,10 @@ import (
 
 // Load implements restore.Target.
 func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows restore.Rows) error {
-	return s.session(ctx, func(cn *sql.Conn) error {
-		return s.asComputed(ctx, cn, t, func() error {
-			return s.inPiece(ctx, cn, t, piece, func() error {
-				return s.infile(ctx, cn, "", quoteID(t.ID()), t, rows)
+	return s.withSession(ctx, func(cn *sql.Conn) error {
+		return s.inSourceZone(ctx, cn, t, func() error {
+			return s.commitPiece(ctx, cn, t, piece, func() error {
+				return s.loadRows(ctx, cn, "", quoteID(t.ID()), t, rows)
 			})
 		})
 	})
@@ -35,7 +35,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
-	return s.session(ctx, func(cn *sql.Conn) error {
+	return s.withSession(ctx, func(cn *sql.Conn) error {
 		join := keyJoinOf(t, keysTable)
 		if deletes != nil {
 			if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil { // aliases want one
@@ -48,10 +48,10 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 				return err
 			}
 		}
-		err := s.asComputed(ctx, cn, t, func() error {
-			return s.inPiece(ctx, cn, t, piece, func() error {
+		err := s.inSourceZone(ctx, cn, t, func() error {
+			return s.commitPiece(ctx, cn, t, piece, func() error {
 				if deletes != nil {
-					if err := s.infile(ctx, cn, "", keysTable, join.keys, deletes); err != nil {
+					if err := s.loadRows(ctx, cn, "", keysTable, join.keys, deletes); err != nil {
 						return err
 					}
 					if err := exec(ctx, cn, join.delete); err != nil {
@@ -61,7 +61,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 				if upserts == nil {
 					return nil
 				}
-				return s.infile(ctx, cn, "REPLACE ", quoteID(t.ID()), t, upserts)
+				return s.loadRows(ctx, cn, "REPLACE ", quoteID(t.ID()), t, upserts)
 			})
 		})
 		if err != nil || deletes == nil {
@@ -71,8 +71,8 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 	})
 }
 
-// inPiece runs do and records the piece as loaded, in one transaction.
-func (s *Server) inPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, piece string, do func() error) error {
+// commitPiece runs do and records the piece as loaded, in one transaction.
+func (s *Server) commitPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, piece string, do func() error) error {
 	if err := exec(ctx, cn, "START TRANSACTION"); err != nil {
 		return err
 	}
@@ -93,41 +93,41 @@ func (s *Server) inPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, pi
 
 // Count implements restore.Target.
 func (s *Server) Count(ctx context.Context, id snapshot.TableID) (rows int64, err error) {
-	err = s.session(ctx, func(cn *sql.Conn) error {
+	err = s.withSession(ctx, func(cn *sql.Conn) error {
 		rows, err = one[int64](ctx, cn, fmt.Sprintf(countSQL, quoteID(id)))
 		return err
 	})
 	return rows, err
 }
 
-// feeds numbers the LOAD DATA readers, so that each has a unique name in the driver.
-var feeds atomic.Int64
+// readerCount numbers the LOAD DATA readers, so that each has a unique name in the driver.
+var readerCount atomic.Int64
 
-// infile loads rows into a table. Rows whose JSON values need casts are held in memory, one piece at most, and loaded afterwards
-// with one statement for each oddKind.
-func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, rows restore.Rows) error {
+// loadRows loads rows into a table. Rows whose JSON values need casts are held in memory, one piece at most, and loaded afterwards
+// with one statement for each castPlan.
+func (s *Server) loadRows(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, rows restore.Rows) error {
 	hasJSON := false
 	for _, c := range t.Columns {
 		hasJSON = hasJSON || c.Kind == "json"
 	}
 	if !hasJSON {
-		return s.infileAlike(ctx, cn, replace, table, t, oddKind{}, rows)
+		return s.loadRowGroup(ctx, cn, replace, table, t, castPlan{}, rows)
 	}
 	var names []string
 	held := map[string][][]byte{}
-	kinds := map[string]oddKind{}
-	x := newText(t)
+	kinds := map[string]castPlan{}
+	x := newRowEncoder(t)
 	x.misreads = s.misreads
-	err := s.infileAlike(ctx, cn, replace, table, t, oddKind{}, func(yield func(row []byte) error) error {
+	err := s.loadRowGroup(ctx, cn, replace, table, t, castPlan{}, func(yield func(row []byte) error) error {
 		return rows(func(row []byte) error {
-			odds, err := x.odds(row)
+			odds, err := x.typedValuesOf(row)
 			if err != nil {
 				return err
 			}
 			if len(odds) == 0 {
 				return yield(row)
 			}
-			kind := kindOf(odds)
+			kind := castPlanOf(odds)
 			name := fmt.Sprint(kind)
 			if _, known := kinds[name]; !known {
 				kinds[name] = kind
@@ -141,7 +141,7 @@ func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string
 		if err != nil {
 			return err
 		}
-		err = s.infileAlike(ctx, cn, replace, table, t, kinds[name], func(yield func(row []byte) error) error {
+		err = s.loadRowGroup(ctx, cn, replace, table, t, kinds[name], func(yield func(row []byte) error) error {
 			for _, row := range held[name] {
 				if err := yield(row); err != nil {
 					return err
@@ -153,11 +153,11 @@ func (s *Server) infile(ctx context.Context, cn *sql.Conn, replace, table string
 	return err
 }
 
-// infileAlike loads rows that need the same JSON casts. It fails unless the server stored each row unchanged, because LOAD DATA LOCAL only
+// loadRowGroup loads rows that need the same JSON casts. It fails unless the server stored each row unchanged, because LOAD DATA LOCAL only
 // warns when it skips or changes one.
-func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, odds oddKind,
+func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, odds castPlan,
 	rows restore.Rows) error {
-	f := newFeed(t, rows)
+	f := newRowFeed(t, rows)
 	f.text.withOdds, f.text.misreads = odds.numbers > 0, s.misreads
 	fields, set := fieldList(t, odds)
 	put := loadLines
@@ -172,7 +172,7 @@ func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table s
 	if err != nil {
 		return err
 	}
-	if w := firstMatter(t, warnings); w != "" {
+	if w := firstLossWarning(t, warnings); w != "" {
 		return fmt.Errorf("the server would not keep a value: %s", w)
 	}
 	taken, err := result.RowsAffected()
@@ -186,8 +186,8 @@ func (s *Server) infileAlike(ctx context.Context, cn *sql.Conn, replace, table s
 }
 
 // loadLines sends the text of a feed with LOAD DATA, and returns how many rows it had.
-func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *feed) (sql.Result, int64, error) {
-	name := fmt.Sprintf("failoverd-%d", feeds.Add(1))
+func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *rowFeed) (sql.Result, int64, error) {
+	name := fmt.Sprintf("failoverd-%d", readerCount.Add(1))
 	driver.RegisterReaderHandler(name, f.reader)
 	defer driver.DeregisterReaderHandler(name)
 	result, err := cn.ExecContext(ctx, fmt.Sprintf(loadSQL, name, replace, table, fields, set))
@@ -196,7 +196,7 @@ func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set st
 
 // fieldList returns the column list and SET clause of LOAD DATA. SET converts ENUM and SET numbers, which could be mistaken for member
 // names, and JSON, which must not be binary.
-func fieldList(t snapshot.Table, odds oddKind) (fields, set string) {
+func fieldList(t snapshot.Table, odds castPlan) (fields, set string) {
 	if len(t.Columns) == 0 {
 		return "@nothing", ""
 	}
@@ -254,29 +254,29 @@ const (
 	warnRange     = 1264 // FLOAT(M,D), whose greatest float is above its greatest decimal
 )
 
-// inMessage finds the column in the server's message, which ends with "at row N".
-var inMessage = regexp.MustCompile(`(?s)column '(.*)' at row \d+$`)
+// warnedColumn finds the column in the server's message, which ends with "at row N".
+var warnedColumn = regexp.MustCompile(`(?s)column '(.*)' at row \d+$`)
 
 // rowWarnings say that a row was left out or cut, without naming a column: a forbidden NULL, a duplicate key, too few or
 // too many fields, a missing parent, no partition, a failed check.
 var rowWarnings = []int{1048, 1062, 1261, 1262, 1452, 1526, 3819}
 
-// evaluates says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
-func evaluates(t snapshot.Table) bool {
+// hasExpressions says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
+func hasExpressions(t snapshot.Table) bool {
 	return slices.ContainsFunc([]string{" GENERATED ALWAYS AS ", " CHECK (", "((", ",("},
 		func(sign string) bool { return indexUnquoted(t.Create, sign) >= 0 })
 }
 
-// firstMatter returns the first warning that means a value was changed, or "". It ignores warnings of expressions, such as CAST('12b'
+// firstLossWarning returns the first warning that means a value was changed, or "". It ignores warnings of expressions, such as CAST('12b'
 // AS UNSIGNED): they change no value, and occurred at the source too.
-func firstMatter(t snapshot.Table, warnings []warning) string {
-	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && evaluates(t)
+func firstLossWarning(t snapshot.Table, warnings []warning) string {
+	kinds, expressions := map[string]snapshot.Column{}, len(warnings) > 0 && hasExpressions(t)
 	for _, c := range t.Columns {
 		kinds[c.Name] = c
 	}
 	for _, w := range warnings {
 		name := ""
-		if m := inMessage.FindStringSubmatch(w.text); m != nil {
+		if m := warnedColumn.FindStringSubmatch(w.text); m != nil {
 			name = m[1]
 		}
 		c, given := kinds[name]

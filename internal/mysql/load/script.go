@@ -38,11 +38,11 @@ func (s Script) WriteBegin(to io.Writer) error {
 	globals := maps.Clone(scriptGlobals)
 	if s.Job.Single {
 		for _, t := range s.Job.Schema.Tables {
-			w.expect("NOT "+tableThere(t.ID()), fmt.Sprintf("it has a table %s already", t.ID()))
+			w.expect("NOT "+tableExistsExpr(t.ID()), fmt.Sprintf("it has a table %s already", t.ID()))
 		}
 	} else {
 		w.expect("NOT EXISTS ("+databasesSQL+")", "it is not empty")
-		w.expect("NOT EXISTS ("+linksSQL+") AND ("+followersSQL+") = 0", "it is a replica or has one; this load is not replicated")
+		w.expect("NOT EXISTS ("+linksSQL+") AND ("+countReplicasSQL+") = 0", "it is a replica or has one; this load is not replicated")
 		w.expect(fmt.Sprintf(lacksGTIDsSQL, sqltext.String(s.Job.GTIDs.Union(s.Replayed).String())),
 			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS clears it")
 		for _, v := range variables.During(variables.Load, s.Job.Schema.Settings) {
@@ -59,21 +59,21 @@ func (s Script) WriteBegin(to io.Writer) error {
 	w.checkNativePassword(s.NativeAccounts)
 	w.statement("CREATE DATABASE " + scriptDatabase + " CHARACTER SET utf8mb4 COLLATE utf8mb4_bin")
 	w.statement(makeLaterSQL)
-	w.makeAttempt(attemptProcedure)
+	w.writeAttemptProc(attemptProcedure)
 	w.compound(makeRunLaterSQL)
 	w.comment("These settings last until the last part has run.")
 	names := slices.Sorted(maps.Keys(globals))
 	for _, name := range names {
 		w.statement(fmt.Sprintf(rememberGlobalSQL, sqltext.String(name)))
 	}
-	for _, name := range slices.Backward(names) { // as in openFor
+	for _, name := range slices.Backward(names) { // as in prepareGlobals
 		w.attempt("", fmt.Sprintf(setGlobalSQL, name, globals[name]))
 	}
 	if !s.Job.Single && s.Job.Schema.Settings["partial_revokes"] == "ON" {
 		w.statement(fmt.Sprintf(setGlobalSQL, "partial_revokes", "ON"))
 	}
 	w.compareSettings(variables.Names(func(v variables.Variable) bool {
-		return v.Concerns != "" && slices.ContainsFunc(s.Job.Schema.Tables, contains(v.Concerns))
+		return v.Concerns != "" && slices.ContainsFunc(s.Job.Schema.Tables, definitionHas(v.Concerns))
 	}))
 	return w.Flush()
 }
@@ -92,22 +92,22 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 	for _, v := range variables.During(variables.Session, s.Job.Schema.Settings) {
 		w.attempt("", "SET "+v.Name+" = "+v.SQL())
 	}
-	w.parts()
-	w.zones()
+	w.writeParts()
+	w.writeTimeZones()
 	for _, d := range s.Job.Schema.Databases {
 		w.statement("CREATE DATABASE IF NOT EXISTS " + strings.TrimPrefix(d.Create, "CREATE DATABASE "))
 	}
 	for _, t := range s.Job.Schema.Tables {
-		if err := w.table(t, rowsOf(t.ID())); err != nil {
+		if err := w.writeTable(t, rowsOf(t.ID())); err != nil {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
 		}
 	}
-	if err := w.accounts(); err != nil {
+	if err := w.writeAccounts(); err != nil {
 		return err
 	}
-	w.grants(false)
-	w.objects()
-	w.grants(true)
+	w.writeGrants(false)
+	w.writeObjects()
+	w.writeGrants(true)
 	for _, d := range s.Job.Schema.Databases {
 		if strings.Contains(d.Create, "/* READ ONLY=1 */") {
 			w.statement(fmt.Sprintf(readOnlySQL, sqltext.Identifier(d.Name)))
@@ -132,7 +132,7 @@ func (s Script) WriteEnd(to io.Writer) error {
 	if !s.Job.Single {
 		w.compareSettings(variables.Names(func(v variables.Variable) bool { return v.Keep&(variables.Persisted|variables.Noted) != 0 }))
 	}
-	if slices.ContainsFunc(s.Job.Schema.Objects, staysAsleep) || !s.Replayed.Empty() {
+	if slices.ContainsFunc(s.Job.Schema.Objects, staysDisabled) || !s.Replayed.Empty() {
 		w.statement(wakeEventsSQL)
 	}
 	w.zoneNote()
@@ -154,7 +154,7 @@ func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
 	w := &scriptWriter{Writer: bufio.NewWriterSize(to, 256<<10), job: s.Job}
 	w.comment(fmt.Sprintf("%s. Snapshot %q of MySQL %q.", purpose, s.Job.ID, s.Job.Version))
 	w.statement("SET NAMES utf8mb4")
-	w.statement(oursSQL)
+	w.statement(resetSessionSQL)
 	if !s.Job.Single {
 		w.statement("SET sql_log_bin = 0")
 	}
@@ -179,52 +179,52 @@ func (w *scriptWriter) compound(sql string) {
 // bad value raises an error with our own text.
 func (w *scriptWriter) expect(condition, otherwise string) {
 	message := "STOP: this server cannot go on: " + strings.ReplaceAll(otherwise, ",", " ") // a comma would end it
-	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.Line(message)))
+	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.OneLineString(message)))
 }
 
 // noteIf writes a SELECT that prints text if condition holds.
 func (w *scriptWriter) noteIf(condition, text string) {
-	w.statement("SELECT " + sqltext.Line(text) + " AS note WHERE " + condition)
+	w.statement("SELECT " + sqltext.OneLineString(text) + " AS note WHERE " + condition)
 }
 
 // attempt writes a statement that is allowed to fail. The mysql client then prints a note that names what, unless that is empty, and
 // continues.
-func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptOf(what, textLiteral(sql))) }
+func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptCall(what, textLiteral(sql))) }
 
 // attemptIf is attempt under a condition.
 func (w *scriptWriter) attemptIf(condition, what, sql string) {
-	w.statement(attemptOf(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
+	w.statement(attemptCall(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
 }
 
-// attemptOf returns the CALL that runs the SQL in expression and turns a failure into a note.
-func attemptOf(what, expression string) string {
-	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.Line(what), expression)
+// attemptCall returns the CALL that runs the SQL in expression and turns a failure into a note.
+func attemptCall(what, expression string) string {
+	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.OneLineString(what), expression)
 }
 
-func (w *scriptWriter) makeAttempt(procedure string) {
-	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWide), "[]"), " ", ", ")))
+func (w *scriptWriter) writeAttemptProc(procedure string) {
+	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWideErrors), "[]"), " ", ", ")))
 }
 
-// stopgap writes SQL that creates a missing object until removeStopgaps. If the condition there holds, the existing object is neither
+// stub writes SQL that creates a missing object until removeStubs. If the condition there holds, the existing object is neither
 // changed nor removed.
-func (w *scriptWriter) stopgap(there, remove string, create ...string) {
+func (w *scriptWriter) stub(there, remove string, create ...string) {
 	w.stopgaps++
 	missing := fmt.Sprintf("@missing%d", w.stopgaps)
 	w.statement("SET " + missing + " = NOT " + there)
 	for _, sql := range create {
 		w.attemptIf(missing, "", sql)
 	}
-	w.undo = append(w.undo, attemptOf("", "IF("+missing+", "+textLiteral(remove)+", NULL)"))
+	w.undo = append(w.undo, attemptCall("", "IF("+missing+", "+textLiteral(remove)+", NULL)"))
 }
 
-// stopgapTable writes a stub with these quoted columns for a dropped table that a view or grant still names.
-func (w *scriptWriter) stopgapTable(id snapshot.TableID, columns []string) {
+// stubMissingTable writes a stub with these quoted columns for a dropped table that a view or grant still names.
+func (w *scriptWriter) stubMissingTable(id snapshot.TableID, columns []string) {
 	database := sqltext.Identifier(id.Database)
-	w.stopgap(fmt.Sprintf(databaseThereSQL, sqltext.Line(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
-	w.stopgap(tableThere(id), fmt.Sprintf(dropTableSQL, quoteID(id)), stubTable(id, columns))
+	w.stub(fmt.Sprintf(databaseExistsSQL, sqltext.OneLineString(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
+	w.stub(tableExistsExpr(id), fmt.Sprintf(dropTableSQL, quoteID(id)), stubTable(id, columns))
 }
 
-func (w *scriptWriter) removeStopgaps() {
+func (w *scriptWriter) removeStubs() {
 	for _, sql := range slices.Backward(w.undo) {
 		w.statement(sql)
 	}
@@ -235,20 +235,20 @@ func (w *scriptWriter) removeStopgaps() {
 func (w *scriptWriter) compareSettings(names []string) {
 	for _, name := range names {
 		if want, known := w.job.Schema.Settings[name]; known {
-			w.statement(fmt.Sprintf(compareGlobalSQL, sqltext.Line(name), sqltext.Line(want), variables.ValueSQL))
+			w.statement(fmt.Sprintf(compareGlobalSQL, sqltext.OneLineString(name), sqltext.OneLineString(want), variables.ValueSQL))
 		}
 	}
 }
 
-func tableThere(id snapshot.TableID) string {
-	return "(" + bind(tableThereSQL, id.Database, id.Name) + ")"
+func tableExistsExpr(id snapshot.TableID) string {
+	return "(" + bind(tableExistsSQL, id.Database, id.Name) + ")"
 }
 
 // bind puts strings in the place of a statement's question marks.
 func bind(sql string, values ...string) string {
 	parts := strings.SplitN(sql, "?", len(values)+1)
 	for i, value := range values {
-		parts[i] += sqltext.Line(value)
+		parts[i] += sqltext.OneLineString(value)
 	}
 	return strings.Join(parts, "")
 }
@@ -256,7 +256,7 @@ func bind(sql string, values ...string) string {
 // textLiteral returns an exact SQL literal: a readable string for valid UTF-8, and hexadecimal otherwise.
 func textLiteral(text string) string {
 	if utf8.ValidString(text) {
-		return sqltext.Line(text)
+		return sqltext.OneLineString(text)
 	}
 	return fmt.Sprintf("X'%X'", text)
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// accounts writes the accounts without their privileges. An existing account is altered, and one that the server refuses is created
+// writeAccounts writes the accounts without their privileges. An existing account is altered, and one that the server refuses is created
 // locked. The session's own account is altered in the last part, so that all parts log in with the same password.
-func (w *scriptWriter) accounts() error {
+func (w *scriptWriter) writeAccounts() error {
 	second := false
 	for _, a := range w.job.Schema.Accounts {
 		create, ok := strings.CutPrefix(a.Create, "CREATE USER ")
@@ -19,10 +19,10 @@ func (w *scriptWriter) accounts() error {
 		}
 		name, how, rest := cutPassword(create)
 		w.comment(fmt.Sprintf("Account %q", accountName(a)))
-		w.statement("SET @account = " + textLiteral(" USER "+name+how+rest) + ", @there = " + bind(accountThereSQL, a.User, a.Host))
+		w.statement("SET @account = " + textLiteral(" USER "+name+how+rest) + ", @there = " + bind(accountExistsSQL, a.User, a.Host))
 		w.statement(bind(alterLaterSQL, a.User, a.Host))
-		w.statement(attemptOf("account "+accountName(a), "IF(ROW_COUNT() > 0, NULL, CONCAT(IF(@there, 'ALTER', 'CREATE'), @account))"))
-		missing := "NOT " + bind(accountThereSQL, a.User, a.Host)
+		w.statement(attemptCall("account "+accountName(a), "IF(ROW_COUNT() > 0, NULL, CONCAT(IF(@there, 'ALTER', 'CREATE'), @account))"))
+		missing := "NOT " + bind(accountExistsSQL, a.User, a.Host)
 		w.noteIf(missing, fmt.Sprintf("account %s is locked. After the load, run %s", accountName(a), unlockStatement(a)))
 		w.attemptIf(missing, "account "+accountName(a),
 			"CREATE USER "+quoteAccount(a.User, a.Host)+" IDENTIFIED WITH 'caching_sha2_password'"+noPassword+" PASSWORD EXPIRE ACCOUNT LOCK")
@@ -34,25 +34,25 @@ func (w *scriptWriter) accounts() error {
 	if second {
 		w.statement(flushPrivilegesSQL)
 	}
-	w.otherAccounts()
+	w.noteExtraAccounts()
 	return nil
 }
 
-// otherAccounts writes a query that prints the accounts which the server has and the snapshot lacks.
-func (w *scriptWriter) otherAccounts() {
+// noteExtraAccounts writes a query that prints the accounts which the server has and the snapshot lacks.
+func (w *scriptWriter) noteExtraAccounts() {
 	if len(w.job.Schema.Accounts) == 0 {
 		return
 	}
 	var names []string
 	for _, a := range w.job.Schema.Accounts {
-		names = append(names, sqltext.Line(accountName(a)))
+		names = append(names, sqltext.OneLineString(accountName(a)))
 	}
 	w.statement(fmt.Sprintf(otherAccountsSQL, strings.Join(names, ", ")))
 }
 
-// grants writes the privileges one by one, because another version may not know some. Those on tables and databases come
+// writeGrants writes the privileges one by one, because another version may not know some. Those on tables and databases come
 // before the views, whose definers need them. The late ones are those on routines, on views, and on tables that are gone.
-func (w *scriptWriter) grants(late bool) {
+func (w *scriptWriter) writeGrants(late bool) {
 	tables := map[snapshot.TableID]bool{}
 	for _, t := range w.job.Schema.Tables {
 		tables[t.ID()] = true
@@ -62,13 +62,13 @@ func (w *scriptWriter) grants(late bool) {
 			waits := indexUnquoted(statement, " ON PROCEDURE ") >= 0 || indexUnquoted(statement, " ON FUNCTION ") >= 0
 			if id, columns, found := tableOfGrant(statement); found {
 				if waits = !tables[id]; waits && late {
-					w.stopgapTable(id, columns)
+					w.stubMissingTable(id, columns)
 				}
 			}
 			if waits == late {
-				w.grant(a, statement)
+				w.writeGrant(a, statement)
 			}
-			w.removeStopgaps()
+			w.removeStubs()
 		}
 		if late && a.DefaultRole != "" {
 			w.attempt("the default roles of "+accountName(a), a.DefaultRole)
@@ -76,9 +76,9 @@ func (w *scriptWriter) grants(late bool) {
 	}
 }
 
-func (w *scriptWriter) grant(a snapshot.Account, statement string) {
+func (w *scriptWriter) writeGrant(a snapshot.Account, statement string) {
 	for _, part := range splitGrant(statement) {
-		later := renamed(part)
+		later := successorGrants(part)
 		if len(later) == 0 {
 			w.attempt("a grant to "+accountName(a), part)
 			continue

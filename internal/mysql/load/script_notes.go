@@ -19,13 +19,13 @@ func (s Script) Notes() (notes []snapshot.Note) {
 			"%[1]s=ON before the load. MySQL 9 has no such plugin", variables.NativePassword, variables.AccountsText(slices.Compact(accounts)))})
 	}
 	for _, o := range s.Job.Schema.Objects {
-		if staysAsleep(o) {
+		if staysDisabled(o) {
 			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("event %s.%s stays disabled, for the backup does not know whether it is "+
 				"enabled at the master. The last command of the load prints the statement that enables it", o.Database, o.Name)})
 		}
 	}
 	for _, t := range s.Job.Schema.Tables {
-		if s.losesPlace(t) {
+		if s.losesLocation(t) {
 			notes = append(notes, snapshot.Note{Text: fmt.Sprintf("table %s is loaded into the server's usual place, not into its "+
 				"directory or tablespace", t.ID())})
 		}
@@ -37,23 +37,23 @@ func (s Script) Notes() (notes []snapshot.Note) {
 	return notes
 }
 
-// staysAsleep reports whether an event is restored as DISABLE ON REPLICA, because its status at the master is unknown.
-func staysAsleep(o snapshot.Object) bool { return o.Asleep && o.AtMaster == snapshot.EventUnknown }
+// staysDisabled reports whether an event is restored as DISABLE ON REPLICA, because its status at the master is unknown.
+func staysDisabled(o snapshot.Object) bool { return o.Asleep && o.AtMaster == snapshot.EventUnknown }
 
-// losesPlace reports whether a table has a directory, or a tablespace that it cannot keep.
-func (s Script) losesPlace(t snapshot.Table) bool {
+// losesLocation reports whether a table has a directory, or a tablespace that it cannot keep.
+func (s Script) losesLocation(t snapshot.Table) bool {
 	d, err := parseDefinition(t.Create)
 	return err == nil && (directory.MatchString(d.tail) || slices.ContainsFunc(tablespace.FindAllStringSubmatch(d.tail, -1),
 		func(m []string) bool { return !keepsTablespace(m[1], s.Job.Single) }))
 }
 
-// checkEngines stops the load at a server that lacks the engine of a table, as Server.checkFixed does.
+// checkEngines stops the load at a server that lacks the engine of a table, as Server.checkStartupOptions does.
 func (w *scriptWriter) checkEngines() {
 	var engines []string
 	for _, t := range w.job.Schema.Tables {
 		if engine := strings.ToLower(t.Engine); engine != "" && !slices.Contains(engines, engine) {
 			engines = append(engines, engine)
-			w.expect(fmt.Sprintf(hasEngineSQL, sqltext.Line(engine)), fmt.Sprintf("enable the engine %s for table %s", t.Engine, t.ID()))
+			w.expect(fmt.Sprintf(hasEngineSQL, sqltext.OneLineString(engine)), fmt.Sprintf("enable the engine %s for table %s", t.Engine, t.ID()))
 		}
 	}
 }
@@ -75,7 +75,7 @@ func (w *scriptWriter) zoneNote() {
 	if zone == "SYSTEM" {
 		zone = settings["system_time_zone"]
 	}
-	if !slices.Contains([]string{"", "UTC", "GMT", "+00:00"}, zone) && slices.ContainsFunc(w.job.Schema.Tables, computes) {
-		w.noteIf(w.sourceZone()+" = '+00:00'", otherZoneText(settings))
+	if !slices.Contains([]string{"", "UTC", "GMT", "+00:00"}, zone) && slices.ContainsFunc(w.job.Schema.Tables, hasStoredColumns) {
+		w.noteIf(w.sourceZone()+" = '+00:00'", zoneMismatchText(settings))
 	}
 }

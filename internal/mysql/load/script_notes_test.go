@@ -41,7 +41,7 @@ func pipe(t *testing.T, s *testenv.Server, write func(io.Writer) error) (string,
 	return string(out), err
 }
 
-func TestRestoreNamesNativePasswordBeforeTheLoad(t *testing.T) {
+func TestRestoreWarnsOfNativePasswordBeforeLoading(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	h.schema.Accounts = []snapshot.Account{nativeApp}
@@ -59,7 +59,7 @@ func TestRestoreNamesNativePasswordBeforeTheLoad(t *testing.T) {
 	assert.Equal(t, []string{"N"}, words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'app'"))
 }
 
-func TestExportHasTheNotesOfARestore(t *testing.T) {
+func TestExportReportsSameNotesAsRestore(t *testing.T) {
 	_, target := servers(t)
 	do(t, target, "SET GLOBAL read_only = OFF")
 	table := numbered("t")

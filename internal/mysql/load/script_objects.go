@@ -12,12 +12,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// parts writes the plugins and other server-wide objects that makeParts would create, and a note for each other one that the
+// writeParts writes the plugins and other server-wide objects that createParts would create, and a note for each other one that the
 // server lacks.
-func (w *scriptWriter) parts() {
+func (w *scriptWriter) writeParts() {
 	for _, p := range w.job.Schema.Parts {
-		missing := "NOT (" + fmt.Sprintf(partThereSQL, sqltext.Line(p.Name)) + ")"
-		if slices.Contains(made, p.Kind) {
+		missing := "NOT (" + fmt.Sprintf(partExistsSQL, sqltext.OneLineString(p.Name)) + ")"
+		if slices.Contains(createdPartKinds, p.Kind) {
 			w.attemptIf(missing, p.Kind+" "+p.Name, p.Create)
 		} else {
 			w.noteIf(missing, p.Kind+" "+p.Name+" is at the source and not here")
@@ -25,8 +25,8 @@ func (w *scriptWriter) parts() {
 	}
 }
 
-// zones writes the time zones that the source and its events are in, for a server that does not know them by name.
-func (w *scriptWriter) zones() {
+// writeTimeZones writes the time zones that the source and its events are in, for a server that does not know them by name.
+func (w *scriptWriter) writeTimeZones() {
 	names := []string{w.job.Schema.Settings["time_zone"]}
 	for _, o := range w.job.Schema.Objects {
 		names = append(names, o.TimeZone)
@@ -37,20 +37,20 @@ func (w *scriptWriter) zones() {
 		if name == "" || err != nil { // SYSTEM, or an offset
 			continue
 		}
-		kinds, changes := describeZone(0, zone)
+		kinds, changes := zoneRows(0, zone)
 		add := func(insert, columns string, rows ...string) {
 			w.statement(fmt.Sprintf(zoneRowsSQL, strings.TrimSuffix(insert, "VALUES "), columns, strings.Join(rows, ", ROW")))
 		}
-		w.statement(fmt.Sprintf(nextZoneSQL, sqltext.Line(name)))
+		w.statement(fmt.Sprintf(nextZoneSQL, sqltext.OneLineString(name)))
 		add(addZonesSQL, "column_0", "('N')")
 		add(addZoneKindsSQL, "column_1, column_2, column_3, column_4", kinds...)
 		add(addZoneChangesSQL, "column_1, column_2", changes...)
-		add("INSERT INTO mysql.time_zone_name (Time_zone_id, Name) ", "column_0", "("+sqltext.Line(name)+")")
+		add("INSERT INTO mysql.time_zone_name (Time_zone_id, Name) ", "column_0", "("+sqltext.OneLineString(name)+")")
 	}
 }
 
-// objects writes routines, views, triggers and events in the order of createObjects.
-func (w *scriptWriter) objects() {
+// writeObjects writes routines, views, triggers and events in the order of createObjects.
+func (w *scriptWriter) writeObjects() {
 	byKind := map[string][]snapshot.Object{}
 	definers := map[string]bool{}
 	for _, a := range w.job.Schema.Accounts {
@@ -58,39 +58,39 @@ func (w *scriptWriter) objects() {
 	}
 	for _, o := range w.job.Schema.Objects {
 		byKind[o.Kind] = append(byKind[o.Kind], o)
-		m := definer.FindStringSubmatch(o.Create)
+		m := definerClause.FindStringSubmatch(o.Create)
 		if m == nil || o.Kind != "view" && o.Kind != "function" { // only these run while a view is made
 			continue
 		}
 		user, host := strings.ReplaceAll(m[1], "``", "`"), strings.ReplaceAll(m[2], "``", "`")
 		if name := quoteAccount(user, host); !definers[name] {
 			definers[name] = true
-			w.stopgap(bind(accountThereSQL, user, host), fmt.Sprintf(dropUserSQL, name), fmt.Sprintf(makeFormerSQL, name),
+			w.stub(bind(accountExistsSQL, user, host), fmt.Sprintf(dropUserSQL, name), fmt.Sprintf(makeFormerSQL, name),
 				fmt.Sprintf(allToFormerSQL, name))
 		}
 	}
 	for _, o := range slices.Concat(byKind["function"], byKind["procedure"]) {
-		w.object(o)
+		w.writeObject(o)
 	}
-	w.views(byKind["view"])
-	w.removeStopgaps()
+	w.writeViews(byKind["view"])
+	w.removeStubs()
 	for _, o := range slices.Concat(byKind["trigger"], byKind["event"]) {
-		w.object(o)
+		w.writeObject(o)
 	}
 }
 
-// object writes a routine, trigger or event under the session settings that it was created with.
-func (w *scriptWriter) object(o snapshot.Object) {
+// writeObject writes a routine, trigger or event under the session settings that it was created with.
+func (w *scriptWriter) writeObject(o snapshot.Object) {
 	w.comment(fmt.Sprintf("The %s %q", o.Kind, o.Database+"."+o.Name))
 	database := sqltext.Identifier(o.Database)
 	w.statement(fmt.Sprintf(useSQL, database))
-	own := w.otherDefaults(o)
+	own := w.defaultsToRestore(o)
 	if own != "" {
 		w.statement("ALTER DATABASE " + database + " COLLATE " + o.DatabaseCollation)
 	}
-	w.statement(makerSession(o, w.job.At))
-	w.compound(awake(o))
-	w.statement(oursSQL)
+	w.statement(creatorSettings(o, w.job.At))
+	w.compound(createSQLOf(o))
+	w.statement(resetSessionSQL)
 	if own != "" {
 		w.statement("ALTER DATABASE " + database + own)
 	}
@@ -98,9 +98,9 @@ func (w *scriptWriter) object(o snapshot.Object) {
 
 var databaseDefaults = regexp.MustCompile(`/\*!40100 DEFAULT( CHARACTER SET \w+(?: COLLATE (\w+))?) \*/`)
 
-// otherDefaults returns the character set and collation of an object's database, if the object may have been made under others.
+// defaultsToRestore returns the character set and collation of an object's database, if the object may have been made under others.
 // The database of a part may be in use, and is left as it is.
-func (w *scriptWriter) otherDefaults(o snapshot.Object) string {
+func (w *scriptWriter) defaultsToRestore(o snapshot.Object) string {
 	for _, d := range w.job.Schema.Databases {
 		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Single {
 			continue
@@ -112,8 +112,8 @@ func (w *scriptWriter) otherDefaults(o snapshot.Object) string {
 	return ""
 }
 
-// views writes each view after those that it reads. A view may be broken at the source, so each is allowed to fail.
-func (w *scriptWriter) views(views []snapshot.Object) {
+// writeViews writes each view after those that it reads. A view may be broken at the source, so each is allowed to fail.
+func (w *scriptWriter) writeViews(views []snapshot.Object) {
 	known := map[snapshot.TableID]bool{}
 	for _, t := range w.job.Schema.Tables {
 		known[t.ID()] = true
@@ -126,7 +126,7 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 	var gone []snapshot.TableID
 	lacking := map[snapshot.TableID][]string{}
 	for _, v := range views {
-		tables, columns := namesIn(v.Create)
+		tables, columns := viewDependencies(v.Create)
 		for _, id := range tables {
 			if known[id] {
 				continue
@@ -138,7 +138,7 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 		}
 	}
 	for _, id := range gone {
-		w.stopgapTable(id, lacking[id])
+		w.stubMissingTable(id, lacking[id])
 	}
 	var write func(id snapshot.TableID)
 	write = func(id snapshot.TableID) {
@@ -147,7 +147,7 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 			return
 		}
 		delete(waiting, id)
-		tables, _ := namesIn(v.Create)
+		tables, _ := viewDependencies(v.Create)
 		for _, below := range tables {
 			write(below)
 		}
@@ -155,13 +155,13 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 		attempt := sqltext.Identifier(v.Database, scriptDatabase+"_attempt")
 		if drop := fmt.Sprintf(dropSQL, "PROCEDURE", attempt); !slices.Contains(w.undo, drop) {
 			w.statement(drop)
-			w.makeAttempt(attempt)
+			w.writeAttemptProc(attempt)
 			w.undo = append(w.undo, drop)
 		}
 		w.comment(fmt.Sprintf("The view %q", id))
-		w.statement("SET @client = " + sqltext.Line(cmp.Or(v.Charset, "utf8mb4")) + ", @collation = " +
-			sqltext.Line(cmp.Or(v.Collation, "utf8mb4_0900_ai_ci")))
-		w.statement(fmt.Sprintf(attemptSQL, attempt, sqltext.Line("view "+id.String()), textLiteral(v.Create)))
+		w.statement("SET @client = " + sqltext.OneLineString(cmp.Or(v.Charset, "utf8mb4")) + ", @collation = " +
+			sqltext.OneLineString(cmp.Or(v.Collation, "utf8mb4_0900_ai_ci")))
+		w.statement(fmt.Sprintf(attemptSQL, attempt, sqltext.OneLineString("view "+id.String()), textLiteral(v.Create)))
 		w.statement("SET @client = NULL, @collation = NULL")
 	}
 	for _, v := range views {
@@ -169,9 +169,9 @@ func (w *scriptWriter) views(views []snapshot.Object) {
 	}
 }
 
-// namesIn returns the tables and views that a view reads, and the quoted names of the columns that it reads of any of them.
+// viewDependencies returns the tables and views that a view reads, and the quoted names of the columns that it reads of any of them.
 // The server prints a view's text with every name quoted, a table with its database and a column with its table.
-func namesIn(create string) (tables []snapshot.TableID, columns []string) {
+func viewDependencies(create string) (tables []snapshot.TableID, columns []string) {
 	tokens, _ := sqltext.Tokens(create, sqltext.Mode{})
 	for i, afterFrom := 0, false; i < len(tokens); i++ {
 		first := i

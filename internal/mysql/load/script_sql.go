@@ -15,14 +15,14 @@ var (
 
 // Conditions.
 const (
-	databaseThereSQL = `EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s)`
-	noExportSQL      = `NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '` + scriptDatabase + `')`
-	accountThereSQL  = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?)`
-	lacksGTIDsSQL    = `GTID_SUBSET(@@GLOBAL.gtid_executed, GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s))`
-	hasGTIDsSQL      = `GTID_SUBSET(%s, @@GLOBAL.gtid_executed)`
-	hasEngineSQL     = `EXISTS (SELECT 1 FROM information_schema.ENGINES WHERE SUPPORT <> 'NO' AND LOWER(ENGINE) = %[1]s) AND ` +
+	databaseExistsSQL = `EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s)`
+	noExportSQL       = `NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '` + scriptDatabase + `')`
+	accountExistsSQL  = `EXISTS (SELECT 1 FROM mysql.user WHERE User = ? AND Host = ?)`
+	lacksGTIDsSQL     = `GTID_SUBSET(@@GLOBAL.gtid_executed, GTID_SUBTRACT(@@GLOBAL.gtid_executed, %s))`
+	hasGTIDsSQL       = `GTID_SUBSET(%s, @@GLOBAL.gtid_executed)`
+	hasEngineSQL      = `EXISTS (SELECT 1 FROM information_schema.ENGINES WHERE SUPPORT <> 'NO' AND LOWER(ENGINE) = %[1]s) AND ` +
 		`NOT FIND_IN_SET(%[1]s, LOWER(REPLACE(@@GLOBAL.disabled_storage_engines, ' ', '')))`
-	partThereSQL = `EXISTS (SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = %[1]s) OR ` +
+	partExistsSQL = `EXISTS (SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = %[1]s) OR ` +
 		`EXISTS (SELECT 1 FROM mysql.component WHERE component_urn = %[1]s) OR EXISTS (SELECT 1 FROM mysql.func WHERE name = %[1]s) OR ` +
 		`EXISTS (SELECT 1 FROM mysql.servers WHERE Server_name = %[1]s)`
 )
@@ -89,13 +89,13 @@ const (
 	otherAccountsSQL = `SELECT CONCAT('account ', User, '@', Host, ' is not of the snapshot: it was there before and still is') AS note ` +
 		`FROM (` + accountsSQL + `) AS here WHERE CONCAT(User, '@', Host) NOT IN (%s)`
 	wakeEventsSQL = `SELECT CONCAT('an event stays disabled, for the backup does not know whether it is enabled at the master. ', ` +
-		`'If it must run: ', wake) AS note FROM (` + sleepingEventsSQL + `) AS asleep (wake)`
+		`'If it must run: ', wake) AS note FROM (` + enableEventsSQL + `) AS asleep (wake)`
 )
 
 const compareGlobalSQL = `SELECT CONCAT(VARIABLE_NAME, ' is ', QUOTE(%[3]s), ' here and ', QUOTE(%[2]s), ' at the source') ` +
 	`AS note FROM performance_schema.global_variables WHERE VARIABLE_NAME = %[1]s AND %[3]s <> %[2]s`
 
-// A time zone gets the next number, or NULL if the server knows it. Its rows are those of describeZone.
+// A time zone gets the next number, or NULL if the server knows it. Its rows are those of zoneRows.
 const (
 	nextZoneSQL = `SET @zone = IF(EXISTS (SELECT 1 FROM mysql.time_zone_name WHERE Name = %s), NULL, (` + lastZoneSQL + `) + 1)`
 	zoneRowsSQL = `%sSELECT @zone, %s FROM (VALUES ROW%s) AS v WHERE @zone IS NOT NULL`

@@ -19,28 +19,28 @@ const (
 	maxStatementBytes = 1 << 30
 )
 
-// table writes a table's definition and rows. The changed rows of incremental snapshots follow as DELETE and REPLACE.
-func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
+// writeTable writes a table's definition and rows. The changed rows of incremental snapshots follow as DELETE and REPLACE.
+func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) error {
 	w.comment(fmt.Sprintf("Table %q", t.ID()))
 	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
 	create := t.Create
 	if d, err := parseDefinition(create); err == nil {
-		d.tail = tablespace.ReplaceAllStringFunc(directory.ReplaceAllString(d.tail, ""), w.place)
-		create = d.statementFor(t)
+		d.tail = tablespace.ReplaceAllStringFunc(directory.ReplaceAllString(d.tail, ""), w.writeTablespace)
+		create = d.createStatement(t)
 	}
 	w.statement(create)
-	if computes(t) {
+	if hasStoredColumns(t) {
 		w.statement("SET time_zone = " + w.sourceZone())
 	}
-	if err := w.insert("INSERT", quoteID(t.ID()), t, rows.Base); err != nil {
+	if err := w.writeRows("INSERT", quoteID(t.ID()), t, rows.Base); err != nil {
 		return err
 	}
 	if len(rows.Deltas) > 0 {
-		if err := w.deltas(t, rows); err != nil {
+		if err := w.writeDeltas(t, rows); err != nil {
 			return err
 		}
 	}
-	if computes(t) {
+	if hasStoredColumns(t) {
 		w.statement(fmt.Sprintf(setZoneSQL, "+00:00"))
 	}
 	if t.AutoIncrement > 1 {
@@ -49,16 +49,16 @@ func (w *scriptWriter) table(t snapshot.Table, rows restore.TableRows) error {
 	return nil
 }
 
-// place writes CREATE TABLESPACE for the general tablespace in clause, and returns the clause if the table can keep it. A partial
+// writeTablespace writes CREATE TABLESPACE for the general tablespace in clause, and returns the clause if the table can keep it. A partial
 // restore uses the default location, because its server may or may not have the tablespace.
-func (w *scriptWriter) place(clause string) string {
+func (w *scriptWriter) writeTablespace(clause string) string {
 	name := tablespace.FindStringSubmatch(clause)[1]
 	switch {
 	case !keepsTablespace(name, w.job.Single):
 		return ""
 	case !builtInTablespace(name) && !slices.Contains(w.tablespaces, name):
 		w.tablespaces = append(w.tablespaces, name)
-		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Name(name)))
+		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Unquote(name)))
 	}
 	return clause
 }
@@ -76,14 +76,14 @@ func (w *scriptWriter) sourceZone() string {
 	case "":
 		return "'+00:00'"
 	case "SYSTEM":
-		return fmt.Sprintf("IF(@@system_time_zone = %s, 'SYSTEM', '+00:00')", sqltext.Line(settings["system_time_zone"]))
+		return fmt.Sprintf("IF(@@system_time_zone = %s, 'SYSTEM', '+00:00')", sqltext.OneLineString(settings["system_time_zone"]))
 	default:
-		return fmt.Sprintf("IF(CONVERT_TZ('2000-01-01', '+00:00', %[1]s) IS NULL, '+00:00', %[1]s)", sqltext.Line(settings["time_zone"]))
+		return fmt.Sprintf("IF(CONVERT_TZ('2000-01-01', '+00:00', %[1]s) IS NULL, '+00:00', %[1]s)", sqltext.OneLineString(settings["time_zone"]))
 	}
 }
 
-// deltas writes a table's incremental changes. It deletes rows through a temporary table of keys, as Server.Apply does.
-func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
+// writeDeltas writes a table's incremental changes. It deletes rows through a temporary table of keys, as Server.Apply does.
+func (w *scriptWriter) writeDeltas(t snapshot.Table, rows restore.TableRows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
 	}
@@ -91,12 +91,12 @@ func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
 	join := keyJoinOf(t, doomed)
 	for _, d := range rows.Deltas {
 		w.statement(join.create)
-		if err := w.insert("INSERT", doomed, join.keys, d.Deletes); err != nil {
+		if err := w.writeRows("INSERT", doomed, join.keys, d.Deletes); err != nil {
 			return err
 		}
 		w.statement(join.delete)
 		w.statement(fmt.Sprintf(dropKeysSQL, doomed))
-		if err := w.insert("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
+		if err := w.writeRows("REPLACE", quoteID(t.ID()), t, d.Upserts); err != nil {
 			return err
 		}
 	}
@@ -105,14 +105,14 @@ func (w *scriptWriter) deltas(t snapshot.Table, rows restore.TableRows) error {
 	return nil
 }
 
-// insert writes rows, one a line, in statements of about insertBytes.
-func (w *scriptWriter) insert(verb, table string, t snapshot.Table, rows restore.Rows) error {
+// writeRows writes rows, one a line, in statements of about insertBytes.
+func (w *scriptWriter) writeRows(verb, table string, t snapshot.Table, rows restore.Rows) error {
 	names := make([]string, len(t.Columns))
 	for i, c := range t.Columns {
 		names[i] = sqltext.Identifier(c.Name)
 	}
 	head := fmt.Sprintf("%s INTO %s (%s) VALUES\n", verb, table, strings.Join(names, ", "))
-	x := newText(t)
+	x := newRowEncoder(t)
 	var line []byte
 	size := 0 // of the open statement
 	err := rows(func(row []byte) (err error) {
@@ -142,7 +142,7 @@ func (w *scriptWriter) insert(verb, table string, t snapshot.Table, rows restore
 }
 
 // appendValues appends a row as a parenthesized list of SQL literals.
-func (x *text) appendValues(dst, row []byte) (_ []byte, err error) {
+func (x *rowEncoder) appendValues(dst, row []byte) (_ []byte, err error) {
 	if x.fields, err = snapshot.SplitRow(row, x.wires, x.fields); err != nil {
 		return dst, err
 	}
@@ -160,7 +160,7 @@ func (x *text) appendValues(dst, row []byte) (_ []byte, err error) {
 
 // appendLiteral appends a value as an SQL literal. A string that may not be valid utf8mb4 text is written in hexadecimal, which the server
 // does not convert.
-func (x *text) appendLiteral(dst []byte, c snapshot.Column, v []byte) (_ []byte, err error) {
+func (x *rowEncoder) appendLiteral(dst []byte, c snapshot.Column, v []byte) (_ []byte, err error) {
 	switch {
 	case v == nil:
 		return append(dst, "NULL"...), nil
@@ -168,7 +168,7 @@ func (x *text) appendLiteral(dst []byte, c snapshot.Column, v []byte) (_ []byte,
 		document, err := jsonExpression(c, v)
 		return append(dst, document...), err
 	case c.Wire.IsString() && isText(c, v):
-		return append(dst, sqltext.Line(string(v))...), nil
+		return append(dst, sqltext.OneLineString(string(v))...), nil
 	case c.Wire.IsString():
 		return append(hex.AppendEncode(append(dst, "X'"...), v), '\''), nil
 	case c.Wire.Integer() && c.Wire != snapshot.WireYear, c.Wire == snapshot.WireFloat, c.Wire == snapshot.WireDouble:

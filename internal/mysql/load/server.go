@@ -138,15 +138,15 @@ func (s *Server) Close() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	err := s.session(ctx, func(cn *sql.Conn) error {
-		return errors.Join(s.putBack(ctx, cn), s.closeAgain(ctx, cn))
+	err := s.withSession(ctx, func(cn *sql.Conn) error {
+		return errors.Join(s.resetGlobals(ctx, cn), s.blockWrites(ctx, cn))
 	})
 	return errors.Join(err, s.db.Close())
 }
 
-// session runs do on its own connection. After an error the connection is discarded, so that the next user gets no open transaction or
+// withSession runs do on its own connection. After an error the connection is discarded, so that the next user gets no open transaction or
 // changed setting.
-func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error {
+func (s *Server) withSession(ctx context.Context, do func(cn *sql.Conn) error) error {
 	cn, err := s.db.Conn(ctx)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (s *Server) session(ctx context.Context, do func(cn *sql.Conn) error) error
 
 // namedSession is withSession that adds the server's address to an error.
 func (s *Server) namedSession(ctx context.Context, do func(cn *sql.Conn) error) error {
-	if err := s.session(ctx, do); err != nil {
+	if err := s.withSession(ctx, do); err != nil {
 		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)
 	}
 	return nil

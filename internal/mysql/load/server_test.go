@@ -83,7 +83,7 @@ func (h *handmade) seal(t *testing.T) {
 	for name, part := range map[string]any{"schema": h.schema, "catalog": h.catalog} {
 		text, err := json.Marshal(part)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), h.store, h.codec, snapshot.DataPrefix("shop", h.manifest.ID)+name, text)
+		ref, err := snapshot.PutEncoded(t.Context(), h.store, h.codec, snapshot.DataPrefix("shop", h.manifest.ID)+name, text)
 		require.NoError(t, err)
 		if name == "schema" {
 			h.manifest.Schema = ref
@@ -165,7 +165,7 @@ func many(t *testing.T) *handmade {
 	return h
 }
 
-func TestChunksAndDeltasGoIn(t *testing.T) {
+func TestRestoreLoadsChunksAndDeltas(t *testing.T) {
 	_, target := servers(t)
 	h := many(t)
 	report, err := h.restore(t, newTarget(t, target, Options{Workers: 2}))
@@ -179,8 +179,8 @@ func TestChunksAndDeltasGoIn(t *testing.T) {
 	assert.Equal(t, []string{"d"}, words(t, target, databasesSQL))
 }
 
-// TestEventsAreAsAtTheMaster, also those of which a replica knows only that they sleep.
-func TestEventsAreAsAtTheMaster(t *testing.T) {
+// TestRestoredEventsHaveTheMastersStatus, also those of which a replica knows only that they sleep.
+func TestRestoredEventsHaveTheMastersStatus(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	for name, atMaster := range map[string]string{"runs": snapshot.EventEnabled, "purge": snapshot.EventDisabled, "unsaid": "",
@@ -201,7 +201,7 @@ func TestEventsAreAsAtTheMaster(t *testing.T) {
 
 	// What the binary log brings afterwards is told after it.
 	asleep := func() []snapshot.Note {
-		notes, err := SleepingEvents(t.Context(), mysql.Config{Addr: target.Addr(), Account: loader})
+		notes, err := DisabledEvents(t.Context(), mysql.Config{Addr: target.Addr(), Account: loader})
 		require.NoError(t, err)
 		return notes
 	}
@@ -215,7 +215,7 @@ func TestEventsAreAsAtTheMaster(t *testing.T) {
 	assert.Empty(t, asleep())
 }
 
-func TestARestoreGoesOn(t *testing.T) {
+func TestRestoreResumesAfterInterruption(t *testing.T) {
 	_, target := servers(t)
 	h := many(t)
 	var calls atomic.Int32
@@ -245,9 +245,9 @@ func TestARestoreGoesOn(t *testing.T) {
 	assert.Equal(t, []string{"29999"}, words(t, target, "SELECT COUNT(*) FROM d.many"))
 }
 
-// TestARestoreGoesOnInTheBinaryLog: a restore that was killed while the log was played finds the snapshot complete. It
+// TestRestoreResumesAfterInterruptedBinlogReplay: a restore that was killed while the log was played finds the snapshot complete. It
 // must not accept a server that was opened or has more.
-func TestARestoreGoesOnInTheBinaryLog(t *testing.T) {
+func TestRestoreResumesAfterInterruptedBinlogReplay(t *testing.T) {
 	_, target := servers(t)
 	h := many(t)
 	unfinished := func() string {
@@ -298,7 +298,7 @@ func (h *handmade) inject(fault func() error) {
 	})
 }
 
-func TestWhatIsNotEmptyIsRefused(t *testing.T) {
+func TestRestoreRefusesNonEmptyServer(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	h.seal(t)
@@ -321,7 +321,7 @@ func TestWhatIsNotEmptyIsRefused(t *testing.T) {
 	assert.Equal(t, []string{"1"}, words(t, target, "SELECT @@GLOBAL.super_read_only"))
 }
 
-func TestDamageNeverGoesIn(t *testing.T) {
+func TestRestoreNeverLoadsDamagedData(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	table := numbered("t")
@@ -335,7 +335,7 @@ func TestDamageNeverGoesIn(t *testing.T) {
 	assert.Equal(t, []string{"0"}, words(t, target, "SELECT COUNT(*) FROM d.t"))
 }
 
-func TestWhatAServerWouldChangeIsAnError(t *testing.T) {
+func TestLoadFailsIfServerWouldChangeAValue(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	table := numbered("t")

@@ -12,9 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// checkFixed checks the settings that only a server restart can change, before anything is modified. It refuses a server that
+// checkStartupOptions checks the settings that only a server restart can change, before anything is modified. It refuses a server that
 // cannot hold the snapshot, and warns of settings that make the result differ.
-func (s *Server) checkFixed(ctx context.Context, cn *sql.Conn) error {
+func (s *Server) checkStartupOptions(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {
 		return err
@@ -39,21 +39,21 @@ func (s *Server) checkFixed(ctx context.Context, cn *sql.Conn) error {
 	for _, v := range variables.All {
 		want, recorded := s.job.Schema.Settings[v.Name]
 		have, known := here[v.Name]
-		if v.Effect != "" && recorded && known && have != want && slices.ContainsFunc(s.job.Schema.Tables, contains(v.Concerns)) {
-			s.tell(snapshot.Note{Text: fmt.Sprintf("%[1]s is %[2]s here and %[3]s at the source, so that %[4]s: to have it alike, "+
+		if v.Effect != "" && recorded && known && have != want && slices.ContainsFunc(s.job.Schema.Tables, definitionHas(v.Concerns)) {
+			s.notify(snapshot.Note{Text: fmt.Sprintf("%[1]s is %[2]s here and %[3]s at the source, so that %[4]s: to have it alike, "+
 				"start an empty server with %[1]s=%[3]s", v.Name, have, want, v.Effect)})
 		}
 	}
 	return s.checkKeyring(ctx, cn)
 }
 
-// contains returns a test for tables whose CREATE TABLE contains text outside quotes.
-func contains(text string) func(snapshot.Table) bool {
+// definitionHas returns a test for tables whose CREATE TABLE contains text outside quotes.
+func definitionHas(text string) func(snapshot.Table) bool {
 	return func(t snapshot.Table) bool { return indexUnquoted(t.Create, text) >= 0 }
 }
 
-// useStopwords rebuilds InnoDB's FULLTEXT indexes with the source's own stopword table, which was empty when they were first built.
-func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
+// applyStopwords rebuilds InnoDB's FULLTEXT indexes with the source's own stopword table, which was empty when they were first built.
+func (s *Server) applyStopwords(ctx context.Context, cn *sql.Conn) error {
 	table := s.job.Schema.Settings[variables.StopwordTable]
 	if table == "" {
 		return nil
@@ -63,7 +63,7 @@ func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
 		return err // settle notes that it differs
 	}
 	for _, t := range s.job.Schema.Tables {
-		if transactional(t) && contains("FULLTEXT KEY")(t) {
+		if isInnoDB(t) && definitionHas("FULLTEXT KEY")(t) {
 			if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), rebuildClause); err != nil {
 				return fmt.Errorf("table %s: %s: %w", t.ID(), rebuildClause, err)
 			}
@@ -72,8 +72,8 @@ func (s *Server) useStopwords(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// settle persists the source's settings if Options.Settle is set, and adds a note for each that still differs.
-func (s *Server) settle(ctx context.Context, cn *sql.Conn) error {
+// reconcileSettings persists the source's settings if Options.Settle is set, and adds a note for each that still differs.
+func (s *Server) reconcileSettings(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (s *Server) settle(ctx context.Context, cn *sql.Conn) error {
 			}
 			note.Text += ": " + err.Error()
 		}
-		s.note(note)
+		s.addNote(note)
 	}
 	return nil
 }

@@ -44,9 +44,9 @@ var settled = []string{
 	"CREATE USER old IDENTIFIED BY 'simple'", "GRANT SELECT ON d.* TO old",
 }
 
-// TestTheTargetsSettingsChangeNothing restores into a server that is otherwise set in one
+// TestRestoredDataDoesNotDependOnTargetSettings restores into a server that is otherwise set in one
 // way after the other, as its owner may have it.
-func TestTheTargetsSettingsChangeNothing(t *testing.T) {
+func TestRestoredDataDoesNotDependOnTargetSettings(t *testing.T) {
 	source, target := servers(t)
 	conn, err := source.DB().Conn(t.Context())
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestSettingsOfLoginsAndResultsAreKeptOrNoted(t *testing.T) {
+func TestRestorePersistsSourceSettingsOrReportsDifferences(t *testing.T) {
 	source, target := servers(t)
 	initConnect := "SET @greeting = 'grüß" + strings.Repeat(" dich", 300) + "'" // longer than performance_schema shows
 	kept := map[string]string{"init_connect": initConnect, "autocommit": "OFF", "completion_type": "CHAIN", "sql_safe_updates": "ON",
@@ -56,13 +56,14 @@ func TestSettingsOfLoginsAndResultsAreKeptOrNoted(t *testing.T) {
 	}
 	cfg := mysql.Config{Addr: target.Addr(), Account: loader}
 
-	assert.Empty(t, mends(Settle(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"version": "8.0.34"}})), "an older snapshot")
+	assert.Empty(t, mends(ApplySettings(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"version": "8.0.34"}})),
+		"an older snapshot")
 	differing := mends(CompareSettings(t.Context(), cfg, schema))
 	for name := range kept {
 		assert.Contains(t, differing, name, "a server that is not new")
 	}
 	assert.Equal(t, []string{"init_connect"},
-		mends(Settle(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"init_connect": "CALL d.login()"}})), "accounts alone")
+		mends(ApplySettings(t.Context(), cfg, snapshot.Schema{Settings: map[string]string{"init_connect": "CALL d.login()"}})), "accounts alone")
 
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: newTarget(t, target, Options{Settle: true}), Workers: 1})
@@ -74,6 +75,7 @@ func TestSettingsOfLoginsAndResultsAreKeptOrNoted(t *testing.T) {
 	assert.Equal(t, want, globals(t, target, want))
 
 	schema.Settings["require_secure_transport"] = "ON"
-	assert.Equal(t, []string{"require_secure_transport", "max_user_connections"}, mends(Settle(t.Context(), cfg, schema)), "a physical base")
+	assert.Equal(t, []string{"require_secure_transport", "max_user_connections"}, mends(ApplySettings(t.Context(), cfg, schema)),
+		"a physical base")
 	assert.Equal(t, []string{"0"}, words(t, target, "SELECT @@GLOBAL.require_secure_transport"))
 }

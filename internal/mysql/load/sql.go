@@ -55,12 +55,12 @@ const (
 	stopReplicaSQL = `STOP REPLICA`
 	enginesSQL     = `SELECT LOWER(ENGINE) FROM information_schema.ENGINES WHERE SUPPORT <> 'NO'`
 	executedSQL    = `SELECT @@GLOBAL.gtid_executed`
-	// followersSQL counts the replicas that are connected.
-	followersSQL = `SELECT COUNT(*) FROM performance_schema.processlist WHERE COMMAND LIKE 'Binlog Dump%'`
+	// countReplicasSQL counts the replicas that are connected.
+	countReplicasSQL = `SELECT COUNT(*) FROM performance_schema.processlist WHERE COMMAND LIKE 'Binlog Dump%'`
 	// accountsSQL leaves out the locked accounts that every server has.
 	accountsSQL = `SELECT User, Host FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')`
-	// tableThereSQL tells whether a table or view is there.
-	tableThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	// tableExistsSQL tells whether a table or view is there.
+	tableExistsSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 )
 
 // setZoneSQL sets the session's time zone.
@@ -75,7 +75,7 @@ const (
 	stateDatabase  = "failoverd_restore"
 	stateJobSQL    = `SELECT id, sealed FROM ` + stateDatabase + `.job`
 	sealedSQL      = `UPDATE ` + stateDatabase + `.job SET sealed = 1`
-	stateThereSQL  = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = '` + stateDatabase + `' AND TABLE_NAME = 'job'`
+	stateExistsSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = '` + stateDatabase + `' AND TABLE_NAME = 'job'`
 	addJobSQL      = `INSERT INTO ` + stateDatabase + `.job (id) VALUES (?)`
 	addSettingSQL  = `INSERT IGNORE INTO ` + stateDatabase + `.setting (name, value) VALUES (?, ?)`
 	settingsSQL    = `SELECT name, value FROM ` + stateDatabase + `.setting`
@@ -135,15 +135,15 @@ const (
 
 // Objects. The text of one is bytes of the character set that its maker's session had.
 const (
-	clientsSQL = "SET sql_mode = '%s', character_set_client = %s, collation_connection = %s, time_zone = '%s', timestamp = %s"
-	oursSQL    = "SET sql_mode = '" + sqlMode + "', character_set_client = utf8mb4, collation_connection = utf8mb4_0900_ai_ci, " +
+	creatorSettingsSQL = "SET sql_mode = '%s', character_set_client = %s, collation_connection = %s, time_zone = '%s', timestamp = %s"
+	resetSessionSQL    = "SET sql_mode = '" + sqlMode + "', character_set_client = utf8mb4, collation_connection = utf8mb4_0900_ai_ci, " +
 		"time_zone = '+00:00', timestamp = DEFAULT"
 	dropSQL = "DROP %s IF EXISTS %s"
 )
 
-// sleepingEventsSQL generates an ALTER EVENT … ENABLE for each event that is disabled because it was replicated. Without the DEFINER
+// enableEventsSQL generates an ALTER EVENT … ENABLE for each event that is disabled because it was replicated. Without the DEFINER
 // clause, the current account would become the definer.
-const sleepingEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLACE(DEFINER, '@[^@]*$', ''), '`', '``'), '`@`', " +
+const enableEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLACE(DEFINER, '@[^@]*$', ''), '`', '``'), '`@`', " +
 	"SUBSTRING_INDEX(DEFINER, '@', -1)," +
 	" '` EVENT `', REPLACE(EVENT_SCHEMA, '`', '``'), '`.`', REPLACE(EVENT_NAME, '`', '``'), '` ENABLE')" +
 	" FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE\\_DISABLED' ORDER BY EVENT_SCHEMA, EVENT_NAME"

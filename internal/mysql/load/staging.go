@@ -31,12 +31,12 @@ const (
 	allToRootSQL  = "GRANT ALL ON *.* TO %s WITH GRANT OPTION"
 )
 
-// MakeStandIns creates placeholder accounts for the definers that a server restored without accounts lacks, so that its views, routines
+// CreateDefiners creates placeholder accounts for the definers that a server restored without accounts lacks, so that its views, routines
 // and triggers work. coming are those that a replay will need, as user@host. The accounts are locked, may read everything, and may change
 // all but the system databases. The note names them.
-func MakeStandIns(ctx context.Context, cfg mysql.Config, coming ...string) (notes []snapshot.Note, err error) {
-	err = unlogged(ctx, cfg, func(cn *sql.Conn) error {
-		all, err := makeStandIns(ctx, cn, coming)
+func CreateDefiners(ctx context.Context, cfg mysql.Config, coming ...string) (notes []snapshot.Note, err error) {
+	err = withoutBinlog(ctx, cfg, func(cn *sql.Conn) error {
+		all, err := createDefiners(ctx, cn, coming)
 		if len(all) > 0 {
 			notes = []snapshot.Note{{Text: "these definers exist as locked accounts, so that their views, routines and triggers work: " +
 				strings.Join(all, ", ")}}
@@ -46,14 +46,14 @@ func MakeStandIns(ctx context.Context, cfg mysql.Config, coming ...string) (note
 	return notes, err
 }
 
-// makeStandIns creates the missing definers and returns all placeholder accounts, including earlier ones.
-func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []string, err error) {
+// createDefiners creates the missing definers and returns all placeholder accounts, including earlier ones.
+func createDefiners(ctx context.Context, cn *sql.Conn, coming []string) (all []string, err error) {
 	missing, err := conn.Column[string](ctx, cn, missingDefinersSQL)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range append(missing, coming...) {
-		if err := execf(ctx, cn, standInSQL, accountText(name)); err != nil {
+		if err := execf(ctx, cn, standInSQL, quoteUserHost(name)); err != nil {
 			return nil, fmt.Errorf("definer %s: %w", name, err)
 		}
 	}
@@ -62,9 +62,9 @@ func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []str
 	}
 	databases, err := conn.Column[string](ctx, cn, databasesSQL)
 	for _, name := range all {
-		err = errors.Join(err, execf(ctx, cn, readAllSQL, accountText(name)))
+		err = errors.Join(err, execf(ctx, cn, readAllSQL, quoteUserHost(name)))
 		for _, database := range databases {
-			err = errors.Join(err, execf(ctx, cn, allOfSQL, sqltext.Identifier(database), accountText(name)))
+			err = errors.Join(err, execf(ctx, cn, allOfSQL, sqltext.Identifier(database), quoteUserHost(name)))
 		}
 	}
 	return all, err
@@ -73,9 +73,9 @@ func makeStandIns(ctx context.Context, cn *sql.Conn, coming []string) (all []str
 // MakeRoot gives a server without accounts the administrator root, for its socket and for 127.0.0.1: under
 // skip_name_resolve, localhost is the socket alone.
 func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
-	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
+	return withoutBinlog(ctx, cfg, func(cn *sql.Conn) error {
 		for _, root := range []string{"root@localhost", "root@'127.0.0.1'"} {
-			err := errors.Join(execf(ctx, cn, makeRootSQL, root), hushed(exec(ctx, cn, fmt.Sprintf(rootLogsInSQL, root), password)),
+			err := errors.Join(execf(ctx, cn, makeRootSQL, root), redactError(exec(ctx, cn, fmt.Sprintf(rootLogsInSQL, root), password)),
 				execf(ctx, cn, allToRootSQL, root))
 			if err != nil {
 				return err
@@ -85,10 +85,10 @@ func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
 	})
 }
 
-// WhileOwn lets the restore's account write, and create any function, while do runs. It is only for a server that was started for
+// WithWriteAccess lets the restore's account write, and create any function, while do runs. It is only for a server that was started for
 // the restore: stopping that server afterwards resets log_bin_trust_function_creators.
-func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {
-	return unlogged(ctx, cfg, func(cn *sql.Conn) error {
+func WithWriteAccess(ctx context.Context, cfg mysql.Config, do func() error) error {
+	return withoutBinlog(ctx, cfg, func(cn *sql.Conn) error {
 		if err := execf(ctx, cn, setGlobalSQL, "log_bin_trust_function_creators", "ON"); err != nil {
 			return err
 		}
@@ -96,8 +96,8 @@ func WhileOwn(ctx context.Context, cfg mysql.Config, do func() error) error {
 	})
 }
 
-// unlogged turns super_read_only off on a restored server, runs do with sql_log_bin=0, and turns it on again.
-func unlogged(ctx context.Context, cfg mysql.Config, do func(cn *sql.Conn) error) error {
+// withoutBinlog turns super_read_only off on a restored server, runs do with sql_log_bin=0, and turns it on again.
+func withoutBinlog(ctx context.Context, cfg mysql.Config, do func(cn *sql.Conn) error) error {
 	s, err := New(cfg, Options{})
 	if err != nil {
 		return err
@@ -105,8 +105,8 @@ func unlogged(ctx context.Context, cfg mysql.Config, do func(cn *sql.Conn) error
 	if err := s.connect(ctx); err != nil {
 		return err
 	}
-	err = s.session(ctx, func(cn *sql.Conn) error {
-		if err := s.letIn(ctx, cn); err != nil {
+	err = s.withSession(ctx, func(cn *sql.Conn) error {
+		if err := s.allowAdminWrites(ctx, cn); err != nil {
 			return err
 		}
 		return do(cn)

@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// lacksMember finds the table or function that errors 1146 and 1305 name.
-var lacksMember = regexp.MustCompile(`: (?:Table '|FUNCTION )([^.']+)\.([^']+?)'? does(?:n't| not) exist$`)
+// missingObjectName finds the table or function that errors 1146 and 1305 name.
+var missingObjectName = regexp.MustCompile(`: (?:Table '|FUNCTION )([^.']+)\.([^']+?)'? does(?:n't| not) exist$`)
 
 // isStale reports whether the server refused a view or trigger for lack of something that the snapshot lacks too. It was then
 // broken at the source.
@@ -29,16 +29,16 @@ func isStale(job restore.Job, o snapshot.Object, err error) bool {
 	if number != errNoSuchTable && number != errNoRoutine {
 		return number == errNoSuchColumn
 	}
-	m := lacksMember.FindStringSubmatch(err.Error())
+	m := missingObjectName.FindStringSubmatch(err.Error())
 	if m == nil || job.Single && m[1] != o.Database {
 		return false
 	}
 	// A function without quotes is one of the source's own, not a stored one.
-	return strings.Contains(o.Create, sqltext.Identifier(m[2])) && !holds(job, snapshot.TableID{Database: m[1], Name: m[2]})
+	return strings.Contains(o.Create, sqltext.Identifier(m[2])) && !snapshotHas(job, snapshot.TableID{Database: m[1], Name: m[2]})
 }
 
-// holds reports whether the snapshot has a table, view or function of that name. A part may be restored into another database.
-func holds(job restore.Job, id snapshot.TableID) bool {
+// snapshotHas reports whether the snapshot has a table, view or function of that name. A part may be restored into another database.
+func snapshotHas(job restore.Job, id snapshot.TableID) bool {
 	is := func(database, name string) bool {
 		return (job.Single || strings.EqualFold(database, id.Database)) && strings.EqualFold(name, id.Name)
 	}

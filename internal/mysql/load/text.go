@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// text encodes a table's canonical rows for LOAD DATA: tabs between fields, a newline after each row, backslash escapes, and \N
+// rowEncoder encodes a table's canonical rows for LOAD DATA: tabs between fields, a newline after each row, backslash escapes, and \N
 // for NULL (MySQL Reference Manual, "LOAD DATA Statement"). Numbers are written so that the server reads the same bits.
-type text struct {
+type rowEncoder struct {
 	columns []snapshot.Column
 	wires   []snapshot.Wire
 	fields  [][]byte
@@ -24,12 +24,12 @@ type text struct {
 	misreads bool
 }
 
-func newText(t snapshot.Table) *text {
-	return &text{columns: t.Columns, wires: t.Wires(), zoned: computes(t)}
+func newRowEncoder(t snapshot.Table) *rowEncoder {
+	return &rowEncoder{columns: t.Columns, wires: t.Wires(), zoned: hasStoredColumns(t)}
 }
 
-// append appends a row to dst as one line of LOAD DATA text.
-func (x *text) append(dst, row []byte) ([]byte, error) {
+// appendRow appends a row to dst as one line of LOAD DATA text.
+func (x *rowEncoder) appendRow(dst, row []byte) ([]byte, error) {
 	fields, err := snapshot.SplitRow(row, x.wires, x.fields)
 	if err != nil {
 		return dst, err
@@ -51,7 +51,7 @@ func (x *text) append(dst, row []byte) ([]byte, error) {
 		}
 	}
 	if x.withOdds {
-		odds, err := oddValues(x.columns, fields, x.misreads)
+		odds, err := typedValuesInRow(x.columns, fields, x.misreads)
 		if err != nil {
 			return dst, err
 		}
@@ -62,14 +62,14 @@ func (x *text) append(dst, row []byte) ([]byte, error) {
 	return append(dst, '\n'), nil
 }
 
-// odds returns the JSON values of a row that need a cast.
-func (x *text) odds(row []byte) ([]odd, error) {
+// typedValuesOf returns the JSON values of a row that need a cast.
+func (x *rowEncoder) typedValuesOf(row []byte) ([]typedValue, error) {
 	fields, err := snapshot.SplitRow(row, x.wires, x.fields)
 	if err != nil {
 		return nil, err
 	}
 	x.fields = fields
-	return oddValues(x.columns, fields, x.misreads)
+	return typedValuesInRow(x.columns, fields, x.misreads)
 }
 
 // appendField appends a value of the binary protocol as a field of LOAD DATA text.

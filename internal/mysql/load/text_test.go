@@ -22,7 +22,7 @@ func join(parts ...[]byte) (all []byte) {
 	return all
 }
 
-func TestText(t *testing.T) {
+func TestRowEncoderWritesEachTypeForLoadData(t *testing.T) {
 	for name, c := range map[string]struct {
 		column snapshot.Column
 		value  []byte
@@ -61,18 +61,18 @@ func TestText(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			table := snapshot.Table{Columns: []snapshot.Column{c.column, {Wire: snapshot.WireTiny}}}
 			row := snapshot.JoinRow(nil, table.Wires(), [][]byte{c.value, {7}})
-			line, err := newText(table).append([]byte("before;"), row)
+			line, err := newRowEncoder(table).appendRow([]byte("before;"), row)
 			require.NoError(t, err)
 			assert.Equal(t, "before;"+c.want+"\t7\n", string(line))
 		})
 	}
 }
 
-func TestTextRefusesDamage(t *testing.T) {
+func TestRowEncoderRefusesDamagedRows(t *testing.T) {
 	table := snapshot.Table{Columns: []snapshot.Column{{Name: "d", Wire: snapshot.WireDate}}}
 	row := snapshot.JoinRow(nil, table.Wires(), [][]byte{{1, 2, 3}})
-	_, err := newText(table).append(nil, row)
+	_, err := newRowEncoder(table).appendRow(nil, row)
 	require.ErrorIs(t, err, snapshot.ErrDamaged)
-	_, err = newText(table).append(nil, row[:2])
+	_, err = newRowEncoder(table).appendRow(nil, row[:2])
 	require.Error(t, err)
 }

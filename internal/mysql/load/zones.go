@@ -13,8 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// makeZones loads the named time zones that the source has, because events and statements in the binary log may use any of them.
-func (s *Server) makeZones(ctx context.Context, cn *sql.Conn) error {
+// createTimeZones loads the named time zones that the source has, because events and statements in the binary log may use any of them.
+func (s *Server) createTimeZones(ctx context.Context, cn *sql.Conn) error {
 	wanted := append(slices.Clone(s.job.Schema.TimeZones), s.job.Schema.Settings["time_zone"])
 	for _, o := range s.job.Schema.Objects {
 		wanted = append(wanted, o.TimeZone)
@@ -41,7 +41,7 @@ func (s *Server) makeZones(ctx context.Context, cn *sql.Conn) error {
 		return fmt.Errorf("time zones: %w", err)
 	}
 	if len(unknown) > 0 {
-		s.tell(snapshot.Note{Text: "time zones of the source that are not known here: " + strings.Join(unknown, ", ") +
+		s.notify(snapshot.Note{Text: "time zones of the source that are not known here: " + strings.Join(unknown, ", ") +
 			"; mysql_tzinfo_to_sql loads them"})
 	}
 	return nil
@@ -67,7 +67,7 @@ func insertZones(ctx context.Context, cn *sql.Conn, zones []*time.Location) erro
 		id++
 		ids = append(ids, fmt.Sprintf("(%d, 'N')", id))
 		names = append(names, fmt.Sprintf("('%s', %d)", strings.ReplaceAll(zone.String(), "'", "''"), id))
-		k, c := describeZone(id, zone)
+		k, c := zoneRows(id, zone)
 		kinds, changes = append(kinds, k...), append(changes, c...)
 	}
 	for _, part := range []struct {
@@ -83,8 +83,8 @@ func insertZones(ctx context.Context, cn *sql.Conn, zones []*time.Location) erro
 	return tx.Commit()
 }
 
-// describeZone returns a zone's rows for mysql.time_zone_transition_type (kinds) and mysql.time_zone_transition (changes).
-func describeZone(id int, zone *time.Location) (kinds, changes []string) {
+// zoneRows returns a zone's rows for mysql.time_zone_transition_type (kinds) and mysql.time_zone_transition (changes).
+func zoneRows(id int, zone *time.Location) (kinds, changes []string) {
 	var known []string
 	for at := time.Unix(-1<<31, 0).In(zone); !at.IsZero() && at.Unix() < 1<<31; {
 		abbreviation, offset := at.Zone()

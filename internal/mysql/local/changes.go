@@ -25,7 +25,7 @@ func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 		if _, err := strconv.ParseUint(value, 10, 64); err != nil {
 			value = sqltext.String(value)
 		}
-		statements = append(statements, fmt.Sprintf("SET GLOBAL %s = %s", setting.variable(), value))
+		statements = append(statements, fmt.Sprintf("SET GLOBAL %s = %s", setting.variableName(), value))
 	}
 	for _, plugin := range c.Plugins {
 		name, library, _ := strings.Cut(plugin, "=")
@@ -36,12 +36,12 @@ func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 	if err := s.exec(ctx, append(statements, "DO 0")...); err != nil || len(install) == 0 {
 		return err
 	}
-	return s.unlogged(ctx, f, install)
+	return s.execWithoutBinlog(ctx, f, install)
 }
 
-// unlogged runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps
+// execWithoutBinlog runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps
 // clients from writing.
-func (s Server) unlogged(ctx context.Context, f Facts, statements []string, secrets ...string) error {
+func (s Server) execWithoutBinlog(ctx context.Context, f Facts, statements []string, secrets ...string) error {
 	statements = slices.Concat([]string{"SET SESSION sql_log_bin = OFF"}, statements)
 	if f.Variables["super_read_only"] != "ON" {
 		_, err := s.run(ctx, statements, secrets...)
@@ -62,7 +62,7 @@ func (s Server) StartReadOnly(ctx context.Context) error {
 		return err
 	}
 	statements := []string{"RESET PERSIST IF EXISTS read_only", "SET PERSIST_ONLY super_read_only = ON"}
-	for _, name := range replicaAcks {
+	for _, name := range replicaSemiSyncVars {
 		if _, exists := f.Variables[name]; exists {
 			statements = append(statements, "SET PERSIST_ONLY "+name+" = OFF")
 		}
@@ -95,7 +95,7 @@ func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) er
 	if err := s.exec(ctx, statements...); err != nil {
 		return err
 	}
-	for giveUp := time.Now().Add(timeout); ; {
+	for giveUp := time.Now().Add(clientTimeout); ; {
 		rows, err := s.run(ctx, []string{"SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'"})
 		switch {
 		case err != nil:
@@ -123,8 +123,8 @@ func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
 // HasOrigin reports whether gtid_purged is set, so that a new replica needs more than the server's binary log.
 func (f Facts) HasOrigin() bool { return f.Variables["gtid_purged"] != "" }
 
-// grants returns the statements that create failoverd's accounts with their passwords, followed by more.
-func grants(f Facts, accounts conn.Accounts, more []string) []string {
+// accountStatements returns the statements that create failoverd's accounts with their passwords, followed by more.
+func accountStatements(f Facts, accounts conn.Accounts, more []string) []string {
 	statements := conn.Grants(accounts)
 	if f.version().HasPrivilege("SET_USER_ID") {
 		statements = append(statements, conn.GrantsBefore82(accounts)...)
@@ -136,7 +136,7 @@ func grants(f Facts, accounts conn.Accounts, more []string) []string {
 // An account that exists keeps its password. The one for replication that "failoverd leave" has kept gets the new password as well,
 // for the replicas still use the former.
 func (s Server) CreateAccounts(ctx context.Context, f Facts, accounts conn.Accounts, more []string, secrets ...string) error {
-	statements := grants(f, accounts, more)
+	statements := accountStatements(f, accounts, more)
 	if kept := accounts.Replication; f.HasAccount(kept.User) && !f.HasAccount(accounts.Control.User) {
 		statements = slices.Insert(statements, 0,
 			"ALTER USER "+conn.Grantee(kept)+" IDENTIFIED BY "+sqltext.String(kept.Password)+" RETAIN CURRENT PASSWORD")
@@ -176,7 +176,7 @@ func (s Server) ReadyForClone(ctx context.Context, accounts conn.Accounts, users
 	for _, account := range []conn.Account{accounts.Probe, accounts.Control, accounts.Replication} {
 		statements = append(statements, "DROP USER IF EXISTS "+conn.Grantee(account)) // it may have another installation's password
 	}
-	return s.unlogged(ctx, f, append(statements, grants(f, accounts, nil)...), passwords(accounts)...)
+	return s.execWithoutBinlog(ctx, f, append(statements, accountStatements(f, accounts, nil)...), passwords(accounts)...)
 }
 
 func (f Facts) checkEmpty(users []string) error {

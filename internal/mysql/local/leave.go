@@ -18,13 +18,13 @@ const ackTimeout = 10 * time.Second
 var ErrNotAcknowledged = errors.New("a commit was not acknowledged within " + ackTimeout.String())
 
 // WaitsForAcks reports whether commits wait for acknowledgements.
-func (f Facts) WaitsForAcks() bool { return f.isOn(masterWaits) != "" }
+func (f Facts) WaitsForAcks() bool { return f.firstEnabled(sourceSemiSyncVars) != "" }
 
 // Acknowledges reports whether the server offers acknowledgements to its source.
-func (f Facts) Acknowledges() bool { return f.isOn(replicaAcks) != "" }
+func (f Facts) Acknowledges() bool { return f.firstEnabled(replicaSemiSyncVars) != "" }
 
-// isOn returns the first of the variables that is ON, or "".
-func (f Facts) isOn(names []string) string {
+// firstEnabled returns the first of the variables that is ON, or "".
+func (f Facts) firstEnabled(names []string) string {
 	if at := slices.IndexFunc(names, func(name string) bool { return f.Variables[name] == "ON" }); at >= 0 {
 		return names[at]
 	}
@@ -46,7 +46,7 @@ func (s Server) ProveAcknowledged(ctx context.Context) error {
 // RecentClient returns the host from which the user has a session that was used within 70 s, or "". A leading watcher uses its
 // sessions every minute, and those of a host that lost power stay for hours.
 func (s Server) RecentClient(ctx context.Context, user string) (string, error) {
-	hosts, err := s.column(ctx, "SELECT HOST FROM information_schema.PROCESSLIST WHERE TIME < 70 AND USER = "+sqltext.String(user))
+	hosts, err := s.queryColumn(ctx, "SELECT HOST FROM information_schema.PROCESSLIST WHERE TIME < 70 AND USER = "+sqltext.String(user))
 	if len(hosts) == 0 {
 		return "", err
 	}
@@ -56,12 +56,12 @@ func (s Server) RecentClient(ctx context.Context, user string) (string, error) {
 // FilesInUse returns the file paths in the server's variables and in the TLS settings of its replication channels.
 func (s Server) FilesInUse(ctx context.Context) ([]string, error) {
 	const link = " FROM performance_schema.replication_connection_configuration"
-	return s.column(ctx, "SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_VALUE LIKE '/%'",
+	return s.queryColumn(ctx, "SELECT VARIABLE_VALUE FROM performance_schema.global_variables WHERE VARIABLE_VALUE LIKE '/%'",
 		"SELECT SSL_CA_FILE"+link, "SELECT SSL_CERTIFICATE"+link, "SELECT SSL_KEY"+link)
 }
 
-// column runs the queries and returns the first column of their rows.
-func (s Server) column(ctx context.Context, queries ...string) (values []string, err error) {
+// queryColumn runs the queries and returns the first column of their rows.
+func (s Server) queryColumn(ctx context.Context, queries ...string) (values []string, err error) {
 	rows, err := s.run(ctx, queries)
 	for _, row := range rows {
 		values = append(values, row[0])
@@ -75,7 +75,7 @@ func (s Server) StopWaiting(ctx context.Context) error {
 	if err != nil || !f.WaitsForAcks() {
 		return err
 	}
-	return s.exec(ctx, "SET GLOBAL "+f.isOn(masterWaits)+" = OFF")
+	return s.exec(ctx, "SET GLOBAL "+f.firstEnabled(sourceSemiSyncVars)+" = OFF")
 }
 
 // DropAccounts drops the users and the heartbeat database, and kills the users' sessions. At a writable server the statements replicate.
@@ -88,7 +88,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 		if f.Writable() {
 			return s.exec(ctx, "SET SESSION sql_log_bin = ON", statement)
 		}
-		return s.unlogged(ctx, f, []string{statement})
+		return s.execWithoutBinlog(ctx, f, []string{statement})
 	}
 	var accounts, names []string
 	for _, user := range users {
@@ -97,7 +97,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	if err := drop("DROP USER IF EXISTS " + strings.Join(accounts, ", ")); err != nil {
 		return err
 	}
-	sessions, err := s.column(ctx, "SELECT ID FROM information_schema.PROCESSLIST WHERE USER IN ("+strings.Join(names, ", ")+")")
+	sessions, err := s.queryColumn(ctx, "SELECT ID FROM information_schema.PROCESSLIST WHERE USER IN ("+strings.Join(names, ", ")+")")
 	if err != nil {
 		return err
 	}
@@ -113,14 +113,16 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 // ForgetPersisted runs RESET PERSIST for the given settings, read-only and semi-sync, so that the option files decide on them.
 func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	var statements []string
-	for _, name := range slices.Concat(settings.replaced(), masterWaits) {
+	for _, name := range slices.Concat(settings.replacedVariables(), sourceSemiSyncVars) {
 		statements = append(statements, "RESET PERSIST IF EXISTS "+name)
 	}
 	return s.exec(ctx, statements...)
 }
 
-// MasterAlone returns the settings with which a master starts writable, without failoverd.
-func MasterAlone() Settings { return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}} }
+// UnmanagedMasterSettings returns the settings with which a master starts writable, without failoverd.
+func UnmanagedMasterSettings() Settings {
+	return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}}
+}
 
 // ReplicaAlone returns the option file settings with which a replica starts without failoverd. They lack super_read_only, on which the
 // scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. With acks the
@@ -131,16 +133,16 @@ func (f Facts) ReplicaAlone(acks bool) Settings {
 		settings = append(settings, Setting{"event_scheduler", "OFF"})
 	}
 	if acks && f.Acknowledges() {
-		settings = append(settings, Setting{"loose_" + f.isOn(replicaAcks), "ON"})
+		settings = append(settings, Setting{"loose_" + f.firstEnabled(replicaSemiSyncVars), "ON"})
 	}
 	return settings
 }
 
-// replaced returns the variables whose old values must be removed for these settings: their own, read-only and replica semi-sync.
-func (all Settings) replaced() []string {
-	names := slices.Concat(closing, replicaAcks)
+// replacedVariables returns the variables whose old values must be removed for these settings: their own, read-only and replica semi-sync.
+func (all Settings) replacedVariables() []string {
+	names := slices.Concat(readOnlyVariables, replicaSemiSyncVars)
 	for _, s := range all {
-		names = append(names, s.variable())
+		names = append(names, s.variableName())
 	}
 	return names
 }
@@ -151,8 +153,8 @@ func (all Settings) Replace(options string) string {
 	var kept strings.Builder
 	for line := range strings.Lines(options) {
 		name, _, _ := strings.Cut(line, "=")
-		variable := Setting{Name: strings.TrimSpace(name)}.variable()
-		if !strings.HasPrefix(line, "#") && !slices.Contains(all.replaced(), variable) {
+		variable := Setting{Name: strings.TrimSpace(name)}.variableName()
+		if !strings.HasPrefix(line, "#") && !slices.Contains(all.replacedVariables(), variable) {
 			kept.WriteString(strings.TrimSuffix(line, "\n") + "\n")
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestAReplicaKeepsItsSettingsButSuperReadOnly(t *testing.T) {
+func TestLeavingReplicaKeepsSettingsExceptSuperReadOnly(t *testing.T) {
 	f := Facts{Variables: map[string]string{"rpl_semi_sync_replica_enabled": "ON"}}
 	options := f.ReplicaAlone(true).Replace(deploy.MyCnf)
 	assert.Subset(t, ParseSettings(options), Settings{{"gtid_mode", "ON"}, {"read_only", "ON"},
@@ -22,7 +22,7 @@ func TestAReplicaKeepsItsSettingsButSuperReadOnly(t *testing.T) {
 	assert.NotContains(t, f.ReplicaAlone(false).Replace(options), "rpl_semi_sync_replica_enabled")
 }
 
-func TestLoginsInitFileKeepsPasswordsAndElseTheSocket(t *testing.T) {
+func TestLoginsInitFileRestoresPasswordsOrUsesAuthSocket(t *testing.T) {
 	without := LoginsInitFile("--user=debian-sys-maint\n--socket=/run/mysqld/mysqld.sock", "")
 	assert.NotContains(t, without, "IDENTIFIED BY")
 	assert.Contains(t, without, "auth_socket")
@@ -31,7 +31,7 @@ func TestLoginsInitFileKeepsPasswordsAndElseTheSocket(t *testing.T) {
 	assert.NotContains(t, with, "auth_socket")
 }
 
-func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
+func TestLeavingMasterKeepsOnlyReplicationAccount(t *testing.T) {
 	server, s := unprepared(t)
 	ctx, accounts := t.Context(), mysqltest.Accounts
 	require.NoError(t, s.Apply(ctx, factsOf(t, s), Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))
@@ -43,7 +43,7 @@ func TestAMasterThatLeavesKeepsOnlyTheAccountForReplication(t *testing.T) {
 		require.NoError(t, s.StopWaiting(ctx))
 		require.NoError(t, s.ProveAcknowledged(ctx))
 		require.NoError(t, s.DropAccounts(ctx, []string{accounts.Control.User, accounts.Probe.User}))
-		require.NoError(t, s.ForgetPersisted(ctx, MasterAlone()))
+		require.NoError(t, s.ForgetPersisted(ctx, UnmanagedMasterSettings()))
 	}
 	f := factsOf(t, s)
 	assert.Empty(t, f.Persisted)

@@ -8,11 +8,11 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ClonedAccounts returns the path of the file with the donor's accounts. It exists only between a clone and the next start.
-func ClonedAccounts(datadir string) string { return filepath.Join(datadir, "mysql.ibd.#clone") }
+// ClonedAccountsFile returns the path of the file with the donor's accounts. It exists only between a clone and the next start.
+func ClonedAccountsFile(datadir string) string { return filepath.Join(datadir, "mysql.ibd.#clone") }
 
-// rootBySocket lets the system's root log in as MySQL's, if that has a password and the server has the plugin. It cannot fail.
-const rootBySocket = `SET @s = IF(EXISTS(SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string <> '')
+// rootAuthSocketSQL lets the system's root log in as MySQL's, if that has a password and the server has the plugin. It cannot fail.
+const rootAuthSocketSQL = `SET @s = IF(EXISTS(SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string <> '')
 AND EXISTS(SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'auth_socket' AND PLUGIN_STATUS = 'ACTIVE'),
 'ALTER USER root@localhost IDENTIFIED WITH auth_socket', 'DO 0');
 PREPARE s FROM @s;
@@ -23,11 +23,11 @@ EXECUTE s;
 // Each argument is what "my_print_defaults --show" prints for that client. The server stays read-only, and logs nothing of it.
 func LoginsInitFile(maintenance, root string) string {
 	return "SET SESSION sql_log_bin = OFF, sql_mode = '';\nSET GLOBAL super_read_only = OFF;\n" +
-		passwordOf(maintenance) + cmp.Or(passwordOf(root), rootBySocket) + "SET GLOBAL super_read_only = ON;\n"
+		setPasswordSQL(maintenance) + cmp.Or(setPasswordSQL(root), rootAuthSocketSQL) + "SET GLOBAL super_read_only = ON;\n"
 }
 
-// passwordOf returns the statement that gives a client's account the password in its options, or "" if they have none.
-func passwordOf(options string) string {
+// setPasswordSQL returns the statement that gives a client's account the password in its options, or "" if they have none.
+func setPasswordSQL(options string) string {
 	values := map[string]string{}
 	for line := range strings.Lines(options) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")

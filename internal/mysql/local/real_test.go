@@ -42,7 +42,7 @@ func factsOf(t *testing.T, s Server) Facts {
 	return f
 }
 
-func TestAServerInUseIsPreparedWhileItsClientsWrite(t *testing.T) {
+func TestLiveServerIsConfiguredWhileClientsWrite(t *testing.T) {
 	mysqld, s := unprepared(t)
 	ctx := t.Context()
 	require.NoError(t, s.exec(ctx, "CREATE TABLE shop.t (id SERIAL)", "SET PERSIST max_connect_errors = 7"))
@@ -87,7 +87,7 @@ func TestAServerInUseIsPreparedWhileItsClientsWrite(t *testing.T) {
 	assert.Contains(t, f.Variables["gtid_purged"], "-0000-0000-0000-000000000000:1", "the mark outlasts a restart")
 }
 
-func TestAnEmptyServerIsReadiedForACloneAgainAndAgain(t *testing.T) {
+func TestReadyForCloneIsRepeatableOnEmptyServer(t *testing.T) {
 	_, s := unprepared(t)
 	ctx := t.Context()
 	require.NoError(t, s.EnableGTIDs(ctx, factsOf(t, s), func(string) {}))
@@ -122,13 +122,14 @@ func TestAnEmptyServerIsReadiedForACloneAgainAndAgain(t *testing.T) {
 	assert.Empty(t, rows, "a restore needs a server without it")
 }
 
-func TestRootGetsItsLoginBackAfterARestore(t *testing.T) {
+func TestRootLoginIsReinstatedAfterRestore(t *testing.T) {
 	mysqld, s := unprepared(t)
 	ctx := t.Context()
 	logins, err := s.HostLogins(ctx)
 	require.NoError(t, err)
 	require.NoError(t, s.AdmitRestorer(ctx, "localhost", "secret"))
-	restorer := Server{Client: []string{s.Client[0], "--no-defaults", "--user=" + Restorer, "--password=secret", "--socket=" + mysqld.Socket}}
+	restorer := Server{Client: []string{s.Client[0], "--no-defaults", "--user=" + RestoreUser, "--password=secret",
+		"--socket=" + mysqld.Socket}}
 	require.NoError(t, restorer.exec(ctx, "ALTER USER root@localhost IDENTIFIED BY 'of the backup'", "SET GLOBAL super_read_only = ON"))
 	_, err = s.Facts(ctx)
 	require.Error(t, err)
@@ -137,5 +138,5 @@ func TestRootGetsItsLoginBackAfterARestore(t *testing.T) {
 	require.NoError(t, s.DropForeignAccounts(ctx, "localhost", []string{mysqltest.Accounts.Control.User}))
 	f := factsOf(t, s)
 	assert.False(t, f.Writable() || f.HasAccount(mysqltest.Accounts.Control.User))
-	assert.NotContains(t, f.Accounts, Restorer+"@localhost")
+	assert.NotContains(t, f.Accounts, RestoreUser+"@localhost")
 }

@@ -9,15 +9,18 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Restorer is the name of the temporary account through which a backup is restored.
-const Restorer = "failoverd_restore"
+// RestoreUser is the name of the temporary account through which a backup is restored.
+const RestoreUser = "failoverd_restore"
 
-func restorerAt(host string) string { return sqltext.String(Restorer) + "@" + sqltext.String(host) }
+func restoreAccountName(host string) string {
+	return sqltext.String(RestoreUser) + "@" + sqltext.String(host)
+}
 
 // AdmitRestorer creates the temporary restore account, with all privileges, for connections from host.
 func (s Server) AdmitRestorer(ctx context.Context, host, password string) error {
-	who := restorerAt(host)
-	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + who, "CREATE USER " + who + " IDENTIFIED BY " + sqltext.String(password),
+	who := restoreAccountName(host)
+	return s.execWithoutBinlogFresh(ctx, []string{"DROP USER IF EXISTS " + who,
+		"CREATE USER " + who + " IDENTIFIED BY " + sqltext.String(password),
 		"GRANT ALL ON *.* TO " + who + " WITH GRANT OPTION", "GRANT PROXY ON ''@'' TO " + who + " WITH GRANT OPTION"}, password)
 }
 
@@ -28,7 +31,7 @@ func (s Server) DropHeartbeat(ctx context.Context) error {
 	if err != nil || slices.Contains(f.Databases, "failoverd") {
 		return err
 	}
-	return s.unlogged(ctx, f, []string{"DROP DATABASE IF EXISTS failoverd"})
+	return s.execWithoutBinlog(ctx, f, []string{"DROP DATABASE IF EXISTS failoverd"})
 }
 
 // HostLogins returns the statements that give root and Debian's maintenance account their present logins back. A restore replaces
@@ -57,24 +60,24 @@ func (s Server) HostLogins(ctx context.Context) (statements []string, err error)
 
 // SetLogins runs the statements that HostLogins returned, to restore the logins of root and Debian's maintenance account.
 func (s Server) SetLogins(ctx context.Context, statements []string) error {
-	return s.unloggedNow(ctx, statements)
+	return s.execWithoutBinlogFresh(ctx, statements)
 }
 
 // DropForeignAccounts drops the temporary restore account at host, and the given failoverd users, which still have the passwords of the
 // installation that made the backup.
 func (s Server) DropForeignAccounts(ctx context.Context, host string, users []string) error {
-	accounts := []string{restorerAt(host)}
+	accounts := []string{restoreAccountName(host)}
 	for _, user := range users {
 		accounts = append(accounts, conn.Grantee(conn.Account{User: user}))
 	}
-	return s.unloggedNow(ctx, []string{"DROP USER IF EXISTS " + strings.Join(accounts, ", ")})
+	return s.execWithoutBinlogFresh(ctx, []string{"DROP USER IF EXISTS " + strings.Join(accounts, ", ")})
 }
 
-// unloggedNow runs statements with sql_log_bin off, after it has read again whether the server is read-only.
-func (s Server) unloggedNow(ctx context.Context, statements []string, secrets ...string) error {
+// execWithoutBinlogFresh runs statements with sql_log_bin off, after it has read again whether the server is read-only.
+func (s Server) execWithoutBinlogFresh(ctx context.Context, statements []string, secrets ...string) error {
 	f, err := s.Facts(ctx)
 	if err != nil {
 		return err
 	}
-	return s.unlogged(ctx, f, statements, secrets...)
+	return s.execWithoutBinlog(ctx, f, statements, secrets...)
 }

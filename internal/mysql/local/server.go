@@ -22,12 +22,12 @@ type Server struct {
 	Client []string
 }
 
-// timeout limits one run of the mysql client.
-const timeout = time.Minute
+// clientTimeout limits one run of the mysql client.
+const clientTimeout = time.Minute
 
 // run executes statements in one session, and returns the rows of their results. An error never has one of the secrets.
 func (s Server) run(ctx context.Context, statements []string, secrets ...string) ([][]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
 	defer cancel()
 	client := s.Client
 	if len(client) == 0 {

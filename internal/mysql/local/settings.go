@@ -15,8 +15,8 @@ import (
 // Setting is one line of an option file.
 type Setting struct{ Name, Value string }
 
-// variable returns the name of the setting's system variable.
-func (s Setting) variable() string { return strings.TrimPrefix(s.Name, "loose_") }
+// variableName returns the name of the setting's system variable.
+func (s Setting) variableName() string { return strings.TrimPrefix(s.Name, "loose_") }
 
 // Settings are the options of a server, in the order of their file.
 type Settings []Setting
@@ -39,13 +39,13 @@ func ParseSettings(text string) (settings Settings) {
 // host name.
 func (all Settings) For(f Facts, address string, inUse bool) (out Settings) {
 	for _, s := range all {
-		now := f.Variables[s.variable()]
+		now := f.Variables[s.variableName()]
 		switch {
 		case s.Name == "server_id" && f.InChain():
 			s.Value = now
 		case s.Name == "server_id":
 			s.Value = strconv.FormatUint(uint64(max(2, crc32.ChecksumIEEE([]byte(f.Variables["server_uuid"]))>>1)), 10) // logs print it signed
-		case s.Name == "bind_address" && !onlyLoopback(now):
+		case s.Name == "bind_address" && !isLoopbackOnly(now):
 			s.Value = now
 		case s.Name == "report_host":
 			s.Value = address
@@ -53,22 +53,22 @@ func (all Settings) For(f Facts, address string, inUse bool) (out Settings) {
 			s.Value = f.logName("log_bin_basename")
 		case s.Name == "relay_log" && inUse:
 			s.Value = f.logName("relay_log_basename")
-		case s.Name == "skip_name_resolve" && now == "OFF" && slices.ContainsFunc(f.Accounts, byHostName):
+		case s.Name == "skip_name_resolve" && now == "OFF" && slices.ContainsFunc(f.Accounts, needsNameResolution):
 			s.Value = now
-		case s.Name == "replica_parallel_workers" && number(now) > number(s.Value):
+		case s.Name == "replica_parallel_workers" && atoiOrZero(now) > atoiOrZero(s.Value):
 			s.Value = now
 		}
-		out = append(out, f.forItsPlugins(s))
+		out = append(out, f.adaptToOldPlugins(s))
 	}
 	return append(out, Setting{"skip_networking", "OFF"})
 }
 
-// forItsPlugins converts s to the old semi-sync names if the server has the old plugins. They stay, because other tools may need them.
-func (f Facts) forItsPlugins(s Setting) Setting {
+// adaptToOldPlugins converts s to the old semi-sync names if the server has the old plugins. They stay, because other tools may need them.
+func (f Facts) adaptToOldPlugins(s Setting) Setting {
 	for _, old := range f.Plugins {
 		switch current := conn.NewSemiSyncNames(old); {
 		case current == old:
-		case s.variable() == old: // the option that keeps the other kind from loading
+		case s.variableName() == old: // the option that keeps the other kind from loading
 			return Setting{conn.NewSemiSyncNames(s.Name), s.Value}
 		case strings.Contains(s.Name+s.Value, current):
 			return Setting{conn.OldSemiSyncNames(s.Name), conn.OldSemiSyncNames(s.Value)}
@@ -86,33 +86,34 @@ func (f Facts) logName(basename string) string {
 	return path
 }
 
-// byHostName reports whether an account needs the server to resolve names. One for localhost does, when its client connects to 127.0.0.1.
-func byHostName(account string) bool {
+// needsNameResolution reports whether an account needs the server to resolve names. One for localhost does, when its client connects to
+// 127.0.0.1.
+func needsNameResolution(account string) bool {
 	host := account[strings.LastIndex(account, "@")+1:]
 	return !strings.Contains(host, ":") && strings.Trim(host, "0123456789./%_") != ""
 }
 
-func number(text string) int {
+func atoiOrZero(text string) int {
 	n, _ := strconv.Atoi(text)
 	return n
 }
 
-// onlyLoopback reports whether no other machine can reach a server with this bind_address.
-func onlyLoopback(bind string) bool {
+// isLoopbackOnly reports whether no other machine can reach a server with this bind_address.
+func isLoopbackOnly(bind string) bool {
 	return !slices.ContainsFunc(strings.Split(bind, ","), func(host string) bool {
 		ip, err := netip.ParseAddr(host)
 		return host != "localhost" && (err != nil || !ip.IsLoopback())
 	})
 }
 
-// closing lists the settings that make a server start read-only.
-var closing = []string{"read_only", "super_read_only"}
+// readOnlyVariables lists the settings that make a server start read-only.
+var readOnlyVariables = []string{"read_only", "super_read_only"}
 
 // Writable returns a copy of the settings with read_only and super_read_only off.
 func (all Settings) Writable() Settings {
 	out := slices.Clone(all)
 	for i, s := range out {
-		if slices.Contains(closing, s.Name) {
+		if slices.Contains(readOnlyVariables, s.Name) {
 			out[i].Value = "OFF"
 		}
 	}
@@ -124,14 +125,14 @@ func (all Settings) Unread(options string) (unread Settings) {
 	values := map[string][]string{}
 	for line := range strings.Lines(options) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(strings.TrimSpace(line), "--"), "=")
-		name = Setting{Name: strings.ReplaceAll(name, "-", "_")}.variable()
+		name = Setting{Name: strings.ReplaceAll(name, "-", "_")}.variableName()
 		if name != "plugin_load_add" { // else the last one wins
 			values[name] = nil
 		}
 		values[name] = append(values[name], value)
 	}
 	for _, s := range all {
-		if !slices.ContainsFunc(values[s.variable()], func(value string) bool { return strings.EqualFold(value, s.Value) }) {
+		if !slices.ContainsFunc(values[s.variableName()], func(value string) bool { return strings.EqualFold(value, s.Value) }) {
 			unread = append(unread, s)
 		}
 	}
@@ -150,19 +151,19 @@ func (all Settings) Group() string {
 	return text
 }
 
-// when says when a changed setting can take effect at a running server.
-type when int
+// applyTiming says when a changed setting can take effect at a running server.
+type applyTiming int
 
 const (
-	online         when = iota
-	onlineAtSource      // a replica's applier or link would have to stop: "failoverd doctor --fix" does that
-	byRestart           // the server cannot take part without it
-	atNextStart         // it can wait
-	elsewhere           // failoverd switches it, or a step of its own does
+	online         applyTiming = iota
+	onlineAtSource             // a replica's applier or link would have to stop: "failoverd doctor --fix" does that
+	byRestart                  // the server cannot take part without it
+	atNextStart                // it can wait
+	elsewhere                  // failoverd switches it, or a step of its own does
 )
 
-// timing says when each setting can take effect. One that is not listed can be set online.
-var timing = map[string]when{
+// settingTiming says when each setting can take effect. One that is not listed can be set online.
+var settingTiming = map[string]applyTiming{
 	"log_bin": byRestart, "log_replica_updates": byRestart, "performance_schema": byRestart, "relay_log_recovery": byRestart,
 	"bind_address": byRestart, "skip_networking": byRestart,
 	"relay_log": atNextStart, "report_host": atNextStart, "skip_name_resolve": atNextStart,
@@ -171,11 +172,14 @@ var timing = map[string]when{
 	"plugin_load_add": elsewhere,
 }
 
-// masterWaits and replicaAcks list the names of the variables that switch semi-sync on at a master and at a replica.
-var masterWaits, replicaAcks = bothNames("rpl_semi_sync_source_enabled"), bothNames("rpl_semi_sync_replica_enabled")
+// sourceSemiSyncVars and replicaSemiSyncVars list the names of the variables that switch semi-sync on at a master and at a replica.
+var sourceSemiSyncVars, replicaSemiSyncVars = newAndOldNames("rpl_semi_sync_source_enabled"),
+	newAndOldNames("rpl_semi_sync_replica_enabled")
 
-// bothNames returns a semi-sync variable's name in the new plugin and in the old one.
-func bothNames(variable string) []string { return []string{variable, conn.OldSemiSyncNames(variable)} }
+// newAndOldNames returns a semi-sync variable's name in the new plugin and in the old one.
+func newAndOldNames(variable string) []string {
+	return []string{variable, conn.OldSemiSyncNames(variable)}
+}
 
 // Changes are the differences between a running server and its settings.
 type Changes struct {
@@ -190,15 +194,15 @@ type Changes struct {
 // Changes returns the settings that differ from the running server's, grouped by when they can take effect.
 func (all Settings) Changes(f Facts) (c Changes) {
 	for _, s := range all {
-		name := s.variable()
+		name := s.variableName()
 		now, exists := f.Variables[name]
 		if plugin, _, _ := strings.Cut(s.Value, "="); name == "plugin_load_add" && !slices.Contains(f.Plugins, plugin) {
 			c.Plugins = append(c.Plugins, s.Value)
 		}
-		if slices.Contains(f.Persisted, name) && slices.Contains(masterWaits, name) { // it would wait for ever after a start
+		if slices.Contains(f.Persisted, name) && slices.Contains(sourceSemiSyncVars, name) { // it would wait for ever after a start
 			c.Persisted = append(c.Persisted, name)
 		}
-		if !exists || timing[name] == elsewhere || strings.HasPrefix(name, "rpl_semi_sync") {
+		if !exists || settingTiming[name] == elsewhere || strings.HasPrefix(name, "rpl_semi_sync") {
 			continue
 		}
 		if strings.EqualFold(now, s.Value) || name == "log_bin" && now == "ON" || name == "relay_log" &&
@@ -208,7 +212,7 @@ func (all Settings) Changes(f Facts) (c Changes) {
 		if slices.Contains(f.Persisted, name) {
 			c.Persisted = append(c.Persisted, name)
 		}
-		switch how := timing[name]; {
+		switch how := settingTiming[name]; {
 		case how == byRestart:
 			c.Restart = append(c.Restart, s)
 		case how == atNextStart, how == onlineAtSource && f.Source != "":
@@ -224,7 +228,7 @@ func (all Settings) Changes(f Facts) (c Changes) {
 func (all Settings) String() string {
 	var each []string
 	for _, s := range all {
-		each = append(each, s.variable()+" = "+s.Value)
+		each = append(each, s.variableName()+" = "+s.Value)
 	}
 	return strings.Join(each, ", ")
 }

@@ -20,7 +20,7 @@ func stock(changed map[string]string) Facts {
 	return f
 }
 
-func TestAServerInUseKeepsWhatCannotChangeWithoutHarm(t *testing.T) {
+func TestLiveServerKeepsSettingsThatAreUnsafeToChange(t *testing.T) {
 	f := stock(map[string]string{"server_id": "7", "bind_address": "10.0.0.5,127.0.0.1", "log_bin_basename": "/srv/my logs/mysql-bin",
 		"replica_parallel_workers": "64"})
 	f.Source, f.Accounts = "10.0.0.4:3306", []string{"app@web%.example.net"}
@@ -37,7 +37,7 @@ func TestAServerInUseKeepsWhatCannotChangeWithoutHarm(t *testing.T) {
 		settings.Changes(f), "nothing of it takes a restart, or disturbs the link")
 }
 
-func TestAStockServerGetsAnIDOfItsOwnAndListensToTheNetwork(t *testing.T) {
+func TestFreshServerGetsUniqueServerIDAndNetworkBindAddress(t *testing.T) {
 	f := stock(map[string]string{"sync_binlog": "0"})
 	f.Persisted, f.Accounts = []string{"sync_binlog", "max_connections"}, []string{"app@10.0.%", "app@fd00::1"}
 	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", false)
@@ -53,7 +53,7 @@ func TestAStockServerGetsAnIDOfItsOwnAndListensToTheNetwork(t *testing.T) {
 	assert.NotEqual(t, settings[0], ParseSettings(deploy.MyCnf).For(other, "10.0.0.6", false)[0])
 }
 
-func TestWhatWouldHarmAServerAtItsNextStartIsFound(t *testing.T) {
+func TestSettingsThatWouldBreakNextStartAreDetected(t *testing.T) {
 	f := stock(nil)
 	f.Accounts, f.Persisted = []string{"app@localhost"}, []string{"rpl_semi_sync_source_enabled"}
 	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", true)
@@ -69,12 +69,12 @@ func TestWhatWouldHarmAServerAtItsNextStartIsFound(t *testing.T) {
 	assert.Equal(t, "gtid_mode = ON", settings.Unread(options+"--gtid-mode=OFF\n").String())
 }
 
-func TestTheClientsComplaintHasNoPassword(t *testing.T) {
+func TestMySQLClientErrorContainsNoPassword(t *testing.T) {
 	complaint := "--------------\nCREATE USER a IDENTIFIED BY 'sesame'\n--------------\n\nERROR 1064 (42000) at line 2: near 'sesame'\n"
 	assert.Equal(t, "ERROR 1064 (42000) at line 2: near '…'", errorLine(complaint, []string{"", "sesame"}))
 }
 
-func TestEachSideOfSemiSyncKeepsItsKindOfPlugin(t *testing.T) {
+func TestSourceAndReplicaSemiSyncEachKeepOldOrNewPlugin(t *testing.T) {
 	f := stock(nil)
 	f.Plugins = []string{"rpl_semi_sync_master", "rpl_semi_sync_replica", "clone"}
 	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", true)

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// profiles holds AppArmor's profiles, each named after its program's path.
-const profiles = "/etc/apparmor.d"
+// appArmorDir holds AppArmor's profiles, each named after its program's path.
+const appArmorDir = "/etc/apparmor.d"
 
-// confined returns advice if an AppArmor profile may keep mysqld out of dir, and otherwise "". Debian and Ubuntu confine
+// appArmorHint returns advice if an AppArmor profile may keep mysqld out of dir, and otherwise "". Debian and Ubuntu confine
 // /usr/sbin/mysqld to its own directories, and it then exits without any log message.
-func confined(profiles, mysqld, dir string) string {
+func appArmorHint(profiles, mysqld, dir string) string {
 	name := strings.ReplaceAll(strings.TrimPrefix(mysqld, "/"), "/", ".")
 	profile := filepath.Join(profiles, name)
 	if _, err := os.Stat(profile); err != nil || strings.HasPrefix(dir, "/var/lib/mysql/") {

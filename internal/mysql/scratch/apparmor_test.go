@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatConfinesMysqldIsNamed(t *testing.T) {
+func TestAppArmorHintNamesProfileThatConfinesMysqld(t *testing.T) {
 	dir := t.TempDir()
-	assert.Empty(t, confined(dir, "/usr/sbin/mysqld", "/srv/drill"))
+	assert.Empty(t, appArmorHint(dir, "/usr/sbin/mysqld", "/srv/drill"))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "usr.sbin.mysqld"), nil, 0o600))
-	said := confined(dir, "/usr/sbin/mysqld", "/srv/drill")
+	said := appArmorHint(dir, "/usr/sbin/mysqld", "/srv/drill")
 	assert.Contains(t, said, `"/srv/drill/** rwk,"`)
 	assert.Contains(t, said, "local/usr.sbin.mysqld")
-	assert.Empty(t, confined(dir, "/usr/sbin/mysqld", "/var/lib/mysql/drill"), "the profile allows that")
-	assert.Empty(t, confined(dir, "/opt/mysql/bin/mysqld", "/srv/drill"))
+	assert.Empty(t, appArmorHint(dir, "/usr/sbin/mysqld", "/var/lib/mysql/drill"), "the profile allows that")
+	assert.Empty(t, appArmorHint(dir, "/opt/mysql/bin/mysqld", "/srv/drill"))
 }

@@ -10,36 +10,36 @@ import (
 	"github.com/failoverd/failoverd/internal/host/owned"
 )
 
-// errClaimed means that another process is taking a physical backup in the same directory.
-var errClaimed = errors.New("another process is taking a physical base")
+// errWorkDirLocked means that another process is taking a physical backup in the same directory.
+var errWorkDirLocked = errors.New("another process is taking a physical base")
 
-// work returns the clone's working directory. It is the same each time, so that the leftovers of a killed process are found.
-func (c Cloner) work() string { return filepath.Join(c.Dir, "failoverd-base-"+c.Product) }
+// workDir returns the clone's working directory. It is the same each time, so that the leftovers of a killed process are found.
+func (c Cloner) workDir() string { return filepath.Join(c.Dir, "failoverd-base-"+c.Product) }
 
-// claim locks the directory of a clone and empties it. release removes it. A process that is killed loses the lock.
-func (c Cloner) claim() (release func() error, err error) {
-	if err := owned.MkdirAll(c.work(), 0o700); err != nil {
+// lockWorkDir locks the directory of a clone and empties it. release removes it. A process that is killed loses the lock.
+func (c Cloner) lockWorkDir() (release func() error, err error) {
+	if err := owned.MkdirAll(c.workDir(), 0o700); err != nil {
 		return nil, fmt.Errorf("%w. Under systemd, a base.dir outside /var/lib/failoverd-dump needs ReadWritePaths= in the unit", err)
 	}
-	lock, err := os.Open(c.work())
+	lock, err := os.Open(c.workDir())
 	if err != nil {
 		return nil, err
 	}
-	if err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) || !isStill(lock) {
-		err = fmt.Errorf("%w in %s", errClaimed, c.work())
+	if err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) || !isStillAtPath(lock) {
+		err = fmt.Errorf("%w in %s", errWorkDirLocked, c.workDir())
 	}
 	if err == nil {
-		err = empty(c.work())
+		err = clearDir(c.workDir())
 	}
 	if err != nil {
 		lock.Close()
 		return nil, err
 	}
-	return func() error { return errors.Join(os.RemoveAll(c.work()), lock.Close()) }, nil
+	return func() error { return errors.Join(os.RemoveAll(c.workDir()), lock.Close()) }, nil
 }
 
-// isStill reports whether an open directory is still the one at its path. The last holder of its lock may have removed it.
-func isStill(dir *os.File) bool {
+// isStillAtPath reports whether an open directory is still the one at its path. The last holder of its lock may have removed it.
+func isStillAtPath(dir *os.File) bool {
 	opened, err := dir.Stat()
 	if err != nil {
 		return false
@@ -50,8 +50,8 @@ func isStill(dir *os.File) bool {
 
 // Tidy removes the leftovers of a clone whose process was killed. It does not touch a running clone.
 func (c Cloner) Tidy() error {
-	release, err := c.claim()
-	if errors.Is(err, errClaimed) {
+	release, err := c.lockWorkDir()
+	if errors.Is(err, errWorkDirLocked) {
 		return nil
 	}
 	if err != nil {

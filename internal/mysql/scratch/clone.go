@@ -38,13 +38,13 @@ type Cloner struct {
 
 var _ snapshot.Cloner = Cloner{}
 
-// little is Options.Work for a server that only receives or recovers a clone. It keeps that server small.
-const little = 16 << 20
+// cloneWorkBytes is Options.Work for a server that only receives or recovers a clone. It keeps that server small.
+const cloneWorkBytes = 16 << 20
 
 // Clone copies the donor into a local directory, for a physical backup. It implements snapshot.Cloner. It starts a server on the copy once:
 // that proves that the copy works, tells its exact GTIDs, and takes the donor's replication settings out of it.
 func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (clone snapshot.Clone, err error) {
-	release, err := c.claim()
+	release, err := c.lockWorkDir()
 	if err != nil {
 		return clone, err
 	}
@@ -53,16 +53,16 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 			err = errors.Join(err, release())
 		}
 	}()
-	d, err := c.inspect(ctx)
+	d, err := c.inspectDonor(ctx)
 	if err != nil {
 		return clone, err
 	}
-	clone.Remove, clone.About = release, snapshot.About{UUID: d.variables["server_uuid"], Version: d.variables["version"]}
-	dir, err := filepath.Abs(filepath.Join(c.work(), "copy"))
+	clone.Remove, clone.About = release, snapshot.PointInfo{UUID: d.variables["server_uuid"], Version: d.variables["version"]}
+	dir, err := filepath.Abs(filepath.Join(c.workDir(), "copy"))
 	if err != nil {
 		return clone, err
 	}
-	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.variables, Work: little,
+	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.variables, Work: cloneWorkBytes,
 		// Without a binary log nothing that is done to the copy gets a GTID.
 		more: []string{"--skip-log-bin", "--relay-log=" + filepath.Join(dir, "relay")},
 		Files: func(ctx context.Context, dataDir string) error {
@@ -73,16 +73,16 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 	if err != nil {
 		return clone, err
 	}
-	defer server.end()
-	if err := c.prepare(ctx, server, d, disabledEvents, &clone); err != nil {
+	defer server.kill()
+	if err := c.finalizeCopy(ctx, server, d, disabledEvents, &clone); err != nil {
 		return clone, fmt.Errorf("the clone of %s: %w", c.Donor.Addr, err)
 	}
-	clone.Dir = server.data()
+	clone.Dir = server.dataDirPath()
 	return clone, nil
 }
 
 // receive clones the donor into dataDir, which must not exist, through a temporary mysqld. It reports progress to tell.
-func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(bytes, of int64)) (err error) {
+func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell func(bytes, of int64)) (err error) {
 	host, portText, err := net.SplitHostPort(c.Donor.Addr)
 	if err != nil {
 		return err
@@ -91,7 +91,8 @@ func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(
 	if err != nil {
 		return fmt.Errorf("%q is not host:port", c.Donor.Addr)
 	}
-	recipient, err := New(ctx, Options{Dir: filepath.Join(c.work(), "recipient"), Mysqld: c.Mysqld, Settings: d.variables, Work: little,
+	recipient, err := New(ctx, Options{Dir: filepath.Join(c.workDir(), "recipient"), Mysqld: c.Mysqld, Settings: d.variables,
+		Work: cloneWorkBytes,
 		more: []string{"--character-set-filesystem=" + d.variables["character_set_filesystem"]}})
 	if err != nil {
 		return err
@@ -111,7 +112,7 @@ func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(
 		_, err := recipient.db.ExecContext(ctx, statement, c.Donor.Account.User, host, port, c.Donor.Account.Password, dataDir)
 		ended <- err
 	}()
-	for copied, moved := int64(0), time.Now(); time.Since(moved) < stalled; {
+	for copied, moved := int64(0), time.Now(); time.Since(moved) < cloneStallTimeout; {
 		select {
 		case err := <-ended:
 			return conn.WrapError("clone "+c.Donor.Addr, err, c.Donor.Account.Password)
@@ -122,23 +123,23 @@ func (c Cloner) receive(ctx context.Context, d donor, dataDir string, tell func(
 			tell(copied, d.bytes)
 		}
 	}
-	return fmt.Errorf("clone %s: it has sent nothing for %s", c.Donor.Addr, stalled)
+	return fmt.Errorf("clone %s: it has sent nothing for %s", c.Donor.Addr, cloneStallTimeout)
 }
 
-// stalled is how long a clone may copy nothing before it is given up.
-const stalled = 30 * time.Minute
+// cloneStallTimeout is how long a clone may copy nothing before it is given up.
+const cloneStallTimeout = 30 * time.Minute
 
-// prepare turns the copy on which server runs into a physical backup, records its GTIDs and schema in clone, and shuts the server
+// finalizeCopy turns the copy on which server runs into a physical backup, records its GTIDs and schema in clone, and shuts the server
 // down.
-func (c Cloner) prepare(ctx context.Context, server *Server, d donor, disabledEvents []string, clone *snapshot.Clone) error {
+func (c Cloner) finalizeCopy(ctx context.Context, server *Server, d donorInfo, disabledEvents []string, clone *snapshot.Clone) error {
 	if err := checkClonable(ctx, server.db); err != nil { // a table may have been made during the copy
 		return err
 	}
-	if err := server.unlink(ctx); err != nil {
+	if err := server.removeChannels(ctx); err != nil {
 		return fmt.Errorf("remove its replication settings: %w", err)
 	}
 	if disabledEvents != nil {
-		if err := server.setEvents(ctx, disabledEvents); err != nil {
+		if err := server.restoreEventStates(ctx, disabledEvents); err != nil {
 			return err
 		}
 	}
@@ -162,15 +163,15 @@ func (c Cloner) prepare(ctx context.Context, server *Server, d donor, disabledEv
 			clone.Schema.Settings[name] = value
 		}
 	}
-	clone.Schema.Settings[systemFiles] = d.variables[systemFiles]
+	clone.Schema.Settings[dataFilePathSetting] = d.variables[dataFilePathSetting]
 	if err := errors.Join(server.Forget(ctx), server.Stop(ctx)); err != nil {
 		return err
 	}
-	return removeIdentity(server.data())
+	return removeIdentity(server.dataDirPath())
 }
 
-// unlink removes the donor's replication channels, so that no server on the copy ever connects to the donor's source.
-func (s *Server) unlink(ctx context.Context) error {
+// removeChannels removes the donor's replication channels, so that no server on the copy ever connects to the donor's source.
+func (s *Server) removeChannels(ctx context.Context) error {
 	for _, statement := range []string{openServerSQL, unlinkSQL} {
 		if _, err := s.db.ExecContext(ctx, statement); err != nil {
 			return err
@@ -183,15 +184,15 @@ func (s *Server) unlink(ctx context.Context) error {
 	return fmt.Errorf("%d channels are left", links)
 }
 
-// sleeper is a scheduled event that is disabled because it came by replication.
-type sleeper struct{ database, name, definer, sqlMode, zone, charset, collation string }
+// replicatedEvent is a scheduled event that is disabled because it came by replication.
+type replicatedEvent struct{ database, name, definer, sqlMode, zone, charset, collation string }
 
-// setEvents gives the events that came by replication the state that they have at the master, as a logical restore does.
-func (s *Server) setEvents(ctx context.Context, disabled []string) error {
-	var e sleeper
-	var all []sleeper
+// restoreEventStates gives the events that came by replication the state that they have at the master, as a logical restore does.
+func (s *Server) restoreEventStates(ctx context.Context, disabled []string) error {
+	var e replicatedEvent
+	var all []replicatedEvent
 	into := []any{&e.database, &e.name, &e.definer, &e.sqlMode, &e.zone, &e.charset, &e.collation}
-	if err := conn.EachRow(ctx, s.db, sleepersSQL, into, func() { all = append(all, e) }); err != nil {
+	if err := conn.EachRow(ctx, s.db, replicatedEventsSQL, into, func() { all = append(all, e) }); err != nil {
 		return err
 	}
 	s.db.SetMaxIdleConns(0) // no session is used again with an event's settings
@@ -200,15 +201,15 @@ func (s *Server) setEvents(ctx context.Context, disabled []string) error {
 		if slices.Contains(disabled, e.database+"."+e.name) {
 			state = "DISABLE"
 		}
-		if err := e.set(ctx, s.db, state); err != nil {
+		if err := e.setState(ctx, s.db, state); err != nil {
 			return fmt.Errorf("event %s.%s: %w", e.database, e.name, err)
 		}
 	}
 	return nil
 }
 
-// set runs ALTER EVENT with state, ENABLE or DISABLE, under the event's own session settings.
-func (e sleeper) set(ctx context.Context, db *sql.DB, state string) error {
+// setState runs ALTER EVENT with state, ENABLE or DISABLE, under the event's own session settings.
+func (e replicatedEvent) setState(ctx context.Context, db *sql.DB, state string) error {
 	session, err := db.Conn(ctx)
 	if err != nil {
 		return err

@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-func TestEventsOfABaseGetTheStateThatTheyHaveAtTheMaster(t *testing.T) {
+func TestPhysicalBackupGivesEventsTheirStateOnMaster(t *testing.T) {
 	ctx := t.Context()
-	s, err := New(ctx, Options{Dir: t.TempDir(), Mysqld: mysqld(t), Work: little})
+	s, err := New(ctx, Options{Dir: t.TempDir(), Mysqld: mysqld(t), Work: cloneWorkBytes})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, s.Remove()) })
 	session, err := s.db.Conn(ctx)
@@ -24,7 +24,7 @@ func TestEventsOfABaseGetTheStateThatTheyHaveAtTheMaster(t *testing.T) {
 	}
 	defer session.Close() // until then nobody else gets its settings
 
-	require.NoError(t, s.setEvents(ctx, []string{"a.rests"}))
+	require.NoError(t, s.restoreEventStates(ctx, []string{"a.rests"}))
 	events, err := conn.Column[string](ctx, s.db,
 		"SELECT CONCAT_WS(' ', EVENT_NAME, STATUS, DEFINER, SQL_MODE, TIME_ZONE, CHARACTER_SET_CLIENT) FROM information_schema.EVENTS")
 	require.NoError(t, err)

@@ -16,54 +16,54 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// donor holds the variables and data size of the server to be cloned.
-type donor struct {
+// donorInfo holds the variables and data size of the server to be cloned.
+type donorInfo struct {
 	variables map[string]string
 	bytes     int64 // of its InnoDB files
 }
 
-// asking limits the queries that inspect a donor. They open each of its tablespaces.
-const asking = 5 * time.Minute
+// donorQueryTimeout limits the queries that inspect a donor. They open each of its tablespaces.
+const donorQueryTimeout = 5 * time.Minute
 
 // Check returns an error if the donor, the local mysqld or the free disk space prevents a physical backup now.
 func (c Cloner) Check(ctx context.Context) error {
-	release, err := c.claim()
-	if errors.Is(err, errClaimed) {
+	release, err := c.lockWorkDir()
+	if errors.Is(err, errWorkDirLocked) {
 		return nil // one is being taken, and its files are on the disk
 	}
 	if err != nil {
 		return err
 	}
-	_, err = c.inspect(ctx)
+	_, err = c.inspectDonor(ctx)
 	return errors.Join(err, release())
 }
 
-// inspect reads the donor's variables and size, and returns an error if its clone would fail or be incomplete.
-func (c Cloner) inspect(ctx context.Context) (d donor, err error) {
+// inspectDonor reads the donor's variables and size, and returns an error if its clone would fail or be incomplete.
+func (c Cloner) inspectDonor(ctx context.Context) (d donorInfo, err error) {
 	host, _, _ := net.SplitHostPort(c.Donor.Addr)
 	if ip, err := netip.ParseAddr(host); err == nil && ip.Is6() {
 		return d, fmt.Errorf("CLONE takes no IPv6 address such as %s: give the server's name in server.addr", host)
 	}
-	if d, err = c.ask(ctx); err != nil {
+	if d, err = c.queryDonor(ctx); err != nil {
 		return d, fmt.Errorf("server %s: %w", c.Donor.Addr, err)
 	}
 	here, err := Version(ctx, c.Mysqld)
 	if err != nil {
 		return d, err
 	}
-	free, err := capacity.Disk(c.Dir)
+	free, err := capacity.FreeDisk(c.Dir)
 	if err != nil {
 		return d, err
 	}
-	return d, c.objection(d, here, free)
+	return d, c.checkPreconditions(d, here, free)
 }
 
-func (c Cloner) ask(ctx context.Context) (donor, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, asking, fmt.Errorf("it did not answer within %s", asking))
+func (c Cloner) queryDonor(ctx context.Context) (donorInfo, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, donorQueryTimeout, fmt.Errorf("it did not answer within %s", donorQueryTimeout))
 	defer cancel()
 	db := sql.OpenDB(c.Donor.Account.Connector(c.Donor.Login().UnlimitedConfig(conn.ConnectTimeout)))
 	defer db.Close()
-	d := donor{variables: map[string]string{}}
+	d := donorInfo{variables: map[string]string{}}
 	var name, value string
 	if err := conn.EachRow(ctx, db, variables.GlobalsSQL, []any{&name, &value}, func() { d.variables[name] = value }); err != nil {
 		return d, err
@@ -93,14 +93,14 @@ func checkClonable(ctx context.Context, db *sql.DB) error {
 	return nil
 }
 
-// besideFiles is the disk space for two temporary servers and the copied redo log.
-const besideFiles = 1 << 30
+// cloneOverheadBytes is the disk space for two temporary servers and the copied redo log.
+const cloneOverheadBytes = 1 << 30
 
-// objection returns an error if d cannot be cloned by a local mysqld of this version, onto a disk with free bytes left.
-func (c Cloner) objection(d donor, version string, free int64) error {
+// checkPreconditions returns an error if d cannot be cloned by a local mysqld of this version, onto a disk with free bytes left.
+func (c Cloner) checkPreconditions(d donorInfo, version string, free int64) error {
 	_, hasPlugin := d.variables["clone_max_concurrency"]
 	_, allowsDDL := d.variables["clone_block_ddl"]
-	need := d.bytes + d.bytes/10 + besideFiles
+	need := d.bytes + d.bytes/10 + cloneOverheadBytes
 	switch {
 	case !hasPlugin:
 		return fmt.Errorf("server %s has no clone plugin: add plugin_load_add = clone=mysql_clone.so to its my.cnf and restart it", c.Donor.Addr)

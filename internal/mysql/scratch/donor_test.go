@@ -10,37 +10,37 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhatSpeaksAgainstAClone(t *testing.T) {
+func TestClonerRejectsUnmetPreconditions(t *testing.T) {
 	good := map[string]string{"clone_max_concurrency": "16", "clone_block_ddl": "OFF", "gtid_mode": "ON", "version": "8.4.2"}
-	without := func(name string) donor {
-		d := donor{variables: maps.Clone(good), bytes: 10e9}
+	without := func(name string) donorInfo {
+		d := donorInfo{variables: maps.Clone(good), bytes: 10e9}
 		delete(d.variables, name)
 		return d
 	}
 	c := Cloner{Dir: "/base"}
-	assert.NoError(t, c.objection(without(""), "8.4.6", 13e9))
-	assert.ErrorContains(t, c.objection(without(""), "8.4.6", 12e9), "/base has 12000 MB free, and a physical base needs 12073 MB")
-	assert.ErrorContains(t, c.objection(without(""), "9.7.0", 13e9), "base.mysqld")
-	assert.ErrorContains(t, c.objection(without("clone_max_concurrency"), "8.4.6", 13e9), "no clone plugin")
-	assert.ErrorContains(t, c.objection(without("clone_block_ddl"), "8.4.6", 13e9), "holds up the applier")
-	assert.ErrorContains(t, c.objection(without("gtid_mode"), "8.4.6", 13e9), "gtid_mode")
+	assert.NoError(t, c.checkPreconditions(without(""), "8.4.6", 13e9))
+	assert.ErrorContains(t, c.checkPreconditions(without(""), "8.4.6", 12e9), "/base has 12000 MB free, and a physical base needs 12073 MB")
+	assert.ErrorContains(t, c.checkPreconditions(without(""), "9.7.0", 13e9), "base.mysqld")
+	assert.ErrorContains(t, c.checkPreconditions(without("clone_max_concurrency"), "8.4.6", 13e9), "no clone plugin")
+	assert.ErrorContains(t, c.checkPreconditions(without("clone_block_ddl"), "8.4.6", 13e9), "holds up the applier")
+	assert.ErrorContains(t, c.checkPreconditions(without("gtid_mode"), "8.4.6", 13e9), "gtid_mode")
 }
 
-func TestTidyRemovesOnlyWhatNobodyUses(t *testing.T) {
+func TestTidyRemovesOnlyUnlockedCloneDirectories(t *testing.T) {
 	c := Cloner{Dir: t.TempDir(), Product: "shop"}
-	other, file := filepath.Join(c.Dir, "other"), filepath.Join(c.work(), "ibdata1")
-	release, err := c.claim()
+	other, file := filepath.Join(c.Dir, "other"), filepath.Join(c.workDir(), "ibdata1")
+	release, err := c.lockWorkDir()
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	require.NoError(t, os.WriteFile(other, nil, 0o600))
-	_, err = c.claim()
-	require.ErrorIs(t, err, errClaimed)
+	_, err = c.lockWorkDir()
+	require.ErrorIs(t, err, errWorkDirLocked)
 	require.NoError(t, c.Tidy())
 	assert.FileExists(t, file, "a clone that is being taken")
 	require.NoError(t, release())
 
 	require.NoError(t, os.MkdirAll(file, 0o700)) // as after a kill
 	require.NoError(t, c.Tidy())
-	assert.NoDirExists(t, c.work())
+	assert.NoDirExists(t, c.workDir())
 	assert.FileExists(t, other)
 }

@@ -90,9 +90,9 @@ func (r *rehearsed) rewrite(key string, change func([]byte) []byte) (undo func()
 	}
 }
 
-// TestDrillsFindDamage rehearses a copy of the horrors that is good, and then with each
+// TestRestoreDrillsDetectDamage rehearses a copy of the horrors that is good, and then with each
 // thing that may go wrong with it.
-func TestDrillsFindDamage(t *testing.T) {
+func TestRestoreDrillsDetectDamage(t *testing.T) {
 	path := mysqld(t)
 	ctx := t.Context()
 	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true, Config: horrors.Config,

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// install holds the paths of a MySQL installation: mysqld, its plugins and its error messages.
-type install struct {
+// installation holds the paths of a MySQL installation: mysqld, its plugins and its error messages.
+type installation struct {
 	mysqld string
 	// The rest is empty where the program's own defaults are right: only one that was
 	// moved has to be told.
@@ -17,34 +17,34 @@ type install struct {
 }
 
 // findInstall looks for mysqld: the given path, else FAILOVERD_MYSQLD, else on PATH.
-func findInstall(path string) (install, error) {
+func findInstall(path string) (installation, error) {
 	path = cmp.Or(path, os.Getenv("FAILOVERD_MYSQLD"))
 	if path == "" {
 		found, err := exec.LookPath("mysqld")
 		if err != nil {
-			return install{}, fmt.Errorf("no mysqld to run: %w; install one or name it in FAILOVERD_MYSQLD", err)
+			return installation{}, fmt.Errorf("no mysqld to run: %w; install one or name it in FAILOVERD_MYSQLD", err)
 		}
 		path = found
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return install{}, err
+		return installation{}, err
 	}
 	if path, err = filepath.EvalSymlinks(path); err != nil {
-		return install{}, fmt.Errorf("mysqld: %w", err)
+		return installation{}, fmt.Errorf("mysqld: %w", err)
 	}
-	in := install{mysqld: path}
+	in := installation{mysqld: path}
 	base := filepath.Dir(filepath.Dir(path))
-	in.messages = dirWith(base, "english/errmsg.sys", "share/mysql", "share", "share/mysql-*")
-	in.plugins = dirWith(base, "semisync_source.so", "lib/mysql/plugin", "lib/plugin", "lib64/mysql/plugin", "lib/*/mysql/plugin")
+	in.messages = findDirWithFile(base, "english/errmsg.sys", "share/mysql", "share", "share/mysql-*")
+	in.plugins = findDirWithFile(base, "semisync_source.so", "lib/mysql/plugin", "lib/plugin", "lib64/mysql/plugin", "lib/*/mysql/plugin")
 	if in.messages != "" {
 		in.base = base
 	}
 	return in, nil
 }
 
-// dirWith returns the first of the directories under base that contains file, or "".
-func dirWith(base, file string, places ...string) string {
+// findDirWithFile returns the first of the directories under base that contains file, or "".
+func findDirWithFile(base, file string, places ...string) string {
 	for _, place := range places {
 		if found, _ := filepath.Glob(filepath.Join(base, place, file)); len(found) > 0 {
 			return filepath.Clean(found[0][:len(found[0])-len(file)])

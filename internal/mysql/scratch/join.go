@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// look is the replication state of a restored server at one moment.
-type look struct {
+// replicaStatus is the replication state of a restored server at one moment.
+type replicaStatus struct {
 	receiver, applier           string
 	receiverError, applierError string
 	heartbeats                  int64  // of the link, MySQL's own
@@ -39,7 +39,7 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	if err := s.db.QueryRowContext(ctx, heartbeatThereSQL).Scan(&probes); err != nil {
 		return "", err
 	}
-	before, err := s.look(ctx, probes > 0, false)
+	before, err := s.readReplicaStatus(ctx, probes > 0, false)
 	if err != nil {
 		return "", err
 	}
@@ -60,11 +60,11 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	}
 	began := time.Now()
 	for {
-		now, err := s.look(ctx, probes > 0, true)
+		now, err := s.readReplicaStatus(ctx, probes > 0, true)
 		if err != nil {
 			return "", err
 		}
-		seen, err := judge(before, now, time.Since(began))
+		seen, err := proofOfReplication(before, now, time.Since(began))
 		if err != nil {
 			return "", fmt.Errorf("replication from %s: %w", addr, err)
 		}
@@ -80,11 +80,11 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 	}
 }
 
-// timeout is how long Join waits for a row of failoverd.heartbeat before it accepts weaker proof that replication works.
-const timeout = 5 * time.Second
+// strongProofTimeout is how long Join waits for a row of failoverd.heartbeat before it accepts weaker proof that replication works.
+const strongProofTimeout = 5 * time.Second
 
-// judge compares two states and describes what proves that replication works, or returns "" if nothing does yet.
-func judge(before, now look, waited time.Duration) (seen string, err error) {
+// proofOfReplication compares two states and describes what proves that replication works, or returns "" if nothing does yet.
+func proofOfReplication(before, now replicaStatus, waited time.Duration) (seen string, err error) {
 	switch {
 	case now.applierError != "":
 		return "", fmt.Errorf("the applier stopped: %s", sqltext.ApplierErrorWithoutSecrets(0, now.applierError))
@@ -94,7 +94,7 @@ func judge(before, now look, waited time.Duration) (seen string, err error) {
 		return "", nil
 	case now.written > before.written:
 		return "row of failoverd.heartbeat of " + now.written, nil
-	case waited < timeout:
+	case waited < strongProofTimeout:
 		return "", nil
 	case !before.executed.Contains(now.executed):
 		return "transactions " + now.executed.Minus(before.executed).String(), nil
@@ -104,8 +104,8 @@ func judge(before, now look, waited time.Duration) (seen string, err error) {
 	return "", nil
 }
 
-// look reads gtid_executed, the heartbeat table if probes is set, and the replication threads if linked is set.
-func (s *Server) look(ctx context.Context, probes, linked bool) (l look, err error) {
+// readReplicaStatus reads gtid_executed, the heartbeat table if probes is set, and the replication threads if linked is set.
+func (s *Server) readReplicaStatus(ctx context.Context, probes, linked bool) (l replicaStatus, err error) {
 	var executed string
 	if err := s.db.QueryRowContext(ctx, executedSQL).Scan(&executed); err != nil {
 		return l, err

@@ -13,13 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 )
 
-// ofOneHost lists the settings whose values in deploy/my.cnf are only examples.
-var ofOneHost = []string{"server_id", "report_host", "bind_address"}
+// hostSpecificSettings lists the settings whose values in deploy/my.cnf are only examples.
+var hostSpecificSettings = []string{"server_id", "report_host", "bind_address"}
 
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_,.+:-]*$`)
 
-// configText returns the my.cnf of a restored server: deploy/my.cnf, limited to loopback, followed by the settings of the backup's source.
-func configText(in install, dir string, port int, id uint32, settings map[string]string) (string, error) {
+// buildMyCnf returns the my.cnf of a restored server: deploy/my.cnf, limited to loopback, followed by the settings of the backup's source.
+func buildMyCnf(in installation, dir string, port int, id uint32, settings map[string]string) (string, error) {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("# Written by failoverd for a restored server. It boots closed: failoverd opens it")
@@ -36,14 +36,14 @@ func configText(in install, dir string, port int, id uint32, settings map[string
 		}
 	}
 	line("datadir=%s", filepath.Join(dir, "data"))
-	line("socket=%s", socketIn(dir))
+	line("socket=%s", socketPath(dir))
 	line("pid_file=%s", filepath.Join(dir, "mysqld.pid"))
 	line("log_error=%s", filepath.Join(dir, "error.log"))
 	line("secure_file_priv=NULL")
 	line("bind_address=127.0.0.1\nport=%d\nmysqlx=OFF\nserver_id=%d", port, id)
 	line("skip_replica_start=ON")
 	for _, s := range local.ParseSettings(deploy.MyCnf) {
-		if !slices.Contains(ofOneHost, s.Name) {
+		if !slices.Contains(hostSpecificSettings, s.Name) {
 			line("%s=%s", s.Name, s.Value)
 		}
 	}
@@ -61,18 +61,18 @@ func configText(in install, dir string, port int, id uint32, settings map[string
 	return b.String(), nil
 }
 
-// socketIn returns the path of the server's socket in dir, or "" if that exceeds the system's 107 bytes. The server is then reached over
+// socketPath returns the path of the server's socket in dir, or "" if that exceeds the system's 107 bytes. The server is then reached over
 // loopback only.
-func socketIn(dir string) string {
+func socketPath(dir string) string {
 	if path := filepath.Join(dir, "mysqld.sock"); len(path) <= 107 {
 		return path
 	}
 	return ""
 }
 
-// whileFilling returns the mysqld options for a restore, which trade durability for speed: after a crash the restore starts again. The
+// bulkLoadOptions returns the mysqld options for a restore, which trade durability for speed: after a crash the restore starts again. The
 // loose options exist since 8.0.30.
-func whileFilling(memory int64) []string {
+func bulkLoadOptions(memory int64) []string {
 	return []string{
 		"--innodb-doublewrite=OFF", "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--innodb-flush-method=O_DIRECT_NO_FSYNC",
 		fmt.Sprintf("--innodb-buffer-pool-size=%d", memory), "--loose-innodb-redo-log-capacity=1073741824",

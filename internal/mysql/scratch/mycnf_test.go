@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-func TestAServerWithoutALaterOptionStarts(t *testing.T) {
+func TestBulkLoadOptionsAreAcceptedByOldestMySQL(t *testing.T) {
 	later := []string{"innodb-redo-log-capacity"} // 8.0.30
-	for _, option := range whileFilling(1 << 30) {
+	for _, option := range bulkLoadOptions(1 << 30) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(option, "--"), "=")
 		assert.NotContains(t, later, name, "mysqld 8.0.26 ends at an option that it does not know")
 	}
 }
 
 func TestNewServerHasTheRecommendedSettings(t *testing.T) {
-	text, err := configText(install{}, "/srv/restored", 3307, 7, nil)
+	text, err := buildMyCnf(installation{}, "/srv/restored", 3307, 7, nil)
 	require.NoError(t, err)
 	unread := local.ParseSettings(deploy.MyCnf).Unread(text)
 	assert.Equal(t, "server_id = 1, report_host = shop-1.example.net, bind_address = *", unread.String())

@@ -30,7 +30,7 @@ func startProcess(log string, path string, args ...string) (*process, error) {
 		output, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 		if err == nil {
 			cmd.Stdout, cmd.Stderr = output, output
-			cmd.SysProcAttr = tied()
+			cmd.SysProcAttr = childProcAttr()
 			err = cmd.Start()
 			output.Close()
 		}
@@ -47,8 +47,8 @@ func startProcess(log string, path string, args ...string) (*process, error) {
 	return p, nil
 }
 
-// await waits until the program ends by itself.
-func (p *process) await(ctx context.Context) error {
+// wait waits until the program ends by itself.
+func (p *process) wait(ctx context.Context) error {
 	select {
 	case <-p.done:
 		return p.err
@@ -61,7 +61,7 @@ func (p *process) await(ctx context.Context) error {
 // stop asks the program to end and waits until it has.
 func (p *process) stop(ctx context.Context) error {
 	_ = p.child.Signal(syscall.SIGTERM) // one that has ended says so below
-	return p.await(ctx)
+	return p.wait(ctx)
 }
 
 func (p *process) kill() {

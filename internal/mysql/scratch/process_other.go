@@ -4,5 +4,5 @@ package scratch
 
 import "syscall"
 
-// tied keeps a terminal's Ctrl-C from the child. It outlives a parent that is killed.
-func tied() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+// childProcAttr keeps a terminal's Ctrl-C from the child. It outlives a parent that is killed.
+func childProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// sampled is how much of a table is recomputed. Larger tables are sampled at random, because two time zones may differ for only a
+// maxSampleBytes is how much of a table is recomputed. Larger tables are sampled at random, because two time zones may differ for only a
 // few hours of a day.
-const sampled = 64 << 20
+const maxSampleBytes = 64 << 20
 
 // computedTable is a table with stored generated columns.
 type computedTable struct {
@@ -28,13 +28,13 @@ type computedTable struct {
 
 // Recompute describes the stored generated columns whose values differ from what the backup's source would compute. It inserts rows
 // into an empty table of the same definition to find out. It implements restore.DrillServer.
-func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (wrong []string, err error) {
+func (r drillServer) Recompute(ctx context.Context, settings map[string]string) (wrong []string, err error) {
 	cn, err := r.server.db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer cn.Close()
-	zone, err := sourceZone(ctx, cn, settings)
+	zone, err := sourceTimeZone(ctx, cn, settings)
 	if err != nil || zone == "" {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func (r rehearsal) Recompute(ctx context.Context, settings map[string]string) (w
 		}
 		for _, c := range columns {
 			wrong = append(wrong, fmt.Sprintf("table %s: its stored column %s has values that the source of the backup would not compute",
-				t.label, sqltext.Name(c)))
+				t.label, sqltext.Unquote(c)))
 		}
 	}
 	return wrong, nil
@@ -66,7 +66,7 @@ func (t computedTable) recompute(ctx context.Context, cn *sql.Conn, zone string)
 	given, all := strings.Join(t.given, ", "), strings.Join(slices.Concat(t.given, t.stored), ", ")
 	if err := conn.Exec(ctx, cn,
 		fmt.Sprintf(likeComputedSQL, t.name),
-		fmt.Sprintf(sampleSQL, all, t.name, sampled, max(1, t.bytes)),
+		fmt.Sprintf(sampleSQL, all, t.name, maxSampleBytes, max(1, t.bytes)),
 		fmt.Sprintf(zoneSQL, zone), fmt.Sprintf(computeSQL, given), fmt.Sprintf(zoneSQL, "+00:00"),
 	); err != nil {
 		return nil, err
@@ -103,9 +103,9 @@ func computedTables(ctx context.Context, cn *sql.Conn) (all []computedTable, err
 	return all, err
 }
 
-// sourceZone returns the time zone of the backup's source, or "" if this server does not know it. The restore already reports that
+// sourceTimeZone returns the time zone of the backup's source, or "" if this server does not know it. The restore already reports that
 // case.
-func sourceZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (string, error) {
+func sourceTimeZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (string, error) {
 	zone := settings["time_zone"]
 	if zone == "SYSTEM" {
 		var own string

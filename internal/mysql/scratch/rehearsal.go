@@ -47,7 +47,7 @@ func (s Scratch) Start(ctx context.Context, settings map[string]string) (restore
 // Free returns the directory for temporary servers and its free bytes. It implements restore.Scratch.
 func (s Scratch) Free() (string, int64, error) {
 	dir := cmp.Or(s.Dir, os.TempDir())
-	bytes, err := capacity.Disk(dir)
+	bytes, err := capacity.FreeDisk(dir)
 	return dir, bytes, err
 }
 
@@ -67,48 +67,49 @@ func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	return r, nil
 }
 
-func (s Scratch) start(ctx context.Context, o Options) (rehearsal, error) {
+func (s Scratch) start(ctx context.Context, o Options) (drillServer, error) {
 	dir, err := os.MkdirTemp(s.Dir, "failoverd-drill-")
 	if err != nil {
-		return rehearsal{}, err
+		return drillServer{}, err
 	}
 	o.Dir, o.Mysqld, o.Memory = filepath.Join(dir, "server"), s.Mysqld, s.Memory
 	o.uuid = fmt.Sprintf("%s%012x", mysql.DrillUUIDPrefix, rand.Uint64N(1<<48)) // so the watchers take it for no stranger
 	server, err := New(ctx, o)
 	if err != nil {
 		_ = os.RemoveAll(dir)
-		return rehearsal{}, err
+		return drillServer{}, err
 	}
-	return rehearsal{Scratch: s, server: server, dir: dir}, nil
+	return drillServer{Scratch: s, server: server, dir: dir}, nil
 }
 
-// rehearsal is the temporary server of one test restore. It implements restore.DrillServer.
-type rehearsal struct {
+// drillServer is the temporary server of one test restore. It implements restore.DrillServer.
+type drillServer struct {
 	Scratch
 	server *Server
 	dir    string
 }
 
-// joining limits the wait for the first replicated event. An old backup has much to catch up on, but the first event comes soon.
-const joining = time.Minute
+// joinTimeout limits the wait for the first replicated event. An old backup has much to catch up on, but the first event comes soon.
+const joinTimeout = time.Minute
 
-func (r rehearsal) Target() (restore.Target, error)  { return r.Scratch.Target(r.server.Config()) }
-func (r rehearsal) Source() (snapshot.Source, error) { return r.Scratch.Source(r.server.Config()) }
-func (r rehearsal) Player() binlog.Player            { return r.Scratch.Player(r.server.Config()) }
+func (r drillServer) Target() (restore.Target, error)  { return r.Scratch.Target(r.server.Config()) }
+func (r drillServer) Source() (snapshot.Source, error) { return r.Scratch.Source(r.server.Config()) }
+func (r drillServer) Player() binlog.Player            { return r.Scratch.Player(r.server.Config()) }
+
 // DrillAccounts returns the accounts that the test restore created, which are not in the backup.
-func (r rehearsal) DrillAccounts() []string          { return []string{r.server.Own()} }
+func (r drillServer) DrillAccounts() []string { return []string{r.server.Own()} }
 
 // Join replicates from r.From, and returns what proved that replication works.
-func (r rehearsal) Join(ctx context.Context) (string, error) {
+func (r drillServer) Join(ctx context.Context) (string, error) {
 	if r.From == "" {
 		return "", restore.ErrNoSource
 	}
-	ctx, cancel := context.WithTimeout(ctx, joining)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
 	return r.server.Join(ctx, r.From, r.Replication)
 }
 
-func (r rehearsal) Close() error {
+func (r drillServer) Close() error {
 	err := r.server.Remove()
 	if err == nil {
 		err = os.Remove(r.dir)

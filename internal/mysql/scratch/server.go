@@ -44,7 +44,7 @@ type Options struct {
 // Server is a mysqld that runs as a child process, to restore into. It ends with this program.
 type Server struct {
 	dir     string
-	in      install
+	in      installation
 	port    int
 	account mysql.Account
 	proc    *process
@@ -57,14 +57,14 @@ type Server struct {
 // accountName is the user through which the restore writes.
 const accountName = "failoverd_restore"
 
-// anyPolicy is appended to the account's password, so that any validate_password policy of a physical backup accepts it.
-const anyPolicy = "aZ9_"
+// passwordSuffix is appended to the account's password, so that any validate_password policy of a physical backup accepts it.
+const passwordSuffix = "aZ9_"
 
-// starting bounds how long a server may take to initialize, and then to start.
-const starting = 5 * time.Minute
+// startTimeout bounds how long a server may take to initialize, and then to start.
+const startTimeout = 5 * time.Minute
 
-// recovering bounds the start of a server that applies its redo log first.
-const recovering = 2 * time.Hour
+// recoveryTimeout bounds the start of a server that applies its redo log first.
+const recoveryTimeout = 2 * time.Hour
 
 // New initializes and starts an empty, read-only server in a directory, ready for a restore. Config returns its account. After a failure,
 // New removes what it created.
@@ -74,14 +74,14 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 		return nil, err
 	}
 	if o.Snapshot != "" {
-		if left, err := readUnfinished(dir); err != nil {
+		if left, err := readRestoreState(dir); err != nil {
 			return nil, err
 		} else if left.Unpacking {
-			if err := empty(dir); err != nil { // files that are written in part are of no use
+			if err := clearDir(dir); err != nil { // files that are written in part are of no use
 				return nil, err
 			}
 		} else if left.Snapshot != "" {
-			return goOn(ctx, o, dir, left)
+			return resumeUnfinished(ctx, o, dir, left)
 		}
 	}
 	if held, err := os.ReadDir(dir); err == nil && len(held) > 0 {
@@ -93,11 +93,11 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{dir: dir, in: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + anyPolicy}}
+	s = &Server{dir: dir, in: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + passwordSuffix}}
 	made := s // what is returned with an error is nil
 	defer func() {
 		if err != nil {
-			if why := confined(profiles, in.mysqld, dir); why != "" {
+			if why := appArmorHint(appArmorDir, in.mysqld, dir); why != "" {
 				err = fmt.Errorf("%w. %s", err, why)
 			}
 			err = errors.Join(err, made.Remove())
@@ -108,7 +108,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	}
 	var id [4]byte
 	_, _ = rand.Read(id[:]) // never fails (documentation of crypto/rand)
-	config, err := configText(in, dir, s.port, binary.LittleEndian.Uint32(id[:])|1<<31, o.Settings)
+	config, err := buildMyCnf(in, dir, s.port, binary.LittleEndian.Uint32(id[:])|1<<31, o.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 		return nil, err
 	}
 	if o.Snapshot != "" {
-		if err := s.remember(unfinished{Snapshot: o.Snapshot, Password: s.account.Password}); err != nil {
+		if err := s.writeRestoreState(restoreState{Snapshot: o.Snapshot, Password: s.account.Password}); err != nil {
 			return nil, err
 		}
 	}
@@ -133,17 +133,17 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 
 // startEmpty initializes the server with the text of its my.cnf, and starts it.
 func (s *Server) startEmpty(ctx context.Context, o Options, config string) error {
-	if err := os.WriteFile(s.config(), []byte(config), 0o640); err != nil {
+	if err := os.WriteFile(s.configPath(), []byte(config), 0o640); err != nil {
 		return err
 	}
 	if err := s.initialize(ctx); err != nil {
 		return err
 	}
-	return s.start(ctx, o.arguments())
+	return s.start(ctx, o.mysqldArgs())
 }
 
-// goOn restarts the server of an interrupted restore. It holds rows, so a failure removes nothing.
-func goOn(ctx context.Context, o Options, dir string, left unfinished) (*Server, error) {
+// resumeUnfinished restarts the server of an interrupted restore. It holds rows, so a failure removes nothing.
+func resumeUnfinished(ctx context.Context, o Options, dir string, left restoreState) (*Server, error) {
 	if left.Snapshot != o.Snapshot {
 		return nil, fmt.Errorf("%s holds an unfinished restore of snapshot %s: repeat that restore to finish it, or remove the directory",
 			dir, left.Snapshot)
@@ -156,32 +156,32 @@ func goOn(ctx context.Context, o Options, dir string, left unfinished) (*Server,
 	if s.port, err = freePort(); err != nil { // its own may have been taken since
 		return nil, err
 	}
-	if err := s.start(ctx, append(o.arguments(), fmt.Sprintf("--port=%d", s.port))); err != nil {
-		s.end()
+	if err := s.start(ctx, append(o.mysqldArgs(), fmt.Sprintf("--port=%d", s.port))); err != nil {
+		s.kill()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Server) config() string { return filepath.Join(s.dir, "my.cnf") }
-func (s *Server) log() string    { return filepath.Join(s.dir, "error.log") }
+func (s *Server) configPath() string   { return filepath.Join(s.dir, "my.cnf") }
+func (s *Server) errorLogPath() string { return filepath.Join(s.dir, "error.log") }
 
 // initialize makes the data directory.
 func (s *Server) initialize(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, starting)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	first := filepath.Join(s.dir, "first.sql")
-	if err := os.WriteFile(first, fmt.Appendf(nil, firstStatements, s.account.User, s.account.Password), 0o600); err != nil {
+	if err := os.WriteFile(first, fmt.Appendf(nil, initializeSQL, s.account.User, s.account.Password), 0o600); err != nil {
 		return err
 	}
 	defer os.Remove(first)
-	p, err := startProcess(s.log(), s.in.mysqld, "--defaults-file="+s.config(), "--initialize-insecure", "--init-file="+first,
+	p, err := startProcess(s.errorLogPath(), s.in.mysqld, "--defaults-file="+s.configPath(), "--initialize-insecure", "--init-file="+first,
 		"--innodb-doublewrite=OFF", "--super-read-only=OFF", "--read-only=OFF")
 	if err != nil {
 		return err
 	}
-	if err := p.await(ctx); err != nil {
-		return fmt.Errorf("initialize %s: %w: %w", s.dir, err, lastErrors(s.log()))
+	if err := p.wait(ctx); err != nil {
+		return fmt.Errorf("initialize %s: %w: %w", s.dir, err, lastErrors(s.errorLogPath()))
 	}
 	return nil
 }
@@ -189,18 +189,19 @@ func (s *Server) initialize(ctx context.Context) error {
 // start starts the server and waits until it answers.
 func (s *Server) start(ctx context.Context, options []string) error {
 	if s.uuid != "" {
-		if err := os.WriteFile(filepath.Join(s.data(), "auto.cnf"), []byte("[auto]\nserver-uuid="+s.uuid+"\n"), 0o640); err != nil {
+		if err := os.WriteFile(filepath.Join(s.dataDirPath(), "auto.cnf"), []byte("[auto]\nserver-uuid="+s.uuid+"\n"), 0o640); err != nil {
 			return err
 		}
 	}
-	patience := starting
+	patience := startTimeout
 	if s.recovers {
-		patience = recovering
+		patience = recoveryTimeout
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("it did not answer within %s", patience))
 	defer cancel()
 	var err error
-	if s.proc, err = startProcess(s.log(), s.in.mysqld, append([]string{"--defaults-file=" + s.config()}, options...)...); err != nil {
+	if s.proc, err = startProcess(s.errorLogPath(), s.in.mysqld,
+		append([]string{"--defaults-file=" + s.configPath()}, options...)...); err != nil {
 		return err
 	}
 	s.db = sql.OpenDB(conn.NewConnector(conn.Login{Addr: s.Addr(), Account: s.account}.UnlimitedConfig(patience)))
@@ -211,7 +212,7 @@ func (s *Server) start(ctx context.Context, options []string) error {
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-s.proc.done:
-			return fmt.Errorf("mysqld of %s ended: %w: %w", s.dir, s.proc.err, lastErrors(s.log()))
+			return fmt.Errorf("mysqld of %s ended: %w: %w", s.dir, s.proc.err, lastErrors(s.errorLogPath()))
 		case <-ctx.Done():
 			return fmt.Errorf("mysqld of %s: %w: %w", s.dir, context.Cause(ctx), err)
 		}
@@ -244,29 +245,29 @@ func (s *Server) Stop(ctx context.Context) error {
 
 // Remove kills the server and deletes its directory.
 func (s *Server) Remove() error {
-	s.end()
-	if err := empty(s.dir); err != nil {
+	s.kill()
+	if err := clearDir(s.dir); err != nil {
 		return err
 	}
 	_ = os.Remove(s.dir) // a mount point stays
 	return nil
 }
 
-// empty removes everything in dir. The record of an unfinished restore goes last, so that after a kill it still identifies the rest.
-func empty(dir string) error {
+// clearDir removes everything in dir. The record of an unfinished restore goes last, so that after a kill it still identifies the rest.
+func clearDir(dir string) error {
 	held, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	for _, entry := range held {
-		if path := filepath.Join(dir, entry.Name()); path != unfinishedIn(dir) {
+		if path := filepath.Join(dir, entry.Name()); path != restoreStatePath(dir) {
 			err = errors.Join(err, os.RemoveAll(path))
 		}
 	}
-	return errors.Join(err, os.RemoveAll(unfinishedIn(dir)))
+	return errors.Join(err, os.RemoveAll(restoreStatePath(dir)))
 }
 
-func (s *Server) end() {
+func (s *Server) kill() {
 	if s.db != nil {
 		s.db.Close()
 	}
@@ -276,7 +277,7 @@ func (s *Server) end() {
 }
 
 // Log returns the last errors in the server's error log.
-func (s *Server) Log() string { return strings.TrimSpace(lastErrors(s.log()).Error()) }
+func (s *Server) Log() string { return strings.TrimSpace(lastErrors(s.errorLogPath()).Error()) }
 
 func freePort() (int, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -299,7 +300,7 @@ func (s *Server) Forget(ctx context.Context) error {
 			return fmt.Errorf("drop the account of the restore: %w", err)
 		}
 	}
-	if err := os.Remove(unfinishedIn(s.dir)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	if err := os.Remove(restoreStatePath(s.dir)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

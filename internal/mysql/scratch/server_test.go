@@ -51,7 +51,7 @@ func restoreInto(t *testing.T, s *Server, gtids string) {
 	put := func(name string, part any) snapshot.Ref {
 		text, err := json.Marshal(part)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), store, codec, snapshot.DataPrefix("shop", m.ID)+name, text)
+		ref, err := snapshot.PutEncoded(t.Context(), store, codec, snapshot.DataPrefix("shop", m.ID)+name, text)
 		require.NoError(t, err)
 		return ref
 	}
@@ -72,7 +72,7 @@ func restoreInto(t *testing.T, s *Server, gtids string) {
 	require.NoError(t, target.Close())
 }
 
-func TestANewServerStaysWithWhatItWasGiven(t *testing.T) {
+func TestNewServerKeepsItsConfiguredSettings(t *testing.T) {
 	path := mysqld(t)
 	dir := filepath.Join(t.TempDir(), "new")
 	s, err := New(t.Context(), Options{Dir: dir, Mysqld: path, Memory: 128 << 20, Settings: map[string]string{
@@ -106,7 +106,7 @@ func TestANewServerStaysWithWhatItWasGiven(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestAServerThatDoesNotStartLeavesNothing(t *testing.T) {
+func TestFailedServerStartLeavesNoFiles(t *testing.T) {
 	path := mysqld(t)
 	dir := filepath.Join(t.TempDir(), "new")
 	_, err := New(t.Context(), Options{Dir: dir, Mysqld: path, Settings: map[string]string{"innodb_page_size": "4711"}})
@@ -120,19 +120,19 @@ func TestAServerThatDoesNotStartLeavesNothing(t *testing.T) {
 	require.ErrorContains(t, err, "given up")
 }
 
-func TestFullTextKeysFindTheSameWords(t *testing.T) {
-	text, err := configText(install{}, "/tmp/x", 1, 1, map[string]string{"ngram_token_size": "3"})
+func TestRestoredFullTextIndexesFindTheSameWords(t *testing.T) {
+	text, err := buildMyCnf(installation{}, "/tmp/x", 1, 1, map[string]string{"ngram_token_size": "3"})
 	require.NoError(t, err)
 	assert.Contains(t, text, "ngram_token_size=3")
 }
 
-func TestSettingsAreNoWayIn(t *testing.T) {
-	_, err := configText(install{}, "/tmp/x", 1, 1, map[string]string{"sql_mode": "x\ninit_file=/etc/passwd"})
+func TestSnapshotSettingsCannotInjectMyCnfOptions(t *testing.T) {
+	_, err := buildMyCnf(installation{}, "/tmp/x", 1, 1, map[string]string{"sql_mode": "x\ninit_file=/etc/passwd"})
 	require.Error(t, err)
 }
 
 // chain is a master and, made by hand, its dump slave's copy: an empty one.
-func TestARestoredServerReplicates(t *testing.T) {
+func TestRestoredServerCanReplicateFromSource(t *testing.T) {
 	path := mysqld(t)
 	chain, err := testenv.NewChain(t.Context(),
 		testenv.Options{Relaxed: true, Servers: []testenv.ServerSpec{{Name: "master", Seat: testenv.Master}}, Bare: true})
@@ -163,7 +163,7 @@ func TestARestoredServerReplicates(t *testing.T) {
 	assert.Contains(t, seen, "transactions ")
 
 	must(t, db, "STOP REPLICA")
-	for _, statement := range mysql.HeartbeatTable(mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User,
+	for _, statement := range mysql.HeartbeatTableSQL(mysql.Credentials{Probe: mysql.Account{User: testenv.Accounts.Probe.User,
 		Password: testenv.Accounts.Probe.Password}})[:2] {
 		do(statement)
 	}

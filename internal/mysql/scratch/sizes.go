@@ -7,15 +7,15 @@ import (
 	"github.com/failoverd/failoverd/internal/host/capacity"
 )
 
-// machine is the memory, disk and CPUs that a server can use, within the cgroup's limits. Memory and disk are bytes, 0 when not
+// hostResources is the memory, disk and CPUs that a server can use, within the cgroup's limits. Memory and disk are bytes, 0 when not
 // known.
-type machine struct {
+type hostResources struct {
 	memory, disk int64
 	processors   int
 }
 
-// sizes holds InnoDB's buffer, redo log and thread settings during a restore. All but threads are bytes.
-type sizes struct {
+// innodbSizes holds InnoDB's buffer, redo log and thread settings during a restore. All but threads are bytes.
+type innodbSizes struct {
 	pool, redo, sortBuffer int64
 	threads                int
 }
@@ -23,22 +23,22 @@ type sizes struct {
 const (
 	// poolStep is the unit in which InnoDB allocates its buffer pool.
 	poolStep = 128 << 20
-	// besidePool is the memory that mysqld and this program take without a buffer pool.
-	besidePool = 768 << 20
-	// unknownWork is assumed of a server of which nobody said how much it gets.
-	unknownWork = 256 << 20
+	// baseMemoryBytes is the memory that mysqld and this program take without a buffer pool.
+	baseMemoryBytes = 768 << 20
+	// defaultWorkBytes is assumed of a server of which nobody said how much it gets.
+	defaultWorkBytes = 256 << 20
 )
 
 // sizesFor chooses InnoDB's sizes for a restore that writes about work bytes. More than the work needs would only slow its start.
-func sizesFor(m machine, work int64) sizes {
+func sizesFor(m hostResources, work int64) innodbSizes {
 	if work <= 0 {
-		work = unknownWork
+		work = defaultWorkBytes
 	}
 	spare := int64(1 << 30)
 	if m.memory > 0 {
-		spare = max(m.memory-besidePool, 0)
+		spare = max(m.memory-baseMemoryBytes, 0)
 	}
-	s := sizes{threads: min(max(m.processors, 2), 32)}
+	s := innodbSizes{threads: min(max(m.processors, 2), 32)}
 	s.pool = max(min(spare/2, 2*work+poolStep-1)/poolStep, 1) * poolStep // indexes and half-filled pages double the rows
 	s.redo = min(2*work, 2*s.pool, 16<<30)
 	if m.disk > 0 {
@@ -53,14 +53,14 @@ func sizesFor(m machine, work int64) sizes {
 // Workers returns how many parallel sessions load a new server, on a machine with this many processors.
 func Workers(processors int) int { return min(max(processors, 4), 32) }
 
-// arguments returns the command-line options of mysqld for the restore.
-func (o Options) arguments() []string {
-	disk, _ := capacity.Disk(o.Dir) // the redo log is then sized without it
-	s := sizesFor(machine{memory: capacity.Memory(), disk: disk, processors: runtime.GOMAXPROCS(0)}, o.Work)
+// mysqldArgs returns the command-line options of mysqld for the restore.
+func (o Options) mysqldArgs() []string {
+	disk, _ := capacity.FreeDisk(o.Dir) // the redo log is then sized without it
+	s := sizesFor(hostResources{memory: capacity.AvailableMemory(), disk: disk, processors: runtime.GOMAXPROCS(0)}, o.Work)
 	if o.Memory > 0 {
 		s.pool = o.Memory
 	}
-	sized := append(whileFilling(s.pool), fmt.Sprintf("--loose-innodb-redo-log-capacity=%d", s.redo),
+	sized := append(bulkLoadOptions(s.pool), fmt.Sprintf("--loose-innodb-redo-log-capacity=%d", s.redo),
 		fmt.Sprintf("--loose-innodb-ddl-buffer-size=%d", s.sortBuffer), fmt.Sprintf("--loose-innodb-ddl-threads=%d", s.threads),
 		fmt.Sprintf("--innodb-parallel-read-threads=%d", s.threads), fmt.Sprintf("--innodb-write-io-threads=%d", max(s.threads/2, 4)))
 	return append(sized, o.more...)

@@ -3,10 +3,10 @@ package scratch
 // Every statement that is sent to a scratch server, but by the adapters that fill and
 // read it, is in this file.
 
-// firstStatements are run when a server is initialized: it has one account, which is
+// initializeSQL are run when a server is initialized: it has one account, which is
 // there for the restore, and no root without a password. The server reads a line as
 // a statement.
-const firstStatements = `CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
+const initializeSQL = `CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
 GRANT ALL ON *.* TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
 GRANT PROXY ON ''@'' TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
 DROP USER root@localhost;
@@ -67,8 +67,8 @@ var makeComputedSQL = []string{
 		`sql_generate_invisible_primary_key = 0, foreign_key_checks = 0, innodb_strict_mode = 0`,
 }
 
-// accountStatements are run when a server first starts on the files of a physical base, whose accounts are those of its source.
-const accountStatements = `SET SESSION sql_log_bin = 0;
+// restoreAccountSQL are run when a server first starts on the files of a physical base, whose accounts are those of its source.
+const restoreAccountSQL = `SET SESSION sql_log_bin = 0;
 DROP USER IF EXISTS '%[1]s'@'127.0.0.1';
 CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
 GRANT ALL ON *.* TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
@@ -91,12 +91,12 @@ WHERE t.SPACE_TYPE IN ('Single', 'General') AND f.PATH LIKE '/%' AND f.PATH NOT 
 	// cloneSettingsSQL lets definitions change during the copy, so that the donor's applier never waits for it. 8.0.27.
 	cloneSettingsSQL = `SET GLOBAL super_read_only = OFF, GLOBAL clone_block_ddl = OFF, GLOBAL clone_valid_donor_list = ?,
  GLOBAL clone_max_concurrency = ?, GLOBAL clone_max_data_bandwidth = ?, GLOBAL clone_ssl_ca = ?`
-	cloneSQL    = `CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?`
-	cloneTLS    = ` REQUIRE SSL`
-	clonedSQL   = `SELECT COALESCE(SUM(DATA), 0) FROM performance_schema.clone_progress`
-	unlinkSQL   = `RESET REPLICA ALL`
-	linksSQL    = `SELECT COUNT(*) FROM mysql.slave_master_info WHERE Host <> ''`
-	sleepersSQL = `SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, SQL_MODE, TIME_ZONE, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
+	cloneSQL            = `CLONE INSTANCE FROM ?@?:? IDENTIFIED BY ? DATA DIRECTORY = ?`
+	cloneTLS            = ` REQUIRE SSL`
+	clonedSQL           = `SELECT COALESCE(SUM(DATA), 0) FROM performance_schema.clone_progress`
+	unlinkSQL           = `RESET REPLICA ALL`
+	linksSQL            = `SELECT COUNT(*) FROM mysql.slave_master_info WHERE Host <> ''`
+	replicatedEventsSQL = `SELECT EVENT_SCHEMA, EVENT_NAME, DEFINER, SQL_MODE, TIME_ZONE, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
 FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE\_DISABLED'`
 	// eventSessionSQL gives a session the settings of an event, since ALTER EVENT records them anew.
 	eventSessionSQL = `SET SESSION sql_mode = ?, time_zone = ?, character_set_client = ?, collation_connection = ?`

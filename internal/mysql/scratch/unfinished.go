@@ -8,27 +8,27 @@ import (
 	"path/filepath"
 )
 
-// unfinished is the record of an unfinished restore, kept in its directory until Forget so that another attempt can resume it.
-type unfinished struct {
+// restoreState is the record of an unfinished restore, kept in its directory until Forget so that another attempt can resume it.
+type restoreState struct {
 	Snapshot string `json:"snapshot"`
 	Password string `json:"password"`
 	// Unpacking says that the files of a physical base were being written, and no server has started on them.
 	Unpacking bool `json:"unpacking,omitempty"`
 }
 
-func unfinishedIn(dir string) string { return filepath.Join(dir, "restore.json") }
+func restoreStatePath(dir string) string { return filepath.Join(dir, "restore.json") }
 
 // Unfinished names the snapshot of a restore into dir that did not finish, empty when there is none.
 func Unfinished(dir string) (snapshot string, err error) {
-	u, err := readUnfinished(dir)
+	u, err := readRestoreState(dir)
 	if u.Unpacking { // New begins anew there, with any snapshot
 		return "", err
 	}
 	return u.Snapshot, err
 }
 
-func readUnfinished(dir string) (u unfinished, err error) {
-	text, err := os.ReadFile(unfinishedIn(dir))
+func readRestoreState(dir string) (u restoreState, err error) {
+	text, err := os.ReadFile(restoreStatePath(dir))
 	if errors.Is(err, os.ErrNotExist) {
 		return u, nil
 	}
@@ -41,10 +41,10 @@ func readUnfinished(dir string) (u unfinished, err error) {
 	return u, nil
 }
 
-func (s *Server) remember(u unfinished) error {
+func (s *Server) writeRestoreState(u restoreState) error {
 	text, err := json.Marshal(u)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(unfinishedIn(s.dir), text, 0o600)
+	return os.WriteFile(restoreStatePath(s.dir), text, 0o600)
 }

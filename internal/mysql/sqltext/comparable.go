@@ -5,13 +5,15 @@ import (
 	"strings"
 )
 
-// Comparable returns the output of SHOW CREATE TABLE in a canonical form, so that equivalent tables compare equal. The result is
+// NormalizeCreateTable returns the output of SHOW CREATE TABLE in a canonical form, so that equivalent tables compare equal. The result is
 // not meant to be executed.
-func Comparable(create string) string { return withPlainCollations(withoutIntroducers(create)) }
+func NormalizeCreateTable(create string) string {
+	return normalizeCollations(withoutIntroducers(create))
+}
 
-// withPlainCollations rewrites each column's character set as a COLLATE clause, and omits it where it equals the table's. What the server
+// normalizeCollations rewrites each column's character set as a COLLATE clause, and omits it where it equals the table's. What the server
 // prints depends on whether the column has inherited its collation, and no CREATE TABLE can say that once the table's default has changed.
-func withPlainCollations(create string) string {
+func normalizeCollations(create string) string {
 	tokens, _ := Tokens(create, Mode{})
 	var charset, ofTable string
 	for i := range tokens {
@@ -50,13 +52,13 @@ func withPlainCollations(create string) string {
 	return out.String() + create[done:]
 }
 
-// otherDefaults maps a character set to the suffix of its default collation, where that is not general_ci (SHOW CHARACTER SET).
-var otherDefaults = map[string]string{
+// collationSuffixes maps a character set to the suffix of its default collation, where that is not general_ci (SHOW CHARACTER SET).
+var collationSuffixes = map[string]string{
 	"utf8mb4": "0900_ai_ci", "latin1": "swedish_ci", "dec8": "swedish_ci", "swe7": "swedish_ci", "hp8": "english_ci", "latin5": "turkish_ci",
 	"big5": "chinese_ci", "gb2312": "chinese_ci", "gbk": "chinese_ci", "gb18030": "chinese_ci", "euckr": "korean_ci", "tis620": "thai_ci",
 	"ujis": "japanese_ci", "sjis": "japanese_ci", "cp932": "japanese_ci", "eucjpms": "japanese_ci",
 }
 
 func defaultCollation(charset string) string {
-	return charset + "_" + cmp.Or(otherDefaults[charset], "general_ci")
+	return charset + "_" + cmp.Or(collationSuffixes[charset], "general_ci")
 }

@@ -37,8 +37,8 @@ func ForeignKeys(create string) (keys []ForeignKey, certain bool) {
 		if !Begins(tokens[i:], "FOREIGN KEY") {
 			continue
 		}
-		rest := cursor(tokens[i+2:])
-		key, ok := rest.foreignKey()
+		rest := tokenCursor(tokens[i+2:])
+		key, ok := rest.parseForeignKey()
 		if i >= 2 && tokens[i-2].Is("CONSTRAINT") {
 			key.Name = tokens[i-1].Name()
 		}
@@ -49,35 +49,35 @@ func ForeignKeys(create string) (keys []ForeignKey, certain bool) {
 	return keys, certain
 }
 
-// cursor holds the tokens that a parser has not read yet.
-type cursor []Token
+// tokenCursor holds the tokens that a parser has not read yet.
+type tokenCursor []Token
 
-// foreignKey reads what follows FOREIGN KEY, up to the end of the table's item.
-func (c *cursor) foreignKey() (key ForeignKey, ok bool) {
+// parseForeignKey reads what follows FOREIGN KEY, up to the end of the table's item.
+func (c *tokenCursor) parseForeignKey() (key ForeignKey, ok bool) {
 	if !Begins(*c, "(") {
-		c.name() // a person may name its index here
+		c.parseName() // a person may name its index here
 	}
-	if key.Columns = c.names(); key.Columns == nil || !c.accept("REFERENCES") {
+	if key.Columns = c.parseNameList(); key.Columns == nil || !c.accept("REFERENCES") {
 		return key, false
 	}
-	if key.Parent = c.name(); c.accept(".") {
-		key.ParentDatabase, key.Parent = key.Parent, c.name()
+	if key.Parent = c.parseName(); c.accept(".") {
+		key.ParentDatabase, key.Parent = key.Parent, c.parseName()
 	}
-	if key.ParentColumns = c.names(); c.accept("MATCH") {
-		c.name()
+	if key.ParentColumns = c.parseNameList(); c.accept("MATCH") {
+		c.parseName()
 	}
 	for range 2 { // a person may write them in either order
 		if c.accept("ON DELETE") {
-			key.OnDelete = c.action()
+			key.OnDelete = c.parseAction()
 		} else if c.accept("ON UPDATE") {
-			key.OnUpdate = c.action()
+			key.OnUpdate = c.parseAction()
 		}
 	}
 	return key, len(key.ParentColumns) == len(key.Columns) && (c.accept(",") || c.accept(")"))
 }
 
 // accept consumes phrase if the tokens begin with it, and reports whether they did.
-func (c *cursor) accept(phrase string) bool {
+func (c *tokenCursor) accept(phrase string) bool {
 	found := Begins(*c, phrase)
 	if found {
 		*c = (*c)[1+strings.Count(phrase, " "):]
@@ -85,17 +85,17 @@ func (c *cursor) accept(phrase string) bool {
 	return found
 }
 
-func (c *cursor) name() (name string) {
+func (c *tokenCursor) parseName() (name string) {
 	if len(*c) > 0 {
 		name, *c = (*c)[0].Name(), (*c)[1:]
 	}
 	return name
 }
 
-// names consumes a list of names in parentheses. It returns nil if there is none.
-func (c *cursor) names() (names []string) {
+// parseNameList consumes a list of names in parentheses. It returns nil if there is none.
+func (c *tokenCursor) parseNameList() (names []string) {
 	for more := c.accept("("); more; more = c.accept(",") {
-		names = append(names, c.name())
+		names = append(names, c.parseName())
 	}
 	if !c.accept(")") {
 		return nil
@@ -103,7 +103,7 @@ func (c *cursor) names() (names []string) {
 	return names
 }
 
-func (c *cursor) action() Action {
+func (c *tokenCursor) parseAction() Action {
 	for _, a := range []Action{Cascade, SetNull, SetDefault, Restrict, NoAction} {
 		if c.accept(string(a)) {
 			return a

@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Members returns the members of the ENUM or SET type with which tokens begin, and the tokens after that type. It returns no
+// EnumMembers returns the members of the ENUM or SET type with which tokens begin, and the tokens after that type. It returns no
 // members for another type.
-func Members(tokens []Token) (members, rest []Token) {
+func EnumMembers(tokens []Token) (members, rest []Token) {
 	if len(tokens) < 2 || !tokens[0].Is("enum", "set") || !tokens[1].Is("(") {
 		return nil, tokens
 	}
@@ -22,14 +22,14 @@ func Members(tokens []Token) (members, rest []Token) {
 	return nil, tokens
 }
 
-// ShowsMember reports whether shown, an ENUM or SET member in a table definition, has exactly the bytes that digits gives in
+// MemberEqualsHex reports whether shown, an ENUM or SET member in a table definition, has exactly the bytes that digits gives in
 // hexadecimal.
-func ShowsMember(shown Token, digits string) bool {
+func MemberEqualsHex(shown Token, digits string) bool {
 	member, err := hex.DecodeString(digits)
-	return err == nil && shown.Text == Member(string(member))
+	return err == nil && shown.Text == QuoteMember(string(member))
 }
 
-// Member quotes an ENUM or SET member as SHOW CREATE TABLE does.
-func Member(text string) string { return "'" + memberEscapes.Replace(text) + "'" }
+// QuoteMember quotes an ENUM or SET member as SHOW CREATE TABLE does.
+func QuoteMember(text string) string { return "'" + memberEscapes.Replace(text) + "'" }
 
 var memberEscapes = strings.NewReplacer(`'`, `''`, `\`, `\\`, "\n", `\n`, "\r", `\r`, "\x00", `\0`)

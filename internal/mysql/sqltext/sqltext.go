@@ -15,8 +15,8 @@ func Identifiers(names []string, separator string) string {
 	return strings.Join(quoted, separator)
 }
 
-// Name returns an identifier without its backticks or ANSI_QUOTES double quotes. An unquoted one is returned unchanged.
-func Name(identifier string) string {
+// Unquote returns an identifier without its backticks or ANSI_QUOTES double quotes. An unquoted one is returned unchanged.
+func Unquote(identifier string) string {
 	if identifier == "" || identifier[0] != '`' && identifier[0] != '"' {
 		return identifier
 	}
@@ -27,8 +27,8 @@ func Name(identifier string) string {
 // String quotes text as an SQL string literal. It is wrong where sql_mode has NO_BACKSLASH_ESCAPES.
 func String(text string) string { return "'" + escapes.Replace(text) + "'" }
 
-// Line quotes text as an SQL string literal with line breaks escaped, for statements that people read.
-func Line(text string) string { return "'" + lineEscapes.Replace(text) + "'" }
+// OneLineString quotes text as an SQL string literal with line breaks escaped, for statements that people read.
+func OneLineString(text string) string { return "'" + lineEscapes.Replace(text) + "'" }
 
 var (
 	escapes     = strings.NewReplacer(`\`, `\\`, "'", "''")

@@ -6,18 +6,18 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestIdentifiersAreReadAsTheyWereWritten(t *testing.T) {
+func TestIdentifierQuotingRoundTrips(t *testing.T) {
 	assert.Equal(t, "`a``b`", Identifier("a`b"))
 	assert.Equal(t, "`shop`.`or.ders`", Identifier("shop", "or.ders"))
 	for _, name := range []string{"a", "a`b", "`", "``", `"`, "or.ders", "größe"} {
-		assert.Equal(t, name, Name(Identifier(name)))
+		assert.Equal(t, name, Unquote(Identifier(name)))
 	}
-	assert.Equal(t, `a"b`, Name(`"a""b"`))
-	assert.Equal(t, "orders", Name("orders"))
+	assert.Equal(t, `a"b`, Unquote(`"a""b"`))
+	assert.Equal(t, "orders", Unquote("orders"))
 }
 
-func TestStringsEndWhereTheyShould(t *testing.T) {
+func TestStringLiteralsEscapeQuotesAndBackslashes(t *testing.T) {
 	assert.Equal(t, `'it''s \\'`, String(`it's \`))
 	assert.Equal(t, "'a\nb'", String("a\nb"))
-	assert.Equal(t, `'it''s \\ a\nb\0'`, Line("it's \\ a\nb\x00"))
+	assert.Equal(t, `'it''s \\ a\nb\0'`, OneLineString("it's \\ a\nb\x00"))
 }

@@ -53,7 +53,7 @@ func (t Token) Is(words ...string) bool {
 // Name returns the identifier that the token stands for, without quotes. It is empty for a string and for a sign.
 func (t Token) Name() string {
 	if t.Kind == Word || t.Kind == QuotedName && len(t.Text) > 1 {
-		return Name(t.Text)
+		return Unquote(t.Text)
 	}
 	return ""
 }
@@ -114,7 +114,7 @@ func Scan(sql string, mode Mode) iter.Seq[Token] {
 		for at := 0; at < len(sql); {
 			kind, length, certain := l.next(sql[at:])
 			text := sql[at : at+length]
-			if certain = certain && l.readsAlike(kind, text); !certain && !yield(Token{Kind: Unclear, At: at}) {
+			if certain = certain && l.isUnambiguous(kind, text); !certain && !yield(Token{Kind: Unclear, At: at}) {
 				return
 			}
 			if kind != skipped && !yield(Token{kind, text, at}) {
@@ -165,13 +165,13 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 		nested := mayNest && strings.Contains(text+"*", "/*") || l.Strict && l.versioned
 		return skipped, len(sql) - len(rest), closed && !nested
 	case c == '`', c == '"' && (l.ANSIQuotes || l.Unknown):
-		length, certain = quoted(sql, false)
+		length, certain = quotedLength(sql, false)
 		return QuotedName, length, certain
 	case c == '\'', c == '"':
-		length, certain = quoted(sql, !l.NoBackslashEscapes)
+		length, certain = quotedLength(sql, !l.NoBackslashEscapes)
 		return Literal, length, certain
-	case inWord(c):
-		for length < len(sql) && inWord(sql[length]) {
+	case isWordByte(c):
+		for length < len(sql) && isWordByte(sql[length]) {
 			length++
 		}
 		return Word, length, c != '$' || !l.Strict && !strings.Contains(sql[1:length], "$") // $tag$ begins a quote in 9.x and is a name in 8.0
@@ -179,8 +179,8 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 	return Sign, 1, sql[0] >= ' '
 }
 
-// quoted returns the length of the quoted string or name at the start of sql. An unterminated one takes all the rest.
-func quoted(sql string, escapes bool) (length int, closed bool) {
+// quotedLength returns the length of the quoted string or name at the start of sql. An unterminated one takes all the rest.
+func quotedLength(sql string, escapes bool) (length int, closed bool) {
 	for i, quote := 1, sql[0]; i < len(sql); i++ {
 		switch {
 		case sql[i] == '\\' && escapes, sql[i] == quote && i+1 < len(sql) && sql[i+1] == quote:
@@ -192,9 +192,9 @@ func quoted(sql string, escapes bool) (length int, closed bool) {
 	return len(sql), false
 }
 
-// readsAlike reports whether a token ends at the same place in every mode that the session may have had. In latin1,
+// isUnambiguous reports whether a token ends at the same place in every mode that the session may have had. In latin1,
 // 0xA0 is a space. In sjis, gbk and big5, the second byte of a character can be that of a backslash or a backtick.
-func (l *lexer) readsAlike(kind Kind, text string) bool {
+func (l *lexer) isUnambiguous(kind Kind, text string) bool {
 	if !l.OtherCharset && !l.Unknown {
 		return true
 	}
@@ -216,6 +216,6 @@ func leadingDigits(text string) string {
 
 func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
 
-func inWord(c byte) bool {
+func isWordByte(c byte) bool {
 	return c >= utf8.RuneSelf || c == '_' || c == '$' || '0' <= c && c <= '9' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 }

@@ -21,7 +21,7 @@ func read(sql string, mode Mode) string {
 	return strings.Join(texts, " ")
 }
 
-func TestTokensFollowTheSessionsMode(t *testing.T) {
+func TestTokenizerRespectsSessionSQLMode(t *testing.T) {
 	other, strict := Mode{OtherCharset: true}, Mode{Strict: true}
 	for _, c := range []struct {
 		sql  string
@@ -60,7 +60,7 @@ func TestTokensFollowTheSessionsMode(t *testing.T) {
 	assert.False(t, Begins(Head("DROP /*!1 USER */", Mode{}, 2), "DROP USER"), "a head ends where it is unclear")
 }
 
-func TestForeignKeysAreReadFromADefinition(t *testing.T) {
+func TestForeignKeysAreParsedFromCreateTable(t *testing.T) {
 	const create = "CREATE TABLE `c` ( `foreign` int COMMENT 'FOREIGN\tKEY\\'', " +
 		"CONSTRAINT `k``1` FOREIGN KEY (`a`, `b`) REFERENCES `d.x`.`p` (`i`, `j`) ON DELETE SET NULL ON UPDATE CASCADE, " +
 		`CONSTRAINT "k2" FOREIGN KEY ("a") REFERENCES "c" ("i") ) ENGINE=InnoDB`

@@ -8,24 +8,24 @@ import (
 // quotedValues find row values in MySQL's English messages, between the two groups. MySQL does not escape a value, and may cut a
 // message off inside of one. So a value ends at the last words that can follow it, or with the message.
 var quotedValues = []*regexp.Regexp{
-	between(`Duplicate entry '`, `' for key '`),
-	between(`, record '`, `' would lead to a duplicate entry`),
-	between(`(?:[Ii]ncorrect|Illegal|Invalid) [\w ()-]+ value:? '`, `' (?:for column|for function|found during)`),
-	between(`Invalid \w+ character string: '`, `' for column`),
-	between(`Cannot convert string '`, `' from `),
-	between(`value is out of range in '`, `' on query`),
-	between(`has no partition for value `, `, Error_code: `),
-	between(`Invalid JSON text.*? at position \d+ in '`, `' on query`),
-	between(` near '`, `' at line `),
+	valuePattern(`Duplicate entry '`, `' for key '`),
+	valuePattern(`, record '`, `' would lead to a duplicate entry`),
+	valuePattern(`(?:[Ii]ncorrect|Illegal|Invalid) [\w ()-]+ value:? '`, `' (?:for column|for function|found during)`),
+	valuePattern(`Invalid \w+ character string: '`, `' for column`),
+	valuePattern(`Cannot convert string '`, `' from `),
+	valuePattern(`value is out of range in '`, `' on query`),
+	valuePattern(`has no partition for value `, `, Error_code: `),
+	valuePattern(`Invalid JSON text.*? at position \d+ in '`, `' on query`),
+	valuePattern(` near '`, `' at line `),
 }
 
-// between returns a regexp for a value that follows before, and runs up to the last after or the end of the message.
-func between(before, after string) *regexp.Regexp {
+// valuePattern returns a regexp for a value that follows before, and runs up to the last after or the end of the message.
+func valuePattern(before, after string) *regexp.Regexp {
 	return regexp.MustCompile(`(?s)(` + before + `)(?:.*(` + after + `)|.*)`)
 }
 
-// quoting lists the MySQL errors that quote a row value in every language of lc_messages.
-var quoting = []int{1062, 1292, 1366, 1586, 1761, 1762, 1859}
+// errorsWithValues lists the MySQL errors that quote a row value in every language of lc_messages.
+var errorsWithValues = []int{1062, 1292, 1366, 1586, 1761, 1762, 1859}
 
 var (
 	anyQuote = regexp.MustCompile(`(?s)(['"]).*`)
@@ -41,7 +41,7 @@ func ErrorWithoutValues(number int, message string) string {
 			known, message = true, value.ReplaceAllString(message, "${1}?${2}")
 		}
 	}
-	if !known && slices.Contains(quoting, number) {
+	if !known && slices.Contains(errorsWithValues, number) {
 		return anyQuote.ReplaceAllString(message, "${1}?")
 	}
 	return failedQuery.ReplaceAllStringFunc(message, WithoutValues)
@@ -49,11 +49,11 @@ func ErrorWithoutValues(number int, message string) string {
 
 // WithoutValues truncates a DML statement at the point where row values may follow.
 func WithoutValues(statement string) string {
-	if definition.MatchString(statement) {
+	if ddlPattern.MatchString(statement) {
 		return statement
 	}
 	return changedRows.ReplaceAllString(statement, "$1 …")
 }
 
-// definition matches DDL and GRANT statements, in which words such as INSERT belong to a trigger, a foreign key or a privilege.
-var definition = regexp.MustCompile(`(?i)^(Query: ')?\s*(CREATE|ALTER|DROP|GRANT|REVOKE)\b`)
+// ddlPattern matches DDL and GRANT statements, in which words such as INSERT belong to a trigger, a foreign key or a privilege.
+var ddlPattern = regexp.MustCompile(`(?i)^(Query: ')?\s*(CREATE|ALTER|DROP|GRANT|REVOKE)\b`)

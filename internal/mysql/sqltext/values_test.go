@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestErrorShowsNoRowValue(t *testing.T) {
+func TestErrorMessagesHaveRowValuesMasked(t *testing.T) {
 	for _, c := range []struct {
 		number        int
 		message, want string

@@ -27,7 +27,7 @@ func TestForeignKeysMoveWithRenamedTables(t *testing.T) {
 		"dropped key":    {[]string{"ALTER TABLE items DROP FOREIGN KEY items_ibfk_1, RENAME m"}, "t", nil},
 		"generated name": {[]string{"RENAME TABLE items TO m", "ALTER TABLE m DROP FOREIGN KEY m_ibfk_1"}, "t", nil},
 	} {
-		keys := search.KeysOf(snapshot.Schema{Tables: []snapshot.Table{
+		keys := search.ForeignKeysOf(snapshot.Schema{Tables: []snapshot.Table{
 			{Database: "a", Name: "items", Create: "(CONSTRAINT items_ibfk_1 " + key + ")"}}}, "8.4.6")
 		var r Reader
 		for _, statement := range append(c.statements, "DELETE FROM "+c.parent) {

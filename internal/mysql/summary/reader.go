@@ -25,7 +25,7 @@ type Reader struct {
 	outer, inner *replication.BinlogParser
 	checksum     int    // bytes at the end of each outer event
 	images       []byte // of the rows event that was parsed last
-	payloads     event.Payloads
+	payloads     event.PayloadCodec
 
 	open search.Transaction
 }
@@ -141,7 +141,7 @@ func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind)
 }
 
 func (r *Reader) query(raw []byte) error {
-	q, ok := event.CutQuery(raw)
+	q, ok := event.ParseQuery(raw)
 	if !ok {
 		return errors.New("a statement's event is cut off")
 	}

@@ -10,40 +10,40 @@ import (
 )
 
 const (
-	// awaitLook is how long news waits for a look at the servers that is newer than the news. After that it says that it does not know.
-	awaitLook = 3 * time.Second
-	// lookCounts is how old a look may be whose answers go into a message.
-	lookCounts = 10 * time.Second
+	// probeWaitTimeout is how long news waits for a look at the servers that is newer than the news. After that it says that it does not know.
+	probeWaitTimeout = 3 * time.Second
+	// maxSummaryAge is how old a look may be whose answers go into a message.
+	maxSummaryAge = 10 * time.Second
 )
 
 // AwaitsLook reports whether the latest call of Next held a notification back until the leader has a newer status.
-func (f *Follow) AwaitsLook() bool { return f.awaitsLook }
+func (f *Tracker) AwaitsLook() bool { return f.awaitsProbe }
 
 // summarySince returns the product's summary if the leader made it lately and not before since, and nil otherwise.
-func (seen Seen) summarySince(product string, since, now time.Time) *summary.Summary {
-	if seen.At.Before(since) || now.Sub(seen.At) > lookCounts {
+func (seen Observation) summarySince(product string, since, now time.Time) *summary.Summary {
+	if seen.At.Before(since) || now.Sub(seen.At) > maxSummaryAge {
 		return nil
 	}
 	return seen.Chains[product].Summary
 }
 
-// holdsBack reports whether a notification about an event at since must wait for a newer status of the product. With settled it also
+// shouldAwaitProbe reports whether a notification about an event at since must wait for a newer status of the product. With settled it also
 // waits until the chain has stopped changing.
-func (f *Follow) holdsBack(seen Seen, product string, since, now time.Time, settled bool) bool {
+func (f *Tracker) shouldAwaitProbe(seen Observation, product string, since, now time.Time, settled bool) bool {
 	chain := seen.Chains[product]
-	if chain.Summary == nil && !seen.At.IsZero() || now.Sub(since).Abs() >= awaitLook {
+	if chain.Summary == nil && !seen.At.IsZero() || now.Sub(since).Abs() >= probeWaitTimeout {
 		return false
 	}
 	present := seen.summarySince(product, since, now)
 	wait := present == nil ||
 		settled && (present.Writes.Answer != topology.Yes || chain.Verdict.Action != topology.None && chain.Verdict.Action != topology.Alert)
-	f.awaitsLook = f.awaitsLook || wait
+	f.awaitsProbe = f.awaitsProbe || wait
 	return wait
 }
 
-// answered adds the time to a message, and the summary's answers on whether writes work and whether any were lost. present may be nil.
+// withSummary adds the time to a message, and the summary's answers on whether writes work and whether any were lost. present may be nil.
 // With withTask the summary's advice replaces the message's own.
-func answered(m journal.Message, at time.Time, present *summary.Summary, withTask bool) journal.Message {
+func withSummary(m journal.Message, at time.Time, present *summary.Summary, withTask bool) journal.Message {
 	m.Happened = summary.Happening{At: at, Text: m.Happened}.Dated(time.Time{})
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined just now.")
 	m.Writes, m.Lost = &unknown, &unknown
@@ -56,9 +56,9 @@ func answered(m journal.Message, at time.Time, present *summary.Summary, withTas
 	return m
 }
 
-// answeredByPlan adds the summary of the finished failover or switchover e to a message: events, writes, loss and advice.
-func answeredByPlan(m journal.Message, s *journal.State, e journal.Entry, present *summary.Summary) journal.Message {
-	past, own := s.Pasts()[e.Product], &e
+// withPlanSummary adds the summary of the finished failover or switchover e to a message: events, writes, loss and advice.
+func withPlanSummary(m journal.Message, s *journal.State, e journal.Entry, present *summary.Summary) journal.Message {
+	past, own := s.HistoryByProduct()[e.Product], &e
 	for _, other := range past {
 		if other.ID == e.ID && other.Plan == e.Plan {
 			own = other
@@ -68,20 +68,20 @@ func answeredByPlan(m journal.Message, s *journal.State, e journal.Entry, presen
 		past = []*journal.Entry{own}
 	}
 	answers := summary.OfPlan(own, past, present)
-	m.Happened = sentence(answers.HappenedText(time.Time{}) + " " + m.Happened)
+	m.Happened = asSentence(answers.HappenedText(time.Time{}) + " " + m.Happened)
 	m.Writes, m.Lost, m.Do = &answers.Writes, &answers.Lost, answers.Do.Text
 	return m
 }
 
-// answeredByOpenPlan adds the state of writes, the loss and the advice to a message about a running failover or switchover.
-func answeredByOpenPlan(m journal.Message, p *journal.Product) journal.Message {
+// withOpenPlanSummary adds the state of writes, the loss and the advice to a message about a running failover or switchover.
+func withOpenPlanSummary(m journal.Message, p *journal.Product) journal.Message {
 	plan := p.Open.Plan
 	m.Happened = summary.Happening{At: p.OpenedAt, Plan: plan.ID, Text: m.Happened}.Dated(time.Time{})
 	writes := topology.Claimf(topology.No, "Writes wait until %s is the master.", plan.Target)
 	if plan.Kind == promote.Switchover || p.Open.Opened() {
 		writes = topology.Claimf(topology.Unknown, "They pause while the master changes.")
 	}
-	m.Writes, m.Lost = &writes, new(summary.OfOpenPlan(plan))
+	m.Writes, m.Lost = &writes, new(summary.LossOfOpenPlan(plan))
 	m.Do = "Nothing yet. If no second message comes within a minute: `failoverd explain " + plan.Product + "`."
 	return m
 }

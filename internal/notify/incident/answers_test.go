@@ -21,7 +21,7 @@ func (s *story) seeWrites(master string) {
 	s.seen.At, s.seen.Chains["shop"] = s.now, chain
 }
 
-func TestAMessageSaysThatWritesWorkOnlyAfterALookThatIsNewerThanItsNews(t *testing.T) {
+func TestMessageSaysWritesWorkOnlyAfterAFreshProbe(t *testing.T) {
 	for name, happen := range map[string]func(*story){
 		"failover": func(s *story) { s.accept(promote.Failover, "failoverd", "db1 is refused"); s.finish() },
 		"skipped":  func(s *story) { s.now = s.now.Add(time.Second); s.skip("master-dead", "mode is observe") },
@@ -34,7 +34,7 @@ func TestAMessageSaysThatWritesWorkOnlyAfterALookThatIsNewerThanItsNews(t *testi
 			assert.Empty(t, s.follow.Next(s.state, s.seen, s.now))
 			assert.True(t, s.follow.AwaitsLook())
 
-			late := s.follow.Next(s.state, s.seen, s.now.Add(awaitLook))
+			late := s.follow.Next(s.state, s.seen, s.now.Add(probeWaitTimeout))
 			require.Len(t, late, 1, "news does not wait for ever")
 			assert.Equal(t, topology.Unknown, late[0].Begin.Began.Writes.Answer)
 

@@ -29,57 +29,58 @@ type condition struct {
 }
 
 const (
-	// shortWhile is how long a chain may need a person before that person is told.
-	shortWhile = time.Minute
-	// copiesLate is how long the copies may be late. A report may be missing for a moment.
-	copiesLate = 2 * time.Minute
-	// watcherSilent is the silence after which a watcher is missing.
-	watcherSilent = 30 * time.Second
+	// attentionDelay is how long a chain may need a person before that person is told.
+	attentionDelay = time.Minute
+	// lateBackupDelay is how long the copies may be late. A report may be missing for a moment.
+	lateBackupDelay = 2 * time.Minute
+	// watcherMissingAfter is the silence after which a watcher is missing.
+	watcherMissingAfter = 30 * time.Second
 )
 
-// conditions returns all conditions that hold now, from the journal and the leader's status.
-func conditions(s *journal.State, seen Seen) []condition {
+// currentConditions returns all conditions that hold now, from the journal and the leader's status.
+func currentConditions(s *journal.State, seen Observation) []condition {
 	var out []condition
 	for _, name := range s.Names() {
 		p := s.Products[name]
 		if open := p.Open; open != nil && open.Plan.Kind.Promotes() {
 			kind := Kind(open.Plan.Kind)
-			out = append(out, condition{about: promotionOf(name, kind, open.Plan.Epoch), kind: kind, product: name, epoch: open.Plan.Epoch,
-				message: answeredByOpenPlan(promotionBegan(open.Plan), p)})
+			out = append(out, condition{about: promotionKey(name, kind, open.Plan.Epoch), kind: kind, product: name, epoch: open.Plan.Epoch,
+				message: withOpenPlanSummary(planStartMessage(open.Plan), p)})
 		}
 		for _, server := range p.Chain.Servers {
 			about := func(kind Kind) string { return fmt.Sprintf("%s/%s/%s", name, kind, server.Name) }
 			switch server.Standing {
 			case topology.Quarantined:
-				out = append(out, condition{about: about(Quarantine), kind: Quarantine, product: name, message: quarantined(p.Chain, server)})
+				out = append(out, condition{about: about(Quarantine), kind: Quarantine, product: name, message: quarantineMessage(p.Chain, server)})
 			case topology.Maintenance:
-				out = append(out, condition{about: about(Maintenance), kind: Maintenance, product: name, message: inMaintenance(name, server)})
+				out = append(out, condition{about: about(Maintenance), kind: Maintenance, product: name, message: maintenanceMessage(name, server)})
 			}
 		}
 		if chain, known := seen.Chains[name]; known {
-			out = append(out, ofChain(*p, chain)...)
+			out = append(out, chainConditions(*p, chain)...)
 		}
 	}
-	if blind := unseen(seen); len(blind) > 0 { // one cause, and one message
-		out = append(out, condition{about: "watchers/" + string(topology.RuleTooFewViews), kind: Attention, lasts: shortWhile,
-			message: cannotJudge(blind)})
+	if blind := unjudgedProducts(seen); len(blind) > 0 { // one cause, and one message
+		out = append(out, condition{about: "watchers/" + string(topology.RuleTooFewViews), kind: Attention, lasts: attentionDelay,
+			message: tooFewViewsMessage(blind)})
 	}
 	for _, id := range slices.Sorted(maps.Keys(seen.Silent)) {
-		if silent := seen.Silent[id]; silent >= watcherSilent {
-			out = append(out, condition{about: "watchers/" + id, kind: Watcher, lasts: shortWhile, message: watcherMissing(seen.Leader, id)})
+		if silent := seen.Silent[id]; silent >= watcherMissingAfter {
+			out = append(out, condition{about: "watchers/" + id, kind: Watcher, lasts: attentionDelay,
+				message: missingWatcherMessage(seen.Leader, id)})
 		}
 	}
-	out = append(out, tasks(s, seen, out)...)
+	out = append(out, openTaskConditions(s, seen, out)...)
 	for _, d := range seen.LowDisks { // after the tasks: it may last for days, and tells of none
 		out = append(out, condition{about: cmp.Or(d.Product, "watchers") + "/disk/" + d.Name, kind: Attention, product: d.Product, minor: true,
-			ownTask: true, lasts: shortWhile, message: journal.Message{Happened: sentence(d.Text), Do: "Free some space there.",
+			ownTask: true, lasts: attentionDelay, message: journal.Message{Happened: asSentence(d.Text), Do: "Free some space there.",
 				Subject: fmt.Sprintf("%s: %s is low on disk space", cmp.Or(d.Product, "watchers"), d.Name)}})
 	}
 	return out
 }
 
-// unseen returns the products that too few watchers can probe for a verdict.
-func unseen(seen Seen) []string {
+// unjudgedProducts returns the products that too few watchers can probe for a verdict.
+func unjudgedProducts(seen Observation) []string {
 	var out []string
 	for name, chain := range seen.Chains {
 		if chain.Verdict.Rule == topology.RuleTooFewViews {
@@ -90,12 +91,12 @@ func unseen(seen Seen) []string {
 	return out
 }
 
-func promotionOf(product string, kind Kind, epoch uint64) string {
+func promotionKey(product string, kind Kind, epoch uint64) string {
 	return fmt.Sprintf("%s/%s/%d", product, kind, epoch)
 }
 
-// ofChain returns the conditions of one product that come from the leader's status: alerts, a stuck plan and late backups.
-func ofChain(p journal.Product, seen Chain) []condition {
+// chainConditions returns the conditions of one product that come from the leader's status: alerts, a stuck plan and late backups.
+func chainConditions(p journal.Product, seen Chain) []condition {
 	var out []condition
 	name := p.Chain.Product
 	add := func(kind Kind, about string, lasts time.Duration, m journal.Message) {
@@ -107,28 +108,28 @@ func ofChain(p journal.Product, seen Chain) []condition {
 		if v.Server != "" {
 			about += "/" + v.Server
 		}
-		if isNews(p.Chain, v) && !told[about] {
+		if needsOwnIncident(p.Chain, v) && !told[about] {
 			told[about] = true
-			add(Attention, about, pageDelay(v), attention(name, seen.Level, v))
+			add(Attention, about, pageDelay(v), attentionMessage(name, seen.Level, v))
 			out[len(out)-1].minor = v.Row().Severity == topology.Minor
 		}
 	}
 	if p.Open != nil && seen.Waiting != "" {
-		add(Attention, fmt.Sprintf("plan/%d", p.Open.Plan.ID), shortWhile, planWaits(p.Open.Plan, seen.Waiting))
+		add(Attention, fmt.Sprintf("plan/%d", p.Open.Plan.ID), attentionDelay, stuckPlanMessage(p.Open.Plan, seen.Waiting))
 	}
 	if seen.Dump != nil {
-		for _, late := range lateCopies(name, *seen.Dump) {
-			add(Copies, late.about, copiesLate, late.message)
+		for _, late := range backupProblems(name, *seen.Dump) {
+			add(Copies, late.about, lateBackupDelay, late.message)
 		}
 	}
 	return out
 }
 
-// isNews reports whether a verdict opens an Attention incident. A blocked failover has the kind Skipped instead, and a
+// needsOwnIncident reports whether a verdict opens an Attention incident. A blocked failover has the kind Skipped instead, and a
 // quarantined server the kind Quarantine. Too few watchers' views make one incident for all products.
-func isNews(chain topology.Chain, v topology.Verdict) bool {
+func needsOwnIncident(chain topology.Chain, v topology.Verdict) bool {
 	switch {
-	case due(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined &&
+	case isFailoverDue(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined &&
 		chain.Policy.Rebuild != topology.RebuildAuto:
 		return false
 	case v.Action == topology.Wait:
@@ -142,15 +143,15 @@ func pageDelay(v topology.Verdict) time.Duration {
 	if v.Rule == topology.RuleWritesStalled {
 		return 0
 	}
-	return shortWhile
+	return attentionDelay
 }
 
-// due reports whether the verdict says that the master is dead, and a failover is due or blocked.
-func due(v topology.Verdict) bool {
+// isFailoverDue reports whether the verdict says that the master is dead, and a failover is due or blocked.
+func isFailoverDue(v topology.Verdict) bool {
 	return v.Action == topology.Failover || v.Row().BlocksFailover != ""
 }
 
-// certain reports whether the verdict establishes the master's state, rather than waiting for more probes.
-func certain(v topology.Verdict) bool {
-	return v.Row().Name != "" && (v.Action != topology.Wait || due(v))
+// isConclusive reports whether the verdict establishes the master's state, rather than waiting for more probes.
+func isConclusive(v topology.Verdict) bool {
+	return v.Row().Name != "" && (v.Action != topology.Wait || isFailoverDue(v))
 }

@@ -56,8 +56,8 @@ func (k Kind) severity() string {
 	return warning
 }
 
-// Seen is the leader's live status of products, watchers and disks: the input of incident detection beside the journal.
-type Seen struct {
+// Observation is the leader's live status of products, watchers and disks: the input of incident detection beside the journal.
+type Observation struct {
 	// At is when it began to look.
 	At time.Time
 	// Leader is the watcher that looked.

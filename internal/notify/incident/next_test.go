@@ -26,8 +26,8 @@ var noon = time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 type story struct {
 	*testing.T
 	state  *journal.State
-	seen   Seen
-	follow *Follow
+	seen   Observation
+	follow *Tracker
 	now    time.Time
 	index  uint64
 	told   []string // in short
@@ -40,13 +40,13 @@ func newStory(t *testing.T) *story {
 	for i, seat := range []topology.Seat{topology.Master, topology.Candidate, topology.Slave, topology.Dump} {
 		chain.Servers = append(chain.Servers, topology.Server{Name: fmt.Sprintf("db%d", i+1), Host: "10.0.0.1", Port: 3306 + i, Seat: seat})
 	}
-	s.do(journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
+	s.do(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 	s.see("healthy", "")
 	return s
 }
 
-func newFollow() *Follow {
-	return &Follow{Targets: func(Kind, string) []string { return []string{"chat"} }}
+func newFollow() *Tracker {
+	return &Tracker{Targets: func(Kind, string) []string { return []string{"chat"} }}
 }
 
 func (s *story) do(c journal.Command) {
@@ -100,7 +100,7 @@ func (s *story) look() {
 	s.Fatal("there is always something new")
 }
 
-func (s *story) tell(n journal.News) {
+func (s *story) tell(n journal.IncidentChange) {
 	severity := ""
 	write := func(action string, about string, m journal.Message) {
 		s.told = append(s.told, action+" "+about)
@@ -143,18 +143,18 @@ func (s *story) finish() {
 	s.Helper()
 	s.now = s.now.Add(173 * time.Millisecond)
 	for open := s.state.Products["shop"].Open; open != nil; open = s.state.Products["shop"].Open {
-		s.do(journal.Command{Done: &journal.Done{Product: "shop", Plan: open.Plan.ID, Index: open.Next}})
+		s.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: open.Plan.ID, Index: open.Next}})
 	}
 }
 
 func (s *story) giveUp(why string) {
 	s.Helper()
-	s.do(journal.Command{Abort: &journal.End{Product: "shop", Plan: s.state.Plans, Why: why}})
+	s.do(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: s.state.Plans, Why: why}})
 }
 
 func (s *story) skip(rule, because string) {
 	s.Helper()
-	s.do(journal.Command{Actor: "failoverd", Skipped: &journal.Skipped{Product: "shop", Action: topology.Failover,
+	s.do(journal.Command{Actor: "failoverd", Skipped: &journal.SkippedRecovery{Product: "shop", Action: topology.Failover,
 		Rule: topology.RuleName(rule), Why: "db1 is refused for 3 of 3 watchers", Because: because}})
 }
 
@@ -208,8 +208,8 @@ var stories = []struct {
 	}, []string{"trigger shop/failover/2", "resolve shop/failover/2"}},
 	{"a new master that fails in its turn", func(s *story) {
 		s.accept(promote.Failover, "failoverd", "db1 is refused for 3 of 3 watchers")
-		s.do(journal.Command{Done: &journal.Done{Product: "shop", Plan: 1, Index: 0}})
-		s.do(journal.Command{Supersede: &journal.End{Product: "shop", Plan: 1, Why: "db2 was opened and is dead now"}})
+		s.do(journal.Command{Done: &journal.StepDone{Product: "shop", Plan: 1, Index: 0}})
+		s.do(journal.Command{Supersede: &journal.EndPlan{Product: "shop", Plan: 1, Why: "db2 was opened and is dead now"}})
 	}, []string{"trigger shop/failover/2", "resolve shop/failover/2"}},
 	{"a failover that the brake holds and then lets go", func(s *story) {
 		s.see("master-dead", "db1")
@@ -335,7 +335,7 @@ var stories = []struct {
 		s.passes(70 * time.Second)
 		s.accept(promote.Failover, "failoverd", "db1 is refused for 3 of 3 watchers")
 		s.look()
-		s.follow, s.seen = newFollow(), Seen{}
+		s.follow, s.seen = newFollow(), Observation{}
 		s.passes(30 * time.Second)
 		s.see("server-missing", "db3")
 		s.finish()
@@ -343,11 +343,11 @@ var stories = []struct {
 	{"a product that is removed", func(s *story) {
 		s.see("server-missing", "db3")
 		s.passes(70 * time.Second)
-		s.do(journal.Command{Inventory: &journal.Inventory{Remove: []string{"shop"}}})
+		s.do(journal.Command{Inventory: &journal.SetInventory{Remove: []string{"shop"}}})
 	}, []string{"trigger shop/attention/server-missing/db3", "resolve shop/attention/server-missing/db3"}},
 }
 
-func TestWhatPeopleAreTold(t *testing.T) {
+func TestIncidentMessagesMatchTheGoldenFile(t *testing.T) {
 	const golden = "testdata/stories.txt"
 	var texts strings.Builder
 	for _, c := range stories {
@@ -369,8 +369,8 @@ func TestWhatPeopleAreTold(t *testing.T) {
 	assert.Equal(t, string(want), texts.String())
 }
 
-// TestWhatWasSeenBeforeSaysNothing: the leader looks every few seconds, and the journal tells of a dead master at once.
-func TestWhatWasSeenBeforeSaysNothing(t *testing.T) {
+// TestStaleStatusDoesNotResolveAnIncident: the leader looks every few seconds, and the journal tells of a dead master at once.
+func TestStaleStatusDoesNotResolveAnIncident(t *testing.T) {
 	s := newStory(t)
 	s.look()
 	s.now = s.now.Add(time.Second)
@@ -384,7 +384,7 @@ func TestWhatWasSeenBeforeSaysNothing(t *testing.T) {
 	assert.Equal(t, []string{"trigger shop/skipped/master-dead"}, s.told)
 }
 
-func TestWhatHappenedBeforeAnybodyWasToBeToldIsNoNews(t *testing.T) {
+func TestEventsBeforeNotificationsWereEnabledAreIgnored(t *testing.T) {
 	s := newStory(t)
 	s.accept(promote.Failover, "failoverd", "db1 is refused for 3 of 3 watchers")
 	s.finish()
@@ -392,7 +392,7 @@ func TestWhatHappenedBeforeAnybodyWasToBeToldIsNoNews(t *testing.T) {
 	assert.Empty(t, s.told)
 }
 
-func TestWhatNobodyWantsToHearIsNotInTheJournal(t *testing.T) {
+func TestIncidentWithoutSubscribersIsNotJournaled(t *testing.T) {
 	s := newStory(t)
 	s.look()
 	s.follow.Targets = func(kind Kind, product string) []string {

@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// taskOpen is how long a product may need a person, without a more specific message, before that person is told.
-	taskOpen = 5 * time.Minute
-	// fewTasks is up to how many products each get a message of their own. More are likely to have one cause.
-	fewTasks = 5
+	// taskDelay is how long a product may need a person, without a more specific message, before that person is told.
+	taskDelay = 5 * time.Minute
+	// maxSeparateTasks is up to how many products each get a message of their own. More are likely to have one cause.
+	maxSeparateTasks = 5
 )
 
-// tasks returns a condition for each product that needs an operator, so that no cause goes unreported. others are all other
+// openTaskConditions returns a condition for each product that needs an operator, so that no cause goes unreported. others are all other
 // conditions.
-func tasks(s *journal.State, seen Seen, others []condition) (out []condition) {
+func openTaskConditions(s *journal.State, seen Observation, others []condition) (out []condition) {
 	told := map[string]bool{}
 	for _, c := range others {
 		told[c.product] = told[c.product] || !c.kind.Planned()
@@ -29,20 +29,21 @@ func tasks(s *journal.State, seen Seen, others []condition) (out []condition) {
 		if chain.Level != summary.NeedsYou {
 			continue
 		}
-		covered := told[name] || told[""] || due(chain.Verdict)
+		covered := told[name] || told[""] || isFailoverDue(chain.Verdict)
 		if !covered {
 			untold = append(untold, name)
 		}
 		out = append(out, condition{about: fmt.Sprintf("%s/%s/task", name, Attention), kind: Attention, product: name, minor: true,
-			covered: covered, lasts: taskOpen, message: journal.Message{Subject: name + " needs you", Happened: "A task is open."}})
+			covered: covered, lasts: taskDelay, message: journal.Message{Subject: name + " needs you", Happened: "A task is open."}})
 	}
-	if len(untold) <= fewTasks {
+	if len(untold) <= maxSeparateTasks {
 		return out
 	}
 	for i := range out {
 		out[i].covered = true
 	}
-	return slices.Insert(out, 0, condition{about: "products/task", kind: Attention, minor: true, lasts: taskOpen,
-		message: journal.Message{Subject: fmt.Sprintf("%d products need you", len(untold)), Happened: "A task is open at " + someOf(untold) + ".",
-			Do: "`failoverd status --attention` says what to do."}})
+	return slices.Insert(out, 0, condition{about: "products/task", kind: Attention, minor: true, lasts: taskDelay,
+		message: journal.Message{Subject: fmt.Sprintf("%d products need you", len(untold)),
+			Happened: "A task is open at " + shortList(untold) + ".",
+			Do:       "`failoverd status --attention` says what to do."}})
 }

@@ -15,39 +15,39 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func promotionBegan(plan promote.Plan) journal.Message {
-	m := began(Kind(plan.Kind), plan.Product, plan.From, plan.Target)
-	if m.Happened = sentence(fmt.Sprintf("Master %s has failed: %s", plan.From, plan.Why)); plan.Kind == promote.Switchover {
-		m.Happened = sentence(fmt.Sprintf("%s asked for it: %s", plan.Actor, plan.Why))
+func planStartMessage(plan promote.Plan) journal.Message {
+	m := promotionStartMessage(Kind(plan.Kind), plan.Product, plan.From, plan.Target)
+	if m.Happened = asSentence(fmt.Sprintf("Master %s has failed: %s", plan.From, plan.Why)); plan.Kind == promote.Switchover {
+		m.Happened = asSentence(fmt.Sprintf("%s asked for it: %s", plan.Actor, plan.Why))
 	}
 	return m
 }
 
-// promotionBeganBy returns the start message for a promotion that has already ended. The plan's summary says what happened.
-func promotionBeganBy(e journal.Entry) journal.Message {
+// lateStartMessage returns the start message for a promotion that has already ended. The plan's summary says what happened.
+func lateStartMessage(e journal.Entry) journal.Message {
 	if e.Result == journal.ResultSkipped {
 		return journal.Message{Subject: fmt.Sprintf("%s: a scheduled switchover from %s to %s is due", e.Product, e.From, e.To)}
 	}
-	return began(Kind(e.What), e.Product, e.From, e.To)
+	return promotionStartMessage(Kind(e.What), e.Product, e.From, e.To)
 }
 
-func began(kind Kind, product, from, to string) journal.Message {
+func promotionStartMessage(kind Kind, product, from, to string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("%s: %s from %s to %s began", product, kind, from, to),
 		Does: fmt.Sprintf("failoverd makes %s the master. A second message follows when that is over.", to)}
 }
 
-// promotionEnded returns the end message of a promotion without its summary: the subject, the cause, and what failoverd does next.
-func promotionEnded(e journal.Entry) journal.Message {
+// promotionEndMessage returns the end message of a promotion without its summary: the subject, the cause, and what failoverd does next.
+func promotionEndMessage(e journal.Entry) journal.Message {
 	switch {
-	case e.Result == journal.ResultOvertaken:
+	case e.Result == journal.ResultSuperseded:
 		return journal.Message{Subject: fmt.Sprintf("%s: %s became the master and failed too", e.Product, e.To),
-			Happened: sentence(fmt.Sprintf("The %s was %s", e.What, e.Outcome)),
+			Happened: asSentence(fmt.Sprintf("The %s was %s", e.What, e.Outcome)),
 			Does:     "failoverd judges the chain anew, and promotes the next server if there is one."}
 	case !e.Promoted():
 		return journal.Message{Subject: fmt.Sprintf("%s: the %s was not done, %s is still the master", e.Product, e.What, e.From),
-			Happened: sentence(fmt.Sprintf("%s had asked for it: %s", e.Actor, e.Why))}
+			Happened: asSentence(fmt.Sprintf("%s had asked for it: %s", e.Actor, e.Why))}
 	}
-	m := journal.Message{Subject: fmt.Sprintf("%s: %s is the master", e.Product, e.To), Happened: sentence("The reason: " + e.Why)}
+	m := journal.Message{Subject: fmt.Sprintf("%s: %s is the master", e.Product, e.To), Happened: asSentence("The reason: " + e.Why)}
 	if e.FailedOver() {
 		m.Does = fmt.Sprintf("%s comes back as a replica by itself when it runs again. `failoverd history %s` shows each step.",
 			e.From, e.Product)
@@ -55,19 +55,19 @@ func promotionEnded(e journal.Entry) journal.Message {
 	return m
 }
 
-func skipped(e journal.Entry) journal.Message {
+func skippedFailoverMessage(e journal.Entry) journal.Message {
 	m := journal.Message{Subject: fmt.Sprintf("%s: a failover is due and is not done", e.Product),
-		Happened: sentence(e.Why) + " " + sentence("The failover is not done: "+strings.TrimPrefix(e.Outcome, "skipped: ")),
+		Happened: asSentence(e.Why) + " " + asSentence("The failover is not done: "+strings.TrimPrefix(e.Outcome, "skipped: ")),
 		Does:     "failoverd goes on by itself when the reason is gone.",
 		Do:       fmt.Sprintf("`failoverd explain %s` shows the command that goes on at once.", e.Product)}
 	if row := (topology.Verdict{Rule: e.Rule}).Row(); row.Do != "" && row.BlocksFailover != "" {
-		m.Do = filled(row.Do, e.Product, "")
+		m.Do = fillPlaceholders(row.Do, e.Product, "")
 	}
 	return m
 }
 
-func quarantined(chain topology.Chain, s topology.Server) journal.Message {
-	m := journal.Message{Subject: fmt.Sprintf("%s: %s is quarantined", chain.Product, s.Name), Happened: sentence(s.Why),
+func quarantineMessage(chain topology.Chain, s topology.Server) journal.Message {
+	m := journal.Message{Subject: fmt.Sprintf("%s: %s is quarantined", chain.Product, s.Name), Happened: asSentence(s.Why),
 		Does: "failoverd saves what only this server has, and then replaces its data by a clone.",
 		Do:   fmt.Sprintf("Find out who wrote there. `failoverd explain %s` shows more.", chain.Product)}
 	if chain.Policy.Rebuild != topology.RebuildAuto {
@@ -77,8 +77,8 @@ func quarantined(chain topology.Chain, s topology.Server) journal.Message {
 	return m
 }
 
-func inMaintenance(product string, s topology.Server) journal.Message {
-	m := journal.Message{Subject: fmt.Sprintf("%s: %s is in maintenance", product, s.Name), Happened: sentence(s.Why),
+func maintenanceMessage(product string, s topology.Server) journal.Message {
+	m := journal.Message{Subject: fmt.Sprintf("%s: %s is in maintenance", product, s.Name), Happened: asSentence(s.Why),
 		Does: "failoverd keeps it out of rotation until somebody ends that.",
 		Do:   fmt.Sprintf("When the work is done: `failoverd server maintenance %s %s --end`.", product, s.Name)}
 	if !s.Until.IsZero() {
@@ -91,47 +91,47 @@ func inMaintenance(product string, s topology.Server) journal.Message {
 var levelPhrases = map[summary.Level]string{summary.NeedsYou: "needs you", summary.InProgress: "is being repaired",
 	summary.AtRisk: "is at risk"}
 
-func attention(product string, level summary.Level, v topology.Verdict) journal.Message {
+func attentionMessage(product string, level summary.Level, v topology.Verdict) journal.Message {
 	subject := fmt.Sprintf("%s %s: %s", product, cmp.Or(levelPhrases[level], "has an alert"), v.Rule)
 	if v.Server != "" {
 		subject += " " + v.Server
 	}
 	rule := v.Row()
-	return journal.Message{Subject: subject, Happened: sentence(v.Why) + " " + rule.Why, Do: filled(rule.Do, product, v.Server)}
+	return journal.Message{Subject: subject, Happened: asSentence(v.Why) + " " + rule.Why, Do: fillPlaceholders(rule.Do, product, v.Server)}
 }
 
-func planWaits(plan promote.Plan, waiting string) journal.Message {
+func stuckPlanMessage(plan promote.Plan, waiting string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("%s needs you: the %s waits", plan.Product, plan.Name()),
-		Happened: sentence(console.Cause(waiting)), Does: "failoverd keeps retrying.",
+		Happened: asSentence(console.StepCause(waiting)), Does: "failoverd keeps retrying.",
 		Do: fmt.Sprintf("`failoverd explain %s` shows what it waits for.", plan.Product)}
 }
 
-func cannotJudge(products []string) journal.Message {
+func tooFewViewsMessage(products []string) journal.Message {
 	rule := topology.Verdict{Rule: topology.RuleTooFewViews}.Row()
 	return journal.Message{Subject: "the watchers need you: " + string(topology.RuleTooFewViews),
-		Happened: rule.Why + " It is about " + someOf(products) + ".",
+		Happened: rule.Why + " It is about " + shortList(products) + ".",
 		Does:     "failoverd promotes nothing there until that is over.", Do: rule.Do}
 }
 
-func someOf(products []string) string { return printable.List(products, 10) }
+func shortList(products []string) string { return printable.List(products, 10) }
 
-func watcherMissing(leader, id string) journal.Message {
+func missingWatcherMessage(leader, id string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("watcher %s does not answer", id),
 		Happened: fmt.Sprintf("%s leads and hears nothing from %s.", leader, id),
 		Does:     "The other watchers go on. While too few of them run, nothing is promoted.",
 		Do:       "Start it again on its machine: `systemctl start failoverd-watcher`. `failoverd watchers` shows all."}
 }
 
-// late is one problem with a product's backups: its key and its message.
-type late struct {
+// backupProblem is one problem with a product's backups: its key and its message.
+type backupProblem struct {
 	about   string
 	message journal.Message
 }
 
-func lateCopies(product string, d Dump) []late {
-	var out []late
+func backupProblems(product string, d Dump) []backupProblem {
+	var out []backupProblem
 	say := func(about, subject, happened, do string) {
-		out = append(out, late{about, journal.Message{Subject: product + ": " + subject, Happened: sentence(happened), Do: do}})
+		out = append(out, backupProblem{about, journal.Message{Subject: product + ": " + subject, Happened: asSentence(happened), Do: do}})
 	}
 	status := fmt.Sprintf("`failoverd status %s` shows more.", product)
 	if d.Away {
@@ -169,28 +169,28 @@ func lateCopies(product string, d Dump) []late {
 	return out
 }
 
-// ending returns the message for an incident that has ended by itself.
-func ending(s *journal.State, i journal.Incident, seen Seen, now time.Time) journal.Message {
+// resolveMessage returns the message for an incident that has ended by itself.
+func resolveMessage(s *journal.State, i journal.Incident, seen Observation, now time.Time) journal.Message {
 	m, p := journal.Message{Subject: "over: " + i.Began.Subject}, s.Products[i.Product]
 	if p == nil {
 		return m
 	}
-	present := seen.summarySince(i.Product, latest(s, i), now)
+	present := seen.summarySince(i.Product, lastEventTime(s, i), now)
 	switch m.Happened = "It is over."; Kind(i.Kind) {
 	case Failover:
 		for _, e := range slices.Backward(s.History) {
 			if e.Product == i.Product && e.Plan != 0 && e.What == string(promote.Failover) {
-				return answeredByPlan(promotionEnded(e), s, e, present)
+				return withPlanSummary(promotionEndMessage(e), s, e, present)
 			}
 		}
 	case Skipped:
 		m.Subject, m.Happened = i.Product+": no failover is due any more", p.Chain.Master()+" is the master."
 	}
-	return answered(m, now, present, false)
+	return withSummary(m, now, present, false)
 }
 
-// filled replaces PRODUCT and SERVER in a rule's advice by the real names.
-func filled(do, product, server string) string {
+// fillPlaceholders replaces PRODUCT and SERVER in a rule's advice by the real names.
+func fillPlaceholders(do, product, server string) string {
 	do = strings.ReplaceAll(do, "PRODUCT", product)
 	if server != "" {
 		do = strings.ReplaceAll(do, "SERVER", server)
@@ -198,11 +198,11 @@ func filled(do, product, server string) string {
 	return do
 }
 
-// sentence trims text, cuts it to textMost bytes, and ends it with a full stop if it has no final punctuation.
-func sentence(text string) string {
+// asSentence trims text, cuts it to maxTextBytes bytes, and ends it with a full stop if it has no final punctuation.
+func asSentence(text string) string {
 	text = strings.TrimSpace(text)
-	if len(text) > textMost {
-		text = strings.ToValidUTF8(text[:textMost], "") + "…"
+	if len(text) > maxTextBytes {
+		text = strings.ToValidUTF8(text[:maxTextBytes], "") + "…"
 	}
 	if text == "" || strings.HasSuffix(text, "…") || strings.ContainsAny(text[len(text)-1:], ".!?") {
 		return text
@@ -210,5 +210,5 @@ func sentence(text string) string {
 	return text + "."
 }
 
-// textMost limits the length of a message's text, because the journal stores it.
-const textMost = 1000
+// maxTextBytes limits the length of a message's text, because the journal stores it.
+const maxTextBytes = 1000

@@ -102,7 +102,7 @@ func (b *bucket) get(ctx context.Context, key string, ifNoneMatch *string) (obje
 	if err := object.CheckKey(key); err != nil {
 		return object.Object{}, err
 	}
-	return b.read(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), IfNoneMatch: ifNoneMatch}, "get "+key)
+	return b.getWithRetries(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), IfNoneMatch: ifNoneMatch}, "get "+key)
 }
 
 // GetRange implements object.Store.
@@ -110,38 +110,38 @@ func (b *bucket) GetRange(ctx context.Context, key string, offset, size int64) (
 	if err := errors.Join(object.CheckKey(key), object.CheckRange(offset, size)); err != nil {
 		return nil, err
 	}
-	o, err := b.read(ctx, &s3.GetObjectInput{
+	o, err := b.getWithRetries(ctx, &s3.GetObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key), Range: aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+size-1)),
 	}, "get "+key)
 	return o.Body, err
 }
 
-// read sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do.
-func (b *bucket) read(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, err error) {
+// getWithRetries sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do.
+func (b *bucket) getWithRetries(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, err error) {
 	for try := 1; ; try++ {
 		var broke bool
-		if o, broke, err = b.readOnce(ctx, in, what); !broke || try >= b.attempts {
+		if o, broke, err = b.getOnce(ctx, in, what); !broke || try >= b.attempts {
 			return o, err
 		}
 	}
 }
 
-// readOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size.
-func (b *bucket) readOnce(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, broke bool, err error) {
+// getOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size.
+func (b *bucket) getOnce(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, broke bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	timer := time.AfterFunc(b.timeout, func() { cancel(context.DeadlineExceeded) })
 	defer timer.Stop()
 	out, err := b.client.GetObject(ctx, in)
 	if err != nil {
-		return object.Object{}, false, b.failed(ctx, what, err)
+		return object.Object{}, false, b.mapError(ctx, what, err)
 	}
 	defer out.Body.Close()
 	size := aws.ToInt64(out.ContentLength)
 	timer.Reset(b.timeoutFor(size))
-	body := bytes.NewBuffer(make([]byte, 0, max(min(size, maxGuess), 0)+bytes.MinRead))
+	body := bytes.NewBuffer(make([]byte, 0, max(min(size, maxPreallocBytes), 0)+bytes.MinRead))
 	if _, err := body.ReadFrom(out.Body); err != nil {
-		return object.Object{}, ctx.Err() == nil, b.failed(ctx, what, err)
+		return object.Object{}, ctx.Err() == nil, b.mapError(ctx, what, err)
 	}
 	return object.Object{Body: body.Bytes(), ETag: aws.ToString(out.ETag)}, false, nil
 }
@@ -153,15 +153,15 @@ func (b *bucket) head(ctx context.Context, key string) (*s3.HeadObjectOutput, er
 	return b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key)})
 }
 
-// maxGuess limits the buffer that is allocated from a response's Content-Length.
-const maxGuess = 64 << 20
+// maxPreallocBytes limits the buffer that is allocated from a response's Content-Length.
+const maxPreallocBytes = 64 << 20
 
-// floorRate is the slowest transfer rate that does not time out.
-const floorRate = 512 << 10
+// minBytesPerSecond is the slowest transfer rate that does not time out.
+const minBytesPerSecond = 512 << 10
 
 // timeoutFor is how long a call that carries size bytes may take.
 func (b *bucket) timeoutFor(size int64) time.Duration {
-	return b.timeout + time.Duration(max(size, 0))*(time.Second/floorRate)
+	return b.timeout + time.Duration(max(size, 0))*(time.Second/minBytesPerSecond)
 }
 
 // Put implements object.Store.
@@ -169,7 +169,7 @@ func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.C
 	if err := object.CheckKey(key); err != nil {
 		return "", err
 	}
-	err = b.conditionally(ctx, key, cond, func(cond object.Condition) error {
+	err = b.writeConditionally(ctx, key, cond, func(cond object.Condition) error {
 		out, err := b.put(ctx, key, body, cond)
 		if err == nil {
 			etag = aws.ToString(out.ETag)
@@ -184,19 +184,20 @@ func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.C
 	in := &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key),
 		Body: bytes.NewReader(body), ContentLength: aws.Int64(int64(len(body))),
-		ContentType: contentType(key), ChecksumSHA256: checksum(sha256.Sum256(body)), // which a bucket that locks everything by default asks for
+		// which a bucket that locks everything by default asks for
+		ContentType: contentType(key), ChecksumSHA256: encodeChecksum(sha256.Sum256(body)),
 	}
-	if err := condition(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
+	if err := setConditionHeaders(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
 		return nil, fmt.Errorf("put %s: %w", key, err)
 	}
-	if mode, until := b.lock.until(key, time.Now()); mode != "" {
+	if mode, until := b.lock.retention(key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.timeoutFor(int64(len(body))))
 	defer cancel()
 	out, err := b.client.PutObject(ctx, in)
 	if err != nil {
-		err = b.failed(ctx, "put "+key, err)
+		err = b.mapError(ctx, "put "+key, err)
 		if in.IfMatch != nil && errors.Is(err, object.ErrNotFound) {
 			err = fmt.Errorf("put %s (%s): no such object: %w", key, cond, object.ErrConflict)
 		}
@@ -205,8 +206,8 @@ func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.C
 	return out, nil
 }
 
-// condition puts cond into the headers of a request. An empty ETag matches nothing.
-func condition(cond object.Condition, ifMatch, ifNoneMatch **string) error {
+// setConditionHeaders puts cond into the headers of a request. An empty ETag matches nothing.
+func setConditionHeaders(cond object.Condition, ifMatch, ifNoneMatch **string) error {
 	etag, asked := cond.Match()
 	switch {
 	case asked && etag == "":
@@ -226,9 +227,9 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]object.Entry, error
 	})
 	var entries []object.Entry
 	for pages.HasMorePages() {
-		page, err := b.page(ctx, pages)
+		page, err := b.nextListPage(ctx, pages)
 		if err != nil {
-			return nil, b.failed(ctx, "list "+prefix, err)
+			return nil, b.mapError(ctx, "list "+prefix, err)
 		}
 		for _, o := range page.Contents {
 			entries = append(entries, object.Entry{
@@ -240,7 +241,7 @@ func (b *bucket) List(ctx context.Context, prefix string) ([]object.Entry, error
 	return entries, nil
 }
 
-func (b *bucket) page(ctx context.Context, pages *s3.ListObjectsV2Paginator) (*s3.ListObjectsV2Output, error) {
+func (b *bucket) nextListPage(ctx context.Context, pages *s3.ListObjectsV2Paginator) (*s3.ListObjectsV2Output, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	return pages.NextPage(ctx)
@@ -255,7 +256,7 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 	defer cancel()
 	_, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key)})
 	if err != nil {
-		if err = b.failed(ctx, "delete "+key, err); errors.Is(err, object.ErrNotFound) {
+		if err = b.mapError(ctx, "delete "+key, err); errors.Is(err, object.ErrNotFound) {
 			return nil
 		}
 		return err
@@ -263,9 +264,9 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// failed translates an S3 error to the sentinel errors of package object. The error codes are those of the API reference, "Error
+// mapError translates an S3 error to the sentinel errors of package object. The error codes are those of the API reference, "Error
 // responses".
-func (b *bucket) failed(ctx context.Context, what string, err error) error {
+func (b *bucket) mapError(ctx context.Context, what string, err error) error {
 	var api smithy.APIError
 	var answer *awshttp.ResponseError
 	status, code := 0, ""
@@ -275,9 +276,9 @@ func (b *bucket) failed(ctx context.Context, what string, err error) error {
 	if errors.As(err, &api) {
 		code = api.ErrorCode()
 	}
-	unanswered := status == 0 && isNetwork(err)
+	unanswered := status == 0 && isNetworkError(err)
 	if answer != nil && api != nil {
-		err = &refusal{fmt.Sprintf("%d %s: %s", status, code, strings.TrimSuffix(api.ErrorMessage(), ".")), err}
+		err = &responseError{fmt.Sprintf("%d %s: %s", status, code, strings.TrimSuffix(api.ErrorMessage(), ".")), err}
 	} else {
 		err = cause.OfRequest(err)
 	}
@@ -310,17 +311,17 @@ func (b *bucket) failed(ctx context.Context, what string, err error) error {
 	}
 }
 
-// refusal is an S3 error response without its request ID, so that a repeated error has the same text and is logged once.
-type refusal struct {
+// responseError is an S3 error response without its request ID, so that a repeated error has the same text and is logged once.
+type responseError struct {
 	text string
 	err  error
 }
 
-func (r *refusal) Error() string { return r.text }
-func (r *refusal) Unwrap() error { return r.err }
+func (r *responseError) Error() string { return r.text }
+func (r *responseError) Unwrap() error { return r.err }
 
-// isNetwork reports whether a request got no response, as opposed to never being sent (for lack of credentials, say).
-func isNetwork(err error) bool {
+// isNetworkError reports whether a request got no response, as opposed to never being sent (for lack of credentials, say).
+func isNetworkError(err error) bool {
 	var sent *smithy.OperationError
 	var request *awshttp.ResponseError
 	var network net.Error

@@ -61,7 +61,7 @@ func (u *bucketUpload) Write(ctx context.Context, p []byte) error {
 	u.size += int64(len(p))
 	for len(p) > 0 {
 		if u.used == partBytes {
-			if err := u.send(ctx); err != nil {
+			if err := u.startPart(ctx); err != nil {
 				return err
 			}
 		}
@@ -74,13 +74,13 @@ func (u *bucketUpload) Write(ctx context.Context, p []byte) error {
 	return ctx.Err()
 }
 
-// send waits for the previous part, then uploads the buffered part in the background.
-func (u *bucketUpload) send(ctx context.Context) error {
-	if err := u.wait(); err != nil {
+// startPart waits for the previous part, then uploads the buffered part in the background.
+func (u *bucketUpload) startPart(ctx context.Context) error {
+	if err := u.awaitPart(); err != nil {
 		return err
 	}
 	if len(u.parts) == 0 {
-		err := u.b.again(ctx, func() error { return u.begin(ctx) })
+		err := u.b.withRetries(ctx, func() error { return u.createMultipart(ctx) })
 		if u.refusesSHA256(err) {
 			err = u.beginWithMD5(ctx)
 		}
@@ -96,10 +96,10 @@ func (u *bucketUpload) send(ctx context.Context) error {
 	u.sent = make(chan error, 1)
 	go func(sent chan<- error) {
 		send := func() error { return u.sendPart(ctx, completed, part[:used]) }
-		err := u.b.again(ctx, send)
+		err := u.b.withRetries(ctx, send)
 		if number == 1 && u.refusesSHA256(err) {
 			if err = u.beginWithMD5(ctx); err == nil {
-				err = u.b.again(ctx, send)
+				err = u.b.withRetries(ctx, send)
 			}
 		}
 		sent <- err
@@ -119,11 +119,11 @@ func (u *bucketUpload) beginWithMD5(ctx context.Context) error {
 		_ = u.b.Discard(ctx, object.Unfinished{Key: u.key, ID: u.id}) // it is empty, and a sweep ends it too
 	}
 	u.id, u.md5 = "", true
-	return u.b.again(ctx, func() error { return u.begin(ctx) })
+	return u.b.withRetries(ctx, func() error { return u.createMultipart(ctx) })
 }
 
-// wait waits for the part that is being sent, and returns its error or that of an earlier part.
-func (u *bucketUpload) wait() error {
+// awaitPart waits for the part that is being sent, and returns its error or that of an earlier part.
+func (u *bucketUpload) awaitPart() error {
 	if u.sent == nil {
 		return u.broken
 	}
@@ -133,7 +133,7 @@ func (u *bucketUpload) wait() error {
 	return u.broken
 }
 
-func (u *bucketUpload) begin(ctx context.Context) error {
+func (u *bucketUpload) createMultipart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, u.b.timeout)
 	defer cancel()
 	in := &s3.CreateMultipartUploadInput{
@@ -142,12 +142,12 @@ func (u *bucketUpload) begin(ctx context.Context) error {
 	if !u.md5 {
 		in.ChecksumAlgorithm = types.ChecksumAlgorithmSha256
 	}
-	if mode, until := u.b.lock.until(u.key, time.Now()); mode != "" {
+	if mode, until := u.b.lock.retention(u.key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
 	}
 	out, err := u.b.client.CreateMultipartUpload(ctx, in)
 	if err != nil {
-		return u.b.failed(ctx, "begin the upload "+u.key, err)
+		return u.b.mapError(ctx, "begin the upload "+u.key, err)
 	}
 	u.id = aws.ToString(out.UploadId)
 	return nil
@@ -166,11 +166,11 @@ func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, 
 		digest := md5.Sum(body)
 		in.ContentMD5 = aws.String(base64.StdEncoding.EncodeToString(digest[:]))
 	} else {
-		in.ChecksumSHA256 = checksum(sum)
+		in.ChecksumSHA256 = encodeChecksum(sum)
 	}
-	out, err := u.b.client.UploadPart(ctx, in, presummed(sum))
+	out, err := u.b.client.UploadPart(ctx, in, withPayloadHash(sum))
 	if err != nil {
-		return u.b.failed(ctx, "upload "+u.key, err)
+		return u.b.mapError(ctx, "upload "+u.key, err)
 	}
 	if u.md5 {
 		u.b.dialect.md5Parts.Store(true)
@@ -179,8 +179,8 @@ func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, 
 	return nil
 }
 
-// again repeats do after object.ErrUnavailable, for as long as Options.Persist.
-func (b *bucket) again(ctx context.Context, do func() error) error {
+// withRetries repeats do after object.ErrUnavailable, for as long as Options.Persist.
+func (b *bucket) withRetries(ctx context.Context, do func() error) error {
 	began := time.Now()
 	backoff := retry.Backoff{First: maxBackoff, Max: 16 * maxBackoff}
 	for wait := backoff.First; ; wait = backoff.Next(wait) {
@@ -201,35 +201,35 @@ func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error 
 		if u.part != nil {
 			body = u.part[:u.used]
 		}
-		return u.b.again(ctx, func() error {
+		return u.b.withRetries(ctx, func() error {
 			_, err := u.b.Put(ctx, u.key, body, cond)
 			return err
 		})
 	}
 	if u.used > 0 {
-		if err := u.send(ctx); err != nil {
+		if err := u.startPart(ctx); err != nil {
 			return err
 		}
 	}
-	if err := u.wait(); err != nil {
+	if err := u.awaitPart(); err != nil {
 		return err
 	}
 	complete := func(cond object.Condition) error { return u.complete(ctx, cond) }
-	if err := u.b.again(ctx, func() error { return u.b.conditionally(ctx, u.key, cond, complete) }); err != nil {
+	if err := u.b.withRetries(ctx, func() error { return u.b.writeConditionally(ctx, u.key, cond, complete) }); err != nil {
 		return err
 	}
-	return u.b.again(ctx, func() error { return u.confirm(ctx) })
+	return u.b.withRetries(ctx, func() error { return u.checkExists(ctx) })
 }
 
-// confirm checks that the completed object exists. A store that was killed while it joined the parts may report success for the
+// checkExists checks that the completed object exists. A store that was killed while it joined the parts may report success for the
 // repeated request, without having the object.
-func (u *bucketUpload) confirm(ctx context.Context) error {
+func (u *bucketUpload) checkExists(ctx context.Context) error {
 	_, err := u.b.head(ctx, u.key)
 	switch {
 	case errors.As(err, new(*types.NotFound)):
 		return fmt.Errorf("upload %s: the store reported success and does not have the object", u.key)
 	case err != nil:
-		return u.b.failed(ctx, "upload "+u.key, err)
+		return u.b.mapError(ctx, "upload "+u.key, err)
 	}
 	return nil
 }
@@ -239,13 +239,13 @@ func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) erro
 		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), UploadId: &u.id,
 		MultipartUpload: &types.CompletedMultipartUpload{Parts: u.parts},
 	}
-	if err := condition(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
+	if err := setConditionHeaders(cond, &in.IfMatch, &in.IfNoneMatch); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, u.b.timeoutFor(u.size))
 	defer cancel()
 	if _, err := u.b.client.CompleteMultipartUpload(ctx, in); err != nil {
-		return u.b.failed(ctx, "upload "+u.key, err)
+		return u.b.mapError(ctx, "upload "+u.key, err)
 	}
 	u.id = ""
 	return nil
@@ -255,9 +255,9 @@ func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) erro
 func (u *bucketUpload) Abort(ctx context.Context) error {
 	if u.sent != nil {
 		u.cancel()
-		_ = u.wait() // it was given up
+		_ = u.awaitPart() // it was given up
 	}
-	u.release()
+	u.releaseBuffer()
 	if u.id == "" {
 		return nil
 	}
@@ -268,7 +268,7 @@ func (u *bucketUpload) Abort(ctx context.Context) error {
 	return err
 }
 
-func (u *bucketUpload) release() {
+func (u *bucketUpload) releaseBuffer() {
 	if u.part != nil {
 		partBuffers.Put(u.part)
 	}
@@ -305,7 +305,7 @@ func (b *bucket) unfinishedPage(ctx context.Context, in *s3.ListMultipartUploads
 	defer cancel()
 	page, err := b.client.ListMultipartUploads(ctx, in)
 	if err != nil {
-		return nil, b.failed(ctx, "list unfinished uploads of "+aws.ToString(in.Prefix), err)
+		return nil, b.mapError(ctx, "list unfinished uploads of "+aws.ToString(in.Prefix), err)
 	}
 	return page, nil
 }
@@ -323,18 +323,18 @@ func (b *bucket) Discard(ctx context.Context, u object.Unfinished) error {
 	if err == nil {
 		return nil
 	}
-	if err = b.failed(ctx, "discard the upload "+u.Key, err); errors.Is(err, object.ErrConflict) || errors.Is(err, object.ErrNotFound) {
+	if err = b.mapError(ctx, "discard the upload "+u.Key, err); errors.Is(err, object.ErrConflict) || errors.Is(err, object.ErrNotFound) {
 		return nil // it is gone
 	}
 	return err
 }
 
-func checksum(sum [sha256.Size]byte) *string {
+func encodeChecksum(sum [sha256.Size]byte) *string {
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }
 
-// presummed gives the SDK the body's SHA-256, so that it does not hash the body again for the signature.
-func presummed(sum [sha256.Size]byte) func(*s3.Options) {
+// withPayloadHash gives the SDK the body's SHA-256, so that it does not hash the body again for the signature.
+func withPayloadHash(sum [sha256.Size]byte) func(*s3.Options) {
 	known := middleware.FinalizeMiddlewareFunc("KnownPayloadHash", func(
 		ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler,
 	) (middleware.FinalizeOutput, middleware.Metadata, error) {

@@ -19,10 +19,10 @@ import (
 // a marker in front of the object (Amazon S3 user guide, "Working with delete markers"). A PUT does the
 // same with its content.
 func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, error) {
-	found := map[string]*versions{}
-	of := func(key *string) *versions {
+	found := map[string]*keyVersions{}
+	of := func(key *string) *keyVersions {
 		if found[*key] == nil {
-			found[*key] = &versions{}
+			found[*key] = &keyVersions{}
 		}
 		return found[*key]
 	}
@@ -30,7 +30,7 @@ func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, 
 	for pages.HasMorePages() {
 		page, err := b.versionsPage(ctx, pages)
 		if err != nil {
-			return nil, need("s3:ListBucketVersions", b.failed(ctx, "list the versions of "+prefix, err))
+			return nil, withHint("s3:ListBucketVersions", b.mapError(ctx, "list the versions of "+prefix, err))
 		}
 		for _, v := range page.Versions {
 			of(v.Key).written = append(of(v.Key).written, v)
@@ -41,7 +41,7 @@ func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, 
 	}
 	var out []object.Deleted
 	for key, v := range found {
-		if d, is := v.deleted(strings.TrimPrefix(key, b.prefix)); is {
+		if d, is := v.asDeleted(strings.TrimPrefix(key, b.prefix)); is {
 			out = append(out, d)
 		}
 	}
@@ -49,14 +49,14 @@ func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, 
 	return out, nil
 }
 
-// versions holds the versions and delete markers of one key, newest first, as S3 lists them.
-type versions struct {
+// keyVersions holds the versions and delete markers of one key, newest first, as S3 lists them.
+type keyVersions struct {
 	written []types.ObjectVersion
 	markers []types.DeleteMarkerEntry
 }
 
-// deleted returns the key as an object.Deleted, and reports whether its first version is hidden by a delete marker or other content.
-func (v *versions) deleted(key string) (d object.Deleted, is bool) {
+// asDeleted returns the key as an object.Deleted, and reports whether its first version is hidden by a delete marker or other content.
+func (v *keyVersions) asDeleted(key string) (d object.Deleted, is bool) {
 	if len(v.written) == 0 {
 		return d, false
 	}
@@ -90,7 +90,7 @@ func (b *bucket) versionsPage(ctx context.Context, pages *s3.ListObjectVersionsP
 func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 	for _, marker := range d.Markers {
 		if err := b.removeVersion(ctx, d.Key, marker); err != nil {
-			return need("s3:DeleteObjectVersion", err)
+			return withHint("s3:DeleteObjectVersion", err)
 		}
 	}
 	for _, over := range d.Over {
@@ -99,23 +99,23 @@ func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 			return err
 		}
 		if err != nil {
-			return b.putFirst(ctx, d)
+			return b.copyFirstVersion(ctx, d)
 		}
 	}
 	return nil
 }
 
-func (b *bucket) putFirst(ctx context.Context, d object.Deleted) error {
+func (b *bucket) copyFirstVersion(ctx context.Context, d object.Deleted) error {
 	source := strings.ReplaceAll((&url.URL{Path: b.name + "/" + b.prefix + d.Key}).EscapedPath(), "+", "%2B") // S3 reads a plus as a space
 	in := &s3.CopyObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + d.Key),
 		CopySource: aws.String(source + "?versionId=" + url.QueryEscape(d.First))}
-	if mode, until := b.lock.until(d.Key, time.Now()); mode != "" {
+	if mode, until := b.lock.retention(d.Key, time.Now()); mode != "" {
 		in.ObjectLockMode, in.ObjectLockRetainUntilDate = types.ObjectLockMode(mode), &until
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.timeoutFor(d.Size))
 	defer cancel()
 	if _, err := b.client.CopyObject(ctx, in); err != nil {
-		return need("s3:GetObjectVersion and s3:PutObject", b.failed(ctx, "undelete "+d.Key, err))
+		return withHint("s3:GetObjectVersion and s3:PutObject", b.mapError(ctx, "undelete "+d.Key, err))
 	}
 	return nil
 }
@@ -125,7 +125,7 @@ func (b *bucket) removeVersion(ctx context.Context, key, version string) error {
 	defer cancel()
 	if _, err := b.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key),
 		VersionId: &version}); err != nil {
-		return b.failed(ctx, "undelete "+key, err)
+		return b.mapError(ctx, "undelete "+key, err)
 	}
 	return nil
 }

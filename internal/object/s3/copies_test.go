@@ -79,7 +79,7 @@ func takeCopy(ctx context.Context, store object.Store, codec *snapshot.Codec, ro
 		if err != nil {
 			return snapshot.Manifest{}, err
 		}
-		if *part.to, err = snapshot.PutSealed(ctx, store, codec, prefix+name, plain); err != nil {
+		if *part.to, err = snapshot.PutEncoded(ctx, store, codec, prefix+name, plain); err != nil {
 			return snapshot.Manifest{}, err
 		}
 	}
@@ -114,19 +114,19 @@ func requireWhole(t *testing.T, store object.Store, codec *snapshot.Codec, want 
 // anyAge is a grace period that has always passed: S3 tells the time in whole seconds.
 const anyAge = -time.Minute
 
-func TestCopiesInAStrictStore(t *testing.T) {
+func TestBackupsAreStoredAndReplicatedInStrictS3Service(t *testing.T) {
 	store, codec := strict(t, false)(s3.Options{}), ageCodec(t)
 	m, err := takeCopy(t.Context(), store, codec, 45)
 	require.NoError(t, err)
 	requireWhole(t, store, codec, 1)
 	further := openDir(t, t.TempDir())
-	require.NoError(t, snapshot.Replicate(t.Context(), store, further, codec, "shop", m.ID))
+	require.NoError(t, snapshot.CopySnapshot(t.Context(), store, further, codec, "shop", m.ID))
 	requireWhole(t, further, codec, 1)
 	back := strict(t, false)(s3.Options{})
 	repository := &snapshot.Repository{Product: "shop", Codec: codec,
-		Places: []snapshot.NamedStore{{Name: "further", Store: further}, {Name: "back", Store: back}}}
+		Stores: []snapshot.NamedStore{{Name: "further", Store: further}, {Name: "back", Store: back}}}
 	var brought []string
-	require.NoError(t, repository.Fill(t.Context(), repository.Places[1], snapshot.DefaultRetention, func(id, _ string, _ time.Duration) {
+	require.NoError(t, repository.Fill(t.Context(), repository.Stores[1], snapshot.DefaultRetention, func(id, _ string, _ time.Duration) {
 		brought = append(brought, id)
 	}))
 	assert.Equal(t, []string{m.ID}, brought)
@@ -156,7 +156,7 @@ func TestCopiesInAStrictStore(t *testing.T) {
 // The store is killed in the midst of a snapshot, again and again. A patient client
 // finishes it; one that gives up leaves nothing that is listed, and a sweep removes
 // what is left.
-func TestCopiesOutliveAStoreThatIsKilled(t *testing.T) {
+func TestBackupsSurviveKilledS3Service(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
@@ -245,7 +245,7 @@ func (u *killedUpload) Write(ctx context.Context, p []byte) (err error) {
 }
 
 // An intruder deletes everything that the credentials of the dump machine can delete.
-func TestDeletedCopiesComeBack(t *testing.T) {
+func TestUndeleteRecoversDeletedBackups(t *testing.T) {
 	ctx := t.Context()
 	store := strict(t, true)(s3.Options{Lock: s3.Lock{Mode: "compliance", Days: 1, Of: snapshot.IsImmutable}})
 	codec := ageCodec(t)
@@ -254,7 +254,7 @@ func TestDeletedCopiesComeBack(t *testing.T) {
 		require.NoError(t, err)
 	}
 	before := requireWhole(t, store, codec, 2)
-	repository := &snapshot.Repository{Product: before[0].Product, Places: []snapshot.NamedStore{{Name: "locked", Store: store}}, Codec: codec}
+	repository := &snapshot.Repository{Product: before[0].Product, Stores: []snapshot.NamedStore{{Name: "locked", Store: store}}, Codec: codec}
 	require.NoError(t, repository.Hidden(ctx))
 	for range 2 { // each time there is one marker more
 		entries, err := store.List(ctx, "")
@@ -271,7 +271,7 @@ func TestDeletedCopiesComeBack(t *testing.T) {
 	require.ErrorIs(t, err, snapshot.ErrNoSnapshot)
 	require.ErrorContains(t, err, "backup undelete "+before[0].Product)
 
-	back, err := repository.Undelete(ctx, repository.Places[0])
+	back, err := repository.Undelete(ctx, repository.Stores[0])
 	require.NoError(t, err)
 	assert.Len(t, back.Snapshots, 2)
 	assert.Equal(t, before, requireWhole(t, store, codec, 2))
@@ -279,7 +279,7 @@ func TestDeletedCopiesComeBack(t *testing.T) {
 }
 
 // They are overwritten with what is locked in its turn, with what is not, and deleted on top of that.
-func TestOverwrittenCopiesComeBack(t *testing.T) {
+func TestUndeleteRecoversOverwrittenBackups(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
@@ -325,14 +325,14 @@ func TestOverwrittenCopiesComeBack(t *testing.T) {
 					require.NoError(t, overwrite(e.Key))
 				}
 			}
-			repository := &snapshot.Repository{Product: "shop", Places: []snapshot.NamedStore{{Name: "locked", Store: unlocked}}, Codec: codec}
+			repository := &snapshot.Repository{Product: "shop", Stores: []snapshot.NamedStore{{Name: "locked", Store: unlocked}}, Codec: codec}
 			require.ErrorContains(t, repository.Hidden(ctx), "backup undelete shop")
-			back, err := repository.Undelete(ctx, repository.Places[0])
+			back, err := repository.Undelete(ctx, repository.Stores[0])
 			require.NoError(t, err)
 			assert.Len(t, back.Snapshots, len(before))
 			assert.Equal(t, before, requireWhole(t, unlocked, codec, len(before)))
 			require.NoError(t, repository.Hidden(ctx))
-			back, err = repository.Undelete(ctx, repository.Places[0])
+			back, err = repository.Undelete(ctx, repository.Stores[0])
 			require.NoError(t, err)
 			assert.Empty(t, back.Snapshots)
 		})

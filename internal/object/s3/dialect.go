@@ -22,15 +22,15 @@ type dialect struct {
 	md5Parts atomic.Bool
 }
 
-// conditionally writes with cond in the store's dialect. A refused write is repeated with a bare ETag only if the object still has
+// writeConditionally writes with cond in the store's dialect. A refused write is repeated with a bare ETag only if the object still has
 // that ETag, and the store has proved on another object that it compares bare ones: a store may ignore a header that it cannot parse.
-func (b *bucket) conditionally(ctx context.Context, key string, cond object.Condition, write func(object.Condition) error) error {
+func (b *bucket) writeConditionally(ctx context.Context, key string, cond object.Condition, write func(object.Condition) error) error {
 	etag, _ := cond.Match()
-	if bare(etag) == etag || bare(etag) == "" {
+	if unquoteETag(etag) == etag || unquoteETag(etag) == "" {
 		return write(cond)
 	}
 	if b.dialect.bareETags.Load() {
-		return write(object.IfMatch(bare(etag)))
+		return write(object.IfMatch(unquoteETag(etag)))
 	}
 	refusal := write(cond)
 	if !errors.Is(refusal, object.ErrConflict) {
@@ -38,7 +38,7 @@ func (b *bucket) conditionally(ctx context.Context, key string, cond object.Cond
 	}
 	wantsBare, err := b.hasETag(ctx, key, etag)
 	if wantsBare {
-		wantsBare, err = b.comparesOnlyBareETags(ctx)
+		wantsBare, err = b.needsUnquotedETags(ctx)
 	}
 	if errors.Is(err, object.ErrUnavailable) {
 		return err
@@ -47,10 +47,10 @@ func (b *bucket) conditionally(ctx context.Context, key string, cond object.Cond
 		return refusal
 	}
 	b.dialect.bareETags.Store(true)
-	return write(object.IfMatch(bare(etag)))
+	return write(object.IfMatch(unquoteETag(etag)))
 }
 
-func bare(etag string) string { return strings.Trim(etag, `"`) }
+func unquoteETag(etag string) string { return strings.Trim(etag, `"`) }
 
 func (b *bucket) hasETag(ctx context.Context, key, etag string) (bool, error) {
 	out, err := b.head(ctx, key)
@@ -58,13 +58,13 @@ func (b *bucket) hasETag(ctx context.Context, key, etag string) (bool, error) {
 		return false, nil
 	}
 	if err != nil {
-		return false, b.failed(ctx, "read the ETag of "+key, err)
+		return false, b.mapError(ctx, "read the ETag of "+key, err)
 	}
 	return aws.ToString(out.ETag) == etag, nil
 }
 
-// comparesOnlyBareETags tests, on a scratch object, whether the store honours If-Match only with an unquoted ETag.
-func (b *bucket) comparesOnlyBareETags(ctx context.Context) (bool, error) {
+// needsUnquotedETags tests, on a scratch object, whether the store honours If-Match only with an unquoted ETag.
+func (b *bucket) needsUnquotedETags(ctx context.Context) (bool, error) {
 	key, unlocked := examinedPrefix+randomName()+"-etag", b.withLock(Lock{})
 	first, err := unlocked.put(ctx, key, []byte("first"), object.Always)
 	if err != nil {
@@ -75,7 +75,7 @@ func (b *bucket) comparesOnlyBareETags(ctx context.Context) (bool, error) {
 	for i, try := range []struct {
 		etag string
 		want error
-	}{{etag, object.ErrConflict}, {bare(etag), nil}, {bare(etag), object.ErrConflict}} { // the last is outdated
+	}{{etag, object.ErrConflict}, {unquoteETag(etag), nil}, {unquoteETag(etag), object.ErrConflict}} { // the last is outdated
 		if _, err := unlocked.put(ctx, key, fmt.Append(nil, i), object.IfMatch(try.etag)); !errors.Is(err, try.want) {
 			return false, err
 		}

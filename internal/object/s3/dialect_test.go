@@ -50,14 +50,14 @@ var (
 	})
 )
 
-func TestCephDialectConforms(t *testing.T) {
+func TestCephDialectPassesConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return serve(t, keys, ceph) }, objecttest.LargeIfAbsent)
 	e, left := examine(t, ceph)
 	assert.Empty(t, missing(t, e)["watcher"])
 	assert.Equal(t, []string{"prod/config.json"}, left)
 }
 
-func TestBareETagNeverOverwritesNewerObject(t *testing.T) {
+func TestUnquotedETagNeverOverwritesNewerObject(t *testing.T) {
 	for name, dialect := range map[string]func(http.Handler) http.Handler{
 		"Ceph": ceph, "bare ETags are ignored": matching(compares, ignores), "no ETag is compared": matching(refuses, ignores),
 	} {
@@ -93,7 +93,7 @@ func TestBareETagNeverOverwritesNewerObject(t *testing.T) {
 	}
 }
 
-func TestStoreThatComparesNoETagIsUnsafe(t *testing.T) {
+func TestStoreThatIgnoresETagsIsUnsafe(t *testing.T) {
 	require.ErrorIs(t, s3.SelfTest(t.Context(), serve(t, keys, matching(refuses, ignores)), ""), s3.ErrUnsafe)
 }
 
@@ -136,7 +136,7 @@ func saying(parameter string, status int, body string, then func(http.Handler) h
 	}
 }
 
-func TestExamineTriesWhatBackupsUse(t *testing.T) {
+func TestExamineProbesFeaturesThatBackupsNeed(t *testing.T) {
 	unknown := func(parameter string) func(http.Handler) http.Handler {
 		return refusing(http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool { return r.URL.Query().Has(parameter) })
 	}
@@ -160,7 +160,7 @@ func TestExamineTriesWhatBackupsUse(t *testing.T) {
 	assert.Equal(t, []string{"reads of ranges"}, missing(t, e)["restore"])
 }
 
-func TestRefusalByKMSNamesItsPermission(t *testing.T) {
+func TestKMSDenialNamesMissingKMSPermission(t *testing.T) {
 	const text = "not authorized to perform: kms:GenerateDataKey on resource: arn:aws:kms:eu-central-1:1:key/k"
 	kms := func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -178,14 +178,14 @@ func TestRefusalByKMSNamesItsPermission(t *testing.T) {
 	assert.ErrorContains(t, s3.SelfTest(t.Context(), serve(t, keys, kms), ""), "the permission kms:GenerateDataKey is missing")
 }
 
-func TestIgnoredObjectLockIsNotClaimed(t *testing.T) {
+func TestIgnoredObjectLockIsNotReportedAsWorking(t *testing.T) {
 	listing := "<ListBucketResult><Name>failoverd</Name></ListBucketResult>" // what a store answers that does not know the parameter
 	e, _ := examine(t, saying("object-lock", http.StatusOK, listing, compares))
 	assert.Equal(t, s3.No, e.Lock.Answer)
 
 	locking := keys
 	locking.Lock = s3.Lock{Mode: "compliance", Days: 1}
-	assert.ErrorContains(t, s3.SelfTestCopies(t.Context(), serve(t, locking, nil), ""), "does not lock it")
+	assert.ErrorContains(t, s3.SelfTestBackups(t.Context(), serve(t, locking, nil), ""), "does not lock it")
 }
 
 // versioned imitates a bucket with versions, which the caller may not list. It spares the test the parts.

@@ -18,31 +18,31 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// dir is an object.Store in a directory: for a demo, a test, or a file system
+// dirStore is an object.Store in a directory: for a demo, a test, or a file system
 // that all watchers share and whose flock works across its clients. Each object
 // is a file, replaced atomically; an exclusive lock on one file makes checking a
 // condition and writing a single step among all processes that use the store.
-type dir struct {
+type dirStore struct {
 	root    string
 	timeout time.Duration
 }
 
 const lockFile = ".lock" // no key can name it: see object.CheckKey
 
-func openDir(root string, timeout time.Duration) (*dir, error) {
+func openDir(root string, timeout time.Duration) (*dirStore, error) {
 	if err := owned.MkdirAll(root, 0o755); err != nil {
 		return nil, fmt.Errorf("open directory store: %w", err)
 	}
-	return &dir{root: root, timeout: timeout}, nil
+	return &dirStore{root: root, timeout: timeout}, nil
 }
 
 // Get implements object.Store.
-func (d *dir) Get(ctx context.Context, key string) (object.Object, error) {
+func (d *dirStore) Get(ctx context.Context, key string) (object.Object, error) {
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return object.Object{}, err
 	}
 	body, err := os.ReadFile(d.path(key))
-	if notThere(err) {
+	if isNotFound(err) {
 		return object.Object{}, fmt.Errorf("get %s: %w", key, object.ErrNotFound)
 	}
 	if err != nil {
@@ -52,7 +52,7 @@ func (d *dir) Get(ctx context.Context, key string) (object.Object, error) {
 }
 
 // GetIfChanged implements object.Store.
-func (d *dir) GetIfChanged(ctx context.Context, key, etag string) (object.Object, error) {
+func (d *dirStore) GetIfChanged(ctx context.Context, key, etag string) (object.Object, error) {
 	o, err := d.Get(ctx, key)
 	if err == nil && o.ETag == etag {
 		return object.Object{}, fmt.Errorf("get %s: %w", key, object.ErrNotModified)
@@ -61,12 +61,12 @@ func (d *dir) GetIfChanged(ctx context.Context, key, etag string) (object.Object
 }
 
 // GetRange implements object.Store.
-func (d *dir) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
+func (d *dirStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
 	if err := errors.Join(object.CheckKey(key), object.CheckRange(offset, size), ctx.Err()); err != nil {
 		return nil, err
 	}
 	file, err := os.Open(d.path(key))
-	if notThere(err) {
+	if isNotFound(err) {
 		return nil, fmt.Errorf("get %s: %w", key, object.ErrNotFound)
 	}
 	if err != nil {
@@ -75,7 +75,7 @@ func (d *dir) GetRange(ctx context.Context, key string, offset, size int64) ([]b
 	defer file.Close()
 	body, err := io.ReadAll(io.NewSectionReader(file, offset, size))
 	switch {
-	case notThere(err), err == nil && len(body) == 0:
+	case isNotFound(err), err == nil && len(body) == 0:
 		return nil, fmt.Errorf("get %s: %w", key, object.ErrNotFound)
 	case err != nil:
 		return nil, fmt.Errorf("get %s: %w", key, err)
@@ -84,7 +84,7 @@ func (d *dir) GetRange(ctx context.Context, key string, offset, size int64) ([]b
 }
 
 // Put implements object.Store.
-func (d *dir) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
+func (d *dirStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
 	u, err := d.upload(ctx, key)
 	if err != nil {
 		return "", fmt.Errorf("put %s: %w", key, err)
@@ -100,7 +100,7 @@ func (d *dir) Put(ctx context.Context, key string, body []byte, cond object.Cond
 }
 
 // List implements object.Store.
-func (d *dir) List(ctx context.Context, prefix string) ([]object.Entry, error) {
+func (d *dirStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 	var entries []object.Entry
 	err := d.walk(ctx, prefix, func(key string, file fs.DirEntry) error {
 		if strings.HasPrefix(file.Name(), ".") {
@@ -120,7 +120,7 @@ func (d *dir) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 }
 
 // walk visits every file whose key starts with prefix. The leading dot of a hidden file's name is not part of its key.
-func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, file fs.DirEntry) error) error {
+func (d *dirStore) walk(ctx context.Context, prefix string, visit func(key string, file fs.DirEntry) error) error {
 	return filepath.WalkDir(d.root, func(path string, file fs.DirEntry, err error) error {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -128,7 +128,7 @@ func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, fi
 		if path == d.root {
 			return err
 		}
-		if notThere(err) {
+		if isNotFound(err) {
 			return nil // deleted meanwhile
 		}
 		if err != nil {
@@ -152,7 +152,7 @@ func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, fi
 		if !strings.HasPrefix(key, prefix) {
 			return nil
 		}
-		if err := visit(key, file); !notThere(err) {
+		if err := visit(key, file); !isNotFound(err) {
 			return err
 		}
 		return nil
@@ -160,7 +160,7 @@ func (d *dir) walk(ctx context.Context, prefix string, visit func(key string, fi
 }
 
 // Delete implements object.Store. It also removes directories that become empty, or one would remain for every past snapshot.
-func (d *dir) Delete(ctx context.Context, key string) error {
+func (d *dirStore) Delete(ctx context.Context, key string) error {
 	if err := object.CheckKey(key); err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (d *dir) Delete(ctx context.Context, key string) error {
 	}
 	defer unlock()
 	path := d.path(key)
-	if err := os.Remove(path); err != nil && !notThere(err) {
+	if err := os.Remove(path); err != nil && !isNotFound(err) {
 		return fmt.Errorf("delete %s: %w", key, err)
 	}
 	for path = filepath.Dir(path); path != filepath.Clean(d.root); path = filepath.Dir(path) {
@@ -181,11 +181,11 @@ func (d *dir) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-func (d *dir) path(key string) string { return filepath.Join(d.root, filepath.FromSlash(key)) }
+func (d *dirStore) path(key string) string { return filepath.Join(d.root, filepath.FromSlash(key)) }
 
 // lock takes the store's lock. It asks again instead of blocking in the kernel,
 // because a frozen process may hold it longer than our deadline.
-func (d *dir) lock(ctx context.Context) (unlock func(), err error) {
+func (d *dirStore) lock(ctx context.Context) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
 	file, err := os.OpenFile(filepath.Join(d.root, lockFile), os.O_CREATE|os.O_RDWR, 0o644)
@@ -224,8 +224,8 @@ func syncDir(path string) error {
 	return opened.Sync()
 }
 
-// notThere reports whether a file error means that the object does not exist. That includes "a/b" where "a" is a file, and a key that is
+// isNotFound reports whether a file error means that the object does not exist. That includes "a/b" where "a" is a file, and a key that is
 // a directory.
-func notThere(err error) bool {
+func isNotFound(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, syscall.EISDIR)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // A drill or a check that root runs writes to the store of the dump service.
-func TestWhatRootStoresBelongsToTheService(t *testing.T) {
+func TestDirStoreFilesWrittenByRootBelongToServiceUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}

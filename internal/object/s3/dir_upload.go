@@ -18,7 +18,7 @@ import (
 // dirUpload is an object.Upload: a temporary file in the directory of its target. The name starts with a dot, so no
 // listing shows it, and names the target.
 type dirUpload struct {
-	dir  *dir
+	dir  *dirStore
 	key  string
 	file *os.File
 }
@@ -27,7 +27,7 @@ type dirUpload struct {
 var unfinishedName = regexp.MustCompile(`^(.+)\.([0-9a-f]{16})\.part$`)
 
 // Upload implements object.Store.
-func (d *dir) Upload(ctx context.Context, key string) (object.Upload, error) {
+func (d *dirStore) Upload(ctx context.Context, key string) (object.Upload, error) {
 	u, err := d.upload(ctx, key)
 	if err != nil {
 		return nil, fmt.Errorf("upload %s: %w", key, err)
@@ -35,7 +35,7 @@ func (d *dir) Upload(ctx context.Context, key string) (object.Upload, error) {
 	return u, nil
 }
 
-func (d *dir) upload(ctx context.Context, key string) (*dirUpload, error) {
+func (d *dirStore) upload(ctx context.Context, key string) (*dirUpload, error) {
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -88,7 +88,7 @@ func (u *dirUpload) commit(ctx context.Context, cond object.Condition) error {
 		return err
 	}
 	defer unlock()
-	holds, err := u.dir.holds(ctx, u.key, cond)
+	holds, err := u.dir.meetsCondition(ctx, u.key, cond)
 	if err != nil {
 		return err
 	}
@@ -105,8 +105,8 @@ func (u *dirUpload) commit(ctx context.Context, cond object.Condition) error {
 	return syncDir(filepath.Dir(path))
 }
 
-// holds reports whether the object at key meets cond. It reads the content only for IfMatch.
-func (d *dir) holds(ctx context.Context, key string, cond object.Condition) (bool, error) {
+// meetsCondition reports whether the object at key meets cond. It reads the content only for IfMatch.
+func (d *dirStore) meetsCondition(ctx context.Context, key string, cond object.Condition) (bool, error) {
 	if _, asked := cond.Match(); asked {
 		o, err := d.Get(ctx, key)
 		if err != nil && !errors.Is(err, object.ErrNotFound) {
@@ -115,7 +115,7 @@ func (d *dir) holds(ctx context.Context, key string, cond object.Condition) (boo
 		return cond.Holds(err == nil, o.ETag), nil
 	}
 	info, err := os.Stat(d.path(key))
-	if err != nil && !notThere(err) {
+	if err != nil && !isNotFound(err) {
 		return false, err
 	}
 	return cond.Holds(err == nil && !info.IsDir(), ""), nil
@@ -132,14 +132,14 @@ func (u *dirUpload) Abort(context.Context) error {
 // remove deletes the temporary file. After a commit it does nothing, because the file was renamed.
 func (u *dirUpload) remove() error {
 	u.file.Close() // what it holds is of no use
-	if err := os.Remove(u.file.Name()); err != nil && !notThere(err) {
+	if err := os.Remove(u.file.Name()); err != nil && !isNotFound(err) {
 		return err
 	}
 	return nil
 }
 
 // Unfinished implements object.Store.
-func (d *dir) Unfinished(ctx context.Context, prefix string) ([]object.Unfinished, error) {
+func (d *dirStore) Unfinished(ctx context.Context, prefix string) ([]object.Unfinished, error) {
 	var all []object.Unfinished
 	err := d.walk(ctx, prefix, func(path string, file fs.DirEntry) error {
 		parts := unfinishedName.FindStringSubmatch(strings.TrimPrefix(file.Name(), "."))
@@ -163,7 +163,7 @@ func (d *dir) Unfinished(ctx context.Context, prefix string) ([]object.Unfinishe
 var unfinishedID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
 // Discard implements object.Store.
-func (d *dir) Discard(ctx context.Context, u object.Unfinished) error {
+func (d *dirStore) Discard(ctx context.Context, u object.Unfinished) error {
 	if err := errors.Join(object.CheckKey(u.Key), ctx.Err()); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (d *dir) Discard(ctx context.Context, u object.Unfinished) error {
 	}
 	path := d.path(u.Key)
 	err := os.Remove(filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+u.ID+".part"))
-	if err != nil && !notThere(err) {
+	if err != nil && !isNotFound(err) {
 		return fmt.Errorf("discard the upload %s: %w", u.Key, err)
 	}
 	return nil

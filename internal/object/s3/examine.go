@@ -54,7 +54,7 @@ const examinedPrefix = "selftest/check-"
 // Examine tests the features and permissions that each Role needs from a store. It writes only below selftest/, and removes what it wrote,
 // including versions if it may. With options.Lock it locks one small object for a minute, which stays.
 func Examine(ctx context.Context, rawURL string, options Options) Examination {
-	l, err := parse(rawURL)
+	l, err := parseURL(rawURL)
 	if err == nil && l.dir != "" {
 		_, err = os.Stat(l.dir) // Open would make it
 	}
@@ -68,7 +68,7 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	}
 	e := Examination{lacks: map[string]string{}, broken: map[string]bool{}}
 	if _, err = store.Get(ctx, publishedConfig); isDenied(err) {
-		e.head = lacking("s3:GetObject", err)
+		e.head = missingPermission("s3:GetObject", err)
 	} else if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return Examination{Unusable: err}
 	}
@@ -77,21 +77,21 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	if isBucket {
 		store = b.withLock(Lock{})
 	}
-	e.writes(ctx, store, key)
+	e.probeWrites(ctx, store, key)
 	_, err = store.List(ctx, key)
-	e.List = e.finding("s3:ListBucket", err)
+	e.List = e.recordResult("s3:ListBucket", err)
 	if !isBucket {
 		none := Finding{No, "a directory has none"}
 		e.Versions, e.Lock, e.Lifecycle = none, none, none
-		e.Delete = e.finding("s3:DeleteObject", store.Delete(ctx, key))
+		e.Delete = e.recordResult("s3:DeleteObject", store.Delete(ctx, key))
 		return e
 	}
-	e.uploads(ctx, b.withLock(Lock{}), key)
-	e.Versions = e.versions(ctx, b, key)
-	e.Delete = e.finding("s3:DeleteObject", store.Delete(ctx, key))
+	e.probeUploads(ctx, b.withLock(Lock{}), key)
+	e.Versions = e.probeVersions(ctx, b, key)
+	e.Delete = e.recordResult("s3:DeleteObject", store.Delete(ctx, key))
 	e.removeVersions(ctx, b, key)
-	e.Lock = e.lock(ctx, b, key)
-	e.Lifecycle = e.lifecycle(ctx, b)
+	e.Lock = e.probeObjectLock(ctx, b, key)
+	e.Lifecycle = e.probeLifecycle(ctx, b)
 	return e
 }
 
@@ -137,26 +137,26 @@ func (e Examination) Missing(role Role, locks bool) []string {
 	return out
 }
 
-// writes tests writes, reads, conditions, ranges and multipart uploads. It leaves a test object at key.
-func (e *Examination) writes(ctx context.Context, store object.Store, key string) {
+// probeWrites tests writes, reads, conditions, ranges and multipart uploads. It leaves a test object at key.
+func (e *Examination) probeWrites(ctx context.Context, store object.Store, key string) {
 	untried := func(why string) {
 		e.Conditions, e.Ranges, e.Parts = Finding{Unknown, why}, Finding{Unknown, "it was not tried"}, Finding{Unknown, "it was not tried"}
 	}
-	if _, err := store.Put(ctx, key, []byte("first"), object.Always); e.refused("s3:PutObject", err) {
+	if _, err := store.Put(ctx, key, []byte("first"), object.Always); e.recordDenial("s3:PutObject", err) {
 		e.lacks["s3:GetObject"] = e.head // all that can be tried without a test object
-		untried(denial("s3:PutObject", err))
+		untried(describeDenial("s3:PutObject", err))
 		return
 	} else if err != nil {
 		untried(err.Error())
 		return
 	}
-	if _, err := store.Get(ctx, key); e.refused("s3:GetObject", err) {
-		untried(denial("s3:GetObject", err))
+	if _, err := store.Get(ctx, key); e.recordDenial("s3:GetObject", err) {
+		untried(describeDenial("s3:GetObject", err))
 		return
 	}
-	e.Conditions = outcome(testConditions(ctx, store, key+conditionsSuffix))
-	e.Ranges = outcome(testRange(ctx, store, key, 1, "irs"))
-	e.Parts = outcome(testParts(ctx, store, key))
+	e.Conditions = findingOf(testConditions(ctx, store, key+conditionsSuffix))
+	e.Ranges = findingOf(testRange(ctx, store, key, 1, "irs"))
+	e.Parts = findingOf(testParts(ctx, store, key))
 	for _, suffix := range []string{conditionsSuffix, partsSuffix} {
 		_ = store.Delete(ctx, key+suffix) // whether that is allowed is asked later
 	}
@@ -174,8 +174,8 @@ func testConditions(ctx context.Context, store object.Store, key string) error {
 	return nil
 }
 
-// outcome turns a test's error into a Finding: Yes for nil, Unknown if the store is unavailable, and otherwise No.
-func outcome(err error) Finding {
+// findingOf turns a test's error into a Finding: Yes for nil, Unknown if the store is unavailable, and otherwise No.
+func findingOf(err error) Finding {
 	switch {
 	case err == nil:
 		return Finding{Answer: Yes}
@@ -185,53 +185,54 @@ func outcome(err error) Finding {
 	return Finding{No, err.Error()}
 }
 
-// uploads tests the permissions to list and abort multipart uploads.
-func (e *Examination) uploads(ctx context.Context, b *bucket, key string) {
+// probeUploads tests the permissions to list and abort multipart uploads.
+func (e *Examination) probeUploads(ctx context.Context, b *bucket, key string) {
 	_, err := b.Unfinished(ctx, key)
-	e.finding("s3:ListBucketMultipartUploads", err)
+	e.recordResult("s3:ListBucketMultipartUploads", err)
 	u := &bucketUpload{b: b, key: key, md5: b.dialect.md5Parts.Load()}
-	if err := u.begin(ctx); err != nil {
+	if err := u.createMultipart(ctx); err != nil {
 		return // it was tried with the parts
 	}
-	e.finding("s3:AbortMultipartUpload", b.Discard(ctx, object.Unfinished{Key: key, ID: u.id}))
+	e.recordResult("s3:AbortMultipartUpload", b.Discard(ctx, object.Unfinished{Key: key, ID: u.id}))
 }
 
-// versions tests whether the bucket has versioning, and whether an old version may be read.
-func (e *Examination) versions(ctx context.Context, b *bucket, key string) Finding {
-	ids, err := b.versionsOf(ctx, key)
-	if e.refused("s3:ListBucketVersions", err) {
+// probeVersions tests whether the bucket has versioning, and whether an old version may be read.
+func (e *Examination) probeVersions(ctx context.Context, b *bucket, key string) Finding {
+	ids, err := b.listVersionIDs(ctx, key)
+	if e.recordDenial("s3:ListBucketVersions", err) {
 		head, headErr := b.head(ctx, key)
 		if headErr != nil {
-			return Finding{Unknown, denial("s3:ListBucketVersions", err)}
+			return Finding{Unknown, describeDenial("s3:ListBucketVersions", err)}
 		}
-		return versioning(aws.ToString(head.VersionId))
+		return versioningFinding(aws.ToString(head.VersionId))
 	}
 	if err != nil {
-		return outcome(err)
+		return findingOf(err)
 	}
 	if len(ids) == 0 {
 		return Finding{Unknown, "nothing could be written to try it"}
 	}
-	_, err = b.read(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), VersionId: &ids[0]}, "get a version of "+key)
-	e.refused("s3:GetObjectVersion", err)
-	return versioning(ids[0])
+	_, err = b.getWithRetries(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), VersionId: &ids[0]},
+		"get a version of "+key)
+	e.recordDenial("s3:GetObjectVersion", err)
+	return versioningFinding(ids[0])
 }
 
-// versioning tells from a new object's version ID whether its bucket has versioning.
-func versioning(id string) Finding {
+// versioningFinding tells from a new object's version ID whether its bucket has versioning.
+func versioningFinding(id string) Finding {
 	if !isVersion(id) {
 		return Finding{No, "the bucket keeps no versions"}
 	}
 	return Finding{Answer: Yes}
 }
 
-// versionsOf returns the IDs of all versions and delete markers of one key.
-func (b *bucket) versionsOf(ctx context.Context, key string) ([]string, error) {
+// listVersionIDs returns the IDs of all versions and delete markers of one key.
+func (b *bucket) listVersionIDs(ctx context.Context, key string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	page, err := b.client.ListObjectVersions(ctx, &s3.ListObjectVersionsInput{Bucket: &b.name, Prefix: aws.String(b.prefix + key)})
 	if err != nil {
-		return nil, b.failed(ctx, "list the versions of "+key, err)
+		return nil, b.mapError(ctx, "list the versions of "+key, err)
 	}
 	var ids []string
 	for _, v := range page.Versions {
@@ -250,34 +251,34 @@ func (b *bucket) versionsOf(ctx context.Context, key string) ([]string, error) {
 // removeVersions removes what a bucket with versions keeps of the test objects.
 func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string) {
 	for _, key := range []string{key, key + conditionsSuffix, key + partsSuffix} {
-		ids, err := b.versionsOf(ctx, key)
+		ids, err := b.listVersionIDs(ctx, key)
 		if err != nil {
 			return // it may not be listed, which was told
 		}
 		for _, id := range ids {
-			if e.refused("s3:DeleteObjectVersion", b.removeVersion(ctx, key, id)) {
+			if e.recordDenial("s3:DeleteObjectVersion", b.removeVersion(ctx, key, id)) {
 				return
 			}
 		}
 	}
 }
 
-// refused reports whether err is an access denial, and if so records the permission as missing.
-func (e *Examination) refused(permission string, err error) bool {
+// recordDenial reports whether err is an access denial, and if so records the permission as missing.
+func (e *Examination) recordDenial(permission string, err error) bool {
 	if !isDenied(err) {
 		return false
 	}
-	e.lacks[permission] = lacking(permission, err)
+	e.lacks[permission] = missingPermission(permission, err)
 	return true
 }
 
-// finding records the result of a call that needs permission, and returns it as a Finding.
-func (e *Examination) finding(permission string, err error) Finding {
+// recordResult records the result of a call that needs permission, and returns it as a Finding.
+func (e *Examination) recordResult(permission string, err error) Finding {
 	switch {
 	case err == nil:
 		return Finding{Answer: Yes}
-	case e.refused(permission, err):
-		return Finding{No, denial(permission, err)}
+	case e.recordDenial(permission, err):
+		return Finding{No, describeDenial(permission, err)}
 	}
 	e.broken[permission] = true
 	return Finding{No, err.Error()}
@@ -287,15 +288,15 @@ func (e *Examination) finding(permission string, err error) Finding {
 // AccessDenied, and only the message tells them apart.
 var kmsAction = regexp.MustCompile(`\bkms:[A-Z][A-Za-z]+`)
 
-// lacking returns the permission that an access denial asks for: the KMS action in its message, or else action.
-func lacking(action string, err error) string {
+// missingPermission returns the permission that an access denial asks for: the KMS action in its message, or else action.
+func missingPermission(action string, err error) string {
 	return cmp.Or(kmsAction.FindString(err.Error()), action)
 }
 
-// denial returns a text with the missing permission and the store's response.
-func denial(action string, err error) string {
-	if said, is := errors.AsType[*refusal](err); is {
-		return lacking(action, err) + " is missing (" + said.text + ")"
+// describeDenial returns a text with the missing permission and the store's response.
+func describeDenial(action string, err error) string {
+	if said, is := errors.AsType[*responseError](err); is {
+		return missingPermission(action, err) + " is missing (" + said.text + ")"
 	}
 	return action + " is missing"
 }

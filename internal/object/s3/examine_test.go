@@ -46,7 +46,7 @@ func missing(t *testing.T, e s3.Examination) map[string][]string {
 	return out
 }
 
-func TestExamineAStoreThatAllowsEverything(t *testing.T) {
+func TestExamineFindsNothingMissingWithFullAccess(t *testing.T) {
 	e, left := examine(t, nil)
 	require.NoError(t, e.Unusable)
 	for name, f := range map[string]s3.Finding{"conditions": e.Conditions, "list": e.List, "delete": e.Delete} {
@@ -56,7 +56,7 @@ func TestExamineAStoreThatAllowsEverything(t *testing.T) {
 	assert.Equal(t, []string{"prod/config.json"}, left)
 }
 
-func TestExamineNamesWhatEachRoleLacks(t *testing.T) {
+func TestExamineListsMissingPermissionsPerRole(t *testing.T) {
 	denied := func(about func(*http.Request) bool) func(http.Handler) http.Handler {
 		return refusing(http.StatusForbidden, "AccessDenied", about)
 	}
@@ -82,7 +82,7 @@ func TestExamineNamesWhatEachRoleLacks(t *testing.T) {
 	assert.ErrorContains(t, e.Unusable, "InvalidAccessKeyId")
 }
 
-func TestExamineFindsAStoreWithoutConditions(t *testing.T) {
+func TestExamineDetectsMissingConditionalWrites(t *testing.T) {
 	e, left := examine(t, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			r.Header.Del("If-Match")
@@ -95,7 +95,7 @@ func TestExamineFindsAStoreWithoutConditions(t *testing.T) {
 	assert.Equal(t, []string{"prod/config.json"}, left)
 }
 
-func TestExamineADirectory(t *testing.T) {
+func TestExamineSupportsDirectoryStore(t *testing.T) {
 	dir := t.TempDir()
 	e := s3.Examine(t.Context(), "file://"+dir, s3.Options{})
 	require.NoError(t, e.Unusable)

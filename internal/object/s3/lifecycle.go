@@ -25,11 +25,11 @@ func (b *bucket) lifecycleRules() string {
 		strings.TrimSuffix("failoverd-"+b.prefix, "/"), b.prefix, max(noncurrentDays, b.lock.Days))
 }
 
-// lifecycle finds out whether the bucket has the rules that it needs, and sets LifecycleRules unless it is known to lack none.
-func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
+// probeLifecycle finds out whether the bucket has the rules that it needs, and sets LifecycleRules unless it is known to lack none.
+func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
-	var found coverage
+	var found lifecycleCoverage
 	out, err := b.client.GetBucketLifecycleConfiguration(ctx, &s3.GetBucketLifecycleConfigurationInput{Bucket: &b.name})
 	if err == nil {
 		found = coverageOf(out.Rules, b.prefix)
@@ -46,7 +46,7 @@ func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
 	case isDenied(err):
 		return Finding{Unknown, "s3:GetLifecycleConfiguration tells; no role needs it"}
 	case err != nil && !hasCode(err, "NoSuchLifecycleConfiguration"):
-		return Finding{Unknown, b.failed(ctx, "ask for the lifecycle rules", err).Error()}
+		return Finding{Unknown, b.mapError(ctx, "ask for the lifecycle rules", err).Error()}
 	case e.LifecycleRules != "" && e.Versions.Answer == Unknown:
 		return Finding{Unknown, "one is missing if the bucket keeps versions"}
 	case !found.versions:
@@ -57,15 +57,15 @@ func (e *Examination) lifecycle(ctx context.Context, b *bucket) Finding {
 	return Finding{Answer: Yes}
 }
 
-// coverage says what a bucket's lifecycle rules expire below a prefix.
-type coverage struct {
+// lifecycleCoverage says what a bucket's lifecycle rules expire below a prefix.
+type lifecycleCoverage struct {
 	// versions and markers say that noncurrent versions and delete markers of all objects expire.
 	versions, markers bool
 	// harmful names a rule that expires current objects of the backups.
 	harmful string
 }
 
-func coverageOf(rules []types.LifecycleRule, prefix string) (c coverage) {
+func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage) {
 	for _, rule := range rules {
 		if rule.Status != types.ExpirationStatusEnabled {
 			continue

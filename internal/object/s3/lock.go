@@ -35,8 +35,8 @@ func (b *bucket) tryLock(ctx context.Context, key string) (Finding, error) {
 		return Finding{Answer: Yes}, nil
 	case isDenied(err) && isVersion(aws.ToString(written.VersionId)):
 		return Finding{Unknown, "the store took a lock; s3:GetObjectRetention tells whether it keeps it; no role needs it"}, nil
-	case err != nil && errors.Is(b.failed(ctx, "", err), object.ErrUnavailable) && isVersion(aws.ToString(written.VersionId)):
-		return Finding{Unknown, b.failed(ctx, "read the retention of "+key, err).Error()}, nil
+	case err != nil && errors.Is(b.mapError(ctx, "", err), object.ErrUnavailable) && isVersion(aws.ToString(written.VersionId)):
+		return Finding{Unknown, b.mapError(ctx, "read the retention of "+key, err).Error()}, nil
 	}
 	return Finding{No, "the store takes an object with a lock, and does not lock it"}, nil
 }
@@ -53,15 +53,15 @@ func testLock(ctx context.Context, store object.Store, key string) error {
 	found, err := b.tryLock(ctx, key)
 	switch {
 	case err != nil:
-		return fmt.Errorf("write an object with a lock (objectLock): %w", need("s3:PutObjectRetention", err))
+		return fmt.Errorf("write an object with a lock (objectLock): %w", withHint("s3:PutObjectRetention", err))
 	case found.Answer == No:
 		return fmt.Errorf("objectLock: %s; use a bucket with object lock, or remove objectLock", found.Why)
 	}
 	return nil
 }
 
-// lock finds out whether the bucket can lock objects, and with options.Lock whether these credentials may.
-func (e *Examination) lock(ctx context.Context, b *bucket, key string) Finding {
+// probeObjectLock finds out whether the bucket can lock objects, and with options.Lock whether these credentials may.
+func (e *Examination) probeObjectLock(ctx context.Context, b *bucket, key string) Finding {
 	if b.lock.Mode != "" {
 		if lacks := e.lacks["s3:PutObject"]; lacks != "" {
 			return Finding{Unknown, lacks + " is missing"}
@@ -69,8 +69,8 @@ func (e *Examination) lock(ctx context.Context, b *bucket, key string) Finding {
 		found, err := b.tryLock(ctx, key+"-lock")
 		_ = b.Delete(ctx, key+"-lock") // it leaves the locked version, unseen
 		switch {
-		case e.refused("s3:PutObjectRetention", err):
-			return Finding{Unknown, denial("s3:PutObjectRetention", err)}
+		case e.recordDenial("s3:PutObjectRetention", err):
+			return Finding{Unknown, describeDenial("s3:PutObjectRetention", err)}
 		case err != nil:
 			return Finding{No, err.Error()}
 		}
@@ -87,5 +87,5 @@ func (e *Examination) lock(ctx context.Context, b *bucket, key string) Finding {
 	case isDenied(err):
 		return Finding{Unknown, "s3:GetBucketObjectLockConfiguration tells; no role needs it"}
 	}
-	return Finding{Unknown, b.failed(ctx, "ask for the object lock", err).Error()}
+	return Finding{Unknown, b.mapError(ctx, "ask for the object lock", err).Error()}
 }

@@ -64,8 +64,8 @@ func (l Lock) check() error {
 	return fmt.Errorf("object lock: mode %q is neither governance nor compliance", l.Mode)
 }
 
-// until returns the lock mode and expiry for an object written at now. mode is empty if the object is not locked.
-func (l Lock) until(key string, now time.Time) (mode string, until time.Time) {
+// retention returns the lock mode and expiry for an object written at now. mode is empty if the object is not locked.
+func (l Lock) retention(key string, now time.Time) (mode string, until time.Time) {
 	if l.Mode == "" || l.Of != nil && !l.Of(key) {
 		return "", time.Time{}
 	}
@@ -98,7 +98,7 @@ const (
 // default credential chain may ask its own services); it creates a directory
 // store's directory. Errors name the part of the URL that is wrong.
 func Open(ctx context.Context, rawURL string, options Options) (object.Store, error) {
-	location, err := parse(rawURL)
+	location, err := parseURL(rawURL)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func Open(ctx context.Context, rawURL string, options Options) (object.Store, er
 
 // CheckURL returns the error that Open would return for a wrong URL. It touches nothing.
 func CheckURL(rawURL string) error {
-	_, err := parse(rawURL)
+	_, err := parseURL(rawURL)
 	return err
 }
 
@@ -138,7 +138,7 @@ type location struct {
 	pathStyle bool
 }
 
-func parse(rawURL string) (location, error) {
+func parseURL(rawURL string) (location, error) {
 	u, err := url.Parse(rawURL)
 	if err != nil {
 		// url.Error quotes the URL, which may carry a secret by mistake.

@@ -41,7 +41,7 @@ func must[T any](v T, err error) T {
 }
 
 // Each role does its work with what the manual gives it, and the check names each one that is missing.
-func TestThePermissionsOfTheManualAreEnough(t *testing.T) {
+func TestDocumentedPermissionsSufficeForEachRole(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
@@ -84,9 +84,9 @@ func TestThePermissionsOfTheManualAreEnough(t *testing.T) {
 				_, err = snapshot.Sweep(ctx, snapshot.SweepRequest{Store: store, Codec: codec, Product: "shop", Grace: anyAge})
 			}
 			return err
-		}, func(store object.Store) error { return s3.SelfTestCopies(ctx, store, "selftest/") }},
+		}, func(store object.Store) error { return s3.SelfTestBackups(ctx, store, "selftest/") }},
 		{"restore", s3.Lock{}, func(store object.Store) error {
-			repository := &snapshot.Repository{Product: "shop", Places: []snapshot.NamedStore{{Name: "s3", Store: store}}, Codec: codec}
+			repository := &snapshot.Repository{Product: "shop", Stores: []snapshot.NamedStore{{Name: "s3", Store: store}}, Codec: codec}
 			_, m, err := repository.Find(ctx, "", time.Time{})
 			if err == nil {
 				_, err = snapshot.Verify(ctx, store, codec, m, true)
@@ -97,8 +97,8 @@ func TestThePermissionsOfTheManualAreEnough(t *testing.T) {
 			if err := store.Delete(ctx, snapshot.ManifestKey("shop", copied.ID)); err != nil {
 				return err
 			}
-			repository := &snapshot.Repository{Product: "shop", Places: []snapshot.NamedStore{{Name: "s3", Store: store}}, Codec: codec}
-			back, err := repository.Undelete(ctx, repository.Places[0])
+			repository := &snapshot.Repository{Product: "shop", Stores: []snapshot.NamedStore{{Name: "s3", Store: store}}, Codec: codec}
+			back, err := repository.Undelete(ctx, repository.Stores[0])
 			assert.Equal(t, []string{copied.ID}, back.Snapshots)
 			return err
 		}, nil},
@@ -127,7 +127,7 @@ func TestThePermissionsOfTheManualAreEnough(t *testing.T) {
 	}
 }
 
-func TestTheKeysOfOneProductOpenNoOther(t *testing.T) {
+func TestProductCredentialsCannotAccessOtherProducts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
@@ -155,7 +155,7 @@ func TestTheKeysOfOneProductOpenNoOther(t *testing.T) {
 	assert.NoError(t, err)
 	_, err = snapshot.Sweep(ctx, snapshot.SweepRequest{Store: store, Codec: codec, Product: "shop", Grace: anyAge})
 	assert.NoError(t, err)
-	assert.NoError(t, s3.SelfTestCopies(ctx, store, s3.DumpSelfTests+"db4/"))
+	assert.NoError(t, s3.SelfTestBackups(ctx, store, s3.DumpSelfTests+"db4/"))
 	_, err = store.Get(ctx, publish.ProductKey("shop"))
 	assert.NoError(t, err)
 	examined := s3.Examine(ctx, url, options)

@@ -29,22 +29,22 @@ const (
 	publishedProducts = "products/*"
 )
 
-// Roles lists all roles in the order of the manual. TestThePermissionsOfTheManualAreEnough checks that each works with only these
+// Roles lists all roles in the order of the manual. TestDocumentedPermissionsSufficeForEachRole checks that each works with only these
 // permissions.
 var Roles = []Role{
-	{"watcher", "watcher", slices.Concat(on("*", "GetObject", "PutObject"), on("selftest/*", "DeleteObject"), on("", "ListBucket"))},
-	{"follower", "web server", append(on(publishedConfig, "GetObject"), on(publishedProducts, "GetObject")...)},
-	{"dump", "dump service", slices.Concat(on("*", "GetObject", "PutObject", "DeleteObject", "AbortMultipartUpload"),
-		[]Permission{{Action: "s3:PutObjectRetention", Below: "*", Locks: true}}, on("", "ListBucket", "ListBucketMultipartUploads"))},
-	{"restore", "a person who restores", restores},
-	{"undelete", "a person who brings back deleted backups", slices.Concat(restores,
-		on("*", "PutObject", "DeleteObject", "DeleteObjectVersion", "GetObjectVersion"), on("", "ListBucketVersions"))},
+	{"watcher", "watcher", slices.Concat(allow("*", "GetObject", "PutObject"), allow("selftest/*", "DeleteObject"), allow("", "ListBucket"))},
+	{"follower", "web server", append(allow(publishedConfig, "GetObject"), allow(publishedProducts, "GetObject")...)},
+	{"dump", "dump service", slices.Concat(allow("*", "GetObject", "PutObject", "DeleteObject", "AbortMultipartUpload"),
+		[]Permission{{Action: "s3:PutObjectRetention", Below: "*", Locks: true}}, allow("", "ListBucket", "ListBucketMultipartUploads"))},
+	{"restore", "a person who restores", restoreNeeds},
+	{"undelete", "a person who brings back deleted backups", slices.Concat(restoreNeeds,
+		allow("*", "PutObject", "DeleteObject", "DeleteObjectVersion", "GetObjectVersion"), allow("", "ListBucketVersions"))},
 }
 
-var restores = append(on("*", "GetObject"), on("", "ListBucket")...)
+var restoreNeeds = append(allow("*", "GetObject"), allow("", "ListBucket")...)
 
-// on returns a Permission for each S3 action on the objects at below, or on the bucket if below is empty.
-func on(below string, actions ...string) []Permission {
+// allow returns a Permission for each S3 action on the objects at below, or on the bucket if below is empty.
+func allow(below string, actions ...string) []Permission {
 	var out []Permission
 	for _, action := range actions {
 		out = append(out, Permission{Action: "s3:" + action, Below: below})
@@ -81,15 +81,15 @@ func (r Role) ForProduct(backups, config string) (Role, error) {
 			needs = append(needs, p)
 		}
 	}
-	r.Needs = append(needs, on(config, "GetObject")...)
+	r.Needs = append(needs, allow(config, "GetObject")...)
 	return r, nil
 }
 
 // DumpSelfTests is the prefix below which dump services test a store.
 const DumpSelfTests = "selftest/dump-"
 
-// statement is a statement of an IAM policy (IAM user guide, "IAM JSON policy element reference").
-type statement struct {
+// policyStatement is a statement of an IAM policy (IAM user guide, "IAM JSON policy element reference").
+type policyStatement struct {
 	Effect   string
 	Action   []string
 	Resource string
@@ -97,14 +97,14 @@ type statement struct {
 
 // Policy is the least IAM policy for a role at the store that the URL names. locks says that the store has objectLock.
 func Policy(role Role, rawURL string, locks bool) (string, error) {
-	l, err := parse(rawURL)
+	l, err := parseURL(rawURL)
 	if err != nil {
 		return "", err
 	}
 	if l.bucket == "" {
 		return "", fmt.Errorf("%s is a directory: its policy is the permissions of its files", rawURL)
 	}
-	var all []statement
+	var all []policyStatement
 	for _, p := range role.Needs {
 		if p.Locks && !locks {
 			continue
@@ -113,10 +113,10 @@ func Policy(role Role, rawURL string, locks bool) (string, error) {
 		if p.Below != "" {
 			resource += "/" + l.prefix + p.Below
 		}
-		at := slices.IndexFunc(all, func(s statement) bool { return s.Resource == resource })
+		at := slices.IndexFunc(all, func(s policyStatement) bool { return s.Resource == resource })
 		if at < 0 {
 			at = len(all)
-			all = append(all, statement{Effect: "Allow", Resource: resource})
+			all = append(all, policyStatement{Effect: "Allow", Resource: resource})
 		}
 		all[at].Action = append(all[at].Action, p.Action)
 	}

@@ -17,8 +17,8 @@ import (
 
 var update = flag.Bool("update", false, "write the manual's permissions anew")
 
-// TestPermissionsAreThoseOfTheManual compares docs/object-stores.md with the roles.
-func TestPermissionsAreThoseOfTheManual(t *testing.T) {
+// TestRolePermissionsMatchTheManual compares docs/object-stores.md with the roles.
+func TestRolePermissionsMatchTheManual(t *testing.T) {
 	const page = "../../../docs/object-stores.md"
 	var b strings.Builder
 	b.WriteString("<!-- permissions -->\n| role | in commands | on `arn:aws:s3:::BUCKET/PREFIX/*` | on `arn:aws:s3:::BUCKET` |\n" +
@@ -67,14 +67,14 @@ func TestPolicyNamesActionsAndResources(t *testing.T) {
 		{"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": "arn:aws:s3:::example-failoverd"}]}`, policy)
 }
 
-func TestWebServersReadThePublishedConfig(t *testing.T) {
+func TestWebServerRoleMayReadPublishedConfig(t *testing.T) {
 	follower, err := s3.FindRole("follower")
 	require.NoError(t, err)
 	assert.Equal(t, []s3.Permission{{Action: "s3:GetObject", Below: publish.HeadKey},
 		{Action: "s3:GetObject", Below: publish.ProductsPrefix + "*"}}, follower.Needs)
 }
 
-func TestAPolicyNeedsABucket(t *testing.T) {
+func TestPolicyRequiresBucketURL(t *testing.T) {
 	_, err := s3.Policy(s3.Roles[0], "file:///srv", false)
 	require.ErrorContains(t, err, "is a directory")
 	_, err = s3.FindRole("web")

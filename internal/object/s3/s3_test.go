@@ -57,16 +57,16 @@ func openDir(t *testing.T, path string) object.Store {
 	return store
 }
 
-func TestBucketConforms(t *testing.T) {
+func TestBucketPassesConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return serve(t, keys, nil) }, objecttest.LargeIfAbsent)
 }
 
-func TestDirConforms(t *testing.T) {
+func TestDirStorePassesConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return openDir(t, t.TempDir()) })
 }
 
 // Several processes, not only goroutines, must not lose an update.
-func TestDirIsSafeAmongProcesses(t *testing.T) {
+func TestDirStoreIsSafeForConcurrentProcesses(t *testing.T) {
 	const processes, each = 3, 20
 	if path := os.Getenv("FAILOVERD_TEST_COUNTER"); path != "" {
 		store := openDir(t, path)
@@ -82,7 +82,7 @@ func TestDirIsSafeAmongProcesses(t *testing.T) {
 	var wg sync.WaitGroup
 	for range processes {
 		wg.Go(func() {
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestDirIsSafeAmongProcesses$")
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestDirStoreIsSafeForConcurrentProcesses$")
 			cmd.Env = append(os.Environ(), "FAILOVERD_TEST_COUNTER="+path)
 			out, err := cmd.CombinedOutput()
 			assert.NoError(t, err, "%s", out)
@@ -125,7 +125,7 @@ func answer(status int, code string) func(http.Handler) http.Handler {
 	}
 }
 
-func TestAnswersBecomeSentinels(t *testing.T) {
+func TestS3ResponsesMapToSentinelErrors(t *testing.T) {
 	options := keys
 	options.Attempts = 1
 	for name, c := range map[string]struct {
@@ -159,7 +159,7 @@ func TestAnswersBecomeSentinels(t *testing.T) {
 }
 
 // What stands before a store that starts says 404 too. That nothing is there, only S3 can say.
-func TestOnlyS3SaysThatThereIsNoObject(t *testing.T) {
+func TestHTTP404WithoutS3CodeDoesNotMeanNotFound(t *testing.T) {
 	options := keys
 	options.Attempts = 1
 	for _, body := range []string{"", "404 page not found\n", "<html><body><h1>Not Found</h1></body></html>",
@@ -181,7 +181,7 @@ func TestOnlyS3SaysThatThereIsNoObject(t *testing.T) {
 }
 
 // The log has a line when the answer changes, and each request has a number.
-func TestTheSameAnswerReadsTheSame(t *testing.T) {
+func TestRepeatedS3ErrorHasIdenticalText(t *testing.T) {
 	var asked atomic.Int32
 	store := serve(t, keys, func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -207,7 +207,7 @@ func assertSentinel(t *testing.T, want, err error) {
 	}
 }
 
-func TestRetriesAreBounded(t *testing.T) {
+func TestBucketLimitsRetries(t *testing.T) {
 	var asked atomic.Int32
 	store := serve(t, keys, func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -220,7 +220,7 @@ func TestRetriesAreBounded(t *testing.T) {
 	assert.EqualValues(t, 3, asked.Load())
 }
 
-func TestOneFailureIsRetried(t *testing.T) {
+func TestBucketRetriesAfterOneFailure(t *testing.T) {
 	var asked atomic.Int32
 	store := serve(t, keys, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -235,7 +235,7 @@ func TestOneFailureIsRetried(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestNoAnswerIsUnavailable(t *testing.T) {
+func TestBucketReturnsErrUnavailableWithoutResponse(t *testing.T) {
 	hang := make(chan struct{})
 	defer close(hang)
 	options := keys
@@ -264,7 +264,7 @@ func TestNoAnswerIsUnavailable(t *testing.T) {
 	assert.EqualError(t, err, "get key: object store unavailable: "+server.Listener.Addr().String()+": connection refused")
 }
 
-func TestMissingCredentialsAreNamed(t *testing.T) {
+func TestBucketReportsMissingCredentials(t *testing.T) {
 	for _, name := range []string{"ACCESS_KEY_ID", "ACCESS_KEY", "PROFILE", "DEFAULT_PROFILE", "WEB_IDENTITY_TOKEN_FILE",
 		"CONTAINER_CREDENTIALS_RELATIVE_URI", "CONTAINER_CREDENTIALS_FULL_URI"} {
 		t.Setenv("AWS_"+name, "")
@@ -308,7 +308,7 @@ func TestOptionsHideCredentials(t *testing.T) {
 func isConflict(err error) bool { return errors.Is(err, object.ErrConflict) }
 
 // A snapshot of hours is not lost because the store was away for a minute.
-func TestAnUploadOutlivesAStoreThatIsAway(t *testing.T) {
+func TestUploadSurvivesStoreOutage(t *testing.T) {
 	options := keys
 	options.Attempts = 1
 	var asked, parts, completed atomic.Int32
@@ -341,7 +341,7 @@ func TestAnUploadOutlivesAStoreThatIsAway(t *testing.T) {
 	assert.EqualValues(t, 2, completed.Load())
 }
 
-func TestAnUploadThatLostAPartIsNotCommitted(t *testing.T) {
+func TestUploadWithLostPartIsNotCommitted(t *testing.T) {
 	options := keys
 	options.Attempts, options.Persist = 1, -1
 	store := serve(t, options, func(next http.Handler) http.Handler {
@@ -364,7 +364,7 @@ func TestAnUploadThatLostAPartIsNotCommitted(t *testing.T) {
 }
 
 // The connection breaks in the midst of a body, which the SDK leaves to its caller.
-func TestABodyThatBreaksOffIsReadAgain(t *testing.T) {
+func TestBucketRetriesTruncatedResponseBody(t *testing.T) {
 	var asked atomic.Int32
 	store := serve(t, keys, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -384,7 +384,7 @@ func TestABodyThatBreaksOffIsReadAgain(t *testing.T) {
 	assert.EqualValues(t, 2, asked.Load())
 }
 
-func TestAnUploadThatTheStoreOnlyClaimsToHaveFails(t *testing.T) {
+func TestUploadFailsIfObjectIsMissingAfterCompletion(t *testing.T) {
 	store := serve(t, keys, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPost && r.URL.Query().Has("uploadId") {

@@ -9,8 +9,8 @@ import (
 // SameStore reports whether two URLs name the same objects. Spelling, region and pathStyle do not count. The endpoint does: another
 // service may have a bucket of the same name.
 func SameStore(a, b string) bool {
-	first, errA := parse(a)
-	second, errB := parse(b)
+	first, errA := parseURL(a)
+	second, errB := parseURL(b)
 	return a == b || errA == nil && errB == nil && first.canonical() == second.canonical()
 }
 

@@ -18,8 +18,8 @@ import (
 // reason to refuse to start; object.ErrUnavailable is not.
 var ErrUnsafe = errors.New("object store is not safe to publish to")
 
-// racers is how many writers the self test lets race for one object.
-const racers = 4
+// raceWriters is how many writers the self test lets race for one object.
+const raceWriters = 4
 
 // SelfTest tries what publishing asks of a store under keys that start with
 // prefix (empty or ending in a slash), and removes what it wrote. The error
@@ -29,8 +29,8 @@ func SelfTest(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete)
 }
 
-// SelfTestCopies is SelfTest plus what backups need: multipart uploads, and Object Lock if it is configured.
-func SelfTestCopies(ctx context.Context, store object.Store, prefix string) error {
+// SelfTestBackups is SelfTest plus what backups need: multipart uploads, and Object Lock if it is configured.
+func SelfTestBackups(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testAbort, testParts, testLock)
 }
 
@@ -51,12 +51,12 @@ func selfTest(ctx context.Context, store object.Store, prefix string, steps ...f
 	return nil
 }
 
-// need adds advice to a store's error: the missing permission after AccessDenied, or that the store is unsupported after HTTP
+// withHint adds advice to a store's error: the missing permission after AccessDenied, or that the store is unsupported after HTTP
 // 501.
-func need(permission string, err error) error {
+func withHint(permission string, err error) error {
 	switch {
 	case hasCode(err, "AccessDenied"):
-		return fmt.Errorf("%w; the permission %s is missing", err, lacking(permission, err))
+		return fmt.Errorf("%w; the permission %s is missing", err, missingPermission(permission, err))
 	case hasStatus(err, http.StatusNotImplemented):
 		return fmt.Errorf("%w; this store cannot be used: see docs/object-stores.md", err)
 	}
@@ -71,15 +71,15 @@ func testMissing(ctx context.Context, store object.Store, key string) error {
 	case errors.Is(err, object.ErrNotFound):
 		return nil
 	case err == nil:
-		return unsafe("an object that was never written is there", "nothing that it says can be relied on")
+		return unsafeStoreError("an object that was never written is there", "nothing that it says can be relied on")
 	}
-	return fmt.Errorf("read an object that is not there: %w", need("s3:ListBucket", err))
+	return fmt.Errorf("read an object that is not there: %w", withHint("s3:ListBucket", err))
 }
 
 func testList(ctx context.Context, store object.Store, key string) error {
 	entries, err := store.List(ctx, key)
 	if err != nil {
-		return need("s3:ListBucket", err)
+		return withHint("s3:ListBucket", err)
 	}
 	if len(entries) != 1 || entries[0].Key != key {
 		return fmt.Errorf("the store does not list %s, which was just written", key)
@@ -88,7 +88,7 @@ func testList(ctx context.Context, store object.Store, key string) error {
 }
 
 func testDelete(ctx context.Context, store object.Store, key string) error {
-	return need("s3:DeleteObject", store.Delete(ctx, key))
+	return withHint("s3:DeleteObject", store.Delete(ctx, key))
 }
 
 const partsSuffix = "-parts"
@@ -97,15 +97,15 @@ const partsSuffix = "-parts"
 func testAbort(ctx context.Context, store object.Store, key string) error {
 	u, err := store.Upload(ctx, key+partsSuffix)
 	if err != nil {
-		return need("s3:PutObject", err)
+		return withHint("s3:PutObject", err)
 	}
 	if err := u.Write(ctx, make([]byte, partBytes+1)); err != nil {
-		return errors.Join(need("s3:PutObject", err), u.Abort(ctx))
+		return errors.Join(withHint("s3:PutObject", err), u.Abort(ctx))
 	}
 	if _, err := store.Unfinished(ctx, key+partsSuffix); err != nil {
-		return errors.Join(need("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
+		return errors.Join(withHint("s3:ListBucketMultipartUploads", err), u.Abort(ctx))
 	}
-	return need("s3:AbortMultipartUpload", u.Abort(ctx))
+	return withHint("s3:AbortMultipartUpload", u.Abort(ctx))
 }
 
 // testParts uploads just more than fits in one part, and reads back where the parts meet.
@@ -115,13 +115,13 @@ func testParts(ctx context.Context, store object.Store, key string) error {
 	key += partsSuffix
 	u, err := store.Upload(ctx, key)
 	if err != nil {
-		return need("s3:PutObject", err)
+		return withHint("s3:PutObject", err)
 	}
 	if err = u.Write(ctx, append(make([]byte, at, at+len(seam)), seam...)); err == nil {
 		err = u.Commit(ctx, object.IfAbsent)
 	}
 	if err != nil {
-		return errors.Join(need("s3:PutObject", err), u.Abort(ctx))
+		return errors.Join(withHint("s3:PutObject", err), u.Abort(ctx))
 	}
 	return testRange(ctx, store, key, int64(at), seam)
 }
@@ -130,7 +130,7 @@ func testParts(ctx context.Context, store object.Store, key string) error {
 func testRange(ctx context.Context, store object.Store, key string, offset int64, want string) error {
 	got, err := store.GetRange(ctx, key, offset, int64(len(want)))
 	if err != nil {
-		return need("s3:GetObject", err)
+		return withHint("s3:GetObject", err)
 	}
 	if string(got) != want {
 		return fmt.Errorf("bytes %d to %d of %s are not those that were written", offset, offset+int64(len(want)), key)
@@ -145,11 +145,11 @@ func testCreate(ctx context.Context, store object.Store, key string) error {
 		// A conflict can be the echo of our own write whose reply was lost.
 		o, readErr := store.Get(ctx, key)
 		if !errors.Is(err, object.ErrConflict) || readErr != nil || string(o.Body) != string(first) {
-			return fmt.Errorf("create an object (If-None-Match: *): %w", need("s3:PutObject", err))
+			return fmt.Errorf("create an object (If-None-Match: *): %w", withHint("s3:PutObject", err))
 		}
 	}
 	_, err := store.Put(ctx, key, []byte("second"), object.IfAbsent)
-	return mustConflict(err, "a create (If-None-Match: *) overwrote an existing object",
+	return expectConflict(err, "a create (If-None-Match: *) overwrote an existing object",
 		"two watchers could each publish a first config, and history could be rewritten")
 }
 
@@ -157,13 +157,13 @@ func testCreate(ctx context.Context, store object.Store, key string) error {
 func testReplace(ctx context.Context, store object.Store, key string) error {
 	o, err := store.Get(ctx, key)
 	if err != nil {
-		return fmt.Errorf("read an object just written: %w", need("s3:GetObject", err))
+		return fmt.Errorf("read an object just written: %w", withHint("s3:GetObject", err))
 	}
 	if o.ETag == "" {
-		return unsafe("an object has no ETag", "a write could not name the version it replaces")
+		return unsafeStoreError("an object has no ETag", "a write could not name the version it replaces")
 	}
 	if _, err = store.Put(ctx, key, []byte("third"), object.IfMatch(o.ETag)); err != nil && !errors.Is(err, object.ErrConflict) {
-		return fmt.Errorf("replace an object (If-Match): %w", need("s3:PutObject", err))
+		return fmt.Errorf("replace an object (If-Match): %w", withHint("s3:PutObject", err))
 	}
 	after, readErr := store.Get(ctx, key)
 	if readErr != nil {
@@ -171,12 +171,12 @@ func testReplace(ctx context.Context, store object.Store, key string) error {
 	}
 	if string(after.Body) != "third" {
 		if err != nil {
-			return unsafe("a replace (If-Match) with the present ETag was refused", "no config could ever be published")
+			return unsafeStoreError("a replace (If-Match) with the present ETag was refused", "no config could ever be published")
 		}
-		return unsafe("a read after a write returned older content", "a leader could miss a newer leader's config")
+		return unsafeStoreError("a read after a write returned older content", "a leader could miss a newer leader's config")
 	}
 	_, err = store.Put(ctx, key, []byte("fourth"), object.IfMatch(o.ETag))
-	return mustConflict(err, "a replace (If-Match) with an old ETag overwrote newer content",
+	return expectConflict(err, "a replace (If-Match) with an old ETag overwrote newer content",
 		"a leader that lost its office could send clients back to the old master")
 }
 
@@ -186,9 +186,9 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 	if err != nil {
 		return fmt.Errorf("read before the race: %w", err)
 	}
-	errs := make([]error, racers)
+	errs := make([]error, raceWriters)
 	var wg sync.WaitGroup
-	for i := range racers {
+	for i := range raceWriters {
 		wg.Go(func() {
 			_, errs[i] = store.Put(ctx, key, fmt.Appendf(nil, "racer %d", i), object.IfMatch(o.ETag))
 		})
@@ -204,16 +204,16 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 		}
 	}
 	if won > 1 {
-		return unsafe(fmt.Sprintf("%d of %d concurrent replaces of one version succeeded", won, racers),
+		return unsafeStoreError(fmt.Sprintf("%d of %d concurrent replaces of one version succeeded", won, raceWriters),
 			"one of two leaders' configs would be lost unnoticed")
 	}
 	return nil
 }
 
-// mustConflict returns nil if err is object.ErrConflict, and ErrUnsafe with the fault and its risk if the write succeeded.
-func mustConflict(err error, wrong, risk string) error {
+// expectConflict returns nil if err is object.ErrConflict, and ErrUnsafe with the fault and its risk if the write succeeded.
+func expectConflict(err error, wrong, risk string) error {
 	if err == nil {
-		return unsafe(wrong, risk)
+		return unsafeStoreError(wrong, risk)
 	}
 	if !errors.Is(err, object.ErrConflict) {
 		return fmt.Errorf("a write that must be refused: %w", err)
@@ -221,7 +221,7 @@ func mustConflict(err error, wrong, risk string) error {
 	return nil
 }
 
-func unsafe(wrong, risk string) error {
+func unsafeStoreError(wrong, risk string) error {
 	return fmt.Errorf("%w: %s; %s", ErrUnsafe, wrong, strings.TrimSpace(risk))
 }
 

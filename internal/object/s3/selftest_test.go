@@ -20,7 +20,7 @@ func TestSelfTestPassesAndCleansUp(t *testing.T) {
 		"memory": objecttest.NewMemory(), "directory": openDir(t, t.TempDir()), "bucket": serve(t, keys, nil),
 	} {
 		require.NoError(t, s3.SelfTest(t.Context(), store, "global/"), name)
-		require.NoError(t, s3.SelfTestCopies(t.Context(), store, "global/"), name)
+		require.NoError(t, s3.SelfTestBackups(t.Context(), store, "global/"), name)
 		entries, err := store.List(t.Context(), "")
 		require.NoError(t, err)
 		assert.Empty(t, entries, name)
@@ -40,7 +40,7 @@ func (c careless) Put(ctx context.Context, key string, body []byte, cond object.
 	return c.Memory.Put(ctx, key, body, cond)
 }
 
-func TestSelfTestNamesWhatIsWrong(t *testing.T) {
+func TestSelfTestDescribesEachStoreFault(t *testing.T) {
 	for want, forget := range map[string]func(object.Condition) bool{
 		"a create (If-None-Match: *) overwrote an existing object":          object.Condition.Absent,
 		"a replace (If-Match) with an old ETag overwrote newer content":     matches,
@@ -84,7 +84,7 @@ func (r racy) Put(ctx context.Context, key string, body []byte, cond object.Cond
 	return r.Memory.Put(ctx, key, body, object.Always)
 }
 
-func TestSelfTestFindsTheRace(t *testing.T) {
+func TestSelfTestDetectsNonAtomicConditionalWrites(t *testing.T) {
 	const racers = 4
 	r := racy{objecttest.NewMemory(), &sync.WaitGroup{}}
 	r.checked.Add(racers)
@@ -93,7 +93,7 @@ func TestSelfTestFindsTheRace(t *testing.T) {
 	assert.ErrorContains(t, err, "concurrent replaces of one version succeeded")
 }
 
-func TestSelfTestTellsAwayFromUnsafe(t *testing.T) {
+func TestSelfTestDistinguishesUnavailableFromUnsafe(t *testing.T) {
 	store := objecttest.NewMemory()
 	store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
 		return objecttest.Fault{Err: object.ErrUnavailable}
@@ -132,13 +132,13 @@ func TestSelfTestNamesTheMissingPermission(t *testing.T) {
 		"s3:AbortMultipartUpload":       has(http.MethodDelete, "uploadId"),
 	} {
 		store := serve(t, keys, refusing(http.StatusForbidden, "AccessDenied", about))
-		err := s3.SelfTestCopies(t.Context(), store, "")
+		err := s3.SelfTestBackups(t.Context(), store, "")
 		assert.ErrorContains(t, err, "the permission "+strings.TrimSpace(permission)+" is missing")
 	}
 }
 
 // Backblaze B2 answers 501 to a condition.
-func TestSelfTestFindsAStoreWithoutConditions(t *testing.T) {
+func TestSelfTestDetectsMissingConditionalWrites(t *testing.T) {
 	store := serve(t, keys, refusing(http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool {
 		return r.Header.Get("If-None-Match") != "" || r.Header.Get("If-Match") != ""
 	}))

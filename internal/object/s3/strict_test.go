@@ -42,7 +42,7 @@ func strict(t *testing.T, locks bool) (open func(options s3.Options) object.Stor
 }
 
 // Written objects stay, whatever permission the deleting account has.
-func TestLockedObjectsOutliveTheirDeletion(t *testing.T) {
+func TestLockedObjectsSurviveDelete(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs versitygw")
 	}
@@ -91,7 +91,7 @@ func TestLockedObjectsOutliveTheirDeletion(t *testing.T) {
 		_, err = store.Get(t.Context(), key)
 		require.ErrorIs(t, err, object.ErrNotFound)
 	}
-	require.NoError(t, s3.SelfTestCopies(t.Context(), store, "selftest/"))
+	require.NoError(t, s3.SelfTestBackups(t.Context(), store, "selftest/"))
 
 	e := s3.Examine(t.Context(), service.URL(""), s3.Options{AccessKeyID: service.AccessKey, SecretAccessKey: service.SecretKey})
 	require.NoError(t, e.Unusable)
@@ -103,7 +103,7 @@ func TestLockedObjectsOutliveTheirDeletion(t *testing.T) {
 	assert.Empty(t, versions.DeleteMarkers)
 }
 
-func TestALockThatCannotBeIsRefused(t *testing.T) {
+func TestOpenRefusesInvalidObjectLock(t *testing.T) {
 	for want, lock := range map[string]s3.Lock{"neither governance": {Mode: "strict", Days: 1}, "want 1 or more": {Mode: "compliance"}} {
 		_, err := s3.Open(t.Context(), "s3://bucket", s3.Options{Lock: lock})
 		require.ErrorContains(t, err, want)
@@ -112,10 +112,10 @@ func TestALockThatCannotBeIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "no object lock")
 }
 
-func TestBucketOfAStrictServiceConforms(t *testing.T) {
+func TestBucketPassesConformanceSuiteOnStrictS3Service(t *testing.T) {
 	open := strict(t, false)
-	require.NoError(t, s3.SelfTestCopies(t.Context(), open(s3.Options{}), ""))
-	err := s3.SelfTestCopies(t.Context(),
+	require.NoError(t, s3.SelfTestBackups(t.Context(), open(s3.Options{}), ""))
+	err := s3.SelfTestBackups(t.Context(),
 		open(s3.Options{Lock: s3.Lock{Mode: "governance", Days: 1, Of: func(string) bool { return false }}}), "")
 	require.ErrorContains(t, err, "objectLock", "the bucket has none")
 	objecttest.Conform(t, func(*testing.T) object.Store { return open(s3.Options{}) })

@@ -44,8 +44,8 @@ func (c claims) verified(name string) (yes, said bool) {
 	return value == true || value == "true", said
 }
 
-// name returns the user's name for the history, or else subject. It skips an unverified address, which may be somebody else's.
-func (c claims) name(subject string) string {
+// displayName returns the user's name for the history, or else subject. It skips an unverified address, which may be somebody else's.
+func (c claims) displayName(subject string) string {
 	for _, claim := range []string{"email", "preferred_username", "name"} {
 		verified, said := c.verified(claim)
 		if text, _ := c[claim].(string); text != "" && (verified || !said) {
@@ -55,18 +55,18 @@ func (c claims) name(subject string) string {
 	return subject
 }
 
-// notAllowed explains to an authenticated user why access is denied. found is only for the log.
-type notAllowed struct{ name, why, found string }
+// accessDeniedError explains to an authenticated user why access is denied. found is only for the log.
+type accessDeniedError struct{ name, why, found string }
 
-func (n notAllowed) message() string { return n.name + " may not use this panel: " + n.why }
+func (n accessDeniedError) message() string { return n.name + " may not use this panel: " + n.why }
 
-func (n notAllowed) Error() string { return n.message() + " " + n.found }
+func (n accessDeniedError) Error() string { return n.message() + " " + n.found }
 
-// sessionOf returns a session with the role of the first grant that matches the user's claims, or an error if none matches.
-func (p *Provider) sessionOf(subject string, c claims, now time.Time) (journal.Session, error) {
-	name, values := c.name(subject), c.values(p.Claim)
+// newSession returns a session with the role of the first grant that matches the user's claims, or an error if none matches.
+func (p *Provider) newSession(subject string, c claims, now time.Time) (journal.Session, error) {
+	name, values := c.displayName(subject), c.values(p.Claim)
 	verified, said := c.verified(p.Claim)
-	refusal := notAllowed{name: name, found: fmt.Sprintf("The claims are %q; %s is %q.", slices.Sorted(maps.Keys(c)), p.Claim,
+	refusal := accessDeniedError{name: name, found: fmt.Sprintf("The claims are %q; %s is %q.", slices.Sorted(maps.Keys(c)), p.Claim,
 		values[:min(len(values), 50)])}
 	switch {
 	case len(values) == 0 && len(c.values("_claim_names."+p.Claim)) > 0:

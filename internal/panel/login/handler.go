@@ -47,7 +47,7 @@ type Options struct {
 type handler struct {
 	Options
 	next   http.Handler
-	failed failures
+	failed loginLimiter
 }
 
 // New returns a handler that lets people use next after they logged in. PersonOf(request.Context()) names the person.
@@ -61,20 +61,20 @@ func New(next http.Handler, o Options) http.Handler {
 	}
 	h := &handler{Options: o, next: next}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /login", h.page)
-	mux.HandleFunc("POST /login", h.enter)
-	mux.HandleFunc("POST /logout", h.leave)
+	mux.HandleFunc("GET /login", h.serveLoginPage)
+	mux.HandleFunc("POST /login", h.redeemLink)
+	mux.HandleFunc("POST /logout", h.logout)
 	if o.Provider != nil {
-		mux.HandleFunc("GET "+providerPath, h.send)
-		mux.HandleFunc("GET "+returnPath, h.welcome)
+		mux.HandleFunc("GET "+providerPath, h.startOIDCLogin)
+		mux.HandleFunc("GET "+returnPath, h.handleOIDCCallback)
 	}
 	mux.Handle(StaticPath, next)
-	mux.HandleFunc("/", h.ask)
-	return guarded(mux)
+	mux.HandleFunc("/", h.requireLogin)
+	return withSecurityHeaders(mux)
 }
 
-// guarded adds the security headers to each response. Their content security policy allows only same-origin resources.
-func guarded(next http.Handler) http.Handler {
+// withSecurityHeaders adds the security headers to each response. Their content security policy allows only same-origin resources.
+func withSecurityHeaders(next http.Handler) http.Handler {
 	policy := strings.Join([]string{"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
 		"font-src 'self'", "manifest-src 'self'", "form-action 'self'", "base-uri 'none'", "frame-ancestors 'none'"}, "; ")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -90,48 +90,49 @@ func guarded(next http.Handler) http.Handler {
 	})
 }
 
-// ask passes an authenticated request on to the panel, and answers any other with the login page or a redirect to it.
-func (h *handler) ask(w http.ResponseWriter, r *http.Request) {
-	person, known := h.recognize(r)
+// requireLogin passes an authenticated request on to the panel, and answers any other with the login page or a redirect to it.
+func (h *handler) requireLogin(w http.ResponseWriter, r *http.Request) {
+	person, known := h.authenticate(r)
 	if known {
-		ctx, done := context.WithCancel(With(api.WithIssuer(r.Context(), person.IssuedBy), person))
+		ctx, done := context.WithCancel(WithPerson(api.WithIssuer(r.Context(), person.IssuedBy), person))
 		defer done()
-		go h.endWith(ctx, done, r)
+		go h.cancelOnSessionEnd(ctx, done, r)
 		h.next.ServeHTTP(w, r.WithContext(ctx))
 		return
 	}
 	switch {
 	case r.Header.Get("HX-Request") != "": // the page is open and its session has ended
 		page, _ := url.Parse(r.Header.Get("HX-Current-URL")) // without one, the login leads to the first page
-		w.Header().Set("HX-Redirect", loginFor(page))
+		w.Header().Set("HX-Redirect", loginURL(page))
 		http.Error(w, "The session has expired.", http.StatusUnauthorized)
 	case r.Method == http.MethodGet:
-		http.Redirect(w, r, loginFor(r.URL), http.StatusSeeOther)
+		http.Redirect(w, r, loginURL(r.URL), http.StatusSeeOther)
 	case r.Method == http.MethodHead:
-		http.Redirect(w, r, loginFor(nil), http.StatusSeeOther)
+		http.Redirect(w, r, loginURL(nil), http.StatusSeeOther)
 	default:
 		h.Logger.Warn("panel request refused", "why", "no session", "method", r.Method, "path", r.URL.Path, "from", r.RemoteAddr)
-		h.show(w, http.StatusUnauthorized, content{Problem: "The session has expired, and nothing was changed.", Kept: keep(w, r)})
+		h.renderLoginPage(w, http.StatusUnauthorized,
+			loginPageData{Problem: "The session has expired, and nothing was changed.", Kept: saveForm(w, r)})
 	}
 }
 
-// loginFor returns the URL of the login page that redirects back to page afterwards. page may be nil.
-func loginFor(page *url.URL) string {
+// loginURL returns the URL of the login page that redirects back to page afterwards. page may be nil.
+func loginURL(page *url.URL) string {
 	if page == nil || page.Path == "" || page.Path == "/" {
 		return "/login"
 	}
 	return "/login?next=" + url.QueryEscape(page.RequestURI())
 }
 
-// lookAgain is how often a long-running request checks that its session still exists.
-const lookAgain = time.Second
+// sessionCheckEvery is how often a long-running request checks that its session still exists.
+const sessionCheckEvery = time.Second
 
-// endWith cancels a request when its session ends, because a page's event stream stays open for hours.
-func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.Request) {
-	for again := time.NewTicker(lookAgain); ; {
+// cancelOnSessionEnd cancels a request when its session ends, because a page's event stream stays open for hours.
+func (h *handler) cancelOnSessionEnd(ctx context.Context, end context.CancelFunc, r *http.Request) {
+	for again := time.NewTicker(sessionCheckEvery); ; {
 		select {
 		case <-again.C:
-			if _, known := h.recognize(r); !known {
+			if _, known := h.authenticate(r); !known {
 				end()
 			}
 		case <-ctx.Done():
@@ -141,8 +142,8 @@ func (h *handler) endWith(ctx context.Context, end context.CancelFunc, r *http.R
 	}
 }
 
-// recognize returns the user that the request's client certificate or session cookie identifies.
-func (h *handler) recognize(r *http.Request) (Person, bool) {
+// authenticate returns the user that the request's client certificate or session cookie identifies.
+func (h *handler) authenticate(r *http.Request) (Person, bool) {
 	switch who := pki.Identify(r.TLS); who.Role { // the watcher's API has refused a revoked certificate before
 	case pki.RoleOperator, pki.RoleWatcher:
 		return Person{Name: who.Name, Role: journal.Admin, Products: who.Products, Way: "certificate"}, true
@@ -183,53 +184,54 @@ func setCookie(w http.ResponseWriter, r *http.Request, value string, until time.
 	http.SetCookie(w, cookie)
 }
 
-// enter logs a user in with a one-time link. It needs a POST, because link previews in chat programs would use up a GET.
-func (h *handler) enter(w http.ResponseWriter, r *http.Request) {
+// redeemLink logs a user in with a one-time link. It needs a POST, because link previews in chat programs would use up a GET.
+func (h *handler) redeemLink(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 10<<10)
 	if err := r.ParseForm(); err != nil {
-		h.show(w, http.StatusBadRequest, content{Problem: "The form was not understood."})
+		h.renderLoginPage(w, http.StatusBadRequest, loginPageData{Problem: "The form was not understood."})
 		return
 	}
-	if h.failed.tooMany(r.RemoteAddr, h.Now()) {
-		h.refuse(w, r, http.StatusTooManyRequests, "Too many attempts from this address. Wait a minute.", nil)
+	if h.failed.isBlocked(r.RemoteAddr, h.Now()) {
+		h.refuseLogin(w, r, http.StatusTooManyRequests, "Too many attempts from this address. Wait a minute.", nil)
 		return
 	}
-	h.open(w, r, api.SessionRequest{Used: api.HashSecret(r.PostFormValue("link"))}, local(r.PostFormValue("next")))
+	h.openSession(w, r, api.SessionRequest{Used: api.HashSecret(r.PostFormValue("link"))}, safeRedirectPath(r.PostFormValue("next")))
 }
 
-// open opens a session, sets its cookie, and redirects to the page next.
-func (h *handler) open(w http.ResponseWriter, r *http.Request, ask api.SessionRequest, next string) {
-	secret := ask.Used + rand.Text() // see bringsNewLink
+// openSession opens a session, sets its cookie, and redirects to the page next.
+func (h *handler) openSession(w http.ResponseWriter, r *http.Request, ask api.SessionRequest, next string) {
+	secret := ask.Used + rand.Text() // see hasNewLoginLink
 	ask.Session.Hash = api.HashSecret(secret)
 	session, err := h.Watchers.OpenSession(r.Context(), ask)
 	var wire *api.Error
 	switch {
 	case errors.As(err, &wire) && wire.Code == api.Stale:
-		h.failed.add(r.RemoteAddr, h.Now())
-		h.refuse(w, r, http.StatusForbidden, "This link was used already, is older than ten minutes, or was revoked.", err)
+		h.failed.recordFailure(r.RemoteAddr, h.Now())
+		h.refuseLogin(w, r, http.StatusForbidden, "This link was used already, is older than ten minutes, or was revoked.", err)
 		return
 	case err != nil:
-		h.refuse(w, r, http.StatusServiceUnavailable, "No watcher leads at the moment, so nobody can log in. Try again in a few seconds.", err)
+		h.refuseLogin(w, r, http.StatusServiceUnavailable, "No watcher leads at the moment, so nobody can log in. Try again in a few seconds.",
+			err)
 		return
 	}
 	h.Logger.Info("panel session opened", "person", session.Name, "role", session.Role, "way", session.Way, "session", session.ID,
 		"issuer", session.IssuedBy, "from", r.RemoteAddr)
-	if before, known := h.recognize(r); known && before.Session != "" {
+	if before, known := h.authenticate(r); known && before.Session != "" {
 		if err := h.Watchers.EndSession(r.Context(), before.Session); err != nil {
 			h.Logger.Warn("replaced panel session stays open", "session", before.Session, "error", err)
 		}
 	}
-	h.await(r.Context(), ask.Session.Hash)
+	h.awaitSession(r.Context(), ask.Session.Hash)
 	setCookie(w, r, secret, session.Until)
 	http.Redirect(w, r, next, http.StatusSeeOther)
 }
 
-// journalWithin is how long this watcher waits for a new session to replicate from the leader.
-const journalWithin = 3 * time.Second
+// sessionSyncTimeout is how long this watcher waits for a new session to replicate from the leader.
+const sessionSyncTimeout = 3 * time.Second
 
-// await waits until this watcher's journal has the new session, because the browser uses it at once.
-func (h *handler) await(ctx context.Context, hash string) {
-	ctx, cancel := context.WithTimeout(ctx, journalWithin)
+// awaitSession waits until this watcher's journal has the new session, because the browser uses it at once.
+func (h *handler) awaitSession(ctx context.Context, hash string) {
+	ctx, cancel := context.WithTimeout(ctx, sessionSyncTimeout)
 	defer cancel()
 	for !slices.ContainsFunc(h.Sessions(), func(s journal.Session) bool { return s.Hash == hash }) {
 		if !retry.Sleep(ctx, 10*time.Millisecond) {
@@ -238,13 +240,13 @@ func (h *handler) await(ctx context.Context, hash string) {
 	}
 }
 
-func (h *handler) refuse(w http.ResponseWriter, r *http.Request, status int, why string, err error) {
+func (h *handler) refuseLogin(w http.ResponseWriter, r *http.Request, status int, why string, err error) {
 	h.Logger.Warn("panel login refused", "from", r.RemoteAddr, "why", why, "error", err)
-	h.show(w, status, content{Problem: why})
+	h.renderLoginPage(w, status, loginPageData{Problem: why})
 }
 
-// local returns path if it is a path on this host, and "/" otherwise. This prevents open redirects.
-func local(path string) string {
+// safeRedirectPath returns path if it is a path on this host, and "/" otherwise. This prevents open redirects.
+func safeRedirectPath(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.IsAbs() || u.Host != "" || !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") ||
 		strings.ContainsAny(path, "\\\r\n") {
@@ -253,10 +255,10 @@ func local(path string) string {
 	return path
 }
 
-func (h *handler) leave(w http.ResponseWriter, r *http.Request) {
-	if person, known := h.recognize(r); known && person.Session != "" {
+func (h *handler) logout(w http.ResponseWriter, r *http.Request) {
+	if person, known := h.authenticate(r); known && person.Session != "" {
 		if err := h.Watchers.EndSession(r.Context(), person.Session); err != nil {
-			h.refuse(w, r, http.StatusServiceUnavailable, "The session could not be ended: "+err.Error(), err)
+			h.refuseLogin(w, r, http.StatusServiceUnavailable, "The session could not be ended: "+err.Error(), err)
 			return
 		}
 		h.Logger.Info("panel session ended", "person", person.Name, "session", person.Session)
@@ -266,34 +268,34 @@ func (h *handler) leave(w http.ResponseWriter, r *http.Request) {
 }
 
 //go:embed login.html
-var pageText string
+var loginPageHTML string
 
-var pageTemplate = template.Must(template.New("login").Parse(pageText))
+var pageTemplate = template.Must(template.New("login").Parse(loginPageHTML))
 
-// content is the data of the login page's template.
-type content struct {
+// loginPageData is the data of the login page's template.
+type loginPageData struct {
 	Problem, Link, Next string
 	// Provider is the word on the button of the company's login, empty for none.
 	Provider string
-	Kept     *keptForm
+	Kept     *savedForm
 }
 
-func (h *handler) page(w http.ResponseWriter, r *http.Request) {
-	if person, known := h.recognize(r); known && (person.Session == "" || !bringsNewLink(r)) {
-		http.Redirect(w, r, local(r.URL.Query().Get("next")), http.StatusSeeOther)
+func (h *handler) serveLoginPage(w http.ResponseWriter, r *http.Request) {
+	if person, known := h.authenticate(r); known && (person.Session == "" || !hasNewLoginLink(r)) {
+		http.Redirect(w, r, safeRedirectPath(r.URL.Query().Get("next")), http.StatusSeeOther)
 		return
 	}
-	h.show(w, http.StatusOK, content{Link: r.URL.Query().Get("link"), Next: local(r.URL.Query().Get("next"))})
+	h.renderLoginPage(w, http.StatusOK, loginPageData{Link: r.URL.Query().Get("link"), Next: safeRedirectPath(r.URL.Query().Get("next"))})
 }
 
-// bringsNewLink reports whether the request has another link than the one that opened the browser's session.
-func bringsNewLink(r *http.Request) bool {
+// hasNewLoginLink reports whether the request has another link than the one that opened the browser's session.
+func hasNewLoginLink(r *http.Request) bool {
 	link := r.URL.Query().Get("link")
 	cookie, err := r.Cookie(cookieName(r))
 	return link != "" && (err != nil || !strings.HasPrefix(cookie.Value, api.HashSecret(link)))
 }
 
-func (h *handler) show(w http.ResponseWriter, status int, c content) {
+func (h *handler) renderLoginPage(w http.ResponseWriter, status int, c loginPageData) {
 	if h.Provider != nil {
 		c.Provider = h.Provider.Label
 	}
@@ -302,35 +304,35 @@ func (h *handler) show(w http.ResponseWriter, status int, c content) {
 	_ = pageTemplate.Execute(w, c) // a browser that went away asks again
 }
 
-// failures counts failed logins by client address, to limit their rate.
-type failures struct {
+// loginLimiter counts failed logins by client address, to limit their rate.
+type loginLimiter struct {
 	mu     sync.Mutex
 	counts map[string]int
 	began  time.Time
 }
 
-// failuresMost is how many failed logins block a client address for the rest of the minute.
-const failuresMost = 10
+// maxFailuresPerMinute is how many failed logins block a client address for the rest of the minute.
+const maxFailuresPerMinute = 10
 
-// now clears the counters when their one-minute window has passed.
-func (f *failures) now(now time.Time) {
+// resetIfExpired clears the counters when their one-minute window has passed.
+func (f *loginLimiter) resetIfExpired(now time.Time) {
 	if now.Sub(f.began).Abs() >= time.Minute {
 		f.counts, f.began = map[string]int{}, now
 	}
 }
 
-func (f *failures) add(addr string, now time.Time) {
+func (f *loginLimiter) recordFailure(addr string, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.now(now)
+	f.resetIfExpired(now)
 	f.counts[hostOf(addr)]++
 }
 
-func (f *failures) tooMany(addr string, now time.Time) bool {
+func (f *loginLimiter) isBlocked(addr string, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.now(now)
-	return f.counts[hostOf(addr)] >= failuresMost
+	f.resetIfExpired(now)
+	return f.counts[hostOf(addr)] >= maxFailuresPerMinute
 }
 
 func hostOf(addr string) string {

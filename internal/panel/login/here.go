@@ -12,14 +12,14 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// Here serves the panel on a loopback address until ctx ends. It returns a one-time login URL, whose session is valid for lasts, and
+// ServeLocal serves the panel on a loopback address until ctx ends. It returns a one-time login URL, whose session is valid for lasts, and
 // a function that waits for the server to stop.
-func Here(ctx context.Context, addr string, session journal.Session, lasts time.Duration,
+func ServeLocal(ctx context.Context, addr string, session journal.Session, lasts time.Duration,
 	pages http.Handler) (url string, wait func() error, err error) {
 	if !api.IsLoopback(addr) {
 		return "", nil, fmt.Errorf("the panel would listen on %s in plain text: use a loopback address", addr)
 	}
-	sessions, path := NewAlone(session, lasts)
+	sessions, path := NewLocalSessions(session, lasts)
 	server := &http.Server{Handler: localOnly(New(pages, Options{Sessions: sessions.Sessions, Watchers: sessions})),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 15 * time.Second, WriteTimeout: 15 * time.Second, IdleTimeout: 90 * time.Second}
 	listener, err := net.Listen("tcp", addr)

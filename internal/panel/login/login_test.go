@@ -44,9 +44,9 @@ func read(t *testing.T, response *http.Response) (int, string) {
 	return response.StatusCode, string(body)
 }
 
-func openPanel(t *testing.T) (sessions *login.Alone, link string, newBrowser func() browser) {
+func openPanel(t *testing.T) (sessions *login.LocalSessions, link string, newBrowser func() browser) {
 	t.Helper()
-	sessions, link = login.NewAlone(journal.Session{Name: "Ada <ops>", Role: journal.Admin}, login.Forever)
+	sessions, link = login.NewLocalSessions(journal.Session{Name: "Ada <ops>", Role: journal.Admin}, login.Forever)
 	pages := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p := login.PersonOf(r.Context())
 		if r.URL.Path == "/live/" { // as a page that is open
@@ -67,7 +67,7 @@ func formOf(link string) url.Values {
 	return url.Values{"link": {strings.TrimPrefix(link, "/login?link=")}, "next": {"/products/shop"}}
 }
 
-func TestALinkLetsOneBrowserIn(t *testing.T) {
+func TestLoginLinkWorksForOnlyOneBrowser(t *testing.T) {
 	sessions, link, newBrowser := openPanel(t)
 	ada, eve := newBrowser(), newBrowser()
 	_, text := ada.get("/products/shop")
@@ -94,7 +94,7 @@ func TestALinkLetsOneBrowserIn(t *testing.T) {
 	assert.Contains(t, text, "need a link")
 }
 
-func TestASessionThatEndedDoesNothing(t *testing.T) {
+func TestEndedSessionIsRejected(t *testing.T) {
 	sessions, link, newBrowser := openPanel(t)
 	ada := newBrowser()
 	ada.post("/login", formOf(link))
@@ -114,7 +114,7 @@ func TestASessionThatEndedDoesNothing(t *testing.T) {
 	assert.Equal(t, "/login?next=%2Fproducts%2Fshop", response.Header.Get("HX-Redirect"), "an open page goes to the login, and back")
 }
 
-func TestAnOpenPageHearsNothingAfterItsSession(t *testing.T) {
+func TestEventStreamClosesWhenItsSessionEnds(t *testing.T) {
 	sessions, link, newBrowser := openPanel(t)
 	ada := newBrowser()
 	ada.post("/login", formOf(link))
@@ -138,7 +138,7 @@ func TestAnOpenPageHearsNothingAfterItsSession(t *testing.T) {
 	}
 }
 
-func TestGuessingIsLimited(t *testing.T) {
+func TestFailedLoginsAreRateLimited(t *testing.T) {
 	_, link, newBrowser := openPanel(t)
 	eve := newBrowser()
 	for range 10 {
@@ -149,7 +149,7 @@ func TestGuessingIsLimited(t *testing.T) {
 	assert.Equal(t, http.StatusTooManyRequests, status)
 }
 
-func TestALinkLeadsNowhereElse(t *testing.T) {
+func TestLoginNeverRedirectsToAnotherSite(t *testing.T) {
 	for _, next := range []string{"https://evil.example/", "//evil.example/", `/\evil.example`, "javascript:alert(1)", "\x00"} {
 		_, link, newBrowser := openPanel(t)
 		form := formOf(link)
@@ -159,7 +159,7 @@ func TestALinkLeadsNowhereElse(t *testing.T) {
 	}
 }
 
-func TestPagesUseNothingFromElsewhere(t *testing.T) {
+func TestContentSecurityPolicyAllowsOnlySameOrigin(t *testing.T) {
 	_, _, newBrowser := openPanel(t)
 	response, err := newBrowser().Get(newBrowser().url + "/login")
 	require.NoError(t, err)
@@ -170,7 +170,7 @@ func TestPagesUseNothingFromElsewhere(t *testing.T) {
 	assert.Equal(t, "no-store", response.Header.Get("Cache-Control"))
 }
 
-func TestWhoMayDoWhat(t *testing.T) {
+func TestPermissionsDependOnRoleAndProduct(t *testing.T) {
 	ann := login.Person{Role: journal.Operator, Products: []string{"shop"}}
 	assert.True(t, ann.May(journal.Operator, "shop"))
 	assert.True(t, ann.Sees("shop"))

@@ -44,10 +44,10 @@ type Grant struct {
 const (
 	providerPath = "/login/provider"
 	returnPath   = "/login/provider/return"
-	// errandLasts is how long a person may take at the provider.
-	errandLasts = 10 * time.Minute
-	// providerWithin is how long the provider may take to answer.
-	providerWithin = 10 * time.Second
+	// oidcLoginTimeout is how long a person may take at the provider.
+	oidcLoginTimeout = 10 * time.Minute
+	// providerTimeout is how long the provider may take to answer.
+	providerTimeout = 10 * time.Second
 )
 
 // discover runs OIDC discovery at the first login and caches the result. The provider may be down when the watcher starts.
@@ -64,7 +64,7 @@ func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
 	return p.found, nil
 }
 
-func (p *Provider) oauth(r *http.Request, found *oidc.Provider) *oauth2.Config {
+func (p *Provider) oauthConfig(r *http.Request, found *oidc.Provider) *oauth2.Config {
 	scheme := "https://"
 	if r.TLS == nil {
 		scheme = "http://"
@@ -74,60 +74,60 @@ func (p *Provider) oauth(r *http.Request, found *oidc.Provider) *oauth2.Config {
 		Scopes:      append([]string{oidc.ScopeOpenID, "profile", "email"}, p.Scopes...)}
 }
 
-// errandCookie returns the name of the cookie from which a pending OIDC login's state, nonce and PKCE verifier are derived.
-func errandCookie(r *http.Request) string { return cookieName(r) + "-provider" }
+// oidcCookieName returns the name of the cookie from which a pending OIDC login's state, nonce and PKCE verifier are derived.
+func oidcCookieName(r *http.Request) string { return cookieName(r) + "-provider" }
 
-// send redirects the browser to the OpenID Connect provider.
-func (h *handler) send(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), providerWithin)
+// startOIDCLogin redirects the browser to the OpenID Connect provider.
+func (h *handler) startOIDCLogin(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), providerTimeout)
 	defer cancel()
 	found, err := h.Provider.discover(ctx)
 	if err != nil {
-		h.refuse(w, r, http.StatusBadGateway, "The login service of your company does not answer. A link works without it.", err)
+		h.refuseLogin(w, r, http.StatusBadGateway, "The login service of your company does not answer. A link works without it.", err)
 		return
 	}
 	secret := rand.Text()
-	http.SetCookie(w, &http.Cookie{Name: errandCookie(r), Value: secret, Path: "/", MaxAge: int(errandLasts.Seconds()), HttpOnly: true,
+	http.SetCookie(w, &http.Cookie{Name: oidcCookieName(r), Value: secret, Path: "/", MaxAge: int(oidcLoginTimeout.Seconds()), HttpOnly: true,
 		Secure: r.TLS != nil, SameSite: http.SameSiteLaxMode})
-	state, nonce, proof := errandOf(secret)
-	http.Redirect(w, r, h.Provider.oauth(r, found).AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(proof)),
+	state, nonce, proof := deriveOIDCSecrets(secret)
+	http.Redirect(w, r, h.Provider.oauthConfig(r, found).AuthCodeURL(state, oidc.Nonce(nonce), oauth2.S256ChallengeOption(proof)),
 		http.StatusSeeOther)
 }
 
-// errandOf derives the state, nonce and PKCE verifier of an OIDC login from the secret in its cookie.
-func errandOf(secret string) (state, nonce, proof string) {
+// deriveOIDCSecrets derives the state, nonce and PKCE verifier of an OIDC login from the secret in its cookie.
+func deriveOIDCSecrets(secret string) (state, nonce, proof string) {
 	return api.HashSecret("state " + secret), api.HashSecret("nonce " + secret), api.HashSecret("proof " + secret)
 }
 
-// welcome handles the redirect back from the provider, and opens a session if the login is valid.
-func (h *handler) welcome(w http.ResponseWriter, r *http.Request) {
-	if h.failed.tooMany(r.RemoteAddr, h.Now()) {
-		h.refuse(w, r, http.StatusTooManyRequests, "Too many attempts from this address. Wait a minute.", nil)
+// handleOIDCCallback handles the redirect back from the provider, and opens a session if the login is valid.
+func (h *handler) handleOIDCCallback(w http.ResponseWriter, r *http.Request) {
+	if h.failed.isBlocked(r.RemoteAddr, h.Now()) {
+		h.refuseLogin(w, r, http.StatusTooManyRequests, "Too many attempts from this address. Wait a minute.", nil)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), providerWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), providerTimeout)
 	defer cancel()
-	session, err := h.recognized(ctx, r)
+	session, err := h.verifyOIDCCallback(ctx, r)
 	if err != nil {
-		h.failed.add(r.RemoteAddr, h.Now())
+		h.failed.recordFailure(r.RemoteAddr, h.Now())
 		why := "The login did not succeed. Try it again."
-		if not, ok := errors.AsType[notAllowed](err); ok {
+		if not, ok := errors.AsType[accessDeniedError](err); ok {
 			why = not.message()
 		}
-		h.refuse(w, r, http.StatusForbidden, why, err)
+		h.refuseLogin(w, r, http.StatusForbidden, why, err)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: errandCookie(r), Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil,
+	http.SetCookie(w, &http.Cookie{Name: oidcCookieName(r), Path: "/", MaxAge: -1, HttpOnly: true, Secure: r.TLS != nil,
 		SameSite: http.SameSiteLaxMode})
-	h.open(w, r, api.SessionRequest{Session: session}, "/")
+	h.openSession(w, r, api.SessionRequest{Session: session}, "/")
 }
 
-func (h *handler) recognized(ctx context.Context, r *http.Request) (journal.Session, error) {
-	cookie, err := r.Cookie(errandCookie(r))
+func (h *handler) verifyOIDCCallback(ctx context.Context, r *http.Request) (journal.Session, error) {
+	cookie, err := r.Cookie(oidcCookieName(r))
 	if err != nil {
 		return journal.Session{}, errors.New("the browser did not begin this login here, or took too long")
 	}
-	state, nonce, proof := errandOf(cookie.Value)
+	state, nonce, proof := deriveOIDCSecrets(cookie.Value)
 	query := r.URL.Query()
 	if query.Get("state") != state {
 		return journal.Session{}, errors.New("the answer is for another login")
@@ -139,7 +139,7 @@ func (h *handler) recognized(ctx context.Context, r *http.Request) (journal.Sess
 	if err != nil {
 		return journal.Session{}, err
 	}
-	token, err := h.Provider.oauth(r, found).Exchange(ctx, query.Get("code"), oauth2.VerifierOption(proof))
+	token, err := h.Provider.oauthConfig(r, found).Exchange(ctx, query.Get("code"), oauth2.VerifierOption(proof))
 	if err != nil {
 		return journal.Session{}, err
 	}
@@ -159,7 +159,7 @@ func (h *handler) recognized(ctx context.Context, r *http.Request) (journal.Sess
 	if _, verifies := said.verified(h.Provider.Claim); len(said.values(h.Provider.Claim)) == 0 || h.Provider.Claim == "email" && !verifies {
 		unasked = addUserInfo(ctx, found, token, id.Subject, said)
 	}
-	session, err := h.Provider.sessionOf(id.Subject, said, h.Now())
+	session, err := h.Provider.newSession(id.Subject, said, h.Now())
 	if err != nil {
 		return session, errors.Join(err, unasked)
 	}

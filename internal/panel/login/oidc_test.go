@@ -77,9 +77,9 @@ func newCompany(t *testing.T) *company {
 }
 
 // throughCompany is a panel to which people come over the login service.
-func throughCompany(t *testing.T, c *company) (*login.Alone, browser) {
+func throughCompany(t *testing.T, c *company) (*login.LocalSessions, browser) {
 	t.Helper()
-	sessions, _ := login.NewAlone(journal.Session{}, login.Forever)
+	sessions, _ := login.NewLocalSessions(journal.Session{}, login.Forever)
 	provider := &login.Provider{Issuer: c.URL, Label: "Example login", ClientID: "failoverd", ClientSecret: "s", Claim: c.claim,
 		For:    time.Hour,
 		Grants: []login.Grant{{Value: "dba", Role: journal.Operator, Products: []string{"shop"}}, {Value: "dev", Role: journal.Viewer}}}
@@ -94,7 +94,7 @@ func throughCompany(t *testing.T, c *company) (*login.Alone, browser) {
 	return sessions, browser{&http.Client{Jar: jar}, t, server.URL}
 }
 
-func TestACompanysAccountLetsPeopleIn(t *testing.T) {
+func TestOIDCLoginOpensASession(t *testing.T) {
 	sessions, ada := throughCompany(t, newCompany(t))
 	_, text := ada.get("/")
 	assert.Contains(t, text, "Example login")
@@ -104,7 +104,7 @@ func TestACompanysAccountLetsPeopleIn(t *testing.T) {
 	assert.Equal(t, []string{"shop"}, sessions.Sessions()[0].Products)
 }
 
-func TestWhoHasNoGrantStaysOut(t *testing.T) {
+func TestOIDCLoginIsRefusedWithoutAGrant(t *testing.T) {
 	for name, change := range map[string]func(*company){
 		"no group":              func(c *company) { delete(c.claims, "groups") },
 		"another group":         func(c *company) { c.claims["groups"] = "sales" },
@@ -123,7 +123,7 @@ func TestWhoHasNoGrantStaysOut(t *testing.T) {
 	assert.Empty(t, sessions.Sessions())
 }
 
-func TestACompanyThatIsAwayIsNamed(t *testing.T) {
+func TestOIDCLoginReportsAnUnreachableProvider(t *testing.T) {
 	c := newCompany(t)
 	_, ada := throughCompany(t, c)
 	c.Close()
@@ -132,7 +132,7 @@ func TestACompanyThatIsAwayIsNamed(t *testing.T) {
 	assert.Contains(t, text, "A link works without it")
 }
 
-func TestTheClaimsOfEachProvider(t *testing.T) {
+func TestOIDCLoginReadsTheClaimsOfEachProvider(t *testing.T) {
 	type m = map[string]any
 	const welcome = "u1 operator"
 	for name, c := range map[string]struct {

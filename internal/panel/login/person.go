@@ -33,8 +33,8 @@ func (p Person) May(role journal.Role, product string) bool {
 
 type personKey struct{}
 
-// With returns a context that carries the logged-in user. The login handler calls it for each request.
-func With(ctx context.Context, p Person) context.Context {
+// WithPerson returns a context that carries the logged-in user. The login handler calls it for each request.
+func WithPerson(ctx context.Context, p Person) context.Context {
 	return context.WithValue(ctx, personKey{}, p)
 }
 

@@ -11,9 +11,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// caughtUp is a stored record that all transactions committed until At were shipped. It proves that the log is complete up to that
+// idleMarker is a stored record that all transactions committed until At were shipped. It proves that the log is complete up to that
 // time, even if its last transaction is older.
-type caughtUp struct {
+type idleMarker struct {
 	Timeline uint64           `json:"timeline,omitempty"`
 	At       time.Time        `json:"at"`
 	GTIDs    topology.GTIDSet `json:"gtids"`
@@ -22,15 +22,15 @@ type caughtUp struct {
 // shippedPrefix returns the key prefix of the shipper's own records, which a sweep never removes.
 func shippedPrefix(product string) string { return snapshot.Prefix(product) + "shipped/" }
 
-// caughtUpKey returns the key of the idle marker of the timeline that is being shipped.
-func caughtUpKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
+// idleMarkerKey returns the key of the idle marker of the timeline that is being shipped.
+func idleMarkerKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
 
-// endedKey returns the key that keeps a timeline's last idle marker once another timeline is shipped.
-func endedKey(product string, timeline uint64) string {
-	return shippedPrefix(product) + snapshot.TimelinePart(timeline) + "ended.json"
+// endedMarkerKey returns the key that keeps a timeline's last idle marker once another timeline is shipped.
+func endedMarkerKey(product string, timeline uint64) string {
+	return shippedPrefix(product) + snapshot.TimelinePrefix(timeline) + "ended.json"
 }
 
-func putCaughtUp(ctx context.Context, store object.Store, key string, c caughtUp) error {
+func putIdleMarker(ctx context.Context, store object.Store, key string, c idleMarker) error {
 	body, err := json.Marshal(c)
 	if err != nil {
 		return err
@@ -39,8 +39,8 @@ func putCaughtUp(ctx context.Context, store object.Store, key string, c caughtUp
 	return err
 }
 
-// getCaughtUp reads an idle marker. It returns the zero value for a missing or damaged one: only the segments count then.
-func getCaughtUp(ctx context.Context, store object.Store, key string) (c caughtUp, err error) {
+// getIdleMarker reads an idle marker. It returns the zero value for a missing or damaged one: only the segments count then.
+func getIdleMarker(ctx context.Context, store object.Store, key string) (c idleMarker, err error) {
 	stored, err := store.Get(ctx, key)
 	switch {
 	case errors.Is(err, object.ErrNotFound):
@@ -48,26 +48,26 @@ func getCaughtUp(ctx context.Context, store object.Store, key string) (c caughtU
 	case err != nil:
 		return c, err
 	case json.Unmarshal(stored.Body, &c) != nil:
-		return caughtUp{}, nil
+		return idleMarker{}, nil
 	}
 	c.Timeline = max(c.Timeline, snapshot.FirstTimeline)
 	return c, nil
 }
 
-// caughtUpOf returns a timeline's last record of the time up to which its log was completely shipped.
-func caughtUpOf(ctx context.Context, store object.Store, product string, timeline uint64) (caughtUp, error) {
-	c, err := getCaughtUp(ctx, store, caughtUpKey(product))
+// lastIdleMarker returns a timeline's last record of the time up to which its log was completely shipped.
+func lastIdleMarker(ctx context.Context, store object.Store, product string, timeline uint64) (idleMarker, error) {
+	c, err := getIdleMarker(ctx, store, idleMarkerKey(product))
 	if err != nil || c.Timeline == timeline {
 		return c, err
 	}
-	return getCaughtUp(ctx, store, endedKey(product, timeline))
+	return getIdleMarker(ctx, store, endedMarkerKey(product, timeline))
 }
 
-// keepCaughtUp copies the idle marker to its endedKey if it belongs to another timeline, before it is overwritten.
-func keepCaughtUp(ctx context.Context, store object.Store, product string, timeline uint64) error {
-	c, err := getCaughtUp(ctx, store, caughtUpKey(product))
+// archiveIdleMarker copies the idle marker to its endedMarkerKey if it belongs to another timeline, before it is overwritten.
+func archiveIdleMarker(ctx context.Context, store object.Store, product string, timeline uint64) error {
+	c, err := getIdleMarker(ctx, store, idleMarkerKey(product))
 	if err != nil || c.Timeline == timeline || c.At.IsZero() {
 		return err
 	}
-	return putCaughtUp(ctx, store, endedKey(product, c.Timeline), c)
+	return putIdleMarker(ctx, store, endedMarkerKey(product, c.Timeline), c)
 }

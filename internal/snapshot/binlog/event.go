@@ -31,7 +31,7 @@ func (s Segment) Each(yield func(Event) error) error {
 			first = false
 			return yield(Event{Raw: stored, Format: true})
 		}
-		e, err := openEvent(stored)
+		e, err := decodeEvent(stored)
 		if err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ const (
 	eventEnds   = 2
 )
 
-func closeEvent(dst []byte, e Event) []byte {
+func encodeEvent(dst []byte, e Event) []byte {
 	flags := byte(0)
 	if e.Begins {
 		flags |= eventBegins
@@ -63,7 +63,7 @@ func closeEvent(dst []byte, e Event) []byte {
 	return append(dst, e.Raw...)
 }
 
-func openEvent(stored []byte) (e Event, err error) {
+func decodeEvent(stored []byte) (e Event, err error) {
 	if len(stored) == 0 {
 		return e, snapshot.ErrDamaged
 	}

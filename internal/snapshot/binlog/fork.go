@@ -43,8 +43,8 @@ func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }
 
-// head summarizes the stored backups of one timeline: their GTIDs, highest epoch, servers and last transaction.
-type head struct {
+// timelineHead summarizes the stored backups of one timeline: their GTIDs, highest epoch, servers and last transaction.
+type timelineHead struct {
 	snapshot.Timeline
 	gtids topology.GTIDSet
 	// epoch is the highest that occurs in it, and servers are the UUIDs of those that it was last taken from.
@@ -75,7 +75,7 @@ var ErrUndecided = errors.New("the server does not continue the stored backups")
 
 // whyFork returns why the server needs a new timeline, or "" if it continues h. reused means that the server has a different transaction
 // under the last shipped GTID.
-func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
+func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, error) {
 	lost := h.gtids.Minus(server.Executed)
 	promoted := slices.ContainsFunc(slices.Concat(h.Cuts, chain.Cuts), func(c snapshot.Cut) bool { return c.UUID == server.Master })
 	var why string
@@ -95,7 +95,7 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 		return "", nil
 	}
 	undecided := func(reason string) (string, error) { return "", fmt.Errorf("%w (%s): %s", ErrUndecided, why, reason) }
-	switch replica := server.linked(); {
+	switch replica := server.hasSource(); {
 	case chain.Wait != "":
 		return undecided(chain.Wait)
 	case lost.Empty() && !reused: // the new timeline gives up nothing
@@ -111,8 +111,8 @@ func whyFork(h head, server State, chain Chain, reused bool) (string, error) {
 	return why, nil
 }
 
-// forkOf returns the timeline that shares the most GTIDs with the server, and those GTIDs. parent is 0 if none shares any.
-func forkOf(heads []head, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
+// findForkPoint returns the timeline that shares the most GTIDs with the server, and those GTIDs. parent is 0 if none shares any.
+func findForkPoint(heads []timelineHead, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
 	for i, h := range heads {
 		shared := h.gtids.Common(server.Executed)
 		if reused || !h.gtids.Minus(shared).OfServer(server.Master).Empty() {

@@ -8,7 +8,7 @@ import (
 
 // Sweep prunes a store like Repository.Sweep, but also keeps the first snapshot after each gap in its binary log.
 func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, ask snapshot.SweepRequest) (snapshot.SweepReport, error) {
-	s, err := openShelf(ctx, r, p, nil)
+	s, err := readIndex(ctx, r, p, nil)
 	if err == nil {
 		ask.Gaps, err = s.gaps(ctx)
 	}
@@ -19,10 +19,10 @@ func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, a
 }
 
 // gaps returns where each gapless part of the log begins. It reads only a few headers for each part, because they all name its Run.
-func (s *shelf) gaps(ctx context.Context) (gaps []snapshot.LogGap, err error) {
+func (s *segmentIndex) gaps(ctx context.Context) (gaps []snapshot.LogGap, err error) {
 	for timeline := range s.written {
-		for ids := s.of(timeline); len(ids) > 0; {
-			last, found, err := s.headerUpTo(ctx, ids)
+		for ids := s.segmentsOf(timeline); len(ids) > 0; {
+			last, found, err := s.lastHeader(ctx, ids)
 			if err != nil {
 				return nil, err
 			}

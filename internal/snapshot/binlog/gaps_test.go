@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestEveryGapOfTheLogIsFound(t *testing.T) {
+func TestSegmentIndexFindsEveryBinlogGap(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := snapshot.NamedStore{Name: "one", Store: objecttest.NewMemory()}
@@ -26,7 +26,7 @@ func TestEveryGapOfTheLogIsFound(t *testing.T) {
 		_, err := PutSegment(t.Context(), store.Store, codec, Segment{Product: "shop", SegmentID: SegmentID{Epoch: 1, Seq: seq + 1}, Run: run})
 		require.NoError(t, err)
 	}
-	s, err := openShelf(t.Context(), &snapshot.Repository{Product: "shop", Codec: codec}, store, nil)
+	s, err := readIndex(t.Context(), &snapshot.Repository{Product: "shop", Codec: codec}, store, nil)
 	require.NoError(t, err)
 	gaps, err := s.gaps(t.Context())
 	require.NoError(t, err)

@@ -42,7 +42,7 @@ type HistoryRequest struct {
 
 // History is the part of the stored binary log that a restore replays, verified to be complete.
 type History struct {
-	steps []step
+	steps []historySegment
 
 	// GTIDs are its transactions, without those of From.
 	GTIDs topology.GTIDSet
@@ -65,9 +65,9 @@ type History struct {
 	Bytes    int64
 }
 
-// step is one segment of a History, with the transactions to replay from it.
-type step struct {
-	segmentAt
+// historySegment is one segment of a History, with the transactions to replay from it.
+type historySegment struct {
+	segmentRef
 	// begins are the transactions of the history that begin in it, and continues is the one that goes on in it.
 	begins, continues topology.GTIDSet
 }
@@ -87,27 +87,27 @@ func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 	if !r.Before.Empty() && r.From.Contains(r.Before) {
 		return nil, fmt.Errorf("%w: the snapshot holds %s already", ErrHistory, r.Before)
 	}
-	shelves, skipped, err := openShelves(ctx, r.Repository, r.Lineage)
+	shelves, skipped, err := readIndexes(ctx, r.Repository, r.Lineage)
 	if err != nil {
 		return nil, err
 	}
-	w := &walk{HistoryRequest: r, h: &History{Skipped: skipped}, shelves: shelves, met: r.From}
-	if err := w.lineage(ctx); err != nil {
+	w := &historyWalker{HistoryRequest: r, h: &History{Skipped: skipped}, indexes: shelves, seen: r.From}
+	if err := w.readLineage(ctx); err != nil {
 		return nil, &ShortError{err, w.h.Until}
 	}
-	w.h.Rival = rival(ctx, shelves[0], r.Lineage.Last())
+	w.h.Rival = findRivalTimeline(ctx, shelves[0], r.Lineage.Last())
 	return w.h, nil
 }
 
 const (
 	// rivalSlack is for how long a timeline must have been shipped alone to be the only living one.
 	rivalSlack = time.Minute
-	// lastSegment is how long after a fork the same service may still finish a segment of the parent.
-	lastSegment = 10 * time.Second
+	// lateSegmentGrace is how long after a fork the same service may still finish a segment of the parent.
+	lateSegmentGrace = 10 * time.Second
 )
 
-// rival returns another timeline to which a second dump service shipped after t began and until t's last minute, or 0.
-func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
+// findRivalTimeline returns another timeline to which a second dump service shipped after t began and until t's last minute, or 0.
+func findRivalTimeline(ctx context.Context, s *segmentIndex, t snapshot.Timeline) (number uint64) {
 	if t.Number == snapshot.FirstTimeline {
 		return 0
 	}
@@ -115,7 +115,7 @@ func rival(ctx context.Context, s *shelf, t snapshot.Timeline) (number uint64) {
 	if err != nil || len(record) == 0 {
 		return 0
 	}
-	since := Later(record[0].Modified.Add(lastSegment), Later(s.written[t.Number], s.notes[t.Number].At).Add(-rivalSlack))
+	since := Later(record[0].Modified.Add(lateSegmentGrace), Later(s.written[t.Number], s.idleMarkers[t.Number].At).Add(-rivalSlack))
 	for other, written := range s.written {
 		if other != t.Number && written.After(since) {
 			number = max(number, other)
@@ -135,18 +135,18 @@ func Later(a, b time.Time) time.Time {
 // Play calls yield with the history's events in order: for each segment the format description, then its transactions. It skips the
 // transactions in has, and does not read segments that hold no others.
 func (h *History) Play(ctx context.Context, has topology.GTIDSet, yield func(Event) error) error {
-	var steps []step
-	var places []segmentAt
+	var steps []historySegment
+	var places []segmentRef
 	for _, s := range h.steps {
 		if s.begins, s.continues = s.begins.Minus(has), s.continues.Minus(has); !s.begins.Empty() || !s.continues.Empty() {
-			steps, places = append(steps, s), append(places, s.segmentAt)
+			steps, places = append(steps, s), append(places, s.segmentRef)
 		}
 	}
-	for segment, err := range read(ctx, places) {
+	for segment, err := range readSegments(ctx, places) {
 		s := steps[0]
 		steps = steps[1:]
 		if err != nil {
-			return inStore(s.shelf.Name, err)
+			return storeError(s.index.Name, err)
 		}
 		wanted := !s.continues.Empty()
 		err = segment.Each(func(e Event) error {

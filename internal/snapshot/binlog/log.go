@@ -48,7 +48,7 @@ type State struct {
 	Role          snapshot.Role
 }
 
-func (s State) linked() bool { return s.Master != s.UUID }
+func (s State) hasSource() bool { return s.Master != s.UUID }
 
-// own returns the transactions that the server committed itself.
-func (s State) own() topology.GTIDSet { return s.Executed.OfServer(s.UUID) }
+// ownGTIDs returns the transactions that the server committed itself.
+func (s State) ownGTIDs() topology.GTIDSet { return s.Executed.OfServer(s.UUID) }

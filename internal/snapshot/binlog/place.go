@@ -21,53 +21,53 @@ type Placement struct {
 	Past Past
 }
 
-// Place compares a server with the current timeline, and starts a new timeline if its history differs. It writes the timelines
+// ResolveTimeline compares a server with the current timeline, and starts a new timeline if its history differs. It writes the timelines
 // and the chain's promotions to all reachable stores. The promotions are written even if the comparison fails.
-func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
+func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
 	timelines, err := r.Timelines(ctx)
 	if err != nil {
 		return Placement{}, err
 	}
-	shelves, _, err := openShelves(ctx, r, timelines)
+	shelves, _, err := readIndexes(ctx, r, timelines)
 	if err != nil {
 		return Placement{}, err
 	}
 	manifests, _ := r.List(ctx) // what cannot be read is not built on
 	forked := chain.DoubtChanged(timelines.Current()) && chain.Doubt != ""
 	if forked { // whatever has become of the server
-		t, err := inDoubt(ctx, timelines.Current(), shelves, manifests, chain)
+		t, err := forkForDoubt(ctx, timelines.Current(), shelves, manifests, chain)
 		if err != nil {
 			return Placement{}, err
 		}
-		timelines = begin(r, chain.Noted(timelines), shelves, t, now)
+		timelines = appendTimeline(r, chain.AddPromotions(timelines), shelves, t, now)
 	}
-	heads := make([]head, len(timelines))
+	heads := make([]timelineHead, len(timelines))
 	for i, t := range timelines {
-		if heads[i], err = headOf(ctx, t, shelves, manifests); err != nil {
+		if heads[i], err = readHead(ctx, t, shelves, manifests); err != nil {
 			return Placement{}, err
 		}
 	}
 	current := heads[len(heads)-1]
 	p := Placement{Timelines: slices.Clone(timelines), Epoch: max(current.epoch, chain.Epoch, 1), Forked: forked}
 	// The server is asked after the stores, so it has all that a running shipper has stored.
-	server, reused, err := examine(ctx, log, current.tip)
+	server, reused, err := probeServer(ctx, log, current.tip)
 	why := ""
 	if err == nil {
 		why, err = whyFork(current, server, chain, reused)
 	}
 	if !chain.Contradicts(current.Timeline, current.epoch) && (why == "" || slices.Contains(current.servers, server.UUID)) {
-		p.Timelines = chain.Noted(p.Timelines)
+		p.Timelines = chain.AddPromotions(p.Timelines)
 	}
 	if why != "" {
 		t := snapshot.Timeline{Why: why, Epoch: chain.Epoch, UUID: server.UUID, Doubt: chain.Doubt}
-		t.Parent, t.Fork = forkOf(trusted(timelines, heads), server, reused)
+		t.Parent, t.Fork = findForkPoint(trustedHeads(timelines, heads), server, reused)
 		switch {
 		case current.Doubt != "" && chain.Doubt != "":
 			t.Trusted = current.Trusted
 		case current.Doubt != "":
 			t.Skips = server.Executed
 		}
-		p = Placement{Timelines: begin(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
+		p = Placement{Timelines: appendTimeline(r, p.Timelines, shelves, t, now), Epoch: max(chain.Epoch, 1), Forked: true}
 	}
 	p.Past = Past{Servers: current.servers, GTIDs: current.gtids, Errant: current.errant, Tip: current.tip.GTID}
 	if m := current.newest; m.GTIDs.Contains(current.tip.GTID) && m.Epoch >= p.Epoch {
@@ -76,7 +76,7 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 	var failures []error
 	for _, s := range shelves {
 		if err := snapshot.PutTimelines(ctx, s.Store, r.Product, p.Timelines); err != nil {
-			failures = append(failures, inStore(s.Name, err))
+			failures = append(failures, storeError(s.Name, err))
 		}
 	}
 	if len(failures) == len(shelves) {
@@ -85,22 +85,24 @@ func Place(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, no
 	return p, err
 }
 
-// begin gives t a number and a start time, and returns the timelines with t as the current one.
-func begin(r *snapshot.Repository, ts snapshot.Timelines, answering []*shelf, t snapshot.Timeline, now time.Time) snapshot.Timelines {
-	t.Number, t.Began = nextNumber(r, ts, answering), Later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
+// appendTimeline gives t a number and a start time, and returns the timelines with t as the current one.
+func appendTimeline(r *snapshot.Repository, ts snapshot.Timelines, answering []*segmentIndex, t snapshot.Timeline,
+	now time.Time) snapshot.Timelines {
+	t.Number, t.Began = nextTimelineNumber(r, ts, answering), Later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
 	return append(slices.Clip(ts), t)
 }
 
-// Noted returns the timelines with the chain's promotions added to the current one.
-func (c Chain) Noted(ts snapshot.Timelines) snapshot.Timelines {
+// AddPromotions returns the timelines with the chain's promotions added to the current one.
+func (c Chain) AddPromotions(ts snapshot.Timelines) snapshot.Timelines {
 	current := ts.Current()
 	current.Cuts = c.cutsOf(current)
 	return ts.Merge(snapshot.Timelines{current})
 }
 
-// headOf summarizes what the stores hold of timeline t, from its newest snapshot and its last segments.
-func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifests []snapshot.StoredSnapshot) (head, error) {
-	h := head{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
+// readHead summarizes what the stores hold of timeline t, from its newest snapshot and its last segments.
+func readHead(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex, manifests []snapshot.StoredSnapshot) (timelineHead,
+	error) {
+	h := timelineHead{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
 	for _, c := range t.Cuts {
 		h.epoch = max(h.epoch, c.Epoch)
 	}
@@ -112,18 +114,18 @@ func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifest
 		}
 	}
 	for _, s := range shelves {
-		ids := s.of(t.Number)
-		last, found, err := s.headerUpTo(ctx, ids)
+		ids := s.segmentsOf(t.Number)
+		last, found, err := s.lastHeader(ctx, ids)
 		if err != nil {
-			return h, inStore(s.Name, err)
+			return h, storeError(s.Name, err)
 		}
 		if len(ids) > 0 {
 			h.epoch = max(h.epoch, ids[len(ids)-1].Epoch)
 		}
 		if h.errant = h.errant.Union(last.Errant); !found {
-			h.gtids = h.gtids.Union(s.notes[t.Number].GTIDs)
+			h.gtids = h.gtids.Union(s.idleMarkers[t.Number].GTIDs)
 		}
-		if h.gtids, h.servers = h.gtids.Union(last.whole()), append(h.servers, last.UUID); last.Tip.Committed.After(h.tip.Committed) {
+		if h.gtids, h.servers = h.gtids.Union(last.gtidsAtEnd()), append(h.servers, last.UUID); last.Tip.Committed.After(h.tip.Committed) {
 			h.tip = last.Tip
 		}
 	}
@@ -131,8 +133,8 @@ func headOf(ctx context.Context, t snapshot.Timeline, shelves []*shelf, manifest
 	return h, nil
 }
 
-// examine reads the server's state, and whether its master has reused the last shipped GTID for another transaction.
-func examine(ctx context.Context, log Log, tip Tip) (server State, reused bool, err error) {
+// probeServer reads the server's state, and whether its master has reused the last shipped GTID for another transaction.
+func probeServer(ctx context.Context, log Log, tip Tip) (server State, reused bool, err error) {
 	server, err = log.State(ctx)
 	if err != nil || tip.GTID.OfServer(server.Master).Empty() || !server.Executed.Minus(server.Purged).Contains(tip.GTID) {
 		return server, false, err
@@ -150,14 +152,14 @@ func examine(ctx context.Context, log Log, tip Tip) (server State, reused bool, 
 	return server, reused, err
 }
 
-// nextNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know, so in that
+// nextTimelineNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know, so in that
 // case each store allocates only from its own residue class.
-func nextNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*shelf) (number uint64) {
+func nextTimelineNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*segmentIndex) (number uint64) {
 	for _, t := range timelines {
 		number = max(number, t.Number+1)
 	}
-	own := slices.IndexFunc(r.Places, func(p snapshot.NamedStore) bool { return p.Name == answering[0].Name })
-	for len(answering) < len(r.Places) && number%uint64(len(r.Places)) != uint64(own) {
+	own := slices.IndexFunc(r.Stores, func(p snapshot.NamedStore) bool { return p.Name == answering[0].Name })
+	for len(answering) < len(r.Stores) && number%uint64(len(r.Stores)) != uint64(own) {
 		number++
 	}
 	return number

@@ -19,8 +19,8 @@ type retraction struct {
 
 func retractionPrefix(product string) string { return shippedPrefix(product) + "retracted/" }
 
-// retractions reads the records with which releases before 0.3.0 withdrew shipped transactions.
-func retractions(ctx context.Context, store object.Store, product string) ([]retraction, error) {
+// readRetractions reads the records with which releases before 0.3.0 withdrew shipped transactions.
+func readRetractions(ctx context.Context, store object.Store, product string) ([]retraction, error) {
 	entries, err := store.List(ctx, retractionPrefix(product))
 	if err != nil {
 		return nil, err

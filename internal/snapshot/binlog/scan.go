@@ -38,81 +38,81 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 	if err != nil {
 		return Scanned{}, err
 	}
-	shelves, skipped, err := openShelves(ctx, r.Repository, line)
+	shelves, skipped, err := readIndexes(ctx, r.Repository, line)
 	if err != nil {
 		return Scanned{}, err
 	}
-	s := &scan{ScanRequest: r, Scanned: Scanned{Timeline: line.Last()}, line: line, yield: yield}
+	s := &scanner{ScanRequest: r, Scanned: Scanned{Timeline: line.Last()}, line: line, yield: yield}
 	for _, err := range skipped {
 		s.Gaps = append(s.Gaps, err.Error())
 	}
 	for at := range line {
-		if err := s.timeline(ctx, shelves, at); err != nil && !errors.Is(err, errStop) {
+		if err := s.scanTimeline(ctx, shelves, at); err != nil && !errors.Is(err, errStop) {
 			return s.Scanned, err
 		}
 	}
 	return s.Scanned, nil
 }
 
-// scan holds the state of one call of Scan.
-type scan struct {
+// scanner holds the state of one call of Scan.
+type scanner struct {
 	ScanRequest
 	Scanned
 	line  snapshot.Lineage
 	yield func(Event) error
-	met   topology.GTIDSet
+	seen  topology.GTIDSet
 }
 
-// timeline reads one timeline in the store that has the most of it.
-func (s *scan) timeline(ctx context.Context, shelves []*shelf, at int) error {
+// scanTimeline reads one timeline in the store that has the most of it.
+func (s *scanner) scanTimeline(ctx context.Context, shelves []*segmentIndex, at int) error {
 	t, best, most := s.line[at], shelves[0], Segment{}
 	for _, shelf := range shelves {
-		last, found, err := shelf.headerUpTo(ctx, shelf.of(t.Number))
+		last, found, err := shelf.lastHeader(ctx, shelf.segmentsOf(t.Number))
 		if err != nil {
-			return inStore(shelf.Name, err)
+			return storeError(shelf.Name, err)
 		}
-		if found && last.whole().Count() > most.whole().Count() {
+		if found && last.gtidsAtEnd().Count() > most.gtidsAtEnd().Count() {
 			best, most = shelf, last
 		}
 	}
-	ids := best.of(t.Number)
+	ids := best.segmentsOf(t.Number)
 	if len(ids) == 0 {
 		return nil
 	}
 	if oldest, err := best.header(ctx, ids[0]); err == nil && s.Begins.IsZero() {
 		s.Begins = oldest.First
 	}
-	s.Ends = Later(most.until(), best.notes[t.Number].At)
-	first, err := best.first(ctx, ids, func(header Segment) bool {
+	s.Ends = Later(most.completeUntil(), best.idleMarkers[t.Number].At)
+	first, err := best.findStart(ctx, ids, func(header Segment) bool {
 		return s.Since.IsZero() || !Later(header.First, header.Tip.Committed).Before(s.Since)
 	})
 	if err != nil {
-		return inStore(best.Name, err)
+		return storeError(best.Name, err)
 	}
-	return s.segments(ctx, best, ids[first:], at)
+	return s.scanSegments(ctx, best, ids[first:], at)
 }
 
-// segments yields the wanted events of some segments of one store, and records the gaps between them.
-func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at int) error {
+// scanSegments yields the wanted events of some segments of one store, and records the gaps between them.
+func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []SegmentID, at int) error {
 	var current Event // the first of the transaction that is being yielded
 	named := false    // the gap before the next segment has its sentence
-	for segment, err := range read(ctx, from.at(ids)) {
-		if unreadable(err) && !errors.Is(err, snapshot.ErrSealed) {
-			s.Gaps, current, named = append(s.Gaps, inStore(from.Name, err).Error()), Event{}, true
+	for segment, err := range readSegments(ctx, from.refs(ids)) {
+		if isUnreadable(err) && !errors.Is(err, snapshot.ErrNoIdentity) {
+			s.Gaps, current, named = append(s.Gaps, storeError(from.Name, err).Error()), Event{}, true
 			continue
 		} else if err != nil {
-			return inStore(from.Name, err)
+			return storeError(from.Name, err)
 		}
 		previous := s.line.Inherited(at, segment.Previous)
-		if missing := previous.Minus(s.met); !missing.Empty() && !s.met.Empty() && !named {
+		if missing := previous.Minus(s.seen); !missing.Empty() && !s.seen.Empty() && !named {
 			s.Gaps = append(s.Gaps, fmt.Sprintf("%s is missing before %s: %s", missing, segment.Key(segment.Product),
 				cmp.Or(segment.Gap, "no segment has them")))
 			current = Event{}
 		}
-		s.met, named = s.met.Union(previous), false
+		s.seen, named = s.seen.Union(previous), false
 		err = segment.Each(func(e Event) error {
 			if e.Begins {
-				if s.isLate(e) && !segment.Local.Contains(e.GTID) {
+				if s.isAfterUntil(e) && !segment.Local.Contains(e.GTID) {
 					return errStop
 				}
 				if current = e; !s.wants(from, segment, at, e) {
@@ -123,26 +123,26 @@ func (s *scan) segments(ctx context.Context, from *shelf, ids []SegmentID, at in
 				return nil
 			}
 			if e.Ends {
-				s.met = s.met.Union(current.GTID)
+				s.seen = s.seen.Union(current.GTID)
 			}
 			return s.yield(e)
 		})
 		if err != nil {
 			return err
 		}
-		s.met = s.met.Union(s.line.Inherited(at, segment.GTIDs))
+		s.seen = s.seen.Union(s.line.Inherited(at, segment.GTIDs))
 	}
 	return nil
 }
 
-func (s *scan) isLate(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
+func (s *scanner) isAfterUntil(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
 
 // wants reports whether the transaction that begins with e is in the time range, is new, and belongs to the scanned history.
-func (s *scan) wants(from *shelf, segment Segment, at int, e Event) bool {
+func (s *scanner) wants(from *segmentIndex, segment Segment, at int, e Event) bool {
 	switch {
-	case e.Committed.Before(s.Since) || s.isLate(e) || s.met.Contains(e.GTID):
+	case e.Committed.Before(s.Since) || s.isAfterUntil(e) || s.seen.Contains(e.GTID):
 		return false
-	case !from.lost(s.line[at], segment, e.Committed, e.GTID).Empty():
+	case !from.lostGTIDs(s.line[at], segment, e.Committed, e.GTID).Empty():
 		s.LeftOut = s.LeftOut.Union(e.GTID)
 		return false
 	}

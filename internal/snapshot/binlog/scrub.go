@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// scrubAhead is how many segments are read at once. One takes up to 16 MiB, by default, and as much again while it is opened.
-const scrubAhead = 2
+// parallelScrubs is how many segments are read at once. One takes up to 16 MiB, by default, and as much again while it is opened.
+const parallelScrubs = 2
 
 // Scrubbed is the result of verifying the binary log segments in one store.
 type Scrubbed struct {
@@ -29,7 +29,7 @@ type Scrubbed struct {
 // Scrub looks for missing segments among all that a store keeps, and reads those that due selects. The error says why not all
 // of them could be looked at.
 func Scrub(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, due func(SegmentID) bool) (Scrubbed, error) {
-	ids, err := Segments(ctx, store, product)
+	ids, err := ListSegments(ctx, store, product)
 	if err != nil {
 		return Scrubbed{}, err
 	}
@@ -45,10 +45,10 @@ func Scrub(ctx context.Context, store object.Store, codec *snapshot.Codec, produ
 	ids = slices.DeleteFunc(ids, func(id SegmentID) bool { return !due(id) })
 	errs := make([]error, len(ids))
 	group, reading := errgroup.WithContext(ctx)
-	group.SetLimit(scrubAhead)
+	group.SetLimit(parallelScrubs)
 	for i, id := range ids {
 		group.Go(func() error {
-			if _, errs[i] = GetHeader(reading, store, codec, product, id); unreadable(errs[i]) {
+			if _, errs[i] = GetHeader(reading, store, codec, product, id); isUnreadable(errs[i]) {
 				return nil
 			}
 			return errs[i]
@@ -60,7 +60,7 @@ func Scrub(ctx context.Context, store object.Store, codec *snapshot.Codec, produ
 	for _, err := range errs {
 		switch {
 		case errors.Is(err, object.ErrNotFound): // it was listed, so it has expired meanwhile
-		case errors.Is(err, snapshot.ErrSealed):
+		case errors.Is(err, snapshot.ErrNoIdentity):
 			found.Sealed++
 		case err != nil:
 			found.Damages = append(found.Damages, err)

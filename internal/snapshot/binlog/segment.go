@@ -54,7 +54,7 @@ type Segment struct {
 	// SHA256 is of Events as stored, hexadecimal.
 	SHA256 string `json:"sha256,omitempty"`
 
-	// Events are laid out as rows of a chunk: a raw format description, then events as closeEvent has them.
+	// Events are laid out as rows of a chunk: a raw format description, then events as encodeEvent has them.
 	Events []byte `json:"-"`
 
 	encrypted bool // as it was read
@@ -75,11 +75,11 @@ type Tip struct {
 	Committed time.Time        `json:"committed"`
 }
 
-// whole returns all transactions up to the segment's end.
-func (s Segment) whole() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
+// gtidsAtEnd returns all transactions up to the segment's end.
+func (s Segment) gtidsAtEnd() topology.GTIDSet { return s.Previous.Union(s.GTIDs) }
 
-// until returns the time up to which the log is complete with this segment, or zero if that is unknown.
-func (s Segment) until() time.Time {
+// completeUntil returns the time up to which the log is complete with this segment, or zero if that is unknown.
+func (s Segment) completeUntil() time.Time {
 	if !s.Local.Empty() {
 		return s.Until
 	}
@@ -100,17 +100,17 @@ func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "b
 
 // Key is the segment's key.
 func (id SegmentID) Key(product string) string {
-	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePart(id.Timeline), id.Epoch, id.Seq)
+	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePrefix(id.Timeline), id.Epoch, id.Seq)
 }
 
-// Segments returns the IDs of a product's segments in the store, in order.
-func Segments(ctx context.Context, store object.Store, product string) ([]SegmentID, error) {
-	ids, _, err := listSegments(ctx, store, product)
+// ListSegments returns the IDs of a product's segments in the store, in order.
+func ListSegments(ctx context.Context, store object.Store, product string) ([]SegmentID, error) {
+	ids, _, err := listWithTimes(ctx, store, product)
 	return ids, err
 }
 
-// listSegments returns the IDs of a product's segments, and when each timeline's last one was written, by the store's clock.
-func listSegments(ctx context.Context, store object.Store, product string) ([]SegmentID, map[uint64]time.Time, error) {
+// listWithTimes returns the IDs of a product's segments, and when each timeline's last one was written, by the store's clock.
+func listWithTimes(ctx context.Context, store object.Store, product string) ([]SegmentID, map[uint64]time.Time, error) {
 	entries, err := store.List(ctx, SegmentPrefix(product))
 	if err != nil {
 		return nil, nil, err
@@ -118,7 +118,7 @@ func listSegments(ctx context.Context, store object.Store, product string) ([]Se
 	var ids []SegmentID
 	written := map[uint64]time.Time{}
 	for _, e := range entries {
-		timeline, rest := snapshot.CutTimelinePart(strings.TrimPrefix(e.Key, SegmentPrefix(product)))
+		timeline, rest := snapshot.CutTimelinePrefix(strings.TrimPrefix(e.Key, SegmentPrefix(product)))
 		id := SegmentID{Timeline: timeline}
 		if _, err := fmt.Sscanf(rest, "%d/%d", &id.Epoch, &id.Seq); err == nil && id.Key(product) == e.Key {
 			ids, written[timeline] = append(ids, id), e.Modified
@@ -127,14 +127,14 @@ func listSegments(ctx context.Context, store object.Store, product string) ([]Se
 	return ids, written, nil
 }
 
-// outline is the unencrypted first line of an encrypted segment. It has the header, for a machine without the private key.
-type outline struct {
+// clearHeader is the unencrypted first line of an encrypted segment. It has the header, for a machine without the private key.
+type clearHeader struct {
 	Segment Segment `json:"outline"`
 	// SHA256 is of what follows the line, hexadecimal.
 	SHA256 string `json:"sha256"`
 }
 
-const outlineMagic = `{"outline":`
+const clearHeaderMagic = `{"outline":`
 
 // PutSegment writes a new segment. Finding the same one there, as after a lost reply, is no error. A different one is object.ErrConflict.
 func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, s Segment) (bytes int64, err error) {
@@ -149,7 +149,7 @@ func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 		if readErr != nil {
 			return 0, fmt.Errorf("%s: %w", key, readErr)
 		}
-		if hexSum(there.Body) != hexSum(body) {
+		if sha256Hex(there.Body) != sha256Hex(body) {
 			return 0, fmt.Errorf("%s: another process ships the binary log of %s too; only one dump service may run for a product: %w",
 				key, s.Product, err)
 		}
@@ -159,7 +159,7 @@ func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 }
 
 func encodeSegment(codec *snapshot.Codec, s Segment) ([]byte, error) {
-	s.Format, s.SHA256 = segmentFormat, hexSum(s.Events)
+	s.Format, s.SHA256 = segmentFormat, sha256Hex(s.Events)
 	header, err := json.Marshal(s)
 	if err != nil {
 		return nil, err
@@ -170,17 +170,17 @@ func encodeSegment(codec *snapshot.Codec, s Segment) ([]byte, error) {
 		return sealed, err
 	}
 	s.SHA256 = "" // it would confirm a guess of the events
-	line, err := json.Marshal(outline{Segment: s, SHA256: hexSum(sealed)})
+	line, err := json.Marshal(clearHeader{Segment: s, SHA256: sha256Hex(sealed)})
 	return append(append(line, '\n'), sealed...), err
 }
 
-func hexSum(data []byte) string {
+func sha256Hex(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
 }
 
 // GetSegment reads a segment. The error names it when it is missing (object.ErrNotFound), encrypted for others
-// (snapshot.ErrSealed) or not what was written (snapshot.ErrDamaged).
+// (snapshot.ErrNoIdentity) or not what was written (snapshot.ErrDamaged).
 func GetSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID) (Segment, error) {
 	return getSegment(ctx, store, codec, product, id, true)
 }
@@ -199,7 +199,7 @@ func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 	stored, err := store.Get(ctx, id.Key(product))
 	if err == nil {
 		s, err = decodeSegment(codec, stored.Body, events)
-		s.encrypted = bytes.HasPrefix(stored.Body, []byte(outlineMagic))
+		s.encrypted = bytes.HasPrefix(stored.Body, []byte(clearHeaderMagic))
 	}
 	s.Timeline = max(s.Timeline, snapshot.FirstTimeline)
 	switch {
@@ -216,11 +216,11 @@ func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 }
 
 func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, err error) {
-	if bytes.HasPrefix(body, []byte(outlineMagic)) {
+	if bytes.HasPrefix(body, []byte(clearHeaderMagic)) {
 		var line []byte
-		var o outline
+		var o clearHeader
 		if line, body, _ = bytes.Cut(body, []byte("\n")); !events {
-			if json.Unmarshal(line, &o) != nil || o.SHA256 != hexSum(body) {
+			if json.Unmarshal(line, &o) != nil || o.SHA256 != sha256Hex(body) {
 				return s, snapshot.ErrDamaged
 			}
 			return o.Segment, nil
@@ -237,11 +237,13 @@ func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, 
 	if err := json.Unmarshal(plain[used:used+int(size)], &s); err != nil {
 		return s, fmt.Errorf("%w: %w", snapshot.ErrDamaged, err)
 	}
-	if s.Events = plain[used+int(size):]; s.Format <= segmentFormat && s.SHA256 != hexSum(s.Events) {
+	if s.Events = plain[used+int(size):]; s.Format <= segmentFormat && s.SHA256 != sha256Hex(s.Events) {
 		return s, snapshot.ErrDamaged
 	}
 	return s, nil
 }
 
-// unreadable reports whether an error means that one object is damaged, missing or encrypted, while the store itself works.
-func unreadable(err error) bool { return snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrSealed) }
+// isUnreadable reports whether an error means that one object is damaged, missing or encrypted, while the store itself works.
+func isUnreadable(err error) bool {
+	return snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrNoIdentity)
+}

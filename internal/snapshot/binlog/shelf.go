@@ -14,42 +14,44 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// shelf is a listing of the binary log segments in one store, with its idle markers.
-type shelf struct {
+// segmentIndex is a listing of the binary log segments in one store, with its idle markers.
+type segmentIndex struct {
 	snapshot.NamedStore
 	codec   *snapshot.Codec
 	product string
 
 	ids         []SegmentID
-	written     map[uint64]time.Time // see listSegments
-	notes       map[uint64]caughtUp  // by timeline
+	written     map[uint64]time.Time  // see listWithTimes
+	idleMarkers map[uint64]idleMarker // by timeline
 	retractions []retraction
 }
 
-// openShelf lists the segments in a store, and reads the idle markers of these timelines. It reads those first, so that none is ahead of
+// readIndex lists the segments in a store, and reads the idle markers of these timelines. It reads those first, so that none is ahead of
 // the listing.
-func openShelf(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *shelf, err error) {
-	s = &shelf{NamedStore: p, codec: r.Codec, product: r.Product, notes: map[uint64]caughtUp{}}
+func readIndex(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *segmentIndex,
+	err error) {
+	s = &segmentIndex{NamedStore: p, codec: r.Codec, product: r.Product, idleMarkers: map[uint64]idleMarker{}}
 	for _, t := range timelines {
-		if s.notes[t.Number], err = caughtUpOf(ctx, p.Store, r.Product, t.Number); err != nil {
+		if s.idleMarkers[t.Number], err = lastIdleMarker(ctx, p.Store, r.Product, t.Number); err != nil {
 			return nil, err
 		}
 	}
-	if s.retractions, err = retractions(ctx, p.Store, r.Product); err != nil {
+	if s.retractions, err = readRetractions(ctx, p.Store, r.Product); err != nil {
 		return nil, err
 	}
-	s.ids, s.written, err = listSegments(ctx, p.Store, r.Product)
+	s.ids, s.written, err = listWithTimes(ctx, p.Store, r.Product)
 	return s, err
 }
 
-// openShelves lists the segments in every reachable store, in the order of the stores. It fails if none is reachable.
-func openShelves(ctx context.Context, r *snapshot.Repository, timelines []snapshot.Timeline) (all []*shelf, skipped []error, err error) {
-	all, skipped = make([]*shelf, len(r.Places)), make([]error, len(r.Places))
+// readIndexes lists the segments in every reachable store, in the order of the stores. It fails if none is reachable.
+func readIndexes(ctx context.Context, r *snapshot.Repository, timelines []snapshot.Timeline) (all []*segmentIndex, skipped []error,
+	err error) {
+	all, skipped = make([]*segmentIndex, len(r.Stores)), make([]error, len(r.Stores))
 	var opening sync.WaitGroup
-	for i, p := range r.Places {
+	for i, p := range r.Stores {
 		opening.Go(func() {
-			if s, err := openShelf(ctx, r, p, timelines); err != nil {
-				skipped[i] = inStore(p.Name, err)
+			if s, err := readIndex(ctx, r, p, timelines); err != nil {
+				skipped[i] = storeError(p.Name, err)
 			} else {
 				all[i] = s
 			}
@@ -57,32 +59,32 @@ func openShelves(ctx context.Context, r *snapshot.Repository, timelines []snapsh
 	}
 	opening.Wait()
 	skipped = slices.DeleteFunc(skipped, func(err error) bool { return err == nil })
-	if all = slices.DeleteFunc(all, func(s *shelf) bool { return s == nil }); len(all) == 0 {
+	if all = slices.DeleteFunc(all, func(s *segmentIndex) bool { return s == nil }); len(all) == 0 {
 		return nil, nil, errors.Join(skipped...)
 	}
 	return all, skipped, nil
 }
 
-func inStore(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
+func storeError(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
 
-// of returns the segments of one timeline.
-func (s *shelf) of(timeline uint64) []SegmentID {
+// segmentsOf returns the segments of one timeline.
+func (s *segmentIndex) segmentsOf(timeline uint64) []SegmentID {
 	from := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline >= timeline })
 	to := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline > timeline })
 	return s.ids[from:to]
 }
 
-func (s *shelf) header(ctx context.Context, id SegmentID) (Segment, error) {
+func (s *segmentIndex) header(ctx context.Context, id SegmentID) (Segment, error) {
 	return GetHeader(ctx, s.Store, s.codec, s.product, id)
 }
 
 // headersTried is how many neighbours of an unreadable segment are tried in its place.
 const headersTried = 8
 
-// headerUpTo returns the header of the last readable segment in ids. It returns false if none near the end is readable.
-func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool, error) {
+// lastHeader returns the header of the last readable segment in ids. It returns false if none near the end is readable.
+func (s *segmentIndex) lastHeader(ctx context.Context, ids []SegmentID) (Segment, bool, error) {
 	for _, id := range slices.Backward(ids[max(0, len(ids)-headersTried):]) {
-		if header, err := s.header(ctx, id); !unreadable(err) {
+		if header, err := s.header(ctx, id); !isUnreadable(err) {
 			return header, err == nil, err
 		}
 	}
@@ -90,13 +92,13 @@ func (s *shelf) headerUpTo(ctx context.Context, ids []SegmentID) (Segment, bool,
 }
 
 // search returns the index of the first segment in ids for which tooLate is true. It skips unreadable ones, which may not be needed.
-func (s *shelf) search(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (at int, failure error) {
+func (s *segmentIndex) search(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (at int, failure error) {
 	at = sort.Search(len(ids), func(i int) bool {
 		if failure != nil {
 			return true
 		}
 		for _, id := range ids[i:min(len(ids), i+headersTried)] { // the next readable one is later still
-			if header, err := s.header(ctx, id); !unreadable(err) {
+			if header, err := s.header(ctx, id); !isUnreadable(err) {
 				failure = err
 				return err != nil || tooLate(header)
 			}
@@ -106,14 +108,14 @@ func (s *shelf) search(ctx context.Context, ids []SegmentID, tooLate func(Segmen
 	return at, failure
 }
 
-// first returns the index in ids at which reading must start: the last segment for which tooLate is false, or the one in which that
+// findStart returns the index in ids at which reading must start: the last segment for which tooLate is false, or the one in which that
 // segment's first transaction began.
-func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
+func (s *segmentIndex) findStart(ctx context.Context, ids []SegmentID, tooLate func(Segment) bool) (int, error) {
 	after, failure := s.search(ctx, ids, tooLate)
 	for first := after - 1; first > 0 && failure == nil; first-- {
 		header, err := s.header(ctx, ids[first])
 		switch {
-		case unreadable(err): // the next segment tells whether it is needed
+		case isUnreadable(err): // the next segment tells whether it is needed
 			return min(first+1, after-1), nil
 		case err == nil && (!header.Continues || first < after-1 && !header.GTIDs.Empty()):
 			return first, nil
@@ -123,8 +125,8 @@ func (s *shelf) first(ctx context.Context, ids []SegmentID, tooLate func(Segment
 	return 0, failure
 }
 
-// lost returns the GTIDs of set, seen in a segment, that are not part of timeline t: lost in a promotion, errant or retracted.
-func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
+// lostGTIDs returns the GTIDs of set, seen in a segment, that are not part of timeline t: lost in a promotion, errant or retracted.
+func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {
 		if t.Number == snapshot.FirstTimeline && in.Seq < r.Before {
@@ -137,22 +139,22 @@ func (s *shelf) lost(t snapshot.Timeline, in Segment, at time.Time, set topology
 // readAhead is how many segments are read at once. Each may take 16 MiB.
 const readAhead = 4
 
-// segmentAt identifies a segment and the store to read it from.
-type segmentAt struct {
-	shelf *shelf
+// segmentRef identifies a segment and the store to read it from.
+type segmentRef struct {
+	index *segmentIndex
 	id    SegmentID
 }
 
-func (s *shelf) at(ids []SegmentID) []segmentAt {
-	places := make([]segmentAt, len(ids))
+func (s *segmentIndex) refs(ids []SegmentID) []segmentRef {
+	places := make([]segmentRef, len(ids))
 	for i, id := range ids {
-		places[i] = segmentAt{s, id}
+		places[i] = segmentRef{s, id}
 	}
 	return places
 }
 
-// read returns an iterator over the segments in order, and prefetches the next few.
-func read(ctx context.Context, places []segmentAt) iter.Seq2[Segment, error] {
+// readSegments returns an iterator over the segments in order, and prefetches the next few.
+func readSegments(ctx context.Context, places []segmentRef) iter.Seq2[Segment, error] {
 	type result struct {
 		segment Segment
 		err     error
@@ -168,7 +170,7 @@ func read(ctx context.Context, places []segmentAt) iter.Seq2[Segment, error] {
 				p, done := places[next], make(chan result, 1)
 				coming = append(coming, done)
 				reading.Go(func() {
-					segment, err := GetSegment(ctx, p.shelf.Store, p.shelf.codec, p.shelf.product, p.id)
+					segment, err := GetSegment(ctx, p.index.Store, p.index.codec, p.index.product, p.id)
 					done <- result{segment, err}
 				})
 			}

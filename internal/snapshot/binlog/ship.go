@@ -66,12 +66,12 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	if r.Lineage == nil {
 		r.Lineage = snapshot.Lineage{{Number: snapshot.FirstTimeline}}
 	}
-	s := &shipper{ShipRequest: r, noteAfter: rarestNote * r.Every}
+	s := &shipper{ShipRequest: r, noteAfter: maxMarkerIntervals * r.Every}
 	if err := s.resume(ctx); err != nil {
 		return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 	}
-	err := r.Log.Follow(ctx, s.next.Previous, func(e Event) error { return s.event(ctx, e) }, func() error { return s.idle(ctx) })
-	s.leave(ctx)
+	err := r.Log.Follow(ctx, s.next.Previous, func(e Event) error { return s.addEvent(ctx, e) }, func() error { return s.onIdle(ctx) })
+	s.flushMarker(ctx)
 	return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 }
 
@@ -90,7 +90,7 @@ type shipper struct {
 	// foreign is the last time of commit in next of a transaction that is not the server's own.
 	foreign time.Time
 	// note is the last that this shipper wrote, and pending one that is not written yet.
-	note, pending *caughtUp
+	note, pending *idleMarker
 	// noteAfter is how far Until may run ahead of Recorded.
 	noteAfter time.Duration
 }
@@ -102,16 +102,16 @@ var ErrForked = errors.New("the server is not on this timeline")
 // for the whole log.
 func (s *shipper) resume(ctx context.Context) error {
 	t := s.Lineage.Last()
-	from, err := openShelf(ctx, &snapshot.Repository{Product: s.Product, Codec: s.Codec}, snapshot.NamedStore{Store: s.Store}, s.Lineage)
+	from, err := readIndex(ctx, &snapshot.Repository{Product: s.Product, Codec: s.Codec}, snapshot.NamedStore{Store: s.Store}, s.Lineage)
 	if err != nil {
 		return err
 	}
 	s.next = Segment{Product: s.Product, SegmentID: SegmentID{Timeline: t.Number, Epoch: s.Epoch(), Seq: 1}}
-	if ids := from.of(t.Number); len(ids) > 0 {
+	if ids := from.segmentsOf(t.Number); len(ids) > 0 {
 		last := ids[len(ids)-1]
 		s.next.Epoch, s.next.Seq = max(s.next.Epoch, last.Epoch), last.Seq+1
 	}
-	found, err := s.goOn(ctx, from)
+	found, err := s.continueFromLast(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -131,14 +131,14 @@ func (s *shipper) resume(ctx context.Context) error {
 		if len(s.Starts) > 0 && !s.Starts[len(s.Starts)-1].Contains(s.next.Previous) {
 			s.next.Previous = s.Starts[len(s.Starts)-1] // so that the gap is marked
 		}
-		if note := from.notes[t.Number]; s.next.Previous.Equal(note.GTIDs) { // nothing was committed since the snapshot
+		if note := from.idleMarkers[t.Number]; s.next.Previous.Equal(note.GTIDs) { // nothing was committed since the snapshot
 			s.shipped.Until, s.shipped.Recorded = note.At, note.At
 		}
 	}
 	if lost := s.next.Previous.Minus(state.Executed); !lost.Empty() {
 		return fmt.Errorf("%w: it does not have %s", ErrForked, lost)
 	}
-	if err := keepCaughtUp(ctx, s.Store, s.Product, t.Number); err != nil {
+	if err := archiveIdleMarker(ctx, s.Store, s.Product, t.Number); err != nil {
 		return err
 	}
 	if missing := state.Purged.Union(t.Skips).Minus(s.next.Previous); !missing.Empty() {
@@ -147,24 +147,24 @@ func (s *shipper) resume(ctx context.Context) error {
 			s.next.Gap = fmt.Sprintf("the server may have left rows out of %s", missing)
 		}
 		s.next.Run = Run{Needs: s.next.Previous, Gap: s.next.Gap, Until: s.shipped.Until}
-		return s.close(ctx)
+		return s.storeSegment(ctx)
 	}
-	s.report()
+	s.reportProgress()
 	return nil
 }
 
-// goOn initializes the shipper from the last stored segment of the lineage. It reports whether one was readable.
-func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
+// continueFromLast initializes the shipper from the last stored segment of the lineage. It reports whether one was readable.
+func (s *shipper) continueFromLast(ctx context.Context, from *segmentIndex) (bool, error) {
 	for at, t := range slices.Backward(s.Lineage) {
-		ids := from.of(t.Number)
+		ids := from.segmentsOf(t.Number)
 		if len(ids) == 0 {
 			continue
 		}
-		last, found, err := from.headerUpTo(ctx, ids)
+		last, found, err := from.lastHeader(ctx, ids)
 		if !found {
 			return false, err
 		}
-		s.next.Previous, s.next.Run = s.Lineage.Inherited(at, last.whole()), last.Run
+		s.next.Previous, s.next.Run = s.Lineage.Inherited(at, last.gtidsAtEnd()), last.Run
 		s.next.Run.Needs = s.Lineage.Inherited(at, last.Run.Needs)
 		switch {
 		case last.SegmentID != ids[len(ids)-1]: // a restore stops at the segment that cannot be read
@@ -172,8 +172,8 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 		case last.Gap != "" && last.Run.Gap == "": // of a release before 0.3.0
 			s.next.Run = Run{Needs: last.Previous, Gap: last.Gap}
 		}
-		if note := from.notes[t.Number]; t.Number == s.next.Timeline {
-			s.next.Tip, s.shipped.Until = last.Tip, last.until()
+		if note := from.idleMarkers[t.Number]; t.Number == s.next.Timeline {
+			s.next.Tip, s.shipped.Until = last.Tip, last.completeUntil()
 			if s.next.Previous.Contains(note.GTIDs) {
 				s.shipped.Until = Later(s.shipped.Until, note.At)
 			}
@@ -184,14 +184,14 @@ func (s *shipper) goOn(ctx context.Context, from *shelf) (bool, error) {
 	return false, nil
 }
 
-// event appends an event to the current segment, and stores the segment once it is large or old enough.
-func (s *shipper) event(ctx context.Context, e Event) error {
+// addEvent appends an event to the current segment, and stores the segment once it is large or old enough.
+func (s *shipper) addEvent(ctx context.Context, e Event) error {
 	if e.Format {
 		s.format = append([]byte(nil), e.Raw...)
 		if len(s.next.Events) == 0 {
 			return nil
 		}
-		return s.close(ctx) // a segment has one format, and the next file may have another
+		return s.storeSegment(ctx) // a segment has one format, and the next file may have another
 	}
 	if len(s.next.Events) == 0 {
 		if s.format == nil {
@@ -205,7 +205,7 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 	if e.Begins {
 		s.inside, s.current, s.commit = true, e.GTID, e.Committed
 	}
-	s.packed = closeEvent(s.packed[:0], e)
+	s.packed = encodeEvent(s.packed[:0], e)
 	s.next.Events = snapshot.AppendRow(s.next.Events, s.packed)
 	if e.Ends {
 		s.inside = false
@@ -221,19 +221,19 @@ func (s *shipper) event(ctx context.Context, e Event) error {
 		}
 	}
 	if len(s.next.Events) >= s.Bytes || !s.inside && s.Now().Sub(s.begun) >= s.Every {
-		return s.close(ctx)
+		return s.storeSegment(ctx)
 	}
 	return nil
 }
 
-// idle runs when the server has no more events. It stores a segment that is due, and records that shipping has caught up.
-func (s *shipper) idle(ctx context.Context) error {
+// onIdle runs when the server has no more events. It stores a segment that is due, and records that shipping has caught up.
+func (s *shipper) onIdle(ctx context.Context) error {
 	now := s.Now()
 	if len(s.next.Events) > 0 {
 		if s.inside || now.Sub(s.begun) < s.Every {
 			return nil
 		}
-		if err := s.close(ctx); err != nil {
+		if err := s.storeSegment(ctx); err != nil {
 			return err
 		}
 	}
@@ -247,24 +247,24 @@ func (s *shipper) idle(ctx context.Context) error {
 	}
 	s.shipped.Behind = state.Behind
 	if s.next.Previous.Contains(state.Executed) && (state.Fresh.After(s.shipped.Until) || state.Behind != "" && s.note == nil) {
-		note := caughtUp{Timeline: s.next.Timeline, At: Later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
-		if err := s.insist(ctx, func() error { return s.record(ctx, note) }); err != nil {
+		note := idleMarker{Timeline: s.next.Timeline, At: Later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
+		if err := s.retryUnavailable(ctx, func() error { return s.writeMarkerIfDue(ctx, note) }); err != nil {
 			return err
 		}
 		s.shipped.Until = note.At
 	}
-	s.report()
+	s.reportProgress()
 	return nil
 }
 
-// rarestNote is the longest time between two idle markers, in multiples of ShipRequest.Every.
-const rarestNote = 16
+// maxMarkerIntervals is the longest time between two idle markers, in multiples of ShipRequest.Every.
+const maxMarkerIntervals = 16
 
-// record writes an idle marker if one is due. Each is a new version in a versioned bucket, so they get rarer while nothing is
+// writeMarkerIfDue writes an idle marker if one is due. Each is a new version in a versioned bucket, so they get rarer while nothing is
 // committed. In between, it checks that the store answers and still has the last one.
-func (s *shipper) record(ctx context.Context, note caughtUp) error {
+func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
-		stored, err := getCaughtUp(ctx, s.Store, caughtUpKey(s.Product))
+		stored, err := getIdleMarker(ctx, s.Store, idleMarkerKey(s.Product))
 		if err != nil {
 			return err
 		}
@@ -273,60 +273,60 @@ func (s *shipper) record(ctx context.Context, note caughtUp) error {
 			return nil
 		}
 	}
-	if err := putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), note); err != nil {
+	if err := putIdleMarker(ctx, s.Store, idleMarkerKey(s.Product), note); err != nil {
 		return err
 	}
-	s.note, s.pending, s.shipped.Recorded, s.noteAfter = &note, nil, note.At, min(2*s.noteAfter, rarestNote*s.Every)
+	s.note, s.pending, s.shipped.Recorded, s.noteAfter = &note, nil, note.At, min(2*s.noteAfter, maxMarkerIntervals*s.Every)
 	return nil
 }
 
-// leaveWithin limits the write of the last idle marker when shipping ends.
-const leaveWithin = 2 * time.Second
+// finalMarkerTimeout limits the write of the last idle marker when shipping ends.
+const finalMarkerTimeout = 2 * time.Second
 
-// leave writes the pending idle marker at shutdown. Without it a restore loses nothing, but refuses the last idle moments as a
+// flushMarker writes the pending idle marker at shutdown. Without it a restore loses nothing, but refuses the last idle moments as a
 // target.
-func (s *shipper) leave(ctx context.Context) {
+func (s *shipper) flushMarker(ctx context.Context) {
 	if s.pending != nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWithin)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalMarkerTimeout)
 		defer cancel()
-		_ = putCaughtUp(ctx, s.Store, caughtUpKey(s.Product), *s.pending)
+		_ = putIdleMarker(ctx, s.Store, idleMarkerKey(s.Product), *s.pending)
 	}
 }
 
-// insist retries a request while the store is unavailable. A restart of shipping would list the whole log, and add to the
+// retryUnavailable retries a request while the store is unavailable. A restart of shipping would list the whole log, and add to the
 // store's load.
-func (s *shipper) insist(ctx context.Context, request func() error) error {
+func (s *shipper) retryUnavailable(ctx context.Context, request func() error) error {
 	for failures := 1; ; failures++ {
 		err := request()
 		if s.shipped.Unavailable = nil; !errors.Is(err, object.ErrUnavailable) || ctx.Err() != nil {
 			return err
 		}
 		s.shipped.Unavailable = err
-		s.report()
+		s.reportProgress()
 		if !retry.Sleep(ctx, retry.Backoff{First: time.Second, Max: 5 * time.Second}.After(failures)) {
 			return err
 		}
 	}
 }
 
-// insisting is a store that retries Put with the same bytes. A segment that was encrypted again would differ from one whose reply
+// retryingStore is a store that retries Put with the same bytes. A segment that was encrypted again would differ from one whose reply
 // was lost.
-type insisting struct {
+type retryingStore struct {
 	object.Store
 	shipper *shipper
 }
 
 // Put implements object.Store.
-func (i insisting) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
-	err = i.shipper.insist(ctx, func() (err error) {
+func (i retryingStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
+	err = i.shipper.retryUnavailable(ctx, func() (err error) {
 		etag, err = i.Store.Put(ctx, key, body, cond)
 		return err
 	})
 	return etag, err
 }
 
-// close stores the current segment and starts the next. It may end inside a transaction, which can be larger than any segment.
-func (s *shipper) close(ctx context.Context) error {
+// storeSegment stores the current segment and starts the next. It may end inside a transaction, which can be larger than any segment.
+func (s *shipper) storeSegment(ctx context.Context) error {
 	if s.inside {
 		s.next.Unfinished = s.current.String()
 	}
@@ -335,11 +335,11 @@ func (s *shipper) close(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	until := s.reached(state)
+	until := s.completeUntil(state)
 	if s.next.Local, s.next.Errant = state.Local, state.Errant; !state.Local.Empty() {
 		s.next.Until = until
 	}
-	bytes, err := PutSegment(ctx, insisting{s.Store, s}, s.Codec, s.next)
+	bytes, err := PutSegment(ctx, retryingStore{s.Store, s}, s.Codec, s.next)
 	if err != nil {
 		return err
 	}
@@ -349,15 +349,15 @@ func (s *shipper) close(ctx context.Context) error {
 		s.shipped.Until, s.shipped.Recorded, s.pending = until, until, nil
 	}
 	s.shipped.Behind, s.foreign, s.noteAfter = state.Behind, time.Time{}, s.Every
-	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.whole(), Run: s.next.Run,
+	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.gtidsAtEnd(), Run: s.next.Run,
 		Tip: s.next.Tip, Events: s.next.Events[:0]}
 	s.next.Seq++
-	s.report()
+	s.reportProgress()
 	return nil
 }
 
-// reached returns the time up to which the stored log has all of the master's transactions, once the current segment is stored.
-func (s *shipper) reached(state State) time.Time {
+// completeUntil returns the time up to which the stored log has all of the master's transactions, once the current segment is stored.
+func (s *shipper) completeUntil(state State) time.Time {
 	switch {
 	case !state.Errant.Empty() || state.Quarantined:
 		return s.shipped.Until
@@ -367,7 +367,7 @@ func (s *shipper) reached(state State) time.Time {
 	return Later(s.shipped.Until, s.next.Last)
 }
 
-func (s *shipper) report() {
+func (s *shipper) reportProgress() {
 	s.shipped.GTIDs, s.shipped.Run = s.next.Previous, s.next.Run
 	if s.Report != nil {
 		s.Report(s.shipped)

@@ -35,7 +35,7 @@ func (f files) Follow(_ context.Context, _ topology.GTIDSet, yield func(Event) e
 	return errEnd
 }
 
-func TestEventsStayUnderTheFormatOfTheirFile(t *testing.T) {
+func TestShipperKeepsEventsWithTheirFormatDescription(t *testing.T) {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
@@ -43,7 +43,7 @@ func TestEventsStayUnderTheFormatOfTheirFile(t *testing.T) {
 		Epoch: func() uint64 { return 1 }, Every: time.Hour}), errEnd)
 	var got []string
 	_, err = Scan(t.Context(), ScanRequest{Repository: &snapshot.Repository{Product: "shop", Codec: codec,
-		Places: []snapshot.NamedStore{{Store: store}}}}, func(e Event) error {
+		Stores: []snapshot.NamedStore{{Store: store}}}}, func(e Event) error {
 		got = append(got, string(e.Raw))
 		return nil
 	})
@@ -80,19 +80,19 @@ func shipQuietly(t *testing.T, store object.Store) (last Shipped, err error) {
 	return last, err
 }
 
-func TestIdleServerGetsFewNotes(t *testing.T) {
+func TestIdleShipperWritesFewMarkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := objecttest.NewMemory()
 		last, _ := shipQuietly(t, store)
 		assert.Less(t, store.Writes(), 60)
 		assert.WithinDuration(t, time.Now(), last.Until, 6*time.Second)
-		note, err := getCaughtUp(t.Context(), store, caughtUpKey("shop"))
+		note, err := getIdleMarker(t.Context(), store, idleMarkerKey("shop"))
 		require.NoError(t, err)
 		assert.WithinDuration(t, last.Until, note.At, 0, "the last one is written at the end")
 	})
 }
 
-func TestIdleShipperNoticesRefusingStore(t *testing.T) {
+func TestIdleShipperDetectsFailingStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, refuses, denied := objecttest.NewMemory(), time.Now().Add(10*time.Minute), errors.New("access denied")
 		store.Inject(func(context.Context, objecttest.Call) (f objecttest.Fault) {
@@ -107,7 +107,7 @@ func TestIdleShipperNoticesRefusingStore(t *testing.T) {
 	})
 }
 
-func TestShipperOutlastsSlowDownWithoutListing(t *testing.T) {
+func TestShipperRetriesThrottledStoreWithoutRelisting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, listings, refused := objecttest.NewMemory(), 0, map[string]int{}
 		store.Inject(func(_ context.Context, c objecttest.Call) (f objecttest.Fault) {

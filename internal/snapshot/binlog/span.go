@@ -27,49 +27,49 @@ type Extent struct {
 	Damaged time.Time
 }
 
-// ExtentIn finds out which parts of a lineage's binary log one store holds.
-func ExtentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
-	s, err := openShelf(ctx, r, p, line)
+// ReadExtent finds out which parts of a lineage's binary log one store holds.
+func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
+	s, err := readIndex(ctx, r, p, line)
 	if err != nil {
-		return Extent{}, inStore(p.Name, err)
+		return Extent{}, storeError(p.Name, err)
 	}
-	m := &measuring{shelf: s, line: line, headers: map[SegmentID]Segment{}}
+	m := &extentBuilder{index: s, line: line, headers: map[SegmentID]Segment{}}
 	for at, t := range line {
-		for ids := s.of(t.Number); len(ids) > 0 && m.failure == nil; {
-			ids = ids[m.span(ctx, at, ids):]
+		for ids := s.segmentsOf(t.Number); len(ids) > 0 && m.failure == nil; {
+			ids = ids[m.addSpan(ctx, at, ids):]
 		}
-		if note := s.notes[t.Number]; !note.At.IsZero() && m.inherits(at, note.GTIDs) {
+		if note := s.idleMarkers[t.Number]; !note.At.IsZero() && m.inherits(at, note.GTIDs) {
 			m.Spans = append(m.Spans, Span{From: note.GTIDs, To: note.GTIDs, Until: note.At})
 		}
 	}
 	if m.failure != nil {
-		return Extent{}, inStore(p.Name, m.failure)
+		return Extent{}, storeError(p.Name, m.failure)
 	}
 	return m.Extent, nil
 }
 
-// measuring holds the state of one call of ExtentIn.
-type measuring struct {
+// extentBuilder holds the state of one call of ReadExtent.
+type extentBuilder struct {
 	Extent
-	shelf   *shelf
+	index   *segmentIndex
 	line    snapshot.Lineage
 	headers map[SegmentID]Segment
 	failure error
 }
 
 // header returns a segment's header from a cache or the store, or the zero value if it is unreadable.
-func (m *measuring) header(ctx context.Context, id SegmentID) Segment {
+func (m *extentBuilder) header(ctx context.Context, id SegmentID) Segment {
 	header, known := m.headers[id]
 	if known || m.failure != nil {
 		return header
 	}
-	header, err := m.shelf.header(ctx, id)
+	header, err := m.index.header(ctx, id)
 	switch {
 	case err == nil && !header.Closed.IsZero():
 		m.Encrypted, m.Plain = m.Encrypted || header.encrypted, m.Plain || !header.encrypted
-	case errors.Is(err, snapshot.ErrSealed):
+	case errors.Is(err, snapshot.ErrNoIdentity):
 		m.Encrypted = true
-	case err != nil && !unreadable(err):
+	case err != nil && !isUnreadable(err):
 		m.failure = err
 	}
 	m.headers[id] = header
@@ -77,12 +77,12 @@ func (m *measuring) header(ctx context.Context, id SegmentID) Segment {
 }
 
 // inherits reports whether all later timelines have kept a GTID set of the timeline at that index.
-func (m *measuring) inherits(at int, set topology.GTIDSet) bool {
+func (m *extentBuilder) inherits(at int, set topology.GTIDSet) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }
 
-// span records the gapless span that starts at ids[0], and returns how many segments it has consumed.
-func (m *measuring) span(ctx context.Context, at int, ids []SegmentID) int {
+// addSpan records the gapless span that starts at ids[0], and returns how many segments it has consumed.
+func (m *extentBuilder) addSpan(ctx context.Context, at int, ids []SegmentID) int {
 	count := func(in int, belongs func(Segment) bool) int {
 		return sort.Search(in, func(i int) bool { return !belongs(m.header(ctx, ids[i])) })
 	}
@@ -93,16 +93,16 @@ func (m *measuring) span(ctx context.Context, at int, ids []SegmentID) int {
 	}
 	numbered := sort.Search(len(ids), func(i int) bool { return ids[i].Seq != ids[0].Seq+uint64(i) })
 	n := max(1, count(numbered, func(s Segment) bool { return !s.Closed.IsZero() && s.Run.Needs.Equal(first.Run.Needs) }))
-	span := Span{From: first.Previous, To: m.line.Inherited(at, m.header(ctx, ids[n-1]).whole())}
+	span := Span{From: first.Previous, To: m.line.Inherited(at, m.header(ctx, ids[n-1]).gtidsAtEnd())}
 	if first.Continues {
-		span.From = first.whole()
+		span.From = first.gtidsAtEnd()
 	}
 	kept := n
-	if !m.inherits(at, m.header(ctx, ids[n-1]).whole()) {
-		kept = count(n, func(s Segment) bool { return m.inherits(at, s.whole()) })
+	if !m.inherits(at, m.header(ctx, ids[n-1]).gtidsAtEnd()) {
+		kept = count(n, func(s Segment) bool { return m.inherits(at, s.gtidsAtEnd()) })
 	}
 	if kept > 0 {
-		span.Until = m.header(ctx, ids[kept-1]).until()
+		span.Until = m.header(ctx, ids[kept-1]).completeUntil()
 	}
 	if kept == n && n < numbered { // the mark of the gap after it
 		span.Until = Later(span.Until, m.header(ctx, ids[n]).Run.Until)

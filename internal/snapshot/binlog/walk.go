@@ -12,20 +12,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// walk reads the segments of a lineage in order, and collects the requested transactions in a History.
-type walk struct {
+// historyWalker reads the segments of a lineage in order, and collects the requested transactions in a History.
+type historyWalker struct {
 	HistoryRequest
 	h       *History
-	shelves []*shelf
+	indexes []*segmentIndex
 
 	at    int              // the timeline's place in the lineage
-	met   topology.GTIDSet // From, and all that was taken or left out
+	seen  topology.GTIDSet // From, and all that was taken or left out
 	ended bool             // the target is reached
-	open  *transaction
+	open  *openTransaction
 }
 
-// transaction is a transaction whose last event has not been read yet.
-type transaction struct {
+// openTransaction is a transaction whose last event has not been read yet.
+type openTransaction struct {
 	gtid      topology.GTIDSet
 	committed time.Time
 	began     int // its first step
@@ -36,14 +36,14 @@ type transaction struct {
 	local bool
 }
 
-// emptyEvents is the number of events in an empty transaction: GTID, BEGIN and COMMIT.
-const emptyEvents = 3
+// emptyTransactionEvents is the number of events in an empty transaction: GTID, BEGIN and COMMIT.
+const emptyTransactionEvents = 3
 
 // errStop ends the reading of a timeline: at the target, or at the fork.
 var errStop = errors.New("nothing more is wanted")
 
-// lineage reads the timelines in order, from the snapshot's to the last.
-func (w *walk) lineage(ctx context.Context) error {
+// readLineage reads the timelines in order, from the snapshot's to the last.
+func (w *historyWalker) readLineage(ctx context.Context) error {
 	from := max(w.FromTimeline, snapshot.FirstTimeline)
 	first := slices.IndexFunc(w.Lineage, func(t snapshot.Timeline) bool { return t.Number == from })
 	if first < 0 {
@@ -51,11 +51,11 @@ func (w *walk) lineage(ctx context.Context) error {
 	}
 	var stuck error // a later timeline may hold what an ancestor lacks
 	for w.at = first; w.at < len(w.Lineage); w.at++ {
-		err := w.timeline(ctx)
+		err := w.readTimeline(ctx)
 		if w.ended {
 			return nil
 		}
-		if stuck = cmp.Or(stuck, err); err != nil && w.isLast() {
+		if stuck = cmp.Or(stuck, err); err != nil && w.onLastTimeline() {
 			return stuck
 		}
 	}
@@ -66,93 +66,93 @@ func (w *walk) lineage(ctx context.Context) error {
 	return nil
 }
 
-func (w *walk) isLast() bool { return w.at == len(w.Lineage)-1 }
+func (w *historyWalker) onLastTimeline() bool { return w.at == len(w.Lineage)-1 }
 
 // atFork reports whether all transactions that later timelines inherit from the current one have been read.
-func (w *walk) atFork() bool {
-	return !w.isLast() && w.met.Contains(w.Lineage.Inherited(w.at, w.Lineage[w.at+1].Fork))
+func (w *historyWalker) atFork() bool {
+	return !w.onLastTimeline() && w.seen.Contains(w.Lineage.Inherited(w.at, w.Lineage[w.at+1].Fork))
 }
 
-// timeline reads the current timeline from each store in turn, until none adds anything. It fails if a store is known to hold more.
-func (w *walk) timeline(ctx context.Context) error {
-	defer w.noteIdleTime()
-	failures, someWhole := make([]error, len(w.shelves)), false
-	for i, idle := 0, 0; idle < len(w.shelves); i = (i + 1) % len(w.shelves) {
-		before := w.met
-		err := w.shelf(ctx, w.shelves[i])
+// readTimeline reads the current timeline from each store in turn, until none adds anything. It fails if a store is known to hold more.
+func (w *historyWalker) readTimeline(ctx context.Context) error {
+	defer w.applyIdleMarkers()
+	failures, someWhole := make([]error, len(w.indexes)), false
+	for i, idle := 0, 0; idle < len(w.indexes); i = (i + 1) % len(w.indexes) {
+		before := w.seen
+		err := w.readStore(ctx, w.indexes[i])
 		if errors.Is(err, errStop) || w.atFork() {
-			w.skipped(failures)
+			w.recordSkipped(failures)
 			return nil
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if idle++; !before.Equal(w.met) {
+		if idle++; !before.Equal(w.seen) {
 			idle = 1
 		}
 		if err != nil {
-			failures[i] = inStore(w.shelves[i].Name, err)
+			failures[i] = storeError(w.indexes[i].Name, err)
 		}
 		someWhole = someWhole || err == nil
 	}
-	for i, s := range w.shelves {
-		behind, err := w.behind(ctx, s)
+	for i, s := range w.indexes {
+		behind, err := w.storeHasMore(ctx, s)
 		if err != nil && failures[i] == nil {
-			failures[i] = inStore(s.Name, err)
+			failures[i] = storeError(s.Name, err)
 		}
 		if behind || failures[i] != nil && !someWhole {
 			return failures[i]
 		}
 	}
-	w.skipped(failures)
+	w.recordSkipped(failures)
 	return nil
 }
 
-// noteIdleTime advances History.Until to the latest idle marker whose transactions have all been read.
-func (w *walk) noteIdleTime() {
+// applyIdleMarkers advances History.Until to the latest idle marker whose transactions have all been read.
+func (w *historyWalker) applyIdleMarkers() {
 	t := w.Lineage[w.at]
-	for _, s := range w.shelves {
-		if note := s.notes[t.Number]; w.met.Contains(note.GTIDs) && w.Lineage.Inherited(w.at, note.GTIDs).Equal(note.GTIDs) {
+	for _, s := range w.indexes {
+		if note := s.idleMarkers[t.Number]; w.seen.Contains(note.GTIDs) && w.Lineage.Inherited(w.at, note.GTIDs).Equal(note.GTIDs) {
 			w.h.Until = Later(w.h.Until, note.At)
 		}
 	}
 }
 
-// skipped adds to History.Skipped the failures that another store made up for.
-func (w *walk) skipped(failures []error) {
+// recordSkipped adds to History.Skipped the failures that another store made up for.
+func (w *historyWalker) recordSkipped(failures []error) {
 	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
 }
 
-// behind reports whether a store knows of transactions of the timeline that were not read. If so, the error names them.
-func (w *walk) behind(ctx context.Context, s *shelf) (bool, error) {
+// storeHasMore reports whether a store knows of transactions of the timeline that were not read. If so, the error names them.
+func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool, error) {
 	t := w.Lineage[w.at]
-	last, _, err := s.headerUpTo(ctx, s.of(t.Number))
+	last, _, err := s.lastHeader(ctx, s.segmentsOf(t.Number))
 	if err != nil {
 		return false, err
 	}
-	if missing := w.lacking(s, last, last.whole().Union(s.notes[t.Number].GTIDs)); !missing.Empty() {
+	if missing := w.missingGTIDs(s, last, last.gtidsAtEnd().Union(s.idleMarkers[t.Number].GTIDs)); !missing.Empty() {
 		return true, fmt.Errorf("%w: %s were shipped, and no segment has them", ErrHistory, missing)
 	}
 	return false, nil
 }
 
-// lacking returns the GTIDs of set, known at a segment, that belong to the history and have not been read.
-func (w *walk) lacking(s *shelf, in Segment, set topology.GTIDSet) topology.GTIDSet {
-	missing := w.Lineage.Inherited(w.at, set).Minus(w.met)
-	return missing.Minus(s.lost(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
+// missingGTIDs returns the GTIDs of set, known at a segment, that belong to the history and have not been read.
+func (w *historyWalker) missingGTIDs(s *segmentIndex, in Segment, set topology.GTIDSet) topology.GTIDSet {
+	missing := w.Lineage.Inherited(w.at, set).Minus(w.seen)
+	return missing.Minus(s.lostGTIDs(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
 }
 
 // checkEnd returns an error if the log has ended before the requested point.
-func (w *walk) checkEnd() error {
+func (w *historyWalker) checkEnd() error {
 	t := w.Lineage.Last()
-	switch missing := t.Fork.Minus(w.met); {
+	switch missing := t.Fork.Minus(w.seen); {
 	case !missing.Empty() && w.FromTimeline != t.Number:
 		return fmt.Errorf("%w: timeline %d began with %s, and no segment has them", ErrHistory, t.Number, missing)
 	case !w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)).Empty():
 		return fmt.Errorf("%w: %s did not survive a promotion, or was written to the dump slave", ErrHistory,
 			w.h.LeftOut.Common(w.ToGTIDs.Union(w.Before)))
 	case !w.ToGTIDs.Empty() || !w.Before.Empty():
-		return fmt.Errorf("%w: timeline %d does not hold %s", ErrHistory, t.Number, w.ToGTIDs.Union(w.Before).Minus(w.met))
+		return fmt.Errorf("%w: timeline %d does not hold %s", ErrHistory, t.Number, w.ToGTIDs.Union(w.Before).Minus(w.seen))
 	case w.ToTime.After(w.h.Until) && w.h.Until.IsZero():
 		return fmt.Errorf("%w: nothing was shipped after the snapshot", ErrHistory)
 	case w.ToTime.After(w.h.Until):
@@ -161,24 +161,24 @@ func (w *walk) checkEnd() error {
 	return nil
 }
 
-// shelf reads one store's segments of the timeline, from the first that may hold something new.
-func (w *walk) shelf(ctx context.Context, s *shelf) error {
+// readStore reads one store's segments of the timeline, from the first that may hold something new.
+func (w *historyWalker) readStore(ctx context.Context, s *segmentIndex) error {
 	defer func() { w.open = nil }()
-	ids := s.of(w.Lineage[w.at].Number)
-	first, err := s.first(ctx, ids, func(header Segment) bool {
+	ids := s.segmentsOf(w.Lineage[w.at].Number)
+	first, err := s.findStart(ctx, ids, func(header Segment) bool {
 		beyondFork := !w.Lineage.Inherited(w.at, header.Previous).Equal(header.Previous)
-		return !w.lacking(s, header, header.Previous).Empty() || beyondFork && w.atFork()
+		return !w.missingGTIDs(s, header, header.Previous).Empty() || beyondFork && w.atFork()
 	})
 	if err != nil {
 		return err
 	}
 	var before *Segment
-	for segment, err := range read(ctx, s.at(ids[first:])) {
+	for segment, err := range readSegments(ctx, s.refs(ids[first:])) {
 		if err == nil {
-			err = w.follows(s, before, segment)
+			err = w.checkNoGap(s, before, segment)
 		}
 		if err == nil {
-			err = w.segment(s, segment)
+			err = w.addSegment(s, segment)
 		}
 		if err != nil {
 			return err
@@ -189,10 +189,10 @@ func (w *walk) shelf(ctx context.Context, s *shelf) error {
 	return nil
 }
 
-// follows checks that nothing is missing before a segment. A gap after ToTime ends the walk.
-func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
+// checkNoGap checks that nothing is missing before a segment. A gap after ToTime ends the walk.
+func (w *historyWalker) checkNoGap(s *segmentIndex, before *Segment, segment Segment) error {
 	key := segment.Key(segment.Product)
-	if missing := w.lacking(s, segment, segment.Previous); !missing.Empty() {
+	if missing := w.missingGTIDs(s, segment, segment.Previous); !missing.Empty() {
 		why := "no segment has them"
 		switch {
 		case before != nil && segment.Seq != before.Seq+1:
@@ -208,7 +208,7 @@ func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
 		}
 		return fmt.Errorf("%w: %s is missing before %s: %s", ErrHistory, missing, key, why)
 	}
-	w.met = w.met.Union(w.Lineage.Inherited(w.at, segment.Previous))
+	w.seen = w.seen.Union(w.Lineage.Inherited(w.at, segment.Previous))
 	if segment.Continues && w.open != nil && (segment.Seq != before.Seq+1 || before.Unfinished == "") {
 		return fmt.Errorf("%w: a part of %s is missing before %s", ErrHistory, w.open.gtid, key)
 	}
@@ -216,24 +216,24 @@ func (w *walk) follows(s *shelf, before *Segment, segment Segment) error {
 		w.open = nil // it is sent again, or was never completed
 	}
 	for _, r := range s.retractions {
-		if segment.Timeline != snapshot.FirstTimeline || segment.Seq < r.Before || w.met.Contains(segment.GTIDs) {
+		if segment.Timeline != snapshot.FirstTimeline || segment.Seq < r.Before || w.seen.Contains(segment.GTIDs) {
 			continue
 		}
-		if given := w.From.Common(r.GTIDs).Minus(segment.whole()); !given.Empty() {
+		if given := w.From.Common(r.GTIDs).Minus(segment.gtidsAtEnd()); !given.Empty() {
 			return fmt.Errorf("%w: the snapshot holds %s, and %s goes on without them", ErrHistory, given, key)
 		}
 	}
 	return nil
 }
 
-// segment adds the requested transactions of one segment to the history.
-func (w *walk) segment(s *shelf, segment Segment) error {
-	w.h.steps = append(w.h.steps, step{segmentAt: segmentAt{s, segment.SegmentID}})
+// addSegment adds the requested transactions of one segment to the history.
+func (w *historyWalker) addSegment(s *segmentIndex, segment Segment) error {
+	w.h.steps = append(w.h.steps, historySegment{segmentRef: segmentRef{s, segment.SegmentID}})
 	w.h.Segments++
 	w.h.Bytes += int64(len(segment.Events))
 	err := segment.Each(func(e Event) error {
 		if e.Begins {
-			if err := w.begin(s, segment, e); err != nil {
+			if err := w.beginTransaction(s, segment, e); err != nil {
 				return err
 			}
 		}
@@ -241,12 +241,12 @@ func (w *walk) segment(s *shelf, segment Segment) error {
 			return nil
 		}
 		if w.open.events++; e.Ends {
-			return w.end()
+			return w.endTransaction()
 		}
 		return nil
 	})
 	switch {
-	case err == nil && !w.met.Contains(segment.GTIDs) && segment.Continues && !w.lacking(s, segment, segment.GTIDs).Empty():
+	case err == nil && !w.seen.Contains(segment.GTIDs) && segment.Continues && !w.missingGTIDs(s, segment, segment.GTIDs).Empty():
 		return fmt.Errorf("%w: %s continues a transaction whose beginning is missing", ErrHistory, segment.Key(segment.Product))
 	case err != nil && !errors.Is(err, errStop):
 		return fmt.Errorf("segment %s of the binary log: %w", segment.Key(segment.Product), err)
@@ -254,11 +254,11 @@ func (w *walk) segment(s *shelf, segment Segment) error {
 	return err
 }
 
-// begin decides from a transaction's first event whether to read it, skip it or stop the walk.
-func (w *walk) begin(s *shelf, segment Segment, e Event) error {
+// beginTransaction decides from a transaction's first event whether to read it, skip it or stop the walk.
+func (w *historyWalker) beginTransaction(s *segmentIndex, segment Segment, e Event) error {
 	w.open = nil
 	t, late := w.Lineage[w.at], !w.ToTime.IsZero() && e.Committed.After(w.ToTime)
-	lost, local := !s.lost(t, segment, e.Committed, e.GTID).Empty(), segment.Local.Contains(e.GTID)
+	lost, local := !s.lostGTIDs(t, segment, e.Committed, e.GTID).Empty(), segment.Local.Contains(e.GTID)
 	switch {
 	case w.Lineage.Inherited(w.at, e.GTID).Empty():
 		if !lost && !local {
@@ -271,19 +271,19 @@ func (w *walk) begin(s *shelf, segment Segment, e Event) error {
 		return nil
 	}
 	if late && local { // earlier transactions of the master may follow it, or be missing
-		w.met = w.met.Union(e.GTID)
+		w.seen = w.seen.Union(e.GTID)
 		return nil
 	}
 	if w.ended = late || e.GTID.Equal(w.Before); w.ended {
 		return errStop
 	}
-	w.open = &transaction{gtid: e.GTID, committed: e.Committed, began: len(w.h.steps) - 1, suspect: lost && !w.Diverged, local: local}
+	w.open = &openTransaction{gtid: e.GTID, committed: e.Committed, began: len(w.h.steps) - 1, suspect: lost && !w.Diverged, local: local}
 	return nil
 }
 
 // beyondFork handles a transaction that an ancestor timeline logged after the fork. late means that it was committed after ToTime.
-func (w *walk) beyondFork(late bool) error {
-	if w.isLast() { // it was shipped in doubt
+func (w *historyWalker) beyondFork(late bool) error {
+	if w.onLastTimeline() { // it was shipped in doubt
 		return nil
 	}
 	child := w.Lineage[w.at+1]
@@ -300,11 +300,11 @@ func (w *walk) beyondFork(late bool) error {
 	return nil
 }
 
-// end adds the open transaction to the history, unless it was lost in a promotion.
-func (w *walk) end() error {
+// endTransaction adds the open transaction to the history, unless it was lost in a promotion.
+func (w *historyWalker) endTransaction() error {
 	t, h := w.open, w.h
-	w.open, w.met = nil, w.met.Union(t.gtid)
-	if t.suspect && t.events > emptyEvents {
+	w.open, w.seen = nil, w.seen.Union(t.gtid)
+	if t.suspect && t.events > emptyTransactionEvents {
 		h.LeftOut = h.LeftOut.Union(t.gtid)
 		return nil
 	}

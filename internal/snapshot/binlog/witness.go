@@ -17,7 +17,7 @@ import (
 type Witness struct {
 	mu       sync.Mutex
 	past     Past
-	standing standing
+	standing roleState
 }
 
 // Past summarizes the stored backups of the current timeline: their servers, GTIDs and last transaction.
@@ -44,17 +44,17 @@ func (w *Witness) Recall(past Past) {
 }
 
 // Log wraps a server's log so that its State also has the results of the comparison with the master.
-func (w *Witness) Log(server Log, chain func() Chain) Log { return witnessed{server, w, chain} }
+func (w *Witness) Log(server Log, chain func() Chain) Log { return checkedLog{server, w, chain} }
 
-// witnessed is a Log whose State compares the server with its master.
-type witnessed struct {
+// checkedLog is a Log whose State compares the server with its master.
+type checkedLog struct {
 	Log
 	witness *Witness
 	chain   func() Chain
 }
 
 // State implements Log. It adds the server's role, errant transactions and freshness.
-func (l witnessed) State(ctx context.Context) (State, error) {
+func (l checkedLog) State(ctx context.Context) (State, error) {
 	w := l.witness
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -63,13 +63,13 @@ func (l witnessed) State(ctx context.Context) (State, error) {
 		return server, err
 	}
 	if w.standing.uuid != server.UUID {
-		w.standing = recalled(w.past, server)
+		w.standing = initialRoleState(w.past, server)
 	}
-	now, chain := time.Now(), l.chain().asOf(time.Now().Add(-answerHolds))
-	if w.standing.disputed(server, chain) {
-		chain = l.nextAnswer(ctx, now)
+	now, chain := time.Now(), l.chain().withoutStaleMaster(time.Now().Add(-leaderAnswerTTL))
+	if w.standing.contradictsLeader(server, chain) {
+		chain = l.awaitLeaderAnswer(ctx, now)
 	}
-	next := w.standing.after(server, chain)
+	next := w.standing.updated(server, chain)
 	if inspector, can := l.Log.(Inspector); can && !w.standing.errant.Contains(next.errant) {
 		found := next.errant.Minus(w.standing.errant)
 		change, err := inspector.Change(ctx, found)
@@ -89,29 +89,29 @@ func (l witnessed) State(ctx context.Context) (State, error) {
 	return server, nil
 }
 
-// answerHolds is how long the leader's report about the master stays valid. The leader is asked once a second.
-const answerHolds = 5 * time.Second
+// leaderAnswerTTL is how long the leader's report about the master stays valid. The leader is asked once a second.
+const leaderAnswerTTL = 5 * time.Second
 
-// nextAnswer waits for a report from the leader that is newer than moment, because the server may just have been promoted.
-func (l witnessed) nextAnswer(ctx context.Context, moment time.Time) Chain {
+// awaitLeaderAnswer waits for a report from the leader that is newer than moment, because the server may just have been promoted.
+func (l checkedLog) awaitLeaderAnswer(ctx context.Context, moment time.Time) Chain {
 	for {
 		chain := l.chain()
-		if chain.Asked.After(moment) || time.Since(moment) > answerHolds || !retry.Sleep(ctx, 50*time.Millisecond) {
-			return chain.asOf(moment)
+		if chain.Asked.After(moment) || time.Since(moment) > leaderAnswerTTL || !retry.Sleep(ctx, 50*time.Millisecond) {
+			return chain.withoutStaleMaster(moment)
 		}
 	}
 }
 
-// asOf returns the chain without its Master if the leader was last asked before a moment.
-func (c Chain) asOf(moment time.Time) Chain {
+// withoutStaleMaster returns the chain without its Master if the leader was last asked before a moment.
+func (c Chain) withoutStaleMaster(moment time.Time) Chain {
 	if c.Asked.Before(moment) {
 		c.Master = nil
 	}
 	return c
 }
 
-// standing tracks whether the backed-up server is a master or a replica, and which of its own transactions are errant.
-type standing struct {
+// roleState tracks whether the backed-up server is a master or a replica, and which of its own transactions are errant.
+type roleState struct {
 	uuid string
 	// replica says that it is not the master. linked says that it was seen with a link since it last was.
 	replica, linked bool
@@ -121,12 +121,12 @@ type standing struct {
 	known, local, errant, harmless topology.GTIDSet
 }
 
-// recalled derives a server's role from the stored backups. What a server holds at its first backup counts as the master's.
-func recalled(past Past, server State) standing {
-	s := standing{uuid: server.UUID, known: past.GTIDs.OfServer(server.UUID), local: past.Errant, errant: past.Errant}
+// initialRoleState derives a server's role from the stored backups. What a server holds at its first backup counts as the master's.
+func initialRoleState(past Past, server State) roleState {
+	s := roleState{uuid: server.UUID, known: past.GTIDs.OfServer(server.UUID), local: past.Errant, errant: past.Errant}
 	switch role := past.Roles[server.UUID]; {
 	case !slices.Contains(past.Servers, server.UUID):
-		s.known = server.own()
+		s.known = server.ownGTIDs()
 		s.reigning = !s.known.Empty()
 	case role == snapshot.RoleReplica: // what it has committed since is judged
 	case role == snapshot.RoleMaster:
@@ -141,31 +141,31 @@ func recalled(past Past, server State) standing {
 
 // looksLikeReplica guesses the role from the server's state alone. A server that has stopped receiving and takes writes was promoted by
 // hand.
-func (s standing) looksLikeReplica(server State) bool {
+func (s roleState) looksLikeReplica(server State) bool {
 	switch {
-	case server.linked() && !server.Disconnected:
+	case server.hasSource() && !server.Disconnected:
 		return true
-	case server.linked() || s.linked:
-		return !server.Writable || s.known.Contains(server.own())
+	case server.hasSource() || s.linked:
+		return !server.Writable || s.known.Contains(server.ownGTIDs())
 	}
-	return server.SuperReadOnly && !s.reigning && !server.Executed.Equal(server.own())
+	return server.SuperReadOnly && !s.reigning && !server.Executed.Equal(server.ownGTIDs())
 }
 
-// disputed reports whether the server seems to have become the master, or to have written, while the leader names another master.
-func (s standing) disputed(server State, chain Chain) bool {
+// contradictsLeader reports whether the server seems to have become the master, or to have written, while the leader names another master.
+func (s roleState) contradictsLeader(server State, chain Chain) bool {
 	return chain.Master != nil && chain.Master.UUID != server.UUID &&
-		(!s.looksLikeReplica(server) || !s.known.Union(chain.Master.Executed).Contains(server.own()))
+		(!s.looksLikeReplica(server) || !s.known.Union(chain.Master.Executed).Contains(server.ownGTIDs()))
 }
 
-// after returns the new role and errant transactions after a probe of the server.
-func (s standing) after(server State, chain Chain) standing {
-	own, master := server.own(), chain.Master
-	next := standing{uuid: s.uuid, replica: true, linked: s.linked || server.linked(), known: own, harmless: s.harmless.Common(own)}
+// updated returns the new role and errant transactions after a probe of the server.
+func (s roleState) updated(server State, chain Chain) roleState {
+	own, master := server.ownGTIDs(), chain.Master
+	next := roleState{uuid: s.uuid, replica: true, linked: s.linked || server.hasSource(), known: own, harmless: s.harmless.Common(own)}
 	switch {
 	case master != nil && master.UUID != server.UUID:
 		next.errant = own.Minus(master.Executed).Union(master.Lacks)
-	case master != nil && !server.linked() || !s.looksLikeReplica(server):
-		return standing{uuid: s.uuid, reigning: !own.Empty(), known: own}
+	case master != nil && !server.hasSource() || !s.looksLikeReplica(server):
+		return roleState{uuid: s.uuid, reigning: !own.Empty(), known: own}
 	case !s.reigning && !server.Mutual: // the other server of a master-master pair gets what this one commits
 		next.errant = s.errant.Union(own.Minus(s.known))
 	}
@@ -175,7 +175,7 @@ func (s standing) after(server State, chain Chain) standing {
 }
 
 // freshness returns the last time at which the server had all of the master's data, or else why it is behind.
-func (s standing) freshness(server State, chain Chain, now time.Time) (fresh time.Time, behind string) {
+func (s roleState) freshness(server State, chain Chain, now time.Time) (fresh time.Time, behind string) {
 	master := chain.Master
 	switch {
 	case !s.replica:
@@ -184,7 +184,7 @@ func (s standing) freshness(server State, chain Chain, now time.Time) (fresh tim
 		return fresh, "it has transactions that the master has not (" + s.errant.String() + "): rebuild it"
 	case chain.Quarantined:
 		return fresh, "it is quarantined"
-	case !server.linked():
+	case !server.hasSource():
 		return fresh, "it has no replication link (CHANGE REPLICATION SOURCE TO makes one)"
 	case server.Disconnected:
 		return fresh, "it is not connected to its source (SHOW REPLICA STATUS says why)"

@@ -18,7 +18,7 @@ func chunksOf(megabytes ...int64) (chunks []snapshot.Chunk) {
 	return chunks
 }
 
-func TestChunksGoInTogether(t *testing.T) {
+func TestChunksAreGroupedIntoLoadBatches(t *testing.T) {
 	var got []string
 	for _, b := range chunkBatches(chunksOf(3, 3, 3, 100, 1, 7, 1)) {
 		got = append(got, fmt.Sprintf("%s: %d MB", b.name, b.bytes>>20))
@@ -28,9 +28,9 @@ func TestChunksGoInTogether(t *testing.T) {
 	assert.Empty(t, chunkBatches(nil))
 }
 
-// TestTheWorkIsDoneInOrder has several take tasks and end them in any order: every
+// TestLoadRunsChunksThenDeltasThenIndexes has several take tasks and end them in any order: every
 // batch is done once, deltas one after the other after the chunks, and the keys last.
-func TestTheWorkIsDoneInOrder(t *testing.T) {
+func TestLoadRunsChunksThenDeltasThenIndexes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var tables []snapshot.Table
 		data := map[snapshot.TableID]snapshot.TableData{}

@@ -14,9 +14,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// TestNoRestoreSucceedsWithOtherRowsFromAlteredCatalog drops, repeats and swaps every piece of random catalogs. The checksums of
+// TestAlteredCatalogNeverRestoresWrongRows drops, repeats and swaps every piece of random catalogs. The checksums of
 // all objects stay right, as when the program that wrote them was at fault.
-func TestNoRestoreSucceedsWithOtherRowsFromAlteredCatalog(t *testing.T) {
+func TestAlteredCatalogNeverRestoresWrongRows(t *testing.T) {
 	refused, harmless := 0, 0
 	for seed := range uint64(12) {
 		store, codec, made := madeIn(t)
@@ -33,7 +33,7 @@ func TestNoRestoreSucceedsWithOtherRowsFromAlteredCatalog(t *testing.T) {
 		for how, altered := range alterations(data) {
 			plain, err := json.Marshal(snapshot.Catalog{Tables: []snapshot.TableData{altered}})
 			require.NoError(t, err)
-			m.Catalog, err = snapshot.PutSealed(t.Context(), store, codec, fmt.Sprint(made.Catalog.Key, refused+harmless), plain)
+			m.Catalog, err = snapshot.PutEncoded(t.Context(), store, codec, fmt.Sprint(made.Catalog.Key, refused+harmless), plain)
 			require.NoError(t, err)
 			choice := Choice{From: snapshot.NamedStore{Store: store}, Manifest: m, codec: codec}
 			for name, restore := range map[string]func(*testing.T, Choice, *pretender) error{"load": loadInto, "export": exportInto} {

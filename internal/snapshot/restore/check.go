@@ -18,8 +18,8 @@ type Readable interface {
 	Read(ctx context.Context, workers int) (snapshot.Point, error)
 }
 
-// Executed reads the gtid_executed of a restored server.
-type Executed func(context.Context) (topology.GTIDSet, error)
+// ExecutedFunc reads the gtid_executed of a restored server.
+type ExecutedFunc func(context.Context) (topology.GTIDSet, error)
 
 // DiffersError means that a snapshot and the binary log after it do not give what a newer snapshot holds.
 type DiffersError struct {
@@ -32,14 +32,14 @@ type DiffersError struct {
 
 func (e *DiffersError) Error() string {
 	return fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s", e.Newer, e.Older,
-		printable.List(e.Names, mostNames))
+		printable.List(e.Names, maxListedNames))
 }
 
-// mostNames is the most object names that one message lists.
-const mostNames = 5
+// maxListedNames is the most object names that one message lists.
+const maxListedNames = 5
 
-// ErrPoint means that the restored server's GTID set is not the requested one.
-var ErrPoint = errors.New("it is not at the point that was asked for")
+// ErrWrongPoint means that the restored server's GTID set is not the requested one.
+var ErrWrongPoint = errors.New("it is not at the point that was asked for")
 
 // Reaches returns the GTID set that the server has once the restore is complete.
 func (c Choice) Reaches() topology.GTIDSet {
@@ -52,23 +52,23 @@ func (c Choice) Reaches() topology.GTIDSet {
 // checkPoint compares the transactions that a restore has delivered with the plan, and with the point that was asked for.
 func (c Choice) checkPoint(delivered topology.GTIDSet) error {
 	if more := delivered.Minus(c.Reaches()).Union(delivered.Common(c.wanted.Before)); !more.Empty() {
-		return fmt.Errorf("%w: it also holds %s", ErrPoint, more)
+		return fmt.Errorf("%w: it also holds %s", ErrWrongPoint, more)
 	}
 	if missing := c.Reaches().Union(c.wanted.ToGTIDs).Minus(delivered); !missing.Empty() {
-		return fmt.Errorf("%w: it lacks %s", ErrPoint, missing)
+		return fmt.Errorf("%w: it lacks %s", ErrWrongPoint, missing)
 	}
 	return nil
 }
 
-// replaying is a server that holds the snapshot, and on which the binary log is replayed and checked.
-type replaying struct {
+// replayServer is a server that holds the snapshot, and on which the binary log is replayed and checked.
+type replayServer struct {
 	binlog.Player
 	Readable
-	executed Executed
+	executed ExecutedFunc
 }
 
 // checkExecuted reads the server's gtid_executed into result, and verifies that it is the requested point.
-func (c Choice) checkExecuted(ctx context.Context, read Executed, result *Result) error {
+func (c Choice) checkExecuted(ctx context.Context, read ExecutedFunc, result *Result) error {
 	executed, err := read(ctx)
 	if err != nil {
 		return err
@@ -77,14 +77,14 @@ func (c Choice) checkExecuted(ctx context.Context, read Executed, result *Result
 	return c.checkPoint(executed)
 }
 
-// playChecked replays the binary log. If it passes a newer snapshot, it pauses there and compares the server with that. At the end
+// replayAndVerify replays the binary log. If it passes a newer snapshot, it pauses there and compares the server with that. At the end
 // it verifies gtid_executed.
-func (c Choice) playChecked(ctx context.Context, server replaying, o Options, result *Result) error {
+func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Options, result *Result) error {
 	schema, err := c.Schema(ctx)
 	if err != nil {
 		return err
 	}
-	replay := replayOf(c.Manifest, schema, c.History, o.Progress)
+	replay := newReplay(c.Manifest, schema, c.History, o.Progress)
 	play := func(h *binlog.History) error {
 		replay.History = h
 		notes, err := server.Play(ctx, replay)
@@ -126,7 +126,7 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 	if len(o.rowsOf) > 0 { // the rest comes from the chosen snapshot
 		have.Databases, have.Objects = older.Databases, older.Objects
 	}
-	want, have := o.within(n.schema), o.within(have)
+	want, have := o.filterSchema(n.schema), o.filterSchema(have)
 	differences := slices.DeleteFunc(compareDefinitions(want, have, sameSeries(n.Version, point.About().Version)), func(d Difference) bool {
 		changed := slices.ContainsFunc(n.redefined, func(r Difference) bool { return r.Of == d.Of })
 		if c.Manifest.Physical { // only the restore's own account is in neither snapshot
@@ -140,21 +140,22 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 	})
 	names := namesOf(differences)
 	if c.Manifest.Physical {
-		names = append(names, stillAsleep(want, have)...)
+		names = append(names, eventsLeftDisabled(want, have)...)
 	}
 	if len(names) == 0 {
 		tables := slices.DeleteFunc(want.Tables, func(t snapshot.Table) bool {
-			return !n.unproved[t.ID()] || inMemory(t) || !slices.ContainsFunc(have.Tables, func(h snapshot.Table) bool { return h.ID() == t.ID() })
+			return !n.unproved[t.ID()] || isMemoryTable(t) ||
+				!slices.ContainsFunc(have.Tables, func(h snapshot.Table) bool { return h.ID() == t.ID() })
 		})
-		other, err := rehash(ctx, point, workers, tables, n.Manifest.Summaries())
+		other, err := findRowMismatches(ctx, point, workers, tables, n.Manifest.Summaries())
 		if err != nil {
 			return err
 		}
 		for _, t := range other {
-			names = append(names, rowsOfTable(t.table.ID()))
+			names = append(names, describeRows(t.table.ID()))
 		}
 	}
-	return c.judge(names, result)
+	return c.reportDifferences(names, result)
 }
 
 // Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
@@ -171,15 +172,15 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 	if err != nil {
 		return err
 	}
-	want, between := o.within(n.schema), c.History.Upto(n.GTIDs)
+	want, between := o.filterSchema(n.schema), c.History.Upto(n.GTIDs)
 	var names, trusted []string
-	for _, d := range compareDefinitions(want, o.within(older), sameSeries(n.Version, c.Manifest.Version)) {
-		if expired(d, older, n.Point) {
+	for _, d := range compareDefinitions(want, o.filterSchema(older), sameSeries(n.Version, c.Manifest.Version)) {
+		if isExpiredEvent(d, older, n.Point) {
 			continue
 		}
 		logged := false
 		if !between.GTIDs.Empty() {
-			if logged, err = defines(ctx, between, causesOf(d, older, n.schema)); err != nil {
+			if logged, err = defines(ctx, between, explainingScope(d, older, n.schema)); err != nil {
 				return err
 			}
 		}
@@ -191,25 +192,25 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 	}
 	if len(trusted) > 0 {
 		result.Report.addNotes([]snapshot.Note{{Text: fmt.Sprintf("the binary log changes these, and only a restore compares the result with "+
-			"snapshot %s: %s", n.ID, printable.List(trusted, mostNames))}})
+			"snapshot %s: %s", n.ID, printable.List(trusted, maxListedNames))}})
 	}
 	sums, olderSums := n.Manifest.Summaries(), c.Manifest.Summaries()
 	for _, t := range want.Tables {
 		if slices.Contains(n.drifted, t.ID()) || n.Logical() && between.GTIDs.Empty() && sums[t.ID()].Sum != olderSums[t.ID()].Sum {
-			names = append(names, rowsOfTable(t.ID()))
+			names = append(names, describeRows(t.ID()))
 		}
 	}
-	return c.judge(names, result)
+	return c.reportDifferences(names, result)
 }
 
-func rowsOfTable(id snapshot.TableID) string { return "rows of table " + id.String() }
+func describeRows(id snapshot.TableID) string { return "rows of table " + id.String() }
 
-// newerNote is the Note.Of of the note that lists the differences from the newer snapshot.
-const newerNote = "newer snapshot"
+// newerSnapshotSubject is the Note.Of of the note that lists the differences from the newer snapshot.
+const newerSnapshotSubject = "newer snapshot"
 
-// judge returns a DiffersError if any objects (names) differ from the newer snapshot. If the older snapshot was requested by
+// reportDifferences returns a DiffersError if any objects (names) differ from the newer snapshot. If the older snapshot was requested by
 // name, it only adds a note to result: that restore may be the only way to the data.
-func (c Choice) judge(names []string, result *Result) error {
+func (c Choice) reportDifferences(names []string, result *Result) error {
 	if len(names) == 0 {
 		return nil
 	}
@@ -217,19 +218,19 @@ func (c Choice) judge(names []string, result *Result) error {
 	if c.wanted.Snapshot == "" {
 		return err
 	}
-	result.Report.addNotes([]snapshot.Note{{Of: newerNote, Differs: true, Text: err.Error()}})
+	result.Report.addNotes([]snapshot.Note{{Of: newerSnapshotSubject, Differs: true, Text: err.Error()}})
 	return nil
 }
 
-// within returns the part of a schema that a restore with these options includes.
-func (o Options) within(s snapshot.Schema) snapshot.Schema {
+// filterSchema returns the part of a schema that a restore with these options includes.
+func (o Options) filterSchema(s snapshot.Schema) snapshot.Schema {
 	outside := func(id snapshot.TableID) bool { return !o.part.Empty() && !o.part.Has(id) }
 	s.Databases = slices.DeleteFunc(slices.Clone(s.Databases), func(d snapshot.Database) bool {
 		return outside(snapshot.TableID{Database: d.Name})
 	})
 	s.Tables = slices.DeleteFunc(slices.Clone(s.Tables), func(t snapshot.Table) bool { return outside(t.ID()) })
 	s.Objects = slices.DeleteFunc(slices.Clone(s.Objects), func(object snapshot.Object) bool {
-		return outside(snapshot.TableID{Database: object.Database, Name: triggeredBy(object)}) || o.Without.Events && object.Kind == "event"
+		return outside(snapshot.TableID{Database: object.Database, Name: triggerTable(object)}) || o.Without.Events && object.Kind == "event"
 	})
 	if o.Without.Accounts || !o.part.Empty() {
 		s.Accounts = nil

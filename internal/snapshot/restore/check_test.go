@@ -30,7 +30,7 @@ func (s shelf) later(t *testing.T, executed int64, change func(*snapshot.Manifes
 	change(&m, &schema, &catalog)
 	put := func(name string, plain []byte, err error) snapshot.Ref {
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), s.Places[0].Store, s.Codec, snapshot.DataPrefix("shop", m.ID)+name, plain)
+		ref, err := snapshot.PutEncoded(t.Context(), s.Stores[0].Store, s.Codec, snapshot.DataPrefix("shop", m.ID)+name, plain)
 		require.NoError(t, err)
 		return ref
 	}
@@ -38,7 +38,7 @@ func (s shelf) later(t *testing.T, executed int64, change func(*snapshot.Manifes
 	m.Schema = put("schema", plain, err)
 	plain, err = json.Marshal(catalog)
 	m.Catalog = put("catalog", plain, err)
-	require.NoError(t, snapshot.PutManifest(t.Context(), s.Places[0].Store, s.Codec, m))
+	require.NoError(t, snapshot.PutManifest(t.Context(), s.Stores[0].Store, s.Codec, m))
 	return m.ID
 }
 
@@ -58,7 +58,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 		named.Snapshot, resumed.Unfinished = s.ids[2], begun(s.ids[2])
 		for _, w := range []Wanted{named, resumed} {
 			_, err := Choose(t.Context(), s.Repository, w)
-			var past *PastError
+			var past *TooNewError
 			require.ErrorAs(t, err, &past, name)
 			assert.Equal(t, w.Snapshot == "", past.Resumed)
 		}
@@ -73,12 +73,12 @@ func TestRestoreChecksTheExecutedGTIDs(t *testing.T) {
 	require.NoError(t, err)
 	server := &recordingServer{loses: topology.GTIDSpan(master, 40, 40)}
 	result, err := c.Restore(t.Context(), server, Options{})
-	require.ErrorIs(t, err, ErrPoint)
+	require.ErrorIs(t, err, ErrWrongPoint)
 	assert.Equal(t, master+":1-39", result.GTIDs)
 	assert.NotContains(t, server.calls, "forget")
 
 	c.History = nil // as when a physical base is resumed with --snapshot alone
-	require.ErrorIs(t, c.AfterUnpack(t.Context(), server, server.Executed, Options{}, &result), ErrPoint)
+	require.ErrorIs(t, c.AfterUnpack(t.Context(), server, server.Executed, Options{}, &result), ErrWrongPoint)
 }
 
 func TestResumedRestoreReadsEarlierRowsBack(t *testing.T) {
@@ -93,7 +93,7 @@ func TestResumedRestoreReadsEarlierRowsBack(t *testing.T) {
 	require.ErrorIs(t, err, ErrResumed)
 }
 
-func TestRestoreGoesAroundADamagedSnapshotOrRefuses(t *testing.T) {
+func TestRestoreSkipsDamagedSnapshotOrFails(t *testing.T) {
 	s := newShelf(t)
 	damaged := s.later(t, 35, losePieces)
 	for reaches, w := range map[int64]Wanted{40: {}, 35: {SnapshotOnly: true}, 37: {ToGTIDs: upto(37)}} {
@@ -101,7 +101,7 @@ func TestRestoreGoesAroundADamagedSnapshotOrRefuses(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, s.ids[2], c.Manifest.ID)
 		assert.Equal(t, upto(reaches), c.Reaches())
-		assert.Contains(t, c.Around(), damaged)
+		assert.Contains(t, c.SkippedDamage(), damaged)
 		assert.Equal(t, s.ids[1], c.Earlier)
 	}
 	for _, w := range []Wanted{{Snapshot: damaged, SnapshotOnly: true}, {Unfinished: begun(damaged)}} {
@@ -112,7 +112,7 @@ func TestRestoreGoesAroundADamagedSnapshotOrRefuses(t *testing.T) {
 		assert.True(t, refused.Avoidable)
 	}
 	for _, w := range []Wanted{{}, {SnapshotOnly: true}} {
-		_, err := Choose(t.Context(), s.Only(s.Places[0]), w)
+		_, err := Choose(t.Context(), s.Only(s.Stores[0]), w)
 		require.ErrorIs(t, err, binlog.ErrHistory, "this store has no binary log")
 	}
 }
@@ -155,11 +155,11 @@ func TestReplayPastANewerSnapshotIsComparedWithIt(t *testing.T) {
 	assert.Equal(t, master+":1-40", result.GTIDs)
 }
 
-func TestMethodIsChosenWithoutTheLogOfAnOldBase(t *testing.T) {
+func TestMethodChoiceDoesNotReadBinlogOfOldPhysicalBackup(t *testing.T) {
 	const behind = 200
 	s := newShelf(t)
-	s.Repository = s.Only(s.Places[0])
-	store := s.Places[0].Store.(*objecttest.Memory)
+	s.Repository = s.Only(s.Stores[0])
+	store := s.Stores[0].Store.(*objecttest.Memory)
 	s.ship(t, store, 31, 32+behind)
 	s.later(t, 31, func(m *snapshot.Manifest, _ *snapshot.Schema, _ *snapshot.Catalog) {
 		m.Format, m.Physical, m.Full, m.Version = snapshot.FormatPhysical, true, true, "8.4.6"
@@ -175,7 +175,7 @@ func TestMethodIsChosenWithoutTheLogOfAnOldBase(t *testing.T) {
 	})
 	for _, method := range []Method{Logical, Faster} {
 		reads.Store(0)
-		plan, err := PlanNew(t.Context(), s.Repository, Wanted{}, method,
+		plan, err := PlanNewServer(t.Context(), s.Repository, Wanted{}, method,
 			Machine{Version: func(context.Context) (string, error) { return "8.4.6", nil }})
 		require.NoError(t, err)
 		assert.Equal(t, newest, plan.Manifest.ID)

@@ -26,13 +26,13 @@ type Wanted struct {
 	Before topology.GTIDSet
 	// Timeline is the history to follow. 0 means the current one, or that of a named snapshot which is no part of it.
 	Timeline uint64
-	// Fits leaves out snapshots that this restore cannot use. Nil leaves out physical bases, from which only PlanNew restores.
+	// Fits leaves out snapshots that this restore cannot use. Nil leaves out physical bases, from which only PlanNewServer restores.
 	Fits func(snapshot.Manifest) bool
 	// SnapshotOnly skips the binary log after the snapshot.
 	SnapshotOnly bool
 	// IncludeDiverged also restores transactions that did not survive a promotion.
 	IncludeDiverged bool
-	// CatchesUp says that the server gets the rest from a master afterwards. An OlderError is then only a warning.
+	// CatchesUp says that the server gets the rest from a master afterwards. An IncompleteError is then only a warning.
 	CatchesUp bool
 	// Unfinished returns the snapshot of an interrupted restore in the target server, or "". Choose picks that snapshot again,
 	// unless Snapshot is set. It may be nil.
@@ -54,11 +54,11 @@ type Choice struct {
 	// Earlier names a snapshot to begin at if this one turns out to be damaged. It is empty if there is none.
 	Earlier string
 
-	codec  *snapshot.Codec
-	lease  *snapshot.Lease
-	wanted Wanted
-	newer  *newerSnapshot // nil unless the replay passes one
-	around string         // the newest damaged snapshot that would have been chosen
+	codec     *snapshot.Codec
+	lease     *snapshot.Lease
+	wanted    Wanted
+	newer     *newerSnapshot // nil unless the replay passes one
+	skippedID string         // the newest damaged snapshot that would have been chosen
 }
 
 // Release ends the lease that keeps the snapshot from being pruned, if Choose took one.
@@ -67,32 +67,32 @@ func (c Choice) Release() { c.lease.End() }
 // ErrDiverged means that a snapshot holds transactions that a later failover lost, so that the current master lacks them.
 var ErrDiverged = errors.New("it holds transactions that the master does not have")
 
-// GoneError means that an interrupted restore cannot resume, because no store has its snapshot any more.
-type GoneError struct{ ID string }
+// SnapshotGoneError means that an interrupted restore cannot resume, because no store has its snapshot any more.
+type SnapshotGoneError struct{ ID string }
 
-func (e *GoneError) Error() string {
+func (e *SnapshotGoneError) Error() string {
 	return fmt.Sprintf("the restore of snapshot %s is unfinished, and no store has that snapshot any more", e.ID)
 }
 
-// PastError means that a snapshot which was named, or whose restore is unfinished, is from after the point that was asked for.
-type PastError struct {
+// TooNewError means that a snapshot which was named, or whose restore is unfinished, is from after the point that was asked for.
+type TooNewError struct {
 	ID      string
 	Point   time.Time
 	Resumed bool
 }
 
-func (e *PastError) Error() string {
+func (e *TooNewError) Error() string {
 	return fmt.Sprintf("snapshot %s is as of %s, which is after the point that was asked for", e.ID, e.Point.UTC().Format(time.RFC3339Nano))
 }
 
-// OlderError means that a restore to the end would lack transactions of the master that only a diverged snapshot holds.
-type OlderError struct {
+// IncompleteError means that a restore to the end would lack transactions of the master that only a diverged snapshot holds.
+type IncompleteError struct {
 	// Newer is the diverged snapshot.
 	Newer          snapshot.Manifest
 	Reaches, Lacks topology.GTIDSet
 }
 
-func (e *OlderError) Error() string {
+func (e *IncompleteError) Error() string {
 	return fmt.Sprintf("this restore lacks %s. The later snapshot %s holds them, but also %s, which the master is not known to have",
 		e.Lacks, e.Newer.ID, e.Newer.Diverged)
 }
@@ -110,35 +110,35 @@ func (e *AmbiguousError) Error() string { return e.Why }
 var ErrUnreadable = errors.New("a newer snapshot cannot be read")
 
 // Choose selects the snapshot and the binary log for a restore. It never chooses less or more than w asks for. An error wraps
-// snapshot.ErrNoSnapshot, snapshot.ErrNoTimeline, ErrDiverged, ErrUnreadable, binlog.ErrHistory, an AmbiguousError, a GoneError,
-// a PastError, an OlderError or a DamagedError. Even with an error, c.Manifest is set if a snapshot was found.
+// snapshot.ErrNoSnapshot, snapshot.ErrNoTimeline, ErrDiverged, ErrUnreadable, binlog.ErrHistory, an AmbiguousError, a SnapshotGoneError,
+// a TooNewError, an IncompleteError or a DamagedError. Even with an error, c.Manifest is set if a snapshot was found.
 func Choose(ctx context.Context, repository *snapshot.Repository, w Wanted) (Choice, error) {
-	s := &choosing{Wanted: w, repository: repository}
-	c, err := s.pick(ctx)
+	s := &chooser{Wanted: w, repository: repository}
+	c, err := s.pickSnapshot(ctx)
 	if err == nil {
-		err = s.follow(ctx, &c)
+		err = s.addHistory(ctx, &c)
 	}
 	return c, err
 }
 
-// pick chooses the snapshot, and reads nothing of the binary log.
-func (s *choosing) pick(ctx context.Context) (c Choice, err error) {
+// pickSnapshot chooses the snapshot, and reads nothing of the binary log.
+func (s *chooser) pickSnapshot(ctx context.Context) (c Choice, err error) {
 	if s.Fits == nil {
 		s.Fits = snapshot.Manifest.Logical
 	}
 	w := s.Wanted
 	c.codec, c.wanted = s.repository.Codec, w
-	if c.From, c.Manifest, err = s.snapshot(ctx); err != nil {
-		return c, s.damaged(err, c.Manifest, false)
+	if c.From, c.Manifest, err = s.findSnapshot(ctx); err != nil {
+		return c, s.wrapDamaged(err, c.Manifest, false)
 	}
-	c.Timeline, c.around = s.line.Last(), s.around.ID
+	c.Timeline, c.skippedID = s.line.Last(), s.skipped.ID
 	if w.Snapshot == "" && w.Unfinished != nil {
 		if err := s.chooseUnfinished(ctx, &c); err != nil {
 			return c, err
 		}
 	}
-	if s.past(c.Manifest) {
-		return c, &PastError{ID: c.Manifest.ID, Point: c.Manifest.Point, Resumed: w.Snapshot == ""}
+	if s.isPastTarget(c.Manifest) {
+		return c, &TooNewError{ID: c.Manifest.ID, Point: c.Manifest.Point, Resumed: w.Snapshot == ""}
 	}
 	if c.Manifest.Physical && !w.Fits(c.Manifest) {
 		return c, fmt.Errorf("%s is a physical base, which holds files and no rows: %w", c.Manifest.ID, ErrMethod)
@@ -150,21 +150,21 @@ func (s *choosing) pick(ctx context.Context) (c Choice, err error) {
 		return c, fmt.Errorf("%w: snapshot %s is on timeline %d, and no part of timeline %d", binlog.ErrHistory, c.Manifest.ID,
 			c.Manifest.Timeline, c.Timeline.Number)
 	}
-	c.hold(ctx, w.LeasePurpose)
+	c.takeLease(ctx, w.LeasePurpose)
 	return c, nil
 }
 
-// follow adds the binary log to replay to the chosen snapshot. On an error it releases the snapshot's lease.
-func (s *choosing) follow(ctx context.Context, c *Choice) (err error) {
+// addHistory adds the binary log to replay to the chosen snapshot. On an error it releases the snapshot's lease.
+func (s *chooser) addHistory(ctx context.Context, c *Choice) (err error) {
 	defer func() {
-		if c.Earlier = s.independent(c.Manifest); err != nil {
+		if c.Earlier = s.fallbackSnapshot(c.Manifest); err != nil {
 			c.Release()
 			c.lease = nil
 		}
 	}()
 	defer func() {
 		if s.Snapshot == "" && (err == nil || errors.Is(err, binlog.ErrHistory)) { // a diverged snapshot may be the way past a gap
-			if older := s.older(*c); older != nil {
+			if older := s.checkDiverged(*c); older != nil {
 				err = errors.Join(err, older)
 			}
 		}
@@ -173,43 +173,43 @@ func (s *choosing) follow(ctx context.Context, c *Choice) (err error) {
 		if s.Snapshot != "" {
 			return nil
 		}
-		if err := s.unreadable(ctx, c.Manifest, s.around.Point); err != nil || s.around.GTIDs.Empty() {
+		if err := s.checkUnreadable(ctx, c.Manifest, s.skipped.Point); err != nil || s.skipped.GTIDs.Empty() {
 			return err
 		}
-		s.ToGTIDs = s.around.GTIDs // the binary log brings what the damaged snapshot held
+		s.ToGTIDs = s.skipped.GTIDs // the binary log brings what the damaged snapshot held
 	}
-	if c.History, err = s.history(ctx, c.Manifest); err != nil {
+	if c.History, err = s.findHistory(ctx, c.Manifest); err != nil {
 		return err
 	}
 	if s.Snapshot == "" && !s.resumed {
-		s.beforePrepared(ctx, c)
+		s.avoidPreparedXA(ctx, c)
 	}
 	return s.findNewer(ctx, c)
 }
 
-// hold moves the lease to the chosen snapshot, unless purpose is empty. The lease is optional: without it, a prune can at
+// takeLease moves the lease to the chosen snapshot, unless purpose is empty. The lease is optional: without it, a prune can at
 // worst make the restore fail.
-func (c *Choice) hold(ctx context.Context, purpose string) {
+func (c *Choice) takeLease(ctx context.Context, purpose string) {
 	if purpose != "" {
 		c.Release()
-		c.lease, _ = snapshot.Hold(ctx, c.From.Store, c.Manifest.Product, c.Manifest.ID, purpose)
+		c.lease, _ = snapshot.LeaseSnapshot(ctx, c.From.Store, c.Manifest.Product, c.Manifest.ID, purpose)
 	}
 }
 
-// choosing is the state of one call of Choose.
-type choosing struct {
+// chooser is the state of one call of Choose.
+type chooser struct {
 	Wanted
 	repository *snapshot.Repository
 	timelines  snapshot.Timelines
 	line       snapshot.Lineage
 	held       []snapshot.StoredSnapshot
 	unread     []error
-	around     snapshot.Manifest // the newest one that was passed over because it is damaged
+	skipped    snapshot.Manifest // the newest one that was passed over because it is damaged
 	resumed    bool
 }
 
-// snapshot returns the named snapshot, or else the newest one of the lineage before the wanted point, and its store.
-func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m snapshot.Manifest, err error) {
+// findSnapshot returns the named snapshot, or else the newest one of the lineage before the wanted point, and its store.
+func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m snapshot.Manifest, err error) {
 	if s.timelines, err = s.repository.Timelines(ctx); err != nil {
 		return from, m, err
 	}
@@ -219,7 +219,7 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	if t := s.line.Last(); t.Doubt != "" && s.Timeline == 0 && s.Snapshot == "" {
 		if t.Parent == 0 || s.ToGTIDs.Empty() && s.Before.Empty() && (s.ToTime.IsZero() || s.ToTime.After(t.Trusted)) {
 			return from, m, &AmbiguousError{t.Number, t.Parent, fmt.Sprintf("the backups on timeline %d may lack rows (%s), and those on "+
-				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, topology.Clock(t.Trusted))}
+				"timeline %d end at %s", t.Number, t.Doubt, t.Parent, topology.FormatTime(t.Trusted))}
 		}
 		if s.line, err = s.timelines.Lineage(t.Parent); err != nil {
 			return from, m, err
@@ -233,20 +233,20 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 		return from, m, err
 	}
 	for _, h := range slices.Backward(s.held) {
-		if s.precedes(h.Manifest) && s.Fits(h.Manifest) {
-			if from, m, err = s.repository.Find(ctx, h.ID, time.Time{}); err == nil && s.avoids(h) {
+		if s.isCandidate(h.Manifest) && s.Fits(h.Manifest) {
+			if from, m, err = s.repository.Find(ctx, h.ID, time.Time{}); err == nil && s.shouldSkip(h) {
 				err = fmt.Errorf("snapshot %s: %w: %s", h.ID, snapshot.ErrDamaged, h.Damage)
 			}
 			if !errors.Is(err, snapshot.ErrDamaged) {
 				return from, m, err
 			}
 			s.repository.Tell(fmt.Errorf("%w; an older snapshot is tried", err)) // a listing does not read all of a manifest
-			if s.around.ID == "" {
-				s.around = h.Manifest
+			if s.skipped.ID == "" {
+				s.skipped = h.Manifest
 			}
 		}
 	}
-	if s.around.ID != "" {
+	if s.skipped.ID != "" {
 		return from, m, fmt.Errorf("every snapshot before that point is damaged: %w", err)
 	}
 	if !s.ToGTIDs.Empty() && len(s.held) > 0 {
@@ -261,36 +261,36 @@ func (s *choosing) snapshot(ctx context.Context) (from snapshot.NamedStore, m sn
 	return from, m, err
 }
 
-// precedes reports whether a snapshot belongs to the requested history, has not diverged, and is not after the requested point.
-func (s *choosing) precedes(m snapshot.Manifest) bool {
+// isCandidate reports whether a snapshot belongs to the requested history, has not diverged, and is not after the requested point.
+func (s *chooser) isCandidate(m snapshot.Manifest) bool {
 	return m.Diverged.Empty() && s.line.Holds(m) && (s.ToTime.IsZero() || !m.Point.After(s.ToTime)) &&
 		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
 }
 
-// past reports whether a snapshot is after the requested point. It is not if it lacks a part of the requested GTID set.
-func (s *choosing) past(m snapshot.Manifest) bool {
+// isPastTarget reports whether a snapshot is after the requested point. It is not if it lacks a part of the requested GTID set.
+func (s *chooser) isPastTarget(m snapshot.Manifest) bool {
 	return !s.ToTime.IsZero() && m.Point.After(s.ToTime) || !s.Before.Empty() && m.GTIDs.Contains(s.Before) ||
 		!s.ToGTIDs.Empty() && m.GTIDs.Contains(s.ToGTIDs) && !s.ToGTIDs.Contains(m.GTIDs)
 }
 
-// history returns the binary log to replay after a snapshot.
-func (s *choosing) history(ctx context.Context, m snapshot.Manifest) (*binlog.History, error) {
+// findHistory returns the binary log to replay after a snapshot.
+func (s *chooser) findHistory(ctx context.Context, m snapshot.Manifest) (*binlog.History, error) {
 	h, err := binlog.FindHistory(ctx, binlog.HistoryRequest{Repository: s.repository, Lineage: s.line, From: m.GTIDs,
 		FromTimeline: m.Timeline, ToTime: s.ToTime, ToGTIDs: s.ToGTIDs, Before: s.Before, Diverged: s.IncludeDiverged})
 	if err != nil {
 		return nil, err
 	}
-	if err := s.ambiguity(h); err != nil {
+	if err := s.checkAmbiguity(h); err != nil {
 		return nil, err
 	}
-	if err := s.shortfall(m, h); err != nil || !s.ToTime.IsZero() || !s.ToGTIDs.Empty() || !s.Before.Empty() {
+	if err := s.checkLogComplete(m, h); err != nil || !s.ToTime.IsZero() || !s.ToGTIDs.Empty() || !s.Before.Empty() {
 		return h, err
 	}
-	return h, s.unreadable(ctx, m, h.Until)
+	return h, s.checkUnreadable(ctx, m, h.Until)
 }
 
-// ambiguity returns an AmbiguousError if two timelines could be meant and the operator has named none.
-func (s *choosing) ambiguity(h *binlog.History) error {
+// checkAmbiguity returns an AmbiguousError if two timelines could be meant and the operator has named none.
+func (s *chooser) checkAmbiguity(h *binlog.History) error {
 	t := s.line.Last()
 	switch {
 	case s.Timeline != 0 || t.Number != s.timelines.Current().Number:
@@ -304,19 +304,19 @@ func (s *choosing) ambiguity(h *binlog.History) error {
 	return nil
 }
 
-// shortfall returns an error if a newer snapshot holds transactions that snapshot m and its binary log lack.
-func (s *choosing) shortfall(m snapshot.Manifest, h *binlog.History) error {
+// checkLogComplete returns an error if a newer snapshot holds transactions that snapshot m and its binary log lack.
+func (s *chooser) checkLogComplete(m snapshot.Manifest, h *binlog.History) error {
 	reached := m.GTIDs.Union(h.GTIDs).Union(h.LeftOut)
 	for _, newer := range s.held {
-		if newer.Point.After(m.Point) && s.precedes(newer.Manifest) && !reached.Contains(newer.GTIDs) {
+		if newer.Point.After(m.Point) && s.isCandidate(newer.Manifest) && !reached.Contains(newer.GTIDs) {
 			return fmt.Errorf("%w: snapshot %s holds %s, and no segment has them", binlog.ErrHistory, newer.ID, newer.GTIDs.Minus(reached))
 		}
 	}
 	return nil
 }
 
-// older returns an OlderError if a full restore lacks transactions of the master that a diverged snapshot holds.
-func (s *choosing) older(c Choice) error {
+// checkDiverged returns an IncompleteError if a full restore lacks transactions of the master that a diverged snapshot holds.
+func (s *chooser) checkDiverged(c Choice) error {
 	if !s.ToTime.IsZero() || !c.wanted.ToGTIDs.Empty() || !s.Before.Empty() {
 		return nil
 	}
@@ -327,7 +327,7 @@ func (s *choosing) older(c Choice) error {
 	for _, h := range slices.Backward(s.held) {
 		lacks := h.GTIDs.Minus(h.Diverged).Minus(reached)
 		if h.Logical() && h.Timeline == c.Timeline.Number && !h.Diverged.Empty() && h.Point.After(c.Manifest.Point) && !lacks.Empty() {
-			err := &OlderError{Newer: h.Manifest, Reaches: c.Reaches(), Lacks: lacks}
+			err := &IncompleteError{Newer: h.Manifest, Reaches: c.Reaches(), Lacks: lacks}
 			if !s.CatchesUp {
 				return err
 			}
@@ -338,8 +338,8 @@ func (s *choosing) older(c Choice) error {
 	return nil
 }
 
-// unreadable returns ErrUnreadable if an unreadable snapshot is newer than both m and until, the time that the restore reaches.
-func (s *choosing) unreadable(ctx context.Context, m snapshot.Manifest, until time.Time) error {
+// checkUnreadable returns ErrUnreadable if an unreadable snapshot is newer than both m and until, the time that the restore reaches.
+func (s *chooser) checkUnreadable(ctx context.Context, m snapshot.Manifest, until time.Time) error {
 	if len(s.unread) == 0 || s.line.Last().Number != s.timelines.Current().Number {
 		return nil
 	}
@@ -353,20 +353,20 @@ func (s *choosing) unreadable(ctx context.Context, m snapshot.Manifest, until ti
 }
 
 // chooseUnfinished changes the choice to the snapshot of an interrupted restore, if the target server holds one.
-func (s *choosing) chooseUnfinished(ctx context.Context, c *Choice) error {
+func (s *chooser) chooseUnfinished(ctx context.Context, c *Choice) error {
 	id, err := s.Unfinished(ctx)
 	if s.resumed = id != ""; err != nil || id == "" || id == c.Manifest.ID {
 		return err
 	}
 	place, m, err := s.repository.Find(ctx, id, time.Time{})
 	if errors.Is(err, snapshot.ErrNoSnapshot) {
-		return &GoneError{ID: id}
+		return &SnapshotGoneError{ID: id}
 	}
 	if err == nil {
 		c.From, c.Manifest = place, m
 	}
-	if c.around == id {
-		c.around, s.around = "", snapshot.Manifest{}
+	if c.skippedID == id {
+		c.skippedID, s.skipped = "", snapshot.Manifest{}
 	}
-	return s.damaged(err, m, true)
+	return s.wrapDamaged(err, m, true)
 }

@@ -33,12 +33,12 @@ func newShelf(t *testing.T) shelf {
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	s := shelf{Repository: &snapshot.Repository{Product: "shop", Codec: codec,
-		Places: []snapshot.NamedStore{{Name: "near", Store: objecttest.NewMemory()}, {Name: "far", Store: objecttest.NewMemory()}}}}
-	near, far := s.Places[0].Store, s.Places[1].Store
+		Stores: []snapshot.NamedStore{{Name: "near", Store: objecttest.NewMemory()}, {Name: "far", Store: objecttest.NewMemory()}}}}
+	near, far := s.Stores[0].Store, s.Stores[1].Store
 	for i := range 3 {
 		id := s.put(t, near, noon.Add(time.Duration(i)*time.Hour), int64(10*(i+1)))
 		if s.ids = append(s.ids, id); i > 0 {
-			require.NoError(t, snapshot.Replicate(t.Context(), near, far, codec, "shop", id))
+			require.NoError(t, snapshot.CopySnapshot(t.Context(), near, far, codec, "shop", id))
 		}
 	}
 	s.ship(t, far, 31, 40)
@@ -54,7 +54,7 @@ func (s shelf) put(t *testing.T, store object.Store, at time.Time, executed int6
 	ref := func(name string, content any) snapshot.Ref {
 		plain, err := json.Marshal(content)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), store, s.Codec, snapshot.DataPrefix("shop", m.ID)+name, plain)
+		ref, err := snapshot.PutEncoded(t.Context(), store, s.Codec, snapshot.DataPrefix("shop", m.ID)+name, plain)
 		require.NoError(t, err)
 		return ref
 	}
@@ -99,7 +99,7 @@ func begun(id string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return id, nil }
 }
 
-func TestTheNewestSnapshotAndTheLongestLogAreChosen(t *testing.T) {
+func TestChoosePicksNewestSnapshotAndLongestBinlog(t *testing.T) {
 	s := newShelf(t)
 	for _, c := range []struct {
 		name     string
@@ -133,7 +133,7 @@ func TestTheNewestSnapshotAndTheLongestLogAreChosen(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeRestoredIsRefused(t *testing.T) {
+func TestChooseRejectsUnrestorableRequests(t *testing.T) {
 	s := newShelf(t)
 	_, err := Choose(t.Context(), s.Repository, Wanted{ToTime: noon.Add(-time.Hour)})
 	assert.ErrorIs(t, err, snapshot.ErrNoSnapshot, "before any snapshot")
@@ -142,17 +142,17 @@ func TestWhatCannotBeRestoredIsRefused(t *testing.T) {
 	choice, err := Choose(t.Context(), s.Repository, Wanted{ToTime: noon.Add(24 * time.Hour), LeasePurpose: "test"})
 	assert.ErrorIs(t, err, binlog.ErrHistory, "later than what was shipped")
 	assert.Equal(t, s.ids[2], choice.Manifest.ID, "it is named, to be restored alone")
-	var gone *GoneError
+	var gone *SnapshotGoneError
 	_, err = Choose(t.Context(), s.Repository, Wanted{Unfinished: begun("20200101T000000Z-e1-aaaaaa")})
 	require.ErrorAs(t, err, &gone)
 
 	// The last three transactions of the newest did not survive a promotion.
-	for _, p := range s.Places {
+	for _, p := range s.Stores {
 		require.NoError(t, snapshot.PutTimelines(t.Context(), p.Store, "shop", snapshot.Timelines{{Number: 1,
 			Cuts: []snapshot.Cut{{Epoch: 2, UUID: "bbbbbbbb-0000-0000-0000-000000000002", GTIDs: topology.GTIDSpan(master, 1, 27)}}}}))
 	}
 	_, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true})
-	require.ErrorAs(t, err, new(*OlderError), "the newest good one alone lacks transactions that survived")
+	require.ErrorAs(t, err, new(*IncompleteError), "the newest good one alone lacks transactions that survived")
 	choice, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true, CatchesUp: true})
 	require.NoError(t, err)
 	assert.Equal(t, s.ids[1], choice.Manifest.ID, "the newest good one")
@@ -162,10 +162,10 @@ func TestWhatCannotBeRestoredIsRefused(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-func TestTheChoiceIsHeldUntilItsEnd(t *testing.T) {
+func TestChosenSnapshotIsLeasedUntilRelease(t *testing.T) {
 	s := newShelf(t)
 	leases := func() int {
-		entries, err := s.Places[0].Store.List(t.Context(), snapshot.Prefix("shop")+"leases/")
+		entries, err := s.Stores[0].Store.List(t.Context(), snapshot.Prefix("shop")+"leases/")
 		require.NoError(t, err)
 		return len(entries)
 	}

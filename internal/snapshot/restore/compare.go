@@ -37,20 +37,20 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	var all []Difference
 	all = append(all, diffByName(want.Databases, have.Databases,
 		func(d snapshot.Database) Difference {
-			return subject(kindDatabase, d.Name, snapshot.TableID{Database: d.Name})
+			return newDifference(kindDatabase, d.Name, snapshot.TableID{Database: d.Name})
 		},
 		func(d snapshot.Database) []string { return []string{d.Create} })...)
 	all = append(all, diffByName(want.Tables, have.Tables,
-		func(t snapshot.Table) Difference { return subject(kindTable, t.ID().String(), t.ID()) },
+		func(t snapshot.Table) Difference { return newDifference(kindTable, t.ID().String(), t.ID()) },
 		func(t snapshot.Table) []string {
-			return []string{sqltext.Comparable(t.Create), t.Engine, t.KeyName, columnsText(t),
+			return []string{sqltext.NormalizeCreateTable(t.Create), t.Engine, t.KeyName, columnsText(t),
 				fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)
 	all = append(all, compareMembers(want, have)...)
 	all = append(all, diffByName(want.Objects, have.Objects,
 		func(o snapshot.Object) Difference {
-			return subject(o.Kind, o.Database+"."+o.Name, snapshot.TableID{Database: o.Database, Name: o.Name})
+			return newDifference(o.Kind, o.Database+"."+o.Name, snapshot.TableID{Database: o.Database, Name: o.Name})
 		},
 		func(o snapshot.Object) []string {
 			return []string{createAsOnMaster(o), o.SQLMode, o.Charset, o.Collation, o.DatabaseCollation, o.TimeZone}
@@ -58,7 +58,7 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	isOwn := func(a snapshot.Account) bool { return slices.Contains(own, a.User+"@"+a.Host) }
 	all = append(all, diffByName(slices.DeleteFunc(slices.Clone(want.Accounts), isOwn),
 		slices.DeleteFunc(slices.Clone(have.Accounts), isOwn),
-		accountSubject,
+		accountDifference,
 		func(a snapshot.Account) []string {
 			grants := slices.Sorted(slices.Values(a.Grants))
 			return append([]string{hashCreateUser(a.Create), a.DefaultRole}, grants...)
@@ -124,14 +124,14 @@ func hashCreateUser(secret string) string {
 	return "CREATE USER with the fingerprint " + hex.EncodeToString(sum[:6])
 }
 
-// subject returns a Difference that only names its object.
-func subject(kind, name string, id snapshot.TableID) Difference {
+// newDifference returns a Difference that only names its object.
+func newDifference(kind, name string, id snapshot.TableID) Difference {
 	return Difference{Of: kind + " " + name, kind: kind, id: id}
 }
 
-// accountSubject returns a Difference that only names an account.
-func accountSubject(a snapshot.Account) Difference {
-	return subject(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
+// accountDifference returns a Difference that only names an account.
+func accountDifference(a snapshot.Account) Difference {
+	return newDifference(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
 }
 
 // diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by

@@ -16,7 +16,7 @@ func compareMembers(want, have snapshot.Schema) (all []Difference) {
 		for _, wanted := range t.Members {
 			had, _ := restored[t.ID()].MembersOf(wanted.Column)
 			if len(wanted.Hex) > 0 && len(had.Hex) > 0 && !slices.Equal(wanted.Hex, had.Hex) {
-				d := subject(kindTable, t.ID().String(), t.ID())
+				d := newDifference(kindTable, t.ID().String(), t.ID())
 				d.Text = "has other members in column " + wanted.Column
 				all = append(all, d)
 			}

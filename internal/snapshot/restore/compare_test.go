@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestCompareSchemas(t *testing.T) {
+func TestCompareSchemasReportsEachDifference(t *testing.T) {
 	schema := func() snapshot.Schema {
 		return snapshot.Schema{
 			Databases: []snapshot.Database{{Name: "d", Create: "CREATE DATABASE d"}},

@@ -15,24 +15,25 @@ func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents,
 	part := Selection{Tables: tables, Databases: databases}.Folded(c.Job.Schema.Settings)
 	if h := c.choice.History; h != nil && !h.GTIDs.Empty() {
 		return c, fmt.Errorf("snapshot %s is damaged, and a part is exported without the binary log: export everything, or the older "+
-			"state with --snapshot %s", c.choice.around, c.choice.Manifest.ID)
+			"state with --snapshot %s", c.choice.skippedID, c.choice.Manifest.ID)
 	}
 	c.part = part
-	if err := part.reduce(&c.Job); err != nil {
+	if err := part.filterJob(&c.Job); err != nil {
 		return c, err
 	}
 	c.Job.Schema.Objects = slices.DeleteFunc(c.Job.Schema.Objects, func(o snapshot.Object) bool {
-		return !part.Has(snapshot.TableID{Database: o.Database, Name: triggeredBy(o)})
+		return !part.Has(snapshot.TableID{Database: o.Database, Name: triggerTable(o)})
 	})
 	return c, nil
 }
 
-// onTable finds the table in a trigger's statement, whose head the server writes itself.
-var onTable = regexp.MustCompile("(?s) (?:BEFORE|AFTER) (?:INSERT|UPDATE|DELETE) ON (`(?:[^`]|``)+`|\"(?:[^\"]|\"\")+\") FOR EACH ROW")
+// triggerTablePattern finds the table in a trigger's statement, whose head the server writes itself.
+var triggerTablePattern = regexp.MustCompile(
+	"(?s) (?:BEFORE|AFTER) (?:INSERT|UPDATE|DELETE) ON (`(?:[^`]|``)+`|\"(?:[^\"]|\"\")+\") FOR EACH ROW")
 
-// triggeredBy returns the name of a trigger's table, or "" for other objects.
-func triggeredBy(o snapshot.Object) string {
-	m := onTable.FindStringSubmatch(o.Create)
+// triggerTable returns the name of a trigger's table, or "" for other objects.
+func triggerTable(o snapshot.Object) string {
+	m := triggerTablePattern.FindStringSubmatch(o.Create)
 	if o.Kind != "trigger" || m == nil {
 		return ""
 	}

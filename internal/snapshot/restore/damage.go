@@ -20,25 +20,25 @@ type DamagedError struct {
 // Unwrap returns the cause.
 func (e *DamagedError) Unwrap() error { return e.error }
 
-// damaged wraps an error from loading m in a DamagedError, if it reports damage.
-func (s *choosing) damaged(err error, m snapshot.Manifest, resumed bool) error {
+// wrapDamaged wraps an error from loading m in a DamagedError, if it reports damage.
+func (s *chooser) wrapDamaged(err error, m snapshot.Manifest, resumed bool) error {
 	if m.ID == "" || !errors.Is(err, snapshot.ErrDamaged) {
 		return err
 	}
-	return &DamagedError{error: err, Resumed: resumed, Avoidable: s.independent(m) != ""}
+	return &DamagedError{error: err, Resumed: resumed, Avoidable: s.fallbackSnapshot(m) != ""}
 }
 
-// avoids reports whether a restore skips a snapshot that is marked as damaged. It does not if another store may have the damaged
+// shouldSkip reports whether a restore skips a snapshot that is marked as damaged. It does not if another store may have the damaged
 // piece, or if no binary log is requested: the wanted tables may be intact.
-func (s *choosing) avoids(h snapshot.StoredSnapshot) bool {
-	return h.Damage != "" && h.Logical() && len(h.Places) == 1 && !s.SnapshotOnly && s.independent(h.Manifest) != ""
+func (s *chooser) shouldSkip(h snapshot.StoredSnapshot) bool {
+	return h.Damage != "" && h.Logical() && len(h.Stores) == 1 && !s.SnapshotOnly && s.fallbackSnapshot(h.Manifest) != ""
 }
 
-// independent returns the ID of an earlier logical snapshot that shares no data with m, or else of the full snapshot that m builds
+// fallbackSnapshot returns the ID of an earlier logical snapshot that shares no data with m, or else of the full snapshot that m builds
 // on, which shares no delta with it. It returns "" if there is neither.
-func (s *choosing) independent(m snapshot.Manifest) (id string) {
+func (s *chooser) fallbackSnapshot(m snapshot.Manifest) (id string) {
 	for _, h := range slices.Backward(s.held) {
-		if h.Logical() && h.Damage == "" && h.Point.Before(m.Point) && s.precedes(h.Manifest) {
+		if h.Logical() && h.Damage == "" && h.Point.Before(m.Point) && s.isCandidate(h.Manifest) {
 			if id = h.ID; h.Point.Before(m.FullAt) || m.Full {
 				break
 			}
@@ -47,10 +47,10 @@ func (s *choosing) independent(m snapshot.Manifest) (id string) {
 	return id
 }
 
-// Around returns a sentence that names the damaged snapshot that the restore skips, or "" if there is none.
-func (c Choice) Around() string {
-	if c.around == "" || c.History == nil {
+// SkippedDamage returns a sentence that names the damaged snapshot that the restore skips, or "" if there is none.
+func (c Choice) SkippedDamage() string {
+	if c.skippedID == "" || c.History == nil {
 		return ""
 	}
-	return fmt.Sprintf("snapshot %s is damaged, so the restore takes %s and the binary log after it", c.around, c.Manifest.ID)
+	return fmt.Sprintf("snapshot %s is damaged, so the restore takes %s and the binary log after it", c.skippedID, c.Manifest.ID)
 }

@@ -9,9 +9,9 @@ import (
 )
 
 var (
-	// incidental matches what SHOW CREATE prints differently for the same table or database: the counter, a character set that its
+	// ignoredOptions matches what SHOW CREATE prints differently for the same table or database: the counter, a character set that its
 	// collation implies, and the place and encryption, which a restore notes when it cannot keep them.
-	incidental = regexp.MustCompile(` AUTO_INCREMENT=\d+| CHARACTER SET \w+( COLLATE)| /\*!\d+ (?:DEFAULT )?ENCRYPTION='[YN]' \*/|` +
+	ignoredOptions = regexp.MustCompile(` AUTO_INCREMENT=\d+| CHARACTER SET \w+( COLLATE)| /\*!\d+ (?:DEFAULT )?ENCRYPTION='[YN]' \*/|` +
 		` ENCRYPTION='[YN]'| /\*!50100 TABLESPACE .*? \*/| (?:DATA|INDEX) DIRECTORY='[^']*'`)
 	// eventStatus matches the status of an event, which differs between a master and its replicas.
 	eventStatus = regexp.MustCompile(`( PRESERVE) (?:ENABLE|DISABLE(?: ON (?:REPLICA|SLAVE))?)`)
@@ -20,11 +20,11 @@ var (
 // compareDefinitions compares the definitions of two servers, or of one at two times. Different series of MySQL print them
 // differently: unless exact is set, it compares only the columns of tables and the names of everything else.
 func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
-	return CompareSchemas(essentials(want, exact), essentials(have, exact))
+	return CompareSchemas(normalizeSchema(want, exact), normalizeSchema(have, exact))
 }
 
-// essentials strips a schema down to what compareDefinitions compares.
-func essentials(s snapshot.Schema, exact bool) (e snapshot.Schema) {
+// normalizeSchema strips a schema down to what compareDefinitions compares.
+func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	text := func(create string, without *regexp.Regexp) string {
 		if !exact {
 			return ""
@@ -32,11 +32,11 @@ func essentials(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 		return without.ReplaceAllString(create, "$1")
 	}
 	for _, d := range s.Databases {
-		e.Databases = append(e.Databases, snapshot.Database{Name: d.Name, Create: text(d.Create, incidental)})
+		e.Databases = append(e.Databases, snapshot.Database{Name: d.Name, Create: text(d.Create, ignoredOptions)})
 	}
 	for _, t := range s.Tables {
 		e.Tables = append(e.Tables, snapshot.Table{Database: t.Database, Name: t.Name, Columns: t.Columns, Key: t.Key,
-			Create: text(sqltext.Comparable(t.Create), incidental)})
+			Create: text(sqltext.NormalizeCreateTable(t.Create), ignoredOptions)})
 	}
 	for _, o := range s.Objects {
 		if !exact {
@@ -54,8 +54,8 @@ func essentials(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	return e
 }
 
-// stillAsleep names the events that run at the master according to want, and that a replay has left disabled in have.
-func stillAsleep(want, have snapshot.Schema) (names []string) {
+// eventsLeftDisabled names the events that run at the master according to want, and that a replay has left disabled in have.
+func eventsLeftDisabled(want, have snapshot.Schema) (names []string) {
 	for _, o := range have.Objects {
 		if o.Asleep && slices.ContainsFunc(want.Objects, func(w snapshot.Object) bool {
 			return w.Kind == o.Kind && w.Database == o.Database && w.Name == o.Name && w.AtMaster == snapshot.EventEnabled

@@ -74,7 +74,8 @@ type Drills struct {
 // Run test-restores what a restore would use: the newest snapshot and the binary log after it, or the named snapshot alone. If a restore
 // would be refused, the drill fails, but still tests the snapshot. The report is empty if there is no snapshot.
 func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, error) {
-	c, err := PlanNew(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "", LeasePurpose: "drill"},
+	c, err := PlanNewServer(ctx, d.Repository, Wanted{Snapshot: name, SnapshotOnly: name != "", IncludeDiverged: name != "",
+		LeasePurpose: "drill"},
 		Faster, d.machine())
 	defer func() { c.Release() }()
 	if c.Manifest.ID == "" || ctx.Err() != nil {
@@ -82,7 +83,7 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 	}
 	var notes []snapshot.Note
 	for {
-		if around := c.Around(); around != "" {
+		if around := c.SkippedDamage(); around != "" {
 			notes = append(notes, snapshot.Note{Text: around})
 		}
 		req := DrillRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Scratch: d.Scratch, Workers: d.Workers,
@@ -111,7 +112,7 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 		d.fail("a restore is refused: %s", req.refusal)
 		d.report.LogFailed = true
 	}
-	err := sparingDisk(ctx, req.Scratch, req.leastDisk(), d.run)
+	err := runWithDiskGuard(ctx, req.Scratch, req.minDiskBytes(), d.run)
 	d.report.Finished = time.Now()
 	if _, differs := errors.AsType[*DiffersError](err); differs && len(d.report.Failed) == 0 && req.fallBack != nil && req.fallBack() {
 		return d.report, err
@@ -122,7 +123,7 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 		}
 		d.fail("%s", err)
 	}
-	bypassed := snapshot.Bypassed(req.Store)
+	bypassed := snapshot.FallbackErrors(req.Store)
 	if req.History != nil {
 		bypassed = append(bypassed, req.History.Skipped...)
 	}
@@ -161,7 +162,7 @@ func (d *drill) timed(name string, do func() error) error {
 
 // run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
-	p, err := d.metadata(ctx)
+	p, err := d.loadMetadata(ctx)
 	if err != nil {
 		return err
 	}
@@ -218,7 +219,7 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 		return err
 	}
 	o := Options{Workers: d.Workers, Progress: d.Progress}
-	report, err := LoadSnapshot(ctx, d.choice().loadRequest(target, o, o.reduce))
+	report, err := LoadSnapshot(ctx, d.choice().loadRequest(target, o, o.filterJob))
 	err = errors.Join(err, target.Close())
 	d.report.Phases = append(d.report.Phases, report.Phases...)
 	d.report.Tables, d.report.Rows, d.report.Bytes = report.Tables, report.Rows, report.Bytes
@@ -247,11 +248,11 @@ func (d *drill) choice() Choice {
 	return c
 }
 
-// drilled adapts a DrillServer to the Readable interface, for the checks of a replay.
-type drilled struct{ DrillServer }
+// drillReader adapts a DrillServer to the Readable interface, for the checks of a replay.
+type drillReader struct{ DrillServer }
 
 // Read implements Readable.
-func (s drilled) Read(ctx context.Context, workers int) (snapshot.Point, error) {
+func (s drillReader) Read(ctx context.Context, workers int) (snapshot.Point, error) {
 	source, err := s.Source()
 	if err != nil {
 		return nil, err
@@ -259,7 +260,7 @@ func (s drilled) Read(ctx context.Context, workers int) (snapshot.Point, error) 
 	return source.Open(ctx, workers)
 }
 
-func (s drilled) executed(ctx context.Context) (topology.GTIDSet, error) {
+func (s drillReader) executedGTIDs(ctx context.Context) (topology.GTIDSet, error) {
 	point, err := s.Read(ctx, 1)
 	if err != nil {
 		return topology.GTIDSet{}, err
@@ -273,7 +274,7 @@ func (s drilled) executed(ctx context.Context) (topology.GTIDSet, error) {
 func (d *drill) replay(ctx context.Context, server DrillServer) error {
 	began, result := time.Now(), Result{Report: Report{Notes: d.report.Notes}}
 	err := d.timed(PhaseReplay, func() error {
-		return d.choice().playChecked(ctx, replaying{server.Player(), drilled{server}, drilled{server}.executed},
+		return d.choice().replayAndVerify(ctx, replayServer{server.Player(), drillReader{server}, drillReader{server}.executedGTIDs},
 			Options{Workers: d.Workers, Progress: d.Progress}, &result)
 	})
 	if d.report.Notes = result.Report.Notes; err != nil {
@@ -292,7 +293,7 @@ func (d *drill) alreadyNoted(difference Difference) bool {
 // verify compares the restored server's GTIDs, schema and rows with the snapshot. Differences go into the report, not the error.
 func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) error {
 	workers := max(1, d.Workers)
-	point, err := drilled{server}.Read(ctx, workers)
+	point, err := drillReader{server}.Read(ctx, workers)
 	if err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ type Disk interface {
 	Free() (dir string, bytes int64, err error)
 }
 
-// leastDisk estimates the least disk space that the drill needs: the rows and their keys, or the files, plus twice the replayed log.
-func (r DrillRequest) leastDisk() int64 {
+// minDiskBytes estimates the least disk space that the drill needs: the rows and their keys, or the files, plus twice the replayed log.
+func (r DrillRequest) minDiskBytes() int64 {
 	bytes := r.Manifest.Totals.Bytes
 	if r.Manifest.Logical() {
 		bytes += bytes / 4
@@ -24,9 +24,9 @@ func (r DrillRequest) leastDisk() int64 {
 	return bytes
 }
 
-// sparingDisk runs do if the disk has room for needed bytes. It cancels do before the last tenth of the free space is used, because
+// runWithDiskGuard runs do if the disk has room for needed bytes. It cancels do before the last tenth of the free space is used, because
 // indexes may take much more than the rows.
-func sparingDisk(ctx context.Context, disk Disk, needed int64, do func(context.Context) error) error {
+func runWithDiskGuard(ctx context.Context, disk Disk, needed int64, do func(context.Context) error) error {
 	const remedy = "make room, or name another directory in drill.dir or with --dir"
 	dir, free, err := disk.Free()
 	if err != nil {

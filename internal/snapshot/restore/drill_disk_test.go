@@ -13,7 +13,7 @@ type shrinkingDisk struct{ free atomic.Int64 }
 
 func (d *shrinkingDisk) Free() (string, int64, error) { return "/drills", d.free.Load(), nil }
 
-func TestADrillDoesNotFillTheDisk(t *testing.T) {
+func TestDrillDoesNotFillDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var disk shrinkingDisk
 		disk.free.Store(100e6)
@@ -22,8 +22,8 @@ func TestADrillDoesNotFillTheDisk(t *testing.T) {
 			<-ctx.Done()
 			return ctx.Err()
 		}
-		assert.NoError(t, sparingDisk(t.Context(), &disk, 80e6, func(context.Context) error { return nil }))
-		assert.ErrorContains(t, sparingDisk(t.Context(), &disk, 95e6, fills), "/drills has 100 MB free")
-		assert.ErrorContains(t, sparingDisk(t.Context(), &disk, 80e6, fills), "was stopped")
+		assert.NoError(t, runWithDiskGuard(t.Context(), &disk, 80e6, func(context.Context) error { return nil }))
+		assert.ErrorContains(t, runWithDiskGuard(t.Context(), &disk, 95e6, fills), "/drills has 100 MB free")
+		assert.ErrorContains(t, runWithDiskGuard(t.Context(), &disk, 80e6, fills), "was stopped")
 	})
 }

@@ -25,8 +25,8 @@ func (d Drills) machine() Machine {
 	return Machine{Processors: runtime.GOMAXPROCS(0), Version: func(ctx context.Context) (string, error) { return d.Scratch.Version(ctx) }}
 }
 
-// metadata reads the metadata of the drill's snapshot. For a physical base that is only the schema.
-func (d *drill) metadata(ctx context.Context) (p metadata, err error) {
+// loadMetadata reads the metadata of the drill's snapshot. For a physical base that is only the schema.
+func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	if d.Manifest.Logical() {
 		return readMetadata(ctx, d.Store, d.Codec, d.Manifest)
 	}

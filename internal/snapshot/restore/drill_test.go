@@ -29,7 +29,7 @@ func (p *fakePlayer) Play(_ context.Context, r binlog.Replay) ([]snapshot.Note, 
 	return nil, p.err
 }
 
-func TestADrillFailsWhenARestoreWould(t *testing.T) {
+func TestDrillFailsWhenRestoreWouldFail(t *testing.T) {
 	segment := binlog.SegmentID{Timeline: 1, Epoch: 1, Seq: 3}.Key("shop")
 	truncate := func(t *testing.T, store object.Store) {
 		_, err := store.Put(t.Context(), segment, []byte("cut off"), object.Always)
@@ -42,14 +42,14 @@ func TestADrillFailsWhenARestoreWould(t *testing.T) {
 		notes  string
 	}{
 		"all is well":       {},
-		"a damaged segment": {spoil: func(t *testing.T, s shelf) { truncate(t, s.Places[1].Store) }, fails: segment},
-		"a gap": {spoil: func(t *testing.T, s shelf) { require.NoError(t, s.Places[1].Store.Delete(t.Context(), segment)) },
+		"a damaged segment": {spoil: func(t *testing.T, s shelf) { truncate(t, s.Stores[1].Store) }, fails: segment},
+		"a gap": {spoil: func(t *testing.T, s shelf) { require.NoError(t, s.Stores[1].Store.Delete(t.Context(), segment)) },
 			fails: "a restore is refused"},
 		"the replay stops":       {player: fakePlayer{err: errors.New("error 1032")}, fails: "replay the binary log: error 1032"},
 		"the replay falls short": {player: fakePlayer{loses: topology.GTIDSpan(master, 40, 40)}, fails: "it lacks " + master + ":40"},
 		"the other store is whole": {notes: segment, spoil: func(t *testing.T, s shelf) {
-			s.ship(t, s.Places[0].Store, 31, 40)
-			truncate(t, s.Places[0].Store)
+			s.ship(t, s.Stores[0].Store, 31, 40)
+			truncate(t, s.Stores[0].Store)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +61,7 @@ func TestADrillFailsWhenARestoreWould(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, c.fails == "", report.Passed, report.Failed)
 			assert.Contains(t, strings.Join(report.Failed, "; "), c.fails)
-			stored, err := s.Drills(t.Context(), s.Place(report.Store))
+			stored, err := s.Drills(t.Context(), s.StoreNamed(report.Store))
 			require.NoError(t, err)
 			require.Len(t, stored, 1)
 			assert.Equal(t, report.Failed, stored[0].Failed)
@@ -73,7 +73,7 @@ func TestADrillFailsWhenARestoreWould(t *testing.T) {
 	}
 }
 
-func TestAManifestWithDamagedTablesGivesWayToTheOneBefore(t *testing.T) {
+func TestDamagedManifestFallsBackToPreviousSnapshot(t *testing.T) {
 	store, codec, first := madeIn(t)
 	for _, later := range []time.Duration{time.Hour, 2 * time.Hour} {
 		key := snapshot.ManifestKey(product, storeCopy(t, store, codec, first.Point.Add(later), twoLots("b"), nil).ID)
@@ -83,7 +83,7 @@ func TestAManifestWithDamagedTablesGivesWayToTheOneBefore(t *testing.T) {
 		require.NoError(t, err)
 	}
 	told := map[string]bool{}
-	repository := &snapshot.Repository{Product: product, Codec: codec, Places: []snapshot.NamedStore{{Name: "only", Store: store}},
+	repository := &snapshot.Repository{Product: product, Codec: codec, Stores: []snapshot.NamedStore{{Name: "only", Store: store}},
 		Warn: func(err error) { told[err.Error()] = true }}
 	choice, err := Choose(t.Context(), repository, Wanted{SnapshotOnly: true})
 	require.ErrorIs(t, err, ErrUnreadable, "nothing says what the newest one held")

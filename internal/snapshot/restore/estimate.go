@@ -7,10 +7,10 @@ import (
 
 // The speeds behind an estimate are rounded figures of "make bench WHAT=snapshot". Only their ratios decide between two ways.
 const (
-	// rowBytesPerSecond and fileBytesPerSecond are of one processor. More than mostProcessors wait for the disk.
+	// rowBytesPerSecond and fileBytesPerSecond are of one processor. More than maxProcessors wait for the disk.
 	rowBytesPerSecond  = 15e6
 	fileBytesPerSecond = 150e6
-	mostProcessors     = 8
+	maxProcessors      = 8
 	// A logical restore creates each table, and initializes its server. A physical one writes each file, and starts its server.
 	secondsPerTable, secondsToInitialize = 0.016, 8
 	secondsPerFile, secondsToStart       = 0.001, 4
@@ -22,7 +22,7 @@ const (
 // estimate returns about how long the snapshot takes to restore into a new server, and the binary log after it.
 func (c Choice) estimate(processors int) (load, replay time.Duration) {
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-	bytes, entries := float64(c.Manifest.Totals.Bytes)/float64(min(max(processors, 1), mostProcessors)), float64(c.Manifest.Totals.Tables)
+	bytes, entries := float64(c.Manifest.Totals.Bytes)/float64(min(max(processors, 1), maxProcessors)), float64(c.Manifest.Totals.Tables)
 	load = seconds(secondsToInitialize + entries*secondsPerTable + bytes/rowBytesPerSecond)
 	if c.Manifest.Physical {
 		load = seconds(secondsToStart + entries*secondsPerFile + bytes/fileBytesPerSecond)
@@ -43,7 +43,7 @@ const (
 // Meter returns a progress callback that adds the time left of the whole restore, and calls tell at each new phase and once a second.
 // Call stop at the end; tell is not called afterwards.
 func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress), stop func()) {
-	var m meter
+	var m etaMeter
 	m.load, m.replay = c.estimate(processors)
 	m.began = time.Now()
 	var mu sync.Mutex
@@ -58,7 +58,7 @@ func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress
 			}
 			mu.Lock()
 			if m.last.Phase != "" {
-				tell(m.at(time.Now()))
+				tell(m.progressAt(time.Now()))
 			}
 			mu.Unlock()
 		}
@@ -66,15 +66,15 @@ func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress
 	report = func(p Progress) {
 		mu.Lock()
 		defer mu.Unlock()
-		if now := time.Now(); m.note(p, now) {
-			tell(m.at(now))
+		if now := time.Now(); m.update(p, now) {
+			tell(m.progressAt(now))
 		}
 	}
 	return report, func() { close(stopped); ticking.Wait() }
 }
 
-// meter computes the time left of a restore: from the estimate at first, and then from the rate that a phase reports.
-type meter struct {
+// etaMeter computes the time left of a restore: from the estimate at first, and then from the rate that a phase reports.
+type etaMeter struct {
 	load, replay time.Duration // the estimate
 	began        time.Time     // of the load, and then of the replay
 	last         Progress
@@ -82,8 +82,8 @@ type meter struct {
 	ends time.Time
 }
 
-// note records a progress report, and reports whether it starts a new phase.
-func (m *meter) note(p Progress, now time.Time) (begins bool) {
+// update records a progress report, and reports whether it starts a new phase.
+func (m *etaMeter) update(p Progress, now time.Time) (begins bool) {
 	begins, m.last = p.Phase != m.last.Phase, p
 	if begins && p.Phase == PhaseReplay {
 		m.began, m.ends = now, time.Time{}
@@ -94,8 +94,8 @@ func (m *meter) note(p Progress, now time.Time) (begins bool) {
 	return begins
 }
 
-// at returns the last progress report, with the time left as of now.
-func (m *meter) at(now time.Time) Progress {
+// progressAt returns the last progress report, with the time left as of now.
+func (m *etaMeter) progressAt(now time.Time) Progress {
 	p, takes, later := m.last, m.load, m.replay
 	switch p.Phase {
 	case PhaseReplay:

@@ -13,9 +13,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// causesOf returns the objects that a logged statement could name to explain a schema difference: the object itself, and those
+// explainingScope returns the objects that a logged statement could name to explain a schema difference: the object itself, and those
 // whose DDL changes it indirectly.
-func causesOf(d Difference, older, newer snapshot.Schema) binlog.Scope {
+func explainingScope(d Difference, older, newer snapshot.Schema) binlog.Scope {
 	var others []snapshot.TableID
 	switch d.kind {
 	case kindDatabase:
@@ -29,17 +29,17 @@ func causesOf(d Difference, older, newer snapshot.Schema) binlog.Scope {
 			}
 		}
 	case "trigger": // it is dropped and renamed with its table
-		if was, is := triggeredBy(objectOf(d, older)), triggeredBy(objectOf(d, newer)); was != "" && was != is {
+		if was, is := triggerTable(findObject(d, older)), triggerTable(findObject(d, newer)); was != "" && was != is {
 			others = append(others, snapshot.TableID{Database: d.id.Database, Name: was})
 		}
 	case "view": // the server prints it differently once it is invalid
-		others = usedBy(objectOf(d, older), older)
+		others = viewDependencies(findObject(d, older), older)
 	}
 	return binlog.Scope{Tables: append(others, d.id)}
 }
 
-// objectOf returns the view, routine, trigger or event of a difference. It is the zero value if the schema lacks it.
-func objectOf(d Difference, s snapshot.Schema) snapshot.Object {
+// findObject returns the view, routine, trigger or event of a difference. It is the zero value if the schema lacks it.
+func findObject(d Difference, s snapshot.Schema) snapshot.Object {
 	for _, o := range s.Objects {
 		if o.Kind == d.kind && o.Database == d.id.Database && o.Name == d.id.Name {
 			return o
@@ -48,8 +48,8 @@ func objectOf(d Difference, s snapshot.Schema) snapshot.Object {
 	return snapshot.Object{}
 }
 
-// tableOf returns a table of the schema, or the zero value if there is none.
-func tableOf(id snapshot.TableID, s snapshot.Schema) snapshot.Table {
+// findTable returns a table of the schema, or the zero value if there is none.
+func findTable(id snapshot.TableID, s snapshot.Schema) snapshot.Table {
 	for _, t := range s.Tables {
 		if t.ID() == id {
 			return t
@@ -59,13 +59,13 @@ func tableOf(id snapshot.TableID, s snapshot.Schema) snapshot.Table {
 }
 
 func foreignKeysOf(id snapshot.TableID, s snapshot.Schema) []cascade.Key {
-	return cascade.KeysOf(id, tableOf(id, s).Create)
+	return cascade.KeysOf(id, findTable(id, s).Create)
 }
 
 // grantsOf returns the GRANT statements of the account that d is about.
 func grantsOf(d Difference, s snapshot.Schema) []string {
 	for _, a := range s.Accounts {
-		if accountSubject(a).Of == d.Of {
+		if accountDifference(a).Of == d.Of {
 			return a.Grants
 		}
 	}
@@ -88,8 +88,8 @@ func regrantedRoutines(was, is []string) (routines []snapshot.TableID) {
 	return routines
 }
 
-// usedBy returns the tables, views and functions that a view refers to, directly or through other views.
-func usedBy(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
+// viewDependencies returns the tables, views and functions that a view refers to, directly or through other views.
+func viewDependencies(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
 	for texts := []string{view.Create}; len(texts) > 0; texts = texts[1:] {
 		add := func(id snapshot.TableID) bool {
 			found := strings.Contains(texts[0], "`"+strings.ReplaceAll(id.Name, "`", "``")+"`") && !slices.Contains(used, id)
@@ -110,17 +110,17 @@ func usedBy(view snapshot.Object, s snapshot.Schema) (used []snapshot.TableID) {
 	return used
 }
 
-// lastRun matches the end time of a scheduled event, and its ON COMPLETION [NOT] PRESERVE clause.
-var lastRun = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
+// eventEndPattern matches the end time of a scheduled event, and its ON COMPLETION [NOT] PRESERVE clause.
+var eventEndPattern = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
 
-// expired reports whether the difference is a scheduled event that the server may have dropped by itself before then. MySQL does
+// isExpiredEvent reports whether the difference is a scheduled event that the server may have dropped by itself before then. MySQL does
 // not always log that.
-func expired(d Difference, older snapshot.Schema, then time.Time) bool {
+func isExpiredEvent(d Difference, older snapshot.Schema, then time.Time) bool {
 	const eastmost = 14 * time.Hour // the schedule is in the event's time zone
 	if d.kind != "event" || !d.Extra {
 		return false
 	}
-	m := lastRun.FindStringSubmatch(objectOf(d, older).Create)
+	m := eventEndPattern.FindStringSubmatch(findObject(d, older).Create)
 	if m == nil || m[2] == "" {
 		return false
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-func TestExportAcceptsOnlyWhatALoggedStatementChangesIndirectly(t *testing.T) {
+func TestExportAcceptsOnlySchemaChangesExplainedByBinlog(t *testing.T) {
 	type schema = snapshot.Schema
 	object := func(kind, create string) schema {
 		return schema{Objects: []snapshot.Object{{Kind: kind, Database: "a", Name: "o", Create: create}}}

@@ -108,7 +108,7 @@ func storeCopy(t *testing.T, store object.Store, codec *snapshot.Codec, at time.
 	ref := func(name string, content any) snapshot.Ref {
 		plain, err := json.Marshal(content)
 		require.NoError(t, err)
-		ref, err := snapshot.PutSealed(t.Context(), store, codec, snapshot.DataPrefix(product, m.ID)+name, plain)
+		ref, err := snapshot.PutEncoded(t.Context(), store, codec, snapshot.DataPrefix(product, m.ID)+name, plain)
 		require.NoError(t, err)
 		return ref
 	}

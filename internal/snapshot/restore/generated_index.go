@@ -14,7 +14,7 @@ import (
 // The source drops such an index by itself when a later one covers it. No definition shows that it was generated, so a restored table
 // keeps it, and the later index may get another name.
 func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot.Note, only bool) {
-	source, restored := tableOf(d.id, want), tableOf(d.id, have)
+	source, restored := findTable(d.id, want), findTable(d.id, have)
 	if d.kind != kindTable || source.Create == "" || restored.Create == "" {
 		return note, false
 	}

@@ -94,7 +94,7 @@ type loader struct {
 
 // run goes through the phases of a load: read, begin, create, load and finish.
 func (r *loader) run(ctx context.Context) error {
-	lease, err := snapshot.Hold(ctx, r.Store, r.Manifest.Product, r.Manifest.ID, "restore")
+	lease, err := snapshot.LeaseSnapshot(ctx, r.Store, r.Manifest.Product, r.Manifest.ID, "restore")
 	if errors.Is(err, object.ErrNotFound) || ctx.Err() != nil {
 		return fmt.Errorf("snapshot %s: %w", r.Manifest.ID, err)
 	}
@@ -166,7 +166,7 @@ var ErrResumed = errors.New("the rows of an earlier attempt were changed or lost
 func (r *loader) checkResumed(ctx context.Context, want map[snapshot.TableID]snapshot.TableSummary) error {
 	var tables []snapshot.Table
 	for _, w := range r.tables {
-		if w.resumed && !inMemory(w.table) {
+		if w.resumed && !isMemoryTable(w.table) {
 			tables = append(tables, w.table)
 		}
 	}
@@ -179,7 +179,7 @@ func (r *loader) checkResumed(ctx context.Context, want map[snapshot.TableID]sna
 		return err
 	}
 	defer point.Close()
-	other, err := rehash(ctx, point, workers, tables, want)
+	other, err := findRowMismatches(ctx, point, workers, tables, want)
 	if len(other) > 0 {
 		return fmt.Errorf("%w: %s", ErrResumed, other[0])
 	}

@@ -112,7 +112,7 @@ func (r rehearsedOn) DrillAccounts() []string                                   
 func (r rehearsedOn) Join(context.Context) (string, error)                           { return "a row", r.joinErr }
 func (r rehearsedOn) Recompute(context.Context, map[string]string) ([]string, error) { return nil, nil }
 
-func (r rehearsedOn) About() snapshot.About                           { return snapshot.About{GTIDs: r.job.GTIDs} }
+func (r rehearsedOn) About() snapshot.PointInfo                       { return snapshot.PointInfo{GTIDs: r.job.GTIDs} }
 func (r rehearsedOn) Schema(context.Context) (snapshot.Schema, error) { return r.job.Schema, nil }
 func (r rehearsedOn) Done(context.Context, snapshot.Table) error      { return nil }
 func (r rehearsedOn) Estimate(snapshot.Table) int64                   { return 1 }
@@ -152,7 +152,7 @@ func (p *pretender) sum() (sum snapshot.Sum) {
 	return sum
 }
 
-func TestRestore(t *testing.T) {
+func TestLoadSnapshotRestoresAllRows(t *testing.T) {
 	store, codec, made := madeIn(t)
 	server := &pretender{}
 	var progress []Progress
@@ -176,8 +176,8 @@ func TestRestore(t *testing.T) {
 	assert.Empty(t, leases)
 }
 
-// TestARestoreThatFailsGoesOn has every read of the store fail once, in turn.
-func TestARestoreThatFailsGoesOn(t *testing.T) {
+// TestFailedRestoreResumes has every read of the store fail once, in turn.
+func TestFailedRestoreResumes(t *testing.T) {
 	store, codec, made := madeIn(t)
 	server := &pretender{}
 	down := errors.New("down")
@@ -206,7 +206,7 @@ func TestARestoreThatFailsGoesOn(t *testing.T) {
 	assert.Equal(t, 2, server.loads, "nothing went in twice")
 }
 
-func TestWhatIsDamagedIsNotRestored(t *testing.T) {
+func TestRestoreRejectsDamagedData(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage func(store *objecttest.Memory, made *storedCopy)
 		want   string
@@ -240,14 +240,14 @@ func TestWhatIsDamagedIsNotRestored(t *testing.T) {
 	}
 }
 
-func TestACopyThatIsGone(t *testing.T) {
+func TestRestoreOfDeletedSnapshotFails(t *testing.T) {
 	store, codec, made := madeIn(t)
 	require.NoError(t, store.Delete(t.Context(), snapshot.ManifestKey(product, made.ID)))
 	_, err := LoadSnapshot(t.Context(), LoadRequest{Store: store, Codec: codec, Manifest: made.Manifest, Target: &pretender{}})
 	require.ErrorIs(t, err, object.ErrNotFound)
 }
 
-func TestDrill(t *testing.T) {
+func TestDrillComparesRestoredServerWithSnapshot(t *testing.T) {
 	for name, c := range map[string]struct {
 		meddle func(p *pretender)
 		want   []string

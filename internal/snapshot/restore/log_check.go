@@ -13,12 +13,12 @@ import (
 func CheckLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (broken, err error) {
 	c, err := Choose(ctx, repository.Only(p), Wanted{})
 	switch {
-	case errors.Is(err, snapshot.ErrSealed), errors.Is(err, snapshot.ErrNoSnapshot):
+	case errors.Is(err, snapshot.ErrNoIdentity), errors.Is(err, snapshot.ErrNoSnapshot):
 		return nil, nil
 	case c.Manifest.ID == "":
 	case errors.Is(err, binlog.ErrHistory), snapshot.IsDamage(err):
 		return err, nil
-	case errors.As(err, new(*OlderError)): // the log that there is was read, and the diverged snapshot is reported by itself
+	case errors.As(err, new(*IncompleteError)): // the log that there is was read, and the diverged snapshot is reported by itself
 		return nil, nil
 	}
 	return nil, err

@@ -37,7 +37,7 @@ type Plan struct {
 	// Why says for which reason this kind of snapshot was chosen. It is empty if there is no physical base.
 	Why string
 	// instead is the logical snapshot, for when the physical base turns out to be unusable. It may be nil.
-	instead *way
+	instead *candidate
 }
 
 // Release ends the leases of the chosen snapshot and of its fallback.
@@ -62,7 +62,7 @@ func (p *Plan) FallBack(ctx context.Context) bool {
 	if p.instead == nil {
 		return false
 	}
-	if p.instead.follow(ctx); p.instead.err != nil || !p.instead.choice.Reaches().Contains(p.Reaches()) {
+	if p.instead.loadHistory(ctx); p.instead.err != nil || !p.instead.choice.Reaches().Contains(p.Reaches()) {
 		return false
 	}
 	p.Choice.Release()
@@ -70,14 +70,14 @@ func (p *Plan) FallBack(ctx context.Context) bool {
 	return true
 }
 
-// asked is the Plan.Why of a restore method that the operator requested.
-const asked = "it was asked for"
+// reasonRequested is the Plan.Why of a restore method that the operator requested.
+const reasonRequested = "it was asked for"
 
 // ErrMethod means that the kind of snapshot that was asked for cannot be restored.
 var ErrMethod = errors.New("it cannot be restored this way")
 
-// PlanNew chooses between a physical base and a logical snapshot for a new server. Its errors are those of Choose, and ErrMethod.
-func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, method Method, on Machine) (p Plan, err error) {
+// PlanNewServer chooses between a physical base and a logical snapshot for a new server. Its errors are those of Choose, and ErrMethod.
+func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wanted, method Method, on Machine) (p Plan, err error) {
 	method = cmp.Or(method, Faster)
 	unfinished := ""
 	if w.Unfinished != nil {
@@ -93,7 +93,7 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 	}
 	if method == Logical && w.Snapshot == "" && unfinished == "" {
 		p.Choice, err = Choose(ctx, repository, w)
-		p.Why = asked
+		p.Why = reasonRequested
 		return p, err
 	}
 	version, err := on.Version(ctx)
@@ -103,17 +103,17 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 	if w.Snapshot != "" || unfinished != "" {
 		w.Fits = func(snapshot.Manifest) bool { return true }
 		if p.Choice, err = Choose(ctx, repository, w); err == nil {
-			err = checkNamed(p.Manifest, method, version)
+			err = checkRestorable(p.Manifest, method, version)
 		}
 		return p, err
 	}
-	logical := pickWay(ctx, repository, w)
+	logical := pickCandidate(ctx, repository, w)
 	w.Fits = func(m snapshot.Manifest) bool { return m.Physical && sameSeries(m.Version, version) }
-	base := pickWay(ctx, repository, w)
+	base := pickCandidate(ctx, repository, w)
 	if errors.Is(base.err, snapshot.ErrNoSnapshot) {
 		base.err = fmt.Errorf("there is none of MySQL %s, which the mysqld here needs, before the wanted point", topology.SeriesOf(version))
 	}
-	chosen, why, err := weighWays(ctx, method, logical, base, on.Processors)
+	chosen, why, err := compareCandidates(ctx, method, logical, base, on.Processors)
 	switch {
 	case chosen == Logical:
 		base.choice.Release()
@@ -125,56 +125,57 @@ func PlanNew(ctx context.Context, repository *snapshot.Repository, w Wanted, met
 	return Plan{Choice: base.choice, Why: why}, err
 }
 
-// way is a snapshot that a new server could be restored from. Its binary log is read only when it is needed.
-type way struct {
-	choosing *choosing
+// candidate is a snapshot that a new server could be restored from. Its binary log is read only when it is needed.
+type candidate struct {
+	choosing *chooser
 	choice   Choice
 	err      error
 	followed bool
 }
 
-// pickWay chooses a snapshot for the wanted point, without reading the binary log.
-func pickWay(ctx context.Context, repository *snapshot.Repository, wanted Wanted) *way {
-	w := &way{choosing: &choosing{Wanted: wanted, repository: repository}}
-	w.choice, w.err = w.choosing.pick(ctx)
+// pickCandidate chooses a snapshot for the wanted point, without reading the binary log.
+func pickCandidate(ctx context.Context, repository *snapshot.Repository, wanted Wanted) *candidate {
+	w := &candidate{choosing: &chooser{Wanted: wanted, repository: repository}}
+	w.choice, w.err = w.choosing.pickSnapshot(ctx)
 	return w
 }
 
-// follow reads the binary log after the snapshot, at most once.
-func (w *way) follow(ctx context.Context) {
+// loadHistory reads the binary log after the snapshot, at most once.
+func (w *candidate) loadHistory(ctx context.Context) {
 	if w.err == nil && !w.followed {
-		w.err, w.followed = w.choosing.follow(ctx, &w.choice), true
+		w.err, w.followed = w.choosing.addHistory(ctx, &w.choice), true
 	}
 }
 
-// weighWays chooses between a logical snapshot and a physical base. It reads the binary log after the newer one, which both
+// compareCandidates chooses between a logical snapshot and a physical base. It reads the binary log after the newer one, which both
 // need. It reads the earlier log only if the older one would win by the manifests and the store's listing.
-func weighWays(ctx context.Context, method Method, logical, base *way, processors int) (chosen Method, why string, err error) {
+func compareCandidates(ctx context.Context, method Method, logical, base *candidate, processors int) (chosen Method, why string,
+	err error) {
 	older, newer, olderMethod := base, logical, Physical
 	if logical.err != nil || base.err == nil && base.choice.Manifest.Point.After(logical.choice.Manifest.Point) {
 		older, newer, olderMethod = logical, base, Logical
 	}
-	newer.follow(ctx)
-	option := func(w *way) option {
+	newer.loadHistory(ctx)
+	option := func(w *candidate) methodEstimate {
 		if w.followed || w.err != nil || newer.err != nil {
-			return w.choice.option(w.err, processors)
+			return w.choice.estimateMethod(w.err, processors)
 		}
-		return w.choice.presuming(ctx, newer.choice).option(nil, processors)
+		return w.choice.withEstimatedHistory(ctx, newer.choice).estimateMethod(nil, processors)
 	}
 	for {
 		l, b := option(logical), option(base)
 		b.drifted = slices.ContainsFunc(logical.choosing.held, func(h snapshot.StoredSnapshot) bool {
-			return len(h.Drifted) > 0 && h.Point.After(b.point) && logical.choosing.precedes(h.Manifest)
+			return len(h.Drifted) > 0 && h.Point.After(b.point) && logical.choosing.isCandidate(h.Manifest)
 		})
-		if chosen, why, err = weigh(method, l, b); err != nil || chosen != olderMethod || older.followed {
+		if chosen, why, err = chooseMethod(method, l, b); err != nil || chosen != olderMethod || older.followed {
 			return chosen, why, err
 		}
-		older.follow(ctx)
+		older.loadHistory(ctx)
 	}
 }
 
-// presuming returns c with the least binary log that would take it as far as newer. The result serves only for a time estimate.
-func (c Choice) presuming(ctx context.Context, newer Choice) Choice {
+// withEstimatedHistory returns c with the least binary log that would take it as far as newer. The result serves only for a time estimate.
+func (c Choice) withEstimatedHistory(ctx context.Context, newer Choice) Choice {
 	c.History = &binlog.History{GTIDs: newer.Reaches().Minus(c.Manifest.GTIDs)}
 	// A store that cannot be listed is reported by the restore.
 	c.History.Bytes, _ = binlog.StoredBetween(ctx, c.From.Store, c.Manifest.Product, c.Manifest.Point, newer.Manifest.Point)
@@ -184,8 +185,8 @@ func (c Choice) presuming(ctx context.Context, newer Choice) Choice {
 	return c
 }
 
-// checkNamed verifies that a named or partly restored snapshot can be restored by that method, with a mysqld of that version.
-func checkNamed(m snapshot.Manifest, method Method, version string) error {
+// checkRestorable verifies that a named or partly restored snapshot can be restored by that method, with a mysqld of that version.
+func checkRestorable(m snapshot.Manifest, method Method, version string) error {
 	switch {
 	case m.Physical && method == Logical:
 		return fmt.Errorf("%s is a physical base: %w", m.ID, ErrMethod)
@@ -197,8 +198,8 @@ func checkNamed(m snapshot.Manifest, method Method, version string) error {
 	return nil
 }
 
-// option says how far one restore method would get, how long it would take, or why it is impossible.
-type option struct {
+// methodEstimate says how far one restore method would get, how long it would take, or why it is impossible.
+type methodEstimate struct {
 	err     error // why it is not possible
 	point   time.Time
 	reaches topology.GTIDSet
@@ -209,9 +210,9 @@ type option struct {
 	outdated bool
 }
 
-// option returns how far a restore of c would get, and how long it would take. err is why it is impossible, or nil.
-func (c Choice) option(err error, processors int) option {
-	o := option{err: err, point: c.Manifest.Point, reaches: c.Reaches()}
+// estimateMethod returns how far a restore of c would get, and how long it would take. err is why it is impossible, or nil.
+func (c Choice) estimateMethod(err error, processors int) methodEstimate {
+	o := methodEstimate{err: err, point: c.Manifest.Point, reaches: c.Reaches()}
 	if err != nil {
 		return o
 	}
@@ -221,8 +222,8 @@ func (c Choice) option(err error, processors int) option {
 	return o
 }
 
-// weigh decides between a logical snapshot and a physical base. Speed counts only if both restore the same data.
-func weigh(method Method, logical, base option) (chosen Method, why string, err error) {
+// chooseMethod decides between a logical snapshot and a physical base. Speed counts only if both restore the same data.
+func chooseMethod(method Method, logical, base methodEstimate) (chosen Method, why string, err error) {
 	switch {
 	case base.err != nil:
 	case logical.err == nil && !base.reaches.Contains(logical.reaches):
@@ -236,7 +237,7 @@ func weigh(method Method, logical, base option) (chosen Method, why string, err 
 	case method == Physical && base.err != nil:
 		return Physical, "", fmt.Errorf("no physical base fits: %v: %w", base.err, ErrMethod)
 	case method == Physical:
-		return Physical, asked, nil
+		return Physical, reasonRequested, nil
 	case base.err != nil:
 		return Logical, "no physical base fits: " + base.err.Error(), logical.err
 	case logical.err != nil:
@@ -246,13 +247,15 @@ func weigh(method Method, logical, base option) (chosen Method, why string, err 
 	case logical.outdated:
 		return Physical, "it has newer definitions than the logical snapshot", nil
 	case base.takes < logical.takes:
-		return Physical, fmt.Sprintf("it takes about %s, and the logical snapshot about %s", rough(base.takes), rough(logical.takes)), nil
+		return Physical, fmt.Sprintf("it takes about %s, and the logical snapshot about %s", roundEstimate(base.takes),
+			roundEstimate(logical.takes)), nil
 	}
-	return Logical, fmt.Sprintf("it takes about %s, and the physical base about %s", rough(logical.takes), rough(base.takes)), nil
+	return Logical, fmt.Sprintf("it takes about %s, and the physical base about %s", roundEstimate(logical.takes), roundEstimate(base.takes)),
+		nil
 }
 
-// rough rounds a duration to seconds, or to minutes if it is over ten minutes.
-func rough(d time.Duration) time.Duration {
+// roundEstimate rounds a duration to seconds, or to minutes if it is over ten minutes.
+func roundEstimate(d time.Duration) time.Duration {
 	if d > 10*time.Minute {
 		return d.Round(time.Minute)
 	}

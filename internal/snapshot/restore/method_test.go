@@ -12,20 +12,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestSpeedDecidesOnlyBetweenWaysThatRestoreTheSame(t *testing.T) {
+func TestFasterMethodWinsOnlyIfBothRestoreSameData(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	way := func(hour int, reaches string, takes time.Duration) option {
-		return option{point: noon.Add(time.Duration(hour) * time.Hour), takes: takes,
+	way := func(hour int, reaches string, takes time.Duration) methodEstimate {
+		return methodEstimate{point: noon.Add(time.Duration(hour) * time.Hour), takes: takes,
 			reaches: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:" + reaches)}
 	}
 	gap := errors.New("a gap")
-	broken := func(o option) option { o.err = gap; return o }
+	broken := func(o methodEstimate) methodEstimate { o.err = gap; return o }
 	drifted := way(0, "1-9", time.Minute)
 	drifted.drifted = true
 	slow, fast := way(1, "1-9", time.Hour), way(0, "1-9", time.Minute)
 	for name, c := range map[string]struct {
 		method        Method
-		logical, base option
+		logical, base methodEstimate
 		want          Method
 		why           string
 		err           error
@@ -41,38 +41,38 @@ func TestSpeedDecidesOnlyBetweenWaysThatRestoreTheSame(t *testing.T) {
 		"physical is forced":             {Physical, way(1, "1-9", time.Second), fast, Physical, "asked", nil},
 		"a forced base must reach":       {Physical, slow, way(0, "1-7", time.Minute), Physical, "", ErrMethod},
 	} {
-		chosen, why, err := weigh(c.method, c.logical, c.base)
+		chosen, why, err := chooseMethod(c.method, c.logical, c.base)
 		assert.Equal(t, c.want, chosen, name)
 		assert.Contains(t, why, c.why, name)
 		assert.ErrorIs(t, err, c.err, name)
 	}
 }
 
-func TestALongReplayOutweighsAFastBase(t *testing.T) {
+func TestLongBinlogReplayOutweighsFastPhysicalRestore(t *testing.T) {
 	size := snapshot.Totals{Bytes: 1e9, Tables: 10}
 	logical := Choice{Manifest: snapshot.Manifest{Totals: size}}
 	base := Choice{Manifest: snapshot.Manifest{Totals: size, Physical: true}}
-	assert.Less(t, base.option(nil, 2).takes, logical.option(nil, 2).takes)
+	assert.Less(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
 	base.History = &binlog.History{GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-5000000")}
-	assert.Greater(t, base.option(nil, 2).takes, logical.option(nil, 2).takes)
+	assert.Greater(t, base.estimateMethod(nil, 2).takes, logical.estimateMethod(nil, 2).takes)
 }
 
-func TestABaseNeedsAMysqldOfItsSeries(t *testing.T) {
+func TestPhysicalRestoreNeedsMysqldOfSameSeries(t *testing.T) {
 	base := snapshot.Manifest{Physical: true, Version: "8.4.2-log"}
-	assert.NoError(t, checkNamed(base, Faster, "8.4.6"))
-	assert.ErrorIs(t, checkNamed(base, Faster, "8.0.42"), ErrMethod)
-	assert.ErrorIs(t, checkNamed(base, Logical, "8.4.6"), ErrMethod)
-	assert.ErrorIs(t, checkNamed(snapshot.Manifest{}, Physical, "8.4.6"), ErrMethod)
+	assert.NoError(t, checkRestorable(base, Faster, "8.4.6"))
+	assert.ErrorIs(t, checkRestorable(base, Faster, "8.0.42"), ErrMethod)
+	assert.ErrorIs(t, checkRestorable(base, Logical, "8.4.6"), ErrMethod)
+	assert.ErrorIs(t, checkRestorable(snapshot.Manifest{}, Physical, "8.4.6"), ErrMethod)
 }
 
-func TestTheTimeLeftCoversTheLaterPhases(t *testing.T) {
+func TestTimeLeftIncludesLaterRestorePhases(t *testing.T) {
 	now := time.Now()
-	m := meter{load: time.Minute, replay: time.Hour, began: now}
-	assert.True(t, m.note(Progress{Phase: PhaseStartNew}, now))
-	assert.Equal(t, time.Hour+50*time.Second, m.at(now.Add(10*time.Second)).Left, "by the estimate")
-	assert.True(t, m.note(Progress{Phase: "load", Left: 10 * time.Minute}, now))
-	assert.Equal(t, time.Hour+9*time.Minute, m.at(now.Add(time.Minute)).Left, "by the measured rate, also while nothing is reported")
-	assert.True(t, m.note(Progress{Phase: PhaseReplay}, now.Add(time.Hour)))
-	assert.False(t, m.note(Progress{Phase: PhaseReplay}, now.Add(time.Hour)))
-	assert.Equal(t, 40*time.Minute, m.at(now.Add(80*time.Minute)).Left)
+	m := etaMeter{load: time.Minute, replay: time.Hour, began: now}
+	assert.True(t, m.update(Progress{Phase: PhaseStartNew}, now))
+	assert.Equal(t, time.Hour+50*time.Second, m.progressAt(now.Add(10*time.Second)).Left, "by the estimate")
+	assert.True(t, m.update(Progress{Phase: "load", Left: 10 * time.Minute}, now))
+	assert.Equal(t, time.Hour+9*time.Minute, m.progressAt(now.Add(time.Minute)).Left, "by the measured rate, also while nothing is reported")
+	assert.True(t, m.update(Progress{Phase: PhaseReplay}, now.Add(time.Hour)))
+	assert.False(t, m.update(Progress{Phase: PhaseReplay}, now.Add(time.Hour)))
+	assert.Equal(t, 40*time.Minute, m.progressAt(now.Add(80*time.Minute)).Left)
 }

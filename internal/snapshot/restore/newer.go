@@ -25,22 +25,22 @@ type newerSnapshot struct {
 }
 
 // findNewer sets c.newer if the replay passes a snapshot whose definitions can be read.
-func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
+func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 	var passed []snapshot.StoredSnapshot
 	for _, h := range s.held {
 		later := h.Point.After(c.Manifest.Point) || !h.GTIDs.Equal(c.Manifest.GTIDs) // a base is dated by the end of its copy
-		if later && s.precedes(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
+		if later && s.isCandidate(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
 			passed = append(passed, h)
 		}
 	}
 	for last, h := range slices.Backward(passed) {
 		n := &newerSnapshot{unproved: map[snapshot.TableID]bool{}}
-		from, m, err := s.loadDamagedToo(ctx, h)
+		from, m, err := s.loadIgnoringDamage(ctx, h)
 		if err == nil {
 			n.Manifest, n.Damage = m, h.Damage
 			n.schema, err = snapshot.LoadSchema(ctx, from.Store, c.codec, m)
 		}
-		if snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrSealed) {
+		if snapshot.IsDamage(err) || errors.Is(err, snapshot.ErrNoIdentity) {
 			s.repository.Tell(fmt.Errorf("the restore is not compared with snapshot %s: %w", h.ID, err))
 			continue
 		} else if err != nil {
@@ -53,7 +53,7 @@ func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 			return err
 		}
 		n.redefined = compareDefinitions(n.schema, older, sameSeries(n.Version, c.Manifest.Version))
-		s.findUnproved(ctx, n, c.Manifest, passed[:last+1])
+		s.findUnverifiedTables(ctx, n, c.Manifest, passed[:last+1])
 		c.newer = n
 		break
 	}
@@ -62,15 +62,15 @@ func (s *choosing) findNewer(ctx context.Context, c *Choice) error {
 
 func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
 
-// loadDamagedToo loads a manifest even if its snapshot has lost rows. Its definitions and sums are still right.
-func (s *choosing) loadDamagedToo(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {
+// loadIgnoringDamage loads a manifest even if its snapshot has lost rows. Its definitions and sums are still right.
+func (s *chooser) loadIgnoringDamage(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {
 	h.Damage = ""
 	return s.repository.Load(ctx, h)
 }
 
-// findUnproved records in n the tables whose rows no snapshot since older has checked against the binary log. A snapshot checks
+// findUnverifiedTables records in n the tables whose rows no snapshot since older has checked against the binary log. A snapshot checks
 // a table, or derives it from the log, unless it had to read the table in full.
-func (s *choosing) findUnproved(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
+func (s *chooser) findUnverifiedTables(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
 	var before snapshot.Manifest
 	for _, h := range s.held {
 		if h.Logical() && !h.Point.After(older.Point) {
@@ -90,7 +90,7 @@ func (s *choosing) findUnproved(ctx context.Context, n *newerSnapshot, older sna
 		case h.Parent != before.ID:
 			all = true
 		default:
-			_, m, err := s.loadDamagedToo(ctx, h)
+			_, m, err := s.loadIgnoringDamage(ctx, h)
 			all = err != nil
 			for _, t := range m.Tables {
 				n.unproved[t.TableID] = n.unproved[t.TableID] || t.Way == string(snapshot.ByWhole)

@@ -13,26 +13,26 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestRestoreGoesAroundAMarkedSnapshot(t *testing.T) {
+func TestRestoreSkipsSnapshotMarkedAsDamaged(t *testing.T) {
 	s := newShelf(t)
 	marked := s.later(t, 35, func(*snapshot.Manifest, *snapshot.Schema, *snapshot.Catalog) {})
-	require.NoError(t, snapshot.MarkDamage(t.Context(), s.Places[0].Store, "shop",
+	require.NoError(t, snapshot.MarkDamage(t.Context(), s.Stores[0].Store, "shop",
 		snapshot.VerifyReport{ID: marked, Damages: []snapshot.Damage{{What: "a chunk"}}}))
 	c, err := Choose(t.Context(), s.Repository, Wanted{})
 	require.NoError(t, err)
 	assert.Equal(t, s.ids[2], c.Manifest.ID)
 	assert.Equal(t, upto(40), c.Reaches())
-	assert.Contains(t, c.Around(), marked)
+	assert.Contains(t, c.SkippedDamage(), marked)
 
 	for _, w := range []Wanted{{Snapshot: marked}, {SnapshotOnly: true}, {Unfinished: begun(marked)}} { // its other tables may be whole
 		c, err := Choose(t.Context(), s.Repository, w)
 		require.NoError(t, err)
 		assert.Equal(t, marked, c.Manifest.ID)
-		assert.Empty(t, c.Around())
+		assert.Empty(t, c.SkippedDamage())
 	}
 }
 
-func TestRestoreRefusesLessThanDivergedSnapshotHolds(t *testing.T) {
+func TestRestoreFailsIfOnlyDivergedSnapshotHasLaterWrites(t *testing.T) {
 	stray := topology.GTIDSpan("bbbbbbbb-0000-0000-0000-000000000001", 1, 1)
 	for executed, warnings := range map[int64]int{38: 0, 45: 1} {
 		s := newShelf(t)
@@ -42,7 +42,7 @@ func TestRestoreRefusesLessThanDivergedSnapshotHolds(t *testing.T) {
 			m.GTIDs, m.Diverged = m.GTIDs.Union(stray), stray
 		})
 		_, err := Choose(t.Context(), s.Repository, Wanted{})
-		assert.Equal(t, warnings > 0, errors.As(err, new(*OlderError)), err)
+		assert.Equal(t, warnings > 0, errors.As(err, new(*IncompleteError)), err)
 		for _, asked := range []Wanted{{ToGTIDs: upto(40)}, {Snapshot: id, SnapshotOnly: true, IncludeDiverged: true}} {
 			_, err = Choose(t.Context(), s.Repository, asked)
 			require.NoError(t, err)

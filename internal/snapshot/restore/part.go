@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Workshop starts the temporary server on which the binary log is replayed when only some tables are restored.
-type Workshop interface {
+// TemporaryServers starts the temporary server on which the binary log is replayed when only some tables are restored.
+type TemporaryServers interface {
 	// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
 	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
 	// Start returns an empty server.
@@ -69,14 +69,14 @@ var ErrIncomplete = errors.New("the tables are restored, but not everything that
 
 // RestorePart restores the selected tables and databases into target, a server that is in use. Without a binary log to replay it
 // loads them straight from the snapshot. Otherwise it restores into a temporary server, and copies from there.
-func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, w Workshop, o Options) (result Result, err error) {
+func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, w TemporaryServers, o Options) (result Result, err error) {
 	if o.Progress == nil {
 		o.Progress = func(Progress) {}
 	}
 	reduce := func(job *Job) error {
-		o.Without.reduce(job)
+		o.Without.filterJob(job)
 		job.Notes = result.Report.Notes
-		return part.reduce(job)
+		return part.filterJob(job)
 	}
 	if c.History == nil || c.History.GTIDs.Empty() {
 		result.GTIDs = c.Manifest.GTIDs.String()
@@ -99,14 +99,14 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) error {
 	_, err := LoadSnapshot(ctx, c.loadRequest(target, Options{}, func(job *Job) error {
 		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = topology.GTIDSet{}, nil, nil, nil
-		o.Without.reduce(job)
+		o.Without.filterJob(job)
 		return nil
 	}))
 	return err
 }
 
 // replayAndCopy brings a temporary server to the wanted point, and copies the part from it.
-func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target, w Workshop, o Options,
+func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target, w TemporaryServers, o Options,
 	reduce func(*Job) error) (result Result, err error) {
 	schema, err := c.Schema(ctx)
 	if err != nil {
@@ -148,14 +148,15 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	}
 	now = withEncryption(now, schema)
 	if redefined {
-		job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = now.Databases, now.Tables, asReplayed(now.Objects)
+		job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = now.Databases, now.Tables, withUnknownEventStatus(now.Objects)
 		if err := reduce(&job); err != nil {
 			return result, err
 		}
 	} else { // for the counters
 		job.Schema.Tables = slices.DeleteFunc(now.Tables, func(t snapshot.Table) bool { return !part.Has(t.ID()) })
 	}
-	result.Report.Notes = slices.DeleteFunc(result.Report.Notes, func(n snapshot.Note) bool { return n.Of != newerNote && !concerns(n, part) })
+	result.Report.Notes = slices.DeleteFunc(result.Report.Notes,
+		func(n snapshot.Note) bool { return n.Of != newerSnapshotSubject && !noteConcerns(n, part) })
 	job.Notes = result.Report.Notes
 	err = copyPart(ctx, job, point, target, o, &result.Report)
 	return result, err
@@ -176,7 +177,7 @@ func scopeOf(part Selection, needed []snapshot.Table, schema snapshot.Schema) bi
 		scope.Tables = append(scope.Tables, t.ID())
 	}
 	for _, o := range schema.Objects {
-		if o.Kind == "trigger" && part.reaches(o.Database) { // DROP TRIGGER does not name its table
+		if o.Kind == "trigger" && part.touchesDatabase(o.Database) { // DROP TRIGGER does not name its table
 			scope.Tables = append(scope.Tables, snapshot.TableID{Database: o.Database, Name: o.Name})
 		}
 	}
@@ -210,8 +211,8 @@ func withEncryption(now, then snapshot.Schema) snapshot.Schema {
 	return now
 }
 
-// asReplayed marks the events that the replay made or altered: a replica does not learn whether they are enabled.
-func asReplayed(objects []snapshot.Object) []snapshot.Object {
+// withUnknownEventStatus marks the events that the replay made or altered: a replica does not learn whether they are enabled.
+func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 	objects = slices.Clone(objects)
 	for i := range objects {
 		if objects[i].Asleep {
@@ -221,11 +222,11 @@ func asReplayed(objects []snapshot.Object) []snapshot.Object {
 	return objects
 }
 
-// concerns reports whether a note from the temporary server is about a selected object that could not be created there.
-func concerns(n snapshot.Note, part Selection) bool {
+// noteConcerns reports whether a note from the temporary server is about a selected object that could not be created there.
+func noteConcerns(n snapshot.Note, part Selection) bool {
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")
-	return kind == "trigger" && part.reaches(database) ||
+	return kind == "trigger" && part.touchesDatabase(database) ||
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 

@@ -18,15 +18,15 @@ func (c Choice) Work() int64 {
 	return work
 }
 
-// Tell reports the start of a phase to the Progress callback, if there is one.
-func (o Options) Tell(phase string) {
+// ReportPhase reports the start of a phase to the Progress callback, if there is one.
+func (o Options) ReportPhase(phase string) {
 	if o.Progress != nil {
 		o.Progress(Progress{Phase: phase})
 	}
 }
 
 // AfterUnpack finishes the restore of a physical base on the server that runs on its files: it replays the binary log.
-func (c Choice) AfterUnpack(ctx context.Context, server Server, executed Executed, o Options, result *Result) error {
+func (c Choice) AfterUnpack(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History != nil {
 		if err := c.replay(ctx, server, executed, o, result); err != nil {

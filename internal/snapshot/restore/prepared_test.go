@@ -12,9 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestAReplayBeginsBeforeAnXATransactionWasPrepared(t *testing.T) {
+func TestReplayStartsFromSnapshotBeforeXAPrepare(t *testing.T) {
 	s := newShelf(t)
-	store := s.Places[0].Store
+	store := s.Stores[0].Store
 	_, m, err := s.Find(t.Context(), s.ids[2], time.Time{})
 	require.NoError(t, err)
 	m.Point = noon.Add(3*time.Hour + 5*time.Minute)
@@ -22,7 +22,7 @@ func TestAReplayBeginsBeforeAnXATransactionWasPrepared(t *testing.T) {
 	m.Started, m.Finished = m.Point, m.Point
 	schema, err := json.Marshal(snapshot.Schema{Prepared: []string{"0x01"}})
 	require.NoError(t, err)
-	m.Schema, err = snapshot.PutSealed(t.Context(), store, s.Codec, snapshot.DataPrefix("shop", m.ID)+"schema", schema)
+	m.Schema, err = snapshot.PutEncoded(t.Context(), store, s.Codec, snapshot.DataPrefix("shop", m.ID)+"schema", schema)
 	require.NoError(t, err)
 	require.NoError(t, snapshot.PutManifest(t.Context(), store, s.Codec, m))
 

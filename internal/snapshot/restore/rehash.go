@@ -13,25 +13,25 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// otherRows is a table whose row count or hash at a server differs from the snapshot's.
-type otherRows struct {
+// rowMismatch is a table whose row count or hash at a server differs from the snapshot's.
+type rowMismatch struct {
 	table      snapshot.Table
 	have, want snapshot.TableSummary
 }
 
-func (o otherRows) String() string {
+func (o rowMismatch) String() string {
 	return fmt.Sprintf("table %s has %d rows with the sum %s, should have %d with %s", o.table.ID(), o.have.Rows, o.have.Sum, o.want.Rows,
 		o.want.Sum)
 }
 
-// rehash reads tables from a server in parallel, the largest first, and returns those that lack the wanted count and sum.
-func rehash(ctx context.Context, point snapshot.Point, workers int, tables []snapshot.Table,
-	want map[snapshot.TableID]snapshot.TableSummary) ([]otherRows, error) {
-	read := make([]otherRows, len(tables))
+// findRowMismatches reads tables from a server in parallel, the largest first, and returns those that lack the wanted count and sum.
+func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, tables []snapshot.Table,
+	want map[snapshot.TableID]snapshot.TableSummary) ([]rowMismatch, error) {
+	read := make([]rowMismatch, len(tables))
 	for i, t := range tables {
-		read[i] = otherRows{table: t, want: want[t.ID()]}
+		read[i] = rowMismatch{table: t, want: want[t.ID()]}
 	}
-	slices.SortStableFunc(read, func(a, b otherRows) int { return cmp.Compare(b.want.Bytes, a.want.Bytes) })
+	slices.SortStableFunc(read, func(a, b rowMismatch) int { return cmp.Compare(b.want.Bytes, a.want.Bytes) })
 	var next atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
 	for worker := range workers {
@@ -47,7 +47,7 @@ func rehash(ctx context.Context, point snapshot.Point, workers int, tables []sna
 	if err := group.Wait(); err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(read, func(o otherRows) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
+	return slices.DeleteFunc(read, func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
 }
 
 // sumOfTable reads all rows of a table from a server, and returns their count and content hash.
@@ -60,8 +60,8 @@ func sumOfTable(ctx context.Context, point snapshot.Point, worker int, t snapsho
 	return have, err
 }
 
-// inMemory reports whether a table loses its rows whenever its server stops.
-func inMemory(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "MEMORY") }
+// isMemoryTable reports whether a table loses its rows whenever its server stops.
+func isMemoryTable(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "MEMORY") }
 
 // compareRows compares the rows of each table that is both in the snapshot (p) and in the restored schema (have). A difference goes
 // into the report, not the error.
@@ -71,7 +71,7 @@ func (d *drill) compareRows(ctx context.Context, point snapshot.Point, p metadat
 		there[t.ID()] = true
 	}
 	tables := slices.DeleteFunc(slices.Clone(p.job.Schema.Tables), func(t snapshot.Table) bool { return !there[t.ID()] }) // reported already
-	other, err := rehash(ctx, point, workers, tables, p.summaries)
+	other, err := findRowMismatches(ctx, point, workers, tables, p.summaries)
 	for _, o := range other {
 		where, err := differingRanges(ctx, point, 0, o.table, p.data[o.table.ID()])
 		if err != nil {

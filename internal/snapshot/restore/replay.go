@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// replayOf returns the request to replay h on snapshot m, which has that schema. progress may be nil.
-func replayOf(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {
+// newReplay returns the request to replay h on snapshot m, which has that schema. progress may be nil.
+func newReplay(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {
 	r := binlog.Replay{From: m.GTIDs, History: h, Settings: schema.Settings, LeftOut: schema.LeftOut}
 	if progress == nil {
 		return r

@@ -17,7 +17,7 @@ func (c Choice) checkReplay(ctx context.Context, server Server, o Options) error
 	}
 	history := *c.History
 	history.Omit = o.omit()
-	return server.CheckReplay(ctx, replayOf(c.Manifest, schema, &history, nil))
+	return server.CheckReplay(ctx, newReplay(c.Manifest, schema, &history, nil))
 }
 
 // omit returns what the options exclude from the replay of the binary log.

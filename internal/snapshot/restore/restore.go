@@ -48,9 +48,9 @@ type Options struct {
 	part Selection
 }
 
-// reduce removes from a job what the options exclude.
-func (o Options) reduce(job *Job) error {
-	o.Without.reduce(job)
+// filterJob removes from a job what the options exclude.
+func (o Options) filterJob(job *Job) error {
+	o.Without.filterJob(job)
 	if len(o.rowsOf) == 0 {
 		return nil
 	}
@@ -93,7 +93,7 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 		return result, err
 	}
 	defer func() { err = errors.Join(err, target.Close()) }()
-	request := c.loadRequest(target, o, o.reduce)
+	request := c.loadRequest(target, o, o.filterJob)
 	request.readBack = func(ctx context.Context, workers int) (snapshot.Point, error) {
 		if executed, err := target.Executed(ctx); err != nil || executed.Contains(c.Manifest.GTIDs) && !executed.Equal(c.Manifest.GTIDs) {
 			return nil, err
@@ -121,9 +121,9 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 }
 
 // replay replays the chosen binary log into a server that holds the snapshot, and adds the outcome to result.
-func (c Choice) replay(ctx context.Context, server Server, executed Executed, o Options, result *Result) error {
+func (c Choice) replay(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	began, h := time.Now(), c.History
-	if err := c.playChecked(ctx, replaying{server, server, executed}, o, result); err != nil {
+	if err := c.replayAndVerify(ctx, replayServer{server, server, executed}, o, result); err != nil {
 		return err
 	}
 	notes, err := server.DisabledEvents(ctx)

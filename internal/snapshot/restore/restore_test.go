@@ -59,7 +59,7 @@ func (s *recordingServer) DisabledEvents(context.Context) ([]snapshot.Note, erro
 func (s *recordingServer) Forget(context.Context) error { s.record("forget"); return nil }
 func (s *recordingServer) Close() error                 { s.record("close"); return nil }
 
-func TestRestoreLoadsNothingWhereTheReplayWouldStop(t *testing.T) {
+func TestRestoreLoadsNothingIfReplayCheckFails(t *testing.T) {
 	choice, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
 	require.NoError(t, err)
 	server := &recordingServer{checkErr: errors.New("a plugin is missing")}
@@ -68,7 +68,7 @@ func TestRestoreLoadsNothingWhereTheReplayWouldStop(t *testing.T) {
 	assert.Equal(t, []string{"lock", "release"}, server.calls)
 }
 
-func TestARestoreLocksLoadsAndReplays(t *testing.T) {
+func TestRestoreLocksLoadsAndReplays(t *testing.T) {
 	choice, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
 	require.NoError(t, err)
 
@@ -88,7 +88,7 @@ func TestARestoreLocksLoadsAndReplays(t *testing.T) {
 	assert.Contains(t, result.Report.Notes, snapshot.Note{Text: "an event"})
 }
 
-func TestARestoreDoesNothingWithoutTheLock(t *testing.T) {
+func TestRestoreDoesNothingWithoutLock(t *testing.T) {
 	store, codec, made := madeIn(t)
 	choice := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}
 	server := &recordingServer{lockErr: errors.New("another restore")}

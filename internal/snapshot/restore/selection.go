@@ -73,8 +73,8 @@ func (e *MissingError) Error() string {
 	return fmt.Sprintf("at that point the backup holds no %s %s", e.Kind, e.Name)
 }
 
-// reduce limits a job to the selection. All triggers of its databases stay, because only the target knows their tables.
-func (s Selection) reduce(job *Job) error {
+// filterJob limits a job to the selection. All triggers of its databases stay, because only the target knows their tables.
+func (s Selection) filterJob(job *Job) error {
 	all := job.Schema
 	part := snapshot.Schema{Settings: all.Settings}
 	for _, id := range s.Tables {
@@ -95,12 +95,12 @@ func (s Selection) reduce(job *Job) error {
 		}
 	}
 	for _, d := range all.Databases {
-		if s.reaches(d.Name) {
+		if s.touchesDatabase(d.Name) {
 			part.Databases = append(part.Databases, d)
 		}
 	}
 	for _, o := range all.Objects {
-		if slices.Contains(s.Databases, o.Database) || o.Kind == "trigger" && s.reaches(o.Database) {
+		if slices.Contains(s.Databases, o.Database) || o.Kind == "trigger" && s.touchesDatabase(o.Database) {
 			part.Objects = append(part.Objects, o)
 		}
 	}
@@ -111,8 +111,8 @@ func (s Selection) reduce(job *Job) error {
 	return nil
 }
 
-// reaches reports whether a database is selected, or one of its tables.
-func (s Selection) reaches(database string) bool {
+// touchesDatabase reports whether a database is selected, or one of its tables.
+func (s Selection) touchesDatabase(database string) bool {
 	return slices.Contains(s.Databases, database) ||
 		slices.ContainsFunc(s.Tables, func(id snapshot.TableID) bool { return id.Database == database })
 }
@@ -143,9 +143,9 @@ func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
 // Without names what a restore leaves out (accounts, scheduled events), as for a staging server.
 type Without struct{ Accounts, Events bool }
 
-// reduce removes the excluded accounts or events from a job. It adds that to the job's ID, because an interrupted restore must be
+// filterJob removes the excluded accounts or events from a job. It adds that to the job's ID, because an interrupted restore must be
 // resumed with the same options.
-func (w Without) reduce(job *Job) {
+func (w Without) filterJob(job *Job) {
 	if w.Accounts {
 		job.ID += " without accounts"
 		job.Schema.Accounts, job.WithoutAccounts = nil, true

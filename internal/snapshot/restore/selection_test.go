@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestTablesFromATemporaryServerAreEncryptedAgain(t *testing.T) {
+func TestTablesFromTemporaryServerAreEncryptedAgain(t *testing.T) {
 	table := func(name, options string) snapshot.Table {
 		return snapshot.Table{Database: "a", Name: name, Create: "CREATE TABLE t (\n  i int\n)" + options + " ENGINE=InnoDB"}
 	}
@@ -19,7 +19,7 @@ func TestTablesFromATemporaryServerAreEncryptedAgain(t *testing.T) {
 	assert.Equal(t, []snapshot.Table{table("y", on), table("n", ""), table("new", on)}, withEncryption(now, then).Tables)
 }
 
-func TestAReplayOfATableNeedsItsAncestorsAlone(t *testing.T) {
+func TestTableReplayNeedsOnlyForeignKeyAncestors(t *testing.T) {
 	tables := []snapshot.Table{
 		{Database: "a", Name: "item", Create: "FOREIGN KEY (`o`) REFERENCES `orders` (`id`))"},
 		{Database: "a", Name: "orders", Create: "FOREIGN KEY (`c`) REFERENCES `b`.`cust``omer` (`id`), " +
@@ -32,7 +32,7 @@ func TestAReplayOfATableNeedsItsAncestorsAlone(t *testing.T) {
 		Selection{Tables: []snapshot.TableID{tables[1].ID()}}.withAncestors(tables))
 }
 
-func TestSelectionIsFoldedWhereTheServerFoldsNames(t *testing.T) {
+func TestSelectionFollowsLowerCaseTableNames(t *testing.T) {
 	typed := Selection{Tables: []snapshot.TableID{{Database: "Shop", Name: "Orders"}}, As: snapshot.TableID{Database: "Shop", Name: "ORDERS"}}
 	assert.Equal(t, typed, typed.Folded(map[string]string{"lower_case_table_names": "0"}))
 	assert.False(t, typed.IsOwnCopy())

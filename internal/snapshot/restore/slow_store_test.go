@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestRestoreWithoutSlowStore(t *testing.T) {
+func TestRestoreSkipsSlowStore(t *testing.T) {
 	const slow = 20 * time.Second
 	for name, c := range map[string]struct {
 		near, far time.Duration
@@ -38,7 +38,7 @@ func TestRestoreWithoutSlowStore(t *testing.T) {
 				s, warnings := newShelf(t), ""
 				s.Warn = func(err error) { warnings += err.Error() }
 				for i, delay := range []time.Duration{c.near, c.far} {
-					s.Places[i].Store.(*objecttest.Memory).Inject(func(ctx context.Context, _ objecttest.Call) objecttest.Fault {
+					s.Stores[i].Store.(*objecttest.Memory).Inject(func(ctx context.Context, _ objecttest.Call) objecttest.Fault {
 						retry.Sleep(ctx, delay)
 						return objecttest.Fault{}
 					})

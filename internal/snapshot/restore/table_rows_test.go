@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestDeliveredRowsMustHaveTheSumOfTheManifest(t *testing.T) {
+func TestRestoredRowsMustMatchManifestChecksum(t *testing.T) {
 	store, codec, _ := madeIn(t)
 	stored := func(minutes time.Duration, note string) storedCopy {
 		return storeCopy(t, store, codec, noon.Add(minutes*time.Minute), twoLots("a"), map[int]string{2: note, 3: ""})
@@ -31,7 +31,7 @@ func TestDeliveredRowsMustHaveTheSumOfTheManifest(t *testing.T) {
 			data.Deltas = c.deltas
 			plain, err := json.Marshal(snapshot.Catalog{Tables: []snapshot.TableData{data}})
 			require.NoError(t, err)
-			m.Catalog, err = snapshot.PutSealed(t.Context(), store, codec, m.Catalog.Key+snapshot.Fingerprint(name), plain)
+			m.Catalog, err = snapshot.PutEncoded(t.Context(), store, codec, m.Catalog.Key+snapshot.Fingerprint(name), plain)
 			require.NoError(t, err)
 			request := LoadRequest{Store: store, Codec: codec, Manifest: m, Target: &pretender{}}
 			for _, attempt := range []string{"first", "resumed"} {

@@ -19,8 +19,8 @@ func (c Choice) Unpack(ctx context.Context, dir string, o Options) error {
 	return unpack(ctx, LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Workers: o.Workers, Progress: o.Progress}, dir)
 }
 
-// mostUnpackers bounds the memory of unpack: each worker holds a chunk as it is stored, decrypted and plain.
-const mostUnpackers = 16
+// maxUnpackers bounds the memory of unpack: each worker holds a chunk as it is stored, decrypted and plain.
+const maxUnpackers = 16
 
 // unpack writes the files of a physical base into dir in parallel, and syncs them.
 func unpack(ctx context.Context, req LoadRequest, dir string) error {
@@ -54,7 +54,7 @@ func unpack(ctx context.Context, req LoadRequest, dir string) error {
 	}
 	wrote(0)
 	group, working := errgroup.WithContext(ctx)
-	buffers := make(chan []byte, min(max(req.Workers, 1), mostUnpackers)) // one for each worker
+	buffers := make(chan []byte, min(max(req.Workers, 1), maxUnpackers)) // one for each worker
 	for range cap(buffers) {
 		buffers <- nil
 	}
@@ -82,7 +82,7 @@ func unpack(ctx context.Context, req LoadRequest, dir string) error {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		return synced(root, name, os.O_RDONLY, func(*os.File) error { return nil })
+		return writeAndSync(root, name, os.O_RDONLY, func(*os.File) error { return nil })
 	})
 }
 
@@ -104,14 +104,14 @@ func writePiece(root *os.Root, piece snapshot.FilePiece, plain []byte) error {
 	if err := piece.Chunk.CheckFileBytes(plain); err != nil {
 		return err
 	}
-	return synced(root, piece.Path, os.O_WRONLY, func(file *os.File) error {
+	return writeAndSync(root, piece.Path, os.O_WRONLY, func(file *os.File) error {
 		_, err := file.WriteAt(plain, piece.At)
 		return err
 	})
 }
 
-// synced opens a file, lets change write to it, and syncs it.
-func synced(root *os.Root, name string, flag int, change func(*os.File) error) error {
+// writeAndSync opens a file, lets change write to it, and syncs it.
+func writeAndSync(root *os.Root, name string, flag int, change func(*os.File) error) error {
 	file, err := root.OpenFile(name, flag, 0)
 	if err != nil {
 		return err

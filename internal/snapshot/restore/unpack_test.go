@@ -24,11 +24,11 @@ import (
 type filesCloner struct{ dir string }
 
 func (c filesCloner) Clone(context.Context, []string, func(int64, int64)) (snapshot.Clone, error) {
-	return snapshot.Clone{Dir: c.dir, Remove: func() error { return os.RemoveAll(c.dir) }, About: snapshot.About{Version: "8.4.2",
+	return snapshot.Clone{Dir: c.dir, Remove: func() error { return os.RemoveAll(c.dir) }, About: snapshot.PointInfo{Version: "8.4.2",
 		At: time.Now(), GTIDs: topology.MustGTIDSet("11111111-1111-1111-1111-111111111111:1-7")}}, nil
 }
 
-func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
+func TestEncryptedPhysicalBackupIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	ctx := t.Context()
 	large := make([]byte, 9<<20) // more than one chunk
 	_, _ = rand.Read(large[8<<20-100 : 8<<20+100])
@@ -55,15 +55,15 @@ func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	require.NoError(t, err)
 	assert.NoDirExists(t, clone)
 	assert.Greater(t, m.Format, snapshot.Format, "releases without physical bases refuse it")
-	blind := &snapshot.Repository{Product: "shop", Codec: public, Places: []snapshot.NamedStore{{Name: "near", Store: near}}}
+	blind := &snapshot.Repository{Product: "shop", Codec: public, Stores: []snapshot.NamedStore{{Name: "near", Store: near}}}
 	outlined, errs := blind.List(ctx)
 	require.Empty(t, errs)
 	assert.True(t, outlined[0].Physical, "that is known without the identity")
-	require.NoError(t, snapshot.Replicate(ctx, near, far, codec, "shop", m.ID))
+	require.NoError(t, snapshot.CopySnapshot(ctx, near, far, codec, "shop", m.ID))
 	_, err = snapshot.Verify(ctx, far, codec, m, true)
 	require.NoError(t, err)
 
-	repository := &snapshot.Repository{Product: "shop", Codec: codec, Places: []snapshot.NamedStore{{Name: "far", Store: far}}}
+	repository := &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "far", Store: far}}}
 	_, err = Choose(ctx, repository, Wanted{SnapshotOnly: true})
 	require.ErrorIs(t, err, snapshot.ErrNoSnapshot, "a restore of rows never takes a base")
 	_, err = Choose(ctx, repository, Wanted{SnapshotOnly: true, Snapshot: m.ID})
@@ -71,9 +71,9 @@ func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	on := func(version string) Machine {
 		return Machine{Version: func(context.Context) (string, error) { return version, nil }}
 	}
-	_, err = PlanNew(ctx, repository, Wanted{SnapshotOnly: true}, Physical, on("8.0.42"))
+	_, err = PlanNewServer(ctx, repository, Wanted{SnapshotOnly: true}, Physical, on("8.0.42"))
 	require.ErrorIs(t, err, ErrMethod)
-	plan, err := PlanNew(ctx, repository, Wanted{SnapshotOnly: true}, Faster, on("8.4.6"))
+	plan, err := PlanNewServer(ctx, repository, Wanted{SnapshotOnly: true}, Faster, on("8.4.6"))
 	require.NoError(t, err)
 	assert.False(t, plan.FallBack(ctx), "there is nothing to fall back to")
 	dir := t.TempDir()
@@ -93,7 +93,7 @@ func TestABaseOfThePublicKeyIsCopiedVerifiedAndUnpacked(t *testing.T) {
 	plain, err := json.Marshal(catalog)
 	require.NoError(t, err)
 	swapped := plan.Choice
-	swapped.Manifest.Catalog, err = snapshot.PutSealed(ctx, far, codec, m.Catalog.Key+"-swapped", plain)
+	swapped.Manifest.Catalog, err = snapshot.PutEncoded(ctx, far, codec, m.Catalog.Key+"-swapped", plain)
 	require.NoError(t, err)
 	require.ErrorIs(t, swapped.Unpack(ctx, t.TempDir(), Options{}), snapshot.ErrDamaged, "two chunks of a file are swapped")
 

@@ -24,8 +24,8 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 	all := t.Changes
 	t.Changes = nil
 	for _, c := range all {
-		direct := f.names(c) && f.takes(c.Kind) && c.reach() >= f.MinRows
-		c.indirect = !direct && slices.ContainsFunc(c.Cascades, func(to Cascade) bool { return !to.Logged && f.asksFor(to) })
+		direct := f.matchesName(c) && f.matchesKind(c.Kind) && c.maxRows() >= f.MinRows
+		c.indirect = !direct && slices.ContainsFunc(c.Cascades, func(to Cascade) bool { return !to.Logged && f.matchesCascade(to) })
 		if direct || c.indirect {
 			t.Changes = append(t.Changes, c)
 		} else {
@@ -35,15 +35,15 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 	return t, len(t.Changes) > 0
 }
 
-func (f Filter) takes(k Kind) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, k) }
+func (f Filter) matchesKind(k Kind) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, k) }
 
-// asksFor reports whether the filter names the table of a cascade. MinRows is ignored, because cascaded rows are not counted.
-func (f Filter) asksFor(to Cascade) bool {
-	return len(f.Tables)+len(f.Databases) > 0 && f.names(Change{Database: to.Database, Table: to.Name}) && f.takes(to.Kind)
+// matchesCascade reports whether the filter names the table of a cascade. MinRows is ignored, because cascaded rows are not counted.
+func (f Filter) matchesCascade(to Cascade) bool {
+	return len(f.Tables)+len(f.Databases) > 0 && f.matchesName(Change{Database: to.Database, Table: to.Name}) && f.matchesKind(to.Kind)
 }
 
-// names reports whether a change is to one of the filter's tables or databases. Without any, all but write probes match.
-func (f Filter) names(c Change) bool {
+// matchesName reports whether a change is to one of the filter's tables or databases. Without any, all but write probes match.
+func (f Filter) matchesName(c Change) bool {
 	return len(f.Tables)+len(f.Databases) == 0 && !c.isWriteProbe() || len(f.TablesIn(c)) > 0 ||
 		slices.ContainsFunc(f.Databases, func(name string) bool { return strings.EqualFold(name, c.Database) })
 }

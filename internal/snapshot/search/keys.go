@@ -10,32 +10,32 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Keys tracks the foreign keys of a snapshot through the DDL statements after it. The zero value knows none.
-type Keys struct {
+// ForeignKeys tracks the foreign keys of a snapshot through the DDL statements after it. The zero value knows none.
+type ForeignKeys struct {
 	graph cascade.Graph
 	// logged says that the server writes the rows of a cascade to its log, and folds that it keeps names in lower case.
 	logged, folds bool
 	reached       map[cascade.Change][]Cascade
 }
 
-// KeysOf returns the foreign keys in a snapshot's schema. version is that of its server.
-func KeysOf(schema snapshot.Schema, version string) Keys {
-	return Keys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
+// ForeignKeysOf returns the foreign keys in a snapshot's schema. version is that of its server.
+func ForeignKeysOf(schema snapshot.Schema, version string) ForeignKeys {
+	return ForeignKeys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
 		logged: topology.ParseVersion(version).LogsCascades() && schema.Settings["innodb_native_foreign_keys"] != "ON",
 		folds:  schema.Settings["lower_case_table_names"] == "1"}
 }
 
 // Mark takes the next transaction of the log, and fills in the Cascades of its changes.
-func (k Keys) Mark(t Transaction) {
+func (k ForeignKeys) Mark(t Transaction) {
 	if k.graph == nil {
 		return
 	}
 	for i, c := range t.Changes {
 		switch {
 		case c.Kind.Defines():
-			k.redefine(c)
+			k.applyDDL(c)
 		case c.Destroys && slices.Contains(dml, c.Kind): // an insert destroys as REPLACE, which deletes
-			for _, to := range k.follow(cascade.Change{Table: k.kept(c.id()), Deletes: c.Kind != Update}) {
+			for _, to := range k.cascadesOf(cascade.Change{Table: k.foldName(c.id()), Deletes: c.Kind != Update}) {
 				to.Logged = k.logged && c.Statement == ""
 				if !to.Logged || slices.ContainsFunc(t.Changes, func(o Change) bool { return o.id() == to.TableID && o.Kind == to.Kind }) {
 					t.Changes[i].Cascades = append(t.Changes[i].Cascades, to)
@@ -45,8 +45,8 @@ func (k Keys) Mark(t Transaction) {
 	}
 }
 
-// follow returns the cascades that a change can have.
-func (k Keys) follow(first cascade.Change) []Cascade {
+// cascadesOf returns the cascades that a change can have.
+func (k ForeignKeys) cascadesOf(first cascade.Change) []Cascade {
 	found, known := k.reached[first]
 	if !known && len(k.graph[first.Table]) > 0 {
 		for _, c := range k.graph.Follow(first) {
@@ -61,13 +61,13 @@ func (k Keys) follow(first cascade.Change) []Cascade {
 	return found
 }
 
-// redefine adds the keys that a statement makes, forgets those that it drops, and moves those whose tables it renames.
-func (k Keys) redefine(c Change) {
+// applyDDL adds the keys that a statement makes, forgets those that it drops, and moves those whose tables it renames.
+func (k ForeignKeys) applyDDL(c Change) {
 	if c.Kind == Rename && len(c.Moves) == 0 { // the statement's first change stands for all
 		return
 	}
 	clear(k.reached)
-	id := k.kept(c.id())
+	id := k.foldName(c.id())
 	dropped := droppedConstraints(c.Statement)
 	gone := func(key cascade.Key) bool {
 		if c.Kind == Drop && c.Destroys {
@@ -82,12 +82,12 @@ func (k Keys) redefine(c Change) {
 	}
 	if c.Table != "" && c.Kind != Drop { // ALTER TABLE may add a key and rename at once
 		for _, key := range cascade.KeysOf(id, c.Statement+")") { // the last clause of ALTER TABLE ends like an item of a table
-			key.Parent = k.kept(key.Parent)
+			key.Parent = k.foldName(key.Parent)
 			k.graph.Add(key)
 		}
 	}
 	for _, m := range c.Moves {
-		k.graph.Rename(k.kept(m.From), k.kept(m.To))
+		k.graph.Rename(k.foldName(m.From), k.foldName(m.To))
 	}
 }
 
@@ -102,8 +102,8 @@ func droppedConstraints(statement string) (names []string) {
 	return names
 }
 
-// kept returns a table name as the server stores it: in lower case under lower_case_table_names=1.
-func (k Keys) kept(id snapshot.TableID) snapshot.TableID {
+// foldName returns a table name as the server stores it: in lower case under lower_case_table_names=1.
+func (k ForeignKeys) foldName(id snapshot.TableID) snapshot.TableID {
 	if k.folds {
 		return id.Lower()
 	}

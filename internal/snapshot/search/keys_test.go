@@ -15,8 +15,8 @@ var (
 	notesID  = snapshot.TableID{Database: "b", Name: "notes"}
 )
 
-func shopKeys(version string) Keys {
-	return KeysOf(snapshot.Schema{Tables: []snapshot.Table{
+func shopKeys(version string) ForeignKeys {
+	return ForeignKeysOf(snapshot.Schema{Tables: []snapshot.Table{
 		{Database: "a", Name: "items",
 			Create: "(CONSTRAINT `k` FOREIGN KEY (`o`) REFERENCES `orders` (`id`) ON DELETE CASCADE ON UPDATE CASCADE)"},
 		{Database: "b", Name: "notes", Create: "(CONSTRAINT `k` FOREIGN KEY (`i`) REFERENCES `a`.`items` (`id`) ON DELETE SET NULL)"},
@@ -28,7 +28,7 @@ func rowsOf(kind Kind, id snapshot.TableID, rows int64) Change {
 }
 
 // undoOf returns the undo of a transaction, as a search for one table finds it.
-func undoOf(t *testing.T, keys Keys, asked snapshot.TableID, changes ...Change) Undo {
+func undoOf(t *testing.T, keys ForeignKeys, asked snapshot.TableID, changes ...Change) Undo {
 	t.Helper()
 	filter, transaction := Filter{Tables: []snapshot.TableID{asked}}, Transaction{Changes: changes}
 	keys.Mark(transaction)
@@ -37,7 +37,7 @@ func undoOf(t *testing.T, keys Keys, asked snapshot.TableID, changes ...Change) 
 	return filter.Undo(transaction)
 }
 
-func TestUndoHasTheTablesOfAnUnloggedCascade(t *testing.T) {
+func TestUndoIncludesTablesOfUnloggedCascade(t *testing.T) {
 	keys, all := shopKeys("8.4.6"), []snapshot.TableID{ordersID, itemsID, notesID}
 	for _, asked := range all {
 		assert.Equal(t, all, undoOf(t, keys, asked, rowsOf(Delete, ordersID, 9)).Tables, asked)
@@ -45,14 +45,14 @@ func TestUndoHasTheTablesOfAnUnloggedCascade(t *testing.T) {
 	assert.Equal(t, Undo{Tables: all[:1], Doubtful: all[1:2]}, undoOf(t, keys, ordersID, rowsOf(Update, ordersID, 9)))
 }
 
-func TestUndoHasOnlyTheTablesThatALoggedCascadeChanged(t *testing.T) {
+func TestUndoIncludesOnlyTablesChangedByLoggedCascade(t *testing.T) {
 	for _, asked := range []snapshot.TableID{ordersID, itemsID} {
 		undo := undoOf(t, shopKeys("9.7.0"), asked, rowsOf(Delete, ordersID, 9), rowsOf(Delete, itemsID, 9))
 		assert.ElementsMatch(t, []snapshot.TableID{ordersID, itemsID}, undo.Tables)
 	}
 }
 
-func TestKeysFollowTheStatementsOfTheLog(t *testing.T) {
+func TestForeignKeysTrackDDLInBinlog(t *testing.T) {
 	keys := shopKeys("8.0.40")
 	after := func(c Change) []snapshot.TableID {
 		keys.Mark(Transaction{Changes: []Change{c}})
@@ -65,7 +65,7 @@ func TestKeysFollowTheStatementsOfTheLog(t *testing.T) {
 	assert.Empty(t, after(Change{Kind: Drop, Database: "a", Table: "items", Destroys: true}))
 }
 
-func TestChangesOfAParentHideNoSuspectOfTheChild(t *testing.T) {
+func TestParentTableChangesDoNotHideSuspectInChildTable(t *testing.T) {
 	keys, filter, list := shopKeys("8.4.6"), Filter{Tables: []snapshot.TableID{itemsID}}, Shortlist{}
 	for _, c := range []Change{rowsOf(Update, ordersID, 900), rowsOf(Delete, ordersID, 90), rowsOf(Update, itemsID, 9)} {
 		transaction := Transaction{Changes: []Change{c}}

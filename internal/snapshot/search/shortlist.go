@@ -19,12 +19,12 @@ type Shortlist struct {
 	Seen int64
 
 	first  []Transaction
-	groups map[groupKey]*group
+	groups map[groupKey]*changeGroup
 }
 
 const (
-	// perGroup is how many changes of one table and kind are kept.
-	perGroup = 3
+	// maxPerGroup is how many changes of one table and kind are kept.
+	maxPerGroup = 3
 	// maxGroups bounds the memory where an application makes tables with ever new names.
 	maxGroups = 20_000
 )
@@ -36,14 +36,14 @@ type groupKey struct {
 	uncounted       bool
 }
 
-// group counts the changes of one table and kind, and keeps the largest.
-type group struct {
+// changeGroup counts the changes of one table and kind, and keeps the largest.
+type changeGroup struct {
 	count   int64
-	largest []entry // the largest first
+	largest []shortlistEntry // the largest first
 }
 
-// entry is one change, with its transaction and its position in the log.
-type entry struct {
+// shortlistEntry is one change, with its transaction and its position in the log.
+type shortlistEntry struct {
 	Transaction
 	change Change
 	place  int64 // in the log
@@ -55,46 +55,46 @@ func (s *Shortlist) Add(t Transaction) {
 		s.first = append(s.first, t)
 	}
 	if s.groups == nil {
-		s.groups = map[groupKey]*group{}
+		s.groups = map[groupKey]*changeGroup{}
 	}
 	for _, c := range t.Changes {
 		key := groupKey{c.Database, c.Table, c.Kind, c.Destroys && c.Statement != ""}
 		g := s.groups[key]
 		if g == nil {
-			g = &group{}
+			g = &changeGroup{}
 			s.groups[key] = g
 		}
 		g.count++
-		e := entry{t, c, s.Seen}
-		if at, _ := slices.BinarySearchFunc(g.largest, e, s.compare); at < perGroup {
-			g.largest = slices.Insert(g.largest[:min(len(g.largest), perGroup-1)], at, e)
+		e := shortlistEntry{t, c, s.Seen}
+		if at, _ := slices.BinarySearchFunc(g.largest, e, s.compare); at < maxPerGroup {
+			g.largest = slices.Insert(g.largest[:min(len(g.largest), maxPerGroup-1)], at, e)
 		}
 	}
 	if len(s.groups) > maxGroups {
-		s.shed()
+		s.dropLeastSuspect()
 	}
 }
 
 // compare orders two changes so that the more likely mistake comes first.
-func (s *Shortlist) compare(a, b entry) int {
-	return cmp.Or(cmp.Compare(b.change.harm(), a.change.harm()), cmp.Compare(b.change.Rows, a.change.Rows),
+func (s *Shortlist) compare(a, b shortlistEntry) int {
+	return cmp.Or(cmp.Compare(b.change.rowsDestroyed(), a.change.rowsDestroyed()), cmp.Compare(b.change.Rows, a.change.Rows),
 		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
 }
 
 // distance returns the time between a statement and Near. It is zero for row events: a mistake in equal batches began with the first.
-func (s *Shortlist) distance(e entry) time.Duration {
+func (s *Shortlist) distance(e shortlistEntry) time.Duration {
 	if s.Near.IsZero() || e.change.Statement == "" {
 		return 0
 	}
 	return e.Committed.Sub(s.Near).Abs()
 }
 
-// harm returns the most existing rows that the change may have deleted or overwritten.
-func (c Change) harm() int64 {
+// rowsDestroyed returns the most existing rows that the change may have deleted or overwritten.
+func (c Change) rowsDestroyed() int64 {
 	if !c.Destroys {
 		return 0
 	}
-	return c.reach()
+	return c.maxRows()
 }
 
 // ranked returns the groups of statements and those of rows, the most suspect first. A statement that runs again and again
@@ -118,8 +118,8 @@ func (s *Shortlist) ranked() (statements, rows []groupKey) {
 	return statements, rows
 }
 
-// shed forgets the least suspect groups.
-func (s *Shortlist) shed() {
+// dropLeastSuspect forgets the least suspect groups.
+func (s *Shortlist) dropLeastSuspect() {
 	statements, rows := s.ranked()
 	for _, keys := range [][]groupKey{statements, rows} {
 		for _, key := range keys[min(len(keys), maxGroups/4):] {
@@ -135,7 +135,7 @@ func (s *Shortlist) Transactions() []Transaction {
 	}
 	chosen := map[int64]Transaction{}
 	statements, rows := s.ranked()
-	for round := range perGroup {
+	for round := range maxPerGroup {
 		for i := range max(len(statements), len(rows)) {
 			for _, keys := range [][]groupKey{statements, rows} {
 				if i < len(keys) && round < len(s.groups[keys[i]].largest) && len(chosen) < s.Size {
@@ -145,11 +145,11 @@ func (s *Shortlist) Transactions() []Transaction {
 			}
 		}
 	}
-	return inOrder(chosen)
+	return inLogOrder(chosen)
 }
 
-// suspectStatements is how many destructive statements Suspects names.
-const suspectStatements = 3
+// maxSuspectStatements is how many destructive statements Suspects names.
+const maxSuspectStatements = 3
 
 // Suspects returns the transactions that are most likely the mistake, in the order of the log: the rarest destructive
 // statements, and the largest update or delete. Beside such statements, a change of one row is no suspect. Changes that
@@ -158,7 +158,7 @@ func (s *Shortlist) Suspects() []Transaction {
 	chosen := map[int64]Transaction{}
 	statements, rows := s.ranked()
 	for _, key := range statements {
-		if e := s.groups[key].largest[0]; len(chosen) < suspectStatements {
+		if e := s.groups[key].largest[0]; len(chosen) < maxSuspectStatements {
 			chosen[e.place] = e.Transaction
 		}
 	}
@@ -177,10 +177,10 @@ func (s *Shortlist) Suspects() []Transaction {
 			chosen[e.place] = e.Transaction
 		}
 	}
-	return inOrder(chosen)
+	return inLogOrder(chosen)
 }
 
-func inOrder(byPlace map[int64]Transaction) (out []Transaction) {
+func inLogOrder(byPlace map[int64]Transaction) (out []Transaction) {
 	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
 		out = append(out, byPlace[place])
 	}

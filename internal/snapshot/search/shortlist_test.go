@@ -17,7 +17,7 @@ func gtids(transactions []Transaction) (names []string) {
 	return names
 }
 
-func TestTheMistakeStandsOutOnABusyMaster(t *testing.T) {
+func TestShortlistFindsMistakeOnBusyMaster(t *testing.T) {
 	list := Shortlist{Size: 10}
 	for n := range 100_000 {
 		c := Change{Kind: Update, Database: "shop", Table: "t" + strconv.Itoa(n%50), Rows: 1, Destroys: true}
@@ -39,7 +39,7 @@ func TestTheMistakeStandsOutOnABusyMaster(t *testing.T) {
 	assert.Len(t, list.Suspects(), 4)
 }
 
-func TestEverNewTablesDoNotFillTheMemory(t *testing.T) {
+func TestShortlistMemoryIsBoundedWithManyTables(t *testing.T) {
 	list := Shortlist{Size: 5}
 	list.Add(Transaction{GTID: "mistake", Changes: []Change{{Kind: Delete, Table: "orders", Rows: 9, Destroys: true}}})
 	for n := range 2 * maxGroups {
@@ -49,7 +49,7 @@ func TestEverNewTablesDoNotFillTheMemory(t *testing.T) {
 	assert.Equal(t, []string{"mistake"}, gtids(list.Suspects()))
 }
 
-func TestFilters(t *testing.T) {
+func TestFilterSelectsMatchingChanges(t *testing.T) {
 	rows := Change{Kind: Delete, Database: "shop", Table: "items", Rows: 5, Destroys: true}
 	drop := Change{Kind: Drop, Database: "shop", Statement: "DROP DATABASE shop", Destroys: true}
 	routine := Change{Kind: Drop, Database: "shop", Statement: "DROP PROCEDURE p"}
@@ -73,7 +73,7 @@ func TestFilters(t *testing.T) {
 	assert.ErrorContains(t, err, "is not one of insert")
 }
 
-func TestWriteProbesAreFoundOnlyByName(t *testing.T) {
+func TestFilterHidesWriteProbesUnlessNamed(t *testing.T) {
 	matches := func(f Filter, kind Kind) bool {
 		_, found := f.Apply(Transaction{Changes: []Change{{Kind: kind, Database: "failoverd", Table: "heartbeat", Rows: 1, Destroys: true}}})
 		return found

@@ -81,8 +81,8 @@ func (c Change) Name() string {
 	return c.Database + "." + c.Table
 }
 
-// reach is the most rows that the change may have touched.
-func (c Change) reach() int64 {
+// maxRows is the most rows that the change may have touched.
+func (c Change) maxRows() int64 {
 	if c.Statement != "" && (c.Destroys || c.Kind == Insert) {
 		return math.MaxInt64
 	}

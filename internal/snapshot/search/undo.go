@@ -42,7 +42,7 @@ func (f Filter) Undo(t Transaction) (u Undo) {
 		for _, to := range c.Cascades {
 			switch {
 			case slices.Contains(u.Tables, to.TableID):
-			case c.Kind != Update || to.Logged || f.asksFor(to):
+			case c.Kind != Update || to.Logged || f.matchesCascade(to):
 				u.Tables, u.Cascaded = append(u.Tables, to.TableID), append(u.Cascaded, to.TableID)
 			default:
 				doubtful = append(doubtful, to.TableID)

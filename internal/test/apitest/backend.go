@@ -88,7 +88,7 @@ func (b *Backend) commit(c journal.Command) (plan uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.index++
-	if err := b.state.Do(b.index, c); err != nil {
+	if err := b.state.ApplyCommand(b.index, c); err != nil {
 		return 0, err
 	}
 	close(b.changed)
@@ -120,7 +120,7 @@ func (b *Backend) Step(product string, text string, ms int64) {
 	b.mu.Lock()
 	b.Clock = b.Clock.Add(time.Duration(ms) * time.Millisecond)
 	b.mu.Unlock()
-	b.Must(journal.Command{At: b.Now(), Actor: open.Plan.Actor, Done: &journal.Done{Product: product, Plan: open.Plan.ID, Index: open.Next,
+	b.Must(journal.Command{At: b.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{Product: product, Plan: open.Plan.ID, Index: open.Next,
 		Undoing: open.Undoing, Note: promote.Note{Step: open.Steps()[open.Next].String(), Text: text, Ms: ms}}})
 }
 

@@ -28,7 +28,7 @@ func Shop(product string) topology.Chain {
 
 // AddShop adds a healthy product in mode auto that all three watchers see.
 func (b *Backend) AddShop(product string) {
-	b.Must(journal.Command{Actor: "alice", Inventory: &journal.Inventory{Chains: []topology.Chain{Shop(product)}}})
+	b.Must(journal.Command{Actor: "alice", Inventory: &journal.SetInventory{Chains: []topology.Chain{Shop(product)}}})
 	b.Must(journal.Command{Actor: "alice", Mode: &journal.SetMode{Product: product, Mode: topology.Auto}})
 	b.See(product, HealthyViews(product)...)
 }

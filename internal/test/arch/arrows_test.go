@@ -134,7 +134,7 @@ var adapters = []string{"internal/mysql", "internal/mysql/doctor", "internal/mys
 // realWorld may run processes: only tests, the demo and the stage know it.
 const realWorld = "testenv"
 
-func TestArrowsPointDownward(t *testing.T) {
+func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	seen := map[string]bool{}
 	for _, s := range everyGo(t) {
 		pkg, internal := strings.CutPrefix(s.dir(), "internal/")
@@ -165,7 +165,7 @@ func TestArrowsPointDownward(t *testing.T) {
 	}
 }
 
-func TestOnlyWiringNamesAdapters(t *testing.T) {
+func TestOnlyWiringPackagesImportAdapters(t *testing.T) {
 	// deploy's tests hold the examples against the adapters
 	wiring := []string{"cmd/failoverd", "internal/app", "internal/app/dump", "internal/app/enroll", "internal/app/serve", "testenv/stage",
 		"testenv/bench/snapshot", "testenv/farm", "deploy"}
@@ -216,7 +216,7 @@ var homes = map[string][]string{
 		"internal/test/apitest", "internal/test/rulecase", "testenv/browser", "testenv/e2e"},
 }
 
-func TestEachTechnologyHasItsHome(t *testing.T) {
+func TestLibrariesAreImportedOnlyByTheirOwningPackages(t *testing.T) {
 	for _, s := range everyGo(t) {
 		if s.isTest() {
 			continue
@@ -236,7 +236,7 @@ func TestEachTechnologyHasItsHome(t *testing.T) {
 var pure = []string{"internal/topology", "internal/promote", "internal/journal", "internal/inventory", "internal/notify/incident",
 	"internal/watcher/views", "internal/summary"}
 
-func TestPurePackagesTouchNothing(t *testing.T) {
+func TestPurePackagesUseNoIOOrRandomness(t *testing.T) {
 	impure := []string{"os", "os/exec", "net/http", "math/rand", "math/rand/v2", "crypto/rand", "database/sql", "path/filepath",
 		"io/ioutil", "syscall"}
 	clock := []string{"Now", "Since", "Until", "Sleep", "After", "AfterFunc", "Tick", "NewTimer", "NewTicker"}

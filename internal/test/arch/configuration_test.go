@@ -16,8 +16,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestEveryKeyIsInTheManual compares the tables of docs/configuration.md with what the files are read into.
-func TestEveryKeyIsInTheManual(t *testing.T) {
+// TestEveryConfigKeyIsDocumented compares the tables of docs/configuration.md with what the files are read into.
+func TestEveryConfigKeyIsDocumented(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "docs/configuration.md"))
 	require.NoError(t, err)
 	for title, file := range map[string]any{

@@ -23,8 +23,8 @@ type figure struct {
 
 var figurePattern = regexp.MustCompile(`(\d[\d,]*(?:\.(\d+))?)( s\b| ms\b)?`)
 
-// TestTheREADMEHasTheMeasuredFigures compares the README's figures with docs/figures.md. The README may round them.
-func TestTheREADMEHasTheMeasuredFigures(t *testing.T) {
+// TestREADMEFiguresMatchTheMeasurements compares the README's figures with docs/figures.md. The README may round them.
+func TestREADMEFiguresMatchTheMeasurements(t *testing.T) {
 	readme, figures := readPage(t, "README.md"), readPage(t, "docs/figures.md")
 	measured := func(heading string) func(row string, column int) float64 {
 		_, section, found := strings.Cut(figures, "\n## "+heading+"\n")

@@ -11,9 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGuaranteesNameWhatIsThere: each proof that GUARANTEES.md names by its kind
+// TestGuaranteesDocumentCitesOnlyExistingProofs: each proof that GUARANTEES.md names by its kind
 // and name must exist.
-func TestGuaranteesNameWhatIsThere(t *testing.T) {
+func TestGuaranteesDocumentCitesOnlyExistingProofs(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "GUARANTEES.md"))
 	require.NoError(t, err)
 	tests := sourcesMatching(t, "*_test.go")

@@ -20,8 +20,8 @@ var (
 	notSlug    = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// TestLinksLeadSomewhere follows the links between the documents, to the heading.
-func TestLinksLeadSomewhere(t *testing.T) {
+// TestDocumentationHasNoBrokenLinks follows the links between the documents, to the heading.
+func TestDocumentationHasNoBrokenLinks(t *testing.T) {
 	pages, err := filepath.Glob(filepath.Join(root, "*.md"))
 	require.NoError(t, err)
 	manual, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
@@ -51,9 +51,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// TestFilesThatAreNamedAreThere checks the Go files that ARCHITECTURE.md names. A name without a folder is in that of the
+// TestArchitectureDocumentNamesOnlyExistingFiles checks the Go files that ARCHITECTURE.md names. A name without a folder is in that of the
 // name before it.
-func TestFilesThatAreNamedAreThere(t *testing.T) {
+func TestArchitectureDocumentNamesOnlyExistingFiles(t *testing.T) {
 	files, found := everyGo(t), 0
 	for line := range strings.Lines(readPage(t, "ARCHITECTURE.md")) {
 		folder := ""

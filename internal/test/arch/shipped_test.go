@@ -15,7 +15,7 @@ var testOnly = regexp.MustCompile(`^(testing|go\.uber\.org/goleak|github\.com/st
 
 // The demo links testenv into the program, so test code can get there unnoticed. Only our own imports are checked:
 // hashicorp/raft imports "testing" itself.
-func TestTheProgramLinksNoTestCode(t *testing.T) {
+func TestBinaryLinksNoTestCode(t *testing.T) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./cmd/failoverd")
 	list.Dir = root
 	out, err := list.Output()

@@ -14,7 +14,7 @@ import (
 
 const maxLines = 600 // of a file that is no test
 
-func TestFilesAreShort(t *testing.T) {
+func TestSourceFilesStayWithinTheLineLimit(t *testing.T) {
 	for _, s := range everyGo(t) {
 		if !s.isTest() {
 			assert.LessOrEqual(t, s.lines(), maxLines, "%s: one noun per file", s.path)
@@ -45,7 +45,7 @@ func TestNoTestSleeps(t *testing.T) {
 var unwanted = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X|HA` + `CK)\b|/wo` + `rk/|/ro` + `ot/|proxy\.gol` +
 	`ang|deb\.deb` + `ian\.org|registry\.np` + `mjs|\.libr` + `ary/`)
 
-func TestNothingUnwantedIsLeft(t *testing.T) {
+func TestRepositoryContainsNoForbiddenText(t *testing.T) {
 	for _, s := range everyFile(t) {
 		number := 0
 		for line := range strings.Lines(s.text) {
@@ -55,7 +55,7 @@ func TestNothingUnwantedIsLeft(t *testing.T) {
 	}
 }
 
-func TestEveryPackageSaysWhatItIs(t *testing.T) {
+func TestEveryPackageHasADocComment(t *testing.T) {
 	documented := map[string]int{}
 	for _, s := range everyGo(t) {
 		if s.isTest() {
@@ -76,7 +76,7 @@ func TestEveryPackageSaysWhatItIs(t *testing.T) {
 	}
 }
 
-func TestEveryExportedNameIsExplained(t *testing.T) {
+func TestEveryExportedNameHasADocComment(t *testing.T) {
 	for _, s := range everyGo(t) {
 		if s.isTest() || !s.isOurs() {
 			continue
@@ -135,8 +135,8 @@ func ofExported(receiver ast.Expr) bool {
 
 const maxColumns = 140 // a tab counts as one
 
-// TestLinesAreShort leaves out raw strings of several lines: their line breaks are data.
-func TestLinesAreShort(t *testing.T) {
+// TestSourceLinesStayWithinTheColumnLimit leaves out raw strings of several lines: their line breaks are data.
+func TestSourceLinesStayWithinTheColumnLimit(t *testing.T) {
 	for _, s := range everyGo(t) {
 		data := map[int]bool{}
 		ast.Inspect(s.tree, func(n ast.Node) bool {

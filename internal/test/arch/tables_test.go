@@ -17,9 +17,9 @@ import (
 
 var update = flag.Bool("update", false, "write the tables of the documents anew")
 
-// TestTablesAreThoseOfTheCode compares the tables of the documents, each between
+// TestDocumentationTablesMatchTheCode compares the tables of the documents, each between
 // <!-- name --> and <!-- /name -->, with the code.
-func TestTablesAreThoseOfTheCode(t *testing.T) {
+func TestDocumentationTablesMatchTheCode(t *testing.T) {
 	for _, table := range []struct{ file, name, body string }{
 		{"docs/operations.md", "rules", rulesTable()},
 		{"docs/monitoring.md", "metrics", metricsList(t)},

@@ -17,8 +17,8 @@ import (
 
 const root = "../../.."
 
-// TestMutantsHaveTheirPlace keeps the list true to the source.
-func TestMutantsHaveTheirPlace(t *testing.T) {
+// TestMutantEditsStillMatchTheSource keeps the list true to the source.
+func TestMutantEditsStillMatchTheSource(t *testing.T) {
 	seen := map[string]bool{}
 	for _, m := range All {
 		_, err := m.Mutate(root)
@@ -69,20 +69,20 @@ func chosenByCommit(t *testing.T, count int) (chosen []Mutant) {
 	return chosen
 }
 
-func TestAMutantWithoutItsPlaceIsAnError(t *testing.T) {
+func TestMutantWhoseEditMatchesNoSourceIsAnError(t *testing.T) {
 	_, err := Mutant{Name: "x", Edits: []Edit{{"internal/test/mutants/mutants.go", "nowhere in this file", ""}}}.Mutate(root)
 	assert.ErrorContains(t, err, "0 times")
 	_, err = Mutant{Name: "x", Edits: []Edit{{"internal/test/mutants/mutants.go", "package mutants", "package"}}}.Mutate(root)
 	assert.Error(t, err, "not Go any more")
 }
 
-func TestAHarmlessMutantSurvives(t *testing.T) {
+func TestHarmlessMutantSurvives(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the go command")
 	}
 	m := Mutant{Name: "harmless", Breaks: "nothing",
 		Edits: []Edit{{"internal/test/mutants/mutants.go", "ErrSurvived says that", "ErrSurvived tells that"}},
-		Kill:  []string{"./internal/test/mutants", "-run", "^TestMutantsHaveTheirPlace$"}}
+		Kill:  []string{"./internal/test/mutants", "-run", "^TestMutantEditsStillMatchTheSource$"}}
 	_, err := m.Hunt(t.Context(), root, t.TempDir())
 	assert.ErrorIs(t, err, ErrSurvived)
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestMemoryConforms(t *testing.T) {
+func TestMemoryStorePassesTheConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(*testing.T) object.Store { return objecttest.NewMemory() })
 }
 
-func TestMemoryFaults(t *testing.T) {
+func TestMemoryStoreInjectsFaults(t *testing.T) {
 	ctx := t.Context()
 	m := objecttest.NewMemory()
 	fault := objecttest.Fault{Err: object.ErrUnavailable}
@@ -42,7 +42,7 @@ func TestMemoryFaults(t *testing.T) {
 	assert.Equal(t, 2, m.Writes())
 }
 
-func TestConditionHolds(t *testing.T) {
+func TestWriteConditionChecksExistenceAndETag(t *testing.T) {
 	for name, c := range map[string]struct {
 		cond   object.Condition
 		exists bool

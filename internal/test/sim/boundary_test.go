@@ -66,10 +66,10 @@ var blows = []struct {
 	}},
 }
 
-// TestLeaderCrashAtEveryStepBoundary plays each promotion once for every point at which its leader calls a server or the
+// TestPromotionSurvivesALeaderCrashAtEveryStep plays each promotion once for every point at which its leader calls a server or the
 // journal, before the call and after its effect, and causes a failure there. The next leader finishes the plan, nothing
 // is done twice, and no acknowledged write is lost.
-func TestLeaderCrashAtEveryStepBoundary(t *testing.T) {
+func TestPromotionSurvivesALeaderCrashAtEveryStep(t *testing.T) {
 	for _, promotion := range promotions {
 		for _, blow := range blows {
 			t.Run(promotion.name+"/"+blow.name, func(t *testing.T) {
@@ -95,9 +95,9 @@ func TestLeaderCrashAtEveryStepBoundary(t *testing.T) {
 	}
 }
 
-// TestFinishedByTheNextLeader looks at what the journal says after a crash at
+// TestNewLeaderFinishesAFailoverWithOnePromotion looks at what the journal says after a crash at
 // each step of a failover: one promotion, one epoch more.
-func TestFinishedByTheNextLeader(t *testing.T) {
+func TestNewLeaderFinishesAFailoverWithOnePromotion(t *testing.T) {
 	for step := range 8 {
 		t.Run(fmt.Sprintf("step %d", step), func(t *testing.T) {
 			var world *World

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestBrokenProtectionsAreSeen leaves out one protection at a time: worlds that do
+// TestSimulatorDetectsEachDisabledProtection leaves out one protection at a time: worlds that do
 // not notice prove nothing.
-func TestBrokenProtectionsAreSeen(t *testing.T) {
+func TestSimulatorDetectsEachDisabledProtection(t *testing.T) {
 	for _, b := range []struct {
 		name   string
 		faults string // empty for what the seeds draw
@@ -42,9 +42,9 @@ func TestBrokenProtectionsAreSeen(t *testing.T) {
 	}
 }
 
-// TestLateOrderToOpenIsSeen freezes the target at each point of a failover for so
+// TestLateMakeWritableCommandToAFrozenTargetIsHarmless freezes the target at each point of a failover for so
 // long that another is promoted: an order that it reads late must not count.
-func TestLateOrderToOpenIsSeen(t *testing.T) {
+func TestLateMakeWritableCommandToAFrozenTargetIsHarmless(t *testing.T) {
 	play := func(protection string) (failures []string) {
 		for k := 1; k <= 80; k++ {
 			r := Run(uint64(k), Options{Scenario: "master killed", lasts: 25 * time.Second, Break: protection,
@@ -65,10 +65,10 @@ func TestLateOrderToOpenIsSeen(t *testing.T) {
 	assert.NotEmpty(t, play(BreakDeadline))
 }
 
-// TestLateOrdersOfAStoppedLeaderAreSeen stops the leader at each point of a failover, until another has finished it. The
+// TestLateCommandsOfASuspendedLeaderAreHarmless stops the leader at each point of a failover, until another has finished it. The
 // orders with which the old leader then continues must not be executed, even if its pool connects again before it hears
 // that it no longer leads.
-func TestLateOrdersOfAStoppedLeaderAreSeen(t *testing.T) {
+func TestLateCommandsOfASuspendedLeaderAreHarmless(t *testing.T) {
 	play := func(protection string) (failures []string) {
 		for k := 1; k <= 60; k++ {
 			for seed := range uint64(6) {

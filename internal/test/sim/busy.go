@@ -125,7 +125,7 @@ func (c *control) Logged(ctx context.Context) (uuid string, logged topology.GTID
 func (c *control) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
 	return c.call(ctx, "commit delay", controlTimeout/8, func(r *request) {
 		c.w.note("commit delay", c.s.id, d.Micros, 0)
-		if d.Throttle() > topology.LongestThrottle+time.Millisecond {
+		if d.Throttle() > topology.MaxThrottle+time.Millisecond {
 			c.w.fail("commits at %s are delayed by %s", c.s.info.Name, d.Throttle())
 		}
 		c.w.stats.Throttles += b2i(d.Throttle() > 0 && c.s.commitDelay.Throttle() == 0)

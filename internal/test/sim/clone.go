@@ -52,7 +52,7 @@ func (c *control) Clone(ctx context.Context, donor topology.Server) error {
 
 // ForeignTables implements promote.Server.
 func (c *control) ForeignTables(ctx context.Context) (tables []string, err error) {
-	err = c.call(ctx, "look for tables", watcher.LookDeadline, func(r *request) {
+	err = c.call(ctx, "look for tables", watcher.StatusProbeTimeout, func(r *request) {
 		tables = c.s.facts().ForeignTables
 		r.reply(nil)
 	})

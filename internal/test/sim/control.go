@@ -174,7 +174,7 @@ func (c *control) change(ctx context.Context, op string, do func(*request)) erro
 // Look implements promote.Server.
 func (c *control) Look(ctx context.Context) (topology.Facts, error) {
 	var facts *topology.Facts
-	err := c.call(ctx, "look", watcher.LookDeadline, func(r *request) {
+	err := c.call(ctx, "look", watcher.StatusProbeTimeout, func(r *request) {
 		if c.s.disk.blind() {
 			return // and the time runs out
 		}

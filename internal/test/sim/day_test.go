@@ -25,9 +25,9 @@ var (
 	dayLength = flag.Duration("day", 5*time.Minute, "how long it is")
 )
 
-// TestNothingIsPromotedOnAQuietDay: every server is well all day. Of the pings and looks 2 % are lost, and each watcher gets no
-// processor time now and then, for up to 20 seconds.
-func TestNothingIsPromotedOnAQuietDay(t *testing.T) {
+// TestLostProbesAndWatcherPausesCauseNoFailover: every server is well all day. Of the pings and looks 2 % are lost, and each watcher gets
+// no processor time now and then, for up to 20 seconds.
+func TestLostProbesAndWatcherPausesCauseNoFailover(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(4000)) // next to nothing is kept
 	data, err := os.ReadFile("../../topology/testdata/healthy.json")
 	require.NoError(t, err)
@@ -141,24 +141,24 @@ func (d *day) pass(length time.Duration) {
 func (p *dayProber) ping(d *day, w *dayWatcher) {
 	sent := p.next
 	p.next = d.now + probeEvery - probeEvery/10 + d.upTo(probeEvery/5)
-	if p.seen.LookDue(moment(d.now), watcher.LookEvery) && p.seen.SparePing() && !d.loses() && !w.starved(sent) {
+	if p.seen.ProbeDue(moment(d.now), watcher.StatusProbeInterval) && p.seen.TrySkipPing() && !d.loses() && !w.starved(sent) {
 		p.looked(d)
 		return
 	}
 	if d.loses() || w.starved(sent) {
 		p.next += watcher.PingDeadline
-		p.seen.Pinged(topology.Silent, "ping: lost", moment(sent), moment(sent+watcher.PingDeadline))
+		p.seen.RecordPing(topology.Silent, "ping: lost", moment(sent), moment(sent+watcher.PingDeadline))
 		return
 	}
-	changed := p.seen.Pinged(topology.Answered, "", moment(sent), moment(d.now))
-	if changed || p.seen.LookDue(moment(d.now), watcher.LookEvery) {
+	changed := p.seen.RecordPing(topology.Answered, "", moment(sent), moment(d.now))
+	if changed || p.seen.ProbeDue(moment(d.now), watcher.StatusProbeInterval) {
 		p.look(d)
 	}
 }
 
 func (p *dayProber) look(d *day) {
 	if d.loses() {
-		p.seen.LookFailed("look: lost", moment(d.now+watcher.LookDeadline))
+		p.seen.RecordProbeFailure("look: lost", moment(d.now+watcher.StatusProbeTimeout))
 		return
 	}
 	p.looked(d)
@@ -172,7 +172,7 @@ func (p *dayProber) looked(d *day) {
 		link.Signs = strconv.FormatInt(int64(d.now/(500*time.Millisecond)), 36)
 		facts.Link = &link
 	}
-	p.seen.Looked(&facts, moment(d.now))
+	p.seen.RecordProbe(&facts, moment(d.now))
 }
 
 // show tells the leader what the watcher sees.

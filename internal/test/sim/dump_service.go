@@ -91,7 +91,7 @@ func (d *dumpService) run() {
 func (d *dumpService) work() {
 	w := d.w
 	if d.told.Phase == "" {
-		if !backup.RefillDue(backup.RefillTiming{Now: w.wallClock(), Order: d.order, Heard: d.heard, Told: d.told}) {
+		if !backup.RestoreDue(backup.RestoreTiming{Now: w.wallClock(), Request: d.order, Heard: d.heard, Previous: d.told}) {
 			return
 		}
 		d.told, d.left = wire.Refilling{Server: d.order.Server, UUID: d.order.UUID, Phase: "load"}, 2+w.rng.IntN(15)

@@ -31,7 +31,7 @@ func (g *simProber) heed() {
 		return
 	}
 	g.beats = heartbeat{every: every, n: g.beats.n + 1}
-	g.seen.Beats(every)
+	g.seen.ResetHeartbeats(every)
 	if every > 0 {
 		g.beat(g.beats.n)
 	}

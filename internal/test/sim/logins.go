@@ -64,7 +64,7 @@ func (w *World) endHeldLogins() {
 		return
 	}
 	for _, s := range w.servers {
-		if s.up() && s.loginsWait() && strings.Contains(x.controller.Status().Waiting, watcher.ToKill(s.info.Name)) {
+		if s.up() && s.loginsWait() && strings.Contains(x.controller.Status().Waiting, watcher.KillAdvice(s.info.Name)) {
 			w.oracle.harmless = false // it may well be failed over
 			s.kill(false)
 			w.after(time.Second, s.start)

@@ -12,11 +12,11 @@ import (
 
 // tell sends a view as watchers do, as news since the answer that the leader had when it asked. It returns what the leader
 // does when the reply arrives, which it may never. What the leader reads must be what this watcher saw.
-func (x *simWatcher) tell(leader *simWatcher, has views.Answer, seen topology.View) (read func() topology.View) {
+func (x *simWatcher) tell(leader *simWatcher, has views.Baseline, seen topology.View) (read func() topology.View) {
 	w, sent := x.w, seen
 	sent.Sightings = maps.Clone(seen.Sightings)
 	w.replies++
-	reply, err := x.told.Reply(views.Question{By: leader.name, After: has.ID, Brief: true, News: true}, []topology.View{sent},
+	reply, err := x.told.Reply(views.Request{By: leader.name, After: has.ID, Brief: true, News: true}, []topology.View{sent},
 		strconv.Itoa(w.replies), moment(w.now))
 	if err != nil {
 		panic(err) // plain data always encodes

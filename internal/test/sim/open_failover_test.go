@@ -7,7 +7,7 @@ func TestFailoverKeepsItsTargetWhileTheDrainAdvances(t *testing.T) {
 	playAll(t, Options{Scenario: "the only acker is far behind, then the master dies", Policy: "default"}, 20)
 }
 
-func TestRevokedAckerThatIsStartedByHandDoesNotAcknowledge(t *testing.T) {
+func TestRevokedAckerStartedManuallyDoesNotAcknowledge(t *testing.T) {
 	t.Parallel()
 	playAll(t, Options{Scenario: "revoked ackers are started by hand", Policy: "write probes, acks from candidate or dump slave"}, 20)
 }

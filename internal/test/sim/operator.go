@@ -19,7 +19,7 @@ func (w *World) operate(what string, ask func(topology.Case) (*promote.Plan, err
 	if p.Open != nil {
 		return
 	}
-	plan, err := ask(watcher.Gather(x.term, x, p, false))
+	plan, err := ask(watcher.GatherCase(x.term, x, p, false))
 	if err != nil {
 		w.say("%s refused: %v", what, err)
 		return
@@ -34,7 +34,7 @@ func (w *World) switchover() {
 func (w *World) raise() {
 	w.operate("raise", func(c topology.Case) (*promote.Plan, error) {
 		slave, _ := c.Chain.At(topology.Slave)
-		return promote.ForRaise(c, slave.Name, "operator", "test")
+		return promote.ForMakeCandidate(c, slave.Name, "operator", "test")
 	})
 }
 
@@ -53,7 +53,9 @@ func (w *World) maintain(s *server) {
 func (w *World) bringBack() {
 	for _, s := range w.product().Chain.Servers {
 		if s.Standing == topology.Maintenance {
-			w.operate("return", func(c topology.Case) (*promote.Plan, error) { return promote.ForReturn(c, s.Name, "operator", "test") })
+			w.operate("return", func(c topology.Case) (*promote.Plan, error) {
+				return promote.ForEndMaintenance(c, s.Name, "operator", "test")
+			})
 			return
 		}
 	}

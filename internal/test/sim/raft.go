@@ -70,7 +70,7 @@ func (x *simWatcher) Propose(ctx context.Context, c journal.Command) error {
 
 func reencoded(c journal.Command) journal.Command {
 	if c.HighWater != nil { // it shares its entry with a mark that is out of date
-		c.HighWater = &journal.HighWater{Product: Product, Epoch: c.HighWater.Epoch - 1, More: []journal.HighWater{*c.HighWater}}
+		c.HighWater = &journal.RaiseHighWater{Product: Product, Epoch: c.HighWater.Epoch - 1, More: []journal.RaiseHighWater{*c.HighWater}}
 	}
 	var out journal.Command
 	if err := json.Unmarshal(c.Encode(), &out); err != nil {
@@ -110,10 +110,10 @@ func (r *raft) inFlight(p *proposal) bool {
 func (r *raft) commit(p *proposal) {
 	r.w.beforeCommit(p.c)
 	r.log = append(r.log, p.c)
-	if !p.c.Notes() {
+	if !p.c.IsBookkeeping() {
 		r.changed = r.w.now
 	}
-	err := r.state.Do(uint64(len(r.log)), p.c)
+	err := r.state.ApplyCommand(uint64(len(r.log)), p.c)
 	r.w.committed(p.c, err)
 	if p.x.alive {
 		p.x.catchUp(len(r.log))
@@ -221,7 +221,7 @@ func (r *raft) elect() {
 func (x *simWatcher) catchUp(index int) {
 	for x.applied < index {
 		x.applied++
-		_ = x.state.Do(uint64(x.applied), x.w.raft.log[x.applied-1]) // refused the same way everywhere
+		_ = x.state.ApplyCommand(uint64(x.applied), x.w.raft.log[x.applied-1]) // refused the same way everywhere
 	}
 }
 

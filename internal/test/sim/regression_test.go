@@ -6,10 +6,10 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestRegressions plays the faults that once broke a promise, by what was wrong
+// TestPastFailureScenariosStayFixed plays the faults that once broke a promise, by what was wrong
 // then, each in a few worlds of safety, or of liveness. What a seed draws changes with the model, so single
 // seeds would not keep what they found.
-func TestRegressions(t *testing.T) {
+func TestPastFailureScenariosStayFixed(t *testing.T) {
 	const worlds = 40
 	for _, r := range []struct{ was, faults string }{
 		{"a replica caught more from its old source between its proof and its new link", "master frozen + switchover"},
@@ -84,8 +84,8 @@ func playAll(t *testing.T, opts Options, worlds uint64) {
 	}
 }
 
-// TestWorldsByName plays what no seed draws.
-func TestWorldsByName(t *testing.T) {
+// TestSimulationPassesScenariosThatNoSeedGenerates plays what no seed draws.
+func TestSimulationPassesScenariosThatNoSeedGenerates(t *testing.T) {
 	playAll(t, Options{Policy: "asynchronous, asks beyond 3 s", Scenario: "replicas receive nothing, then the master dies"}, 40)
 	playAll(t, Options{Scenario: "half an event in a relay log"}, 60)
 	for _, name := range []string{"one of two is gone, then the other", "power cut", "cut in two for 43 s + candidate killed",
@@ -95,8 +95,8 @@ func TestWorldsByName(t *testing.T) {
 	}
 }
 
-// TestNothingIsLostBehindAGreenStatus plays servers that fail a requirement or are not in the inventory.
-func TestNothingIsLostBehindAGreenStatus(t *testing.T) {
+// TestNoWriteIsLostWhileTheStatusSaysProtected plays servers that fail a requirement or are not in the inventory.
+func TestNoWriteIsLostWhileTheStatusSaysProtected(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"a filter set at run time", "a filter set at run time + leader crashes", "an unknown acker",
 		"candidate's disk lost", "only the dump slave hears the master", "connections used up"} {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSameSeedSameWorld(t *testing.T) {
+func TestSimulationIsDeterministicForASeed(t *testing.T) {
 	for seed := uint64(1); seed <= 20; seed++ {
 		a, b := Run(seed, Options{Trace: true}), Run(seed, Options{Trace: true})
 		require.Equal(t, a.Trace, b.Trace, "seed %d", seed)
@@ -20,9 +20,9 @@ func TestSameSeedSameWorld(t *testing.T) {
 	}
 }
 
-// TestWorldsKnowNothingOfEachOther plays many worlds again, side by side and in
+// TestParallelSimulationsDoNotAffectEachOther plays many worlds again, side by side and in
 // other orders, on one core and on several: each is what it was alone.
-func TestWorldsKnowNothingOfEachOther(t *testing.T) {
+func TestParallelSimulationsDoNotAffectEachOther(t *testing.T) {
 	const worlds = 60
 	optionsOf := func(seed int) Options {
 		return Options{Mode: []Mode{Safety, Liveness}[seed%2], Encoded: seed%3 == 0}

@@ -87,8 +87,8 @@ func (b *backend) Confirm(context.Context) error {
 
 func (b *backend) Live(ctx context.Context, product string, look bool) (requests.Live, error) {
 	p, _ := b.x.Product(product)
-	c := watcher.Gather(ctx, b.x, p, look)
-	b.x.controller.Measure(&c)
+	c := watcher.GatherCase(ctx, b.x, p, look)
+	b.x.controller.AddOwnState(&c)
 	for i := range c.Views { // the next tick uses their memory again
 		c.Views[i].Sightings = maps.Clone(c.Views[i].Sightings)
 	}

@@ -20,21 +20,21 @@ func playSeeds(t *testing.T, seeds uint64, opts Options) (total Stats) {
 	return total
 }
 
-func TestGuardsKillOnlyByACommittedStep(t *testing.T) {
+func TestGuardKillsMySQLOnlyForACommittedPlanStep(t *testing.T) {
 	t.Parallel()
 	total := playSeeds(t, 60, Options{Rewind: true, Scenario: "master frozen", lasts: 8 * time.Second})
 	assert.Greater(t, total.Kills, 20)
 	assert.Positive(t, total.Rewinds)
 }
 
-func TestAnAsyncMasterIsNotKilledEarly(t *testing.T) {
+func TestGuardDoesNotKillAnAsyncMasterEarly(t *testing.T) {
 	t.Parallel()
 	total := playSeeds(t, 10, Options{Rewind: true, Policy: "asynchronous", Scenario: "master frozen", lasts: 8 * time.Second})
 	assert.Zero(t, total.Kills)
 	assert.Positive(t, total.Promotions)
 }
 
-func TestAnEmptyServerWithoutADonorIsRestored(t *testing.T) {
+func TestEmptyServerWithoutADonorIsRestoredFromBackup(t *testing.T) {
 	t.Parallel()
 	assert.Greater(t, playSeeds(t, 40, Options{Scenario: "an empty disk, and no donor"}).Restores, 5)
 }
@@ -63,13 +63,13 @@ func failoverTimes(t *testing.T, guards bool, fault func(*server)) []time.Durati
 	return took
 }
 
-func TestAGuardShortensTheFailoverOfAFrozenMaster(t *testing.T) {
+func TestGuardShortensTheFailoverOfAFrozenMaster(t *testing.T) {
 	t.Parallel()
 	took := failoverTimes(t, true, (*server).freeze)
 	assert.Less(t, took[len(took)/2], 1400*time.Millisecond)
 }
 
-func TestAGuardOnALostHostDelaysNoFailover(t *testing.T) {
+func TestGuardOnALostHostDoesNotDelayFailover(t *testing.T) {
 	t.Parallel()
 	lost := func(s *server) { s.kill(true) }
 	with, without := failoverTimes(t, true, lost), failoverTimes(t, false, lost)

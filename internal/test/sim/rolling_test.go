@@ -9,7 +9,7 @@ import (
 
 var rollingSeeds = flag.Uint64("rolling-seeds", 1, "how many worlds to play of a rolling restart with each fault")
 
-func TestARollingRestartRestartsEachServerOnce(t *testing.T) {
+func TestRollingRestartRestartsEachServerOnce(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"default", "asynchronous", "acks from candidate and slave", "acks from two of three"} {
 		total := playSeeds(t, 3, Options{Policy: policy, Scenario: "rolling restart"})
@@ -18,7 +18,7 @@ func TestARollingRestartRestartsEachServerOnce(t *testing.T) {
 	}
 }
 
-func TestARollingRestartIsSafeBesideEveryFault(t *testing.T) {
+func TestRollingRestartIsSafeUnderEveryFault(t *testing.T) {
 	t.Parallel()
 	var total Stats
 	for i, f := range faults {

@@ -85,15 +85,15 @@ func (w *World) build() {
 		processes[s.info.Name] = topology.ServerFindings{Process: s.process(), Unsynced: w.unsynced}
 	}
 	first := []journal.Command{
-		{At: began, Actor: "test", Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}},
+		{At: began, Actor: "test", Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}},
 		{At: began, Actor: "test", Mode: &journal.SetMode{Product: Product, Mode: topology.Auto}},
-		{At: began, UUIDs: &journal.UUIDs{Product: Product, UUIDs: map[string]string{"a": uuids[0], "b": uuids[1], "c": uuids[2],
+		{At: began, UUIDs: &journal.SetUUIDs{Product: Product, UUIDs: map[string]string{"a": uuids[0], "b": uuids[1], "c": uuids[2],
 			"d": uuids[3]}}},
-		{At: began, Found: &journal.Found{Product: Product, Epoch: 1, Findings: topology.Findings{Servers: processes}}},
+		{At: began, Found: &journal.SetFindings{Product: Product, Epoch: 1, Findings: topology.Findings{Servers: processes}}},
 		{At: began, Publish: &journal.Head{Version: 1, Body: d.encode()}},
 	}
 	for i, c := range first {
-		if err := w.raft.state.Do(uint64(i+1), c); err != nil {
+		if err := w.raft.state.ApplyCommand(uint64(i+1), c); err != nil {
 			panic(fmt.Sprintf("sim: %v", err))
 		}
 		w.raft.log = append(w.raft.log, c)
@@ -177,8 +177,8 @@ func (w *World) asks(rule topology.RuleName) bool {
 	if x == nil || x.controller == nil || x.term == nil {
 		return false
 	}
-	seen := watcher.Gather(x.term, x, *w.product(), false)
-	x.controller.Measure(&seen) // as for status: a look from before the master's death is older than the mark
+	seen := watcher.GatherCase(x.term, x, *w.product(), false)
+	x.controller.AddOwnState(&seen) // as for status: a look from before the master's death is older than the mark
 	return slices.ContainsFunc(seen.Digest().Alerts(), func(v topology.Verdict) bool {
 		return v.Rule == rule
 	})

@@ -109,7 +109,7 @@ func (s *Stats) add(o Stats) {
 }
 
 // In this world a failover's next acker is delayed, has received more than the target, and is its only other holder.
-func TestRelayLogWithTheSecondCopyIsKept(t *testing.T) {
+func TestRelayLogHoldingATransactionsOnlyOtherCopyIsKept(t *testing.T) {
 	r := Run(11397, Options{Many: true})
 	assert.Contains(t, r.Scenario, "dump slave delayed")
 	assert.Empty(t, r.Failure)
@@ -122,8 +122,8 @@ func TestStoppedAckerDoesNotAcknowledgeForFormerMaster(t *testing.T) {
 	assert.Empty(t, r.Failure)
 }
 
-// TestSeedsThatFailed plays each world as TestSeeds does.
-func TestSeedsThatFailed(t *testing.T) {
+// TestPreviouslyFailingSeedsPass plays each world as TestSeeds does.
+func TestPreviouslyFailingSeedsPass(t *testing.T) {
 	t.Parallel()
 	for was, seed := range map[string]uint64{
 		"the revocation waited for a receiver that connected again":          27739,
@@ -144,9 +144,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	}
 }
 
-// TestLiveness leaves something broken permanently in a few worlds. TestSeeds with -mode=liveness does so in any number
-// of them.
-func TestLiveness(t *testing.T) {
+// TestChainRecoversDespiteAPermanentFault leaves something broken permanently in a few worlds. TestSeeds with -mode=liveness does so in any
+// number of them.
+func TestChainRecoversDespiteAPermanentFault(t *testing.T) {
 	t.Parallel()
 	for seed := uint64(1); seed <= 50; seed++ {
 		r := Run(seed, Options{Mode: Liveness})

@@ -15,7 +15,7 @@ func TestFailoverFinishesAtEveryStageOfAMajorUpgrade(t *testing.T) {
 	assert.Greater(t, total.Promotions, 80)
 }
 
-func TestMajorUpgradeIsSafeBesideEveryFault(t *testing.T) {
+func TestMajorUpgradeIsSafeUnderEveryFault(t *testing.T) {
 	t.Parallel()
 	for i, f := range faults {
 		for n := range *upgradeSeeds {
@@ -25,7 +25,7 @@ func TestMajorUpgradeIsSafeBesideEveryFault(t *testing.T) {
 	}
 }
 
-func TestFallbackWithAStoppedApplierAcknowledgesInAChainOfThree(t *testing.T) {
+func TestUpgradeFallbackWithStoppedApplierAcksInAChainOfThree(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{withSlave, withDump} {
 		playSeeds(t, 12**upgradeSeeds, Options{Policy: policy, Scenario: wayBackChore})

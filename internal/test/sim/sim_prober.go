@@ -73,8 +73,8 @@ func (g *simProber) answer(timer int) {
 	case g.timer != timer:
 	case x.paused && g.sentAt >= x.pausedAt: // it was never sent
 		g.run(timer, func() { g.schedule(0) })
-	case w.opts.Many && !x.paused && s.alive && len(g.wanted) == 0 && g.seen.LookDue(moment(g.sentAt), watcher.LookEvery) &&
-		g.seen.SparePing():
+	case w.opts.Many && !x.paused && s.alive && len(g.wanted) == 0 && g.seen.ProbeDue(moment(g.sentAt), watcher.StatusProbeInterval) &&
+		g.seen.TrySkipPing():
 		g.lookAlone(timer)
 	case w.isCut(x.node(), s.node()) || w.isCut(s.node(), x.node()) || s.gone:
 		w.after(g.sentAt+watcher.PingDeadline-w.now, func() { g.run(timer, func() { g.pinged(topology.Silent) }) })
@@ -93,7 +93,7 @@ func (g *simProber) answer(timer int) {
 // lookAlone is a look in the place of a ping. When it gets no answer, the ping follows.
 func (g *simProber) lookAlone(timer int) {
 	if !g.sees() || g.s.gone || g.s.denied || g.s.offline {
-		g.schedule(watcher.QuickLook)
+		g.schedule(watcher.QuickProbeTimeout)
 		return
 	}
 	g.changed, g.lookAt, g.arriving = false, g.sentAt, g.s.facts()
@@ -151,11 +151,11 @@ func (g *simProber) pinged(contact topology.Contact) {
 	if !missed {
 		g.aged = 0
 	}
-	g.changed = g.seen.Pinged(contact, text, moment(g.sentAt), moment(w.now))
+	g.changed = g.seen.RecordPing(contact, text, moment(g.sentAt), moment(w.now))
 	if missed && !contact.Missed() && g.seen.BeatPending() {
 		g.beatAgain()
 	}
-	if contact != topology.Answered || (len(g.asked) == 0 && !g.changed && !g.seen.LookDue(moment(w.now), watcher.LookEvery)) {
+	if contact != topology.Answered || (len(g.asked) == 0 && !g.changed && !g.seen.ProbeDue(moment(w.now), watcher.StatusProbeInterval)) {
 		g.end()
 		return
 	}
@@ -204,11 +204,11 @@ func (g *simProber) lookArrives(timer int) {
 			w.afterNumber(w.latency(), g.returns, timer)
 		})
 	}
-	w.after(g.lookAt+watcher.LookDeadline-w.now, func() {
+	w.after(g.lookAt+watcher.StatusProbeTimeout-w.now, func() {
 		if !over {
 			over = true
 			g.run(timer, func() {
-				g.seen.LookFailed("look: no answer", moment(w.now))
+				g.seen.RecordProbeFailure("look: no answer", moment(w.now))
 				g.end()
 			})
 		}
@@ -226,7 +226,7 @@ func (g *simProber) lookReturns(timer int) {
 	if g.watcher.w.opts.Encoded { // a server here gives the same facts again while nothing changed, and a real probe does not
 		g.arriving = new(*g.arriving)
 	}
-	g.seen.Looked(g.arriving, moment(g.lookAt))
+	g.seen.RecordProbe(g.arriving, moment(g.lookAt))
 	g.arriving = nil
 	g.end()
 }
@@ -244,7 +244,7 @@ func (w *World) hangUp(s *server) {
 
 // ask asks for a full look at once; a server that is silent is not asked again.
 func (g *simProber) ask(done func()) {
-	if g.seen.Hopeless() || g.watcher.w.now-g.sentAt > watcher.Hopeless {
+	if g.seen.Unresponsive() || g.watcher.w.now-g.sentAt > watcher.SlowPingThreshold {
 		done()
 		return
 	}

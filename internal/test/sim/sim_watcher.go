@@ -36,8 +36,8 @@ type simWatcher struct {
 	applied    int // how many entries of the log
 	heard      [3]heard
 	asking     [3]bool
-	told       *views.Told     // to the others, and
-	answers    [3]views.Answer // from them: see Options.Encoded
+	told       *views.Encoder    // to the others, and
+	answers    [3]views.Baseline // from them: see Options.Encoded
 
 	term       *term
 	termNo     int
@@ -94,7 +94,7 @@ func (x *simWatcher) start() {
 	x.service = requests.New(x.backend, requests.Config{Clock: x.backend, Cluster: x.backend, Doctor: x.backend, KeepLog: x.backend.keepLog})
 	x.backlog, x.lacks = nil, topology.Backlogs{}
 	x.heard, x.asking = [3]heard{}, [3]bool{}
-	x.told, x.answers = &views.Told{}, [3]views.Answer{}
+	x.told, x.answers = &views.Encoder{}, [3]views.Baseline{}
 	for _, g := range x.probers {
 		g.reset()
 		g.schedule(x.w.between(0, probeEvery))
@@ -165,7 +165,7 @@ func (x *simWatcher) lead(termNo int) {
 	x.owner, x.sessions = x.w.owners, [maxServers]*session{}
 	x.heard = [3]heard{}
 	x.controller = watcher.NewController(Product, x, func(e watcher.Event) { x.w.tell(x, e) })
-	x.controller.Settled(x.Now().Add(x.w.raft.changed - x.w.now)) // it heard of it at once
+	x.controller.SetLastChange(x.Now().Add(x.w.raft.changed - x.w.now)) // it heard of it at once
 	controller, life := x.controller, x.life
 	x.exchange(t, life)
 	x.proc = x.w.spawn(func(*proc) bool { return x.paused }, func(p *proc) {
@@ -325,7 +325,7 @@ func (x *simWatcher) lookAnew(done func()) {
 		})
 	}
 	life := x.life
-	x.w.after(watcher.AskTimeout, func() {
+	x.w.after(watcher.FreshProbeTimeout, func() {
 		if x.life == life {
 			x.run(finish)
 		}
@@ -340,7 +340,7 @@ func (x *simWatcher) view() topology.View {
 		}
 	}
 	if p := x.w.product(); p != nil {
-		x.lacks.Heed(p.Chain, v, time.Time{}.Add(x.w.now))
+		x.lacks.Observe(p.Chain, v, time.Time{}.Add(x.w.now))
 	}
 	return v
 }
@@ -393,7 +393,7 @@ func (x *simWatcher) Views(ctx context.Context, _ string, look bool) []topology.
 		for _, other := range x.w.watchers {
 			switch h := x.heard[other.id]; {
 			case other == x:
-			case !h.ok || h.view.Age+topology.Duration(x.w.now-h.at) > topology.ViewTooOld:
+			case !h.ok || h.view.Age+topology.Duration(x.w.now-h.at) > topology.MaxViewAge:
 				done()
 			default:
 				x.askOther(other, true, done)

@@ -103,7 +103,7 @@ func (v simWorld) Save(ctx context.Context, product string, server topology.Serv
 	w.saved[s.id] = w.saved[s.id].Union(set.Minus(gone))
 	w.note("saved", s.id, int(set.Count()), int(gone.Count()))
 	if !gone.Empty() {
-		return "", &topology.Unsaved{Set: gone, Where: "errant/" + product + "/" + server.Name}
+		return "", &topology.UnsavedError{Set: gone, Where: "errant/" + product + "/" + server.Name}
 	}
 	return "errant/" + product + "/" + server.Name, nil
 }

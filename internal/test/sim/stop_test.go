@@ -9,7 +9,7 @@ import (
 
 var stopSeeds = flag.Uint64("stop-seeds", 1, "how many worlds to play of an announced stop with each fault")
 
-func TestAServerHandsOverBeforeItStops(t *testing.T) {
+func TestStoppingServerHandsOverItsRoleFirst(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"default", "asynchronous", "acks from candidate and slave", "acks from two of three"} {
 		total := playSeeds(t, 5, Options{Policy: policy, Scenario: "master restarted"})
@@ -22,14 +22,14 @@ func TestAServerHandsOverBeforeItStops(t *testing.T) {
 }
 
 // The slave's receiver hangs in its attempts to reach the candidate, which made the first plan fail.
-func TestAMasterHandsOverWhileItsCandidateReboots(t *testing.T) {
+func TestStoppingMasterHandsOverWhileItsCandidateReboots(t *testing.T) {
 	t.Parallel()
 	total := playSeeds(t, 40, Options{Policy: "default", Scenario: "master and acker restarted"})
 	assert.GreaterOrEqual(t, total.Promotions, 40)
 	assert.Empty(t, Run(827, Options{Scenario: "master and acker restarted"}).Failure, "the failed plan left a receiver stopped")
 }
 
-func TestAStopIsSafeBesideEveryFault(t *testing.T) {
+func TestMySQLShutdownIsSafeUnderEveryFault(t *testing.T) {
 	t.Parallel()
 	var total Stats
 	for i, f := range faults {

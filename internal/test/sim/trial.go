@@ -175,7 +175,7 @@ func (t *trial) takeHost(said promote.Rehearsal) {
 	if t.returns((2*said.Repair + said.Detection).Std() + t.client.ownTime()) {
 		return
 	}
-	if w.latePing > lost && t.returnsSince(lost, watcher.AskTimeout) { // a later fault, which holds up one fresh look
+	if w.latePing > lost && t.returnsSince(lost, watcher.FreshProbeTimeout) { // a later fault, which holds up one fresh look
 		return
 	}
 	state, back := w.state(), "not within a minute more"

@@ -33,7 +33,7 @@ func (t *trial) obey(p api.Product) {
 		}
 		w.say("advice: %s", r.Command())
 		w.stats.Trials.Advice++
-		dated := w.now-w.oracle.changedAt < watcher.LookEvery+watcher.ExchangeEvery // its facts may be from before a plan's last step
+		dated := w.now-w.oracle.changedAt < watcher.StatusProbeInterval+watcher.ExchangeEvery // its facts may be from before a plan's last step
 		if err := t.ask(r); err != nil {
 			if !dated {
 				t.fail("status advised %q, which is refused: %v", r.Command(), err)

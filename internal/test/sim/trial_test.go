@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestStatusHoldsInEveryState plays each state of a trial in a few worlds that have little else.
-func TestStatusHoldsInEveryState(t *testing.T) {
+// TestReportedStatusIsTrueInEverySimulatedState plays each state of a trial in a few worlds that have little else.
+func TestReportedStatusIsTrueInEverySimulatedState(t *testing.T) {
 	t.Parallel()
 	var all Trials
 	played := []string{"watcher dead + watcher frozen", "full disk at the master + full disk",

@@ -26,7 +26,7 @@ func (c *control) WaitExecuted(ctx context.Context, set topology.GTIDSet, atMost
 			return fmt.Errorf("wait executed: within %s: %w", atMost, promote.ErrNotYet)
 		}
 		done := false
-		err := c.call(ctx, "wait executed", max(slice, 0)+watcher.LookDeadline, func(r *request) {
+		err := c.call(ctx, "wait executed", max(slice, 0)+watcher.StatusProbeTimeout, func(r *request) {
 			c.s.waitExecuted(want, slice, func(err error) {
 				done = err == nil
 				switch {

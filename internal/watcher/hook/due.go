@@ -20,24 +20,24 @@ type promotion struct {
 	fromAt, toAt  string // host:port
 }
 
-func ofPlan(p journal.Product) promotion {
+func promotionOfPlan(p journal.Product) promotion {
 	plan := p.Open.Plan
 	return promotion{product: plan.Product, kind: plan.Kind, plan: plan.ID, epoch: plan.Epoch, reason: plan.Why, actor: plan.Actor,
-		from: plan.From, to: plan.Target}.at(p.Chain)
+		from: plan.From, to: plan.Target}.withAddresses(p.Chain)
 }
 
-// ofEntry returns the promotion that a history entry records. A failed one left the epoch unchanged, so its intended epoch is
+// promotionOfEntry returns the promotion that a history entry records. A failed one left the epoch unchanged, so its intended epoch is
 // used.
-func ofEntry(e journal.Entry, chain topology.Chain) promotion {
+func promotionOfEntry(e journal.Entry, chain topology.Chain) promotion {
 	out := promotion{product: e.Product, kind: promote.Kind(e.What), plan: e.Plan, epoch: e.Epoch, reason: e.Why, actor: e.Actor,
-		from: e.From, to: e.To}.at(chain)
-	if e.Result == journal.ResultTakenBack || e.Result == journal.ResultGivenUp {
+		from: e.From, to: e.To}.withAddresses(chain)
+	if e.Result == journal.ResultRolledBack || e.Result == journal.ResultAborted {
 		out.epoch++
 	}
 	return out
 }
 
-func (p promotion) at(chain topology.Chain) promotion {
+func (p promotion) withAddresses(chain topology.Chain) promotion {
 	for _, s := range chain.Servers {
 		switch s.Name {
 		case p.from:
@@ -50,10 +50,10 @@ func (p promotion) at(chain topology.Chain) promotion {
 }
 
 // environment returns the FAILOVERD_* environment variables that describe the promotion to a hook.
-func (p promotion) environment(moment journal.Moment) []string {
+func (p promotion) environment(moment journal.HookPoint) []string {
 	reason := strings.ReplaceAll(p.reason, "\x00", "") // no variable can hold it
-	if len(reason) > reasonMost {
-		reason = strings.ToValidUTF8(reason[:reasonMost], "") + "…"
+	if len(reason) > maxReasonBytes {
+		reason = strings.ToValidUTF8(reason[:maxReasonBytes], "") + "…"
 	}
 	return []string{
 		"FAILOVERD_PRODUCT=" + p.product,
@@ -68,47 +68,47 @@ func (p promotion) environment(moment journal.Moment) []string {
 	}
 }
 
-// reasonMost limits FAILOVERD_REASON, because the kernel refuses environment variables that are too long.
-const reasonMost = 4 << 10
+// maxReasonBytes limits FAILOVERD_REASON, because the kernel refuses environment variables that are too long.
+const maxReasonBytes = 4 << 10
 
-// job identifies hooks that must still run: a promotion, and the point in it.
-type job struct {
-	moment journal.Moment
+// dueHooks identifies hooks that must still run: a promotion, and the point in it.
+type dueHooks struct {
+	moment journal.HookPoint
 	about  promotion
 }
 
-// due returns the after and failed hooks that are not recorded as finished. It skips promotions without recorded before hooks,
+// findDueHooks returns the after and failed hooks that are not recorded as finished. It skips promotions without recorded before hooks,
 // which predate the hook configuration.
-func due(s *journal.State) []job {
-	var out []job
+func findDueHooks(s *journal.State) []dueHooks {
+	var out []dueHooks
 	for _, name := range s.Names() {
 		p := s.Products[name]
-		if _, accompanied := journal.Ran(p.Hooks, journal.Before); accompanied && p.Open != nil && published(*p.Open) {
-			if _, over := journal.Ran(p.Hooks, journal.After); !over {
-				out = append(out, job{journal.After, ofPlan(*p)})
+		if _, accompanied := journal.FindHooks(p.Hooks, journal.Before); accompanied && p.Open != nil && isPublished(*p.Open) {
+			if _, over := journal.FindHooks(p.Hooks, journal.After); !over {
+				out = append(out, dueHooks{journal.After, promotionOfPlan(*p)})
 			}
 		}
 	}
 	for _, e := range s.History {
 		p := s.Products[e.Product]
-		if _, accompanied := journal.Ran(e.Hooks, journal.Before); !accompanied || p == nil {
+		if _, accompanied := journal.FindHooks(e.Hooks, journal.Before); !accompanied || p == nil {
 			continue
 		}
-		_, after := journal.Ran(e.Hooks, journal.After)
-		_, failed := journal.Ran(e.Hooks, journal.Failed)
+		_, after := journal.FindHooks(e.Hooks, journal.After)
+		_, failed := journal.FindHooks(e.Hooks, journal.Failed)
 		switch {
 		case after || failed:
 		case e.Result == journal.ResultDone:
-			out = append(out, job{journal.After, ofEntry(e, p.Chain)})
+			out = append(out, dueHooks{journal.After, promotionOfEntry(e, p.Chain)})
 		default: // one that was overtaken, too: its new master is dead
-			out = append(out, job{journal.Failed, ofEntry(e, p.Chain)})
+			out = append(out, dueHooks{journal.Failed, promotionOfEntry(e, p.Chain)})
 		}
 	}
 	return out
 }
 
-// published reports whether a promotion's new master is writable and in the published config.
-func published(open promote.Progress) bool {
+// isPublished reports whether a promotion's new master is writable and in the published config.
+func isPublished(open promote.Progress) bool {
 	i := slices.IndexFunc(open.Plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Published })
 	return open.Opened() && i >= 0 && open.Next > i
 }

@@ -22,7 +22,7 @@ import (
 // Hook is an operator's command that runs before or after a promotion, or when one fails.
 type Hook struct {
 	Name   string
-	Moment journal.Moment
+	Moment journal.HookPoint
 	// Kinds are the promotions that it is for.
 	Kinds []promote.Kind
 	// Command is the program and its arguments; no shell reads them.
@@ -49,10 +49,10 @@ type Runner struct {
 
 	mu sync.Mutex
 	// before are those that ran before the latest promotion of each product. The journal may not know it.
-	before map[string]ranBefore
+	before map[string]beforeHookResult
 }
 
-type ranBefore struct {
+type beforeHookResult struct {
 	plan  uint64
 	hooks journal.Hooks
 }
@@ -60,13 +60,13 @@ type ranBefore struct {
 // Before runs the hooks that precede a promotion, once for each plan. An error means that a required hook vetoes a switchover; a failover
 // is never vetoed.
 func (r *Runner) Before(ctx context.Context, p journal.Product) error {
-	about := ofPlan(p)
-	if !r.accompanies(about.kind) {
+	about := promotionOfPlan(p)
+	if !r.hasHooksFor(about.kind) {
 		return nil
 	}
-	ran, known := journal.Ran(p.Hooks, journal.Before)
+	ran, known := journal.FindHooks(p.Hooks, journal.Before)
 	if !known {
-		ran = r.once(ctx, about)
+		ran = r.runBeforeOnce(ctx, about)
 	}
 	for _, run := range ran.Runs {
 		if run.Stops {
@@ -76,30 +76,30 @@ func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	return nil
 }
 
-// once runs a plan's before hooks unless this process already has. In that case it only retries recording their results.
-func (r *Runner) once(ctx context.Context, about promotion) journal.Hooks {
+// runBeforeOnce runs a plan's before hooks unless this process already has. In that case it only retries recording their results.
+func (r *Runner) runBeforeOnce(ctx context.Context, about promotion) journal.Hooks {
 	r.mu.Lock()
 	last := r.before[about.product]
 	r.mu.Unlock()
 	if last.plan == about.plan {
-		r.note(ctx, about, last.hooks)
+		r.recordResults(ctx, about, last.hooks)
 		return last.hooks
 	}
-	ran := r.run(ctx, journal.Before, about)
+	ran := r.runHooks(ctx, journal.Before, about)
 	if ctx.Err() == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.before == nil {
-			r.before = map[string]ranBefore{}
+			r.before = map[string]beforeHookResult{}
 		}
-		r.before[about.product] = ranBefore{about.plan, ran}
+		r.before[about.product] = beforeHookResult{about.plan, ran}
 	}
 	return ran
 }
 
-// accompanies reports whether any hook is configured for this kind of plan. If so, the before point is always recorded, because that marks
+// hasHooksFor reports whether any hook is configured for this kind of plan. If so, the before point is always recorded, because that marks
 // the later hooks as due.
-func (r *Runner) accompanies(kind promote.Kind) bool {
+func (r *Runner) hasHooksFor(kind promote.Kind) bool {
 	return slices.ContainsFunc(r.Hooks, func(h Hook) bool { return slices.Contains(h.Kinds, kind) })
 }
 
@@ -113,10 +113,10 @@ func (r *Runner) Run(ctx context.Context) {
 	begun := map[string]bool{}
 	for ctx.Err() == nil {
 		changed := r.Journal.Changed()
-		for _, j := range due(r.Journal.State()) {
+		for _, j := range findDueHooks(r.Journal.State()) {
 			if key := fmt.Sprintf("%d %s", j.about.plan, j.moment); !begun[key] {
 				begun[key] = true
-				wg.Go(func() { r.run(ctx, j.moment, j.about) })
+				wg.Go(func() { r.runHooks(ctx, j.moment, j.about) })
 			}
 		}
 		select {
@@ -124,17 +124,17 @@ func (r *Runner) Run(ctx context.Context) {
 		case <-changed:
 			select {
 			case <-ctx.Done():
-			case <-time.After(lookEvery):
+			case <-time.After(minScanInterval):
 			}
 		}
 	}
 }
 
-// lookEvery limits how often the journal is scanned for due hooks.
-const lookEvery = 20 * time.Millisecond
+// minScanInterval limits how often the journal is scanned for due hooks.
+const minScanInterval = 20 * time.Millisecond
 
-// run runs the hooks of one point in a promotion in parallel, and records their results.
-func (r *Runner) run(ctx context.Context, moment journal.Moment, about promotion) journal.Hooks {
+// runHooks runs the hooks of one point in a promotion in parallel, and records their results.
+func (r *Runner) runHooks(ctx context.Context, moment journal.HookPoint, about promotion) journal.Hooks {
 	var wg sync.WaitGroup
 	var hooks []Hook
 	for _, h := range r.Hooks {
@@ -146,7 +146,7 @@ func (r *Runner) run(ctx context.Context, moment journal.Moment, about promotion
 	for i, h := range hooks {
 		wg.Go(func() {
 			began := time.Now()
-			err := process.Command{Args: h.Command, Env: append(inherited(), about.environment(moment)...), Timeout: h.Timeout}.Run(ctx)
+			err := process.Command{Args: h.Command, Env: append(inheritedEnv(), about.environment(moment)...), Timeout: h.Timeout}.Run(ctx)
 			one := journal.HookRun{Name: h.Name, Ms: time.Since(began).Milliseconds()}
 			if err != nil {
 				one.Failed, one.Stops = err.Error(), h.Required && moment == journal.Before && about.kind == promote.Switchover
@@ -167,20 +167,20 @@ func (r *Runner) run(ctx context.Context, moment journal.Moment, about promotion
 		}
 		r.Logger.Info("hook ran", fields...)
 	}
-	r.note(ctx, about, ran)
+	r.recordResults(ctx, about, ran)
 	return ran
 }
 
-func (r *Runner) note(ctx context.Context, about promotion, ran journal.Hooks) {
+func (r *Runner) recordResults(ctx context.Context, about promotion, ran journal.Hooks) {
 	_, err := r.Journal.Propose(ctx,
-		journal.Command{At: time.Now(), Actor: "failoverd", Hooked: &journal.Hooked{Product: about.product, Plan: about.plan, Hooks: ran}})
+		journal.Command{At: time.Now(), Actor: "failoverd", Hooked: &journal.HooksDone{Product: about.product, Plan: about.plan, Hooks: ran}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		r.Logger.Warn("hooks are not in the history", "moment", ran.Moment, "product", about.product, "plan", about.plan, "error", err)
 	}
 }
 
-// inherited returns the few environment variables that a hook inherits from the watcher. The others may hold secrets.
-func inherited() []string {
+// inheritedEnv returns the few environment variables that a hook inherits from the watcher. The others may hold secrets.
+func inheritedEnv() []string {
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		return !slices.Contains([]string{"PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "TZ", "TMPDIR"}, name)

@@ -37,7 +37,7 @@ func newBook(t *testing.T) *book {
 	for i, seat := range []topology.Seat{topology.Master, topology.Candidate, topology.Slave} {
 		chain.Servers = append(chain.Servers, topology.Server{Name: string(rune('a' + i)), Host: "10.0.0.1", Port: 3306 + i, Seat: seat})
 	}
-	b.do(t, journal.Command{Inventory: &journal.Inventory{Chains: []topology.Chain{chain}}})
+	b.do(t, journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
 	return b
 }
 
@@ -54,7 +54,7 @@ func (b *book) Propose(_ context.Context, c journal.Command) (uint64, error) {
 		return 0, errors.New("no majority")
 	}
 	b.index++
-	err := b.state.Do(b.index, c)
+	err := b.state.ApplyCommand(b.index, c)
 	close(b.changed)
 	b.changed = make(chan struct{})
 	return b.state.Plans, err
@@ -87,16 +87,16 @@ func (b *book) accept(t *testing.T, kind promote.Kind) journal.Product {
 func (b *book) step(t *testing.T) {
 	t.Helper()
 	open := b.State().Products["shop"].Open
-	b.do(t, journal.Command{Done: &journal.Done{Product: "shop", Plan: open.Plan.ID, Index: open.Next}})
+	b.do(t, journal.Command{Done: &journal.StepDone{Product: "shop", Plan: open.Plan.ID, Index: open.Next}})
 }
 
-func (b *book) ran(moment journal.Moment) []journal.HookRun {
+func (b *book) ran(moment journal.HookPoint) []journal.HookRun {
 	s := b.State()
 	hooks := s.Products["shop"].Hooks
 	if n := len(s.History); s.Products["shop"].Open == nil && n > 0 {
 		hooks = s.History[n-1].Hooks
 	}
-	ran, _ := journal.Ran(hooks, moment)
+	ran, _ := journal.FindHooks(hooks, moment)
 	return ran.Runs
 }
 
@@ -109,7 +109,7 @@ func script(t *testing.T, lines string) string {
 
 var both = []promote.Kind{promote.Failover, promote.Switchover}
 
-func TestHooksAreToldWhatHappensAndRunOnce(t *testing.T) {
+func TestHooksReceivePromotionDetailsAndRunOnce(t *testing.T) {
 	t.Setenv("CONTROL_PASSWORD", "hunter2")
 	b, said := newBook(t), filepath.Join(t.TempDir(), "said")
 	tell := script(t, `env | grep -e ^FAILOVERD -e PASSWORD | sort >> "$1"`)
@@ -146,7 +146,7 @@ FAILOVERD_REASON=a test; $(false)
 	wg.Go(func() { next.Run(ctx) })
 	b.step(t)
 	b.step(t)
-	assert.Empty(t, due(b.State()), "it is open and not published")
+	assert.Empty(t, findDueHooks(b.State()), "it is open and not published")
 	b.step(t)
 	require.Eventually(t, func() bool { return len(b.ran(journal.After)) == 1 }, 10*time.Second, 10*time.Millisecond)
 	assert.NotNil(t, b.State().Products["shop"].Open, "no step waits for it")
@@ -154,11 +154,11 @@ FAILOVERD_REASON=a test; $(false)
 	text, err = os.ReadFile(said)
 	require.NoError(t, err)
 	assert.Equal(t, 1, strings.Count(string(text), "MOMENT=after"))
-	assert.Empty(t, due(b.State()))
+	assert.Empty(t, findDueHooks(b.State()))
 	assert.Contains(t, log.String(), "hook ran")
 }
 
-func TestAFailingHook(t *testing.T) {
+func TestFailingHookStopsOnlySwitchoverThatRequiresIt(t *testing.T) {
 	hang := script(t, "echo waiting for ever; sleep 60 & echo $! > \"$1\"; wait")
 	fails := script(t, "echo nightly jobs run; exit 3")
 	for _, c := range []struct {
@@ -202,13 +202,13 @@ func TestAFailingHook(t *testing.T) {
 	}
 }
 
-func TestAPromotionThatFailsIsTold(t *testing.T) {
+func TestFailedPromotionRunsFailureHooks(t *testing.T) {
 	b, said := newBook(t), filepath.Join(t.TempDir(), "said")
 	r := &Runner{Hooks: []Hook{{Name: "tell", Moment: journal.Failed, Kinds: both,
 		Command: []string{script(t, `echo "$FAILOVERD_MOMENT $FAILOVERD_EPOCH" >> "$1"`), said}, Timeout: 5 * time.Second}},
 		Journal: b, Logger: hclog.NewNullLogger()}
 	require.NoError(t, r.Before(t.Context(), b.accept(t, promote.Switchover)))
-	b.do(t, journal.Command{Abort: &journal.End{Product: "shop", Plan: 1, Why: "a test"}})
+	b.do(t, journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: 1, Why: "a test"}})
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -220,16 +220,16 @@ func TestAPromotionThatFailsIsTold(t *testing.T) {
 	assert.Equal(t, "failed 2\n", string(text))
 }
 
-func TestAPromotionFromBeforeTheHooksIsLeftAlone(t *testing.T) {
+func TestHooksSkipPromotionThatPredatesTheirConfiguration(t *testing.T) {
 	b := newBook(t)
 	b.accept(t, promote.Failover)
 	for range 4 {
 		b.step(t)
 	}
-	assert.Empty(t, due(b.State()))
+	assert.Empty(t, findDueHooks(b.State()))
 }
 
-func TestAHookIsBrokenOffForWhatIsMoreUrgent(t *testing.T) {
+func TestHookIsCancelledForMoreUrgentPlan(t *testing.T) {
 	b := newBook(t)
 	r := &Runner{Hooks: []Hook{{Name: "slow", Moment: journal.Before, Kinds: both, Command: []string{script(t, "sleep 60")},
 		Timeout: time.Minute}}, Journal: b, Logger: hclog.NewNullLogger()}
@@ -237,12 +237,12 @@ func TestAHookIsBrokenOffForWhatIsMoreUrgent(t *testing.T) {
 	defer cancel()
 	_ = r.Before(ctx, b.accept(t, promote.Switchover))
 	assert.Empty(t, b.ran(journal.Before))
-	_, known := journal.Ran(b.State().Products["shop"].Hooks, journal.Before)
+	_, known := journal.FindHooks(b.State().Products["shop"].Hooks, journal.Before)
 	assert.False(t, known, "it runs again if the plan goes on")
 }
 
-// TestAHookDelaysAFailoverOnce: the journal cannot note it, and the plan's first step is tried again and again.
-func TestAHookDelaysAFailoverOnce(t *testing.T) {
+// TestBeforeHookDelaysFailoverOnlyOnce: the journal cannot note it, and the plan's first step is tried again and again.
+func TestBeforeHookDelaysFailoverOnlyOnce(t *testing.T) {
 	b, said := newBook(t), filepath.Join(t.TempDir(), "said")
 	r := &Runner{Hooks: []Hook{{Name: "tell", Moment: journal.Before, Kinds: both, Command: []string{script(t, `echo once >> "$1"`), said},
 		Timeout: 5 * time.Second}}, Journal: b, Logger: hclog.NewNullLogger()}
@@ -257,7 +257,7 @@ func TestAHookDelaysAFailoverOnce(t *testing.T) {
 	assert.Len(t, b.ran(journal.Before), 1, "and it is noted after all")
 }
 
-func TestAnyReasonFitsIntoAVariable(t *testing.T) {
+func TestAnyReasonTextFitsInEnvironmentVariable(t *testing.T) {
 	for _, reason := range []string{"a\x00b", strings.Repeat("ä", 1<<20)} {
 		about := promotion{reason: reason}
 		require.NoError(t, process.Command{Args: []string{"/bin/true"}, Env: about.environment(journal.Before),

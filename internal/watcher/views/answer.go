@@ -9,38 +9,38 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Answer is the leader's copy of another watcher's latest views, to which the next delta reply is applied.
-type Answer struct {
+// Baseline is the leader's copy of another watcher's latest views, to which the next delta reply is applied.
+type Baseline struct {
 	ID        string
 	sightings map[string]map[string]topology.Sighting // by product and server; nobody changes them
 }
 
 // Read decodes a reply that is relative to a, and returns the full views and the next baseline. After an error that is empty, so that
 // everything is requested again. own returns this watcher's own facts of a server, or nil.
-func (a Answer) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Answer, error) {
+func (a Baseline) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Baseline, error) {
 	if reply.Passed != "" {
-		all := make([]news, 0, 2*len(a.sightings))
+		all := make([]serverDelta, 0, 2*len(a.sightings))
 		passed, err := time.ParseDuration(reply.Passed)
 		if err == nil {
 			err = json.Unmarshal(reply.Body, &all)
 		}
 		if err != nil {
-			return nil, Answer{}, err
+			return nil, Baseline{}, err
 		}
-		return a.hear(reply.ID, all, passed, own)
+		return a.applyDeltas(reply.ID, all, passed, own)
 	}
 	var views []topology.View
 	// With hundreds of products this takes half the time that the standard library does.
 	if err := json.Unmarshal(reply.Body, &views); err != nil {
-		return nil, Answer{}, err
+		return nil, Baseline{}, err
 	}
-	return views, a.complete(reply.ID, views, own), nil
+	return views, a.fillOmitted(reply.ID, views, own), nil
 }
 
-// complete fills in the facts and settings that a reply omitted as unchanged, and returns the next baseline. A sighting without facts
+// fillOmitted fills in the facts and settings that a reply omitted as unchanged, and returns the next baseline. A sighting without facts
 // has no FactsAge. Settings equal to this watcher's own (own, which may return nil) are shared, to save memory.
-func (a Answer) complete(id string, views []topology.View, own func(product, server string) *topology.Facts) Answer {
-	next := Answer{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(views))}
+func (a Baseline) fillOmitted(id string, views []topology.View, own func(product, server string) *topology.Facts) Baseline {
+	next := Baseline{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(views))}
 	for _, v := range views {
 		last := a.sightings[v.Product]
 		for name, s := range v.Sightings {
@@ -60,7 +60,7 @@ func (a Answer) complete(id string, views []topology.View, own func(product, ser
 		next.sightings[v.Product] = v.Sightings
 	}
 	if id == "" {
-		return Answer{}
+		return Baseline{}
 	}
 	return next
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// news is what has changed about one server since the previous reply. None is sent for a healthy server without a new probe, which
+// serverDelta is what has changed about one server since the previous reply. None is sent for a healthy server without a new probe, which
 // in a large fleet is most of them.
-type news struct {
+type serverDelta struct {
 	Product  string             `json:"product"`
 	Server   string             `json:"server"`
 	Sighting *topology.Sighting `json:"sighting,omitempty"` // without its facts; nil when the server is well
 	FactsAge topology.Duration  `json:"factsAge,omitempty"` // of facts that are new
-	Advance  *advance           `json:"advance,omitempty"`
+	Advance  *factsDelta        `json:"advance,omitempty"`
 	Facts    *topology.Facts    `json:"facts,omitempty"` // where more is new than that
 }
 
-// advance holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
-type advance struct {
+// factsDelta holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
+type factsDelta struct {
 	Executed     topology.GTIDSet  `json:"executed,omitzero"` // what the facts before lack
 	Received     topology.GTIDSet  `json:"received,omitzero"` // also
 	Silence      topology.Duration `json:"silence,omitempty"`
@@ -33,31 +33,31 @@ type advance struct {
 	Uptime       topology.Duration `json:"uptime,omitempty"`
 }
 
-// newsOf returns the changes in views since the reply last. It returns false if a full reply is needed.
-func newsOf(views []topology.View, last toldOnce) ([]news, bool) {
+// diffViews returns the changes in views since the reply last. It returns false if a full reply is needed.
+func diffViews(views []topology.View, last sentReply) ([]serverDelta, bool) {
 	known := 0 // of what was told last. A server may be new: at the start some are in each answer
-	out := make([]news, 0, 2*len(views))
+	out := make([]serverDelta, 0, 2*len(views))
 	for _, v := range views {
-		if _, ok := last.facts[ofServer{v.Product, ""}]; !ok {
+		if _, ok := last.facts[serverKey{v.Product, ""}]; !ok {
 			return nil, false
 		}
 		known++
 		for name, s := range v.Sightings {
-			was, ok := last.facts[ofServer{v.Product, name}]
+			was, ok := last.facts[serverKey{v.Product, name}]
 			if ok {
 				known++
 			}
 			if was != nil && s.Facts == nil {
 				return nil, false
 			}
-			isWell := s == well(name, s.Facts, s.FactsAge)
+			isWell := s == healthySighting(name, s.Facts, s.FactsAge)
 			if ok && isWell && s.Facts == was {
 				continue
 			}
-			one := news{Product: v.Product, Server: name}
+			one := serverDelta{Product: v.Product, Server: name}
 			if s.Facts != was {
 				one.FactsAge = s.FactsAge
-				if one.Advance = advanceOf(was, s.Facts); one.Advance == nil {
+				if one.Advance = diffFacts(was, s.Facts); one.Advance == nil {
 					one.Facts = s.Facts
 				}
 			}
@@ -71,33 +71,33 @@ func newsOf(views []topology.View, last toldOnce) ([]news, bool) {
 	return out, last.id != "" && known == len(last.facts)
 }
 
-// well returns the sighting of a server that answers and shows no problem.
-func well(server string, facts *topology.Facts, age topology.Duration) topology.Sighting {
+// healthySighting returns the sighting of a server that answers and shows no problem.
+func healthySighting(server string, facts *topology.Facts, age topology.Duration) topology.Sighting {
 	if facts == nil {
 		age = 0
 	}
 	return topology.Sighting{Server: server, Contact: topology.Answered, Facts: facts, FactsAge: age}
 }
 
-// advanceOf returns the routine changes between two probe results, or nil if anything else has changed too.
-func advanceOf(was, now *topology.Facts) *advance {
+// diffFacts returns the routine changes between two probe results, or nil if anything else has changed too.
+func diffFacts(was, now *topology.Facts) *factsDelta {
 	if was == nil {
 		return nil
 	}
-	p := &advance{Executed: now.Executed.Minus(was.Executed), Waiting: now.Source.Waiting, HeartbeatLag: now.HeartbeatLag,
+	p := &factsDelta{Executed: now.Executed.Minus(was.Executed), Waiting: now.Source.Waiting, HeartbeatLag: now.HeartbeatLag,
 		Uptime: now.Uptime, Rate: now.Rate}
 	if now.Link != nil && was.Link != nil {
 		p.Received = now.Link.Received.Minus(was.Link.Received)
 		p.Silence, p.Signs, p.Behind, p.Drain = now.Link.Silence, now.Link.Signs, now.Link.Behind, now.Link.Drain
 	}
-	if !reflect.DeepEqual(p.since(was), now) {
+	if !reflect.DeepEqual(p.applyTo(was), now) {
 		return nil
 	}
 	return p
 }
 
-// since returns a copy of was with the delta applied.
-func (p *advance) since(was *topology.Facts) *topology.Facts {
+// applyTo returns a copy of was with the delta applied.
+func (p *factsDelta) applyTo(was *topology.Facts) *topology.Facts {
 	now := *was
 	now.Executed, now.Source.Waiting, now.HeartbeatLag, now.Uptime = was.Executed.Union(p.Executed), p.Waiting, p.HeartbeatLag, p.Uptime
 	now.Rate = p.Rate
@@ -110,15 +110,16 @@ func (p *advance) since(was *topology.Facts) *topology.Facts {
 	return &now
 }
 
-// hear applies the deltas to the views in a, which are older by passed. It returns the new views and the next baseline.
-func (a Answer) hear(id string, all []news, passed time.Duration, own func(product, server string) *topology.Facts) ([]topology.View,
-	Answer, error) {
-	next := Answer{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(a.sightings))}
+// applyDeltas applies the deltas to the views in a, which are older by passed. It returns the new views and the next baseline.
+func (a Baseline) applyDeltas(id string, all []serverDelta, passed time.Duration,
+	own func(product, server string) *topology.Facts) ([]topology.View,
+	Baseline, error) {
+	next := Baseline{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(a.sightings))}
 	views := make([]topology.View, 0, len(a.sightings))
 	for product, last := range a.sightings {
 		sightings := make(map[string]topology.Sighting, len(last))
 		for name, s := range last {
-			sightings[name] = well(name, s.Facts, s.FactsAge+topology.Duration(passed))
+			sightings[name] = healthySighting(name, s.Facts, s.FactsAge+topology.Duration(passed))
 		}
 		next.sightings[product] = sightings
 		views = append(views, topology.View{Product: product, Sightings: sightings})
@@ -127,15 +128,15 @@ func (a Answer) hear(id string, all []news, passed time.Duration, own func(produ
 		facts := a.sightings[n.Product][n.Server].Facts
 		switch {
 		case next.sightings[n.Product] == nil || n.Advance != nil && facts == nil:
-			return nil, Answer{}, fmt.Errorf("news of %s, of which nothing is known", n.Server)
+			return nil, Baseline{}, fmt.Errorf("news of %s, of which nothing is known", n.Server)
 		case n.Advance != nil:
-			facts = n.Advance.since(facts)
+			facts = n.Advance.applyTo(facts)
 		case n.Facts != nil:
 			shareSettings(n.Facts, facts)
 			facts = n.Facts
 			shareSettings(facts, own(n.Product, n.Server))
 		}
-		s := well(n.Server, facts, n.FactsAge)
+		s := healthySighting(n.Server, facts, n.FactsAge)
 		if n.Sighting != nil {
 			s = *n.Sighting
 			s.Facts = facts

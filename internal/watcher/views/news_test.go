@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// TestNewsMakeTheSameViews holds whatever happens to the servers.
-func TestNewsMakeTheSameViews(t *testing.T) {
+// TestDeltaRepliesYieldSameViewsAsFullReplies holds whatever happens to the servers.
+func TestDeltaRepliesYieldSameViewsAsFullReplies(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
 	gtids := func(n int) topology.GTIDSet { return topology.GTIDSpan(uuid, 1, int64(n)) }
 	type server struct {
@@ -61,8 +61,8 @@ func TestNewsMakeTheSameViews(t *testing.T) {
 		for range 40 {
 			servers = append(servers, bear())
 		}
-		var here Told
-		var there Answer
+		var here Encoder
+		var there Baseline
 		short := 0
 		for round := range 600 {
 			time.Sleep(250 * time.Millisecond)
@@ -98,7 +98,7 @@ func TestNewsMakeTheSameViews(t *testing.T) {
 				}
 				return views
 			}
-			reply, err := here.Reply(Question{By: "w2", After: there.ID, News: true}, see(), fmt.Sprint(round), time.Now())
+			reply, err := here.Reply(Request{By: "w2", After: there.ID, News: true}, see(), fmt.Sprint(round), time.Now())
 			require.NoError(t, err)
 			if reply.Passed != "" {
 				short++
@@ -129,9 +129,9 @@ func texts(t *testing.T, views []topology.View) map[string]string {
 	return out
 }
 
-func TestNewsThatDoNotFitAreAnError(t *testing.T) {
+func TestDeltaThatDoesNotMatchBaselineIsAnError(t *testing.T) {
 	for _, body := range []string{`[{"product":"shop","server":"db1"}]`, `[{"product":"shop","server":"db1","advance":{}}]`, `{}`, `[`} {
-		views, next, err := Answer{ID: "w", sightings: map[string]map[string]topology.Sighting{"blog": {}}}.Read(Reply{"x", "250ms",
+		views, next, err := Baseline{ID: "w", sightings: map[string]map[string]topology.Sighting{"blog": {}}}.Read(Reply{"x", "250ms",
 			[]byte(body)}, nil)
 		assert.Error(t, err, body)
 		assert.Empty(t, views)
@@ -140,15 +140,15 @@ func TestNewsThatDoNotFitAreAnError(t *testing.T) {
 }
 
 // At the start each answer has servers that were not asked before. Whole answers then would cost the most.
-func TestAServerThatIsNewIsNews(t *testing.T) {
-	var here Told
-	var there Answer
+func TestNewServerIsSentAsDelta(t *testing.T) {
+	var here Encoder
+	var there Baseline
 	for i, servers := range [][]string{{"db1"}, {"db1", "db2"}, {"db2", "db3"}} {
 		view := topology.View{Product: "shop", Sightings: map[string]topology.Sighting{}}
 		for _, name := range servers {
-			view.Sightings[name] = well(name, nil, 0)
+			view.Sightings[name] = healthySighting(name, nil, 0)
 		}
-		reply, err := here.Reply(Question{After: there.ID, News: true}, []topology.View{view}, fmt.Sprint(i), time.Time{})
+		reply, err := here.Reply(Request{After: there.ID, News: true}, []topology.View{view}, fmt.Sprint(i), time.Time{})
 		require.NoError(t, err)
 		assert.Equal(t, i == 1, reply.Passed != "", "news of %s", servers)
 		var got []topology.View

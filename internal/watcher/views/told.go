@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Question is the leader's request for another watcher's views (probe results) of all products.
-type Question struct {
+// Request is the leader's request for another watcher's views (probe results) of all products.
+type Request struct {
 	By    string // which watcher
 	After string // the ID of the reply that it has, empty when it has none
 	Brief bool   // it can do without settings that are as they were
@@ -30,72 +30,72 @@ type Reply struct {
 	Body   []byte // JSON
 }
 
-// Told builds replies to requests for views. It remembers the last few replies to each watcher, newest last, because a busy one drops
+// Encoder builds replies to requests for views. It remembers the last few replies to each watcher, newest last, because a busy one drops
 // some.
-type Told struct {
+type Encoder struct {
 	mu     sync.Mutex
-	latest map[string][]toldOnce // by the asking watcher
+	latest map[string][]sentReply // by the asking watcher
 }
 
 // Reply encodes the current views, as a delta if possible, and may modify their sightings. id must be unique, even across restarts.
-func (t *Told) Reply(q Question, views []topology.View, id string, now time.Time) (reply Reply, err error) {
-	last := t.swap(q.By, q.After, remember(views, id, now))
+func (t *Encoder) Reply(q Request, views []topology.View, id string, now time.Time) (reply Reply, err error) {
+	last := t.record(q.By, q.After, newSentReply(views, id, now))
 	reply.ID = id
 	if q.News {
-		if all, ok := newsOf(views, last); ok {
+		if all, ok := diffViews(views, last); ok {
 			reply.Passed = now.Sub(last.at).String()
 			reply.Body, err = json.Marshal(all)
 			return reply, err
 		}
 	}
-	last.shorten(q.Brief, views)
+	last.omitUnchanged(q.Brief, views)
 	reply.Body, err = json.Marshal(views)
 	return reply, err
 }
 
-// toldOnce records the facts that one reply contained. Facts are never changed, only replaced.
-type toldOnce struct {
+// sentReply records the facts that one reply contained. Facts are never changed, only replaced.
+type sentReply struct {
 	id    string
 	at    time.Time
-	facts map[ofServer]*topology.Facts // nil for a server without any, and for each product
+	facts map[serverKey]*topology.Facts // nil for a server without any, and for each product
 }
 
-type ofServer struct{ product, server string }
+type serverKey struct{ product, server string }
 
-func remember(views []topology.View, id string, now time.Time) toldOnce {
-	a := toldOnce{id: id, at: now, facts: make(map[ofServer]*topology.Facts, 5*len(views))}
+func newSentReply(views []topology.View, id string, now time.Time) sentReply {
+	a := sentReply{id: id, at: now, facts: make(map[serverKey]*topology.Facts, 5*len(views))}
 	for _, v := range views {
-		a.facts[ofServer{v.Product, ""}] = nil
+		a.facts[serverKey{v.Product, ""}] = nil
 		for name, s := range v.Sightings {
-			a.facts[ofServer{v.Product, name}] = s.Facts
+			a.facts[serverKey{v.Product, name}] = s.Facts
 		}
 	}
 	return a
 }
 
-// answersKept is how many replies to each watcher are remembered as bases for deltas.
-const answersKept = 3
+// maxSentReplies is how many replies to each watcher are remembered as bases for deltas.
+const maxSentReplies = 3
 
-// swap remembers next as the latest reply to caller. It returns the earlier reply with the ID after, or a zero one if that is unknown.
-func (t *Told) swap(caller, after string, next toldOnce) (last toldOnce) {
+// record remembers next as the latest reply to caller. It returns the earlier reply with the ID after, or a zero one if that is unknown.
+func (t *Encoder) record(caller, after string, next sentReply) (last sentReply) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	known := t.latest[caller]
 	if t.latest == nil {
-		t.latest = map[string][]toldOnce{}
+		t.latest = map[string][]sentReply{}
 	}
-	t.latest[caller] = append(slices.Clone(known[max(0, len(known)+1-answersKept):]), next)
-	if i := slices.IndexFunc(known, func(a toldOnce) bool { return a.id == after }); i >= 0 {
+	t.latest[caller] = append(slices.Clone(known[max(0, len(known)+1-maxSentReplies):]), next)
+	if i := slices.IndexFunc(known, func(a sentReply) bool { return a.id == after }); i >= 0 {
 		last = known[i]
 	}
 	return last
 }
 
-// shorten removes from views the facts that the earlier reply contained and, with brief, also unchanged settings.
-func (last toldOnce) shorten(brief bool, views []topology.View) {
+// omitUnchanged removes from views the facts that the earlier reply contained and, with brief, also unchanged settings.
+func (last sentReply) omitUnchanged(brief bool, views []topology.View) {
 	for _, v := range views {
 		for name, s := range v.Sightings {
-			was := last.facts[ofServer{v.Product, name}]
+			was := last.facts[serverKey{v.Product, name}]
 			switch {
 			case s.Facts == nil || s.FactsAge == 0 || was == nil:
 				continue

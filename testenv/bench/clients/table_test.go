@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestJudgeNamesEachMissedAim(t *testing.T) {
+func TestClientBenchmarkReportsEachMissedTarget(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
 	events := []event{{name: "switchover 1", began: at(0), ended: at(9)}, {name: "kill 1", kill: true, began: at(10), ended: at(19)}}
 	times := func(n int, o outcome, second int64) []transaction {

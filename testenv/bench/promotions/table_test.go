@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestTableShowsEveryRun(t *testing.T) {
+func TestPromotionBenchmarkTableShowsEveryRun(t *testing.T) {
 	result := func(ms int64) stage.Result {
 		return stage.Result{WriteOutageMs: ms, WritesAcked: 100, Phases: []promote.Note{{Ms: ms / 2}}}
 	}

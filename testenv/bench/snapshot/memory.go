@@ -67,7 +67,7 @@ func (p *product) fillRetention(ctx context.Context) (kept int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	repository := &snapshot.Repository{Product: "bench", Places: []snapshot.NamedStore{{Name: "disk", Store: store}}, Codec: codec}
+	repository := &snapshot.Repository{Product: "bench", Stores: []snapshot.NamedStore{{Name: "disk", Store: store}}, Codec: codec}
 	_, m, err := repository.Find(ctx, "", time.Time{})
 	if err != nil {
 		return 0, err

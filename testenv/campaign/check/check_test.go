@@ -23,19 +23,19 @@ func write(id, server string, sent int, o ledger.Outcome) ledger.Write {
 // reigns: db1 until 100 ms, db2 until 300 ms, then db1 again.
 var reigns = []Reign{{1, "db1", at(-1000), at(-1000)}, {3, "db1", at(295), at(300)}, {2, "db2", at(98), at(102)}}
 
-func TestOneMasterAtATime(t *testing.T) {
+func TestDualAckCheckPassesWithOneMasterAtATime(t *testing.T) {
 	writes := []ledger.Write{write("a", "db1", 0, ledger.Acked), write("b", "db1", 10, ledger.Acked), write("c", "db1", 20, ledger.Failed),
 		write("d", "db1", 30, ledger.Unknown), write("f", "db2", 110, ledger.Acked), write("b", "db2", 140, ledger.Acked)}
 	assert.Empty(t, DualAckers(writes, reigns))
 }
 
-func TestDualAckIsFoundAndNamed(t *testing.T) {
+func TestDualAckCheckReportsAWriteAckedByTheOldMaster(t *testing.T) {
 	found := DualAckers([]ledger.Write{write("late", "db1", 150, ledger.Acked)}, reigns)
 	require.Len(t, found, 1)
 	assert.Equal(t, "late: db1 acknowledged it to web1, who sent it at 03:04:05.150, when db2 was the master of epoch 2", found[0].String())
 }
 
-func TestWhatIsNoDualAck(t *testing.T) {
+func TestDualAckCheckIgnoresSlowRepliesAndAReturningMaster(t *testing.T) {
 	slow := write("slow", "db1", 50, ledger.Acked)
 	slow.Known = at(200)
 	returning := write("returning", "db1", 250, ledger.Acked)
@@ -53,17 +53,17 @@ func TestWhatIsNoDualAck(t *testing.T) {
 }
 
 // The journal says only roughly when a server was opened; that it acknowledged something says it better.
-func TestAnAcknowledgementShowsThatAServerIsOpen(t *testing.T) {
+func TestDualAckCheckTreatsAnAckAsProofOfBeingWritable(t *testing.T) {
 	late := []Reign{{1, "db1", at(-1000), at(-1000)}, {2, "db2", at(100), at(200)}}
 	assert.Empty(t, DualAckers([]ledger.Write{write("old", "db1", 140, ledger.Acked)}, late))
 	assert.Len(t, DualAckers([]ledger.Write{write("old", "db1", 140, ledger.Acked), write("new", "db2", 120, ledger.Acked)}, late), 1)
 }
 
-func TestDualAckBeforeTheFirstPromotion(t *testing.T) {
+func TestDualAckCheckReportsAnAckBeforeTheFirstPromotion(t *testing.T) {
 	assert.Len(t, DualAckers([]ledger.Write{write("early", "db2", 20, ledger.Acked)}, reigns), 1, "the candidate was not open yet")
 }
 
-func TestRegressions(t *testing.T) {
+func TestRegressionCheckFindsConfigsThatWentBackwards(t *testing.T) {
 	clean := []Reading{{"web1", 1, 1}, {"web2", 1, 2}, {"web1", 1, 1}, {"web1", 2, 3}, {"web2", 2, 3}}
 	assert.Empty(t, Regressions(clean))
 	got := Regressions(append(clean, Reading{"web2", 1, 4}))
@@ -86,13 +86,13 @@ func cleanOperations() []Operation {
 		swap, missed, unknown, failed, operation(2, Read, 7, 100, 110)}
 }
 
-func TestACleanRegisterPasses(t *testing.T) {
+func TestLinearizabilityCheckPassesAValidHistory(t *testing.T) {
 	assert.Equal(t, Registers{OK: 1}, JudgeRegisters(cleanOperations(), time.Minute))
 	took := append(cleanOperations(), operation(2, Read, 9, 200, 210))
 	assert.Equal(t, Registers{OK: 1}, JudgeRegisters(took, time.Minute), "an unknown write may take effect late")
 }
 
-func TestAFlawedRegisterIsFoundAndNamed(t *testing.T) {
+func TestLinearizabilityCheckReportsEachViolation(t *testing.T) {
 	blind := operation(2, Swap, 11, 200, 210)
 	blind.Expected = 5
 	for name, o := range map[string]Operation{
@@ -107,14 +107,14 @@ func TestAFlawedRegisterIsFoundAndNamed(t *testing.T) {
 	}
 }
 
-func TestASwapMustHappenWhenItCan(t *testing.T) {
+func TestLinearizabilityCheckRejectsAWronglyFailedSwap(t *testing.T) {
 	refused := operation(2, Swap, 11, 200, 210)
 	refused.Expected, refused.Swapped = 7, false
 	assert.Equal(t, []string{"k"}, JudgeRegisters([]Operation{operation(1, Put, 7, 0, 5), refused}, time.Minute).Violated)
 }
 
 // Many unknown writes that overlap everything cannot be judged: that is said, and takes no longer than allowed.
-func TestAHopelessHistoryIsUndecided(t *testing.T) {
+func TestLinearizabilityCheckTimesOutAsUndecided(t *testing.T) {
 	var history []Operation
 	for i := range 400 {
 		o := operation(i, Put, int64(i%7), i%10, 0)
@@ -131,7 +131,7 @@ func TestAHopelessHistoryIsUndecided(t *testing.T) {
 	assert.Less(t, time.Since(began), 10*time.Second)
 }
 
-func TestMoneyIsNeitherMadeNorLost(t *testing.T) {
+func TestBankCheckDetectsAChangedTotalBalance(t *testing.T) {
 	assert.True(t, JudgeBank([]int64{70, 130, -20, 20}, 200).OK)
 	assert.Equal(t, Bank{Total: 199, Want: 200}, JudgeBank([]int64{70, 129}, 200))
 	assert.False(t, JudgeBank(nil, 200).OK, "the accounts are gone")

@@ -62,10 +62,10 @@ func startedFor(t *testing.T, dir, user, password string) *sql.DB {
 	return db
 }
 
-// TestCopiesComeBackFromTheStore is one deployment of stock Debian servers to which all of it
+// TestBackupsAreRestorableAfterKillsAndAFailover is one deployment of stock Debian servers to which all of it
 // happens: drills, kills in the midst of snapshots, a failover in the midst of a snapshot, a
 // restored server that joins, and at last the loss of everything but a store.
-func TestCopiesComeBackFromTheStore(t *testing.T) {
+func TestBackupsAreRestorableAfterKillsAndAFailover(t *testing.T) {
 	e2e.SkipIfShort(t) // before an S3 service is built, which takes minutes
 	strict, err := testenv.NewStrictS3(t.Context(), t.TempDir(), false, func(text string) { t.Log(text) })
 	if !errors.Is(err, testenv.ErrNoStrictS3) {

@@ -19,7 +19,7 @@ import (
 )
 
 // Each configuration stands for another dump host. Only the stores are handed on.
-func TestPolicyOutlivesTheDumpHost(t *testing.T) {
+func TestBackupPolicySurvivesReplacingTheDumpHost(t *testing.T) {
 	e2e.SkipIfShort(t)
 	ctx, dir := t.Context(), t.TempDir()
 	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true,

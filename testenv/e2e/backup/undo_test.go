@@ -103,8 +103,8 @@ func undone(t *testing.T, s *stage.Stage) {
 	}
 }
 
-// TestPartsAndStagingServers has a log with an online schema change, accounts and events.
-func TestPartsAndStagingServers(t *testing.T) {
+// TestRestoreHandlesSingleTablesAndStagingServers has a log with an online schema change, accounts and events.
+func TestRestoreHandlesSingleTablesAndStagingServers(t *testing.T) {
 	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	e2e.StartDump(t, s, "every: 24h")

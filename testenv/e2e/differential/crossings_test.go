@@ -35,7 +35,7 @@ type stored struct {
 
 type storedTable struct {
 	snapshot.TableData
-	way snapshot.Way
+	way snapshot.TableMethod
 	// before is the table in the snapshot's parent.
 	before snapshot.TableData
 }
@@ -91,7 +91,7 @@ var (
 	pages = crossing{"pages of the binary log's listing", 3, func(s stored) int { return (s.segments + pageKeys - 1) / pageKeys }}
 )
 
-func way(w snapshot.Way) crossing {
+func way(w snapshot.TableMethod) crossing {
 	return crossing{"tables taken as " + string(w), 1, tablesWith(func(t storedTable) bool { return t.way == w })}
 }
 
@@ -222,7 +222,7 @@ func (h *history) readStore(t *testing.T) (all []stored) {
 		data[m.ID] = map[snapshot.TableID]snapshot.TableData{}
 		for i, table := range catalog.Tables {
 			data[m.ID][table.TableID] = table
-			s.tables = append(s.tables, storedTable{table, snapshot.Way(m.Tables[i].Way), data[m.Parent][table.TableID]})
+			s.tables = append(s.tables, storedTable{table, snapshot.TableMethod(m.Tables[i].Way), data[m.Parent][table.TableID]})
 		}
 		all = append(all, s)
 	}

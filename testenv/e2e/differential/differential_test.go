@@ -44,7 +44,7 @@ func planOf(seed int) plan {
 	return p
 }
 
-func TestRestoresEqualSource(t *testing.T) {
+func TestRestoredRandomDataEqualsTheSource(t *testing.T) {
 	e2e.SkipIfShort(t)
 	l := newLab(t)
 	for seed := *first; seed < *first+*seeds; seed++ {

@@ -159,7 +159,7 @@ func (l *lab) picture(t *testing.T, s *testenv.Server) []string {
 const fill = "INSERT INTO orders WITH RECURSIVE n AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM n WHERE i < 900) " +
 	"SELECT i, JSON_OBJECT('n', i, 'pad', REPEAT('x', 200)), 'new' FROM n"
 
-func TestABackupIsReadWithoutAServer(t *testing.T) {
+func TestBackupCanBeExportedWithoutAMySQLServer(t *testing.T) {
 	l := newLab(t)
 	run(t, l.source, "CREATE DATABASE shop", "SET GLOBAL time_zone = '+09:00'")
 	require.NoError(t, horrors.Load(t.Context(), l.source))

@@ -22,7 +22,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestADeploymentThroughItsTroubles(t *testing.T) {
+func TestDeploymentSurvivesASequenceOfFailures(t *testing.T) {
 	e2e.SkipIfShort(t)
 	second := "file://" + t.TempDir()
 	s := e2e.NewStage(t, stage.Options{Binary: e2e.RaceProgram(t), Policy: []string{"holdDown: 1s"},
@@ -222,7 +222,7 @@ func leaderOf(t *testing.T, s *stage.Stage) (leader *stage.Watcher) {
 }
 
 // A leader that is killed in the middle of a failover leaves the rest to the next.
-func TestTheNextLeaderFinishesAFailover(t *testing.T) {
+func TestNewLeaderFinishesAnInterruptedFailover(t *testing.T) {
 	for _, step := range []string{"revoked", "fed", "writable"} {
 		t.Run("after "+step, func(t *testing.T) {
 			s := e2e.NewStage(t, stage.Options{})

@@ -16,7 +16,7 @@ import (
 )
 
 // None of this is a reason for a promotion.
-func TestHarmlessFaultsPromoteNobody(t *testing.T) {
+func TestHarmlessFaultsCauseNoFailover(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
 	same := func(t *testing.T) {

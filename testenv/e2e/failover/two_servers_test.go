@@ -15,7 +15,7 @@ import (
 )
 
 // Where no third server could acknowledge, the old master does, there and back again.
-func TestSwitchoverOfTwoServers(t *testing.T) {
+func TestSwitchoverWorksInATwoServerChain(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}})
 	e2e.AwaitWrites(t, s, 1)
 	for epoch := uint64(2); epoch <= 3; epoch++ {
@@ -30,7 +30,7 @@ func TestSwitchoverOfTwoServers(t *testing.T) {
 
 // With aloneAfter the master of two goes on when the other server is gone. Nothing is
 // promoted then, until the other has everything again.
-func TestOneOfTwoGoesOnAlone(t *testing.T) {
+func TestMasterOfTwoServersContinuesAloneWithAloneAfter(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}, Policy: []string{"aloneAfter: 2s"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)
@@ -69,7 +69,7 @@ func TestOneOfTwoGoesOnAlone(t *testing.T) {
 }
 
 // In a chain of two, no server could acknowledge while the other one is rebuilt.
-func TestTheOtherOfTwoIsRebuilt(t *testing.T) {
+func TestReplicaOfATwoServerChainIsRebuilt(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate, Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]},
 		Policy: []string{"aloneAfter: 2s"}})
 	ctx := t.Context()

@@ -13,9 +13,9 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// TestWebServersMoveWithTheMaster: the web servers report to the leader, whichever watcher that is, so that a switchover
+// TestWebServersFollowTheMasterInASwitchover: the web servers report to the leader, whichever watcher that is, so that a switchover
 // can wait for them. A scheduled one is done by watchers that were all restarted since it was ordered.
-func TestWebServersMoveWithTheMaster(t *testing.T) {
+func TestWebServersFollowTheMasterInASwitchover(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{})
 	known := func(n int) {
 		t.Helper()

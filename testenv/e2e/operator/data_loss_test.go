@@ -18,7 +18,7 @@ import (
 
 // Master and candidate die together: failoverd waits and names the server that it waits for. The slave is promoted only
 // when a person accepts the loss.
-func TestAPersonGoesOnWithoutWhatIsLost(t *testing.T) {
+func TestLosingMasterAndCandidateNeedsOperatorToAcceptLoss(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: ask"}})
 	ctx := t.Context()
 	master, candidate := s.Chain.At(testenv.Master), s.Chain.At(testenv.Candidate)

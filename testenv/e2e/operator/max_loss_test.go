@@ -18,7 +18,7 @@ import (
 
 // The master acknowledges alone, and no replica has received anything for longer than
 // maxLoss when it dies: a person decides, and is told how.
-func TestAPersonDecidesOnWritesThatOnlyTheMasterHad(t *testing.T) {
+func TestFailoverBeyondMaxLossNeedsAnOperator(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Policy: []string{"durability: async", "maxLoss: 10s", "rebuild: ask"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

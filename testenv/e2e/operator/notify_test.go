@@ -58,9 +58,9 @@ func (i *inbox) told() []string {
 	return out
 }
 
-// TestPeopleHearOfAFailover: one message when the master is killed and one when another took over, also when the
+// TestFailoverSendsNotificationsAndRunsHooks: one message when the master is killed and one when another took over, also when the
 // leader dies in between; and the hooks run.
-func TestPeopleHearOfAFailover(t *testing.T) {
+func TestFailoverSendsNotificationsAndRunsHooks(t *testing.T) {
 	e2e.SkipIfShort(t)
 	box, dir := &inbox{}, t.TempDir()
 	receiver := httptest.NewServer(box)

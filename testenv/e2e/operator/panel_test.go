@@ -18,7 +18,7 @@ import (
 // A person switches over in the panel that a watcher serves, there with the mouse and back with
 // the keyboard, while web servers write. Then the master dies, and an open page shows who took over.
 // At last the page's own watcher dies.
-func TestSwitchoversInTheBrowserLoseNothing(t *testing.T) {
+func TestSwitchoversFromThePanelLoseNoWrite(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{})
 	ctx := t.Context()
 	e2e.AwaitHealthy(t, s)

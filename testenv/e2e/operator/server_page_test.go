@@ -24,7 +24,7 @@ import (
 // A viewer watches a slave through a long statement, a stopped applier, a delay, a change of the leader and a freeze. Then the
 // master dies. The product is only observed, so that nothing is repaired before the page has shown it.
 // "go test -artifacts" keeps the pictures.
-func TestAServersPageOnRealServers(t *testing.T) {
+func TestPanelServerPageTracksARealMySQLServer(t *testing.T) {
 	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Webs: 1, Rate: 20, Chain: testenv.Options{Config: testenv.RecordSessions}})
 	ctx := t.Context()

@@ -15,7 +15,7 @@ import (
 )
 
 // The sessions that the accounts have stay, so nothing fails before a failover needs a new one.
-func TestAStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
+func TestStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 	accounts := map[string]testenv.Account{"control": testenv.Accounts.Control, "replication": testenv.Accounts.Replication}
 	for name, account := range accounts {
 		t.Run(name, func(t *testing.T) {
@@ -34,7 +34,7 @@ func TestAStalePasswordIsReportedBeforeAFailoverNeedsIt(t *testing.T) {
 	}
 }
 
-func TestThePasswordsAreChangedUnderWrites(t *testing.T) {
+func TestMySQLPasswordsCanBeChangedUnderWrites(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	accounts := map[string]testenv.Account{

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-func TestDelayOfTheInventoryIsSetAndRestored(t *testing.T) {
+func TestConfiguredReplicaDelayIsSetAndRestored(t *testing.T) {
 	d := shared(t)
 	late := d.slave
 	const exists = "SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_NAME = 'dropped'"

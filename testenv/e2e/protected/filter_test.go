@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestSwitchoversDoNotPassAFilterOn(t *testing.T) {
+func TestSwitchoversDoNotSpreadAReplicationFilter(t *testing.T) {
 	d := shared(t)
 	d.filter(d.slave, "'shop.ledger'")
 	d.writesFlowFor(2 * time.Second)
@@ -29,7 +29,7 @@ func TestSwitchoversDoNotPassAFilterOn(t *testing.T) {
 }
 
 // The master dies before anybody has had much time to notice. The slave has missed the same rows as its source.
-func TestAFilterSetJustBeforeAFailoverLosesNothing(t *testing.T) {
+func TestReplicationFilterSetJustBeforeFailoverLosesNoWrite(t *testing.T) {
 	d := own(t, 4, stage.Options{})
 	d.filter(d.candidate, "'shop.ledger'")
 	d.writesFlow()
@@ -43,7 +43,7 @@ func TestAFilterSetJustBeforeAFailoverLosesNothing(t *testing.T) {
 	require.NotEqual(t, d.candidate.Name, d.masterNow().Name)
 }
 
-func TestASwitchoverToAServerThatJustGotAFilterIsRefused(t *testing.T) {
+func TestSwitchoverRefusesATargetWithANewReplicationFilter(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 4, stage.Options{})
 	d.filter(d.candidate, "'shop.ledger'")

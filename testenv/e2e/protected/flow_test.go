@@ -59,7 +59,7 @@ func (d *deployment) setOwnDelay(micros string) {
 
 func throttled(p api.Product) bool { return p.ThrottleMicros > 0 }
 
-func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
+func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	d := shared(t)
 	const own = "200"
 	d.setOwnDelay(own)
@@ -102,7 +102,7 @@ func TestFlowControlHasItsReasonOrEnds(t *testing.T) {
 	d.recovers()
 }
 
-func TestALeaderThatLosesItsMajorityEndsItsThrottle(t *testing.T) {
+func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
@@ -126,7 +126,7 @@ func TestALeaderThatLosesItsMajorityEndsItsThrottle(t *testing.T) {
 	d.recovers()
 }
 
-func TestASwitchoverSlowsTheMasterUntilItsTargetIsLevel(t *testing.T) {
+func TestSwitchoverThrottlesTheMasterUntilTheTargetCatchesUp(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
@@ -143,7 +143,7 @@ func TestASwitchoverSlowsTheMasterUntilItsTargetIsLevel(t *testing.T) {
 	d.recovers()
 }
 
-func TestALongDrainIsRelaxedAndDurableBeforeTheFirstWrite(t *testing.T) {
+func TestLongRelayLogDrainRestoresDurabilityBeforeWrites(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)

@@ -19,7 +19,7 @@ import (
 const ofLink = " FROM performance_schema.replication_connection_configuration"
 
 // A master has no link in which settings could stay. One that never had a link encrypts like the others, without their files.
-func TestLinksKeepTLSOverSwitchovers(t *testing.T) {
+func TestReplicationKeepsTLSAcrossSwitchovers(t *testing.T) {
 	d := own(t, 2, stage.Options{})
 	ca := d.certifyServers()
 	d.whileStopped(d.candidate, "IO_THREAD",
@@ -34,7 +34,7 @@ func TestLinksKeepTLSOverSwitchovers(t *testing.T) {
 	d.recovers()
 }
 
-func TestLinksGetTheConfiguredTLS(t *testing.T) {
+func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 3, stage.Options{})
 	setting := fmt.Appendf(nil, "mysql:\n  replicationTLS: true\n  ca: %s\n", d.certifyServers())

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestPromoteNeverIsNeitherAckerNorMaster(t *testing.T) {
+func TestServerWithPromoteNeverBecomesNeitherAckerNorMaster(t *testing.T) {
 	d := shared(t)
 	const never = ", promote: never"
 	far := d.slave

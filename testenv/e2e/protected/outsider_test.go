@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestAnUnknownAckerMeansUnprotectedUntilTheGivenCommandIsRun(t *testing.T) {
+func TestUnknownAckerMakesTheProductUnprotectedUntilFixed(t *testing.T) {
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, true)
 
@@ -32,7 +32,7 @@ func TestAnUnknownAckerMeansUnprotectedUntilTheGivenCommandIsRun(t *testing.T) {
 	d.recovers()
 }
 
-func TestAMasterCutOffWithAnUnknownAckerLosesNothing(t *testing.T) {
+func TestIsolatedMasterWithAnUnknownAckerLosesNoWrite(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, true)
@@ -50,7 +50,7 @@ func TestAMasterCutOffWithAnUnknownAckerLosesNothing(t *testing.T) {
 }
 
 // It may hold a commit that the chain takes back, and its GTIDs will not show that. Its owner has to be told.
-func TestAnOutsideReplicaIsNamedBeforeAndAfterAFailover(t *testing.T) {
+func TestUnmanagedReplicaIsReportedBeforeAndAfterFailover(t *testing.T) {
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, false)
 	d.statusPrints(outsider.Host)
@@ -65,7 +65,7 @@ func TestAnOutsideReplicaIsNamedBeforeAndAfterAFailover(t *testing.T) {
 	d.recovers()
 }
 
-func TestAnOutsideChannelAtTheMasterRefusesASwitchover(t *testing.T) {
+func TestSwitchoverIsRefusedIfTheMasterHasAnExternalChannel(t *testing.T) {
 	for name, channel := range map[string]string{"named": "feed", "unnamed": ""} {
 		t.Run(name, func(t *testing.T) {
 			if channel == "" {
@@ -90,7 +90,7 @@ func TestAnOutsideChannelAtTheMasterRefusesASwitchover(t *testing.T) {
 	}
 }
 
-func TestDefaultOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
+func TestSuggestedSQLAttachesTheDefaultExternalChannel(t *testing.T) {
 	d := shared(t)
 	source, account := d.spare(), testenv.Accounts.Replication
 	d.sql(source, "SET GLOBAL read_only = OFF", "CREATE DATABASE erp", "CREATE TABLE erp.t (id SERIAL)")
@@ -126,7 +126,7 @@ func TestDefaultOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
 	d.recovers()
 }
 
-func TestOutsideChannelIsAttachedByTheGivenStatements(t *testing.T) {
+func TestSuggestedSQLAttachesANamedExternalChannel(t *testing.T) {
 	d := shared(t)
 	source, account := d.spare(), testenv.Accounts.Replication
 	const forChannel, remove = " FOR CHANNEL 'crm'", "STOP REPLICA FOR CHANNEL 'crm'; RESET REPLICA ALL FOR CHANNEL 'crm'"

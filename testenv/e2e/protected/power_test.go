@@ -61,7 +61,7 @@ func (d *deployment) waitsForTheMaster() {
 	d.statusPrints(d.candidate.Name + " restarted and may have lost the end of its relay log")
 }
 
-func TestAPowerLossLosesNoWrite(t *testing.T) {
+func TestPowerLossLosesNoWrite(t *testing.T) {
 	s := withDisks(t, false)
 	run := func(name string, test func(*testing.T, *deployment)) { // each needs the chain that the one before has mended
 		require.True(t, t.Run(name, func(t *testing.T) { test(t, begin(t, s)) }))
@@ -124,7 +124,7 @@ func TestAPowerLossLosesNoWrite(t *testing.T) {
 }
 
 // Many clients make relay log and applier position differ in ways that a quiet server does not show.
-func TestARelayLogHealsAfterAPowerLossUnderLoad(t *testing.T) {
+func TestRelayLogRecoversAfterAPowerLossUnderLoad(t *testing.T) {
 	d := begin(t, withDisks(t, false))
 	d.crowd(4)
 	cloned := d.value(d.candidate, lastClone)
@@ -142,7 +142,7 @@ func TestARelayLogHealsAfterAPowerLossUnderLoad(t *testing.T) {
 	assert.Equal(t, cloned, d.value(d.candidate, lastClone), "a torn relay log needs no copy")
 }
 
-func TestAGuardBringsTheRelayLogToDisk(t *testing.T) {
+func TestGuardSyncsTheRelayLogToDisk(t *testing.T) {
 	d := begin(t, withDisks(t, true))
 	d.sql(d.candidate, "FLUSH LOCAL RELAY LOGS") // the guard has to go on to the next file
 	d.onlyInTheRelayLog()

@@ -12,7 +12,7 @@ import (
 )
 
 // Replication would skip what carries the server's own id. The chain is new, so that no binary log was purged yet.
-func TestAnEmptiedFormerMasterIsCloned(t *testing.T) {
+func TestWipedFormerMasterIsRebuiltByClone(t *testing.T) {
 	d := own(t, 3, stage.Options{})
 	d.switchOver()
 	d.await("the chain is healthy", healthy)
@@ -23,7 +23,7 @@ func TestAnEmptiedFormerMasterIsCloned(t *testing.T) {
 	assert.NotEmpty(t, d.value(d.master, lastClone))
 }
 
-func TestTheOnlyReplicaIsClonedWhileCommitsWaitForIt(t *testing.T) {
+func TestSoleReplicaIsClonedWhileCommitsWaitForItsAck(t *testing.T) {
 	d := own(t, 2, stage.Options{})
 	d.sql(d.master, "FLUSH LOCAL BINARY LOGS")
 	d.writesFlow()
@@ -36,7 +36,7 @@ func TestTheOnlyReplicaIsClonedWhileCommitsWaitForIt(t *testing.T) {
 	d.recovers()
 }
 
-func TestAPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
+func TestPreparedXATransactionDoesNotBlockARebuild(t *testing.T) {
 	d := shared(t)
 	clone := d.value(d.master, lastClone)
 	resume := d.load.Hold() // else the XA PREPARE queues behind another commit

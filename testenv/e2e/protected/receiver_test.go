@@ -14,7 +14,7 @@ import (
 )
 
 // The disk is frozen and not filled: at a full one, mysqld aborts if InnoDB is the first to find no room.
-func TestFailoverDoesWithoutAStuckAcker(t *testing.T) {
+func TestFailoverCompletesWithoutAStuckAcker(t *testing.T) {
 	d := begin(t, withDisks(t, false))
 	d.await("the chain is healthy", healthy)
 
@@ -32,7 +32,7 @@ func TestFailoverDoesWithoutAStuckAcker(t *testing.T) {
 	d.getsAllWrites(d.candidate)
 }
 
-func TestLargeCommitOverASlowLine(t *testing.T) {
+func TestLargeCommitCompletesOverASlowLink(t *testing.T) {
 	d := own(t, 3, stage.Options{Chain: testenv.Options{Network: testenv.Proxied}})
 	d.sql(d.master, "CREATE TABLE shop.bulk (id INT AUTO_INCREMENT PRIMARY KEY, v LONGBLOB)")
 	commit := func(megabytes int) {

@@ -20,7 +20,7 @@ import (
 
 // A replica with data of its own, older than its binary log reaches, keeps it until a
 // person agrees to lose it; and no rows go that CLONE leaves out.
-func TestNoDataGoesThatNobodyAgreedToLose(t *testing.T) {
+func TestRebuildDiscardsNoDataWithoutOperatorConsent(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

@@ -17,7 +17,7 @@ import (
 
 // Log rotation on all servers, and a MEMORY table after a restart: closed servers write transactions of their own, and
 // no server leaves rotation for them.
-func TestHarmlessTransactionsQuarantineNobody(t *testing.T) {
+func TestHarmlessErrantTransactionsCauseNoQuarantine(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Policy: []string{"rebuild: never"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

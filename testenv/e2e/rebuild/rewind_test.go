@@ -23,10 +23,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// TestAKilledMasterComesBackWithoutACopy: eight commits and a statement of data definition wait for an acknowledgement
+// TestKilledMasterRejoinsByRewindWithoutAClone: eight commits and a statement of data definition wait for an acknowledgement
 // when the master is killed. It takes them back before it starts, though that is killed itself again and again, a little
 // later each time, and goes on as a replica.
-func TestAKilledMasterComesBackWithoutACopy(t *testing.T) {
+func TestKilledMasterRejoinsByRewindWithoutAClone(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Rewind: true, Webs: -1})
 	ctx := t.Context()
 	master := s.Master(ctx)
@@ -108,9 +108,9 @@ func TestAKilledMasterComesBackWithoutACopy(t *testing.T) {
 	}), "it is saved: %v", keys)
 }
 
-// TestAMasterThatHangsIsEndedByItsGuard: it is frozen while clients write, and would go on later with what they wait for.
+// TestGuardKillsAHungMaster: it is frozen while clients write, and would go on later with what they wait for.
 // The parts share one deployment, and each begins where the one before ended.
-func TestAMasterThatHangsIsEndedByItsGuard(t *testing.T) {
+func TestGuardKillsAHungMaster(t *testing.T) {
 	const deadAfter = "deadAfter: 10s"
 	s := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 20, Policy: []string{deadAfter}})
 	ctx := t.Context()

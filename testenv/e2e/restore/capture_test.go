@@ -20,7 +20,7 @@ import (
 )
 
 // The servers allow plain text, and nothing in the configuration names TLS. The test itself writes at their Unix sockets.
-func TestTheTrafficShowsNoPasswordAndNoRow(t *testing.T) {
+func TestNetworkTrafficHasNoPlaintextPasswordsOrRows(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the proxies need Linux")
 	}

@@ -19,8 +19,9 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestAPhysicalBase takes a base of a replica that applies rows and definitions meanwhile, and restores it with the log after it.
-func TestAPhysicalBase(t *testing.T) {
+// TestPhysicalBackupIsRestoredWithBinlogReplay takes a base of a replica that applies rows and definitions meanwhile, and restores it with
+// the log after it.
+func TestPhysicalBackupIsRestoredWithBinlogReplay(t *testing.T) {
 	e2e.SkipIfShort(t)
 	ctx, dir := t.Context(), t.TempDir()
 	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true,

@@ -23,7 +23,7 @@ import (
 
 // A server with a new disk is filled from the stores while all other servers are dead: by a person while it is in
 // maintenance, else by the dump service. It rejoins after they are back and its GTIDs were checked.
-func TestRebuildFromACopyWhenNoServerLives(t *testing.T) {
+func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 	password := filepath.Join(t.TempDir(), "pw")
 	require.NoError(t, os.WriteFile(password, []byte("fill-secret"), 0o600))
 	s := e2e.NewStage(t, stage.Options{})

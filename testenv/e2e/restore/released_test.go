@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-func TestAReleasedCopyIsRestored(t *testing.T) {
+func TestBackupOfTheFirstReleaseIsRestored(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()
 	require.NoError(t, released.First.Unpack(dir))
@@ -38,7 +38,7 @@ func TestAReleasedCopyIsRestored(t *testing.T) {
 }
 
 // The second release stored the binary log of three epochs, with two cuts.
-func TestAReleasedBackupIsRestoredAcrossFailovers(t *testing.T) {
+func TestBackupOfTheSecondReleaseIsRestoredAcrossFailovers(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	dir := t.TempDir()
 	require.NoError(t, released.Second.Unpack(dir))

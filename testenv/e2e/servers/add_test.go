@@ -19,8 +19,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// TestANewServerServesAfterOneCommand: an empty mysqld beside a chain under load becomes a replica in rotation.
-func TestANewServerServesAfterOneCommand(t *testing.T) {
+// TestEmptyServerBecomesAReplicaWithOneCommand: an empty mysqld beside a chain under load becomes a replica in rotation.
+func TestEmptyServerBecomesAReplicaWithOneCommand(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

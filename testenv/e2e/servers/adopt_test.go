@@ -18,7 +18,7 @@ import (
 )
 
 // docs/manual-setup.md: four servers that failoverd did not set up.
-func TestARunningChainIsAdopted(t *testing.T) {
+func TestExistingReplicationChainIsAdopted(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1, NoInventory: true})
 	ctx := t.Context()
 	slave := s.Chain.At(testenv.Slave)

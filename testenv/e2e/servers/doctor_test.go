@@ -19,7 +19,7 @@ import (
 )
 
 // Problems of a chain are reported together with their repair, before anything depends on it.
-func TestDoctorNamesWhatIsWrong(t *testing.T) {
+func TestDoctorReportsProblemsWithTheirFixes(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Observe: true, Webs: -1})
 	ctx := t.Context()
 	slave, dump := s.Chain.At(testenv.Slave), s.Chain.At(testenv.Dump)
@@ -106,7 +106,7 @@ signing: {key: key}
 	return code, out + errs
 }
 
-func TestDoctorFixesWhatItMayAndAsksBefore(t *testing.T) {
+func TestDoctorFixAsksFirstAndAppliesOnlyAllowedFixes(t *testing.T) {
 	e2e.SkipIfShort(t)
 	chain, err := testenv.NewChain(t.Context(), testenv.Options{Bare: true, Relaxed: true, // fsync is given up
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}},

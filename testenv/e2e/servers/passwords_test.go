@@ -121,11 +121,11 @@ func TestPasswordsAreRotatedUnderWrites(t *testing.T) {
 			assert.Error(t, err, role)
 			_, err = client.Passwords(ctx, "shop")
 			assert.Equal(t, role == pki.RoleOperator, err == nil, role)
-			_, err = client.ReportCopies(ctx, "wiki", wire.Report{Instance: "x", Server: "db2", Password: new(wire.PasswordID(0))})
+			_, err = client.ReportBackups(ctx, "wiki", wire.Report{Instance: "x", Server: "db2", Password: new(wire.PasswordID(0))})
 			assert.Error(t, err, role)
 		}
 		unbound := clientOf(t, s, pki.Request{Role: pki.RoleDump, Name: "db2"})
-		assert.Nil(t, e2e.Must(unbound.ReportCopies(ctx, "wiki", wire.Report{Instance: "x", Server: "db2",
+		assert.Nil(t, e2e.Must(unbound.ReportBackups(ctx, "wiki", wire.Report{Instance: "x", Server: "db2",
 			Password: new(wire.PasswordID(0))})).Password)
 	})
 

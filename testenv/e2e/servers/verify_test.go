@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestVerifyNamesWhatAFilterLeftOut(t *testing.T) {
+func TestVerifyReportsDataSkippedByAReplicationFilter(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Watchers: 1, Webs: 1, Rate: 20, Chain: testenv.Options{Servers: testenv.DefaultServers()[:3]}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

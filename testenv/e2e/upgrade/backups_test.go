@@ -19,7 +19,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
+func TestBackupsOfEarlierReleasesStillRestore(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 9, 7)
 	for _, release := range released.All {
 		for i, r := range e2e.Must(release.Restores()) {
@@ -38,7 +38,7 @@ func TestReleasedBackupsRestoreAsBefore(t *testing.T) {
 	}
 }
 
-func TestRestoreGoesAroundSnapshotsThatLostDeltaPieces(t *testing.T) {
+func TestRestoreSkipsSnapshotsWithMissingDeltas(t *testing.T) {
 	install := e2e.MySQLForBackupOf(t, 8, 4)
 	dir := unpacked(t, released.Third)
 	code, _, errs := restoreNew(t, install, dir, "damaged", "--snapshot", released.DamagedSnapshots[0])

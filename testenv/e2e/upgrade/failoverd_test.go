@@ -18,10 +18,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-// TestAReleasedInstallationIsUpgradedUnderLoad follows the manual's steps for an upgrade of failoverd, with a change of master
+// TestEarlierReleaseIsUpgradedUnderLoad follows the manual's steps for an upgrade of failoverd, with a change of master
 // in each mixture of old and new programs. "make upgrade" does all of it, from each release. "make test-all" starts from the
 // first release only, kills no master, and has no dump service.
-func TestAReleasedInstallationIsUpgradedUnderLoad(t *testing.T) {
+func TestEarlierReleaseIsUpgradedUnderLoad(t *testing.T) {
 	e2e.SkipIfShort(t)
 	releases := released.All
 	if !testenv.IsLong() {

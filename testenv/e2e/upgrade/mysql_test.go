@@ -25,8 +25,8 @@ import (
 // nextSeries is where the manual's upgrade leads from each series of MySQL.
 var nextSeries = map[string]string{"8.0": "8.4", "8.4": "9.7"}
 
-// TestMajorUpgradeHasAWayBack runs docs/upgrade-mysql.md under writes, and kills the master at each stage.
-func TestMajorUpgradeHasAWayBack(t *testing.T) {
+// TestMajorMySQLUpgradeCanBeRolledBack runs docs/upgrade-mysql.md under writes, and kills the master at each stage.
+func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 	u := newMajorUpgrade(t, stage.Options{Rewind: true})
 	e2e.StartDump(t, u.Stage)
 
@@ -84,7 +84,7 @@ func TestMajorUpgradeHasAWayBack(t *testing.T) {
 	e2e.AssertSameData(t, u.Stage)
 }
 
-func TestStoppedFallbackAcknowledgesInAChainOfThree(t *testing.T) {
+func TestStoppedUpgradeFallbackAcksInAChainOfThree(t *testing.T) {
 	const fallback = "db4"
 	_, newer := olderAndNewer(t)
 	u := newMajorUpgrade(t, stage.Options{Webs: 1, Chain: testenv.Options{Servers: []testenv.ServerSpec{

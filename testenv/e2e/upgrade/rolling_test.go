@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestARollingRestartStopsAtAProblemAndIsResumed(t *testing.T) {
+func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 	testenv.Long(t)
 	s, ctx := e2e.NewStage(t, stage.Options{Rewind: true, Rate: 50}), t.Context()
 	e2e.AwaitHealthy(t, s)

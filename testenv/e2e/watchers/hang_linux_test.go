@@ -113,9 +113,9 @@ func (l *lone) await(state string) (whole string) {
 	}
 }
 
-// TestProcessWithAHangingDiskEndsItself makes a thread hang in the kernel: a named pipe without a reader replaces the
+// TestWatcherExitsWhenItsDiskHangs makes a thread hang in the kernel: a named pipe without a reader replaces the
 // file that is used to test the disk.
-func TestProcessWithAHangingDiskEndsItself(t *testing.T) {
+func TestWatcherExitsWhenItsDiskHangs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes as long as a hang must")
 	}
@@ -135,8 +135,8 @@ func TestProcessWithAHangingDiskEndsItself(t *testing.T) {
 	assert.Contains(t, l.log(), "leadership lost")
 }
 
-// TestProcessThatIsStoppedForLongerThanAHangGoesOn stops it in the kernel's way for longer than a disk may hang.
-func TestProcessThatIsStoppedForLongerThanAHangGoesOn(t *testing.T) {
+// TestWatcherKeepsRunningAfterALongSuspension stops it in the kernel's way for longer than a disk may hang.
+func TestWatcherKeepsRunningAfterALongSuspension(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes as long as a hang must")
 	}

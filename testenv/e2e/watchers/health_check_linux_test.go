@@ -19,9 +19,9 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestWatchersAnswerLoadBalancers asks three real watchers whose MySQL servers are all gone. What the other two say,
+// TestWatchersAnswerLoadBalancerHealthChecks asks three real watchers whose MySQL servers are all gone. What the other two say,
 // they have from the leader: none of them alone knows what all three see.
-func TestWatchersAnswerLoadBalancers(t *testing.T) {
+func TestWatchersAnswerLoadBalancerHealthChecks(t *testing.T) {
 	if os.Getenv(apart) == "" {
 		runApart(t)
 		return

@@ -21,10 +21,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestWatchersStartOnReleasedData starts three watchers on what three released ones stored. Their journal names
+// TestWatchersStartOnDataOfAnEarlierRelease starts three watchers on what three released ones stored. Their journal names
 // addresses, of watchers and of MySQL servers, so all happens in a network that is empty but for them. Under
 // "make test-long", one and then two of the three are released ones.
-func TestWatchersStartOnReleasedData(t *testing.T) {
+func TestWatchersStartOnDataOfAnEarlierRelease(t *testing.T) {
 	if os.Getenv(apart) == "" {
 		runApart(t)
 		return
@@ -39,8 +39,8 @@ func TestWatchersStartOnReleasedData(t *testing.T) {
 	}
 }
 
-// TestWatchersAnswerAsTheSecondReleaseDid starts three watchers on that release's data. Two of them have a Raft snapshot.
-func TestWatchersAnswerAsTheSecondReleaseDid(t *testing.T) {
+// TestWatchersGiveTheSameResponsesOnSecondReleaseData starts three watchers on that release's data. Two of them have a Raft snapshot.
+func TestWatchersGiveTheSameResponsesOnSecondReleaseData(t *testing.T) {
 	if os.Getenv(apart) == "" {
 		runApart(t)
 		return
@@ -161,7 +161,7 @@ func goOnFromReleasedData(t *testing.T, programs ...string) {
 }
 
 // By the manual, root runs it, and the service goes on with the data.
-func TestRecoverLeavesTheDataToTheService(t *testing.T) {
+func TestRecoverAsRootKeepsDataOwnedByTheServiceUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}

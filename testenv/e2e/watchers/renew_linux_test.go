@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-func TestARunningWatcherShowsItsRenewedCertificate(t *testing.T) {
+func TestWatcherServesARenewedCertificateWithoutRestart(t *testing.T) {
 	l := startLone(t)
 	require.NoError(t, pki.Issue(l.path("ca.crt"), l.path("ca.key"), l.path("alice.crt"), l.path("alice.key"),
 		pki.Request{Name: "alice", Role: pki.RoleOperator, Validity: 10 * 24 * time.Hour}))

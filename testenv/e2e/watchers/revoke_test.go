@@ -22,7 +22,7 @@ import (
 )
 
 // Bob has a certificate, and has opened a session in Alice's name. Then he leaves. So does a watcher.
-func TestARevokedCertificateIsRefusedEverywhere(t *testing.T) {
+func TestRevokedCertificateIsRefusedEverywhere(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Webs: -1})
 	file := func(name string) string { return filepath.Join(s.Dir, name) }
 	issue := func(r pki.Request) *tls.Config {

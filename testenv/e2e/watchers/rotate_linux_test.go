@@ -19,10 +19,10 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestTheSigningKeyIsChangedWithoutAPause goes through "Change the key of the published config" of the manual, with
+// TestSigningKeyIsRotatedWithoutDowntime goes through "Change the key of the published config" of the manual, with
 // three watchers, and a web server that knows the old key alone until its turn comes. Under "make test-long"
 // the web server runs the first release, which has to be restarted for its keys.
-func TestTheSigningKeyIsChangedWithoutAPause(t *testing.T) {
+func TestSigningKeyIsRotatedWithoutDowntime(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for a dozen elections")
 	}
