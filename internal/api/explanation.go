@@ -65,7 +65,7 @@ func (p Product) Unmet() map[string][]topology.Unmet {
 }
 
 // Comparison is the result of the latest "failoverd verify", which compares the replicas' data with the master's.
-// A repair since then does not change it. Server.Suspect says whether a server's data is still in doubt.
+// A repair since then does not change it. Server.Doubt says whether a server's data is still in doubt.
 type Comparison struct {
 	Result  journal.Equality `json:"result"`
 	Ended   time.Time        `json:"ended"`

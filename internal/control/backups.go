@@ -77,7 +77,7 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 // backupDoubt returns why backups of the server may lack rows, and for how many milliseconds that has been known. why is "" if they do
 // not.
 func (s *Service) backupDoubt(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
-	switch doubt := server.Suspect; {
+	switch doubt := server.Doubt; {
 	case doubt != nil && !doubt.Since.IsZero():
 		return cmp.Or(doubt.Why, "its data is doubted"), max(0, s.clock.Now().Sub(doubt.Since).Milliseconds())
 	case doubt != nil:

@@ -36,9 +36,9 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 		}
 		server.Barred, server.LinkTLS = now.Barred, now.LinkTLS
 		server.Process, server.Unsynced, server.CommitDelay = now.Process, now.Unsynced, now.CommitDelay
-		if server.Suspect == nil && now.Suspect != nil {
-			doubt := *now.Suspect
-			doubt.Since, server.Suspect = c.At, &doubt
+		if server.Doubt == nil && now.Doubt != nil {
+			doubt := *now.Doubt
+			doubt.Since, server.Doubt = c.At, &doubt
 			s.appendHistory(Entry{ID: index, At: c.At, Product: f.Product, What: "data doubted", Actor: c.Actor, Epoch: f.Epoch, To: server.Name,
 				Why: doubt.Why})
 		}
@@ -50,14 +50,14 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 func (p *Product) recordClone(name, donor string, at time.Time) {
 	var doubt *topology.Suspicion
 	for _, s := range p.Chain.Servers {
-		if s.Addr() == donor && s.Suspect != nil {
-			doubt = s.Suspect.Inherited("it was cloned from " + s.Name)
+		if s.Addr() == donor && s.Doubt != nil {
+			doubt = s.Doubt.Inherited("it was cloned from " + s.Name)
 			doubt.Since = at
 		}
 	}
 	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Suspect, s.Relaxed = doubt, ""
+			s.Doubt, s.Relaxed = doubt, ""
 		}
 	})
 }
@@ -84,8 +84,8 @@ func (p *Product) recordDurableSync(name, process string, at time.Time) {
 		if s.Name != name {
 			return
 		}
-		if doubt := s.RelaxedDoubt(process); doubt != nil && s.Suspect == nil {
-			doubt.Since, s.Suspect = at, doubt
+		if doubt := s.RelaxedDoubt(process); doubt != nil && s.Doubt == nil {
+			doubt.Since, s.Doubt = at, doubt
 		}
 		s.Relaxed = ""
 	})
@@ -95,14 +95,14 @@ func (p *Product) recordDurableSync(name, process string, at time.Time) {
 // doubt moves from the new master to all other servers.
 func (p *Product) moveDoubtToReplicas(at time.Time) {
 	master, _ := p.Chain.At(topology.Master)
-	if master.Suspect == nil {
+	if master.Doubt == nil {
 		return
 	}
-	doubt := master.Suspect.Inherited("it was not compared with the new master " + master.Name)
+	doubt := master.Doubt.Inherited("it was not compared with the new master " + master.Name)
 	doubt.Since = at
 	p.updateServers(func(s *topology.Server) {
-		if s.Suspect = doubt; s.Name == master.Name {
-			s.Suspect = nil
+		if s.Doubt = doubt; s.Name == master.Name {
+			s.Doubt = nil
 		}
 	})
 }

@@ -15,7 +15,7 @@ func TestServerDataStaysDoubtedUntilReplaced(t *testing.T) {
 	servers := l.chain().Servers
 	clean, doubted, other := servers[0], servers[1], servers[2]
 	note := func(doubt *topology.Suspicion) {
-		findings := topology.Findings{Servers: map[string]topology.ServerFindings{doubted.Name: {Suspect: doubt}}}
+		findings := topology.Findings{Servers: map[string]topology.ServerFindings{doubted.Name: {Doubt: doubt}}}
 		l.do(Command{Found: &SetFindings{Product: "shop", Epoch: 1, Findings: findings}})
 	}
 	clone := func(name string, donor topology.Server) {
@@ -25,12 +25,12 @@ func TestServerDataStaysDoubtedUntilReplaced(t *testing.T) {
 	note(&topology.Suspicion{Why: "it had a filter"})
 	note(nil)
 	l.do(Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}})
-	require.NotNil(t, l.server(doubted.Name).Suspect)
+	require.NotNil(t, l.server(doubted.Name).Doubt)
 
 	clone(other.Name, doubted)
-	assert.NotNil(t, l.server(other.Name).Suspect)
+	assert.NotNil(t, l.server(other.Name).Doubt)
 	clone(doubted.Name, clean)
-	assert.Nil(t, l.server(doubted.Name).Suspect)
+	assert.Nil(t, l.server(doubted.Name).Doubt)
 	l.stale(Command{Found: &SetFindings{Product: "shop", Epoch: 2}})
 }
 
@@ -44,6 +44,6 @@ func TestJournalTracksRelaxedSyncUntilDurabilityIsRestored(t *testing.T) {
 		l.do(l.done(plan, 0, promote.Note{}))
 		l.do(l.done(plan, 1, promote.Note{Process: found}))
 		assert.Empty(t, l.server(name).Relaxed)
-		assert.Equal(t, doubted, l.server(name).Suspect != nil)
+		assert.Equal(t, doubted, l.server(name).Doubt != nil)
 	}
 }

@@ -37,9 +37,9 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 		before, doubted := c.Verified.Doubts[server.Name]
 		switch {
 		case r.Result == DataDiffers:
-			server.Suspect = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.differingTables(), Since: c.At, Differs: true}
-		case equal && doubted && sameDoubt(server.Suspect, before):
-			server.Suspect = nil
+			server.Doubt = &topology.Suspicion{Why: "its data differs from that of " + v.Master + r.differingTables(), Since: c.At, Differs: true}
+		case equal && doubted && sameDoubt(server.Doubt, before):
+			server.Doubt = nil
 		}
 	})
 	return nil

@@ -29,7 +29,7 @@ func TestDataComparisonClearsOnlyDoubtsFromBeforeItBegan(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLog(t)
 			server := &l.chain().Servers[1]
-			server.Suspect = c.now
+			server.Doubt = c.now
 			v := &SetVerification{Product: "shop", Verification: Verification{Epoch: c.epoch, Master: l.chain().Master(),
 				Replicas: []ComparedReplica{{Server: server.Name, Result: c.result}}}}
 			if c.before != nil {
@@ -38,7 +38,7 @@ func TestDataComparisonClearsOnlyDoubtsFromBeforeItBegan(t *testing.T) {
 			entries := len(l.History)
 			l.do(Command{Verified: v})
 			l.do(Command{Verified: v})
-			got := l.chain().Servers[1].Suspect
+			got := l.chain().Servers[1].Doubt
 			assert.Equal(t, c.doubted, got != nil)
 			assert.Equal(t, c.differs, got != nil && got.Differs)
 			assert.Len(t, l.History, entries+1)

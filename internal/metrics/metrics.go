@@ -231,8 +231,8 @@ func collectFitness(set sampleFunc, p api.Product) {
 		set(metricWarnings, n, p.Name, check)
 	}
 	for _, s := range p.Servers {
-		set(metricDoubted, boolValue(s.Suspect != nil && !s.Suspect.Differs), p.Name, s.Name)
-		set(metricDiffers, boolValue(s.Suspect != nil && s.Suspect.Differs), p.Name, s.Name)
+		set(metricDoubted, boolValue(s.Doubt != nil && !s.Doubt.Differs), p.Name, s.Name)
+		set(metricDiffers, boolValue(s.Doubt != nil && s.Doubt.Differs), p.Name, s.Name)
 		for _, u := range s.Unmet {
 			set(metricUnmet, 1, p.Name, s.Name, u.Requirement)
 		}

@@ -181,9 +181,9 @@ func serverStateOf(s api.Server) serverState {
 		return serverState{"away", "does not receive", s.Facts.Link.IOError}
 	case s.Facts.Link.SQL != topology.On:
 		return serverState{"away", "does not apply", s.Facts.Link.SQLError}
-	case s.Suspect != nil && s.Suspect.Differs:
+	case s.Doubt != nil && s.Doubt.Differs:
 		return serverState{"away", "data differs", ""}
-	case s.Suspect != nil:
+	case s.Doubt != nil:
 		return serverState{"away", "may lack rows", ""}
 	}
 	return serverState{"up", "replicates", ""}

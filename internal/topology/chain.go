@@ -65,8 +65,8 @@ type Server struct {
 	Delay Duration `json:"delay,omitempty" yaml:"delay"`
 	// Barred are the roles that the requirements denied it when it was last seen.
 	Barred Role `json:"barred,omitempty" yaml:"-"`
-	// Suspect is the doubt about its rows, nil for none.
-	Suspect *Suspicion `json:"suspect,omitempty" yaml:"-"`
+	// Doubt is the doubt about its rows, nil for none.
+	Doubt *Suspicion `json:"suspect,omitempty" yaml:"-"`
 	// LinkTLS is what its last encrypted link had. A master and a clone have no link to keep that in.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
 	// Process is the run of mysqld that has everything which this server acknowledged. Unsynced says that some of that may be in
@@ -93,7 +93,7 @@ const (
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
-	s.Barred, s.Suspect, s.LinkTLS = known.Barred, known.Suspect, known.LinkTLS
+	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
 	return s
 }

@@ -13,10 +13,10 @@ type Findings struct {
 	Channels []OutsideChannel `json:"channels,omitzero"`
 }
 
-// ServerFindings are the fields of Server with the same names. Suspect is set only when the doubt is new.
+// ServerFindings are the fields of Server with the same names. Doubt is set only when the doubt is new.
 type ServerFindings struct {
 	Barred  Role       `json:"barred,omitempty"`
-	Suspect *Suspicion `json:"suspect,omitempty"`
+	Doubt   *Suspicion `json:"suspect,omitempty"`
 	LinkTLS LinkTLS    `json:"linkTLS,omitzero"`
 
 	Process     string      `json:"process,omitempty"`
@@ -41,8 +41,8 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		for _, u := range e.unmet {
 			now.Barred |= u.Bars
 		}
-		if e.server.Suspect == nil {
-			now.Suspect = e.suspect
+		if e.server.Doubt == nil {
+			now.Doubt = e.suspect
 		}
 		if link := e.facts.Link; link != nil && link.TLS.Required().On && link.IO == On && e.server.Standing == In && e.server.Seat != Master {
 			now.LinkTLS = link.TLS.Required()

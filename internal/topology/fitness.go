@@ -116,8 +116,8 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 	switch {
 	case e.server.Seat == Master || hops == 0:
 		return nil
-	case e.server.Suspect != nil:
-		return e.server.Suspect
+	case e.server.Doubt != nil:
+		return e.server.Doubt
 	case e.server.RelaxedDoubt(e.facts.Process) != nil:
 		return e.server.RelaxedDoubt(e.facts.Process)
 	case e.joinsWithBurned():

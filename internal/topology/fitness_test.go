@@ -33,8 +33,8 @@ var breaches = map[string]change{
 	"replica-skip-errors":  set("b", "replica_skip_errors", "1062"),
 	"filters":              filterAt("b"),
 	"binlog-filters":       at("b", func(f *Facts) { f.Unlogged = []string{"binlog_ignore_db = log"} }),
-	ReqCompleteData:        listed("b", func(s *Server) { s.Suspect = &Suspicion{} }),
-	ReqSameData:            listed("b", func(s *Server) { s.Suspect = &Suspicion{Differs: true} }),
+	ReqCompleteData:        listed("b", func(s *Server) { s.Doubt = &Suspicion{} }),
+	ReqSameData:            listed("b", func(s *Server) { s.Doubt = &Suspicion{Differs: true} }),
 	ReqPromote:             promotes("b", PromoteNever),
 	ReqDelay:               listed("b", func(s *Server) { *s = s.WithDelay(Duration(time.Hour)) }),
 	ReqOlderSeries:         olderAt("bd"),
@@ -74,8 +74,8 @@ func TestEveryChoiceOfAServerChecksTheRequirements(t *testing.T) {
 			assert.Equal(t, r.Bars.Has(AsMaster), heir != "b", "no heir")
 			if r.Skips != 0 {
 				findings, _ := p.Findings()
-				assert.NotNil(t, findings.Servers["c"].Suspect, "its replica is doubted")
-				assert.Nil(t, findings.Servers["d"].Suspect)
+				assert.NotNil(t, findings.Servers["c"].Doubt, "its replica is doubted")
+				assert.Nil(t, findings.Servers["d"].Doubt)
 			}
 		})
 	}

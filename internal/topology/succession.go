@@ -298,7 +298,7 @@ func (p *Assessment) MostCompleteHeir() string {
 // candidateFor returns the slave that should be the candidate for this master, by what the journal knows.
 func (c Chain) candidateFor(master Server) (Server, bool) {
 	return c.bestSlave(master, func(s Server) bool {
-		return !s.Barred.Has(commitRoles) && s.Suspect == nil && s.Promote != PromoteNever
+		return !s.Barred.Has(commitRoles) && s.Doubt == nil && s.Promote != PromoteNever
 	})
 }
 

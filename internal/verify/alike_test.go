@@ -37,7 +37,7 @@ func TestReplicasWithIdenticalDifferencesKeepTheirRoles(t *testing.T) {
 					replica.findings[Name{Table: f.Table}] = []journal.TableFinding{f}
 				}
 				if server == c.doubted {
-					s.Suspect = &topology.Suspicion{}
+					s.Doubt = &topology.Suspicion{}
 				}
 				r.Replicas, r.chain.Servers, r.seen[server] = append(r.Replicas, replica), append(r.chain.Servers, s), observation{data: server}
 			}

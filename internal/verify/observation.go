@@ -38,7 +38,7 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 	undoubted := c.Chain // it shows the causes of doubt that are still at work
 	undoubted.Servers = slices.Clone(undoubted.Servers)
 	for i, s := range undoubted.Servers {
-		undoubted.Servers[i].Suspect = nil
+		undoubted.Servers[i].Doubt = nil
 		if f, _ := assessment.Facts(s.Name); f != nil {
 			facts[s.Name] = *f
 		}

@@ -104,7 +104,7 @@ func (r *run) result(stopped error) journal.Verification {
 		result := replica.Result(cmp.Or(stopped, seen.whyIncomplete()))
 		// Replicas that missed rows through one filter are alike too, and they are the ones that are wrong.
 		s, _ := r.chain.Server(replica.name)
-		if result.Result == journal.DataDiffers && s.Suspect == nil && seen.skips == nil && replica.sharesDifferences(r.Replicas) {
+		if result.Result == journal.DataDiffers && s.Doubt == nil && seen.skips == nil && replica.sharesDifferences(r.Replicas) {
 			result.Result = journal.DataDiffersAlike
 		}
 		v.Replicas = append(v.Replicas, result)
@@ -119,8 +119,8 @@ func (r *run) record(ctx context.Context, v journal.Verification) error {
 	}
 	verified := &journal.SetVerification{Product: r.chain.Product, Verification: v, Doubts: map[string]topology.Suspicion{}}
 	for _, s := range r.chain.Servers {
-		if s.Suspect != nil {
-			verified.Doubts[s.Name] = *s.Suspect
+		if s.Doubt != nil {
+			verified.Doubts[s.Name] = *s.Doubt
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), watcherTimeout)

@@ -36,7 +36,7 @@ func TestComparisonReportsUnknownUnlessResultIsProved(t *testing.T) {
 				c.given(w)
 				p := w.verify(nil)
 				assert.Equal(t, c.want, p.Verification.Result(), "%+v", p.Verification)
-				assert.Equal(t, c.want == journal.DataEqual, p.Chain.Servers[1].Suspect == nil)
+				assert.Equal(t, c.want == journal.DataEqual, p.Chain.Servers[1].Doubt == nil)
 				assert.Equal(t, c.locks, len(w.locks) > 0)
 				for _, held := range w.locks {
 					assert.LessOrEqual(t, held, MaxLockTime)
@@ -71,7 +71,7 @@ func TestReplicaStaysDoubtedIfChainChangesDuringComparison(t *testing.T) {
 				p := w.verify(func(p *journal.Product) { happens(w, p) })
 				assert.Equal(t, journal.DataUnknown, p.Verification.Result())
 				assert.Contains(t, p.Verification.Replicas[0].Why, why)
-				assert.Equal(t, &topology.Suspicion{Why: "a filter"}, p.Chain.Servers[1].Suspect)
+				assert.Equal(t, &topology.Suspicion{Why: "a filter"}, p.Chain.Servers[1].Doubt)
 			})
 		})
 	}

@@ -40,7 +40,7 @@ func inWorld(t *testing.T, test func(*testing.T, *world)) {
 			"r": {UUID: "r", ServerID: 2, Link: &topology.Link{SourceAddr: "m:1", SourceUUID: "m"}}}}
 		w.state.Products["shop"] = &journal.Product{Chain: topology.Chain{Product: "shop", Epoch: 1, Servers: []topology.Server{
 			{Name: "m", Host: "m", Port: 1, Seat: topology.Master},
-			{Name: "r", Host: "r", Port: 1, Seat: topology.Candidate, Suspect: &topology.Suspicion{Why: "a filter"}}}}}
+			{Name: "r", Host: "r", Port: 1, Seat: topology.Candidate, Doubt: &topology.Suspicion{Why: "a filter"}}}}}
 		w.Service = &Service{Watcher: w, Logger: hclog.NewNullLogger(), Open: func(s topology.Server) Server { return fake{w: w, name: s.Name} }}
 		ctx, resign := context.WithCancel(t.Context())
 		w.resign = resign

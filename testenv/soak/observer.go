@@ -80,7 +80,7 @@ func alarmed(p api.Product) bool {
 	return slices.ContainsFunc(verdicts(p), func(v topology.Verdict) bool { return v.Row().Severity == topology.Critical })
 }
 
-func doubted(s api.Server) bool { return s.Suspect != nil }
+func doubted(s api.Server) bool { return s.Doubt != nil }
 
 func verdicts(p api.Product) []topology.Verdict {
 	return append([]topology.Verdict{p.Verdict}, p.Also...)

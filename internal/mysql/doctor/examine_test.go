@@ -175,7 +175,7 @@ func TestDoctorReportsUnknownReplicasDoubtWeakTLSAndPreparedXA(t *testing.T) {
 	}
 	chain := topology.Chain{Product: "shop", Policy: topology.DefaultPolicy(), Ackers: []string{"b"},
 		Servers: []topology.Server{seated(a, topology.Master), seated(b, topology.Candidate), seated(c, topology.Slave)}}
-	chain.Servers[1].Suspect = &topology.Suspicion{Requirement: "filters", Why: "it replicated with a filter"}
+	chain.Servers[1].Doubt = &topology.Suspicion{Requirement: "filters", Why: "it replicated with a filter"}
 	mysqltest.AsRoot(t, b.mysqld, mysql.StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 1", mysql.StartReceiverSQL)
 	mysqltest.AsRoot(t, c.mysqld, mysql.StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_SSL = 0", mysql.StartReceiverSQL)
 	// Only Now: an applier stops with error 1399 when its receiver is restarted in the middle of an XA transaction.

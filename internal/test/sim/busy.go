@@ -66,7 +66,7 @@ func (w *World) waitsForPerson() bool {
 		return false
 	}
 	for _, info := range chain.Servers {
-		if chain.IsAcker(info.Name) && !w.vouches(info) || w.unsynced && info.Suspect != nil && len(w.byName(info.Name).partial) == 0 {
+		if chain.IsAcker(info.Name) && !w.vouches(info) || w.unsynced && info.Doubt != nil && len(w.byName(info.Name).partial) == 0 {
 			return true
 		}
 	}

@@ -31,7 +31,7 @@ func filterAtRunTime(w *World) func() {
 	s.partial = []string{"replicate_ignore_table=shop.basket"}
 	w.story(func(t *story) {
 		t.wait(w.between(0, 6*time.Second))
-		if info, _ := w.product().Chain.Server(s.info.Name); info.Suspect != nil && w.chance(2) {
+		if info, _ := w.product().Chain.Server(s.info.Name); info.Doubt != nil && w.chance(2) {
 			t.breaks("the filter is removed", func() { s.partial = nil })
 			t.wait(w.between(0, 6*time.Second))
 		}

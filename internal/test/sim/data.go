@@ -48,7 +48,7 @@ func (w *World) checkData(master *server) {
 		}
 	}
 	for _, info := range w.product().Chain.Servers {
-		if s := w.byName(info.Name); inRotation(info) && !s.doomed && info.Suspect == nil && !s.data.agrees(&master.data) {
+		if s := w.byName(info.Name); inRotation(info) && !s.doomed && info.Doubt == nil && !s.data.agrees(&master.data) {
 			w.fail("%s is in rotation and its data differs from that of master %s", s.info.Name, master.info.Name)
 		}
 	}

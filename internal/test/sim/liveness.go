@@ -284,7 +284,7 @@ func (w *World) mustWait() string {
 		if has.link != nil {
 			held = held.union(has.link.received)
 		}
-		if (s.Seat == topology.Candidate || s.Seat == topology.Slave) && (s.Suspect == nil || !w.unsynced) {
+		if (s.Seat == topology.Candidate || s.Seat == topology.Slave) && (s.Doubt == nil || !w.unsynced) {
 			heirs++
 		}
 		if chain.IsAcker(s.Name) && w.vouches(s) {
