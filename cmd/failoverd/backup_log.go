@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/app/dump"
-	"github.com/failoverd/failoverd/internal/mysql/summary"
+	"github.com/failoverd/failoverd/internal/mysql/describe"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/search"
@@ -150,7 +150,7 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	var found logSearchResult
 	var shown time.Time
 	keys := dump.NewCascadeMarker(ctx, l.request.Repository, l.request.Timeline)
-	reader := summary.NewReader(func(t search.Transaction) error {
+	reader := describe.NewReader(func(t search.Transaction) error {
 		if found.Read++; !streams && time.Since(shown) > pollEvery {
 			shown = time.Now()
 			line.show(fmt.Sprintf("at %s: %s transactions read, %s match", utcText(t.Committed), thousands(found.Read), thousands(list.Seen)))

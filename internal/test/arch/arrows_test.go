@@ -79,7 +79,7 @@ var arrows = map[string][]string{
 	"mysql/scratch": {"topology", "snapshot", "snapshot/binlog", "snapshot/restore", "mysql", "mysql/conn", "mysql/sqltext",
 		"mysql/variables", "mysql/local", "deploy", "host/capacity", "host/owned"},
 	"mysql/checksum": {"topology", "verify", "mysql", "mysql/conn", "mysql/sqltext"},
-	"mysql/summary":  {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
+	"mysql/describe": {"snapshot", "snapshot/binlog", "snapshot/search", "mysql/changes", "mysql/sqltext", "mysql/event"},
 	"cluster":        {"pki", "host/capacity", "host/stall"},
 
 	"pki":           {"host/textfile"},
@@ -197,7 +197,7 @@ var homes = map[string][]string{
 		"internal/mysql/checksum", "testenv/soak", "testenv", "testenv/stage", "testenv/bench/proxy", "testenv/campaign",
 		"testenv/demo", "testenv/bench/clients", "testenv/ledger",
 		"internal/mysql/dump", "internal/mysql/load", "internal/mysql/changes", "internal/mysql/scratch", "internal/follow/proxysql"},
-	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/summary", "internal/mysql/errant", "internal/rewind", "internal/mysql/dump",
+	"github.com/go-mysql-org/": {"internal/mysql", "internal/mysql/describe", "internal/mysql/errant", "internal/rewind", "internal/mysql/dump",
 		"internal/mysql/load", "internal/mysql/changes", "internal/mysql/event", "internal/mysql/conn", "testenv/farm"},
 	"github.com/hashicorp/raft":           {"internal/cluster"},
 	"go.etcd.io/bbolt":                    {"internal/cluster"},

@@ -1,6 +1,6 @@
-// Package summary says what the transactions of a binary log did: to which tables, to how many rows, by which statements.
+// Package describe says what the transactions of a binary log did: to which tables, to how many rows, by which statements.
 // It needs no server and no schema, and holds one event at a time.
-package summary
+package describe
 
 import (
 	"bytes"
