@@ -66,59 +66,59 @@ type collector struct {
 }
 
 var (
-	metricLeader    = newDesc("leader", "1 on the watcher that leads.")
-	metricWatchers  = newDesc("watchers", "Watchers that vote.")
-	metricAnswering = newDesc("watchers_answering", "Voting watchers that the leader has heard within 3 seconds, itself included.")
-	metricTerm      = newDesc("term", "Number of the present leadership.")
-	metricEntries   = newDesc("journal_entries", "Entries that the journal has had.")
-	metricHead      = newDesc("published_version", "Version of the newest signed document.")
-	metricStored    = newDesc("stored_version", "Version of the document in the object store.")
-	metricStore     = newDesc("store_failing", "1 while the newest document cannot be stored.")
-	metricConfigHas = newDesc("config_store_version",
+	metricLeader    = gauge("leader", "1 on the watcher that leads.")
+	metricWatchers  = gauge("watchers", "Watchers that vote.")
+	metricAnswering = gauge("watchers_answering", "Voting watchers that the leader has heard within 3 seconds, itself included.")
+	metricTerm      = gauge("term", "Number of the present leadership.")
+	metricEntries   = gauge("journal_entries", "Entries that the journal has had.")
+	metricHead      = gauge("published_version", "Version of the newest signed document.")
+	metricStored    = gauge("stored_version", "Version of the document in the object store.")
+	metricStore     = gauge("store_failing", "1 while the newest document cannot be stored.")
+	metricConfigHas = gauge("config_store_version",
 		"Version of the document in a store of the published config; store is the first one.", "store")
-	metricConfigBehind = newDesc("config_store_behind_seconds",
+	metricConfigBehind = gauge("config_store_behind_seconds",
 		"For how long the store has lacked the newest document, 0 when it has it.", "store")
-	metricConfigFails  = newDesc("config_store_failing", "1 while the newest document cannot be stored there.", "store")
-	metricEpoch        = newDesc("epoch", "The chain's promotion counter.", "product")
-	metricAuto         = newDesc("auto", "1 when failoverd may act by itself: mode auto, and not paused.", "product")
-	metricProtected    = newDesc("protected", "1 when every acknowledged write is on two servers, as measured.", "product")
-	metricStalled      = newDesc("writes_stalled", "1 when commits have waited for an acknowledgement for 10 seconds.", "product")
-	metricWarnings     = newDesc("warnings", "Warnings of that kind about the chain's shape; missing when there is none.", "product", "check")
-	metricUnmet        = newDesc("requirement_unmet", "1 for each requirement that the server fails.", "product", "server", "requirement")
-	metricDoubted      = newDesc("server_data_doubted", "1 while the server may lack rows although it has their GTIDs.", "product", "server")
-	metricDiffers      = newDesc("server_data_differs", "1 while the server's data is known to differ from the master's.", "product", "server")
-	metricVerified     = newDesc("verify_result", "1 for the result of the latest verify: equal, differs or unknown.", "product", "result")
-	metricVerifiedAt   = newDesc("verify_timestamp_seconds", "When the latest verify ended, in Unix time.", "product")
-	metricFailoverTime = newDesc("failover_estimate_seconds", "For about how long writes would stop if the master died now.", "product")
-	metricThrottle     = newDesc("commit_delay_seconds", "By how much flow control delays the master's commits.", "product")
-	metricSynced       = newDesc("relay_log_synced",
+	metricConfigFails  = gauge("config_store_failing", "1 while the newest document cannot be stored there.", "store")
+	metricEpoch        = gauge("epoch", "The chain's promotion counter.", "product")
+	metricAuto         = gauge("auto", "1 when failoverd may act by itself: mode auto, and not paused.", "product")
+	metricProtected    = gauge("protected", "1 when every acknowledged write is on two servers, as measured.", "product")
+	metricStalled      = gauge("writes_stalled", "1 when commits have waited for an acknowledgement for 10 seconds.", "product")
+	metricWarnings     = gauge("warnings", "Warnings of that kind about the chain's shape; missing when there is none.", "product", "check")
+	metricUnmet        = gauge("requirement_unmet", "1 for each requirement that the server fails.", "product", "server", "requirement")
+	metricDoubted      = gauge("server_data_doubted", "1 while the server may lack rows although it has their GTIDs.", "product", "server")
+	metricDiffers      = gauge("server_data_differs", "1 while the server's data is known to differ from the master's.", "product", "server")
+	metricVerified     = gauge("verify_result", "1 for the result of the latest verify: equal, differs or unknown.", "product", "result")
+	metricVerifiedAt   = gauge("verify_timestamp_seconds", "When the latest verify ended, in Unix time.", "product")
+	metricFailoverTime = gauge("failover_estimate_seconds", "For about how long writes would stop if the master died now.", "product")
+	metricThrottle     = gauge("commit_delay_seconds", "By how much flow control delays the master's commits.", "product")
+	metricSynced       = gauge("relay_log_synced",
 		"1 when every acker has sync_relay_log = 1, 0 when acknowledged writes are in its memory first.", "product")
-	metricOpen = newDesc("open_plan", "1 while a plan of that kind is open.", "product", "kind")
-	metricRule = newDesc("rule", "1 for the rule that fits the chain, 0 for the others.", "product", "rule")
-	metricUp   = newDesc("server_up", "1 when some watcher can talk to the server.", "product", "server", "seat")
-	metricIn   = newDesc("server_in_rotation", "1 unless the server is out, quarantined or in maintenance.", "product", "server",
+	metricOpen = gauge("open_plan", "1 while a plan of that kind is open.", "product", "kind")
+	metricRule = gauge("rule", "1 for the rule that fits the chain, 0 for the others.", "product", "rule")
+	metricUp   = gauge("server_up", "1 when some watcher can talk to the server.", "product", "server", "seat")
+	metricIn   = gauge("server_in_rotation", "1 unless the server is out, quarantined or in maintenance.", "product", "server",
 		"seat")
-	metricAway = newDesc("server_in_maintenance", "1 while the server is in maintenance.", "product", "server", "seat")
-	metricLag  = newDesc("lag_transactions", "Transactions of the master that the server has not executed.", "product", "server",
+	metricAway = gauge("server_in_maintenance", "1 while the server is in maintenance.", "product", "server", "seat")
+	metricLag  = gauge("lag_transactions", "Transactions of the master that the server has not executed.", "product", "server",
 		"seat")
-	metricLagSeconds  = newDesc("lag_seconds", "How much older than the master's the server's data is at most.", "product", "server", "seat")
-	metricSilence     = newDesc("link_silence_seconds", "Seconds since the server last heard its source.", "product", "server", "seat")
-	metricPromoted    = newDesc("promotions_total", "Promotions since this process started.", "product", "kind")
-	metricAcks        = newDesc("acks_needed", "Acknowledgements that each commit waits for, 0 without semi-sync.", "product")
-	metricBrake       = newDesc("brake", "1 for the global brake's present mode: watch by default, on or off when somebody set it.", "mode")
-	metricHolds       = newDesc("brake_holds", "1 while the global brake refuses automatic failovers.")
-	metricRefusing    = newDesc("web_servers_refusing", "Web servers that do not take the newest document.")
-	metricFollowers   = newDesc("followers", "Web servers that report what they run on.")
-	metricBehind      = newDesc("followers_behind", "Web servers that have run on an older config than the newest for more than a minute.")
-	metricSilent      = newDesc("followers_silent", "Web servers that reported before and have been silent for a minute.")
-	metricCertificate = newDesc("certificate_expiry_seconds",
+	metricLagSeconds  = gauge("lag_seconds", "How much older than the master's the server's data is at most.", "product", "server", "seat")
+	metricSilence     = gauge("link_silence_seconds", "Seconds since the server last heard its source.", "product", "server", "seat")
+	metricPromoted    = gauge("promotions_total", "Promotions since this process started.", "product", "kind")
+	metricAcks        = gauge("acks_needed", "Acknowledgements that each commit waits for, 0 without semi-sync.", "product")
+	metricBrake       = gauge("brake", "1 for the global brake's present mode: watch by default, on or off when somebody set it.", "mode")
+	metricHolds       = gauge("brake_holds", "1 while the global brake refuses automatic failovers.")
+	metricRefusing    = gauge("web_servers_refusing", "Web servers that do not take the newest document.")
+	metricFollowers   = gauge("followers", "Web servers that report what they run on.")
+	metricBehind      = gauge("followers_behind", "Web servers that have run on an older config than the newest for more than a minute.")
+	metricSilent      = gauge("followers_silent", "Web servers that reported before and have been silent for a minute.")
+	metricCertificate = gauge("certificate_expiry_seconds",
 		"Seconds until a certificate expires: the watcher's own, the CA's (without a role), and those of its peers and clients.", "role", "name")
-	metricSkipped = newDesc("failovers_skipped_total", "Failovers that were due and not done, since this process started.", "product")
-	metricAborted = newDesc("plans_aborted_total", "Plans that were given up or taken back, since this process started.", "product", "kind")
+	metricSkipped = gauge("failovers_skipped_total", "Failovers that were due and not done, since this process started.", "product")
+	metricAborted = gauge("plans_aborted_total", "Plans that were given up or taken back, since this process started.", "product", "kind")
 )
 
-// newDesc returns a metric descriptor with the name failoverd_<name>. Counters use it too, because a descriptor has no type.
-func newDesc(name, help string, labels ...string) *prometheus.Desc {
+// gauge returns a metric descriptor with the name failoverd_<name>. Counters use it too, because a descriptor has no type.
+func gauge(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc("failoverd_"+name, help, labels, nil)
 }
 
@@ -294,7 +294,7 @@ func boolValue(fact bool) float64 {
 	return 0
 }
 
-var metricMessages = newDesc("notifications_total", "Messages that a receiver took (result delivered), "+
+var metricMessages = gauge("notifications_total", "Messages that a receiver took (result delivered), "+
 	"and attempts that failed (result failed), since this process started. The leader sends them.", "target", "result")
 
 // Notifier counts the notifications that were sent.

@@ -3,28 +3,28 @@ package metrics
 import "github.com/failoverd/failoverd/internal/api"
 
 var (
-	metricDumpUp       = newDesc("dump_service_up", "1 while the product's dump service reports.", "product")
-	metricEvery        = newDesc("snapshot_every_seconds", "How often a snapshot is due.", "product")
-	metricSnapshotAge  = newDesc("snapshot_age_seconds", "Age of the data in the newest whole snapshot in any store.", "product")
-	metricSnapshotTook = newDesc("snapshot_duration_seconds", "How long the newest snapshot took.", "product")
-	metricStall        = newDesc("snapshot_stall_seconds", "How long the dump slave's applier was stopped for the newest snapshot.",
+	metricDumpUp       = gauge("dump_service_up", "1 while the product's dump service reports.", "product")
+	metricEvery        = gauge("snapshot_every_seconds", "How often a snapshot is due.", "product")
+	metricSnapshotAge  = gauge("snapshot_age_seconds", "Age of the data in the newest whole snapshot in any store.", "product")
+	metricSnapshotTook = gauge("snapshot_duration_seconds", "How long the newest snapshot took.", "product")
+	metricStall        = gauge("snapshot_stall_seconds", "How long the dump slave's applier was stopped for the newest snapshot.",
 		"product")
-	metricSnapshotBytes = newDesc("snapshot_bytes", "Bytes of rows in the newest snapshot.", "product")
-	metricReadBytes     = newDesc("snapshot_read_bytes", "Bytes that were read from the server for the newest snapshot.", "product")
-	metricStoredBytes   = newDesc("snapshot_stored_bytes", "Bytes that were written to the store for the newest snapshot.", "product")
-	metricFailing       = newDesc("snapshot_failing", "1 while the latest attempt to take a snapshot failed.", "product")
-	metricStoreAge      = newDesc("store_snapshot_age_seconds", "Age of the newest snapshot in a store.", "product", "store")
-	metricStoreBehind   = newDesc("store_behind_snapshots", "Snapshots that this store does not have yet.", "product", "store")
-	metricStoreError    = newDesc("store_unusable", "1 while a backup store cannot be used.", "product", "store")
-	metricShipped       = newDesc("shipped_lag_seconds", "Age of the newest binary log in the store: what is lost when everything else is.",
+	metricSnapshotBytes = gauge("snapshot_bytes", "Bytes of rows in the newest snapshot.", "product")
+	metricReadBytes     = gauge("snapshot_read_bytes", "Bytes that were read from the server for the newest snapshot.", "product")
+	metricStoredBytes   = gauge("snapshot_stored_bytes", "Bytes that were written to the store for the newest snapshot.", "product")
+	metricFailing       = gauge("snapshot_failing", "1 while the latest attempt to take a snapshot failed.", "product")
+	metricStoreAge      = gauge("store_snapshot_age_seconds", "Age of the newest snapshot in a store.", "product", "store")
+	metricStoreBehind   = gauge("store_behind_snapshots", "Snapshots that this store does not have yet.", "product", "store")
+	metricStoreError    = gauge("store_unusable", "1 while a backup store cannot be used.", "product", "store")
+	metricShipped       = gauge("shipped_lag_seconds", "Age of the newest binary log in the store: what is lost when everything else is.",
 		"product", "store")
-	metricShipFailing = newDesc("ship_failing", "1 while the binary log does not get into the store.", "product", "store")
-	metricRecovery    = newDesc("recovery_point_seconds", "Age of the last moment that a restore would reach. Absent while that is unknown.",
+	metricShipFailing = gauge("ship_failing", "1 while the binary log does not get into the store.", "product", "store")
+	metricRecovery    = gauge("recovery_point_seconds", "Age of the last moment that a restore would reach. Absent while that is unknown.",
 		"product")
-	metricRecoveryLimit = newDesc("recovery_point_limit_seconds", "The age that the recovery point stays below while all is well.", "product")
-	metricDrillAge      = newDesc("drill_age_seconds", "Time since the last drill.", "product")
-	metricDrillPassed   = newDesc("drill_passed", "1 when the last drill restored the backup exactly.", "product")
-	metricDrillTook     = newDesc("drill_restore_seconds", "How long the restore of the last drill took.", "product")
+	metricRecoveryLimit = gauge("recovery_point_limit_seconds", "The age that the recovery point stays below while all is well.", "product")
+	metricDrillAge      = gauge("drill_age_seconds", "Time since the last drill.", "product")
+	metricDrillPassed   = gauge("drill_passed", "1 when the last drill restored the backup exactly.", "product")
+	metricDrillTook     = gauge("drill_restore_seconds", "How long the restore of the last drill took.", "product")
 )
 
 // collectBackups sets the backup metrics of a product that has a dump service.

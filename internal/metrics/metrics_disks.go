@@ -3,13 +3,13 @@ package metrics
 import "github.com/failoverd/failoverd/internal/api"
 
 var (
-	metricCannotStore = newDesc("watcher_cannot_store", "1 while the watcher cannot store journal entries. The leader reports all watchers.",
+	metricCannotStore = gauge("watcher_cannot_store", "1 while the watcher cannot store journal entries. The leader reports all watchers.",
 		"watcher")
-	metricWatcherFree = newDesc("watcher_disk_free_bytes", "Free space for the watcher's data directory.", "watcher")
-	metricWatcherSize = newDesc("watcher_disk_size_bytes", "Size of the file system of the watcher's data directory.", "watcher")
-	metricServerFree  = newDesc("server_disk_free_bytes", "Free space for the server's data, binlog or relaylog; missing without a guard.",
+	metricWatcherFree = gauge("watcher_disk_free_bytes", "Free space for the watcher's data directory.", "watcher")
+	metricWatcherSize = gauge("watcher_disk_size_bytes", "Size of the file system of the watcher's data directory.", "watcher")
+	metricServerFree  = gauge("server_disk_free_bytes", "Free space for the server's data, binlog or relaylog; missing without a guard.",
 		"product", "server", "holds")
-	metricServerSize = newDesc("server_disk_size_bytes", "Size of the file system of the server's data, binlog or relaylog.",
+	metricServerSize = gauge("server_disk_size_bytes", "Size of the file system of the server's data, binlog or relaylog.",
 		"product", "server", "holds")
 )
 

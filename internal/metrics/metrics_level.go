@@ -7,12 +7,12 @@ import (
 )
 
 var (
-	metricLevel = newDesc("level", "1 for the product's level: needs-you, in-progress, at-risk, unknown or healthy.", "product", "level")
-	metricWrite = newDesc("writes_work", "1 for the answer to whether writes work: yes, no or unknown.", "product", "answer")
-	metricLost  = newDesc("writes_lost", "1 for the answer to whether anything was lost: yes, no or unknown.", "product", "answer")
-	metricReady = newDesc("readiness", "1 for the answer to whether writes would return after the loss of the master's or an acker's host.",
+	metricLevel = gauge("level", "1 for the product's level: needs-you, in-progress, at-risk, unknown or healthy.", "product", "level")
+	metricWrite = gauge("writes_work", "1 for the answer to whether writes work: yes, no or unknown.", "product", "answer")
+	metricLost  = gauge("writes_lost", "1 for the answer to whether anything was lost: yes, no or unknown.", "product", "answer")
+	metricReady = gauge("readiness", "1 for the answer to whether writes would return after the loss of the master's or an acker's host.",
 		"product", "server", "answer", "obstacle")
-	metricPossible = newDesc("failover_possible",
+	metricPossible = gauge("failover_possible",
 		"1 when writes would return by themselves after the loss of the master's host, else 0. Absent while that is unknown.", "product")
 )
 

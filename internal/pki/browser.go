@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
-	"errors"
 	"fmt"
 
 	"software.sslmate.com/src/go-pkcs12"
@@ -37,5 +36,8 @@ func WritePKCS12(caPath, certPath, keyPath, path string) (password string, err e
 	}
 	password = rand.Text()
 	data, err := pkcs12.Modern2023.Encode(key, cert, []*x509.Certificate{authority}, password)
-	return password, errors.Join(err, createFile(path, data, keyMode))
+	if err != nil {
+		return "", err
+	}
+	return password, createFile(path, data, keyMode)
 }
