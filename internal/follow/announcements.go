@@ -47,9 +47,9 @@ type announcementPoller struct {
 	url         string
 	holds       *holdSet
 	ask         wire.AnnouncementsRequest
-	ready       map[string]uint64 // by product: the number of the latest announcement for which it is ready
+	ready       map[string]uint64 // by product: the number of the latest announcement for which the clients are drained
 	becameReady chan wire.Announcement
-	heard       time.Time // of the latest announcement
+	heard       time.Time // when the latest announcement arrived
 }
 
 // run polls until ctx ends. A hold continues if the watcher fails, because the next leader continues the switchover.
@@ -76,7 +76,7 @@ func (l *announcementPoller) run(ctx context.Context) {
 	}
 }
 
-// startHolds starts a hold for each announced switchover, and waits up to quickDrain for the clients to drain.
+// startHolds starts to hold (pause) client connections for each announced switchover, and waits up to quickDrain for the clients to drain.
 func (l *announcementPoller) startHolds(ctx context.Context, news []wire.Announcement) {
 	for _, a := range news {
 		l.ask.After, l.heard = max(l.ask.After, a.Number), time.Now()
@@ -105,7 +105,8 @@ func (l *announcementPoller) noteReady(a wire.Announcement) {
 	l.ready[a.Product] = max(l.ready[a.Product], a.Number)
 }
 
-// poll long-polls the watcher for new announcements. It is interrupted when a hold becomes ready, so that this can be reported.
+// poll long-polls the watcher for new announcements. It is interrupted when the clients of a hold have drained, so that the next poll can
+// report that.
 func (l *announcementPoller) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+reportTimeout)
 	defer cancel()
@@ -127,6 +128,7 @@ func (l *announcementPoller) poll(ctx context.Context) (news []wire.Announcement
 	}
 }
 
+// post sends one long-poll request to the watcher, and returns the announcements in its response.
 func (l *announcementPoller) post(ctx context.Context, ask wire.AnnouncementsRequest) ([]wire.Announcement, error) {
 	response, body, err := postJSON(ctx, l.client, l.url, ask, maxAnnouncementsBytes)
 	if err != nil {

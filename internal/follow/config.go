@@ -29,60 +29,58 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Config is follow.yaml: where to get the published config, and which files, sinks and proxies to update from it.
+// Config is follow.yaml: where to get the published config, and which files, proxies and other programs (see Sink) to update from it.
 type Config struct {
-	// StoreURL is where the published config is, as internal/object/s3 reads it. The
-	// caller opens it and sets Store.
+	// StoreURL is the URL of the object store that has the published config (see internal/object/s3). The caller opens it and sets Store.
 	StoreURL string `yaml:"store"`
-	// Stores are further stores that the watchers publish to. All are read, and the newest config counts.
-	// The caller opens them and sets Opened.
+	// Stores are further stores that the watchers publish to. All are read, and the newest config is used. The caller opens them and sets
+	// Opened.
 	Stores []config.Store `yaml:"stores"`
-	// Endpoints are the watchers' base URLs, https://host:port, or the paths of files with such. All are listened to at once.
+	// Endpoints are the watchers' base URLs (https://host:port), or paths of files that list such URLs. All are polled in parallel.
 	Endpoints []string `yaml:"endpoints"`
-	// Products are those that this web server needs. It then hears of no others. Empty means all.
+	// Products limits the config to the products that this web server needs. Empty means all.
 	Products []string `yaml:"products"`
-	// PublicKeys are PEM files with the keys whose documents count.
+	// PublicKeys are PEM files with the public keys that may sign a config.
 	PublicKeys []string `yaml:"publicKeys"`
-	// TLS is for the endpoints.
+	// TLS has the certificates for the connections to Endpoints.
 	TLS TLS `yaml:"tls"`
-	// CacheDir keeps the last good copy and the state file.
+	// CacheDir is the directory for the last good config and the state file.
 	CacheDir string `yaml:"cacheDir"`
-	// Poll is how often the store is asked while no watcher with a leader is heard. Default 1s.
+	// Poll is how often the stores are polled while no watcher that has a leader is reachable. Default 1s.
 	Poll time.Duration `yaml:"poll"`
-	// Quiet is how long nothing may change before a target gets a config that moves no writer. A config
-	// that moves one is applied at once. Default 1s.
+	// Quiet is the debounce time: a config that changes no writer is applied only after this long without a newer config. A config that
+	// changes a writer is applied at once. Default 1s.
 	Quiet time.Duration `yaml:"quiet"`
-	// AllowEmpty takes a config without any product, and puts an empty file in the place of a full one.
+	// AllowEmpty accepts a config without any product, and lets an empty rendered file replace a non-empty file.
 	AllowEmpty bool `yaml:"allowEmpty"`
-	// Targets are what is to be kept up to date.
+	// Targets are the files and programs to keep up to date.
 	Targets []Target `yaml:"targets"`
 	// Listen are loopback addresses and paths of Unix sockets, where programs of this machine ask for the writer.
 	Listen []string `yaml:"listen"`
-	// Proxies are ports that lead to the writer or the readers of a product.
+	// Proxies are local MySQL ports that forward to the writer or the readers of a product.
 	Proxies []proxy.Config `yaml:"proxies"`
 
 	// Store is the opened StoreURL; nil when there is none.
 	Store object.Store `yaml:"-"`
 	// Opened are the opened Stores, by name.
 	Opened map[string]object.Store `yaml:"-"`
-	// Trust are keys in memory, in addition to those in PublicKeys.
+	// Trust has public keys in memory, in addition to those in PublicKeys.
 	Trust publish.Trust `yaml:"-"`
-	// OnChange is called with each new document, for users in this process.
-	// Calls do not overlap, and documents that were overtaken are skipped.
+	// OnChange is called with each new config, for code in this process. Calls do not overlap, and a superseded config is skipped.
 	OnChange func(*publish.Document) `yaml:"-"`
-	// Report is how often the watchers are told what the targets run on. Default wire.ReportInterval.
+	// Report is how often the follower reports its applied config to the watchers. Default wire.ReportInterval.
 	Report time.Duration `yaml:"-"`
-	// Noop prints to Out what would change, as unified diffs, and changes nothing.
+	// Noop makes this a dry run: it prints to Out what would change, as unified diffs.
 	Noop bool `yaml:"-"`
-	// MustWrite lets Noop fail when this process may not write to the directory of a target.
+	// MustWrite makes a dry run fail if this process may not write to the directory of a target.
 	MustWrite bool      `yaml:"-"`
 	Out       io.Writer `yaml:"-"`
 	// FileStore keeps the connections of the proxies through a restart. It may be nil.
 	FileStore *systemd.FileStore `yaml:"-"`
-	// Warnings are about values that may not be what the writer of the file meant.
+	// Warnings lists the accepted values that may be mistakes.
 	Warnings []error `yaml:"-"`
 
-	// cacheDirName is a relative CacheDir as it is written.
+	// cacheDirName is the original text of CacheDir, if that was a relative path.
 	cacheDirName string
 }
 
@@ -95,21 +93,21 @@ type TLS struct {
 
 // Target is one thing to keep up to date: a file that is rendered from a template, or another program's runtime configuration (see Sink).
 //
-// Check and Reload are run by /bin/sh; {} in them and $FAILOVERD_FILE stand for the file, which is the
-// staged one for Check and the target for Reload.
+// Check and Reload are run by /bin/sh; {} in them and $FAILOVERD_FILE stand for the file, which is the new temporary file for Check and
+// Path for Reload.
 type Target struct {
 	Template string        `yaml:"template"` // a Go text/template file
-	Path     string        `yaml:"path"`     // what it is rendered to
-	Mode     Mode          `yaml:"mode"`     // octal; default: the present file's, or 0644
-	Check    string        `yaml:"check"`    // must succeed before the swap; may be empty
-	Reload   string        `yaml:"reload"`   // run after the swap; may be empty
-	Timeout  time.Duration `yaml:"timeout"`  // of each of the two, and of one sync of a Sink. Default 10s
-	// Run is a program with its arguments, instead of Reload: it is started with the file, and runs as long as the
-	// follower. Signal tells it of a new file; without one it is stopped and started. {} in an argument is the file.
+	Path     string        `yaml:"path"`     // the file that the template is rendered to
+	Mode     Mode          `yaml:"mode"`     // octal; default: the mode of the existing file, or 0644
+	Check    string        `yaml:"check"`    // a command that must succeed before the file is replaced; may be empty
+	Reload   string        `yaml:"reload"`   // a command that runs after the file is replaced; may be empty
+	Timeout  time.Duration `yaml:"timeout"`  // limits Check, Reload and one sync of a Sink, each. Default 10s
+	// Run is a program and its arguments, used instead of Reload. The follower starts and supervises it; {} in an argument is the file. For a
+	// new file the program gets Signal, or is restarted if Signal is empty.
 	Run    []string `yaml:"run"`
 	Signal string   `yaml:"signal"`
-	// Splay is how long a config that moves no writer may wait in addition to Quiet. Each web server
-	// takes a time of its own, so that they do not reload together.
+	// Splay is the longest extra delay, after Quiet, for a config that changes no writer. Each web server picks a different delay, so that
+	// they do not reload together.
 	Splay time.Duration `yaml:"splay"`
 
 	Consul   *consul.Config   `yaml:"consul"`
@@ -118,11 +116,11 @@ type Target struct {
 	Route53  *route53.Config  `yaml:"route53"`
 	HAProxy  *haproxy.Config  `yaml:"haproxy"`
 
-	// pathName is a relative Path as it is written.
+	// pathName is the original text of Path, if that was relative.
 	pathName string
 }
 
-// Mode is a file mode as it is written, in octal, with or without quotes.
+// Mode is a file mode as written in the config file: in octal, with or without quotes.
 type Mode string
 
 const (
@@ -279,6 +277,7 @@ func (c *Config) loadPublicKeys() (publish.Trust, error) {
 	return trust, nil
 }
 
+// config loads the PEM files and returns the TLS client config for the watchers.
 func (t TLS) config() (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.CA != "" {

@@ -15,8 +15,8 @@ func movesWriter(last, next *publish.Document) bool {
 	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }
 
-// debounce waits until no new config has arrived for the target's delay, and returns the newest. One reload then covers all reader changes
-// of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than maxDelay.
+// debounce waits until no new config has arrived for the target's delay, and returns the newest config. One reload then covers all reader
+// changes of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than maxDelay.
 func (t *target) debounce(ctx context.Context, configs configSource, head *publish.Head) (*publish.Head, error) {
 	end := time.Now().Add(maxDelay)
 	for t.applied != nil && t.applied != head && !movesWriter(t.applied.Document, head.Document) {
@@ -29,8 +29,8 @@ func (t *target) debounce(ctx context.Context, configs configSource, head *publi
 	return head, nil
 }
 
-// nextWithin waits up to pause for a config other than after, and returns after on timeout. A pause of 0 means no timeout. It fails only
-// when ctx ends.
+// nextWithin waits up to pause for a config that differs from the config "after". On timeout it returns "after" itself. A pause of 0 means
+// no timeout. It fails only when ctx ends.
 func nextWithin(ctx context.Context, configs configSource, after *publish.Head, pause time.Duration) (*publish.Head, error) {
 	wait, cancel := ctx, context.CancelFunc(func() {})
 	if pause != 0 {
@@ -44,8 +44,8 @@ func nextWithin(ctx context.Context, configs configSource, after *publish.Head, 
 	return head, nil
 }
 
-// debounceDelay returns the quiet time plus this web server's share of the splay. The share is constant, so that web servers never reload
-// together.
+// debounceDelay returns Config.Quiet plus a fraction of Target.Splay. The fraction is fixed for each web server, so that web servers never
+// reload together.
 func debounceDelay(cfg Config, t Target) time.Duration {
 	quiet := cmp.Or(cfg.Quiet, defaultQuiet)
 	if t.Splay == 0 {

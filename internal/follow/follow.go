@@ -171,6 +171,7 @@ func followTarget(ctx context.Context, configs *source.Source, t *target, logger
 	}
 }
 
+// applyAndRecord applies the config head to the target, and records the result in the status report, the state file and the log.
 func applyAndRecord(ctx context.Context, t *target, head *publish.Head, logger hclog.Logger) error {
 	start := time.Now()
 	changes, err := t.apply(ctx, head)

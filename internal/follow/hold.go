@@ -13,16 +13,18 @@ import (
 
 // Holder is a proxy or a Sink that can keep a product's clients waiting during an announced switchover.
 type Holder interface {
-	// Hold keeps new work from the product's writer in d, and returns when the running work has ended or ctx ends. The hold lasts until
-	// release is called, also if Hold returns an error; release is nil only if nothing is held. Release comes after the new config was
-	// applied, or when the switchover was withdrawn or took too long. Configs are applied, and other products held, at the same time.
+	// Hold blocks new client work on the product's writer in d, and returns when the running transactions have ended or ctx ends. The hold
+	// lasts until release is called, also if Hold returns an error; release is nil only if nothing is held. Release comes after the new config
+	// was applied, or when the switchover was withdrawn or took too long. Hold may run concurrently with a config update and with holds of
+	// other products.
 	Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error)
 }
 
 // releaseTimeout limits one call of a Holder's release.
 const releaseTimeout = 2 * time.Second
 
-// holdSet starts and releases the switchover holds of all Holders. A product has one hold at a time.
+// holdSet starts and releases the holds (pauses of client connections during a switchover) of all Holders. A product has one hold at a
+// time.
 type holdSet struct {
 	holders map[string]Holder // by the target's name
 	running *appliedConfigs
@@ -78,7 +80,8 @@ func predatesSwitchover(a wire.Announcement, d *publish.Document) bool {
 	return published && p.Epoch <= a.Epoch
 }
 
-// runHolder holds one target's clients until the target has a later epoch or ctx ends. It calls drained when the drain has ended.
+// runHolder holds one target's clients until the target has a later epoch or ctx ends. It calls drained when it no longer waits for open
+// transactions.
 func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement,
 	drainEnds time.Time,
 	drained func()) {

@@ -24,9 +24,9 @@ type relativePath struct {
 	place string
 	value *string
 	use   fileAccess
-	// here and beside say that it exists in the working directory, and in the directory of follow.yaml.
+	// here is true if the path exists in the working directory, and beside if it exists in the directory of follow.yaml.
 	here, beside bool
-	// parentOnlyHere says that only the working directory has the directory that it would be written to.
+	// parentOnlyHere is true if the path's parent directory exists only under the working directory.
 	parentOnlyHere bool
 }
 
@@ -61,8 +61,8 @@ func (p *relativePath) checkExistence(dir string) {
 	p.parentOnlyHere = p.use == written && exists(parent) && !exists(filepath.Join(dir, parent))
 }
 
-// baseDirHints shows whether the paths of follow.yaml were written relative to the working directory or to that file, by which of them
-// exist.
+// baseDirHints records where the relative paths of follow.yaml exist: in the working directory ("here") or next to that file ("beside").
+// This shows which of the two base directories its author meant.
 type baseDirHints struct{ inputOnlyBeside, inputHere, outputHere bool }
 
 func (e *baseDirHints) add(p relativePath) {

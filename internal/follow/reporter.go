@@ -34,16 +34,16 @@ type reporter struct {
 	running      *appliedConfigs
 	logger       hclog.Logger
 	client       *http.Client
-	refused      func() string // why the latest document was refused
+	refused      func() string // returns why the latest config was refused
 	id           string
 	machine      string
 	products     []string
 	every        time.Duration
-	present      func() []string
-	endpoints    []string    // as present returned them last
-	backoffUntil []time.Time // by endpoint
-	leader       int         // the endpoint that took the last report
-	reported     bool        // some watcher knows of this follower
+	present      func() []string // returns the current URLs of the watchers
+	endpoints    []string        // the last result of present
+	backoffUntil []time.Time     // by endpoint
+	leader       int             // the index of the endpoint that accepted the last report
+	reported     bool            // true once a watcher has accepted a report
 }
 
 func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, logger hclog.Logger) *reporter {

@@ -16,7 +16,8 @@ type proxySet struct {
 	logger hclog.Logger
 }
 
-// newProxySet creates the configured proxies. They take over the previous process's connections; those that none takes are closed.
+// newProxySet creates the configured proxies. They take over the previous process's connections; connections that no proxy adopts are
+// closed.
 func newProxySet(cfg Config, logger hclog.Logger) *proxySet {
 	ps := &proxySet{store: cfg.FileStore, logger: logger}
 	left := proxy.NewHandover()

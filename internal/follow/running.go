@@ -17,19 +17,19 @@ import (
 // epochReportWindow is how long after a product's epoch change the reports include the time of that change.
 const epochReportWindow = 2 * time.Minute
 
-// appliedConfigs tracks which config each target has applied, for the reports to the watchers and for holds.
+// appliedConfigs tracks which config each target has applied, for the reports to the watchers and to end switchover holds.
 type appliedConfigs struct {
 	targets []string
-	news    chan struct{} // something is to be reported
+	news    chan struct{} // signals that a report is due
 
 	mu       sync.Mutex
-	on       map[string]*publish.Head // by target
-	serves   map[string]*publish.Head // by target: the config whose writers it has, also while some product fails
-	all      *publish.Head            // what all run on: the oldest of them; nil until each has one
-	moved    map[string]time.Time     // since when they run on a product's epoch
+	on       map[string]*publish.Head // by target: the last config that was applied without error
+	serves   map[string]*publish.Head // by target: the config whose writers the target uses, even if a product failed
+	all      *publish.Head            // the oldest config in on; nil until each target has applied a config
+	moved    map[string]time.Time     // by product: when all targets had applied its current epoch
 	reload   *wire.Reload
 	reloadAt time.Time
-	changed  chan struct{} // closed when a target runs on another document
+	changed  chan struct{} // closed when serves is updated
 }
 
 func newAppliedConfigs(targets []string) *appliedConfigs {
@@ -60,7 +60,8 @@ func (r *appliedConfigs) recordResult(target string, head *publish.Head, took ti
 	}
 }
 
-// recordWriters records that a sink was given the writers of head. Holds end on this, so one failing product keeps no other held.
+// recordWriters records that a target was given the writers of head. This ends the target's switchover holds, so one failing product does
+// not keep the clients of other products waiting.
 func (r *appliedConfigs) recordWriters(target string, head *publish.Head) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

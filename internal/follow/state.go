@@ -30,12 +30,11 @@ type State struct {
 
 // TargetState is the config version that a target last applied, and its last error.
 type TargetState struct {
-	Version   uint64    `json:"version"`   // of the document last applied
-	AppliedAt time.Time `json:"appliedAt"` // when that was
-	// Running is the SHA-256 of the content that the last successful reload
-	// saw; empty when the server may run on anything.
+	Version   uint64    `json:"version"`   // the version of the last applied config
+	AppliedAt time.Time `json:"appliedAt"` // when that config was applied
+	// Running is the SHA-256 of the file at the last successful reload. It is empty if the server's loaded content is unknown.
 	Running string `json:"running"`
-	// Error is why Failed could not be applied; empty when all is well.
+	// Error is the reason why config version Failed could not be applied. It is empty after a success.
 	Error  string `json:"error"`
 	Failed uint64 `json:"failed"`
 }
@@ -47,7 +46,7 @@ type stateStore struct {
 
 	mu sync.Mutex
 	State
-	unsaved chan struct{} // holds one when a save is due; nil when each change is saved at once
+	unsaved chan struct{} // signals that a save is due; nil if each change is saved at once
 }
 
 func openState(cacheDir string, logger hclog.Logger) *stateStore {
@@ -76,8 +75,8 @@ func (s *stateStore) loadedHash(path string) string {
 	return s.Targets[path].Running
 }
 
-// setLoadedHash sets the hash of the content that the target's server has loaded. Only record saves it: after a crash before that, the
-// state file has an older hash and the next start reloads once more.
+// setLoadedHash sets the hash of the content that the target's server has loaded. It reaches the disk only with the next call of record.
+// After a crash before that, the state file has an older hash and the next start reloads once more.
 func (s *stateStore) setLoadedHash(path, content string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,11 +25,11 @@ type target struct {
 	cfg     *Config
 	state   *stateStore
 	running *appliedConfigs // for the reports, nil when none are made
-	delay   time.Duration   // of a config that moves no writer
-	applied *publish.Head   // what it was brought to, nil after a failure
+	delay   time.Duration   // the debounce delay for a config that changes no writer
+	applied *publish.Head   // the last applied config; nil after a failure
 
-	service *process.Service // the command of Run; nil without one, and when everything is done only once
-	started bool             // the service took the file
+	service *process.Service // supervises the command in Target.Run; nil without a command, and in RunOnce
+	started bool             // true if the supervised command has accepted the file
 }
 
 // timeout returns the time limit of one check or reload command, or of one sync of a sink.
@@ -64,7 +64,7 @@ func (t *target) apply(ctx context.Context, head *publish.Head) (changes []strin
 // targetFile is the content of a target's file, with the mode and owner that a replacement must keep.
 type targetFile struct {
 	exists   bool
-	path     string // where it really is: symlinks are followed, not replaced
+	path     string // the real path: symlinks are followed, not replaced
 	content  []byte
 	mode     fs.FileMode
 	uid, gid int
@@ -132,7 +132,7 @@ func withDirectoryHint(dir string, err error) error {
 	return err
 }
 
-// plan returns the target's current file and the one rendered from head.
+// plan returns the target's current file and the file rendered from the config head.
 func (t *target) plan(head *publish.Head) (old, next targetFile, err error) {
 	content, err := render(t.Template, head.Document)
 	if err != nil {
@@ -157,6 +157,7 @@ func (t *target) plan(head *publish.Head) (old, next targetFile, err error) {
 	return old, next, nil
 }
 
+// checkAndReplace writes next to a temporary file, runs the check command on it, and then replaces the target's file.
 func (t *target) checkAndReplace(ctx context.Context, next targetFile, version uint64) error {
 	staged, err := next.stage()
 	if err != nil {
@@ -232,6 +233,7 @@ func readFile(path string) (targetFile, error) {
 	return f, nil
 }
 
+// same reports whether the file exists and has the content and mode of next.
 func (f targetFile) same(next targetFile) bool {
 	return f.exists && f.mode == next.mode && bytes.Equal(f.content, next.content)
 }
@@ -257,6 +259,7 @@ func (f targetFile) stage() (*renameio.PendingFile, error) {
 	return staged, nil
 }
 
+// restore puts this earlier file back, or removes the target's file if none existed.
 func (f targetFile) restore() error {
 	if !f.exists {
 		return os.Remove(f.path)

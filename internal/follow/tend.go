@@ -16,7 +16,7 @@ type configSource interface {
 	Next(ctx context.Context, after *publish.Head) (*publish.Head, error)
 }
 
-// sinkUpdater applies each new config to one sink, and resyncs the sink periodically.
+// sinkUpdater applies each new config to one Sink, such as HAProxy or DNS, and resyncs it periodically.
 type sinkUpdater struct {
 	*target
 	sink    Sink
@@ -24,7 +24,7 @@ type sinkUpdater struct {
 	logger  hclog.Logger
 
 	visited *publish.Head // the config of the last sync, successful or not
-	urgent  []string      // the products whose writer has moved and that the sink is not known to have, newest first
+	urgent  []string      // products whose new writer the sink may not have yet, newest first
 }
 
 // run syncs the sink for each new config, and periodically without one, until ctx ends. A sync in progress is completed first.
@@ -58,7 +58,8 @@ func (t *sinkUpdater) run(ctx context.Context) {
 	}
 }
 
-// update syncs the sink to head, or to a later config that changes a writer meanwhile. t.visited is the config that the result is for.
+// update syncs the Sink to the config head. If a later config changes a writer meanwhile, it syncs to that config instead. Afterwards
+// t.visited is the config that it used.
 func (t *sinkUpdater) update(ctx context.Context, head *publish.Head) (changes []string, err error) {
 	mover, can := t.sink.(Mover)
 	if !can {

@@ -68,20 +68,20 @@ func createAuthority(certPath, keyPath string, subject pkix.Name, root *x509.Cer
 // Request describes the certificate to issue: its role, owner, hosts and validity.
 type Request struct {
 	Role string // one of Roles
-	Name string // the subject's common name: what the logs and the audit trail call its owner
+	Name string // the subject's common name, which identifies the owner in logs and the audit trail
 
-	// Hosts are the names and IP addresses under which the owner is reached. A watcher needs at least one;
-	// a certificate without any can only be used as a client's.
+	// Hosts are the names and IP addresses under which the owner is reached. A watcher needs at least one; a certificate without any can only
+	// be used as a client certificate.
 	Hosts []string
 
 	// Products binds the certificate to these products. Without any it is valid for all.
 	Products []string
 
-	// Since is for a renewal: the old certificate's, so that a revocation by name holds for the new one too. Now when zero.
+	// Since is when the key got its first certificate; zero means now. A renewal keeps it, so that a revocation by name still applies.
 	Since time.Time
 
-	Validity time.Duration // one year when zero; never beyond the authority's own
-	Replace  bool          // renew: put the new pair in place of the old one
+	Validity time.Duration // one year if zero; never beyond the expiry of the CA
+	Replace  bool          // overwrite an existing certificate and key
 }
 
 // Issue signs a certificate with a new key and writes both (the key with mode 0600). Without Replace it

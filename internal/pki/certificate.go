@@ -19,7 +19,7 @@ type Certificate struct {
 	NotBefore time.Time
 	NotAfter  time.Time
 
-	// These are as in Identity.
+	// These fields have the same meaning as in Identity.
 	Products []string
 	Key      string
 	Issued   bool

@@ -15,18 +15,18 @@ import (
 // Identity is the role, name and scope of a verified certificate's owner. The zero value is an unauthenticated peer.
 type Identity struct {
 	Role, Name string
-	// Products are those that the certificate is bound to. Without any it is valid for all.
+	// Products are the products that the certificate is limited to. Empty means all.
 	Products []string
 	Hosts    []string
 	// Key is the KeyID of the public key. A renewal keeps it.
 	Key string
-	// Issued is true if the issuer signed the certificate, and false if the root did.
+	// Issued is true if the intermediate CA (Issuer) signed the certificate, and false if the root CA did.
 	Issued bool
 
 	// Since is when the key got its first certificate. `tls renew` keeps it.
 	Since   time.Time
 	Expires time.Time
-	// Authority is the KeyID of the root.
+	// Authority is the KeyID of the root CA.
 	Authority string
 }
 

@@ -35,7 +35,7 @@ func CreateIssuer(caCertPath, caKeyPath, certPath, keyPath string) error {
 	return createAuthority(certPath, keyPath, subject, root, rootKey)
 }
 
-// LoadIssuer reads an issuer, and checks that a CA in the file caPath signed it.
+// LoadIssuer reads the intermediate CA's certificate and key, and checks that a CA in the file caPath signed it.
 func LoadIssuer(caPath, certPath, keyPath string) (*Issuer, error) {
 	const remedy = "`failoverd tls issuer` makes it, where ca.key is"
 	roots, err := loadPool(caPath)
@@ -63,7 +63,7 @@ func LoadIssuer(caPath, certPath, keyPath string) (*Issuer, error) {
 	return &Issuer{cert, key}, nil
 }
 
-// Sign returns a machine's certificate for the public key, followed by the issuer's own, in PEM form.
+// Sign returns a machine's certificate for the public key, followed by the intermediate CA's certificate, in PEM form.
 func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, err error) {
 	if IsPersonRole(req.Role) {
 		return nil, fmt.Errorf("the issuer signs no certificate for the role %s; make it with `failoverd tls cert`, where ca.key is", req.Role)
@@ -77,7 +77,7 @@ func (i *Issuer) Sign(public crypto.PublicKey, req Request) (chainPEM []byte, er
 	return i.signChain(req.template(i.cert), public)
 }
 
-// signChain signs a certificate and returns it, followed by the issuer's own, in PEM form.
+// signChain signs a certificate and returns it, followed by the intermediate CA's certificate, in PEM form.
 func (i *Issuer) signChain(template *x509.Certificate, public crypto.PublicKey) ([]byte, error) {
 	der, err := sign(template, public, i.cert, i.key)
 	if err != nil {

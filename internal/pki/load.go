@@ -64,7 +64,7 @@ type reloadingPair struct {
 
 	mu      sync.Mutex
 	current *tls.Certificate
-	seen    [2]fileVersion // what current was read from
+	seen    [2]fileVersion // the versions of the two files from which current was read
 }
 
 // fileVersion is a file's mtime and size, which detect a change without reading the file.

@@ -19,14 +19,14 @@ import (
 type Renewal struct {
 	CACert, CAKey string // the authority that signs
 
-	// Former is the certificate of the authority that issued the old ones, when that is another.
+	// Former is the certificate file of the CA that issued the old certificates, if that is a different CA.
 	Former string
 
-	// Issuer, if not nil, signs again what it has signed. The watchers renew only such certificates.
+	// Issuer, if not nil, renews the certificates that it has signed itself. The watchers renew only such certificates.
 	Issuer *Issuer
 
-	// Validity of the new ones. When zero, each is valid for as long as the old one was made for, or for a year if
-	// that ended with its authority.
+	// Validity is the lifetime of the new certificates. If it is zero, each keeps the lifetime of its old certificate, or gets a year if the
+	// old certificate expired together with its CA.
 	Validity time.Duration
 }
 
@@ -79,7 +79,7 @@ func (r Renewal) Renew(pairs []Pair) error {
 	return nil
 }
 
-// read returns the certificate, and the one of authorities that issued it. It checks that the key matches, if the key file exists.
+// read returns the certificate, and the CA among authorities that issued it. It checks that the key matches, if the key file exists.
 func (p Pair) read(authorities []*x509.Certificate) (cert, issuer *x509.Certificate, err error) {
 	chain, err := readChain(p.Cert)
 	if err != nil {

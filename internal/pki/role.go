@@ -8,12 +8,12 @@ import (
 
 // The roles that a certificate can carry.
 const (
-	RoleWatcher  = "watcher"  // a member of the trio: may speak Raft and exchange views
+	RoleWatcher  = "watcher"  // a watcher: may use Raft and exchange server observations
 	RoleOperator = "operator" // a person: may switch over, pause and change the inventory
 	RoleViewer   = "viewer"   // a person or a monitor: may read what an operator may, and change nothing
 	RoleFollower = "follower" // a web server: may only ask for the published config
-	RoleDump     = "dump"     // the dump slave's agent: may report its snapshots
-	RoleGuard    = "guard"    // a database server: may ask what becomes of its own data before it starts
+	RoleDump     = "dump"     // the dump service: may report its backups
+	RoleGuard    = "guard"    // the host agent of a MySQL server: may ask what to do with its data before mysqld starts
 )
 
 // RoleIssuer is the organizational unit of the intermediate CA's certificate. It gives no access.

@@ -10,21 +10,20 @@ import (
 // backlog is a Publisher's state: the requested changes, and the configs not yet stored. It does no I/O, so tests can try any order of
 // events.
 type backlog struct {
-	want   Input // what was asked for since newest was last in the store
-	asked  Input // the last call's, also when it is stored
-	newest *Head // the newest document announced; nil if none
-	// stored is the store's head at the last read; nil if not known.
+	want   Input // all changes requested since newest was last in the store
+	asked  Input // the input of the last call, even if it is stored already
+	newest *Head // the newest announced config, or nil
+	// stored is the store's current config at the last read, or nil if it is unknown.
 	stored *storedConfig
-	// unstored are the documents rendered here and not yet in the store, oldest
-	// first.
+	// unstored are the configs that were rendered here and are not yet in the store, oldest first.
 	unstored []*Head
 }
 
 // storedConfig is the result of reading a config object from a store: its content and ETag, or that there is none.
 type storedConfig struct {
-	head *Head // nil: none
+	head *Head // nil if the store has no trusted config
 	etag string
-	// untrusted is an object in its place that no trusted key signed, see readHead.
+	// untrusted is the content of a config object that no trusted key signed. See readHead.
 	untrusted []byte
 }
 
@@ -78,7 +77,8 @@ func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error)
 	return head, head.Document.Supersedes(b.newest.Document)
 }
 
-// base returns the config on which the next one is built: b.newest if it can replace the store's head as it is, and else that head.
+// base returns the config on which the next config is built. That is b.newest if it can replace the store's current config as it is, and
+// otherwise the store's config.
 func (b *backlog) base(remove []string) *Head {
 	switch {
 	case b.stored == nil || b.stored.head == nil:
@@ -90,8 +90,8 @@ func (b *backlog) base(remove []string) *Head {
 	}
 }
 
-// newestExtends reports whether b.newest is head or can replace it without loss: it is newer, drops only the products in remove, and its
-// hash chain leads to head through configs that go to the history with it.
+// newestExtends reports whether b.newest is head, or can replace head without loss. For that it must be newer and drop only the products in
+// remove. Its hash chain must also lead to head, through configs that will be written to the history with it.
 func (b *backlog) newestExtends(head *Head, remove []string) bool {
 	if b.newest.Hash == head.Hash {
 		return true
@@ -131,8 +131,8 @@ func (b *backlog) add(head *Head) {
 	}
 }
 
-// supersede makes the next config supersede head, which was found in a mirror store: it gets a higher version, and the products that only
-// head has, or has at a higher epoch.
+// supersede makes the next config supersede head, a config found in a mirror store. The next config gets a higher version. It also gets the
+// products that only head has, or that head has at a higher epoch.
 func (b *backlog) supersede(head *Head) {
 	want := b.merged(Input{LastVersion: head.Document.Version})
 	var newest Document

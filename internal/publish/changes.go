@@ -49,7 +49,8 @@ func (c *deltaEncoder) encode(next *Head) []byte {
 	return c.encoder.EncodeAll(next.Bytes, append(bytes.Clone(deltaMagic), c.from[:]...))
 }
 
-// RequestDelta sets the headers that request the next config as a delta against has. It does nothing for a small config.
+// RequestDelta sets the headers that request the next config as a delta against "has", the config that the client already has. It does
+// nothing for a small config.
 func RequestDelta(r *http.Request, has []byte) {
 	if len(has) < minDeltaBytes {
 		return
@@ -70,7 +71,7 @@ func acceptsDelta(r *http.Request, from []byte) bool {
 
 var errDeltaMismatch = errors.New("the changes are not to the config that is here")
 
-// ApplyDelta rebuilds the full config from the base config has and a response body in DeltaEncoding.
+// ApplyDelta rebuilds the full config from the client's previous config ("has") and a response body in DeltaEncoding.
 func ApplyDelta(has, answer []byte) ([]byte, error) {
 	sum := sha256.Sum256(has)
 	body, ok := bytes.CutPrefix(answer, append(bytes.Clone(deltaMagic), sum[:]...))

@@ -35,8 +35,8 @@ var (
 type Document struct {
 	APIVersion  string             `json:"apiVersion"`
 	Version     uint64             `json:"version"`     // from 1
-	GeneratedAt time.Time          `json:"generatedAt"` // for people: it decides nothing
-	Previous    string             `json:"previous"`    // "sha256:HEX", or empty for the first
+	GeneratedAt time.Time          `json:"generatedAt"` // informational only
+	Previous    string             `json:"previous"`    // "sha256:HEX" of the previous config; empty for the first
 	Products    map[string]Product `json:"products"`
 	Zones       []string           `json:"zones"`
 }
@@ -44,12 +44,12 @@ type Document struct {
 // Product is one product's entry in the published config: its epoch and its servers.
 type Product struct {
 	Epoch     uint64   `json:"epoch"`     // grows with each promotion
-	State     string   `json:"state"`     // a word for people and alerts
+	State     string   `json:"state"`     // a one-word health status, for people and alerts
 	Writer    *Server  `json:"writer"`    // the master; null while no server takes writes
-	Readers   []Server `json:"readers"`   // those fit to read from, best first
-	Candidate *Server  `json:"candidate"` // null when the seat is empty
-	Slave     *Server  `json:"slave"`     // null when the seat is empty
-	Dump      *Server  `json:"dump"`      // null when the seat is empty
+	Readers   []Server `json:"readers"`   // the servers that are fit to read from, best first
+	Candidate *Server  `json:"candidate"` // the preferred next master; null if no server has this role
+	Slave     *Server  `json:"slave"`     // null if no server has the role of slave
+	Dump      *Server  `json:"dump"`      // the replica for backups; null if no server has this role
 	Protected bool     `json:"protected"` // whether an acknowledged write is on two servers
 }
 
@@ -112,10 +112,9 @@ func decodeError(body []byte, err error) error {
 	return fmt.Errorf("%w: %w", ErrMalformed, withPosition(body, err))
 }
 
-// Supersedes returns nil when d may replace current: its version is higher, or
-// the same with some epoch higher, and no product's epoch is lower. Otherwise
-// the error wraps ErrOld, or ErrEpochBehind for a version that only looks newer.
-// A nil current is superseded by anything.
+// Supersedes returns nil if d may replace current. That needs a higher version, or the same version with a higher epoch, and no product's
+// epoch may be lower. Otherwise the error wraps ErrOld, or ErrEpochBehind for a version that only looks newer. Any config supersedes a nil
+// current.
 func (d *Document) Supersedes(current *Document) error {
 	if current == nil {
 		return nil

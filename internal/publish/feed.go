@@ -31,18 +31,19 @@ const MaxWait = 60 * time.Second
 // A reader can ask for heartbeats, which show that it would get the next document, see HeartbeatHeader.
 type Feed struct {
 	mu      sync.Mutex
-	key     PrivateKey // for documents of some products
+	key     PrivateKey // signs the configs that are filtered by product
 	head    *Head
 	changed chan struct{} // closed when head changes
-	// since is with which version each product changed last, also when that removed it.
+	// since has the version in which each product was last changed or removed.
 	since map[string]uint64
-	parts map[string]*Head // by their products
-	// prepared is for what comes after head, nil until a reader could use it; changes are those from before to head.
+	parts map[string]*Head // the cache of filtered configs, by their list of products
+	// prepared is the delta encoder for the config after head; it is nil until a client could use it. changes returns the delta to head from
+	// the config whose SHA-256 is before.
 	prepared  *deltaEncoder
 	preparing bool
 	before    [sha256.Size]byte
 	changes   func() []byte
-	current   func() bool // of HeartbeatWhile
+	current   func() bool // set by HeartbeatWhile
 }
 
 // NewFeed returns a Feed that has nothing to serve yet.
@@ -57,8 +58,8 @@ func (f *Feed) SignWith(key PrivateKey) {
 	f.key = key
 }
 
-// Set serves head from now on if it supersedes the one served, and reports
-// whether it does. head must come from Trust.Verify or a Publisher.
+// Set makes the Feed serve head if that supersedes the current config, and reports whether it does. head must come from Trust.Verify or a
+// Publisher.
 func (f *Feed) Set(head *Head) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -89,7 +90,7 @@ func (f *Feed) Set(head *Head) bool {
 	return true
 }
 
-// Head returns the document served, or nil.
+// Head returns the config that the Feed serves, or nil.
 func (f *Feed) Head() *Head {
 	head, _ := f.configFor(nil)
 	return head

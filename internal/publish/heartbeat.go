@@ -19,7 +19,7 @@ func (f *Feed) HeartbeatWhile(current func() bool) {
 	f.current = current
 }
 
-// sendHeartbeat sends "102 Processing", unless the Feed may miss the next config or is behind the client's version has.
+// sendHeartbeat sends "102 Processing", unless the Feed may miss the next config, or its config is older than the client's version ("has").
 func (f *Feed) sendHeartbeat(w http.ResponseWriter, has uint64) {
 	f.mu.Lock()
 	current, head := f.current, f.head

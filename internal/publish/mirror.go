@@ -18,12 +18,12 @@ type Mirror struct {
 	trust Trust
 
 	mu     sync.Mutex
-	newest *Head   // of those announced
-	due    []*Head // announced, and perhaps not in the store's history yet, oldest first
+	newest *Head   // the newest announced config
+	due    []*Head // announced configs that may not be in the store's history yet, oldest first
 
-	// has is the store's head at the last read; nil if not known.
+	// has is the store's current config at the last read, or nil if it is unknown.
 	has *storedConfig
-	// seen is the last good document that the store had: what is damaged there now may have been that one.
+	// seen is the last valid config that the store had. It helps to recognize a damaged copy of that config.
 	seen *Head
 }
 
@@ -78,8 +78,9 @@ func (m *Mirror) Read(ctx context.Context) (*Head, error) {
 	return found.head, nil
 }
 
-// Store writes all queued configs to the store's history, then makes the newest the head, if the existing head is older and from these
-// watchers. It returns the store's head as far as that is known, even with an error. Errors are those of Read, and ErrAhead.
+// Store writes all queued configs to the store's history, then replaces the store's current config by the newest, if the current config is
+// older and from these watchers. It returns the store's current config as far as that is known, even with an error. Errors are those of
+// Read, and ErrAhead.
 func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
 	for range maxMirrorAttempts {
 		if m.has == nil {
@@ -108,7 +109,7 @@ func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
 	return has, err
 }
 
-// put writes due to the store's history, then newest as its head: the same order as a Publisher.
+// put writes the configs in due to the store's history, then newest as the store's current config. A Publisher uses the same order.
 func (m *Mirror) put(ctx context.Context, newest *Head, due []*Head) error {
 	if len(due) == 0 {
 		due = []*Head{newest} // it was stored once and has gone

@@ -18,7 +18,7 @@ type ProductFiles struct {
 	store object.Store
 	key   PrivateKey
 	trust Trust
-	// has is what the store has, by product; nil until that was read. A product that was removed has a document without any.
+	// has caches the store's product files, by product; it is nil until they are read. A removed product has a config without products.
 	has map[string]storedConfig
 }
 
@@ -59,7 +59,7 @@ func (s *ProductFiles) isUpToDate(name string, head *Head) bool {
 		maps.EqualFunc(was.Document.Products, head.Only([]string{name}).Document.Products, Product.Equal)
 }
 
-// put signs and writes one product's file, provided that the store still has was.
+// put signs and writes one product's file, provided that the stored file is still the version in "was".
 func (s *ProductFiles) put(ctx context.Context, name string, was storedConfig, head *Head) (storedConfig, error) {
 	part, err := s.key.sealSubset(head, head.Document.Version, []string{name})
 	if err != nil {

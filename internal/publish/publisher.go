@@ -31,22 +31,18 @@ func HistoryKey(h *Head) string {
 
 // Options configures a Publisher. The zero value announces nothing and trusts only the publisher's own key.
 type Options struct {
-	// Trust are further keys whose documents may be replaced: the old one
-	// during a rotation.
+	// Trust has further public keys whose configs may be replaced, such as the old key during a rotation.
 	Trust Trust
-	// Announce is called with each document that becomes the newest this
-	// publisher knows, rendered here or found in the store, before it is stored
-	// or returned. The leader commits its version to the replicated state (one
-	// that lost its office fails here) and then serves it. An error ends the
-	// call, and the document is not used. It must not call the Publisher.
+	// Announce is called with each config that becomes the publisher's newest, whether rendered here or found in the store, before the config
+	// is stored or returned. The leader commits its version to the replicated state and then serves it; a deposed leader fails here. After an
+	// error the config is not used. Announce must not call the Publisher.
 	Announce func(context.Context, *Head) error
 	// Now is time.Now unless a test says otherwise.
 	Now func() time.Time
-	// ReadTimeout bounds a read of the head, so that a store that does not
-	// answer delays a promotion no longer than this. Default 1 s.
+	// ReadTimeout limits a read of the store's current config, and so how long a hanging store can delay a promotion. Default 1 s.
 	ReadTimeout time.Duration
-	// Elsewhere are further stores that these documents are copied to. They are read when no document is known yet:
-	// the first one must come after all that followers may have from there.
+	// Elsewhere are the mirror stores that the configs are copied to. They are read while no config is known yet, because the first config
+	// must supersede any that followers may have read from them.
 	Elsewhere []object.Store
 }
 
@@ -59,8 +55,8 @@ type Publisher struct {
 	opts  Options
 
 	newest  atomic.Pointer[Head]
-	storing *semaphore.Weighted // for calls to the store
-	known   *semaphore.Weighted // for backlog, also during Announce; taken inside storing
+	storing *semaphore.Weighted // the lock for calls to the store
+	known   *semaphore.Weighted // the lock for backlog, also held during Announce; taken after storing
 	backlog backlog
 }
 
@@ -95,16 +91,15 @@ func NewPublisher(store object.Store, key PrivateKey, options Options) *Publishe
 type Result struct {
 	Version uint64
 	Hash    string
-	ETag    string // of the head in the store; empty unless Stored
+	ETag    string // the ETag of the config in the store; empty unless Stored
 	Bytes   []byte // exactly what is served and stored
-	Changed bool   // whether a new document was rendered
-	Stored  bool   // whether the store holds it as its head
+	Changed bool   // true if a new config was rendered
+	Stored  bool   // true if this is the store's current config
 }
 
-// Announce renders the document for in, on top of all earlier requests, and passes it to Options.Announce if it is new.
-// It does not wait for the stores, except once for at most ReadTimeout when no document is known yet. A store that is
-// unreachable, refuses or has invalid data stops nothing: Publish reports that and stores the document later. Errors:
-// ErrEpochBehind, and that of Options.Announce.
+// Announce renders the config for the request in, on top of all earlier requests, and passes it to Options.Announce if it is new. It does
+// not wait for the stores, except once for at most ReadTimeout when no document is known yet. A store that is unreachable, refuses or has
+// invalid data stops nothing: Publish reports that and stores the document later. Errors: ErrEpochBehind, and that of Options.Announce.
 func (p *Publisher) Announce(ctx context.Context, in Input) (Result, error) {
 	if p.newest.Load() == nil && in.Last == nil {
 		elsewhere := p.readOtherStores(ctx)
@@ -120,9 +115,9 @@ func (p *Publisher) Announce(ctx context.Context, in Input) (Result, error) {
 	return p.render(ctx, in)
 }
 
-// Publish announces the document for in, as Announce does, and stores it as the head. When the head is up to date
-// already, nothing is written. A document is written to the history, then becomes the head if no other replaced that
-// meanwhile. After a conflict or a lost reply the head is read again.
+// Publish announces the document for in, as Announce does, and stores it as the head (the store's current config). When the head is up to
+// date already, nothing is written. A document is written to the history, then becomes the head if no other replaced that meanwhile. After
+// a conflict or a lost reply the head is read again.
 //
 // Errors: ErrEpochBehind when a published epoch is higher than in's; ErrUnverified or ErrMalformed when the head in the
 // store cannot be read, which is never overwritten; object.ErrUnavailable when the store cannot be reached, with a
@@ -183,10 +178,9 @@ func (p *Publisher) storeNewest(ctx context.Context) (result Result, err error) 
 	return result, fmt.Errorf("gave up after %d attempts: %w", maxAttempts, err)
 }
 
-// Read reads the store's head and returns the newest known document. That may be one that is not stored yet, or nil if
-// there is none. A watcher that does not lead calls it from time to time, so that it can publish at once when it becomes
-// the leader. The leader calls it too, to notice that an older head was put back. Errors as for Publish; the document is
-// returned with an error too.
+// Read reads the store's head (its current config) and returns the newest known document. That may be one that is not stored yet, or nil if
+// there is none. A watcher that does not lead calls it from time to time, so that it can publish at once when it becomes the leader. The
+// leader calls it too, to notice that an older head was put back. Errors as for Publish; the document is returned with an error too.
 func (p *Publisher) Read(ctx context.Context) (*Head, error) {
 	if err := p.storing.Acquire(ctx, 1); err != nil {
 		return p.Head(), fmt.Errorf("read the published config: wait for the store: %w", err)
@@ -213,7 +207,7 @@ func (p *Publisher) supersede(head *Head) {
 	p.backlog.supersede(head)
 }
 
-// Head returns the newest document known, stored or not, or nil.
+// Head returns the newest known config, whether it is stored or not, or nil.
 func (p *Publisher) Head() *Head { return p.newest.Load() }
 
 // Resign discards what was announced but never stored. A watcher calls it when it loses the leadership, so that no stale input is
@@ -265,8 +259,8 @@ func (p *Publisher) announce(ctx context.Context, head *Head) error {
 	return nil
 }
 
-// readInitial reads the store's head before the first announcement, waiting at most ReadTimeout. It ignores store errors, and returns only
-// those of ctx and Options.Announce.
+// readInitial reads the store's current config before the first announcement, waiting at most ReadTimeout. It ignores store errors, and
+// returns only those of ctx and Options.Announce.
 func (p *Publisher) readInitial(ctx context.Context, in Input) error {
 	soon, cancel := context.WithTimeout(ctx, p.opts.ReadTimeout)
 	defer cancel()
@@ -287,7 +281,8 @@ func (p *Publisher) readInitial(ctx context.Context, in Input) error {
 	return p.adoptStored(ctx, found)
 }
 
-// readOtherStores reads all mirror stores in parallel. The channel gets each one's head, or nil if that is not known within ReadTimeout.
+// readOtherStores reads all mirror stores in parallel. The channel gets each store's current config, or nil if that is not known within
+// ReadTimeout.
 func (p *Publisher) readOtherStores(ctx context.Context) <-chan *Head {
 	found := make(chan *Head, len(p.opts.Elsewhere))
 	for _, store := range p.opts.Elsewhere {
@@ -304,6 +299,7 @@ func (p *Publisher) readOtherStores(ctx context.Context) <-chan *Head {
 	return found
 }
 
+// readUnlessKnown reads the store's current config, unless an earlier read is still valid.
 func (p *Publisher) readUnlessKnown(ctx context.Context) error {
 	if p.copyBacklog().stored != nil {
 		return nil
@@ -311,7 +307,7 @@ func (p *Publisher) readUnlessKnown(ctx context.Context) error {
 	return p.read(ctx)
 }
 
-// read fetches the store's head, and announces it if it is the newest config. The caller holds p.storing.
+// read fetches the store's current config, and announces it if it is the newest config. The caller holds p.storing.
 func (p *Publisher) read(ctx context.Context) error {
 	found, err := p.fetchHead(ctx)
 	switch {
@@ -326,7 +322,7 @@ func (p *Publisher) read(ctx context.Context) error {
 	return p.adoptStored(ctx, found)
 }
 
-// fetchHead reads the store's head within ReadTimeout. It returns object.ErrNotModified if the head is unchanged.
+// fetchHead reads the store's current config within ReadTimeout. It returns object.ErrNotModified if that config is unchanged.
 func (p *Publisher) fetchHead(ctx context.Context) (*storedConfig, error) {
 	etag := ""
 	if s := p.copyBacklog().stored; s != nil {
@@ -360,7 +356,7 @@ func readHead(ctx context.Context, store object.Store, trust Trust, etag string)
 	return &storedConfig{head: head, etag: o.ETag}, nil
 }
 
-// adoptStored records s as the store's head, and announces it if it is the newest config. It rejects one from another installation.
+// adoptStored records s as the store's current config, and announces it if it is the newest. It rejects a config from another installation.
 func (p *Publisher) adoptStored(ctx context.Context, s *storedConfig) error {
 	_ = p.known.Acquire(context.WithoutCancel(ctx), 1) // or what was read would be lost
 	defer p.known.Release(1)
@@ -381,8 +377,8 @@ func (p *Publisher) adoptStored(ctx context.Context, s *storedConfig) error {
 	return nil
 }
 
-// put writes the history first, because a head without its copy could never be proved, then the newest config as the head. After a failure
-// the store's head counts as unknown.
+// put writes the unstored configs to the store's history, then the newest as its current config. The history goes first, because a current
+// config without its copy could never be proved. After a failure the store's current config counts as unknown.
 func (p *Publisher) put(ctx context.Context) (*storedConfig, error) {
 	b := p.copyBacklog()
 	after, err := p.putNewest(ctx, b)

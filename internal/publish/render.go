@@ -9,13 +9,11 @@ import (
 
 // Input is the leader's request for the next config: the products to set or remove.
 type Input struct {
-	// Products by name. A product that is published already but not named here
-	// stays as it is.
+	// Products are the products to add or replace, by name. A published product that is not named here stays as it is.
 	Products map[string]Product
-	// Zones of the deployment; nil leaves them as they are.
+	// Zones are the zones of the deployment; nil keeps the published list.
 	Zones []string
-	// Remove names products to drop. One that is not published, or is in
-	// Products too, is left alone, so the list may be passed every time.
+	// Remove names products to drop. A name that is not published, or is also in Products, is ignored, so the list may be passed every time.
 	Remove []string
 	// LastVersion is the highest version ever committed to the replicated
 	// state, 0 if none.
@@ -25,7 +23,7 @@ type Input struct {
 	Last *Head
 }
 
-// checkEpochs returns ErrEpochBehind if head, which may be nil, has a higher epoch than in for a product. The replicated state is
+// checkEpochs returns ErrEpochBehind if head, which may be nil, has a higher epoch for a product than this Input. The replicated state is
 // authoritative for epochs, so such a head is from another installation.
 func (in Input) checkEpochs(head *Head) error {
 	if head == nil {
@@ -39,8 +37,8 @@ func (in Input) checkEpochs(head *Head) error {
 	return nil
 }
 
-// Render builds and signs the config that follows prev (nil if there is none). It returns prev itself if in changes nothing. The error
-// wraps ErrEpochBehind if prev has a higher epoch for a product than in.
+// Render builds and signs the config that follows prev (nil if there is none). It returns prev itself if the input changes nothing. The
+// error wraps ErrEpochBehind if prev has a higher epoch for a product than the input.
 func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) {
 	d, err := buildDocument(prev, in, now)
 	if err != nil {
@@ -56,7 +54,7 @@ func Render(prev *Head, in Input, key PrivateKey, now time.Time) (*Head, error) 
 	return key.Seal(d)
 }
 
-// buildDocument returns the unsigned config that results from applying in to prev, which may be nil.
+// buildDocument returns the unsigned config that results from applying the input to prev, which may be nil.
 func buildDocument(prev *Head, in Input, now time.Time) (Document, error) {
 	d := Document{
 		APIVersion: APIVersion, Version: in.LastVersion + 1, GeneratedAt: now,

@@ -21,15 +21,15 @@ type Head struct {
 	Document *Document
 	Bytes    []byte
 	Hash     string // "sha256:HEX" of Bytes
-	KeyID    string // of the key that signed it
+	KeyID    string // the ID of the key that signed the config
 }
 
 // Trust is the public keys that may sign a config. It has more than one during a key rotation.
 type Trust []PublicKey
 
 const (
-	// signatureMember can stand only once in what Seal writes, because no JSON
-	// string holds a raw line break and no nested member has this indentation.
+	// signatureMember can occur only once in the output of Seal, because no JSON string holds a raw line break and no nested member has this
+	// indentation.
 	signatureMember = "\n  \"signature\": "
 	algorithm       = "ed25519"
 	documentEnd     = "\n}\n"

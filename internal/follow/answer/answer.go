@@ -23,8 +23,8 @@ import (
 
 // The response headers.
 const (
-	EpochHeader   = "Failoverd-Epoch"   // the product's
-	VersionHeader = "Failoverd-Version" // the document's
+	EpochHeader   = "Failoverd-Epoch"   // the epoch of the product
+	VersionHeader = "Failoverd-Version" // the version of the config
 )
 
 // reply is the JSON response of /writer and /readers. Only the requested servers are set.
@@ -35,7 +35,7 @@ type reply struct {
 	Writer  *publish.Server  `json:"writer,omitempty"`
 	Readers []publish.Server `json:"readers,omitzero"`
 	Error   string           `json:"error,omitempty"`
-	// Products are those that there are, when the one asked for is not among them.
+	// Products lists the published products. It is set only if the requested product is not among them.
 	Products []string `json:"products,omitempty"`
 }
 

@@ -16,15 +16,15 @@ import (
 // Config is the consul section of a target. The key Prefix/PRODUCT is the writer's host:port; below it are hostname, port, ipv4, ipv6 and
 // epoch.
 type Config struct {
-	URL    string        `yaml:"url"`    // of the agent, http://127.0.0.1:8500
-	CA     string        `yaml:"ca"`     // PEM file with the authorities of https; default the system's
+	URL    string        `yaml:"url"`    // the Consul agent, such as http://127.0.0.1:8500
+	CA     string        `yaml:"ca"`     // PEM file with the CAs for https; default: the system's CAs
 	Prefix string        `yaml:"prefix"` // default mysql/master
 	Token  config.Secret `yaml:"token"`
 }
 
 const defaultPrefix = "mysql/master"
 
-// Check implements follow.Sink.
+// Check validates the consul section. It returns the invalid key and the reason, or two empty strings.
 func (c *Config) Check() (key, why string) {
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" {
@@ -39,7 +39,7 @@ func (c *Config) Check() (key, why string) {
 	return "", ""
 }
 
-// Name implements follow.Sink.
+// Name identifies this Consul target in logs, reports and the state file.
 func (c *Config) Name() string { return "consul " + c.URL + "/" + c.prefix() }
 
 func (c *Config) prefix() string {
@@ -49,13 +49,14 @@ func (c *Config) prefix() string {
 	return defaultPrefix
 }
 
-// Sync implements follow.Sink. It changes a product's keys atomically, and not at all if another follower has written a newer epoch. A
-// product that has no writer, or is no longer published, keeps its keys.
+// Sync writes each product's writer to Consul, or only compares if dry is set, and returns one line for each change. It changes a product's
+// keys atomically, and not at all if another follower has written a newer epoch. A product that has no writer, or is no longer published,
+// keeps its keys.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.syncProducts(ctx, d, slices.Sorted(maps.Keys(d.Products)), dry)
 }
 
-// Move implements follow.Mover.
+// Move updates the Consul keys of the named products only. It returns one line for each change.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	return c.syncProducts(ctx, d, products, false)
 }

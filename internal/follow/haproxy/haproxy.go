@@ -17,10 +17,10 @@ import (
 
 // Config is the haproxy section of a target: the stats socket, and the backends of each product.
 type Config struct {
-	Socket   string              `yaml:"socket"` // its stats socket with "level admin": a path, or host:port
+	Socket   string              `yaml:"socket"` // HAProxy's stats socket with "level admin": a path, or host:port
 	Products map[string]Backends `yaml:"products"`
 
-	cannotHold sync.Map // the backends of which the log has said so
+	cannotHold sync.Map // the backends already logged as unable to hold clients
 }
 
 // Backends are the names of a product's backends.
@@ -29,7 +29,7 @@ type Backends struct {
 	Readers string `yaml:"readers"` // may be empty
 }
 
-// Check implements follow.Sink.
+// Check validates the haproxy section. It returns the invalid key and the reason, or two empty strings.
 func (c *Config) Check() (key, why string) {
 	if _, _, err := net.SplitHostPort(c.Socket); err != nil && !filepath.IsAbs(c.Socket) {
 		return "socket", "is neither the path of a socket nor host:port"
@@ -57,18 +57,19 @@ func (c *Config) Check() (key, why string) {
 	return "", ""
 }
 
-// Name implements follow.Sink.
+// Name identifies this HAProxy target in logs, reports and the state file.
 func (c *Config) Name() string { return "haproxy " + c.Socket }
 
 // LookAgain returns the resync interval. It is short, because a reloaded HAProxy has no writers until the next sync.
 func (c *Config) LookAgain() time.Duration { return time.Second }
 
-// Sync implements follow.Sink. A failing product does not delay the others.
+// Sync points the backends of all products at the servers in d, or only compares them if dry is set. It returns one line for each change. A
+// failing product does not delay the others.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.syncProducts(ctx, d, slices.Sorted(maps.Keys(c.Products)), dry, false)
 }
 
-// Move implements follow.Mover.
+// Move updates the backends of the named products only, and gives up on a slow backend after moveTimeout.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	return c.syncProducts(ctx, d, products, false, true)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// Hold implements follow.Holder. It enables the backend's hold server, a backup server where nothing listens, and sets the writer's weight
-// to 0. HAProxy then retries new clients' connections until the writer has its weight back.
+// Hold makes the product's new clients wait during a switchover. It enables the backend's hold server, a backup server where nothing
+// listens, and sets the writer's weight to 0. HAProxy then retries new clients' connections until the writer has its weight back.
 //
 // A weight cannot enable a server that is in maintenance, so neither a hold nor its release can undo a failover. All state of a hold is in
 // HAProxy: every follower sees it, and ends one that has expired.
@@ -58,7 +58,8 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 const holdConfigLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdServerName +
 	` 127.0.0.1:1 backup disabled"`
 
-// release restores the weight that a slot had before the hold, unless it is above 0 again. A later sync disables the hold server.
+// release restores the weight that a server line had before the switchover hold, unless the weight is above 0 again. A later sync disables
+// the hold server.
 func (c *Config) release(ctx context.Context, b backend, before slot) error {
 	now, err := c.readSlot(ctx, b, before.name)
 	if err != nil || now.weight > 0 {
@@ -67,7 +68,7 @@ func (c *Config) release(ctx context.Context, b backend, before slot) error {
 	return c.setWeight(ctx, b, before, []string{b.restoreWeight(before)}, func(weight int) bool { return weight > 0 })
 }
 
-// setWeight runs commands that change a slot's weight, and verifies the new weight with fits.
+// setWeight runs commands that change the weight of a server line, and verifies the new weight with fits.
 func (c *Config) setWeight(ctx context.Context, b backend, line slot, commands []string, fits func(weight int) bool) error {
 	answers, err := c.run(ctx, commands)
 	if err != nil {
@@ -80,7 +81,7 @@ func (c *Config) setWeight(ctx context.Context, b backend, line slot, commands [
 		answers)
 }
 
-// awaitIdle polls HAProxy until the slot has no sessions. It fails if ctx ends first.
+// awaitIdle polls HAProxy until the server line (slot) has no sessions. It fails if ctx ends first.
 func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
 	for began := time.Now(); ; {
 		now, err := c.readSlot(ctx, b, line.name)

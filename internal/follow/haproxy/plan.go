@@ -14,17 +14,17 @@ type slot struct {
 	name      string
 	address   netip.AddrPort
 	maint     bool // gets no new sessions
-	drain     bool // a person lets its sessions end
+	drain     bool // an operator has set the state DRAIN
 	weight    int  // 0 keeps new sessions away
 	sessions  int
-	unchanged time.Duration // since it was opened or closed, in whole seconds of HAProxy's clock
+	unchanged time.Duration // the time since its last state change, in whole seconds of HAProxy's clock
 }
 
 // backendState is a backend's current servers and epoch, as read from HAProxy.
 type backendState struct {
 	slots []slot
-	hold  *slot  // the backup line that keeps clients waiting while no slot takes them; nil without one
-	epoch uint64 // the highest that a follower has written here, 0 for none
+	hold  *slot  // the backup server that keeps clients waiting while no slot accepts them, or nil
+	epoch uint64 // the highest epoch that a follower has written to this backend, or 0
 }
 
 const (
@@ -36,10 +36,11 @@ const (
 	minHoldServerTime = time.Second
 )
 
-// holdServerEnabled reports whether the hold server is enabled, so that clients wait if no slot accepts them.
+// holdServerEnabled reports whether the backup server "hold" is enabled, so that clients wait if no other server accepts them.
 func (s backendState) holdServerEnabled() bool { return s.hold != nil && !s.hold.maint }
 
-// hasZeroWeight reports whether a slot has weight 0. That is a hold if the hold server is enabled, and an operator's setting otherwise.
+// hasZeroWeight reports whether a server line has weight 0. That is a switchover hold if the hold server is enabled, and an operator's
+// setting otherwise.
 func (s backendState) hasZeroWeight() bool {
 	return slices.ContainsFunc(s.slots, func(s slot) bool { return s.weight == 0 })
 }
@@ -47,7 +48,7 @@ func (s backendState) hasZeroWeight() bool {
 // holding reports whether the backend is holding clients for a switchover.
 func (s backendState) holding() bool { return s.holdServerEnabled() && s.hasZeroWeight() }
 
-// holdExpired reports whether a hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
+// holdExpired reports whether a switchover hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
 func (s backendState) holdExpired() bool { return s.holding() && s.hold.unchanged > wire.HoldLimit }
 
 // backend is the desired state of an HAProxy backend: the servers that it should have, best first.
@@ -56,7 +57,7 @@ type backend struct {
 	writes  bool
 	epoch   uint64
 	servers []netip.AddrPort
-	changed bool // by this sync
+	changed bool // true if this sync has changed the backend
 }
 
 // checkEpoch returns an error if another follower has already written a later epoch to the product's writer backend.
@@ -68,8 +69,8 @@ func (b backend) checkEpoch(writer backendState) error {
 		"if the watchers were founded anew, reload HAProxy", b.name, writer.epoch, b.epoch)
 }
 
-// matchSlots returns the index of each desired server's slot (-1 for none), and the unused slots. If several slots have a server's
-// address, it prefers an enabled one.
+// matchSlots returns the index of each desired server's slot (its server line; -1 for none), and the unused slots. If several slots have a
+// server's address, it prefers an enabled one.
 func (b backend) matchSlots(slots []slot) (of []int, free []int) {
 	for _, server := range b.servers {
 		i := slices.IndexFunc(slots, func(s slot) bool { return s.address == server && b.isEnabled(s) })
@@ -86,7 +87,7 @@ func (b backend) matchSlots(slots []slot) (of []int, free []int) {
 	return of, free
 }
 
-// isEnabled reports whether a desired server's slot needs no change of state. A reader that an operator drains counts as enabled.
+// isEnabled reports whether the server line of a desired server needs no change. A reader that an operator drains counts as enabled.
 func (b backend) isEnabled(s slot) bool { return !s.maint && !(b.writes && s.drain) }
 
 // nextCommands returns the next HAProxy commands towards the desired state; the caller then reads the state again.
@@ -134,8 +135,8 @@ func (b backend) nextCommands(now backendState, waited bool) (commands []string)
 	return commands
 }
 
-// holdServerCommands returns the commands that store the epoch and keep the hold server enabled while the writer changes. It stays enabled
-// a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them.
+// holdServerCommands returns the commands that store the epoch and keep the hold server (which makes clients wait) enabled while the writer
+// changes. It stays enabled a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them.
 func (b backend) holdServerCommands(now backendState, closing bool) (commands []string) {
 	if now.epoch < b.epoch {
 		commands = append(commands, fmt.Sprintf("set maxconn server %s/%s %d", b.name, holdServerName, epochBase+b.epoch))
@@ -161,7 +162,7 @@ func (b backend) beginHold(now backendState, writer slot) (commands []string) {
 	return append(commands, b.setCommand(*now.hold, "state ready"), b.setCommand(writer, "weight 0%"))
 }
 
-// endHold returns the commands that restore the weight of each held slot.
+// endHold returns the commands that restore the weight of each server line that a switchover hold has set to 0.
 func (b backend) endHold(now backendState) (commands []string) {
 	for _, s := range now.slots {
 		if s.weight == 0 {
@@ -171,7 +172,8 @@ func (b backend) endHold(now backendState) (commands []string) {
 	return commands
 }
 
-// restoreWeight returns the command that sets the slot's earlier weight, or that of haproxy.cfg if it was read only during the hold.
+// restoreWeight returns the command that restores a server line's weight after a hold. If the earlier weight is unknown, it uses the weight
+// in haproxy.cfg.
 func (b backend) restoreWeight(s slot) string {
 	if s.weight == 0 {
 		return b.setCommand(s, "weight 100%")
@@ -179,12 +181,12 @@ func (b backend) restoreWeight(s slot) string {
 	return b.setCommand(s, fmt.Sprint("weight ", s.weight))
 }
 
-// converged reports whether the backend has the desired servers, as far as its slots allow, and no expired hold.
+// converged reports whether the backend has the desired servers, as far as its server lines allow, and no expired switchover hold.
 func (b backend) converged(now backendState) bool {
 	return b.serversMatch(now.slots) && !now.holdExpired()
 }
 
-// serversMatch reports whether the desired servers, and no others, are enabled, as far as the number of slots allows.
+// serversMatch reports whether the desired servers, and no others, are enabled, as far as the number of server lines allows.
 func (b backend) serversMatch(slots []slot) bool {
 	of, free := b.matchSlots(slots)
 	for _, i := range of {
@@ -195,11 +197,13 @@ func (b backend) serversMatch(slots []slot) bool {
 	return !slices.ContainsFunc(free, func(i int) bool { return !slots[i].maint })
 }
 
+// setCommand returns the runtime API command "set server BACKEND/SERVER what".
 func (b backend) setCommand(s slot, what string) string {
 	return fmt.Sprintf("set server %s/%s %s", b.name, s.name, what)
 }
 
-// checkCapacity returns an error if the backend has fewer slots than desired servers. The first servers of the config get the slots.
+// checkCapacity returns an error if the backend has fewer slots (server lines) than desired servers. The first servers of the config get
+// the slots.
 func (b backend) checkCapacity(slots []slot) error {
 	if len(slots) >= len(b.servers) {
 		return nil

@@ -28,7 +28,7 @@ type backendTask struct {
 	product   string
 	published []publish.Server
 
-	begun        time.Time // of its first round
+	begun        time.Time // when its first round began
 	rounds       int
 	lastCommands []string // the commands of its last round
 	changes      []string
@@ -81,7 +81,7 @@ func pollInterval(began time.Time) time.Duration {
 	return min(time.Millisecond+time.Since(began)/20, 50*time.Millisecond)
 }
 
-// tasks returns one task for each backend of the products, writers first. A product without readers is read from its writer.
+// tasks returns one task for each backend of the products, writers first. A product without readers gets its writer in the reader backend.
 func (c *Config) tasks(d *publish.Document, products []string) []*backendTask {
 	var writing, reading []*backendTask
 	for _, product := range products {

@@ -14,12 +14,12 @@ import (
 
 // Config is one entry of "proxies" in follow.yaml: a product and the addresses to listen on.
 type Config struct {
-	// Product is whose servers it leads to. It may be empty while only one is published.
+	// Product is the product whose servers the proxy connects to. It may be empty while only one product is published.
 	Product string `yaml:"product"`
 	// Writer and Readers are the ports to listen on, HOST:PORT, or the absolute paths of Unix sockets. One of them may be empty.
 	Writer  string `yaml:"writer"`
 	Readers string `yaml:"readers"`
-	// Zone is the web server's. Its readers come first.
+	// Zone is the zone of this web server. Readers in that zone are preferred.
 	Zone string `yaml:"zone"`
 	// Wait is how long a new connection may wait for a server. Default 10s.
 	Wait time.Duration `yaml:"wait"`

@@ -77,7 +77,7 @@ func watchClient(client net.Conn, giveUp func()) (present func() bool) {
 }
 
 // connect tries the servers of the current route until one sends a greeting or ctx ends. The returned session is registered, so a route
-// change cuts it. If a server greeted with an error packet, that packet is returned with the error.
+// change can abort it. The bytes are the server's greeting, or, with an error, the error packet that a server sent instead.
 func (d *listener) connect(ctx context.Context) (*session, *net.TCPConn, []byte, error) {
 	pause := retryMin
 	var reason error
@@ -115,8 +115,8 @@ var (
 	errClosed       = errors.New("the proxy is being stopped")
 )
 
-// tryServers tries each server of a route once, and sleeps for pause if none is reachable. It keeps its dial slot meanwhile, so that
-// waiting clients do not overrun a server that comes back.
+// tryServers tries each server of a route once, and sleeps for pause if none is reachable. It counts against maxParallelDials meanwhile, so
+// that waiting clients do not overrun a server that comes back. The results are as for connect.
 func (d *listener) tryServers(ctx context.Context, r route, over <-chan struct{}, pause time.Duration) (*session, *net.TCPConn, []byte,
 	error) {
 	select {

@@ -10,23 +10,23 @@ import (
 type protocolTracker struct {
 	Client, Server framer
 	Greeted        bool
-	Introduced     bool // the client has said what it is capable of
-	Opaque         bool // TLS, compression, or something unexpected
-	WithoutEOF     bool // clientDeprecateEOF
+	Introduced     bool // the client has sent its capability flags
+	Opaque         bool // tracking has stopped: TLS, compression, or something unexpected
+	WithoutEOF     bool // the client has set clientDeprecateEOF
 	Uploading      bool // the client sends the file of LOAD DATA LOCAL
 	WantsPassword  bool // the server's latest message asks for caching_sha2_password's full authentication
 	Prelude        bool // the latest command only prepares work: a login, a check, a prepared statement
 	Locked         bool // the session holds table locks
 	Partial        bool // a part of the latest command may be committed, also if it fails now
 
-	Awaited []responsePart // what the server has still to send, the oldest first
-	Skip    int            // how many messages are left of the answer definitions
-	Rest    sessionPhase   // where the connection is when nothing is awaited, by the status flags
-	Locks   lockChange     // of the latest command, if it succeeds
+	Awaited []responsePart // the responses that the server has yet to send, oldest first
+	Skip    int            // how many definition messages of a COM_STMT_PREPARE response remain
+	Rest    sessionPhase   // the phase when no response is pending, from the server's status flags
+	Locks   lockChange     // the latest command's effect on table locks, if it succeeds
 
-	Statement statementID   // of the latest command that names one
-	Calls     []statementID // those that may call a procedure
-	Cursors   []statementID // those whose cursor has rows left
+	Statement statementID   // the prepared statement that a command named last
+	Calls     []statementID // the prepared statements that may call a procedure
+	Cursors   []statementID // the prepared statements whose cursor has rows left
 }
 
 // statementID is the server's ID of a prepared statement.
@@ -55,8 +55,8 @@ const (
 	columns                         // definitions up to an EOF packet, and then rows
 	rows                            // anything up to an EOF packet
 	prepared                        // the first message for COM_STMT_PREPARE
-	definitions                     // those of a prepared statement's parameters and columns
-	oneText
+	definitions                     // the definitions of a prepared statement's parameters and columns
+	oneText                         // the single string that answers COM_STATISTICS
 )
 
 // The commands of the protocol that applications send.
@@ -93,6 +93,7 @@ const (
 	maxPendingResponses = 1024
 )
 
+// position returns the connection's current phase: in a command, in a transaction, between transactions, or unknown.
 func (d *protocolTracker) position() sessionPhase {
 	switch {
 	case d.Opaque:
@@ -263,7 +264,8 @@ func (d *protocolTracker) beginResult(m message) bool {
 	return true
 }
 
-// onEOF handles the EOF packet after columns or rows. With clientDeprecateEOF it has the form of an OK packet.
+// onEOF handles the EOF packet after columns or rows. With clientDeprecateEOF it has the form of an OK packet. It returns false if the
+// protocol can no longer be tracked.
 func (d *protocolTracker) onEOF(m message) bool {
 	if d.WithoutEOF {
 		return d.onResultEnd(statusOfOK(m.start))
@@ -276,7 +278,8 @@ func (d *protocolTracker) onEOF(m message) bool {
 	return d.onResultEnd(status, ok)
 }
 
-// beginDefinitions handles the response to COM_STMT_PREPARE: it counts the parameter and column definitions that follow.
+// beginDefinitions handles the response to COM_STMT_PREPARE: it counts the parameter and column definitions that follow. It returns false
+// if the protocol can no longer be tracked.
 func (d *protocolTracker) beginDefinitions(m message) bool {
 	d.Awaited[0], d.Skip = definitions, 0
 	for _, at := range []int{5, 7} { // the numbers of columns and of parameters

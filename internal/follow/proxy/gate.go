@@ -15,16 +15,16 @@ type gate struct {
 	mu      sync.Mutex
 	dialog  protocolTracker
 	traffic traffic
-	rested  time.Time // when an answer last left the session between work
+	rested  time.Time // when a response last left the session outside a transaction
 	when    closePolicy
-	waiting bool // bytes of the client were not let through
-	over    bool // the moment has come
+	waiting bool // true while bytes from the client are held back
+	over    bool // true once the gate has decided to close the session
 }
 
 // traffic is the timing and volume of a session's bytes, which are visible even under TLS or compression.
 type traffic struct {
-	Asked, Spoke time.Time // when the client's bytes passed last, and when any did
-	Answered     int       // the server's bytes since Asked
+	Asked, Spoke time.Time // when the client last sent bytes, and when either side did
+	Answered     int       // how many bytes the server has sent since Asked
 }
 
 // seemsIdle guesses from the traffic that no statement is running. A streaming result pauses only after a full buffer, and counts as
@@ -47,10 +47,10 @@ type closePolicy int
 
 const (
 	never       closePolicy = iota
-	whenIdle                // it is back in its pool, as far as can be told, or the pool checks it
+	whenIdle                // the connection seems to be back in its pool, or the pool checks it
 	atBoundary              // the server says that no transaction is open
-	atSilence               // that cannot be seen, and nothing was said for a moment
-	afterAnswer             // the statement has ended. A transaction waits in the proxy instead
+	atSilence               // the transaction state is not visible, and there was no traffic for a moment
+	afterAnswer             // the statement has ended; an open transaction is paused in the proxy instead
 )
 
 // gateAction says what to do with bytes that the gate has inspected: forward them, hold them back, or close the session.
@@ -58,9 +58,9 @@ type gateAction int
 
 const (
 	pass     gateAction = iota
-	passLast            // then the session ends
-	wait                // they are retried when the drain is canceled
-	end                 // the session ends without them
+	passLast            // forward the bytes, then close the session
+	wait                // hold the bytes back, and retry them if the drain is canceled
+	end                 // drop the bytes and close the session
 )
 
 const (
@@ -126,8 +126,8 @@ func (g *gate) wantsPassword() bool {
 	return g.dialog.WantsPassword
 }
 
-// endAt schedules the session's close for the next moment that when allows. If that is now, it returns true and the caller cuts the
-// session.
+// endAt schedules the session's close for the next moment that the closePolicy allows. If that is now, it returns true and the caller
+// aborts the session.
 func (g *gate) endAt(when closePolicy, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -139,7 +139,7 @@ func (g *gate) endAt(when closePolicy, now time.Time) bool {
 	return g.over
 }
 
-// shouldClose reports whether the session may be closed now under g.when. The caller holds g.mu.
+// shouldClose reports whether the session may be closed now under the gate's closePolicy. The caller holds g.mu.
 func (g *gate) shouldClose(now time.Time) bool {
 	silent := now.Sub(g.traffic.Spoke)
 	switch at := g.dialog.position(); {
@@ -167,8 +167,8 @@ func (g *gate) isIdleFor(silence time.Duration, now time.Time) bool {
 	return g.dialog.position() == betweenTransactions && now.Sub(g.traffic.Spoke) >= silence
 }
 
-// workEndedSince reports whether the statement or transaction that was open at the time of has ended. If the protocol cannot be tracked, a
-// long silence counts as the end.
+// workEndedSince reports whether the statement or transaction that was open at the time "of" has ended. If the protocol cannot be tracked,
+// a long silence counts as the end.
 func (g *gate) workEndedSince(of, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -189,7 +189,7 @@ func (g *gate) statementAge(now time.Time) time.Duration {
 }
 
 // finalErrorPacket returns the error packet for a session that a drain closes inside a transaction, or nil. It answers the client's next
-// command, so the client knows that this had no effect. An interrupted procedure gets an error too, because it must not be retried.
+// command, so the client knows that this command had no effect. An interrupted procedure gets an error too, because it must not be retried.
 func (g *gate) finalErrorPacket() []byte {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// dialServer connects to a MySQL server and returns the start of its greeting. If several is set, the timeout is shorter. If the server
-// greets with an error, such as too many connections, it returns both the packet and an error.
+// dialServer connects to a MySQL server and returns the start of its greeting. If several is set, there are other servers to try, and the
+// timeout is shorter. If the server greets with an error, such as too many connections, it returns both the packet and an error.
 func (d *listener) dialServer(ctx context.Context, addr string, several bool) (*net.TCPConn, []byte, error) {
 	if several {
 		limited, cancel := context.WithTimeout(ctx, greetingTimeout)

@@ -13,7 +13,7 @@ import (
 
 // Handover is the open ports, waiting clients and sessions that the proxies pass to the next process in a restart.
 type Handover struct {
-	// Format changes with the meaning of any member. A process closes what it gets in another format.
+	// Format changes whenever the meaning of a field does. A process closes the connections of a Handover in another format.
 	Format int
 	Ports  map[string]portState // by address
 	files  []*os.File
@@ -27,7 +27,7 @@ type fileIndex int
 // portState is one listening port and its connections in a Handover.
 type portState struct {
 	Socket   fileIndex
-	Epoch    uint64 // with Writer, of the route by which the sessions were made
+	Epoch    uint64 // Epoch and Writer identify the route under which the sessions were opened
 	Writer   string
 	Waiting  []fileIndex
 	Sessions []sessionState

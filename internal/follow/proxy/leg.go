@@ -15,8 +15,8 @@ import (
 type passwordProtection int
 
 const (
-	passThrough passwordProtection = iota // the client knows that it is on a network
-	encrypted                             // the way from the proxy to the server is TLS
+	passThrough passwordProtection = iota // a TCP client protects its password itself
+	encrypted                             // the proxy uses TLS to the server
 	noPassword                            // the server has no TLS: the session ends before the client is asked for its password
 )
 
@@ -142,10 +142,10 @@ func (l *serverConn) closeWrite() {
 // sequenceRewriter shifts the packet sequence numbers in one direction until the login ends: at the client's first command, which has
 // number 0, or at the server's OK or error packet.
 type sequenceRewriter struct {
-	by       int // 0 when the login is over
+	by       int // the amount to add; 0 when the login is over
 	ofServer bool
 	head     [headerBytes]byte
-	at       int // in the packet, with its head
+	at       int // the offset in the current packet, including its header
 }
 
 func (r *sequenceRewriter) apply(b []byte) {

@@ -21,7 +21,7 @@ type listener struct {
 	port
 	p     *Proxy
 	done  chan struct{} // closed with the listener
-	slots chan struct{} // taken while a connection is made
+	slots chan struct{} // a semaphore that limits concurrent connection attempts
 	queue waitQueue
 
 	serving sync.WaitGroup // the loop that accepts, and the clients that have no server yet
@@ -29,15 +29,15 @@ type listener struct {
 	mu       sync.Mutex
 	socket   net.Listener
 	route    route
-	holds    int           // while there is one, new connections do not go to the writer
+	holds    int           // active switchover holds; while above 0, no new connection goes to the writer
 	over     chan struct{} // closed when the route is replaced, or a hold changes it
 	sessions map[*session]struct{}
-	failed   map[string]time.Time // when a server could not be reached last
+	failed   map[string]time.Time // by address: when a connection attempt last failed
 
-	kept      *os.File    // the socket, for the next process
-	left      []net.Conn  // the clients that still waited then
-	inherited []*session  // of the process before, until there is a config
-	noConfig  *time.Timer // cuts those
+	kept      *os.File    // the listening socket, kept for the next process
+	left      []net.Conn  // clients without a server yet, kept for the next process
+	inherited []*session  // sessions from the previous process, paused until a config arrives
+	noConfig  *time.Timer // closes the inherited sessions if no config arrives
 }
 
 const (
@@ -136,7 +136,7 @@ func withFileLimitHint(err error) error {
 	return err
 }
 
-// close closes the port and cuts its sessions.
+// close closes the port and aborts its sessions.
 func (d *listener) close() {
 	d.stopAccepting(false)
 	d.startInherited(true)
@@ -217,7 +217,7 @@ func (d *listener) hasServer() bool {
 	return len(d.route.servers) > 0
 }
 
-// setRoute replaces the route, and returns when the connections to an old master are cut.
+// setRoute replaces the route, and returns when the connections to an old master are aborted. It reports whether the route changed.
 func (d *listener) setRoute(now route) (changed bool) {
 	d.mu.Lock()
 	before := d.route

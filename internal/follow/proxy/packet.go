@@ -44,16 +44,16 @@ const errorServerShutdown = 1053
 
 // message is the start of one MySQL protocol message, which may span several packets.
 type message struct {
-	number byte   // of its first packet
-	long   bool   // it has several packets
+	number byte   // the sequence number of its first packet
+	long   bool   // true if the message spans several packets
 	start  []byte // maxInspectedBytes at most, valid until the next message
 }
 
 // framer splits one direction of a connection into MySQL messages, however the bytes arrive.
 type framer struct {
 	Head   [headerBytes]byte
-	InHead int // how much of the head has come
-	Left   int // bytes of the packet that have not come
+	InHead int // how many bytes of the packet header have arrived
+	Left   int // how many bytes of the payload have yet to arrive
 	Number byte
 	Long   bool
 	Start  []byte
@@ -98,7 +98,8 @@ func newPacket(number byte, payload []byte) []byte {
 	return append([]byte{byte(len(payload)), byte(len(payload) >> 8), byte(len(payload) >> 16), number}, payload...)
 }
 
-// newErrorPacket returns a MySQL error packet with ER_SERVER_SHUTDOWN. Sequence number 0 replaces the greeting, and has no SQL state.
+// newErrorPacket returns a MySQL error packet with ER_SERVER_SHUTDOWN. With sequence number 0 the packet replaces the greeting, and has no
+// SQL state.
 func newErrorPacket(number byte, text string) []byte {
 	const most = 512 // what clients keep of a message
 	payload := binary.LittleEndian.AppendUint16([]byte{errorPacket}, errorServerShutdown)

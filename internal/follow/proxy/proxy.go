@@ -30,7 +30,7 @@ type Proxy struct {
 	logger    hclog.Logger
 	listeners []*listener
 	machine   string
-	product   string // as configured, or the only one of the first document
+	product   string // the configured product, or else the only product of the first config
 }
 
 // New returns a Proxy whose ports are not open yet: Listen opens them.
@@ -44,7 +44,7 @@ func New(cfg Config, logger hclog.Logger) *Proxy {
 	return p
 }
 
-// Listen opens the ports that are not open yet. Clients may connect before the first document: they wait for it.
+// Listen opens the ports that are not open yet. Clients may connect before the first config has arrived: they wait for it.
 func (p *Proxy) Listen(ctx context.Context) error {
 	var failed []error
 	for _, d := range p.listeners {
@@ -53,8 +53,8 @@ func (p *Proxy) Listen(ctx context.Context) error {
 	return errors.Join(failed...)
 }
 
-// Follow routes new connections by d, and returns once all connections to an old master are cut. It reports whether a route changed. A
-// product that is no longer published keeps its servers, because d names no replacement.
+// Follow routes new connections by the config d, and returns once all connections to an old master are aborted. It reports whether a route
+// changed. A product that is no longer published keeps its servers, because d names no replacement.
 func (p *Proxy) Follow(d *publish.Document) (changed bool, err error) {
 	name, err := chooseProduct(p.product, d)
 	if err == nil {
@@ -120,7 +120,7 @@ func isLocalIP(addr netip.Addr) bool {
 	})
 }
 
-// Close closes the ports and cuts every connection.
+// Close closes the ports and aborts every connection.
 func (p *Proxy) Close() {
 	for _, d := range p.listeners {
 		d.close()

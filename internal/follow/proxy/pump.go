@@ -81,7 +81,7 @@ func (s *session) copyToServer(l *serverConn) {
 	}
 }
 
-// awaitGate blocks until the gate lets the client's bytes pass. It returns false if the session ends instead.
+// awaitGate blocks while a drain holds the client's bytes back (see gate). It returns false if the session ends instead.
 func (s *session) awaitGate(b []byte) bool {
 	for {
 		if verdict := s.gate.fromClient(b, time.Now()); verdict != wait {

@@ -26,7 +26,7 @@ type waitOutcome string
 const (
 	connected  waitOutcome = "connected"
 	refused    waitOutcome = "refused"
-	gone       waitOutcome = "gone"       // it left before
+	gone       waitOutcome = "gone"       // the client disconnected while it waited
 	handedOver waitOutcome = "handedOver" // to the next process
 )
 

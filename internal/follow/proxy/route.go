@@ -27,7 +27,7 @@ type route struct {
 	product string
 	epoch   uint64
 	writer  string   // host:port, empty while no server takes writes
-	servers []server // where new connections go; none: why says the reason
+	servers []server // where new connections go; if empty, why has the reason
 	why     string
 }
 
@@ -40,7 +40,8 @@ func serverOf(s publish.Server) server {
 	return server{addr: net.JoinHostPort(s.Host, strconv.Itoa(s.Port)), zone: s.Zone}
 }
 
-// routeOf returns a product's route for writes or reads. If unclear is set, the product is unknown and the route has only that reason.
+// routeOf returns a product's route for writes or reads. If the product could not be chosen, unclear is the reason, and the route has no
+// servers.
 func routeOf(d *publish.Document, product string, for_ purpose, unclear error) route {
 	if unclear != nil {
 		return route{why: unclear.Error()}
@@ -99,8 +100,8 @@ type sessionFate int
 
 const (
 	keepSession  sessionFate = iota
-	drainSession             // its server is no reader any more: it may finish what it does
-	cutSession               // its server took writes and is not to get another
+	drainSession             // its server is no longer a reader: running work may finish
+	cutSession               // its server is a former writer, and must get no further write
 )
 
 // fateOf decides whether a session to addr is kept, drained or cut when the route changes from before to now.
@@ -116,12 +117,13 @@ func fateOf(addr string, before, now route) sessionFate {
 
 // serverStats is what the proxy knows about a server when it chooses among several readers.
 type serverStats struct {
-	failing bool          // the latest try to connect failed, a moment ago
-	running time.Duration // of our longest statement there, if it is long enough to be cancelled
+	failing bool          // true if a connection attempt failed a moment ago
+	running time.Duration // the age of this proxy's oldest statement on the server, if old enough to be canceled
 }
 
 // sortServers returns the servers in the order in which to try them. A client cancels a statement on a second connection, which must reach
-// the same server. So a machine sticks to one: where its statement runs, or else one in its zone that a hash of its name picks.
+// the same server. So a machine sticks to one server: the server where its statement runs, or else a server in its zone, picked by a hash
+// of the machine's name.
 func sortServers(servers []server, machine, zone string, of map[string]serverStats) []server {
 	lot := func(s server) []byte {
 		sum := sha256.Sum256([]byte(machine + " " + s.addr))

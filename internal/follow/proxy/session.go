@@ -10,18 +10,18 @@ import (
 // session is one client connection and the MySQL server connection that it is forwarded to.
 type session struct {
 	listener   *listener
-	addr       string // the server's
+	addr       string // the address of the server
 	began      time.Time
 	protection passwordProtection
 	gate       gate
-	unsent     unsentBytes // belongs to the pump while that runs
-	errorSent  bool        // of its end, by the pump
+	unsent     unsentBytes // owned by pump while that runs
+	errorSent  bool        // true if pump has sent the client a final error packet
 
 	started sync.Once
 	resumed chan struct{}
 	over    chan struct{} // closed when the session is cut
 	stopped chan struct{} // closed when the pump has ended
-	parked  atomic.Bool
+	parked  atomic.Bool   // true while the session is paused for a handover
 	ended   atomic.Bool
 
 	sending sync.Mutex // held while bytes are between the gate and the client
@@ -31,7 +31,8 @@ type session struct {
 	server *net.TCPConn
 }
 
-// unsentBytes is data that has passed the gate, but was not written yet when the session was paused for a handover.
+// unsentBytes is data that the proxy had accepted for forwarding, but not yet written, when the session was paused for a restart (see
+// Handover).
 type unsentBytes struct {
 	ToServer, ToClient []byte
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// The unit's TimeoutStopSec is longer than these and a hold together.
+// The timeouts of a shutdown. The systemd unit's TimeoutStopSec is longer than their sum plus a switchover hold.
 const (
 	// openWorkTimeout is how long a shutdown waits for open transactions.
 	openWorkTimeout = 10 * time.Second
@@ -46,8 +46,8 @@ func (d *listener) isHeld() bool {
 	return d.holds > 0
 }
 
-// Finish drains the sessions that cannot be handed over, as before a switchover; their ports stop accepting. Call it after AwaitOpenWork.
-// The error counts the sessions that are still busy.
+// Finish drains the sessions that cannot be passed to the next process (all of them, unless handsOver is set), as before a switchover.
+// Their ports stop accepting. Call it after AwaitOpenWork. The error counts the sessions that are still busy.
 func (p *Proxy) Finish(handsOver bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), finalDrainTimeout)
 	defer cancel()

@@ -72,7 +72,8 @@ func (a *admin) run(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// managedGroups returns the desired state of the hostgroups that failoverd may change. The error says why it may not change the others.
+// managedGroups returns the desired state of the hostgroups that failoverd may change. The error explains why the other hostgroups were
+// left out.
 func (a *admin) managedGroups(ctx context.Context, products map[string]Hostgroups, d *publish.Document) ([]group, error) {
 	if err := a.checkNoClusterSync(ctx); err != nil {
 		return nil, err
@@ -86,7 +87,8 @@ func (a *admin) managedGroups(ctx context.Context, products map[string]Hostgroup
 	return groups, errors.Join(unpublished, err)
 }
 
-// load updates the groups in mysql_servers and loads them to runtime. left omits each group for which ProxySQL rejected a statement.
+// load updates the groups in mysql_servers and loads them to runtime. left has the groups whose statements ProxySQL accepted, and refused
+// has the errors of the other groups.
 func (a *admin) load(ctx context.Context, now configLayers, groups []group) (left []group, refused, err error) {
 	for _, g := range groups {
 		err := a.run(ctx, g.editSQL(now)...)
@@ -151,7 +153,7 @@ func (a *admin) read(ctx context.Context, groups []group) (now configLayers, err
 	return now, a.markActiveHolds(ctx, marks)
 }
 
-// readServers reads the groups' rows from the table named from. marks are those whose comment has the holdMark.
+// readServers reads the groups' rows from the table named from. marks are the rows whose comment marks a switchover hold (see holdMark).
 func (a *admin) readServers(ctx context.Context, from string, groups []group) (found serverTable, marks []markedRow, err error) {
 	var ids []string
 	for _, g := range groups {

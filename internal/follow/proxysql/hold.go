@@ -24,8 +24,8 @@ const (
 	idlePollInterval = 5 * time.Millisecond
 )
 
-// Hold implements follow.Holder. It sets the writer OFFLINE_SOFT: open transactions continue, and other statements wait for a server.
-// Neither a hold nor its release enables an OFFLINE_HARD server, so they cannot undo a failover.
+// Hold makes the product's clients wait during a switchover. It sets the writer OFFLINE_SOFT: open transactions continue, and other
+// statements wait for a server. Neither a hold nor its release enables an OFFLINE_HARD server, so they cannot undo a failover.
 func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
 	named := c.hostgroupsOf(product)
 	if len(named) == 0 || d.Products[product].Writer == nil {
@@ -61,7 +61,8 @@ func (g group) holdSQL() string {
 		offlineSoft, commentWithoutMark, holdMark, clock, wire.HoldLimit/time.Second, g.whereSQL(g.master), offlineHard)
 }
 
-// releaseSQL returns the statement that removes a server's hold mark, and sets it ONLINE if it is still held.
+// releaseSQL returns the statement that ends a switchover hold: it removes holdMark from the server's comment, and sets the server ONLINE
+// if it is still held.
 func (g group) releaseSQL(s address) string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status=CASE status WHEN '%s' THEN '%s' ELSE status END, comment=%s "+
 		"WHERE %s AND instr(comment, '%s') > 0", offlineSoft, online, commentWithoutMark, g.whereSQL(s), holdMark)
@@ -85,7 +86,7 @@ func (a *admin) awaitIdle(ctx context.Context, g group) error {
 	}
 }
 
-// markedRow is a mysql_servers row whose comment has the holdMark, with the hold's deadline in Unix seconds.
+// markedRow is a mysql_servers row whose comment marks a switchover hold (see holdMark), with the hold's deadline in Unix seconds.
 type markedRow struct {
 	in        serverTable
 	hostgroup int
@@ -99,8 +100,8 @@ func parseHoldDeadline(comment string) (until int64, marked bool) {
 	return until, marked
 }
 
-// markActiveHolds sets the status held on marked rows whose hold has not expired. A deadline too far ahead counts as expired: the clock
-// was set back.
+// markActiveHolds gives the status "held" to each row whose switchover hold has not expired. A deadline too far ahead counts as expired:
+// the clock was set back.
 func (a *admin) markActiveHolds(ctx context.Context, marks []markedRow) error {
 	if len(marks) == 0 {
 		return nil

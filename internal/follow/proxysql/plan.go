@@ -35,7 +35,7 @@ type serverTable map[int]map[address]string
 // configLayers has mysql_servers in ProxySQL's three configuration layers: memory (edited), runtime (active) and disk (loaded at start).
 type configLayers struct {
 	memory, runtime, disk serverTable
-	marked                []markedRow // the rows of memory that a hold has marked
+	marked                []markedRow // the rows of the memory layer whose comment marks a switchover hold
 }
 
 // group is the desired state of a ProxySQL hostgroup: the servers that it should have.
@@ -44,11 +44,11 @@ type group struct {
 	id      int
 	writes  bool
 	servers []address
-	master  address // lags behind nobody
+	master  address // the product's writer, which has no replication lag
 }
 
-// desiredGroups returns the desired servers of each hostgroup. A product without a writer gets an empty writer hostgroup, and one without
-// readers is read from its writer.
+// desiredGroups returns the desired servers of each hostgroup. A product without a writer gets an empty writer hostgroup, and a product
+// without readers gets its writer in the reader hostgroup.
 func desiredGroups(products map[string]Hostgroups, d *publish.Document) (groups []group, err error) {
 	for _, name := range slices.Sorted(maps.Keys(products)) {
 		p, known := d.Products[name]

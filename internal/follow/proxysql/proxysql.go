@@ -26,10 +26,10 @@ type Config struct {
 // Hostgroups are the ProxySQL hostgroup IDs of one product. They are pointers because 0 is a valid ID.
 type Hostgroups struct {
 	Writer  *int `yaml:"writer"`
-	Readers *int `yaml:"readers"` // nil when ProxySQL has none for them
+	Readers *int `yaml:"readers"` // nil if the product has no reader hostgroup
 }
 
-// Check implements follow.Sink.
+// Check validates the proxysql section. It returns the invalid key and the reason, or two empty strings.
 func (c *Config) Check() (key, why string) {
 	if _, _, err := net.SplitHostPort(c.Admin); err != nil && !filepath.IsAbs(c.Admin) {
 		return "admin", "is neither host:port nor the path of a socket"
@@ -66,7 +66,7 @@ func (c *Config) Check() (key, why string) {
 	return "", ""
 }
 
-// Name implements follow.Sink.
+// Name identifies this ProxySQL target in logs, reports and the state file.
 func (c *Config) Name() string { return "proxysql " + c.Admin }
 
 // LookAgain returns the resync interval. It is short: a restarted ProxySQL has no writers, and its clients wait, until the next sync.
@@ -75,13 +75,14 @@ func (c *Config) LookAgain() time.Duration { return time.Second }
 // maxRounds is enough to disable the old writers, enable the new ones, save and verify, even while holds begin and end.
 const maxRounds = 6
 
-// Sync implements follow.Sink. After any interruption the next Sync continues from ProxySQL's state: each statement leaves tables that are
-// safe to load. The admin interface has no usable transactions, because all its connections share one.
+// Sync updates the hostgroups of all products to d, or only compares them if dry is set. It returns one line for each change. After any
+// interruption the next Sync continues from ProxySQL's state: each statement leaves tables that are safe to load. The admin interface has
+// no usable transactions, because all its connections share one.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.syncProducts(ctx, d, c.Products, dry, true)
 }
 
-// Move implements follow.Mover. It leaves saving to disk to the next Sync: no writer is enabled on disk anyway.
+// Move updates the hostgroups of the named products only. It leaves saving to disk to the next Sync: no writer is enabled on disk anyway.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	named := c.hostgroupsOf(products...)
 	if len(named) == 0 {

@@ -23,13 +23,13 @@ type Job struct {
 // sync resumes where it stopped. The zero value is ready to use. It is not safe for concurrent use.
 type Syncer struct {
 	compared map[string]lastComparison // by product
-	// A round compares every product once. unchecked has those that the present round has not reached.
+	// A round compares every product once. unchecked has the products that the current round has not reached.
 	unchecked  map[string]bool
 	roundBegan time.Time
-	version    uint64 // of the document of the last Sync
+	version    uint64 // the config version of the last Sync
 }
 
-// lastComparison is the published product that its DNS records were last compared with, and whether their update failed.
+// lastComparison records a product's last comparison with its DNS records: the config entry used, and whether the update failed.
 type lastComparison struct {
 	with   publish.Product
 	failed bool

@@ -23,7 +23,8 @@ type Names struct {
 	Readers string `yaml:"readers"`
 }
 
-// all returns the product's fully qualified DNS names: writer, readers, then that of the Stamp.
+// all returns the product's fully qualified DNS names: writer, readers, then the name of its Stamp (the TXT record with the config
+// version).
 func (n Names) all() (names []string) {
 	for _, name := range []string{n.Writer, n.Readers} {
 		if name != "" {
@@ -41,12 +42,12 @@ const (
 	A     Type = "A"
 	AAAA  Type = "AAAA"
 	CNAME Type = "CNAME"
-	TXT   Type = "TXT" // of a stamp only
+	TXT   Type = "TXT" // used only for a Stamp
 )
 
 // Set is a DNS record set: all records of one name and type.
 type Set struct {
-	Name   string // in lower case and with the dot at its end, as all names here
+	Name   string // lower case with a trailing dot, like all names in this package
 	Type   Type
 	TTL    time.Duration // whole seconds
 	Values []string      // sorted

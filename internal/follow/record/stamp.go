@@ -10,8 +10,8 @@ import (
 // Stamp is a TXT record that names the config from which a product's DNS records were written. Every update also replaces the stamp, by
 // compare-and-swap, so a follower with an older config can never overwrite newer records.
 type Stamp struct {
-	Epoch   uint64 // the product's
-	Version uint64 // the document's
+	Epoch   uint64 // the epoch of the product
+	Version uint64 // the version of the config
 }
 
 const stampFormat = "failoverd epoch=%d version=%d"
@@ -30,10 +30,12 @@ func (s Stamp) recordSet(n Names, ttl time.Duration) Set {
 
 const stampLabel = "_failoverd."
 
-// IsStamp reports whether a DNS name is that of a Stamp. Such a name uses only TXT records, and all other names never do.
+// IsStamp reports whether a DNS name is the name of a Stamp (the TXT record with the config version). Only such names use TXT records, and
+// they use no other type.
 func IsStamp(name string) bool { return strings.HasPrefix(name, stampLabel) }
 
-// stampName returns the DNS name of a product's Stamp. It is a subdomain, because a CNAME cannot share its name with other records.
+// stampName returns the DNS name of a product's Stamp (its version record). It is a subdomain, because a CNAME cannot share its name with
+// other records.
 func stampName(n Names) string {
 	if n.Writer == "" {
 		return stampLabel + FullName(n.Readers)
@@ -41,7 +43,8 @@ func stampName(n Names) string {
 	return stampLabel + FullName(n.Writer)
 }
 
-// findStamp finds and parses the product's Stamp in have. It ignores other text under that name, which a wildcard record may return.
+// findStamp finds and parses the product's Stamp (its version record) among the record sets in have. It ignores other text under that name,
+// which a wildcard record may return.
 func findStamp(have []Set, n Names) (stamp Stamp, set Set, found bool) {
 	at := slices.IndexFunc(have, func(s Set) bool { return s.Name == stampName(n) && s.Type == TXT })
 	if at < 0 || len(have[at].Values) != 1 {

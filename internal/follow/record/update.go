@@ -7,17 +7,18 @@ import (
 	"time"
 )
 
-// Update is the DNS change for one product. The last set of Add is the new Stamp; the last set of Remove is the old one, if there is one.
+// Update is the DNS change for one product. The last set of Add is the new Stamp (the TXT record with the config version). The last set of
+// Remove is the old Stamp, if there is any.
 type Update struct {
 	Remove, Add []Set
 
 	product string
-	changes []string // for people, a line a record
-	// urgent says that the records lead to the writer of an earlier epoch.
+	changes []string // a description, one line for each record
+	// urgent is true if the existing records point to the writer of an earlier epoch.
 	urgent bool
 }
 
-// Stamps returns the Stamp record that the update expects in the zone (nil if there must be none), and the new one.
+// Stamps returns the version record (see Stamp) that the update expects in the zone (nil if there must be none), and its replacement.
 func (u Update) Stamps() (expected *Set, next Set) {
 	if n := len(u.Remove); n > 0 && u.Remove[n-1].Type == TXT {
 		expected = &u.Remove[n-1]
@@ -62,7 +63,7 @@ func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time
 	return u, nil
 }
 
-// diffSets returns the record sets to remove and to add to get from have to want. It ignores stamps, and names that are not in want.
+// diffSets returns the record sets to remove and to add to get from have to want. It ignores Stamp records, and names that are not in want.
 func diffSets(have, want []Set) (remove, add []Set) {
 	for _, h := range have {
 		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })

@@ -16,10 +16,10 @@ import (
 type syncRun struct {
 	Job
 	dry bool
-	// done hears of each product for which nothing is left to try.
+	// done is called for each product that has succeeded or finally failed.
 	done func(product string, failed bool)
 
-	left     int // products that are not done
+	left     int // the number of products that are not done
 	changes  []string
 	failures Failures
 }
@@ -42,7 +42,8 @@ func (v *syncRun) run(ctx context.Context, groups ...[]string) (changes []string
 	return v.changes, v.failures.Err()
 }
 
-// update compares and updates the products' records. It writes a changed epoch at once, and other updates after all products are read.
+// update compares and updates the products' records. It writes a product with a new epoch at once, and the others after all products are
+// read.
 func (v *syncRun) update(ctx context.Context, products []string) error {
 	var later []Update
 	err := v.compare(ctx, products, func(updates []Update) error {

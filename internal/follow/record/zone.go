@@ -9,19 +9,18 @@ import (
 
 // Zone reads and changes the records of a DNS zone. The packages rfc2136 and route53 implement it.
 type Zone interface {
-	// Read returns an entry for each of the first names: for as many as one request covers, and for one at least. The names are
-	// sorted by SortKey.
+	// Read returns the entries of the first names: as many as one request covers, and at least one. The names are sorted by SortKey.
 	Read(ctx context.Context, names []string) ([]Entry, error)
-	// Change makes all updates or none. It returns a Refusal when a stamp is not as its update expects.
+	// Change applies all updates or none. It returns a Refusal if a product's version record (see Stamp) is not what its update expects.
 	Change(ctx context.Context, updates []Update) error
-	// Limit is the most that one call of Change takes.
+	// Limit returns the size of the largest batch that Change accepts.
 	Limit() Size
 }
 
 // Entry is the result of reading one DNS name: its record sets, or an error.
 type Entry struct {
-	Sets []Set // of the types of this package
-	// Err says why this name cannot be used. Other names can.
+	Sets []Set // only the record types that failoverd manages
+	// Err is the reason why this name cannot be used. It does not affect other names.
 	Err error
 }
 
@@ -36,7 +35,7 @@ var ErrBusy = errors.New("the service is busy")
 // Size is the size of a batch of DNS updates, or the limit for one.
 type Size struct {
 	Sets, Records int
-	Chars         int // of all values, each with two quotes
+	Chars         int // the total length of all values, with two quotes for each
 }
 
 func (s Size) plus(u Update) Size {

@@ -42,7 +42,7 @@ var algorithms = map[string]string{
 	"hmac-sha512": dns.HmacSHA512,
 }
 
-// Check implements follow.Sink.
+// Check validates the dns section. It returns the invalid key and the reason, or two empty strings.
 func (c *Config) Check() (key, why string) {
 	if host, port, err := net.SplitHostPort(c.address()); err != nil || host == "" || port == "" {
 		return "server", "is not host:port of the zone's primary server"
@@ -65,20 +65,21 @@ func (c *Config) Check() (key, why string) {
 	return record.Check(c.Products, c.Zone)
 }
 
-// Name implements follow.Sink.
+// Name identifies this DNS target in logs, reports and the state file.
 func (c *Config) Name() string { return "dns " + c.Server + " " + c.Zone }
 
-// Sync implements follow.Sink.
+// Sync updates the DNS records of all products to d, or only compares them if dry is set. It returns one line for each change.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Sync(ctx, job, dry) })
 }
 
-// Move implements follow.Mover.
+// Move updates the DNS records of the named products only. It returns one line for each change.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
 }
 
-// withSession connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends.
+// withSession connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends. It
+// returns the list of changes from work.
 func (c *Config) withSession(ctx context.Context, d *publish.Document, work func(record.Job) ([]string, error)) ([]string, error) {
 	s, err := c.dial(ctx)
 	if err != nil {

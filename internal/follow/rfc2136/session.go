@@ -114,7 +114,7 @@ func isRefusal(answer *dns.Msg) bool {
 	return answer.Rcode != dns.RcodeSuccess && answer.Rcode != dns.RcodeNameError
 }
 
-// Read implements record.Zone.
+// Read queries the records of the first names, as many as fit into one round trip, and returns an entry for each.
 func (s *session) Read(ctx context.Context, names []string) ([]record.Entry, error) {
 	names = names[:min(len(names), maxPipelinedNames)]
 	var questions []*dns.Msg
@@ -179,10 +179,10 @@ func addRecord(sets []record.Set, name string, rr dns.RR) []record.Set {
 	return sets
 }
 
-// Limit implements record.Zone.
+// Limit returns the size of the largest batch that fits into one DNS UPDATE message.
 func (s *session) Limit() record.Size { return updateLimit }
 
-// Change implements record.Zone.
+// Change sends the updates as one atomic DNS UPDATE. Its prerequisite is that each product's version record (record.Stamp) is unchanged.
 func (s *session) Change(ctx context.Context, updates []record.Update) error {
 	m := new(dns.Msg).SetUpdate(dns.Fqdn(s.Zone))
 	var aliases []record.Set
@@ -218,8 +218,8 @@ func (s *session) Change(ctx context.Context, updates []record.Update) error {
 	}
 }
 
-// verifyCNAMEs checks that the server has stored the CNAMEs that it accepted. It silently ignores one whose name has other records (RFC
-// 2136, 3.4.2.2).
+// verifyCNAMEs checks that the server has stored the CNAMEs that it accepted. A server silently ignores a CNAME whose name has other
+// records (RFC 2136, 3.4.2.2).
 func (s *session) verifyCNAMEs(ctx context.Context, aliases []record.Set) error {
 	var questions []*dns.Msg
 	for _, set := range aliases {

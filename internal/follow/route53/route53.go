@@ -13,11 +13,11 @@ import (
 
 // Config is the route53 section of a target: a hosted zone and the DNS names of each product. Credentials come from the AWS default chain.
 type Config struct {
-	Zone     string                  `yaml:"zone"` // its ID, Z…
+	Zone     string                  `yaml:"zone"` // the ID of the hosted zone, Z…
 	TTL      time.Duration           `yaml:"ttl"`  // default record.DefaultTTL
 	Products map[string]record.Names `yaml:"products"`
 
-	zone   *zone // nil before the first visit
+	zone   *zone // nil before the first sync
 	keeper record.Syncer
 }
 
@@ -26,7 +26,7 @@ const resyncInterval = 5 * time.Minute
 
 var zonePattern = regexp.MustCompile(`^Z[0-9A-Z]{1,31}$`)
 
-// Check implements follow.Sink.
+// Check validates the route53 section. It returns the invalid key and the reason, or two empty strings.
 func (c *Config) Check() (key, why string) {
 	if !zonePattern.MatchString(c.Zone) {
 		return "zone", fmt.Sprintf("%q is not the ID of a hosted zone, such as Z08932142A1B2C3D4E5F6", c.Zone)
@@ -37,13 +37,13 @@ func (c *Config) Check() (key, why string) {
 	return record.Check(c.Products, "")
 }
 
-// Name implements follow.Sink.
+// Name identifies this Route 53 target in logs, reports and the state file.
 func (c *Config) Name() string { return "route53 " + c.Zone }
 
 // LookAgain returns how often the zone is synced without a new config.
 func (c *Config) LookAgain() time.Duration { return resyncInterval }
 
-// Sync implements follow.Sink.
+// Sync updates the Route 53 records of all products to d, or only compares them if dry is set. It returns one line for each change.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
 	job, err := c.job(ctx, d)
 	if err != nil {
@@ -52,7 +52,7 @@ func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (chang
 	return c.keeper.Sync(ctx, job, dry)
 }
 
-// Move implements follow.Mover.
+// Move updates the Route 53 records of the named products only. It returns one line for each change.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
 	job, err := c.job(ctx, d)
 	if err != nil {
@@ -61,6 +61,7 @@ func (c *Config) Move(ctx context.Context, d *publish.Document, products []strin
 	return c.keeper.Move(ctx, job, products)
 }
 
+// job returns the input for a DNS sync of d. It creates the Route 53 client at the first call.
 func (c *Config) job(ctx context.Context, d *publish.Document) (record.Job, error) {
 	if c.zone == nil {
 		cfg, err := loadAWS(ctx)

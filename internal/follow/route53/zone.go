@@ -37,8 +37,8 @@ const (
 	requestsAtOnce, requestsPerSecond = 20, 4
 )
 
-// batchLimit has Route 53's limits on records and characters (developer guide, "Quotas"). The limit on sets is ours: the account's
-// changes a second are limited too, and a large batch would use up what a moved writer needs.
+// batchLimit has Route 53's limits on records and characters (developer guide, "Quotas"). The limit on sets is ours: the account's changes
+// a second are limited too, and a large batch would use up the quota that a failover needs.
 var batchLimit = record.Size{Sets: 100, Records: 1000, Chars: 32000}
 
 // zone is a rate-limited client for one Route 53 hosted zone. It implements record.Zone.
@@ -97,7 +97,8 @@ func (z *zone) call(ctx context.Context, request func() error) error {
 	return err
 }
 
-// Read implements record.Zone. It lists one page, starting at the first name, so unrelated records between two pages are skipped.
+// Read returns the records of the first names. It lists one page, starting at the first name, so unrelated records between two pages are
+// skipped.
 func (z *zone) Read(ctx context.Context, names []string) ([]record.Entry, error) {
 	var page *route53.ListResourceRecordSetsOutput
 	err := z.call(ctx, func() (err error) {
@@ -158,10 +159,11 @@ func fromAWSSet(name string, found types.ResourceRecordSet) record.Set {
 	return set
 }
 
-// Limit implements record.Zone.
+// Limit returns the size of the largest batch that Change sends in one request.
 func (z *zone) Limit() record.Size { return batchLimit }
 
-// Change implements record.Zone. Route 53 deletes only what is exactly as given, and creates only what is not there.
+// Change sends the updates as one atomic batch. It acts as a compare-and-swap: Route 53 deletes a record set only if it matches exactly,
+// and creates a record set only if it does not exist.
 func (z *zone) Change(ctx context.Context, updates []record.Update) error {
 	var changes []types.Change
 	for _, u := range updates {
@@ -183,7 +185,8 @@ func (z *zone) Change(ctx context.Context, updates []record.Update) error {
 	return err
 }
 
-// isRefusal reports whether err may concern only a part of the batch. An IAM policy can deny single names.
+// isRefusal reports whether Route 53 rejected a batch for a reason that may concern only some of its updates. For example, an IAM policy
+// can deny single names.
 func isRefusal(err error) bool {
 	failed, answered := errors.AsType[smithy.APIError](err)
 	return answered && slices.Contains([]string{"InvalidChangeBatch", "InvalidInput", "AccessDenied"}, failed.ErrorCode())

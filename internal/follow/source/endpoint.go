@@ -60,8 +60,9 @@ func (s *Source) hasNewerThan(after uint64) bool {
 	return head != nil && head.Document.Version > after
 }
 
-// fetch asks the watcher at endpoint for a config newer than has (nil: any config), and returns it unverified.
-// If none comes within wait, it returns nil, or the error of NonePublished if it waited for a first config of named products.
+// fetch asks the watcher at endpoint for a config newer than the config "has" (nil: any config), and returns its unverified bytes. It
+// returns nil if none arrives within wait. If it waited for the first config of named products, it returns the error of NonePublished
+// instead.
 func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, wait time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait+answerTimeout)
 	defer cancel()

@@ -33,9 +33,9 @@ type Config struct {
 	Endpoints func() []string
 	Client    *http.Client
 	ID        string
-	// Trust reads the public keys. It is called for every document, so that a new key needs no restart.
+	// Trust reads the public keys. It is called for every config, so that a new key needs no restart.
 	Trust func() (publish.Trust, error)
-	// Products limits the config to these; empty means all. AllowEmpty accepts a config that has lost all its products.
+	// Products limits the config to the named products; empty means all. AllowEmpty accepts a config that has lost all its products.
 	Products   []string
 	AllowEmpty bool
 	// CacheDir keeps the last good config for the next start; empty means no cache.
@@ -47,15 +47,15 @@ type Source struct {
 	cfg    Config
 	logger hclog.Logger
 
-	whole atomic.Bool // changes could not be read: whole documents are asked for
+	whole atomic.Bool // true after a delta could not be decoded: only full configs are requested
 
 	mu      sync.Mutex
 	trust   publish.Trust
 	head    *publish.Head
-	taken   time.Time     // when head was
+	taken   time.Time     // when head was accepted
 	changed chan struct{} // closed when head changes
-	refused error         // why the latest document from any source was refused, nil once one was taken
-	// heartbeat is when a watcher sent the last one, zero before the first.
+	refused error         // why the latest config was refused; nil once a config is accepted
+	// heartbeat is when the last heartbeat of a watcher arrived. It is zero before the first.
 	heartbeat time.Time
 }
 
@@ -154,7 +154,7 @@ func (s *Source) ForEachEndpoint(ctx context.Context, poll func(ctx context.Cont
 // Endpoints returns the watchers' present base URLs.
 func (s *Source) Endpoints() []string { return s.cfg.Endpoints() }
 
-// updateCache saves the newest config to the cache file, CacheDelay after each change, until ctx ends. kept is what the file holds now.
+// updateCache saves the newest config to the cache file, CacheDelay after each change, until ctx ends. kept is the config in the file.
 func (s *Source) updateCache(ctx context.Context, kept *publish.Head) {
 	for {
 		next, err := s.Next(ctx, kept)
@@ -343,8 +343,8 @@ func (s *Source) loadCache() {
 type sourceHealth struct {
 	logger  hclog.Logger
 	source  string
-	refused error // the last answer's, if it was refused
-	failing string
+	refused error  // why the last config from this source was refused, or nil
+	failing string // the warning that was logged last; empty while the source works
 	backoff time.Duration
 }
 

@@ -66,7 +66,7 @@ func (s *Source) awaitSilence(ctx context.Context, due time.Time) {
 type storeReader struct {
 	store    object.Store
 	products []string
-	// wholeUntil is until when the product's own file is not tried.
+	// wholeUntil is the time until which only the file of all products is read, and not the product's own file.
 	wholeUntil time.Time
 }
 

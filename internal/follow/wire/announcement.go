@@ -17,15 +17,15 @@ const (
 // AnnouncementsRequest is a follower's long poll for switchover announcements newer than After. A switchover waits for every follower that
 // has one open.
 type AnnouncementsRequest struct {
-	// ID is that of the follower's Report.
+	// ID identifies the follower, as in Report.ID.
 	ID string `json:"id"`
-	// Machine is the name that the web server's machine gives itself.
+	// Machine is the host name of the web server.
 	Machine string `json:"machine,omitempty"`
-	// Products are those that it follows, none when it follows all.
+	// Products lists the products that the follower uses. Empty means all.
 	Products []string `json:"products,omitempty"`
-	// After is the highest Announcement.Number that it has from this watcher.
+	// After is the highest Announcement.Number that the follower has received from this watcher.
 	After uint64 `json:"after,omitempty"`
-	// Ready has the numbers of the announcements for which its running work has ended.
+	// Ready lists the numbers of the announcements for which the follower's open transactions have ended.
 	Ready []uint64 `json:"ready,omitempty"`
 }
 
@@ -40,11 +40,11 @@ type Announcement struct {
 	// Number grows with each announcement of one watcher.
 	Number  uint64 `json:"number"`
 	Product string `json:"product"`
-	// Epoch is that of the master that hands over. A config with a later one ends the hold.
+	// Epoch is the epoch of the outgoing master. A config with a later epoch ends the hold (the pause of client connections).
 	Epoch uint64 `json:"epoch"`
-	// Withdrawn says that the master stays and takes writes. It ends the product's hold, whichever watcher announced that.
+	// Withdrawn is true if the master stays and takes writes. This ends the product's hold, whichever watcher announced the switchover.
 	Withdrawn bool `json:"withdrawn,omitempty"`
-	// DrainMs is how much longer the switchover waits for running work, and HoldMs how much longer connections may be held.
+	// DrainMs is how much longer the switchover waits for open transactions, and HoldMs how much longer connections may be held.
 	DrainMs int64 `json:"drainMs"`
 	HoldMs  int64 `json:"holdMs"`
 }

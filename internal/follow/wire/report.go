@@ -17,32 +17,31 @@ const ReportInterval = 20 * time.Second
 type Report struct {
 	// ID tells followers apart that share a certificate and an address. It stays the same across restarts.
 	ID string `json:"id"`
-	// Machine is the name that the web server's machine gives itself.
+	// Machine is the host name of the web server.
 	Machine string `json:"machine,omitempty"`
-	// Leaving says that the follower was stopped in good order.
+	// Leaving is true if the follower is shutting down cleanly.
 	Leaving bool `json:"leaving,omitempty"`
-	// Products are those that it follows, none when it follows all.
+	// Products lists the products that the follower uses. Empty means all.
 	Products []string `json:"products,omitempty"`
-	// Targets are the files that it keeps up to date.
+	// Targets names the files, programs and proxies that the follower keeps up to date.
 	Targets []string `json:"targets,omitempty"`
-	// Version is that of the document which all targets run on, 0 while there is none, and Epochs
-	// are those of its products.
+	// Version is the config version that all targets have applied, or 0 if there is none. Epochs has each product's epoch in that config.
 	Version uint64            `json:"version"`
 	Epochs  map[string]uint64 `json:"epochs,omitempty"`
-	// MovedMs is how long all targets have run on the epoch of a product, for those that changed lately.
+	// MovedMs is the time since all targets applied a product's new epoch. It lists only products whose epoch changed recently.
 	MovedMs map[string]int64 `json:"movedMs,omitempty"`
-	// Reload is the latest, nil as long as there was none since the follower started.
+	// Reload is the latest attempt to update a target, or nil if there was none since the follower started.
 	Reload *Reload `json:"reload,omitempty"`
-	// Refused is why the latest document was refused, empty when it was taken.
+	// Refused is the reason why the latest config was refused. It is empty if the config was accepted.
 	Refused string `json:"refused,omitempty"`
 }
 
 // Reload is the result of one attempt to apply a config to a target.
 type Reload struct {
 	Target  string `json:"target"`
-	Version uint64 `json:"version"` // of the document
+	Version uint64 `json:"version"` // the version of the config
 	AgeMs   int64  `json:"ageMs"`
 	TookMs  int64  `json:"tookMs"`
-	// Error is why it failed, empty when it succeeded. The target then runs on what it had before.
+	// Error is the reason why the attempt failed, or empty. After a failure the target keeps its previous config.
 	Error string `json:"error,omitempty"`
 }

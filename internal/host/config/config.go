@@ -14,28 +14,28 @@ import (
 type Config struct {
 	// ID names this watcher; it must be one of Watchers on the first start.
 	ID string `yaml:"id"`
-	// Data is the directory of the raft log, this watcher's alone.
+	// Data is the directory of this watcher's Raft log. It must not be shared.
 	Data string `yaml:"data"`
 	Raft Raft   `yaml:"raft"`
 	API  API    `yaml:"api"`
-	// Watchers are the members as they were founded, the same list everywhere.
+	// Watchers are the initial members of the Raft cluster. The list is the same on every watcher.
 	Watchers []Watcher `yaml:"watchers"`
 	TLS      TLS       `yaml:"tls"`
 	MySQL    MySQL     `yaml:"mysql"`
-	// Store is where the published file goes: s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
+	// Store is the object store for the published config: s3://BUCKET/PREFIX?region=…&endpoint=… or file:///DIR.
 	Store string `yaml:"store"`
 	S3    S3     `yaml:"s3"`
-	// Stores are further ones, which get the same.
+	// Stores are further object stores, which get a copy of each config.
 	Stores  []Store `yaml:"stores"`
 	Signing Signing `yaml:"signing"`
 	Enroll  Enroll  `yaml:"enroll"`
 	Panel   Panel   `yaml:"panel"`
 	Log     Log     `yaml:"log"`
-	// Notify are the receivers of messages, and Hooks are commands around promotions.
+	// Notify are the receivers of notifications, and Hooks are commands that run before and after promotions.
 	Notify []Notify `yaml:"notify"`
 	Hooks  []Hook   `yaml:"hooks"`
 
-	// Warnings are about values that may not be what the writer of the file meant.
+	// Warnings lists the accepted values that may be mistakes.
 	Warnings []error `yaml:"-"`
 }
 
@@ -49,7 +49,7 @@ type Raft struct {
 type API struct {
 	Bind      string `yaml:"bind"`      // host:port
 	Advertise string `yaml:"advertise"` // https://host:port
-	// Checks is host:port for the role checks of load balancers that have no certificate, in plain text; empty for none.
+	// Checks is the host:port for plain-text role checks by load balancers that have no certificate. Empty turns them off.
 	Checks string `yaml:"checks"`
 }
 
@@ -74,7 +74,7 @@ type MySQL struct {
 	Replication Account `yaml:"replication"`
 	// CA makes connections to the servers require TLS and verify it. Without it they encrypt where the server offers that.
 	CA string `yaml:"ca"`
-	// Verify says what of a server's certificate is verified: see VerifyIdentity and VerifyCA.
+	// Verify selects how a server's certificate is verified: VerifyIdentity or VerifyCA.
 	Verify string `yaml:"verify"`
 	// ReplicationTLS makes replicas require TLS to their source.
 	ReplicationTLS bool  `yaml:"replicationTLS"`
@@ -83,9 +83,9 @@ type MySQL struct {
 
 // How a MySQL server's certificate is verified, as in --ssl-mode.
 const (
-	// VerifyIdentity, the default: the authority signed it, and for this very host.
+	// VerifyIdentity, the default, requires that the CA signed the certificate for this host.
 	VerifyIdentity = "identity"
-	// VerifyCA: the authority signed it. Certificates that mysqld made for itself name no host.
+	// VerifyCA requires only that the CA signed the certificate. Certificates that mysqld made for itself name no host.
 	VerifyCA = "ca"
 )
 
@@ -114,8 +114,8 @@ func checkReplicationPassword(s Secret) error {
 
 // Clone limits the bandwidth that a rebuild by CLONE takes from its donor, in MiB/s; 0 is unlimited.
 type Clone struct {
-	DataRate    int `yaml:"dataRate"`    // read from disk
-	NetworkRate int `yaml:"networkRate"` // sent
+	DataRate    int `yaml:"dataRate"`    // limits reads from disk
+	NetworkRate int `yaml:"networkRate"` // limits the network transfer
 }
 
 // maxCloneRate is the highest rate that MySQL accepts (manual, "clone_max_data_bandwidth"), in MiB/s.

@@ -12,22 +12,22 @@ import (
 	"github.com/failoverd/failoverd/internal/host/endpoints"
 )
 
-// Dump is the configuration file of a dump service. Relative paths in it are
-// relative to its directory.
+// Dump is the configuration file of a dump service, which takes the backups of a product. Relative paths in it are relative to its
+// directory.
 type Dump struct {
 	Product string     `yaml:"product"`
 	Server  DumpServer `yaml:"server"`
 	MySQL   DumpMySQL  `yaml:"mysql"`
-	// Watchers are asked for orders. Without any, snapshots are taken by the clock alone.
+	// Watchers tell the service what to do. Without any, snapshots (full backups) are taken on schedule only.
 	Watchers DumpWatchers `yaml:"watchers"`
-	// Stores are where copies go, the preferred one first.
+	// Stores are the object stores for the backups, the preferred store first.
 	Stores     []DumpStore `yaml:"stores"`
 	Encryption Encryption  `yaml:"encryption"`
 	// Every is how often a snapshot is due, on the wall clock.
 	Every time.Duration `yaml:"every"`
-	// Workers are the sessions that read side by side.
+	// Workers is the number of MySQL sessions that read in parallel.
 	Workers int `yaml:"workers"`
-	// BytesPerSecond bounds what is read from the server; 0 is no bound.
+	// BytesPerSecond limits the rate of reads from the server; 0 is unlimited.
 	BytesPerSecond int64     `yaml:"bytesPerSecond"`
 	Retention      Retention `yaml:"retention"`
 	Ship           Ship      `yaml:"ship"`
@@ -37,7 +37,7 @@ type Dump struct {
 	Restore        Restore   `yaml:"restore"`
 	Log            Log       `yaml:"log"`
 
-	// Warnings are about values that may not be what the writer of the file meant.
+	// Warnings lists the accepted values that may be mistakes.
 	Warnings []error `yaml:"-"`
 }
 
@@ -53,7 +53,7 @@ type DumpMySQL struct {
 	Password Secret `yaml:"password"`
 	// CA makes the connection require TLS and verify it.
 	CA string `yaml:"ca"`
-	// Verify is as in the watchers' file.
+	// Verify selects how the server's certificate is verified: VerifyIdentity or VerifyCA.
 	Verify string `yaml:"verify"`
 }
 
@@ -84,22 +84,23 @@ type ObjectLock struct {
 
 // Encryption has the keys for encrypting backups with age (age-encryption.org).
 type Encryption struct {
-	// Recipients are public keys, "age1…". Left out, they are those of the policy in the stores and that of the identity.
+	// Recipients are public keys, "age1…". By default they are the keys in the stored backup policy, plus the public key of Identity.
 	Recipients []string `yaml:"recipients"`
-	// Identity is a file with a private key. Without it on this machine nothing that was
-	// stored can be read here: every snapshot is a full one and there are no drills.
+	// Identity is a file with a private key. Without it this machine cannot read backups: every snapshot is stored in full, and there are no
+	// test restores.
 	Identity string `yaml:"identity"`
 }
 
-// Retention says how long snapshots are kept: all of them, then the first of each hour,
-// then the first of each day. A key that is left out is nil, and continues the policy in the stores.
+// Retention says how long snapshots are kept: all of them, then the first of each hour, then the first of each day. An omitted key is nil,
+// and keeps the value of the backup policy that is saved in the stores.
 type Retention struct {
 	All    *time.Duration `yaml:"all"`
 	Hourly *time.Duration `yaml:"hourly"`
 	Daily  *time.Duration `yaml:"daily"`
 }
 
-// orDefaults returns the three retention periods, with the defaults for unset ones. Those apply while no policy is stored.
+// orDefaults returns the three retention periods, with the defaults for unset ones. The defaults apply while the stores have no backup
+// policy.
 func (r Retention) orDefaults() (all, hourly, daily time.Duration) {
 	const day = 24 * time.Hour
 	return *cmp.Or(r.All, new(day)), *cmp.Or(r.Hourly, new(7*day)), *cmp.Or(r.Daily, new(30*day))
@@ -107,7 +108,7 @@ func (r Retention) orDefaults() (all, hourly, daily time.Duration) {
 
 // Ship configures binary log shipping: after what time or size a segment is closed and stored.
 type Ship struct {
-	// Every is the longest that a transaction waits; a negative one ships nothing.
+	// Every is the longest time until a transaction is shipped. A negative value turns shipping off.
 	Every time.Duration `yaml:"every"`
 	Bytes int64         `yaml:"bytes"`
 }
@@ -115,18 +116,18 @@ type Ship struct {
 // Base configures physical backups by CLONE: how often they are taken, with which mysqld and in which directory.
 type Base struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
-	// Mysqld receives the clone, and must be of the server's version. When empty, it is that of drills.
+	// Mysqld is the program that receives the clone, and must have the server's version. The default is Drill.Mysqld.
 	Mysqld string `yaml:"mysqld"`
-	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical bases.
+	// Dir holds a whole copy of the server's files until it is stored. Without it there are no physical backups.
 	Dir string `yaml:"dir"`
 }
 
 // Drill configures test restores: how often they run, with which mysqld and in which directory.
 type Drill struct {
 	Every time.Duration `yaml:"every"` // 0: only on request
-	// Mysqld is the program that is started for it, the one on PATH when empty.
+	// Mysqld is the program that a test restore starts. The default is the mysqld on PATH.
 	Mysqld string `yaml:"mysqld"`
-	// Dir is where its data goes meanwhile: a whole copy of the database.
+	// Dir is the data directory of a test restore. It needs room for a whole copy of the database.
 	Dir string `yaml:"dir"`
 }
 
@@ -140,7 +141,7 @@ type Scrub struct {
 type Restore struct {
 	User     string `yaml:"user"`
 	Password Secret `yaml:"password"`
-	// Workers are the sessions that load rows side by side.
+	// Workers is the number of MySQL sessions that load rows in parallel.
 	Workers int `yaml:"workers"`
 }
 
@@ -320,6 +321,7 @@ func (c *Dump) checkTimes() (place string, err error) {
 	return "", nil
 }
 
+// checkBase validates the settings for physical backups. place is the YAML path of the first invalid value.
 func (c *Dump) checkBase() (place string, err error) {
 	all, hourly, daily := c.Retention.orDefaults()
 	kept := max(all, hourly, daily)

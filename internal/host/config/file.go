@@ -11,11 +11,11 @@ import (
 
 // configFile is a YAML configuration that load can read: Config, Dump or Client.
 type configFile interface {
-	// paths are those in it, which are relative to the directory that it is in.
+	// paths returns pointers to the file paths in the configuration. Relative paths start at the directory of the YAML file.
 	paths() []*string
-	// addresses are the watchers' addresses in it, of which each may be a path.
+	// addresses returns the watchers' addresses in the configuration. Each may be the path of a file with addresses.
 	addresses() []string
-	// check names the first thing wrong and its place in the file.
+	// check validates the configuration. place is the YAML path of the first invalid value.
 	check() (place string, err error)
 }
 

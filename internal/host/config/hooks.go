@@ -13,12 +13,13 @@ import (
 type Hook struct {
 	Name   string `yaml:"name"`
 	Moment string `yaml:"moment"` // before, after or failed
-	// Kinds are the promotions that it is for; all when empty.
+	// Kinds are the kinds of promotion (failover, switchover) that the hook runs for. Empty means all.
 	Kinds []string `yaml:"kinds"`
 	// Command is the program and its arguments. No shell reads them.
-	Command  []string      `yaml:"command"`
-	Timeout  time.Duration `yaml:"timeout"`
-	Required bool          `yaml:"required"`
+	Command []string      `yaml:"command"`
+	Timeout time.Duration `yaml:"timeout"`
+	// Required is true if a failure of this "before" hook stops a switchover.
+	Required bool `yaml:"required"`
 }
 
 const (

@@ -13,14 +13,14 @@ type Notify struct {
 	Name string `yaml:"name"`
 	// URL is where messages are sent to. Whoever knows it can often write there, so it is a secret.
 	URL Secret `yaml:"url"`
-	// Format is that of the bodies: json, slack, pagerduty or alertmanager.
+	// Format is the format of the request bodies: json, slack, pagerduty or alertmanager.
 	Format string `yaml:"format"`
 	// RoutingKey is the integration key of a PagerDuty service.
 	RoutingKey Secret `yaml:"routingKey"`
-	// News are the kinds of news that it gets, Products those that it hears of; all when empty.
+	// News and Products limit the receiver to these kinds of event and these products. Empty means all.
 	News     []string `yaml:"news"`
 	Products []string `yaml:"products"`
-	// Secret signs the bodies.
+	// Secret is the key that signs the request bodies.
 	Secret Secret `yaml:"secret"`
 }
 

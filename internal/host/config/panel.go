@@ -19,11 +19,11 @@ type OIDC struct {
 	Issuer       string   `yaml:"issuer"` // https://…
 	ClientID     string   `yaml:"clientID"`
 	ClientSecret Secret   `yaml:"clientSecret"`
-	Label        string   `yaml:"label"`  // the word on the button
+	Label        string   `yaml:"label"`  // the text of the login button
 	Scopes       []string `yaml:"scopes"` // asked for in addition to openid, profile and email
-	// Claim is the member of the token that the grants are about.
+	// Claim is the token claim whose values are matched against Grants.
 	Claim string `yaml:"claim"`
-	// Session is how long one lasts.
+	// Session is how long a login session lasts.
 	Session time.Duration `yaml:"session"`
 	Grants  []Grant       `yaml:"grants"`
 }
@@ -32,7 +32,7 @@ type OIDC struct {
 type Grant struct {
 	Value string `yaml:"value"`
 	Role  string `yaml:"role"` // viewer, operator or admin
-	// Products are those that the role is for; all when empty.
+	// Products limits the role to these products. Empty means all.
 	Products []string `yaml:"products"`
 }
 

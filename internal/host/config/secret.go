@@ -18,7 +18,7 @@ type Secret struct {
 	// Credential is the name of a systemd credential (LoadCredential=, systemd.exec(5)).
 	Credential string `yaml:"credential"`
 
-	// byHand is the credential's file as the units in deploy/ load it, for commands that a person runs.
+	// byHand is the file from which the units in deploy/ load the credential. A command that is run manually reads that file directly.
 	byHand string
 }
 

@@ -5,7 +5,7 @@ import (
 	"regexp"
 )
 
-// FirstStore is the name, in metrics and status, of the unnamed store of the key "store".
+// FirstStore is the name that metrics and status give to the store under the YAML key "store", which has no name of its own.
 const FirstStore = "store"
 
 // Store is a named object store for the published config.

@@ -10,9 +10,9 @@ import (
 
 // Cache refreshes values in the background, with at most one read at a time for each key, and only on demand. Set its fields before use.
 type Cache[V any] struct {
-	// Every is the pause after a read, and Retry the pause after one that failed.
+	// Every is the pause after a successful read, and Retry the pause after a failed read.
 	Every, Retry time.Duration
-	// Timeout limits a read. Wait limits how long Get waits for one.
+	// Timeout limits a read. Wait limits how long Get waits for a read.
 	Timeout, Wait time.Duration
 
 	mu      sync.Mutex
@@ -21,7 +21,7 @@ type Cache[V any] struct {
 
 // Reading is the cached result for a key: the last good value and the last error.
 type Reading[V any] struct {
-	// Value is the result of the latest read that succeeded, and At when that read began. At is zero when none did.
+	// Value is the result of the latest read that succeeded, and At when that read began. At is zero if no read has succeeded.
 	Value V
 	At    time.Time
 	// Err is the error of the latest read.
@@ -34,7 +34,7 @@ type entry[V any] struct {
 	ended, asked time.Time
 	// running is closed when the present read ends. It is nil between reads.
 	running chan struct{}
-	// awaited says that the present read began when there was no recent result.
+	// awaited is true if there was no recent result when the current read began, so callers wait for that read.
 	awaited bool
 }
 

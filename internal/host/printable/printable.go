@@ -79,11 +79,11 @@ func Line(text string) string {
 // meaning. A write must not split a character.
 type Writer struct {
 	To io.Writer
-	// Keep are escape sequences that pass.
+	// Keep lists the escape sequences that are written unchanged.
 	Keep []string
 }
 
-// Write implements io.Writer.
+// Write writes text to w.To with its control characters escaped.
 func (w *Writer) Write(text []byte) (int, error) {
 	out := replaceControls(string(text), func(r rune, rest string) string {
 		if r == '\n' || r == '\t' || slices.ContainsFunc(w.Keep, func(kept string) bool { return strings.HasPrefix(rest, kept) }) {

@@ -20,13 +20,13 @@ type Service struct {
 	Args, Env []string
 	// Stdout and Stderr are where its output goes.
 	Stdout, Stderr *os.File
-	// Signal tells it of news; without one it is stopped and started for them.
+	// Signal makes the command reload. If it is 0, Renew restarts the command instead.
 	Signal syscall.Signal
-	// Settle is how long it must go on after news to have taken them.
+	// Settle is how long the command must keep running after Renew for the reload to count as successful.
 	Settle time.Duration
-	// Grace is what it has to end after a SIGTERM, before it is killed with all that it started.
+	// Grace is how long the command may take to exit after SIGTERM. Then it is killed with its process group.
 	Grace time.Duration
-	// Ended is called when it ended by itself and is started again after a pause.
+	// Ended is called when the command has exited by itself. The command is restarted after pause.
 	Ended func(err error, pause time.Duration)
 
 	news chan chan error
@@ -50,8 +50,8 @@ func NewService(s Service) *Service {
 	return &s
 }
 
-// Renew starts the command, or makes a running one reload by signal or restart. It fails if the command exits within Settle; that then
-// stays down until the next Renew. Run must be running concurrently; after Run has returned, Renew does nothing.
+// Renew starts the command, or makes a running one reload by signal or restart. It fails if the command exits within Settle; the command
+// then stays down until the next Renew. Run must be running concurrently; after Run has returned, Renew does nothing.
 func (s *Service) Renew() error {
 	answer := make(chan error, 1)
 	select {

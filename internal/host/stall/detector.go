@@ -30,9 +30,9 @@ type Loop struct {
 // Operation describes a running operation or loop, and the time since its last progress.
 type Operation struct {
 	What string
-	// Age is for how long it has shown no progress.
+	// Age is the time since the last progress.
 	Age time.Duration
-	// Timeout is how long that may be; 0 for what Start began.
+	// Timeout is the Age at which a loop counts as stalled. It is 0 for an operation registered with Start.
 	Timeout time.Duration
 }
 

@@ -20,10 +20,10 @@ import (
 // messages in that socket, and the first is an in-memory file with the state.
 type FileStore struct {
 	notifySocket string
-	// State and Files are what the process before has kept. They are the caller's.
+	// State and Files are what the previous process passed on. The caller owns them.
 	State []byte
 	Files []*os.File
-	// Lost says why they are not complete.
+	// Lost is the reason why State and Files are incomplete, or nil.
 	Lost error
 }
 

@@ -21,7 +21,7 @@ type Service struct {
 	Name string
 	// Command is its ExecStart=.
 	Command []string
-	// settings are those of the section [Service] that shape the process: user, credentials, environment, limits, sandbox.
+	// settings are the options of the section [Service] that affect the process: user, credentials, environment, limits, sandbox.
 	settings []*unit.UnitOption
 }
 

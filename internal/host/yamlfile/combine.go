@@ -8,7 +8,7 @@ import (
 
 // documentMerger merges the documents of a YAML file. Maps are merged key by key. Any other value may be repeated, but not changed.
 type documentMerger struct {
-	// keys has the position of each key in the mappings that the combiner made. Others may be shared, so it never changes them.
+	// keys has the position of each key in the mappings that the merger has copied. Other mappings may be shared, so it never changes them.
 	keys map[*yaml.Node]map[string]int
 }
 

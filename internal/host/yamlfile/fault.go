@@ -20,7 +20,7 @@ type lineError struct {
 	line    int
 	at      *keyPath
 	message string
-	// syntax says that the parser stopped at this line. The cause may be in an earlier one.
+	// syntax is true if the parser stopped at this line. The cause may be in an earlier line.
 	syntax bool
 }
 
@@ -40,7 +40,7 @@ var invisibleChars = map[rune]string{
 
 func isInvisible(r rune) bool { return r > '~' && invisibleChars[r] != "" }
 
-// formatError returns wrong as "FILE:LINE: key: message", with a hint if an invisible character may be the cause.
+// formatError formats the error as "FILE:LINE: key: message", with a hint if an invisible character may be the cause.
 func (f *File) formatError(wrong *lineError) error {
 	message := wrong.message
 	if wrong.at != nil {

@@ -17,7 +17,7 @@ import (
 const (
 	// maxValues is how many keys and values a file may have, and how many lines. The parser needs 200 bytes for each.
 	maxValues = 480_000
-	// bracketWeight is how often those in the largest pair of brackets count: the parser keeps their tokens too.
+	// bracketWeight is how many times the values in the largest pair of brackets count, because the parser keeps their tokens too.
 	bracketWeight = 10
 	// maxEntries is the length of one list or map, and the number of documents.
 	maxEntries = 10_000
@@ -84,12 +84,12 @@ func isForbiddenRune(r rune) bool {
 // too.
 type valueCounter struct {
 	total int
-	// paid says that a comma or a brace has counted the pair whose colon comes next.
+	// paid is true if the pair whose colon comes next was already counted at a comma or a brace.
 	paid bool
-	// inMap says that the last bracket opened a map, and was neither in quotes nor in a comment.
+	// inMap is true if the last bracket opened a map, and was neither in quotes nor in a comment.
 	inMap  bool
 	quoted bool // an odd number of quotes, or a #, came before in this line
-	last   byte // the last that was not white space
+	last   byte // the last byte that was not white space
 }
 
 // isComment reports whether a line is only a comment. A line with a quote never counts: it may be the end of a quoted value.
@@ -154,21 +154,21 @@ func (c *valueCounter) add(line []byte, comment bool) {
 // implements io.Reader and yaml.LoaderLimitsPlugin.
 type limitReader struct {
 	rest, line []byte // what is left of the text, and of the present line
-	number     int    // of the present line
-	comment    bool   // the present line is one
+	number     int    // the number of the current line
+	comment    bool   // true if the current line is a comment
 	values     valueCounter
 	// opened is the line where the parser last began a list or map outside all brackets, and before is the count of values then.
 	opened, before int
 	// streamed is how many levels of brackets the parser is known to read without keeping their tokens.
 	streamed int
-	// longest is the most values between two such beginnings.
+	// longest is the highest number of values counted between two updates of opened.
 	longest int
 	wrong   *lineError
 }
 
 var errLimit = errors.New("past a limit")
 
-// Read implements io.Reader.
+// Read gives the parser the next part of the current line, at most 512 bytes. It fails when the text has too many values.
 func (m *limitReader) Read(p []byte) (int, error) {
 	if len(m.line) == 0 {
 		if len(m.rest) == 0 {
@@ -194,7 +194,7 @@ func (m *limitReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// CheckDepth implements yaml.LoaderLimitsPlugin.
+// CheckDepth is called by the parser at the start of a list or map. It fails if the nesting exceeds maxDepth.
 func (m *limitReader) CheckDepth(depth int, ctx *yaml.DepthContext) error {
 	if depth > maxDepth {
 		m.wrong = tooDeep(m.number)
@@ -206,5 +206,5 @@ func (m *limitReader) CheckDepth(depth int, ctx *yaml.DepthContext) error {
 	return nil
 }
 
-// CheckAlias implements yaml.LoaderLimitsPlugin. The parser expands no alias: resolve does, and counts them.
+// CheckAlias accepts every alias. The parser expands none: resolve expands and counts them.
 func (*limitReader) CheckAlias(int, int) error { return nil }

@@ -36,7 +36,7 @@ type expandedSize struct{ values, bytes, depth int }
 // resolver replaces each alias by its anchored node, which is shared and not copied, and each merge key by the merged pairs.
 type resolver struct {
 	total expandedSize
-	// anchored has the nodes with an anchor that were walked to their end.
+	// anchored has the expanded size of each anchored node that has been walked completely.
 	anchored map[*yaml.Node]expandedSize
 }
 

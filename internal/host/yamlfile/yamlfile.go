@@ -21,7 +21,7 @@ import (
 type File struct {
 	name   string
 	text   []byte
-	values int        // how many keys and values it has, about
+	values int        // the estimated number of keys and values
 	root   *yaml.Node // a mapping
 }
 
@@ -114,7 +114,7 @@ func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == "!
 type keyPath struct {
 	parent *keyPath
 	key    string
-	index  int // in a list, from 1; 0 under a key
+	index  int // the position in a list, from 1; 0 for a value in a map
 }
 
 func (p *keyPath) withKey(key string) *keyPath { return &keyPath{parent: p, key: key} }
