@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// accountsSQL lists the accounts: name, locked, plugin active, mysql_native_password. Those with another plugin than the default come
-	// first, for the lists are cut. 8.0. Privilege: conn.AccountsPrivilege.
+	// accountsSQL lists the accounts: name, locked, plugin active, mysql_native_password. Accounts with a non-default plugin come first,
+	// because the lists are truncated. MySQL 8.0. Privilege: conn.AccountsPrivilege.
 	accountsSQL = `SELECT CONCAT(User, '@', Host), account_locked = 'Y',
  CAST(plugin AS BINARY) IN (SELECT CAST(PLUGIN_NAME AS BINARY) FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'),
  plugin = 'mysql_native_password'
@@ -21,7 +21,7 @@ const (
 	accountsAtSQL = `SELECT @@GLOBAL.gtid_executed`
 )
 
-// readLogins records which accounts can log in. Without the privilege that is unknown.
+// readLogins records in s which accounts can log in. Without conn.AccountsPrivilege that stays unknown.
 func (s *surveyResult) readLogins(ctx context.Context, cn *sql.Conn) {
 	switch logins, err := queryLogins(ctx, cn); {
 	case err == nil:

@@ -25,10 +25,10 @@ func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 	return nil // some versions refuse also when it does not run
 }
 
-// killPartialTransaction ends an applier that is in the middle of a transaction whose rest the stopped receiver did not
-// get. STOP REPLICA would wait a minute for that rest; KILL rolls the partial transaction back at once. Complete
-// transactions have been executed or are still in the relay log. The applier shows error 1756 until it is started again.
-// START REPLICA repairs what that error warns of, because with GTIDs it knows what is executed.
+// killPartialTransaction kills an applier that is stuck in a partly received transaction, because the receiver has stopped. STOP REPLICA
+// would wait a minute for the rest; KILL rolls the partial transaction back at once. Complete transactions have been executed or are still
+// in the relay log. The applier shows error 1756 until it is started again. START REPLICA repairs what that error warns of, because with
+// GTIDs it knows what is executed.
 func killPartialTransaction(ctx context.Context, cn *sql.Conn) error {
 	return killApplier(ctx, cn, partialApplierSQL)
 }

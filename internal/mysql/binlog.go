@@ -26,14 +26,14 @@ import (
 var _ errant.Source = (*Server)(nil)
 
 const (
-	// binlogHeartbeat is how often the server says that it has nothing more to send.
+	// binlogHeartbeat is the interval of the heartbeats that the server sends at the end of its log.
 	binlogHeartbeat = 250 * time.Millisecond
 	// binlogReadTimeout bounds the wait for any sign of the server, heartbeats included.
 	binlogReadTimeout = 10 * time.Second
 )
 
-// ReadBinlog implements errant.Source. It reads as a replica does, with the replication account. That works on a read-only server, but not
-// in offline mode.
+// ReadBinlog passes each raw binary log event to yield, except for the transactions in without. It implements errant.Source. It reads as a
+// replica does, with the replication account. That works on a read-only server, but not in offline mode.
 func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error)) error {
 	reading := s.cfg
 	reading.Account = s.cfg.Replication.Account
@@ -126,8 +126,8 @@ func IsPurged(err error) bool {
 	return is
 }
 
-// purgedError is error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with the word "purged". The same number says that a log cannot
-// be read at the moment, or by this reader.
+// purgedError is error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with the word "purged". Without that word, the number means that the log
+// is unreadable at the moment, or for this reader.
 type purgedError struct{ error }
 
 // contextDialer returns a dial function whose connections close when ctx ends. The go-mysql library takes no context itself.
@@ -166,7 +166,7 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 	return columns, err
 }
 
-// errantScanTimeout bounds the reading of a binary log for Change.
+// errantScanTimeout limits how long Server.Change reads the binary log.
 const errantScanTimeout = 10 * time.Second
 
 // Change describes the first transaction in set that may have changed data or schema, or returns "". It implements promote.Server.
@@ -189,5 +189,5 @@ func (s *Server) Engine(ctx context.Context, schema, table string) (engine strin
 	return engine, err
 }
 
-// LogReaderHost is the host that failoverd reports when it reads a binary log. SHOW REPLICAS lists such a reader, which is no server.
+// LogReaderHost is the host that failoverd reports when it reads a binary log. SHOW REPLICAS lists such a reader as if it were a replica.
 const LogReaderHost = "failoverd"

@@ -7,15 +7,15 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// BootValues holds, by name, the variables from which a server's settings after its next restart are predicted. Semi-sync has its new
-// names.
+// BootValues holds, by name, the variables from which a server's settings after its next restart are predicted. Semi-sync variables appear
+// under their new names (source, replica).
 type BootValues map[string]BootValue
 
 // BootValue is one variable's current value, the source of that value, and its persisted value.
 type BootValue struct {
 	Source    string // VARIABLE_SOURCE, such as COMPILED, GLOBAL, DYNAMIC
-	Now       string
-	Persisted string // empty when it is not persisted
+	Now       string // the current value
+	Persisted string // the value from SET PERSIST; empty if there is none
 }
 
 func queryBootValues(ctx context.Context, cn *sql.Conn) (BootValues, error) {

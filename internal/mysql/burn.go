@@ -14,7 +14,7 @@ import (
 
 // Burn commits an empty transaction for each GTID of set that is not executed yet. It implements promote.Server. Each transaction waits for
 // its semi-sync acknowledgement, and keeps waiting at the server after the timeout, because KILL does not end that wait. The next call then
-// waits for that GTID, so at most one waits, with one Nudge. Whatever is executed was acknowledged.
+// waits for that GTID, so at most one such transaction and one Nudge are waiting. Every GTID that is executed was acknowledged.
 func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	ending, end := context.WithCancel(ctx)
 	var behind sync.WaitGroup
@@ -50,9 +50,9 @@ func (s *Server) Burn(ctx context.Context, set topology.GTIDSet) error {
 	})
 }
 
-// nudgeWhileWaiting calls Nudge while an empty transaction of Burn waits for its acknowledgement. An acker that already has a GTID is never
-// sent it, and acknowledges it together with the next transaction that it is sent. A nudge without an acknowledgement continues to wait,
-// and is sufficient until something was burned.
+// nudgeWhileWaiting calls Nudge (a commit that changes no data) while an empty transaction of Burn waits for its acknowledgement. A
+// semi-sync replica that already has a GTID is never sent it, and acknowledges it only with the next transaction. An unacknowledged nudge
+// keeps waiting at the server, so no other is sent until Burn has made progress.
 func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 	wait := time.NewTicker(20 * time.Millisecond)
 	defer wait.Stop()

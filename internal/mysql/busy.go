@@ -12,8 +12,8 @@ import (
 // gtidOwner matches the session ID that follows each GTID in gtid_owned.
 var gtidOwner = regexp.MustCompile(`#\d+`)
 
-// Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements promote.Server. A GTID goes from
-// owned to executed at once, so they are read in that order.
+// Logged returns the server's UUID, and the GTIDs that are executed or being committed. It implements promote.Server. A GTID moves
+// atomically from gtid_owned to gtid_executed, so the two are read in that order.
 func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error) {
 	err = s.withReadSession(ctx, "read what is logged", s.cfg.LookTimeout, func(ctx context.Context, conn *sql.Conn) error {
 		var owned, executed string
@@ -43,7 +43,7 @@ func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) err
 	})
 }
 
-// SetSyncs turns the disk sync at each commit on, or off at a read-only server. It implements promote.Server.
+// SetSyncs turns the disk sync at each commit on or off. It is turned off only at a read-only server. It implements promote.Server.
 func (s *Server) SetSyncs(ctx context.Context, on bool) error {
 	if !on {
 		return s.exec(ctx, "relax syncs", relaxSyncsSQL)

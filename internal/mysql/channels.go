@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// channelsSQL reads how each channel is set up. The tables have no password. Filters for all channels are the server's, and left out.
-// 8.0.23. Privilege: SELECT on performance_schema.
+// channelsSQL reads how each channel is set up. The tables have no password. Global replication filters are left out. MySQL 8.0.23.
+// Privilege: SELECT on performance_schema.
 const channelsSQL = `SELECT JSON_ARRAYAGG(JSON_OBJECT('name', c.CHANNEL_NAME, 'host', c.HOST, 'port', c.PORT, 'user', c.USER,
  'receiver', s.SERVICE_STATE, 'autoPosition', c.AUTO_POSITION, 'publicKey', c.GET_PUBLIC_KEY, 'publicKeyPath', c.PUBLIC_KEY_PATH,
  'tls', c.SSL_ALLOWED, 'verify', c.SSL_VERIFY_SERVER_CERTIFICATE, 'ca', c.SSL_CA_FILE, 'caPath', c.SSL_CA_PATH,
@@ -29,7 +29,7 @@ FROM performance_schema.replication_connection_configuration c
 JOIN performance_schema.replication_connection_status s ON s.CHANNEL_NAME = c.CHANNEL_NAME
 JOIN performance_schema.replication_applier_configuration a ON a.CHANNEL_NAME = c.CHANNEL_NAME`
 
-// channelRow is one channel of channelsSQL.
+// channelRow is the configuration of one replication channel, as channelsSQL returns it.
 type channelRow struct {
 	Name          string               `json:"name"`
 	Host          string               `json:"host"`
@@ -108,7 +108,7 @@ func (r channelRow) setupSQL() string {
 	return statements
 }
 
-// ruleItem is a database, a table or a pattern in a FILTER_RULE, which has them without quotes: "a.t,b.t", or "(from,to)".
+// ruleItem matches a database, table or pattern in a FILTER_RULE. The names there are not quoted: "a.t,b.t", or "(from,to)".
 var ruleItem = regexp.MustCompile(`[^,()]+`)
 
 // quoteFilterRule quotes the names in a FILTER_RULE as CHANGE REPLICATION FILTER needs them.

@@ -21,18 +21,16 @@ import (
 // session ends it and leaves the server empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when
 // dropping it takes longer than the limit. An error before that means that the data is unchanged.
 //
-// The server must be closed. CLONE is refused under super_read_only, so only read_only keeps clients out until the old
-// data is gone. Then the server is closed fully again and its link is removed, because a server whose clone failed would
-// otherwise resume replication without any data at its next start. The applier is stopped first: with a partial
-// transaction, whose rest is lost with its source, it would keep locks on the tables that are to be dropped. It then
-// waits a minute for that rest, and ErrUnderway is returned meanwhile. Offline mode, a running receiver and the
-// semi-sync plugins do not matter.
+// The server must be read-only. CLONE is refused under super_read_only, so only read_only keeps clients out until the old data is gone.
+// Then super_read_only is set again and the replication link is removed, because a server whose clone failed would otherwise resume
+// replication without any data at its next start. The applier is stopped first: with a partial transaction, whose rest is lost with its
+// source, it would keep locks on the tables that are to be dropped. It then waits a minute for that rest, and ErrUnderway is returned
+// meanwhile. Offline mode, a running receiver and the semi-sync plugins do not matter.
 //
-// When the copy is complete, the server restarts by itself: its connections break, and for some seconds it refuses
-// connections. Without a supervisor it shuts down (error 3707) and is complete when it is started. It keeps its own
-// UUID, my.cnf and persisted variables, so it is closed and has semi-sync off. It has the donor's gtid_executed,
-// gtid_purged and accounts, and the donor's link, which it follows at once. That is harmless, since the donor's source
-// is in the chain, and Follow replaces the link.
+// When the copy is complete, the server restarts by itself: its connections break, and for some seconds it refuses connections. Without a
+// supervisor it shuts down (error 3707) and is complete when it is started. It keeps its own UUID, my.cnf and persisted variables, so it is
+// read-only and has semi-sync off. It has the donor's gtid_executed, gtid_purged and accounts, and the donor's link, which it follows at
+// once. That is harmless, since the donor's source is in the chain, and Follow replaces the link.
 func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 	op := "clone from " + donor.Name
 	account := s.cfg.Replication.Account
@@ -213,7 +211,7 @@ func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies b
 }
 
 // advanceClone rolls back prepared XA transactions while a clone drops the old data, and afterwards calls fenceEmptiedServer. That must not
-// happen earlier, because super_read_only would abort DROP DATA halfway.
+// happen earlier, because super_read_only would abort DROP DATA halfway. sealed is true if it called fenceEmptiedServer.
 func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
 	switch {
 	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
@@ -242,6 +240,7 @@ var cloneStages = []string{cloneDropStage, "FILE COPY", "PAGE COPY", "REDO COPY"
 
 const cloneDropStage = "DROP DATA"
 
+// cloneStage is one row of performance_schema.clone_progress.
 type cloneStage struct {
 	name, state string
 	percent     *int64

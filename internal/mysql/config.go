@@ -21,7 +21,7 @@ type Credentials struct {
 	Probe       Account
 	Control     Account
 	Replication Replication
-	// TLS is as in Config.
+	// TLS is the TLS configuration of failoverd's own sessions; see Config.TLS.
 	TLS *tls.Config
 }
 
@@ -38,9 +38,9 @@ type Replication struct {
 	// CA is the path, on the replica, of the authority that signed the sources'
 	// certificates; with it the source's name is verified too. It implies TLS.
 	CA string
-	// AnyHost leaves the source's name out, as VerifyCA does.
+	// AnyHost skips the check of the source's host name, so that only its CA is verified.
 	AnyHost bool
-	// OwnCA says that servers may have certificates of the installation's CA. A new link then tries topology.OwnCA first.
+	// OwnCA is true if servers may have certificates from failoverd's own CA. A new link then first tries the CA file topology.OwnCA.
 	OwnCA bool
 }
 
@@ -48,25 +48,25 @@ type Replication struct {
 type Config struct {
 	// Addr is host:port.
 	Addr string
-	// Account logs in: the control account for Open, the probe account for NewProbe.
+	// Account is the account to log in with: the control account for Open, the probe account for NewProbe.
 	Account Account
 	// TLS is required if it is set. With nil, sessions encrypt where the server offers it.
 	TLS *tls.Config
-	// Replication is what Follow gives to replicas, and what status probes compare links with.
+	// Replication is the login and TLS that Follow configures on replicas. Status probes compare each replication link with it.
 	Replication Replication
-	// Control is for NewProbe. With it the probe tries the control and the replication login regularly, and sees tables.
+	// Control is the control account, for NewProbe. If it is set, the probe regularly tests the control and replication logins, and lists
+	// tables.
 	Control Account
 	// Timeout bounds each call of Server, 2 s when zero; calls that wait for
 	// replication threads take up to twice that.
 	Timeout time.Duration
-	// LookTimeout bounds Look, 1 s when zero.
+	// LookTimeout limits one status probe (Probe.Look). Zero means 1 s.
 	LookTimeout time.Duration
 	// Admit is called for every new session of Open, between the login and the first statement. An error refuses the
 	// session. A leader that was stopped loses its sessions to the next leader, and its connection pool connects again
 	// by itself; without this check it would continue its old work. nil admits all.
 	Admit func(context.Context) error
-	// CloneDataRate and CloneNetworkRate bound what Clone reads at its donor and what
-	// goes over the network, MiB/s; 0 is no bound.
+	// CloneDataRate and CloneNetworkRate limit a clone's reads at the donor and its network traffic, in MiB/s. 0 means no limit.
 	CloneDataRate    int
 	CloneNetworkRate int
 }
@@ -74,7 +74,7 @@ type Config struct {
 // checksLogins reports whether surveys also test the logins of the control and replication accounts.
 func (c *Config) checksLogins() bool { return c.Control.User != "" }
 
-// Login is the part of c that a session needs.
+// Login returns the connection settings of c: address, account, TLS and timeout.
 func (c Config) Login() conn.Login {
 	return conn.Login{Addr: c.Addr, Account: c.Account, TLS: c.TLS, Timeout: c.Timeout}
 }

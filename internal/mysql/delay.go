@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// parkingDelay is added to SOURCE_DELAY while a stopped applier has to run: it then executes nothing for 34 years. MySQL keeps a relay log
-// over a change of source only while the applier runs. If that change is interrupted, a parked applier counts as stopped, and
-// StartApplier ends the parking.
+// parkingDelay is added to SOURCE_DELAY to "park" an applier: the thread runs, but executes nothing for 34 years. That is needed because
+// MySQL keeps the relay log across a change of source only while the applier runs. If that change is interrupted, a parked applier counts
+// as stopped, and StartApplier removes the extra delay.
 const parkingDelay = (1 << 30) * time.Second
 
-// readApplierConfig is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
+// applierConfig is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
 type applierConfig struct {
-	delay        time.Duration // without parking
-	parked       bool
+	delay        time.Duration // SOURCE_DELAY, less parkingDelay
+	parked       bool          // the applier is paused by parkingDelay
 	autoPosition bool
-	failure      int64 // the error that stopped it, 0 for none
+	failure      int64 // the number of the error that stopped the applier, or 0
 }
 
 // splitSourceDelay splits a SOURCE_DELAY into the delay that the operator set, and whether failoverd added parkingDelay to pause the

@@ -13,14 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// WakeEvents enables the scheduled events that replication had disabled here, except those in leave, which it sets to DISABLE. It
-// implements promote.Server. The server must be writable. The events in leave come first, so that afterwards no replica of this server
-// shows an event as disabled by an operator; servers out of its reach show them as before. Definer, SQL mode, time zone and comment stay.
-// One event that fails does not stop the others, and the error names the statements.
+// WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It sets those in leave to DISABLE
+// instead. It implements promote.Server. The server must be writable. The events in leave come first, so that afterwards no replica of this
+// server shows an event as disabled by an operator; servers out of its reach show them as before. Definer, SQL mode, time zone and comment
+// stay. One event that fails does not stop the others, and the error names the statements.
 //
-// The scheduler itself needs nothing: where super_read_only stopped it (after one
-// line in the error log: no event runs on a closed server, and none is an errant
-// transaction), opening the server starts it again since 8.0.26, if event_scheduler is ON.
+// The scheduler itself needs nothing: where super_read_only stopped it (after one line in the error log: no event runs on a read-only
+// server, and none is an errant transaction), making the server writable starts it again since 8.0.26, if event_scheduler is ON.
 func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err error) {
 	const op = "wake events"
 	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {

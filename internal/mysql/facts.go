@@ -39,7 +39,7 @@ var probedVariables = []variable{
 // variable is a global variable of the server.
 type variable struct {
 	name string
-	flag bool // shown as ON or OFF, and 1 or 0 in an expression
+	flag bool // the variable is boolean: it shows as ON or OFF, but is 1 or 0 in an expression
 }
 
 // settingsByName and settingsByTable are SQL expressions that read the probed variables. The first halves the cost of a status probe,
@@ -66,7 +66,7 @@ func settingsExpressions() (byName, byTable string) {
 // disabledEvent is a scheduled event that is not enabled.
 type disabledEvent struct {
 	name, status string
-	ours         bool // it came about on this server, and not by replication
+	ours         bool // the event originated on this server, and did not arrive by replication
 }
 
 // UnmarshalJSON parses an array of name, status and origin, as disabledEventsSQL returns it.
@@ -112,7 +112,7 @@ func parseDisabledEvents(f *topology.Facts, text []byte, visible bool) error {
 // neverHeard is the silence reported for a link that is not connected and has never heard from its source. It exceeds every policy limit.
 const neverHeard = 24 * time.Hour
 
-// statusVariables are the status variables of factsSQL. Those of a plugin that is not installed are missing.
+// statusVariables are the MySQL status variables that the status query (factsSQL) reads. Those of a missing plugin are empty.
 type statusVariables struct {
 	Uptime      string `json:"uptime"`
 	Connections string `json:"threads_connected"`
@@ -121,7 +121,7 @@ type statusVariables struct {
 	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"`
 }
 
-// scanFacts parses a row of factsSQL into f. It leaves the last column to the caller.
+// scanFacts parses a row of the status query (factsSQL) into f. It leaves the last column to the caller.
 func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
 	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
@@ -189,8 +189,8 @@ func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	return nil
 }
 
-// processIdentity identifies one run of mysqld by its process ID and start time. The server calculates Uptime as the time of the statement
-// less that moment, so the difference stays the same whatever becomes of its clock, also below zero.
+// processIdentity identifies one run of mysqld by its process ID and start time. The start time is now minus uptime. MySQL derives Uptime
+// from the same clock, so the result stays the same even if that clock jumps or Uptime is negative.
 func processIdentity(pid, now int64, uptime string) string {
 	seconds, err := strconv.ParseUint(uptime, 10, 64)
 	if negative, wrong := strconv.ParseInt(uptime, 10, 64); err != nil && wrong == nil {
@@ -217,9 +217,9 @@ func sourceSilence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) t
 	return time.Duration(age * float64(time.Microsecond))
 }
 
-// relayLogReadErrors are the errors of an applier that cannot read its relay log. After a power loss that may end in half an
-// event (ER_REPLICA_RELAY_LOG_READ_FAILURE), or before the applier's position (ER_REPLICA_FATAL_ERROR). Each has a second
-// number in the error log.
+// relayLogReadErrors are the errors of an applier that cannot read its relay log. After a power loss the log may end in half an event
+// (ER_REPLICA_RELAY_LOG_READ_FAILURE), or before the applier's position (ER_REPLICA_FATAL_ERROR). Each has a second number in the error
+// log.
 var relayLogReadErrors = []int64{1594, 13121, 1593, 13117}
 
 // formatReplicaError formats the error of a replication thread without passwords or row values. It returns "" for number 0.

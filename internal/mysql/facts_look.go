@@ -20,9 +20,9 @@ type statusConn struct {
 	session *session // nil until connected; guarded by turn
 
 	mu       sync.Mutex
-	underway bool
-	givenUp  bool   // the one that is under way
-	hangUp   func() // ends the connection, or the try to get one
+	underway bool   // a query is running
+	givenUp  bool   // the running query was aborted
+	hangUp   func() // closes the connection, or cancels the attempt to connect
 }
 
 func newStatusConn() *statusConn {

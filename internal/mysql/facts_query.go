@@ -18,11 +18,11 @@ import (
 // factsQuery runs the status query (factsSQL) on one server. It remembers which variant of the query works there, and caches values
 // that rarely change.
 type factsQuery struct {
-	// often is set for probes that run every second. They read what matters only at a writable server only there.
+	// often is true for the probes that run every second. They skip, at a read-only server, what matters only at a writable one.
 	often       bool
-	byTable     atomic.Bool // some variable does not exist, or the clones may not be seen
-	oldPlugins  atomic.Bool // the semi-sync variables had their old names at the latest probe by table
-	replication Replication // what links are compared with
+	byTable     atomic.Bool // use factsByTable, because a variable is missing or the clone tables are unreadable
+	oldPlugins  atomic.Bool // the latest factsByTable query found the old semi-sync variable names
+	replication Replication // the configured login and TLS, with which each link is compared
 	settings    parseCache[*parsedSettings]
 	replicas    parseCache[[]topology.Replica]
 	survey      surveyor
@@ -53,10 +53,10 @@ func (p *parseCache[T]) get(text []byte, parse func([]byte) (T, error)) (T, erro
 
 // parsedSettings holds a server's probed global variables, and the semi-sync state and commit delay derived from them.
 type parsedSettings struct {
-	partial []string
+	partial []string // the settings that may make the server hold only part of the data
 	values  map[string]string
-	aliases map[string]string
-	// source and offers are what they say of semi-sync.
+	aliases map[string]string // the old names of semi-sync variables, by new name
+	// source is the semi-sync state as a source. offers is true if replica semi-sync is enabled.
 	source topology.SourceSemiSync
 	offers bool
 	delay  topology.CommitDelay
@@ -113,7 +113,7 @@ func aliasOldSemiSyncVars(read map[string]string) (aliases map[string]string) {
 	return aliases
 }
 
-// collect reads the server's status and adds the results of the latest survey. It takes one round trip, and one more for scheduled events.
+// collect reads the server's status and adds the latest background survey. It takes one round trip, and one more for scheduled events.
 func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, error) {
 	sent := time.Now()
 	f, err := g.queryWithFallback(ctx, cn)
@@ -170,7 +170,7 @@ func isCloneTableError(number uint16) bool {
 	return number == conn.CodeNoSuchTable || number == conn.CodeTableDenied
 }
 
-// The variants of the status query. Those by name include a variable of the clone plugin, so they fail without its tables.
+// The variants of the status query. The two ByName variants read a variable of the clone plugin, so they fail where its tables are missing.
 var (
 	factsByName    = fmt.Sprintf(factsSQL, settingsByName, latestCloneSQL)
 	factsByOldName = fmt.Sprintf(factsSQL, conn.OldSemiSyncNames(settingsByName), latestCloneSQL)
@@ -219,7 +219,7 @@ func (g *factsQuery) collectOnConn(ctx context.Context, cn *sql.Conn) (f topolog
 	return f, err
 }
 
-// ReadFacts reads a server's status once, without the slow checks of a survey.
+// ReadFacts reads a server's status once, without the slow background checks (the survey).
 func ReadFacts(ctx context.Context, cn *sql.Conn) (topology.Facts, error) {
 	return new(factsQuery).collectOnConn(ctx, cn)
 }

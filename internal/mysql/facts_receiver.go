@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// longTransfer is how long the receiver must have been getting one transaction before its progress is worth a second query.
+// longTransfer is how long the receiver must have spent on one transaction before a probe sends a second query for its progress.
 const longTransfer = 50 * time.Millisecond
 
 // writingStates lists the states of an I/O thread that is writing its relay log. The word "master" is that of early releases of 8.0.

@@ -50,8 +50,8 @@ func addPartial(f *topology.Facts, more []string) {
 	}
 }
 
-// partialSettings returns the variable settings that belong in Facts.Partial: a server with one stays in the chain, but may be neither
-// master nor donor.
+// partialSettings returns the variable settings with which a server may hold only part of the data, for Facts.Partial. Such a server stays
+// in the chain, but may be neither master nor clone donor.
 func partialSettings(values map[string]string) (out []string) {
 	alone := topology.Chain{Servers: []topology.Server{{Seat: topology.Master}}}
 	for _, u := range alone.Fitness(map[string]topology.Facts{"": {Settings: values}}).Unmet("") {

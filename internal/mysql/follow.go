@@ -48,8 +48,8 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 }
 
 // moveLink changes the source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log. Lag, locks
-// and delays do not block that. Nor does a failing statement, because a parked applier never reaches it. The applier rolls back a partial
-// transaction when it reaches the first event of the new source.
+// and delays do not block that. Nor does a failing statement, because a paused applier (see parkingDelay) never reaches it. The applier
+// rolls back a partial transaction when it reaches the first event of the new source.
 func (s *Server) moveLink(ctx context.Context, op string, setup applierConfig,
 	connect func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.readLinkState(ctx, op)

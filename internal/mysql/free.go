@@ -11,17 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// FreeLogins makes read-only a master at which commits that wait for semi-sync block all logins. It implements promote.Server. The order of
-// its steps keeps two promises: no client gets OK for a commit that no acker acknowledged, and nothing is written that does not wait for an
-// acknowledgement.
+// FreeLogins rescues a master whose logins are all blocked by commits that wait for semi-sync, and leaves it read-only. It implements
+// promote.Server. The order of its steps keeps two promises: no client gets OK for a commit that no replica acknowledged, and nothing is
+// written that does not wait for an acknowledgement.
 //
-//  1. The closing is begun. It waits for the waiting commits, and holds back all others.
+//  1. SET super_read_only is started. It waits for the waiting commits, and holds back all others.
 //  2. Clients are disconnected. A client whose commit waits learns nothing, and the commit continues to wait.
-//  3. Semi-sync is switched off, if the closing is still pending at that moment: a frozen
-//     server may read the order late. The waiting commits end, the lock is released, and the server is closed.
+//  3. Semi-sync is switched off, if that SET is still pending at that moment: a frozen
+//     server may read the statement late. The waiting commits end, the lock is released, and the server is read-only.
 //
-// If something else delays the closing, such as a long rollback, it is given up only after commits wait for
-// acknowledgements again.
+// If something else delays SET super_read_only, such as a long rollback, it is given up only after commits wait for acknowledgements again.
 func (s *Server) FreeLogins(ctx context.Context) error {
 	const op = "free logins"
 	cn, closer, err := s.acquireTwoSessions(ctx)
@@ -93,8 +92,8 @@ func (s *Server) reenableSemiSync(ctx context.Context, op string) error {
 // freeLoginsTimeout limits the SET super_read_only that FreeLogins starts. It is longer than FreeLogins takes.
 const freeLoginsTimeout = time.Minute
 
-// releaseWaitingCommits disconnects the clients and switches semi-sync off, once the SET super_read_only of session closing is pending and
-// so blocks all other writes. It does nothing if that statement finishes first, which over signals.
+// releaseWaitingCommits disconnects the clients and switches semi-sync off. It first waits until SET super_read_only is pending in the
+// session with the ID closing, which blocks all other writes. It does nothing if that statement finishes first, which over signals.
 func releaseWaitingCommits(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
 	for {
 		var pending bool // super_read_only itself shows as on by now

@@ -21,10 +21,10 @@ const handshakeTimeout = 3 * time.Second
 // pendingHandshake is a connection attempt that runs in the background.
 type pendingHandshake struct {
 	connected chan struct{} // closed when TCP is connected
-	done      chan struct{} // closed when conn and err are set
-	abandon   func()        // gives up, and closes the connection if it came after all
+	done      chan struct{} // closed when cn and err are set
+	abandon   func()        // cancels the attempt, and closes the connection if it still succeeds
 	cn        driver.Conn
-	socket    *gatedConn // below conn
+	socket    *gatedConn // the TCP connection under cn
 	err       error
 }
 

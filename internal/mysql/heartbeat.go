@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// HeartbeatDatabase holds the table of the write probes.
+// HeartbeatDatabase is the database of the heartbeat table, to which the watchers send their test writes (write probes).
 const HeartbeatDatabase = "failoverd"
 
 // HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it. Run them as root
@@ -26,8 +26,7 @@ func HeartbeatTableSQL(c Credentials) []string {
 type heartbeatSession struct {
 	turn *semaphore.Weighted
 	cn   conn.Wire // nil until connected; guarded by turn
-	// doubtful says that an earlier session was lost with a write on it. What became
-	// of that is not known: it may still be at the server and hold the row.
+	// doubtful is true if an earlier session was lost during a write. That write may still run at the server and lock the row.
 	doubtful bool
 }
 

@@ -8,13 +8,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Inspection is one reading of a server for doctor: the facts of a status probe, and what only a survey finds.
+// Inspection is one reading of a server for "failoverd doctor": its status, and the results of the slower checks (see Survey).
 type Inspection struct {
 	Facts topology.Facts
 	Boot  BootValues
-	// FiltersKnown says that the account may read binlog_do_db and binlog_ignore_db, TablesKnown that the tables were listed.
+	// FiltersKnown is true if the account may read binlog_do_db and binlog_ignore_db. TablesKnown is true if the tables were listed.
 	FiltersKnown, TablesKnown bool
-	// PreparedXA are the XIDs of the prepared XA transactions, and PreparedXAKnown says that the account may list them.
+	// PreparedXA are the XIDs of the prepared XA transactions. PreparedXAKnown is true if the account may list them.
 	PreparedXA      []string
 	PreparedXAKnown bool
 }

@@ -16,7 +16,7 @@ func (r Replication) minLinkTLS() topology.LinkTLS {
 	return topology.LinkTLS{On: r.TLS || r.CA != "", CA: r.CA, Verify: r.CA != "" && !r.AnyHost}
 }
 
-// raiseTLS returns the TLS settings has, strengthened to at least those of least. File paths that are set in has are kept.
+// raiseTLS returns a link's current TLS settings (has), strengthened to the minimum (least). File paths that are set in has are kept.
 func raiseTLS(has, least topology.LinkTLS) topology.LinkTLS {
 	has.On, has.Verify, has.CA = has.On || least.On, has.Verify || least.Verify, cmp.Or(has.CA, least.CA)
 	if has.Cert == "" && least.Cert != "" {
@@ -25,7 +25,8 @@ func raiseTLS(has, least topology.LinkTLS) topology.LinkTLS {
 	return has
 }
 
-// tlsChoices lists the settings that a link tries, the strongest first and required last. A replica has no mode that prefers TLS.
+// tlsChoices lists the TLS settings that a replication link tries, from the strongest down to required. MySQL replicas have no PREFERRED
+// mode. With verify, the first choice checks the source against failoverd's own CA, unless required already verifies it.
 func tlsChoices(required topology.LinkTLS, verify bool) (choices []topology.LinkTLS) {
 	encrypted := required
 	encrypted.On, encrypted.Optional = true, !required.On
@@ -52,7 +53,7 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 }
 
 // fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks each time that its TLS fails. Else an
-// expired certificate, a missing file or one wrong line in the configuration would stop every acker.
+// expired certificate, a missing file or one wrong line in the configuration would stop every semi-sync replica.
 func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)

@@ -22,7 +22,7 @@ const (
 	// 8.0. Privilege: SELECT on performance_schema.
 	olderSessionsSQL = `SELECT PROCESSLIST_ID FROM performance_schema.threads
  WHERE PROCESSLIST_USER = ? AND PROCESSLIST_ID < ? AND PROCESSLIST_ID <> CONNECTION_ID() AND NAME LIKE '%one_connection'`
-	// sourceAddrSQL reads where the link logs in. 8.0. Privilege: SELECT on performance_schema's replication tables.
+	// sourceAddrSQL reads the host:port of the replica's source. 8.0. Privilege: SELECT on performance_schema's replication tables.
 	sourceAddrSQL = `SELECT CONCAT(IF(LOCATE(':', HOST), CONCAT('[', HOST, ']'), HOST), ':', PORT)
  FROM performance_schema.replication_connection_configuration WHERE CHANNEL_NAME = ''`
 )
@@ -104,7 +104,8 @@ func (s *Server) replicaLogin(ctx context.Context, addr string) Account {
 	return conn.Login{Addr: addr, Account: s.cfg.Replication.Account, TLS: s.cfg.TLS}.Accepted(ctx)
 }
 
-// linkLogin returns replicaLogin for the server's current source. That is slow, so it also reports whether the applier still runs.
+// linkLogin returns replicaLogin for the server's current source. That is slow, so applies reports whether the applier still runs
+// afterwards.
 func (s *Server) linkLogin(ctx context.Context, cn *sql.Conn) (account Account, applies bool, err error) {
 	var source string
 	err = cn.QueryRowContext(ctx, sourceAddrSQL).Scan(&source)

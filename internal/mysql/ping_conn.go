@@ -13,8 +13,8 @@ import (
 // again at once. A frozen or unreachable one closes none, and is detected by the pings.
 type pingConn struct {
 	socket *gatedConn
-	answer chan error // to the ping that was sent
-	ended  chan struct{}
+	answer chan error    // the result of the ping that was sent
+	ended  chan struct{} // closed when the connection has ended
 }
 
 // newPingConn takes over a connection. It calls lost when the server ends it while no ping is under way.
@@ -86,13 +86,13 @@ type gatedConn struct {
 	failure error
 
 	mu    sync.Mutex
-	holds bool
-	held  []byte
-	asked bool // somebody waits for what comes next
-	over  bool // it was ended from here
+	holds bool   // writes are being buffered
+	held  []byte // the buffered bytes
+	asked bool   // a caller waits for the next answer
+	over  bool   // this side has begun to close the connection
 }
 
-// Read implements net.Conn.
+// Read reads from the connection, and remembers a network error.
 func (s *gatedConn) Read(b []byte) (int, error) {
 	n, err := s.TCPConn.Read(b)
 	if err != nil && s.failure == nil {
@@ -101,7 +101,7 @@ func (s *gatedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn.
+// Write buffers b while writes are held, and otherwise sends it.
 func (s *gatedConn) Write(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -40,8 +40,8 @@ func (r Replication) isLoginError(errorNumber int64) bool {
 	return r.Account.User != "" && slices.Contains(loginErrors, errorNumber)
 }
 
-// loginErrors lists the errors that a receiver gets after its account has changed. One that now has caching_sha2_password needs TLS or the
-// source's key.
+// loginErrors lists the errors that a receiver gets after the replication account has changed. An account that was switched to
+// caching_sha2_password needs TLS or the source's public key.
 var loginErrors = []int64{conn.CodeAccessDenied, conn.CodeAccountLocked, conn.CodePluginNotLoaded, conn.CodeClientNoPlugin,
 	conn.CodeClientPlugin}
 
@@ -64,7 +64,7 @@ func (r Replication) Drift(tls topology.LinkTLS, errorNumber int64) string {
 }
 
 // StartReceiver starts the I/O thread. It implements promote.Server. Heartbeat, password and TLS are corrected only while the receiver is
-// stopped and the applier is not: else the relay log would go. The receiver is started also when a correction is refused.
+// stopped and the applier is not: otherwise MySQL would discard the relay log. The receiver is started also when a correction is refused.
 func (s *Server) StartReceiver(ctx context.Context) error {
 	return s.withWriteSession(ctx, "start receiver", 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		link, err := queryLinkState(ctx, cn)

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// DrillUUIDPrefix begins the server_uuid of a drill's server. Twelve random hexadecimal digits follow.
+// DrillUUIDPrefix begins the server_uuid of the temporary server of a test restore. Twelve random hexadecimal digits follow.
 const DrillUUIDPrefix = "fa110feb-d111-4000-8000-"
 
 // dumpThread is a Binlog Dump thread as factsSQL returns it. A replica introduces itself with user variables, whose names changed in

@@ -40,8 +40,8 @@ func acquireSession(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, er
 	}
 }
 
-// secondSession gets one more session, also when the first has the reserved connection. For that login it raises max_connections
-// to the number of connections in use: that moves the reserved connection up, and gives clients no room.
+// secondSession gets one more session, even if the first one occupies MySQL's extra connection for administrators. For that login it raises
+// max_connections to the number of connections in use: that frees the extra connection again, and gives clients no room.
 func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sql.Conn, err error) {
 	if second, err = s.standing.db().Conn(ctx); !isTooManyConnections(err) {
 		return second, err

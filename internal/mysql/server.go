@@ -24,14 +24,14 @@ type Server struct {
 	close    sync.Once
 	clones   sync.WaitGroup
 	query    factsQuery
-	nudged   atomic.Bool    // see nudgeWhileWaiting
-	open     atomic.Bool    // it takes writes, as far as this process did it or looked
-	standing *spareSessions // see keepSpareSessions
+	nudged   atomic.Bool    // an unacknowledged Nudge still waits; see nudgeWhileWaiting
+	open     atomic.Bool    // the server is writable, as this process last set or saw it
+	standing *spareSessions // idle sessions for emergencies; see keepSpareSessions
 }
 
 var _ promote.Server = (*Server)(nil)
 
-// Open prepares a server; it connects when it is first used.
+// Open returns a Server for cfg. It connects on first use.
 func Open(cfg Config) (*Server, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -153,12 +153,11 @@ func (s *Server) DropRelayLog(ctx context.Context) error {
 	})
 }
 
-// forceStopApplier stops the applier of a link that receives.
+// forceStopApplier stops the applier while the receiver still runs, and kills it if necessary.
 //
-// It goes before the receiver: that may stop in the middle of a transaction, and
-// an applier that is in the middle of that one waits a minute for its rest. One
-// that does not stop at once is held up by half a transaction of an earlier
-// connection, and is ended: see killPartialTransaction for why that is safe.
+// The applier must stop first: the receiver may stop in the middle of a transaction, and the applier would wait a minute for the rest. An
+// applier that does not stop at once is stuck in a partial transaction from an earlier connection, and is killed: see
+// killPartialTransaction for why that is safe.
 func (s *Server) forceStopApplier(ctx context.Context, op string) error {
 	err := s.withWriteSession(ctx, op, s.cfg.Timeout/2,
 		func(ctx context.Context, cn *sql.Conn) error { return stopApplier(ctx, cn, StopApplierSQL) })

@@ -16,10 +16,10 @@ type sessionPool struct {
 	db        *sql.DB
 	connector driver.Connector
 	admit     func(context.Context) error // nil admits every session
-	lost      func()                      // is told when a session ended; may be nil
+	lost      func()                      // called when a session has ended; may be nil
 
 	mu  sync.Mutex
-	own map[uint64]bool
+	own map[uint64]bool // the connection IDs of the pool's sessions
 }
 
 func newSessionPool(cfg Config, most int) (*sessionPool, error) {
@@ -31,7 +31,7 @@ func newSessionPool(cfg Config, most int) (*sessionPool, error) {
 	return p, nil
 }
 
-// Connect implements driver.Connector: it adds the session's id to the connection.
+// Connect opens a session, checks it with admit, and records its connection ID. It implements driver.Connector.
 func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
 	cn, err := p.connector.Connect(ctx)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
 	}}, nil
 }
 
-// Driver implements driver.Connector.
+// Driver returns the MySQL driver. It implements driver.Connector.
 func (p *sessionPool) Driver() driver.Driver { return p.connector.Driver() }
 
 func (p *sessionPool) owns(id uint64) bool {
@@ -84,7 +84,7 @@ func (p *sessionPool) owns(id uint64) bool {
 type session struct {
 	conn.Wire
 	id     uint64
-	forget func()
+	forget func() // removes the session from its pool's records
 	// usual is the prepared status query. Parsing it each time would be half of the server's work for a probe.
 	usual     driver.Stmt
 	usualText string

@@ -2,10 +2,9 @@ package mysql
 
 import "github.com/failoverd/failoverd/internal/mysql/conn"
 
-// Every statement that failoverd sends to a server is in this file. They use the
-// SOURCE/REPLICA words, which exist since MySQL 8.0.26 and are the only ones since
-// 8.4. A comment names a higher or other need. "Privilege" is the least one that
-// suffices, as given by Grants.
+// Every statement that failoverd sends to a server is in this file. They use the SOURCE/REPLICA words, which exist since MySQL 8.0.26 and
+// are the only ones since 8.4. A version number in a comment is the oldest MySQL that runs the statement. "Privilege" is the least one that
+// suffices, as given by conn.Grants.
 const (
 	// sessionIDSQL reads the id that KILL needs. Any version.
 	sessionIDSQL = `SELECT CONNECTION_ID()`
@@ -15,15 +14,12 @@ const (
 	// waits for its acknowledgement holds the lock that the look-up needs. Any version.
 	defaultDatabaseSQL = `USE performance_schema`
 
-	// factsSQL reads nearly everything of topology.Facts in one round trip, the settings and the latest clone by the expressions
-	// that are put in. Nothing in it waits while a client changes accounts.
-	// GTID sets come from the system variables, since performance_schema cuts values at 1,024
-	// characters. Timestamps are compared with the server's own clock in the
-	// session's time zone, which is UTC, so that daylight saving does not show as
-	// silence. A link that was never heard since the server started has zero
-	// timestamps, for which TIMESTAMPDIFF is NULL. Of threads only clients' hang:
-	// InnoDB's clone_gtid_thread shows that state at rest.
-	// 8.0.26. Privilege: SELECT on performance_schema.
+	// factsSQL reads nearly everything of topology.Facts in one round trip, the settings and the latest clone by the expressions that are put
+	// in. Nothing in it waits while a client changes accounts. GTID sets come from the system variables, since performance_schema cuts values
+	// at 1,024 characters. Timestamps are compared with the server's own clock in the session's time zone, which is UTC, so that daylight
+	// saving does not show as silence. A link that was never heard since the server started has zero timestamps, for which TIMESTAMPDIFF is
+	// NULL. Only client threads count as hung, because InnoDB's clone_gtid_thread shows the same state when idle. 8.0.26. Privilege: SELECT on
+	// performance_schema.
 	factsSQL = `SELECT
  @@GLOBAL.server_uuid, VERSION(), @@GLOBAL.server_id,
  @@GLOBAL.read_only, @@GLOBAL.super_read_only, @@GLOBAL.offline_mode,
@@ -95,8 +91,8 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
 	// 5.7. Privilege: SYSTEM_VARIABLES_ADMIN.
 	commitDelaySQL = `SET GLOBAL binlog_group_commit_sync_delay = %d, GLOBAL binlog_group_commit_sync_no_delay_count = %d`
 
-	// relaxSyncsSQL does nothing at a server that was opened before the statement arrived. flushLogsSQL syncs the redo log,
-	// and the binary log by beginning its next file. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN, RELOAD.
+	// relaxSyncsSQL does nothing at a server that became writable before the statement arrived. flushLogsSQL syncs the redo log, and the
+	// binary log by beginning its next file. 5.7. Privilege: SYSTEM_VARIABLES_ADMIN, RELOAD.
 	relaxSyncsSQL = `SET GLOBAL sync_binlog = CAST(IF(@@GLOBAL.super_read_only, 0, @@GLOBAL.sync_binlog) AS UNSIGNED),
  GLOBAL innodb_flush_log_at_trx_commit = CAST(IF(@@GLOBAL.super_read_only, 2, @@GLOBAL.innodb_flush_log_at_trx_commit) AS UNSIGNED)`
 	strictSyncsSQL = `SET GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1`
@@ -523,7 +519,7 @@ const (
 	heartbeatPrivileges = "SELECT, INSERT, UPDATE"
 )
 
-// CreateHeartbeatSQL makes the table. 8.0. Privilege: CREATE on its database.
+// CreateHeartbeatSQL creates the heartbeat table for write probes. MySQL 8.0. Privilege: CREATE on its database.
 var CreateHeartbeatSQL = []string{
 	"CREATE DATABASE IF NOT EXISTS failoverd",
 	"CREATE TABLE IF NOT EXISTS " + heartbeatTable + " (watcher VARCHAR(100) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL PRIMARY KEY," +

@@ -20,11 +20,11 @@ const sparePingInterval = time.Minute
 // spareSessions holds two idle sessions for FreeLogins. When a statement blocks all logins, only an existing session helps, and those
 // of the status probes may be busy or have timed out.
 type spareSessions struct {
-	of    *sessionPool
+	of    *sessionPool // the main pool
 	once  sync.Once
-	pool  *sql.DB // of two. Most servers never need them, so it is made when it is used first
+	pool  *sql.DB // two sessions; created on first use, because most servers never need them
 	busy  atomic.Bool
-	tried atomic.Int64 // Unix nanoseconds
+	tried atomic.Int64 // the time of the last connect or ping, in Unix nanoseconds
 }
 
 // db returns the pool of the spare sessions, and creates it on first use.

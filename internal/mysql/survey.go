@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// surveyEvery is the time between two surveys of a server, unless surveySpacing makes it longer.
+	// surveyEvery is the time between two surveys (slow background checks) of a server, unless surveySpacing makes it longer.
 	surveyEvery = 10 * time.Second
-	// surveySpacing is the time between two repeated surveys of this process: 250 servers get theirs every 10 s, 4,000 every 160 s.
+	// surveySpacing is the least time between any two repeat surveys of this process: 250 servers get one every 10 s, 4,000 every 160 s.
 	surveySpacing = 40 * time.Millisecond
 	// surveyRetry is the time between two tries while a server is unsurveyed.
 	surveyRetry = time.Second
@@ -27,20 +27,20 @@ const (
 // dictionary scan. Persisted variables block while a client changes accounts, and binary log filters while the disk is full, where KILL
 // does not help. So surveys run one at a time on their own sessions, and each status probe gets the latest results.
 type surveyor struct {
-	cfg     *Config // nil for a caller that probes once
+	cfg     *Config // nil for a caller that probes only once
 	running sync.WaitGroup
 
 	mu      sync.Mutex
 	found   surveyResult
-	due     time.Time
-	cancel  context.CancelFunc // nil unless one is under way
-	ready   chan struct{}      // closed when the first since the server's start has something to tell; nil before it began
-	begun   time.Time          // of that one
-	aliveAt time.Time          // the process that was surveyed ran at or after this moment
+	due     time.Time          // when the next survey should start
+	cancel  context.CancelFunc // nil unless a survey is running
+	ready   chan struct{}      // closed when the first survey since mysqld's start has ended; nil before it began
+	begun   time.Time          // when that first survey began
+	aliveAt time.Time          // the surveyed mysqld was running at or after this time
 	uptime  time.Duration
 }
 
-// startFirst starts the first survey early, so that no status probe has to wait for it.
+// startFirst starts the first background survey early, so that no status probe has to wait for it.
 func (s *surveyor) startFirst() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +109,7 @@ func (s *surveyor) startLocked(every time.Duration) {
 	})
 }
 
-// nextDue returns when the next survey is due.
+// nextDue returns when the next background survey of the server is due.
 func (s *surveyor) nextDue(found surveyResult, every time.Duration) time.Time {
 	switch {
 	case !found.complete && found.refused == "":

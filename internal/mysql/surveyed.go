@@ -11,16 +11,16 @@ import (
 
 // surveyResult holds the findings of the surveys of one server: slow checks that run in the background.
 type surveyResult struct {
-	complete              bool     // unlogged and databases were asked for since the server started
+	complete              bool     // unlogged and databases were queried since mysqld started
 	unlogged              []string // binlog_do_db and binlog_ignore_db
-	unloggedKnown         bool     // the account may ask for them; else its denial says so
+	unloggedKnown         bool     // the account may read these filters; otherwise denied has the reason
 	databases             []string
-	foreignTables         []string
+	foreignTables         []string // tables outside InnoDB
 	logins                *topology.Logins
-	bootsOpen, bootsArmed bool
+	bootsOpen, bootsArmed bool   // after a restart the server is writable; has replica semi-sync on
 	refused               string // why the login of the status probes was denied
 	denied                topology.Denials
-	tablesDue, probeDue   time.Time
+	tablesDue, probeDue   time.Time // when to list the tables, and to test the probe account's login, again
 }
 
 // addTo copies the survey's findings into f.

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// preparedXA lists the prepared XA transactions, each as XA COMMIT and XA ROLLBACK take it.
+// preparedXA lists the prepared XA transactions, as XIDs in the syntax of XA COMMIT and XA ROLLBACK.
 func preparedXA(ctx context.Context, cn *sql.Conn) ([]string, error) {
 	rows, err := cn.QueryContext(ctx, recoverXASQL)
 	if err != nil {
@@ -38,9 +38,9 @@ func isXARecoverDenied(err error) bool {
 	return conn.ErrorNumber(err) == conn.CodeXAFailed || conn.Denied(err)
 }
 
-// rollBackXA ends the prepared XA transactions of a server whose data CLONE is dropping: they survive restarts, and CLONE waits for
-// their locks. Earlier would be wrong, for a server whose clone is refused keeps its data, and needs them for their XA COMMIT.
-// Nothing is written to the binary log, so the server gets no GTID of its own.
+// rollBackXA ends the prepared XA transactions of a server whose data CLONE is dropping: they survive restarts, and CLONE waits for their
+// locks. It must not run earlier: a server whose clone is refused keeps its data, and still needs them for their XA COMMIT. Nothing is
+// written to the binary log, so the server gets no GTID of its own.
 func rollBackXA(ctx context.Context, cn *sql.Conn) error {
 	xids, err := preparedXA(ctx, cn)
 	if err != nil || len(xids) == 0 {

@@ -14,12 +14,12 @@ import (
 const (
 	// measureEvery is the time between two measurements of the free space.
 	measureEvery = 3 * time.Second
-	// maxMeasurementAge is the age from which a measurement is not reported: the next one hangs.
+	// maxMeasurementAge is the age at which a measurement is no longer reported, because the next one evidently hangs.
 	maxMeasurementAge = 30 * time.Second
 )
 
-// DiskReporter wraps a Leader and adds the server's free disk space to each poll of a guard. It measures in the background, because a hung
-// file system must not delay a kill.
+// DiskReporter wraps a Leader and adds the server's free disk space to each poll of the guard (host agent). It measures in the background,
+// because a hung file system must not delay a kill.
 type DiskReporter struct {
 	Leader
 
@@ -68,7 +68,7 @@ func (p procFS) measureDisks(dataDir string) (disks api.Disks) {
 // openLog is a binary log or relay log that a process writes to.
 type openLog struct {
 	kind api.FileKind
-	// link is the process's descriptor of it, in /proc. name is its path as the process knows it.
+	// link is the path of the process's file descriptor in /proc. name is the log's path as the process knows it.
 	link, name string
 }
 

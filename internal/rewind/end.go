@@ -15,21 +15,21 @@ import (
 // Tail is the part of a binary log that rewind cuts off: everything from the first transaction that the chain lacks.
 type Tail struct {
 	Log *Log
-	// At is where it begins in the file.
+	// At is the byte offset in the file at which the tail begins.
 	At int64
-	// Set are the transactions in it that the chain does not hold.
+	// Set holds the tail's transactions that the chain lacks.
 	Set topology.GTIDSet
-	// Bytes is how long it is.
+	// Bytes is the length of the tail.
 	Bytes int64
-	// Kinds names the kinds of statement in it.
+	// Kinds names the kinds of statement in the tail.
 	Kinds []string
 }
 
 // ErrCannotRewind means that the binary log cannot be truncated safely. Nothing was changed.
 var ErrCannotRewind = errors.New("the binary log stays as it is")
 
-// End returns the tail of the log from the first transaction in foreign, which the chain lacks. It verifies, as far as the file shows, that
-// crash recovery will roll back each of them. The server's state after its start is the final check.
+// End returns the tail of the log, from the first transaction in foreign (the GTIDs that the chain lacks). It verifies, as far as the file
+// shows, that crash recovery will roll back each of them. The server's state after its start is the final check.
 func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
 	on := testedSeriesOf(l.Version)
 	if on == 0 {
@@ -89,10 +89,10 @@ func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
 // any crash.
 type tailChecker struct {
 	parser *replication.BinlogParser
-	gtid   topology.GTIDSet // of the present one
-	// sessions has the latest transaction of each session: one that waits for its acknowledgement begins no other.
+	gtid   topology.GTIDSet // the current transaction
+	// sessions maps each session ID to its latest transaction. A session that waits for a semi-sync acknowledgement begins no other.
 	sessions map[uint32]topology.GTIDSet
-	first    int64 // the number of the first transaction of the end, in this file
+	first    int64 // the sequence_number of the tail's first transaction
 	series   series
 	open     bool // after BEGIN, and before the XID event
 	kinds    []string

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// Leader is the leading watcher, as the guard on a MySQL host sees it. The guard polls it for requests to kill mysqld.
+// Leader is the leading watcher, as the guard (the agent on a MySQL host) sees it. The guard polls it for kill requests.
 type Leader interface {
 	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error)
 }
@@ -75,7 +75,8 @@ func Guard(ctx context.Context, dataDir string, leader Leader, logger hclog.Logg
 	}
 }
 
-// killMysqld sends SIGKILL to the mysqld that works in a data directory, and returns nil only when it saw that process end.
+// killMysqld sends SIGKILL to the mysqld that works in a data directory, and returns nil only when it saw that process end. With ifFrozen,
+// it refuses to kill a mysqld that still answers on its Unix socket.
 func killMysqld(ctx context.Context, dataDir string, ifFrozen bool) error {
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()

@@ -16,7 +16,7 @@ type series = topology.LongTerm
 
 const (
 	mysql80, mysql84, mysql97 = topology.MySQL80, topology.MySQL84, topology.MySQL97
-	// testedSeries are those that rewind was tested with. A new series of MySQL is not one of them by itself.
+	// testedSeries are those that rewind was tested with. A new series is not included automatically.
 	testedSeries = mysql80 | mysql84 | mysql97
 )
 
@@ -37,7 +37,7 @@ const (
 // statementKind is a kind of statement that crash recovery was seen to roll back without a trace.
 type statementKind struct {
 	name  string
-	on    series
+	on    series // the MySQL release series on which the rollback was tested
 	place statementContext
 	// pattern matches the whole outline of the statement or clause. An underscore between spaces is any one token.
 	pattern string

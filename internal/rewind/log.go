@@ -16,22 +16,22 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Log is the last file of a server's binary log.
+// Log is the newest file of a server's binary log.
 type Log struct {
 	Path string
-	// UUID is the server's, Version that of the MySQL that wrote the file.
+	// UUID is the server_uuid. Version is the MySQL version that wrote the file.
 	UUID, Version string
-	// Held are all transactions in the binary log, those of earlier files included; Earlier are those alone.
+	// Held is the set of all transactions in the binary log, including earlier files. Earlier is the set in the earlier files only.
 	Held, Earlier topology.GTIDSet
 
 	dataDir string
-	opened  os.FileInfo // the file before it was read
-	crashed bool        // the file was not closed, so the next start recovers
-	format  []byte      // the description of the format, which every reader of an event needs
-	size    int64       // up to the end of the last whole event
+	opened  os.FileInfo // the state of the file before it was read
+	crashed bool        // the file was not closed, so the next start runs crash recovery
+	format  []byte      // the format description event, which is needed to parse other events
+	size    int64       // the offset of the end of the last complete event
 }
 
-// encryptedMagic begins an encrypted file.
+// encryptedMagic is the first four bytes of an encrypted binary log file.
 var encryptedMagic = []byte{0xfd, 'b', 'i', 'n'}
 
 // Open reads the last file of the binary log in a data directory. base is the value of log_bin, without an extension.
@@ -70,7 +70,7 @@ func Open(dataDir, base string) (*Log, error) {
 	return l, nil
 }
 
-// checkUnchanged returns an error when the file was written to since Open. A server's recovery does that too.
+// checkUnchanged returns an error when the file was written to since Open. A server's crash recovery also counts as a write.
 func (l *Log) checkUnchanged() error {
 	now, err := os.Stat(l.Path)
 	if err == nil && (now.Size() != l.opened.Size() || !now.ModTime().Equal(l.opened.ModTime())) {

@@ -20,20 +20,21 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss takes only the last moment of what the server
-// acknowledged. No commit waits for it. It wraps a guard's Leader to learn whether the server is an acker (semi-sync replica).
+// RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss loses only the most recently acknowledged transactions.
+// No commit waits for it. It wraps the host agent's Leader to learn whether the server is an acker (semi-sync replica).
 type RelayLogSyncer struct {
 	Leader
-	// Every is the interval at an acker, and while no leader answers.
+	// Every is the sync interval at a semi-sync replica, and at any server while no leader answers.
 	Every time.Duration
 
 	noAcker atomic.Bool
 }
 
-// nonAckerSyncInterval is the sync interval at a server that is not an acker. It may become one seconds before its guard learns of that.
+// nonAckerSyncInterval is the sync interval at a server that is not a semi-sync replica. It may become one seconds before its guard (host
+// agent) learns of that.
 const nonAckerSyncInterval = 500 * time.Millisecond
 
-// Guard forwards the poll, and records whether the server is an acker. It implements Leader.
+// Guard forwards the poll, and records whether the server is a semi-sync replica. It implements Leader.
 func (r *RelayLogSyncer) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := r.Leader.Guard(ctx, ask)
 	r.noAcker.Store(err == nil && reply.NoAcker)
@@ -73,7 +74,7 @@ func (r *RelayLogSyncer) Run(ctx context.Context, dataDir string, logger hclog.L
 // relayLog is the file that a server's receiver writes to.
 type relayLog struct {
 	file *os.File
-	// theirs is the server's descriptor of it, in /proc. It leads elsewhere once the server has begun the next file.
+	// theirs is the path of mysqld's descriptor for the file, in /proc. It points elsewhere once mysqld has begun the next file.
 	theirs string
 }
 

@@ -18,16 +18,16 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// RestartLeader is the leading watcher, which a guard polls for the requests of a rolling restart.
+// RestartLeader is the leading watcher, which a guard (host agent) polls for the requests of a rolling restart.
 type RestartLeader interface {
 	ReportRestart(ctx context.Context, report api.RestartReport) (api.RestartOrder, error)
 }
 
 const (
-	// reportEvery is the time between two reports, reportSoon that during a rolling restart.
+	// reportEvery is the time between two reports to the leader. reportSoon replaces it during a rolling restart.
 	reportEvery = 3 * time.Second
 	reportSoon  = 250 * time.Millisecond
-	// confirmationTTL is how long after asking for it a confirmation may be acted on.
+	// confirmationTTL is how long the leader's confirmation of a restart stays valid, counted from the request for it.
 	confirmationTTL = 3 * time.Second
 	// stopTimeout is how long mysqld may still take connections after the restart command has succeeded.
 	stopTimeout = 30 * time.Second
@@ -37,7 +37,7 @@ const (
 	maxOutputBytes = 250
 )
 
-// Restarter is the part of a guard that restarts the mysqld of a data directory at the leader's request.
+// Restarter is the part of a guard (host agent) that restarts the mysqld of a data directory at the leader's request.
 type Restarter struct {
 	Leader  RestartLeader
 	DataDir string
@@ -45,7 +45,7 @@ type Restarter struct {
 	Command string
 	Logger  hclog.Logger
 
-	// pid is the mysqld that was found last, argv the command that restarts it.
+	// pid is the process ID of the mysqld that was found last. argv is the command that restarts it.
 	pid  int
 	argv []string
 }

@@ -22,15 +22,15 @@ type Options struct {
 	DataDir string
 	// LogBin is the value of log_bin: a name in the data directory, or a path, without an extension.
 	LogBin string
-	// Wait bounds all questions to the watchers together: the server does not start before.
+	// Wait limits the total time of all requests to the watchers, because the server's start waits for them.
 	Wait time.Duration
-	// DryRun only says what would be done.
+	// DryRun reports what would be done, and changes nothing.
 	DryRun bool
-	// Keep opens the place where the transactions go while no store of the watchers takes them.
+	// Keep opens the local store for the removed transactions. It is used if no store of the watchers accepts them.
 	Keep func(ctx context.Context) (object.Store, error)
-	// KeptAt names that place.
+	// KeptAt is the name of that local store, for messages.
 	KeptAt string
-	// Answered, if set, is called when the binary log was read and the watchers have said what becomes of it.
+	// Answered, if set, is called when the binary log was read and the watchers have answered what to do with it.
 	Answered func()
 }
 

@@ -18,13 +18,13 @@ type LocalRoot interface {
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
 }
 
-// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps a guard's Leader to
-// learn whether there is one, and which delay the operator had set.
+// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps the host agent's
+// Leader to learn whether a leader answers, and which delay the operator had set.
 type ThrottleRemover struct {
 	Leader
 	Root LocalRoot
 
-	// own is the master's setting without a throttle. It is nil at other servers, and until a leader has told it.
+	// own is the commit delay that the operator set on the master. It is nil at other servers, and until a leader has reported it.
 	own        atomic.Pointer[topology.CommitDelay]
 	leaderless atomic.Bool
 }
@@ -38,7 +38,7 @@ func (t *ThrottleRemover) Guard(ctx context.Context, ask api.GuardRequest) (api.
 	return reply, err
 }
 
-// Run watches the server in a data directory for an abandoned throttle, until ctx ends.
+// Run removes a commit delay that flow control left at the server in dataDir while no leader answers. It runs until ctx ends.
 func (t *ThrottleRemover) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	for pause := guardPause; retry.Sleep(ctx, guardPause); {
 		own := t.own.Load()

@@ -62,7 +62,7 @@ type precomputedSum verify.Sum
 func (r precomputedSum) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
 func (precomputedSum) Close()                                    {}
 
-// holdLocks runs the statements in take, on a session that the server closes when it is idle. release runs the statement end.
+// holdLocks runs the locking statements in take, on a session that the server closes if it goes idle. release unlocks by running end.
 func (s *server) holdLocks(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
 	if conn, err = s.session(ctx); err != nil {
 		return nil, nil, err
@@ -85,5 +85,5 @@ func (s *server) holdLocks(ctx context.Context, end string, take ...string) (con
 	}), nil
 }
 
-// discard closes a session, so that it does not go back to the pool with what it may hold.
+// discard closes a session, so that it does not return to the pool with locks held.
 func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }

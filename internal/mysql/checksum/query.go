@@ -18,7 +18,7 @@ const (
 	shortQueryTimeout = 15 * time.Second
 	// readTimeout bounds a statement that reads many rows.
 	readTimeout = 2 * time.Minute
-	// waiterCheckInterval is how often it is checked whether a session waits for such a statement.
+	// waiterCheckInterval is how often a long statement is checked for blocking another session.
 	waiterCheckInterval = 250 * time.Millisecond
 )
 

@@ -62,7 +62,7 @@ func (s *server) Describe(ctx context.Context, name verify.Name) (verify.Table, 
 	return t, err
 }
 
-// These differ between equal tables, after an upgrade or a restore from a dump.
+// These patterns match the parts of a definition that can differ between equal tables, after an upgrade or a restore from a dump.
 var (
 	displayWidth = regexp.MustCompile(`^(\w*int|year)\(\d+\)`)
 	introducer   = regexp.MustCompile(`\b_[a-z0-9]+(\\?')`)

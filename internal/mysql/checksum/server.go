@@ -22,7 +22,7 @@ import (
 type server struct {
 	cfg mysql.Config
 	db  *sql.DB
-	// killing are the KILL statements under way.
+	// killing tracks the KILL statements that are still running.
 	killing sync.WaitGroup
 }
 
@@ -101,7 +101,8 @@ func (s *server) Position(ctx context.Context) (all topology.GTIDSet, err error)
 	return all, nil
 }
 
-// Await waits up to verify.MaxLockTime for the server to execute set. It fails if the server is behind and replication is stopped.
+// Await waits up to verify.MaxLockTime for the server to execute set, and reports whether it has. It fails if the server is behind and
+// replication is stopped.
 func (s *server) Await(ctx context.Context, set topology.GTIDSet) (bool, error) {
 	late, err := s.queryValue(ctx, fmt.Sprintf(awaitSQL, sqltext.String(set.String()), verify.MaxLockTime.Seconds()))
 	if err != nil || late == "0" {

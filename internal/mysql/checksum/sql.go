@@ -2,7 +2,8 @@ package checksum
 
 import "strconv"
 
-// sessionVariables make the answers independent of the server's defaults, and bound what a session of a dead or frozen watcher holds.
+// sessionVariables make the answers independent of the server's defaults, and limit how long a dead or frozen watcher's session holds
+// locks.
 var sessionVariables = map[string]string{
 	"autocommit":            "1",
 	"completion_type":       "NO_CHAIN",

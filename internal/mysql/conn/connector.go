@@ -20,11 +20,11 @@ func NewConnector(config *mysqldriver.Config) driver.Connector { return connecto
 
 type connector struct {
 	config *mysqldriver.Config
-	// shown gets the certificates of the server. It may be nil.
+	// shown receives the server's TLS certificates. It may be nil.
 	shown *[]*x509.Certificate
 }
 
-// Connect implements driver.Connector.
+// Connect logs in, with TLS as Negotiate describes. It implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	login := func(secure *tls.Config) error {
 		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS
@@ -60,7 +60,7 @@ func (c connector) recordCertificates(secure *tls.Config) {
 	}
 }
 
-// Driver implements driver.Connector.
+// Driver returns the MySQL driver. It implements driver.Connector.
 func (connector) Driver() driver.Driver { return mysqldriver.MySQLDriver{} }
 
 // Negotiate calls login with the TLS for the server at addr. Configured TLS is required. If that is nil, TLS is preferred and not
@@ -91,7 +91,7 @@ func lacksTLS(err error) bool {
 	return !refused && ErrorNumber(err) == 0 && !NoAnswer(err) && !errors.Is(err, gomysql.ErrBadConn)
 }
 
-// tlsAlert is the Op of the error by which crypto/tls passes on an alert of the other end.
+// tlsAlert is the net.OpError.Op with which crypto/tls reports an alert from the peer.
 const tlsAlert = "remote error"
 
 // Encrypted reports whether the sessions of db use TLS.

@@ -98,7 +98,8 @@ func NoSuchTable(err error) bool {
 	return number == CodeNoSuchTable || number == codeNoSuchDatabase
 }
 
-// redactedError has a text without secrets. Its cause may hold them: that is for errors.Is and errors.As, never to be shown.
+// redactedError is an error whose text has no secrets. Its cause may hold them, so it is only for errors.Is and errors.As, never for
+// display.
 type redactedError struct {
 	text  string
 	cause error

@@ -18,7 +18,7 @@ type Accounts struct{ Probe, Control, Replication Account }
 // Run it as root on the master, or on each server with sql_log_bin off. The SQL holds c's passwords: pass placeholders to print it.
 func Grants(c Accounts) []string { return append(CommonGrants(c), GrantsSince82(c)...) }
 
-// CommonGrants is Grants without the privileges that some series lacks: a replica of any series applies these statements.
+// CommonGrants is Grants without the privileges that some MySQL release series lacks, so a replica of any series can apply the statements.
 func CommonGrants(c Accounts) []string {
 	var out []string
 	for _, a := range []Account{c.Probe, c.Control, c.Replication} {
@@ -52,7 +52,7 @@ func PrivilegesAt(version string, privileges []string) []string {
 	return slices.DeleteFunc(slices.Clone(privileges), func(p string) bool { return !v.HasPrivilege(p) })
 }
 
-// commonPrivileges lists those of the privileges that every series has.
+// commonPrivileges returns, as an SQL list, those privileges that exist in every MySQL release series.
 func commonPrivileges(privileges []string) string {
 	return strings.Join(PrivilegesAt("", privileges), ", ")
 }
@@ -76,7 +76,7 @@ func GrantsSince82(c Accounts) (out []string) {
 // Grantee returns the account's name for a GRANT statement: 'user'@'%'.
 func Grantee(a Account) string { return sqltext.String(a.User) + "@'%'" }
 
-// ForHost returns the statements with accounts that log in only from host, such as 10.0.0.0/24, in place of any host.
+// ForHost rewrites the statements so that their accounts may log in only from host, such as 10.0.0.0/24, instead of from '%'.
 func ForHost(statements []string, host string) (out []string) {
 	for _, statement := range statements { // in a password, the quotes would be escaped
 		out = append(out, strings.Replace(statement, "'@'%'", "'@"+sqltext.String(host), 1))
@@ -167,11 +167,11 @@ var (
 	// probePrivileges are the probe account's global privileges. REPLICATION CLIENT shows the binary log filters.
 	// EVENT shows the scheduled events, so that failoverd knows which were disabled at a master that later dies.
 	probePrivileges = []string{"EVENT", "REPLICATION CLIENT"}
-	// ControlPrivileges are the control account's global privileges. RELOAD is for RESET REPLICA and mysql.Server.Nudge.
-	// CONNECTION_ADMIN is for KILL, for setting offline mode, and for staying connected in it. REFERENCES shows table and column names.
-	// EVENT, SYSTEM_USER and the definer privileges are for changing any definer's events. They add no power to REPLICATION_SLAVE_ADMIN,
-	// which can make the server a replica of any other.
-	// SUPER lets SET and KILL skip a privilege lookup that a waiting GRANT can block; see homeSQL in package mysql.
+	// ControlPrivileges are the control account's global privileges. RELOAD is for RESET REPLICA and mysql.Server.Nudge. CONNECTION_ADMIN is
+	// for KILL, for setting offline mode, and for staying connected in it. REFERENCES shows table and column names. EVENT, SYSTEM_USER and the
+	// definer privileges are for changing any definer's events. They add no power to REPLICATION_SLAVE_ADMIN, which can make the server a
+	// replica of any other. SUPER lets SET and KILL skip a privilege lookup that a waiting GRANT can block; see defaultDatabaseSQL in package
+	// mysql.
 	ControlPrivileges = []string{"RELOAD", "REPLICATION_SLAVE_ADMIN", "SYSTEM_VARIABLES_ADMIN", "CONNECTION_ADMIN",
 		"CLONE_ADMIN", "EVENT", "SYSTEM_USER", "REFERENCES", "REPLICATION CLIENT", "SUPER", "SET_USER_ID",
 		"SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER", "TRANSACTION_GTID_TAG", XAPrivilege}

@@ -10,7 +10,8 @@ import (
 // keyring supplies an account's current passwords. It is called at each login, because passwords are rotated while connections are in use.
 type keyring struct{ passwords func() []string }
 
-// WithKeyring returns the account with passwords that may change. passwords returns them, the newest first, or none for a.Password.
+// WithKeyring returns a copy of the account whose password can be rotated. passwords returns the current ones, newest first. If it returns
+// none, a.Password is used.
 func (a Account) WithKeyring(passwords func() []string) Account {
 	a.keyring = &keyring{passwords}
 	return a
@@ -26,7 +27,7 @@ func (a Account) Passwords() []string {
 	return []string{a.Password}
 }
 
-// tryPasswords calls login with each password, until one is not refused. It returns that one, or else the newest.
+// tryPasswords calls login with each password, until one is not refused. It returns that password, or else the newest.
 func (a Account) tryPasswords(login func(password string) error) (string, error) {
 	all := a.Passwords()
 	for _, password := range all {
@@ -37,7 +38,7 @@ func (a Account) tryPasswords(login func(password string) error) (string, error)
 	return all[0], login(all[0]) // the server may have got it between two tries
 }
 
-// Connector is NewConnector with each password of the account in turn, in place of config.Passwd.
+// Connector is like NewConnector, but tries each of the account's passwords in turn instead of config.Passwd.
 func (a Account) Connector(config *mysqldriver.Config) driver.Connector {
 	return keyringConnector{connector{config: config}, a}
 }
@@ -48,7 +49,7 @@ type keyringConnector struct {
 	account Account
 }
 
-// Connect implements driver.Connector.
+// Connect logs in with the first password that the server accepts. It implements driver.Connector.
 func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	_, err = c.account.tryPasswords(func(password string) (err error) {
 		once, config := c.connector, *c.config
@@ -60,7 +61,7 @@ func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err erro
 }
 
 // Accepted returns the account with the one password that the server accepts now, for clients that cannot try several, such as a replica.
-// It logs in only if there are several. If the server does not say, it guesses.
+// It logs in only if there are several. If that is inconclusive, it guesses.
 func (l Login) Accepted(ctx context.Context) Account {
 	account := l.Account
 	if all := account.Passwords(); len(all) == 1 {

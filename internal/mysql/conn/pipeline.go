@@ -12,8 +12,8 @@ import (
 // pipeline is a driver connection that sends several queries in one round trip and buffers their results.
 type pipeline struct {
 	Wire
-	expected []string
-	answers  map[string]*bufferedRows // by query; each is given once
+	expected []string                 // the queries to send in the next round trip
+	answers  map[string]*bufferedRows // prefetched results by query; each is returned once
 }
 
 // QueryContext returns the prefetched result of query, or else runs it. Queries that Session.Expect has queued are sent first.

@@ -11,8 +11,9 @@ func OpenAsReplica(ctx context.Context, cfg Login, account Account) *Session {
 	return Open(ctx, cfg, ForReading)
 }
 
-// DeniesReplicasToo reports whether a server that denied this host's login with account must deny its replicas too. It asks over control.
-// It returns false if replicas may still get in: the user has an account for other hosts, or a client certificate is required or in use.
+// DeniesReplicasToo reports whether a server that denied this host's login with account must deny its replicas too. It queries the control
+// session. It returns false if replicas may still get in: the user has an account for other hosts, or a client certificate is required or
+// in use.
 func DeniesReplicasToo(ctx context.Context, control *Session, account Account) (too bool, err error) {
 	err = control.Do(ctx, "look up the replication account", func(ctx context.Context, conn *sql.Conn) error {
 		var elsewhere, certificate bool

@@ -17,9 +17,9 @@ import (
 // Session is one logged-in connection. It is reused for several queries, because a login costs more than a query.
 type Session struct {
 	Login Login
-	// Err is why the login failed. Every method returns it.
+	// Err is the error of the login, if it failed. Every method then returns it.
 	Err error
-	// Certificates are those that the server has shown, its own first. There are none without TLS.
+	// Certificates is the server's certificate chain, leaf first. It is empty without TLS.
 	Certificates []*x509.Certificate
 
 	tcp     net.Conn

@@ -23,13 +23,13 @@ var sessionSettings = map[string]string{
 	"sql_big_selects":       "1",                    // else max_join_size refuses joins
 	"sql_safe_updates":      "0",
 	"max_execution_time":    "0",
-	// A server with character-set-client-handshake=OFF takes no account of the driver's.
+	// A server with character-set-client-handshake=OFF ignores the driver's character set.
 	"character_set_client":  "utf8mb4",
 	"character_set_results": "utf8mb4",
 	"collation_connection":  "utf8mb4_general_ci",
-	// Else information_schema says for a day that a table has no rows.
+	// Otherwise information_schema caches row counts for a day, and may show a table as empty.
 	"information_schema_stats_expiry": "0",
-	// The pool's sessions are idle between operations: a new one costs time and an answer of the majority.
+	// The pool's sessions are idle between operations: a new session costs time and a confirmation by the majority of watchers.
 	"wait_timeout":      "28800",
 	"net_read_timeout":  "30",
 	"net_write_timeout": "60",

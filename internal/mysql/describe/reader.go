@@ -20,20 +20,20 @@ import (
 type Reader struct {
 	yield func(search.Transaction) error
 
-	format []byte
+	format []byte // the current format description event
 	// outer reads the log's events, and inner those within a compressed transaction, which never have checksums.
 	outer, inner *replication.BinlogParser
-	checksum     int    // bytes at the end of each outer event
-	images       []byte // of the rows event that was parsed last
+	checksum     int    // the number of checksum bytes at the end of each outer event
+	images       []byte // the row images of the rows event that was parsed last
 	payloads     event.PayloadCodec
 
-	open search.Transaction
+	open search.Transaction // the transaction being read
 }
 
 // NewReader returns a Reader that gives each whole transaction to yield.
 func NewReader(yield func(search.Transaction) error) *Reader { return &Reader{yield: yield} }
 
-// Event takes the next event. A transaction that another one begins within is dropped.
+// Event consumes the next binary log event. An unfinished transaction is dropped when another one begins.
 func (r *Reader) Event(e binlog.Event) error {
 	switch {
 	case e.Format:
@@ -56,7 +56,8 @@ func (r *Reader) Event(e binlog.Event) error {
 	return r.yield(r.open)
 }
 
-// setFormat keeps the parsers while the format stays, because a transaction's table maps may be in an earlier segment.
+// setFormat passes a format description event to the parsers. It reuses them, because a transaction's table maps may be in an earlier
+// segment of the log.
 func (r *Reader) setFormat(raw []byte) error {
 	if bytes.Equal(raw, r.format) {
 		return nil
@@ -90,7 +91,7 @@ func (r *Reader) newParser() *replication.BinlogParser {
 	return p
 }
 
-// take adds an event to the open transaction.
+// take adds the changes of one event to the current transaction. checksum is the number of checksum bytes at the end of raw.
 func (r *Reader) take(p *replication.BinlogParser, raw []byte, checksum int) error {
 	if len(raw) < replication.EventHeaderSize+checksum {
 		return fmt.Errorf("an event of %d bytes", len(raw))
@@ -115,7 +116,7 @@ func (r *Reader) take(p *replication.BinlogParser, raw []byte, checksum int) err
 	return nil
 }
 
-// parse keeps the event's bytes out of the error, which the library would quote.
+// parse parses a raw event. Its error omits the event's bytes, which the library would quote.
 func parse(p *replication.BinlogParser, raw []byte) (replication.Event, error) {
 	e, err := p.Parse(raw)
 	if bad, ok := errors.AsType[*replication.EventError](err); ok {
@@ -126,6 +127,7 @@ func parse(p *replication.BinlogParser, raw []byte) (replication.Event, error) {
 	return e.Event, nil
 }
 
+// rows adds the table and row count of a rows event to the current transaction.
 func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind) error {
 	parsed, err := parse(p, raw)
 	if err != nil {
@@ -140,6 +142,7 @@ func (r *Reader) rows(p *replication.BinlogParser, raw []byte, kind search.Kind)
 	return nil
 }
 
+// query adds the changes of a query event to the current transaction.
 func (r *Reader) query(raw []byte) error {
 	q, ok := event.ParseQuery(raw)
 	if !ok {
@@ -154,7 +157,7 @@ func (r *Reader) query(raw []byte) error {
 	return nil
 }
 
-// add joins a change with an earlier one of the same table and kind.
+// add adds c to the current transaction, and merges it with an earlier change of the same table and kind.
 func (r *Reader) add(c search.Change) {
 	at := slices.IndexFunc(r.open.Changes, func(o search.Change) bool {
 		return o.Kind == c.Kind && o.Table == c.Table && o.Database == c.Database

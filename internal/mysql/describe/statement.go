@@ -13,8 +13,8 @@ import (
 // maxTokens bounds the memory for a statement with megabytes of values. It is more than a table's 4,096 columns need.
 const maxTokens = 100_000
 
-// describe says what a statement of the binary log did. The server has accepted the statement, so only as much of the grammar
-// is read as leads to the names.
+// describe returns the changes that a binary log statement made. The server has accepted the statement, so it is parsed only as far as
+// needed to find the table names.
 func describe(q event.Query) []search.Change {
 	s := &statement{database: q.Database}
 	for t := range sqltext.Scan(q.Text, q.Mode) {
@@ -39,11 +39,11 @@ func describe(q event.Query) []search.Change {
 	return s.changes
 }
 
-// statement is a statement that is being read, and the tables that it was found to change.
+// statement is the parser state for one SQL statement, with the table changes found so far.
 type statement struct {
 	tokens   []sqltext.Token
-	unclear  bool // the server may have read other tokens
-	at       int
+	unclear  bool // the server may have tokenized the statement differently
+	at       int  // the index of the next token
 	database string
 	changes  []search.Change
 }
@@ -55,7 +55,7 @@ func (s *statement) peek(ahead int) sqltext.Token {
 	return s.tokens[s.at+ahead]
 }
 
-// accept steps over the next token if it is one of these.
+// accept consumes the next token if it is one of words, and reports whether it did.
 func (s *statement) accept(words ...string) bool {
 	found := s.peek(0).Is(words...)
 	if found {
@@ -64,12 +64,13 @@ func (s *statement) accept(words ...string) bool {
 	return found
 }
 
+// skip consumes tokens for as long as they are among words.
 func (s *statement) skip(words ...string) {
 	for s.accept(words...) {
 	}
 }
 
-// seek goes to the next of these keywords outside of parentheses, and says whether there is one.
+// seek advances to the next of these keywords outside parentheses, and reports whether there is one.
 func (s *statement) seek(words ...string) bool {
 	for depth := 0; s.at < len(s.tokens); s.at++ {
 		switch t := s.peek(0); {
@@ -84,7 +85,7 @@ func (s *statement) seek(words ...string) bool {
 	return false
 }
 
-// past goes beyond the next of these keywords.
+// past is like seek, but also consumes the keyword.
 func (s *statement) past(words ...string) bool { return s.seek(words...) && s.accept(words...) }
 
 func (s *statement) identifier() string {
@@ -93,7 +94,7 @@ func (s *statement) identifier() string {
 	return decode(cmp.Or(t.Name(), t.Text))
 }
 
-// name reads a name that may have its database before it.
+// name consumes a name that may be qualified. Without a qualifier, database is the session's default.
 func (s *statement) name() (database, name string) {
 	database, name = s.database, s.identifier()
 	if s.accept(".") {
@@ -102,19 +103,21 @@ func (s *statement) name() (database, name string) {
 	return database, name
 }
 
-// table reads the name of a table that the statement changes.
+// table consumes a table name and records a change of that table. destroys is true if the change may lose data.
 func (s *statement) table(destroys bool) {
 	if database, name := s.name(); name != "" {
 		s.changes = append(s.changes, search.Change{Database: database, Table: name, Destroys: destroys})
 	}
 }
 
+// tables is like table, for a comma-separated list of names.
 func (s *statement) tables(destroys bool) {
 	for s.table(destroys); s.accept(","); {
 		s.table(destroys)
 	}
 }
 
+// read parses the whole statement, records the tables that it changes, and returns its kind.
 func (s *statement) read() search.Kind {
 	if s.accept("WITH") {
 		s.seek("UPDATE", "DELETE")
@@ -164,7 +167,7 @@ func (s *statement) read() search.Kind {
 	return search.Other
 }
 
-// joined reads the tables of an UPDATE or DELETE. Of a join, all count as changed.
+// joined parses the table list of an UPDATE or DELETE, up to one of the keywords in until. All tables of a join count as changed.
 func (s *statement) joined(until ...string) {
 	for more := true; more; more = s.seek(append(until, ",", "JOIN", "STRAIGHT_JOIN")...) && s.accept(",", "JOIN", "STRAIGHT_JOIN") {
 		from := s.at
@@ -176,7 +179,8 @@ func (s *statement) joined(until ...string) {
 	}
 }
 
-// rename finds both names. A table is destroyed if its name is gone, or holds another table afterwards.
+// rename parses a RENAME statement, and records the old and new names. A table counts as destroyed if its name is gone, or belongs to
+// another table afterwards.
 func (s *statement) rename() search.Kind {
 	if s.accept("USER") {
 		return search.Account
@@ -195,7 +199,7 @@ func (s *statement) rename() search.Kind {
 	return search.Rename
 }
 
-// newName reads the name that the table of the change at from gets.
+// newName consumes the new name of the table in s.changes[from], and records the rename.
 func (s *statement) newName(from int) {
 	to := len(s.changes)
 	if s.table(false); from < to && to < len(s.changes) {
@@ -205,7 +209,7 @@ func (s *statement) newName(from int) {
 	}
 }
 
-// definition reads what follows CREATE, ALTER or DROP.
+// definition parses what follows CREATE, ALTER or DROP, and returns the statement's kind.
 func (s *statement) definition(kind search.Kind) search.Kind {
 	if s.accept("USER", "ROLE") {
 		return search.Account
@@ -240,7 +244,8 @@ func (s *statement) definition(kind search.Kind) search.Kind {
 	return kind
 }
 
-// program reads the head of a routine, trigger or event. The body is dropped: its strings may hold statements with passwords.
+// program parses the head of a stored routine, trigger or event. onTable is true if ON and a table name follow. The body is dropped,
+// because its strings may hold passwords.
 func (s *statement) program(onTable bool) {
 	database, _ := s.name()
 	if onTable && s.past("ON") {
@@ -254,7 +259,7 @@ func (s *statement) program(onTable bool) {
 	}
 }
 
-// alterTable looks for the clauses that lose values or move them to another table.
+// alterTable parses ALTER TABLE and returns its kind. It records the clauses that may lose data or move it to another table.
 func (s *statement) alterTable() search.Kind {
 	kind := search.Alter
 	if s.table(false); len(s.changes) == 0 {

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-// maxText is about the most bytes of a statement that are shown.
+// maxText is the approximate limit, in bytes, of the statement text that is shown.
 const maxText = 4096
 
 // textOf writes a statement on one line, without what may be secret. It ends before a password, a hash or a connection
@@ -32,6 +32,7 @@ func textOf(tokens []sqltext.Token, kind search.Kind) string {
 	return b.String()
 }
 
+// secretFollows reports whether a password, hash or connection string may follow tokens[i].
 func secretFollows(tokens []sqltext.Token, i int, kind search.Kind) bool {
 	t, next := tokens[i], tokens[i+1]
 	switch {
@@ -45,7 +46,7 @@ func secretFollows(tokens []sqltext.Token, i int, kind search.Kind) bool {
 	return t.Is("OPTIONS") && tokens[1].Is("SERVER")
 }
 
-// decode returns the beginning of a text as UTF-8. What is not UTF-8 is taken for latin1, the other usual character set of clients.
+// decode returns the first maxText bytes of text as UTF-8. Invalid UTF-8 is read as latin1, the other usual character set of clients.
 func decode(text string) string {
 	if text = text[:min(len(text), maxText)]; utf8.ValidString(text) {
 		return strings.Clone(text) // a summary must not hold on to the whole statement

@@ -61,10 +61,10 @@ func (x Examination) delay() topology.Duration {
 	return max(x.Server.Delay, x.Facts.Link.Delay)
 }
 
-// expireDays exists in MySQL 8.0 alone, and counts while expireSeconds is 0.
+// expireDays exists only in MySQL 8.0, and applies while expireSeconds is 0.
 const expireSeconds, expireDays = "binlog_expire_logs_seconds", "expire_logs_days"
 
-// binlogRetention returns how long a server keeps its binary logs, 0 for ever, and the setting that says so.
+// binlogRetention returns how long a server keeps its binary logs (0 means forever), and the setting that decides it.
 func binlogRetention(values mysql.BootValues) (time.Duration, string) {
 	const autoPurge = "binlog_expire_logs_auto_purge"
 	seconds, _ := strconv.Atoi(values[expireSeconds].Now)

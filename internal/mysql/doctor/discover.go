@@ -45,7 +45,7 @@ func Discover(ctx context.Context, addr string, c mysql.Credentials) (topology.C
 // foundServer is a server that the discovery has read.
 type foundServer struct {
 	addr  string
-	place string // what tells it from a copy of its files
+	place string // hostname, port and datadir, which tell the server from a copy with the same UUID
 	facts topology.Facts
 }
 
@@ -59,10 +59,10 @@ type pendingAddress struct {
 type discovery struct {
 	credentials mysql.Credentials
 	queue       []pendingAddress
-	seen        map[string]bool // addresses
+	seen        map[string]bool // the set of addresses seen
 	discovered  []foundServer
 	findings    []Finding
-	nameless    []pendingAddress // replicas that report no address; addr is their source's
+	nameless    []pendingAddress // replicas that report no address; addr is the address of their source
 }
 
 // visit reads the server at addr, records it, and queues its source and replicas. It fails only if the server cannot be read.

@@ -9,22 +9,22 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// The marks that deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a running mysqld.
+// The markers that the systemd drop-ins deploy/mysqld-stop.conf and mysqld-rewind.conf leave in a running mysqld.
 const (
-	// markStop says that mysqld is made read-only before it stops. markHandOver says that it can hand over first.
+	// markStop means that mysqld is made read-only before it stops. markHandOver means that a stopping master can switch over first.
 	markStop, markHandOver = "failoverd-stop", "failoverd-hand-over"
-	// markRewind says that "failoverd rewind" ran. The first drop-in set it always.
+	// markRewind means that "failoverd rewind" ran. The first version of the drop-in sets it in any case.
 	markRewind = "failoverd-rewind"
-	// markRewindNext says that the drop-in is installed, with what it needs. A reload of the unit sets it.
+	// markRewindNext means that the rewind drop-in and what it needs are installed. A reload of the unit sets it.
 	markRewindNext = "failoverd-rewind-next"
-	// markStop2 and markRewind2 say that the drop-in is not the first one.
+	// markStop2 and markRewind2 mean that the drop-in is newer than its first version.
 	markStop2, markRewind2 = "failoverd-stop-2", "failoverd-rewind-2"
 )
 
 // dropInMarkers holds the markers that failoverd's systemd drop-ins leave in a running mysqld. They show how it was started.
 type dropInMarkers struct {
 	marks []string
-	// packageSocket is the socket of a mysqld that the postinst of a package started for itself. It is empty for any other.
+	// packageSocket is set only for a temporary mysqld that a package's postinst script started. It is the socket of that mysqld.
 	packageSocket string
 }
 
@@ -58,8 +58,8 @@ func (d dropInMarkers) stopFinding(at serverContext, name string) Finding {
 	return at.met(name, "mysqld is made read-only before it stops")
 }
 
-// handOverFinding checks that stopping a master's mysqld triggers a switchover first. It returns a zero Finding while stopFinding asks
-// for the drop-in.
+// handOverFinding checks that stopping a master's mysqld triggers a switchover first. It returns a zero Finding if stopFinding already
+// reports the missing drop-in.
 func (d dropInMarkers) handOverFinding(at serverContext, name string) Finding {
 	switch {
 	case !d.has(markStop) && at.chain.Policy.Durability != topology.Async:

@@ -25,7 +25,7 @@ type Examination struct {
 	Findings []Finding
 	at       serverContext
 	gathered serverState
-	version  string // empty if it could not be read
+	version  string // the MySQL version; empty if it could not be read
 	lacking  []missingGrants
 }
 

@@ -42,7 +42,7 @@ type serverContext struct {
 	chain    topology.Chain
 	server   topology.Server
 	isMaster bool
-	// acks means that the server should be a semi-sync replica now. mayAck means that, or that it would be one after a failover.
+	// acks is true if the server should be a semi-sync replica now. mayAck is also true if it would become one after a failover.
 	acks, mayAck bool
 }
 

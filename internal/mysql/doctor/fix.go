@@ -22,7 +22,7 @@ type Fix struct {
 	Level Level
 	// Before describes the server's state before the fix.
 	Before string
-	// Statements are what is run, in order.
+	// Statements are the SQL statements of the fix, in order.
 	Statements []string
 	// Note is an optional remark for the operator, such as when the fix takes effect.
 	Note string
@@ -118,7 +118,7 @@ func (f Fix) recheck(ctx context.Context, c mysql.Credentials) (Finding, serverS
 	return Finding{}, e, errors.New("there is no such requirement")
 }
 
-// readForFixes reads what only fixes need to know of server s. A privilege that is unknown counts as missing.
+// readForFixes adds to e the details of server s that only fixes need. A privilege that is unknown counts as missing.
 func (e *serverState) readForFixes(ctx context.Context, s topology.Server, c mysql.Credentials) {
 	control := conn.Open(ctx, conn.Login{Addr: s.Addr(), Account: c.Control, TLS: c.TLS}, conn.ForAnything)
 	defer control.Close()
@@ -129,10 +129,10 @@ func (e *serverState) readForFixes(ctx context.Context, s topology.Server, c mys
 	e.acknowledged = e.Facts.Source.Waiting > 0 && awaitAcknowledgement(ctx, control)
 }
 
-// acknowledgementTimeout is how long a commit may wait for a replica that works.
+// acknowledgementTimeout is how long a commit may wait for the acknowledgement of a healthy semi-sync replica.
 const acknowledgementTimeout = 2 * time.Second
 
-// awaitAcknowledgement reports whether a commit at the master is acknowledged in time, or none waits any more.
+// awaitAcknowledgement reports whether a commit at the master is acknowledged in time, or no commit waits any more.
 func awaitAcknowledgement(ctx context.Context, master *conn.Session) bool {
 	var before []string
 	for giveUp := time.Now().Add(acknowledgementTimeout); ; {
@@ -153,9 +153,9 @@ func awaitAcknowledgement(ctx context.Context, master *conn.Session) bool {
 // sqlChange holds the SQL statements that a Fix runs, including those that must run even after a failure.
 type sqlChange struct {
 	statements []string
-	finally    []string // run whatever became of the others
+	finally    []string // statements that run even if the others fail
 	note       string
-	later      bool // it takes effect with the next start only
+	later      bool // the change takes effect only at the next start of mysqld
 }
 
 // all returns every statement of the change, in the order of execution.
@@ -189,8 +189,8 @@ type Remedy struct {
 	Left  []Unfixed
 }
 
-// PlanRemedies returns a Remedy for each chain, from PlanFixes, and the total number of fixes. It changes nothing.
-// credentials are by product.
+// PlanRemedies returns a Remedy for each chain, from PlanFixes, and the total number of fixes. It changes nothing. credentials maps each
+// product name to its accounts.
 func PlanRemedies(ctx context.Context, chains []topology.Chain,
 	credentials map[string]mysql.Credentials) (remedies []Remedy, fixes int) {
 	for _, chain := range chains {

@@ -11,7 +11,7 @@ import (
 // optionalPrivileges are privileges that earlier releases did not grant. A missing one is only a warning, unless a failover needs it.
 var optionalPrivileges = []string{"REPLICATION CLIENT", "TRANSACTION_GTID_TAG", "SUPER", conn.XAPrivilege}
 
-// partOfSuper are privileges whose powers SUPER has too.
+// partOfSuper lists the privileges that SUPER includes.
 var partOfSuper = []string{"SET_USER_ID", "SET_ANY_DEFINER", "ALLOW_NONEXISTENT_DEFINER"}
 
 // isOptional reports whether a missing privilege deserves only a warning. missing lists all that the account lacks.
@@ -47,8 +47,8 @@ func adviseGrants(all []Examination) {
 	}
 }
 
-// remedy returns the SQL that grants the missing privileges. It keeps a privilege that some server does not know out of the binary log,
-// because that server's applier would stop at it.
+// remedy returns the SQL that grants the missing privileges. everywhere reports whether all servers know a privilege. Any other is granted
+// without the binary log, because it would stop a replica's applier.
 func (l missingGrants) remedy(everywhere func(privilege string) bool, readOnly bool) string {
 	var logged, local []string
 	for _, m := range l.missing {

@@ -15,8 +15,8 @@ import (
 
 // serverKeys holds the TLS certificates, TLS requirement and RSA key that a client's login may depend on at one server.
 type serverKeys struct {
-	known bool
-	// certificates are those that the server shows, its own first. There are none without TLS.
+	known bool // false if the keys could not be read
+	// certificates is the server's certificate chain, leaf first. It is empty without TLS.
 	certificates []*x509.Certificate
 	requiresTLS  bool
 	rsaKey       string

@@ -42,7 +42,8 @@ func ackerAdvice(chain topology.Chain) Finding {
 	return wholeChain.met("standby-acker", now).withRemedy(better)
 }
 
-// topologyFindings returns a finding for each acker outside the inventory, and for each chain-wide warning of "failoverd status".
+// topologyFindings returns a finding for each semi-sync replica outside the inventory, and for each chain-wide warning of "failoverd
+// status".
 func topologyFindings(chain topology.Chain, facts map[string]topology.Facts) (out []Finding) {
 	fitness := chain.Fitness(facts)
 	for _, o := range fitness.Outsiders() {

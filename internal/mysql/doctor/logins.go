@@ -5,7 +5,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// checkLogins returns f, a finding about the server's accounts, unless these could not be read.
+// checkLogins returns f, a finding about the server's accounts. If those could not be read, it returns a warning instead, or a zero Finding
+// if another finding already gives the reason.
 func (e *serverState) checkLogins(f Finding) Finding {
 	switch {
 	case e.Facts.Logins != nil:

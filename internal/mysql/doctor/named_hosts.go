@@ -12,9 +12,9 @@ import (
 // namedHosts lists the accounts whose host is a DNS name, such as app@web1.example.net. skip_name_resolve = ON locks them out.
 type namedHosts struct {
 	unasked  bool // the control account could not log in
-	known    bool // it may see them
+	known    bool // the control account may list the accounts
 	accounts []string
-	off      bool // the server does not resolve names
+	off      bool // skip_name_resolve is ON
 }
 
 // readNamedHosts reads the accounts whose host is a DNS name, and skip_name_resolve. After an error, n.known is false.

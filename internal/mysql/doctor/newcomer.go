@@ -40,7 +40,7 @@ func isOutOrQuarantined(s topology.Server) bool {
 }
 
 // newServerFinding returns a finding and true if s is new: out of rotation, not due for a rebuild, and sharing no GTID with a live master.
-// It is ForeignData if tables, the user databases of s, is not empty. Else it is FirstCopy, which names the donor or why there is none.
+// The finding is ForeignData if s has user databases (tables). Otherwise it is FirstCopy, and names the clone donor or why there is none.
 func newServerFinding(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, tables []string) (Finding, bool) {
 	f, master := facts[s.Name], facts[chain.Master()]
 	_, known := facts[chain.Master()]

@@ -35,8 +35,8 @@ func planRepair(requirement string, e serverState) (c sqlChange, reason string) 
 	return sqlChange{}, cmp.Or(r.Note, "only a person can tell what is right")
 }
 
-// persistForNextStart returns the change that sets r's variable for the next start of mysqld, or the reason why doctor cannot do that.
-// It keeps the running value, because changing that could make the master read-only or stop an acker from acknowledging.
+// persistForNextStart returns the change that sets r's variable for the next start of mysqld, or the reason why doctor cannot do that. It
+// keeps the running value, because changing that could make the master read-only or stop a semi-sync replica from acknowledging.
 func persistForNextStart(e serverState, r topology.Repair) (sqlChange, string) {
 	assignment := e.Facts.Spell(r.Variable) + " = " + r.Value
 	switch {

@@ -17,23 +17,24 @@ type serverState struct {
 	dropIns dropInMarkers
 	// probe is the account that writes heartbeats, without its password.
 	probe mysql.Account
-	// heartbeat is why the probe account cannot write heartbeats, nil when it can or need not.
+	// heartbeat is the error that keeps the probe account from writing heartbeats. It is nil if the account can write them, or need not.
 	heartbeat error
 	named     namedHosts
 	keys      serverKeys
 	// tlsDrift describes how the replication link's TLS is weaker than configured. It is empty if it is not.
 	tlsDrift string
-	// tables are the databases that a server outside of rotation holds.
+	// tables lists the user databases of a server that is out of rotation.
 	tables []string
 	// mayPersistOnly means that the control account may run SET PERSIST_ONLY.
 	mayPersistOnly bool
 	// mayCreateHeartbeat means that the control account may create the heartbeat table.
 	mayCreateHeartbeat bool
-	// acknowledged means that commits waited for semi-sync, and were then seen to go on.
+	// acknowledged is true if commits that waited for semi-sync were seen to complete.
 	acknowledged bool
 }
 
-// checkRequirements returns the findings of server e, except on logins and the whole chain. fitness holds the chain's evaluated probes.
+// checkRequirements returns the findings of server e, except on logins and the whole chain. fitness says which requirements each server
+// meets, judging by its status probe.
 func checkRequirements(fitness *topology.Fitness, e *serverState) []Finding {
 	out := make([]Finding, 0, len(topology.Requirements))
 	for _, r := range topology.Requirements {

@@ -142,7 +142,8 @@ func (g replicationGraph) pickSeat(s foundServer, master foundServer, candidate 
 	return topology.Slave, &f
 }
 
-// ambiguousSeat returns a warning that the replication links did not decide who gets this seat. found describes the choice made.
+// ambiguousSeat returns a warning that the replication links did not decide which server gets this seat (role). found describes the choice
+// made.
 func ambiguousSeat(seat, found string) Finding {
 	return wholeChain.unmet("seats", "seat "+seat+": "+found)
 }

@@ -46,16 +46,16 @@ func FindDataChange(ctx context.Context, source EngineSource, set topology.GTIDS
 
 // changeFinder scans binary log events for the first one that may have changed data or schema.
 type changeFinder struct {
-	ctx    context.Context // of the one Change that this is part of
+	ctx    context.Context // the context of the FindDataChange call
 	source EngineSource
 	stream event.BoundaryTracker
 	parser *replication.BinlogParser
 	wanted topology.GTIDSet
 	found  topology.GTIDSet
 
-	gtid topology.GTIDSet // the present transaction
-	open bool             // it is wanted and has not ended
-	what string
+	gtid topology.GTIDSet // the current transaction
+	open bool             // the current transaction is wanted and has not ended
+	what string           // describes the first change found
 }
 
 // handleEvent processes one raw event, and reports whether more are needed.

@@ -20,8 +20,8 @@ type extractor struct {
 	binlog *partWriter
 	sql    *sqlWriter
 
-	format  []byte // the format description that what follows needs
-	written []byte // the one that was written last
+	format  []byte // the format description event that applies to the next events
+	written []byte // the format description event that was written last
 	open    bool   // the present transaction is wanted and has not ended
 }
 

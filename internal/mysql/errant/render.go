@@ -33,10 +33,10 @@ func sqlFileHeader(m Manifest) []byte {
 
 // sqlWriter writes binary log events as SQL that a person can read and replay.
 type sqlWriter struct {
-	ctx    context.Context // of the one Save that this is part of
+	ctx    context.Context // the context of the Save call
 	source Source
 	out    *partWriter
-	tables map[string][]Column // as the server described them
+	tables map[string][]Column // the columns of each table, as the server described them
 }
 
 func (r *sqlWriter) writeLine(text string) error { return r.out.write([]byte(text + "\n")) }
@@ -132,7 +132,7 @@ func (r *sqlWriter) writeRows(e *replication.RowsEvent) error {
 }
 
 // tableColumns returns the columns of a row event's table, or nil if they are unknown. The event names them with binlog_row_metadata=FULL.
-// Otherwise the present table does, if it still has the same number.
+// Otherwise they come from the server's table, if that still has the same number of columns.
 func (r *sqlWriter) tableColumns(t *replication.TableMapEvent) ([]Column, error) {
 	key := sqltext.Identifier(string(t.Schema), string(t.Table))
 	now, known := r.tables[key]

@@ -21,7 +21,7 @@ type rowFormatter struct {
 	name       string
 	columns    []Column // nil when they are not known
 	collations map[int]uint64
-	// inexact is set when a statement does not say all that the row does.
+	// inexact is set when a generated statement does not reproduce the row change exactly.
 	inexact bool
 }
 

@@ -22,7 +22,7 @@ import (
 
 // Source is the server that holds the errant transactions. Its methods return the server's errors.
 type Source interface {
-	// Look gathers the server's facts.
+	// Look reads the server's current status.
 	Look(ctx context.Context) (topology.Facts, error)
 	// ReadBinlog reads the binary log from its beginning, without the transactions
 	// of without, and gives each raw event to yield, a format description before any
@@ -35,9 +35,9 @@ type Source interface {
 // Column is one column of a table.
 type Column struct {
 	Name string
-	// Key says that it is of the primary key.
+	// Key is true if the column is part of the primary key.
 	Key bool
-	// Generated columns cannot be written.
+	// Generated is true for a generated column, which cannot be written.
 	Generated bool
 }
 
@@ -45,14 +45,14 @@ type Column struct {
 type Request struct {
 	Product string
 	Server  string
-	// Epoch is the chain's when it was found out.
+	// Epoch is the chain's epoch at the time when the transactions were found.
 	Epoch uint64
 	Set   topology.GTIDSet
-	// CutOff says that the server cuts them off its binary log.
+	// CutOff is true if "failoverd rewind" removes the transactions from the server's binary log.
 	CutOff bool
-	// Store is its name where people read of it. The store that people expect needs none.
+	// Store is the store's name, for messages. It is empty for the store that operators expect.
 	Store string
-	// Recipients are the age public keys for which the transactions are encrypted. Without any they are not.
+	// Recipients are the age public keys for which the transactions are encrypted. With none, they are stored unencrypted.
 	Recipients []string
 }
 
@@ -64,18 +64,17 @@ type Manifest struct {
 	UUID    string `json:"uuid"`
 	Version string `json:"version"`
 	Epoch   uint64 `json:"epoch"`
-	// Set is what was asked for, Found what is saved, Missing what the server's
-	// binary log does not hold (any more).
+	// Set holds the GTIDs that were requested, Found those that are saved, and Missing those that the server's binary log lacks.
 	Set     topology.GTIDSet `json:"set"`
 	Found   topology.GTIDSet `json:"found"`
 	Missing topology.GTIDSet `json:"missing,omitzero"`
-	// CutOff says that the server cut them off its binary log before it started. Before are those of Set that were saved
-	// in this way earlier, beside this manifest: the server may still have them in its data.
+	// CutOff is true if "failoverd rewind" removed the transactions from the binary log before the server started. Before is the part of Set
+	// that an earlier rewind saved under another manifest. The server may still have those transactions in its data.
 	CutOff bool             `json:"cutOff,omitempty"`
 	Before topology.GTIDSet `json:"before,omitzero"`
-	// Recipients are those for whom each part is an age file. Without any the parts are not encrypted.
+	// Recipients are the age public keys for which each part is encrypted. With none, the parts are not encrypted.
 	Recipients []string `json:"recipients,omitempty"`
-	// Binlog and SQL are parts to be joined in this order (cat), after their decryption: each is one file.
+	// Binlog and SQL each list the parts of one file. To get the file, decrypt its parts and concatenate them in this order.
 	Binlog  []Part    `json:"binlog"`
 	SQL     []Part    `json:"sql"`
 	SavedAt time.Time `json:"savedAt"`
@@ -230,7 +229,7 @@ const maxPartBytes = 16 << 20
 // partWriter writes one file to a store as a series of objects. Their names contain the hash of their content, so that the parts of two
 // concurrent savers do not mix.
 type partWriter struct {
-	ctx            context.Context // of the one Save that this is part of
+	ctx            context.Context // the context of the Save call
 	store          object.Store
 	prefix, suffix string
 	recipients     []age.Recipient

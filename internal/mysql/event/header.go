@@ -8,7 +8,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 )
 
-// The places in an event's header (MySQL source documentation, "Binlog Event Header").
+// The byte offsets of the fields in an event's header (MySQL source documentation, "Binlog Event Header").
 const (
 	typeAt     = 4
 	serverAt   = 5

@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// The fields before a compressed transaction (MySQL source documentation, "Transaction_payload_event").
+// The header field types and compression codes of a compressed transaction (MySQL source documentation, "Transaction_payload_event").
 const (
 	fieldsEnd         = 0
 	fieldPackedSize   = 1
@@ -110,7 +110,7 @@ func (p *PayloadCodec) Edit(raw []byte, matches func(raw []byte) bool, edit func
 	return edited, nil
 }
 
-// repack returns the body of a payload event with edited events, and nil if none matches.
+// repack applies edit to the matching events in a compressed payload, and returns the new body. It returns nil if no event matches.
 func (p *PayloadCodec) repack(body []byte, matches func(raw []byte) bool, edit func(raw []byte)) (repacked []byte, err error) {
 	size, found := 0, false
 	err = p.Each(body, func(raw []byte) error {

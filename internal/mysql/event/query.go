@@ -13,7 +13,7 @@ import (
 // Query is a statement of the binary log.
 type Query struct {
 	Text     string
-	Database string // the session's default
+	Database string // the session's default database
 	Mode     sqltext.Mode
 }
 

@@ -34,8 +34,8 @@ var statusLengths = map[byte]int{
 
 const (
 	sqlMode       = 1
-	characterSets = 4 // the client's comes first, as the number of a collation
-	// ddlXid is the variable of a data definition that the engine commits together with the binary log.
+	characterSets = 4 // its value begins with the client's character set, as a collation ID
+	// ddlXid is the status variable with the XID of an atomic DDL statement, which the engine commits together with the binary log.
 	ddlXid                 = 17
 	defaultTableEncryption = 20
 )
@@ -46,7 +46,7 @@ func (v StatusVars) HasXid() bool {
 	return xid != nil && binary.LittleEndian.Uint64(xid) != 0
 }
 
-// SQLMode is sql_mode as a number.
+// SQLMode returns the session's sql_mode as a bit mask. known is false if it cannot be read from v.
 func (v StatusVars) SQLMode() (bits uint64, known bool) {
 	if mode := v.lookup(sqlMode); mode != nil {
 		return binary.LittleEndian.Uint64(mode), true

@@ -16,20 +16,20 @@ import (
 type BoundaryTracker struct {
 	parser *replication.BinlogParser
 	inside bool // a transaction has begun and not ended
-	group  bool // it has BEGIN, so it ends with a commit
+	group  bool // the transaction has a BEGIN, so it ends with a commit
 }
 
 // Step says whether an event begins or ends a transaction, or belongs to none.
 type Step struct {
-	// Begins and Ends are both true for no event: the first carries the GTID alone.
+	// Begins and Ends are never both true, because the first event of a transaction carries only the GTID.
 	Begins, Ends bool
-	// Properties of the first event: the transaction's name, the time of its first commit by the clock of that server,
-	// and the oldest version of a server that has executed it.
+	// These are set with Begins: the transaction's GTID, its commit time on the original server (by that server's clock), and the oldest MySQL
+	// version that has executed it.
 	GTID          topology.GTIDSet
 	Committed     time.Time
 	OldestVersion topology.Version
-	// Artificial says that the event belongs to no transaction: the server made it up for its
-	// reader, or it is about the log's file. Format says that it tells how to read what follows.
+	// Artificial is true for an event outside any transaction, such as a heartbeat or a rotation. Format is true for a format description
+	// event.
 	Artificial, Format bool
 }
 

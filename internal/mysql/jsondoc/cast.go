@@ -43,7 +43,8 @@ func Cast(token []byte, t Type) (expression string, text []byte) {
 	return castViaJSONTable(column, value), hex.AppendEncode(nil, data)
 }
 
-// maxOpaqueBytes bounds the bytes of an opaque value: JSON_TABLE takes the bytes only of a VARBINARY, and of others their text.
+// maxOpaqueBytes is the size limit of an opaque JSON value. JSON_TABLE keeps the raw bytes only for VARBINARY, and converts other types to
+// text.
 const maxOpaqueBytes = 65000
 
 // castViaJSONTable returns SQL that converts value to JSON through a JSON_TABLE column, for types that CAST does not offer.
@@ -51,7 +52,7 @@ func castViaJSONTable(column, value string) string {
 	return "(SELECT CAST(v AS JSON) FROM JSON_TABLE(JSON_ARRAY(" + value + "), '$' COLUMNS (v " + column + " PATH '$[0]')) failoverd_value)"
 }
 
-// decodeOpaque returns the bytes of an opaque value, and a column type that the server prints with the same number.
+// decodeOpaque returns the bytes of an opaque JSON value ("base64:type15:…"), and an SQL column type that has the same type number.
 func decodeOpaque(token []byte) (column string, data []byte, known bool) {
 	number, encoded, _ := strings.Cut(strings.TrimPrefix(strings.Trim(string(token), `"`), "base64:type"), ":")
 	data, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(encoded, `\n`, ""))

@@ -69,17 +69,17 @@ func hasTenDigits(text []byte) bool {
 
 // scalar is a number or a string in a JSON document, with its ordinal in the result of TypeListSQL.
 type scalar struct {
-	at     int
+	at     int // the offset in the JSON text
 	token  []byte
-	number int
-	in     *container // nil if it is the whole document
+	number int        // the ordinal
+	in     *container // the enclosing object or array; nil if the scalar is the whole document
 }
 
-// container is an object or an array.
+// container is a JSON object or array.
 type container struct {
 	array  bool
-	size   int // how many members or elements it has
-	before int // how many those of its kind have that begin before it
+	size   int // the number of its members or elements
+	before int // the total size of the earlier containers of the same kind
 }
 
 // findScalars returns the numbers and strings of a JSON text. It numbers them as the server does: container by container, in the order in

@@ -28,14 +28,14 @@ const (
 	Opaque    Type = 'o' // bytes of another SQL type, printed as "base64:type15:…"
 )
 
-// Mark is the type of the value that begins at an offset in a document's text.
+// Mark records the MySQL type of a JSON value, which the document's text alone would lose. At is the value's offset in the text.
 type Mark struct {
 	At   int
 	Type Type
 }
 
 // NeedsMark reports whether a value's type would be lost in JSON text, and so needs a Mark. A server reads whole numbers from 2^32 on as
-// unsigned, and smaller ones as signed. Opaque values that no statement can make again get no mark.
+// unsigned, and smaller ones as signed. Opaque values that SQL cannot recreate get no mark.
 func NeedsMark(token []byte, t Type) bool {
 	switch t {
 	case Signed, Unsigned:
@@ -59,7 +59,8 @@ func AppendMarks(text []byte, marks []Mark) []byte {
 	return text
 }
 
-// Text returns the JSON text of a stored document, without its type marks. The server escapes the zero bytes in it.
+// Text returns the JSON text of a stored document, without its type marks. The text itself has no zero byte, because the server escapes
+// those.
 func Text(stored []byte) []byte {
 	text, _, _ := bytes.Cut(stored, []byte{0})
 	return text

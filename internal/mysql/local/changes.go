@@ -84,8 +84,8 @@ var gtidModes = []string{"OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"}
 // HasGTIDs reports whether gtid_mode is ON.
 func (f Facts) HasGTIDs() bool { return f.Variables["gtid_mode"] == "ON" }
 
-// EnableGTIDs switches GTIDs on at a server without source and replicas, while its clients go on writing. It continues from any mode.
-// waits is called while transactions without a GTID have to end.
+// EnableGTIDs switches GTIDs on at a server without source and replicas, while its clients go on writing. It continues from any mode. It
+// calls waits with a progress message while transactions without a GTID are still running.
 func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) error {
 	statements := []string{"RESET PERSIST IF EXISTS gtid_mode", "RESET PERSIST IF EXISTS enforce_gtid_consistency",
 		"SET GLOBAL enforce_gtid_consistency = ON"}
@@ -133,8 +133,8 @@ func accountStatements(f Facts, accounts conn.Accounts, more []string) []string 
 }
 
 // CreateAccounts creates the accounts at a master, from which they replicate. more are further statements, with the given secrets in them.
-// An account that exists keeps its password. The one for replication that "failoverd leave" has kept gets the new password as well,
-// for the replicas still use the former.
+// An account that exists keeps its password. A replication account that "failoverd leave" has kept gets the new password in addition,
+// because the replicas still use the old one.
 func (s Server) CreateAccounts(ctx context.Context, f Facts, accounts conn.Accounts, more []string, secrets ...string) error {
 	statements := accountStatements(f, accounts, more)
 	if kept := accounts.Replication; f.HasAccount(kept.User) && !f.HasAccount(accounts.Control.User) {

@@ -17,15 +17,14 @@ type Facts struct {
 	Persisted []string
 	// Plugins lists the active plugins.
 	Plugins []string
-	// Databases and Accounts leave out those that MySQL and its package bring, and the database of the write probes.
-	// An account is user@host.
+	// Databases and Accounts omit those that come with MySQL and its package, and failoverd's heartbeat database. An account is user@host.
 	Databases, Accounts []string
 	// NotInnoDB lists up to ten tables that CLONE would leave empty.
 	NotInnoDB []string
-	// Source is the host:port that it replicates from, empty for none. HasReplicas says that a replica is connected.
+	// Source is the host:port that the server replicates from, or empty. HasReplicas is true if a replica is connected.
 	Source      string
 	HasReplicas bool
-	// HasEvents says that a scheduled event is enabled, as at a clone or a former master.
+	// HasEvents is true if a scheduled event is enabled, as on a clone or a former master.
 	HasEvents bool
 }
 
@@ -122,7 +121,7 @@ func (f Facts) Contents(users []string) string {
 
 func (f Facts) version() topology.Version { return topology.ParseVersion(f.Variables["version"]) }
 
-// Unsupported says why failoverd cannot work with this version of the server. It is empty if it can.
+// Unsupported returns the reason why failoverd cannot work with this MySQL version, or "" if it can.
 func (f Facts) Unsupported() string {
 	if version := f.Variables["version"]; !topology.SupportedVersion(version) {
 		return "this server runs " + version + ", and failoverd needs MySQL 8.0.26 or later"

@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ackTimeout is how long the ackers get to prove that they follow this server.
+// ackTimeout is how long ProveAcknowledged waits for the semi-sync replicas to acknowledge a commit.
 const ackTimeout = 10 * time.Second
 
-// ErrNotAcknowledged says that a commit waits for an acker.
+// ErrNotAcknowledged means that no semi-sync replica acknowledged a commit in time.
 var ErrNotAcknowledged = errors.New("a commit was not acknowledged within " + ackTimeout.String())
 
-// WaitsForAcks reports whether commits wait for acknowledgements.
+// WaitsForAcks reports whether source semi-sync is on, so that commits wait for acknowledgements.
 func (f Facts) WaitsForAcks() bool { return f.firstEnabled(sourceSemiSyncVars) != "" }
 
-// Acknowledges reports whether the server offers acknowledgements to its source.
+// Acknowledges reports whether replica semi-sync is on.
 func (f Facts) Acknowledges() bool { return f.firstEnabled(replicaSemiSyncVars) != "" }
 
 // firstEnabled returns the first of the variables that is ON, or "".
@@ -110,7 +110,7 @@ func (s Server) DropAccounts(ctx context.Context, users []string) error {
 	return drop("DROP DATABASE IF EXISTS failoverd")
 }
 
-// ForgetPersisted runs RESET PERSIST for the given settings, read-only and semi-sync, so that the option files decide on them.
+// ForgetPersisted runs RESET PERSIST for the given settings and for the read-only and semi-sync variables, so that the option files apply.
 func (s Server) ForgetPersisted(ctx context.Context, settings Settings) error {
 	var statements []string
 	for _, name := range slices.Concat(settings.replacedVariables(), sourceSemiSyncVars) {
@@ -125,8 +125,8 @@ func UnmanagedMasterSettings() Settings {
 }
 
 // ReplicaAlone returns the option file settings with which a replica starts without failoverd. They lack super_read_only, on which the
-// scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. With acks the
-// replica goes on acknowledging, if it does so now.
+// scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. If acks is true,
+// a semi-sync replica stays one.
 func (f Facts) ReplicaAlone(acks bool) Settings {
 	settings := Settings{{"read_only", "ON"}}
 	if f.HasEvents {

@@ -34,8 +34,8 @@ func (s Server) DropHeartbeat(ctx context.Context) error {
 	return s.execWithoutBinlog(ctx, f, []string{"DROP DATABASE IF EXISTS failoverd"})
 }
 
-// HostLogins returns the statements that give root and Debian's maintenance account their present logins back. A restore replaces
-// those, and the host's scripts rely on them. The statements contain password hashes.
+// HostLogins returns SQL that recreates the current credentials of root and Debian's maintenance account. A restore overwrites them, and
+// the host's scripts rely on them. The statements contain password hashes.
 func (s Server) HostLogins(ctx context.Context) (statements []string, err error) {
 	users, err := s.run(ctx, []string{"SELECT User, plugin LIKE '%password' AND authentication_string = '' FROM mysql.user " +
 		"WHERE Host = 'localhost' AND User IN ('root', 'debian-sys-maint')"})

@@ -18,7 +18,7 @@ import (
 
 // Server is the MySQL server of this machine. The zero value uses the client's defaults.
 type Server struct {
-	// Client is the program with its first arguments. The default is mysql.
+	// Client is the command line of the MySQL client: the program and its first arguments. The default is mysql.
 	Client []string
 }
 

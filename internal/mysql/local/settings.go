@@ -34,9 +34,8 @@ func ParseSettings(text string) (settings Settings) {
 	return settings
 }
 
-// For adapts the recommended settings to one server, which the others reach at address.
-// A server that is in use keeps what cannot change without harm: its server_id, its addresses, the names of its logs, and logins by
-// host name.
+// For adapts the recommended settings to the server with the facts f, which other hosts reach at address. If inUse is true, it keeps what
+// cannot change without harm: the server_id, the addresses, the names of the logs, and logins by host name.
 func (all Settings) For(f Facts, address string, inUse bool) (out Settings) {
 	for _, s := range all {
 		now := f.Variables[s.variableName()]
@@ -155,11 +154,11 @@ func (all Settings) Group() string {
 type applyTiming int
 
 const (
-	online         applyTiming = iota
-	onlineAtSource             // a replica's applier or link would have to stop: "failoverd doctor --fix" does that
-	byRestart                  // the server cannot take part without it
-	atNextStart                // it can wait
-	elsewhere                  // failoverd switches it, or a step of its own does
+	online         applyTiming = iota // at once
+	onlineAtSource                    // at once, except at a replica, whose replication must stop: "failoverd doctor --fix" does that
+	byRestart                         // needs a restart before the server can join a chain
+	atNextStart                       // can wait for the next start
+	elsewhere                         // set by failoverd at run time, or by a separate setup step
 )
 
 // settingTiming says when each setting can take effect. One that is not listed can be set online.
@@ -183,7 +182,7 @@ func newAndOldNames(variable string) []string {
 
 // Changes are the differences between a running server and its settings.
 type Changes struct {
-	// Online can be set now. Restart are needed and take a restart. Later take effect at the next start.
+	// Online settings can be set now. Restart settings are required and need a restart. Later settings can wait for the next start.
 	Online, Restart, Later Settings
 	// Plugins are the values of plugin_load_add that are not loaded.
 	Plugins []string

@@ -25,20 +25,21 @@ type Cloner struct {
 	Donor mysql.Config
 	// CA is the file of the authority that signed the donor's certificate. With it, the copy needs TLS.
 	CA string
-	// Dir gets a directory of Product's, which holds the whole copy until it is stored.
+	// Dir is the parent of the working directory, which is named after Product and holds the whole copy until it is stored.
 	Dir, Product string
-	// Mysqld is as in Options.
+	// Mysqld is the path of the mysqld binary; see Options.Mysqld.
 	Mysqld  string
 	Workers int
-	// BytesPerSecond bounds what the donor reads; 0 is no bound.
+	// BytesPerSecond limits the donor's read rate. 0 means no limit.
 	BytesPerSecond int64
-	// Source is the adapter that reads a server's definitions.
+	// Source returns the reader of a server's schema definitions.
 	Source func(mysql.Config) snapshot.Source
 }
 
 var _ snapshot.Cloner = Cloner{}
 
-// cloneWorkBytes is Options.Work for a server that only receives or recovers a clone. It keeps that server small.
+// cloneWorkBytes is the expected write volume (Options.Work) of a server that only receives or recovers a clone. It keeps that server
+// small.
 const cloneWorkBytes = 16 << 20
 
 // Clone copies the donor into a local directory, for a physical backup. It implements snapshot.Cloner. It starts a server on the copy once:
@@ -187,7 +188,8 @@ func (s *Server) removeChannels(ctx context.Context) error {
 // replicatedEvent is a scheduled event that is disabled because it came by replication.
 type replicatedEvent struct{ database, name, definer, sqlMode, zone, charset, collation string }
 
-// restoreEventStates gives the events that came by replication the state that they have at the master, as a logical restore does.
+// restoreEventStates enables or disables each replicated scheduled event as it is on the master, like a logical restore. disabled names the
+// events that are disabled there.
 func (s *Server) restoreEventStates(ctx context.Context, disabled []string) error {
 	var e replicatedEvent
 	var all []replicatedEvent

@@ -19,7 +19,7 @@ import (
 // donorInfo holds the variables and data size of the server to be cloned.
 type donorInfo struct {
 	variables map[string]string
-	bytes     int64 // of its InnoDB files
+	bytes     int64 // the size of the server's InnoDB files
 }
 
 // donorQueryTimeout limits the queries that inspect a donor. They open each of its tablespaces.
@@ -74,7 +74,7 @@ func (c Cloner) queryDonor(ctx context.Context) (donorInfo, error) {
 	return d, checkClonable(ctx, db)
 }
 
-// checkClonable returns an error if a server has data that a physical base cannot hold.
+// checkClonable returns an error if a server has data that a physical backup cannot hold.
 func checkClonable(ctx context.Context, db *sql.DB) error {
 	for _, check := range []struct{ query, refusal string }{
 		{otherEnginesSQL, "CLONE copies only InnoDB tables, so a physical base would lack the rows of %s. " +

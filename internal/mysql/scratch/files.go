@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// dataFilePathSetting is the setting that names the files of InnoDB's system tablespace. A server on a physical base must have its
-// source's.
+// dataFilePathSetting is the setting that names the files of InnoDB's system tablespace. A server that starts on a physical backup needs
+// the same value as the backed-up server.
 const dataFilePathSetting = "innodb_data_file_path"
 
 var dataFilePathPattern = regexp.MustCompile(`^[A-Za-z0-9_.:;-]+$`)

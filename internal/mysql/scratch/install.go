@@ -11,8 +11,7 @@ import (
 // installation holds the paths of a MySQL installation: mysqld, its plugins and its error messages.
 type installation struct {
 	mysqld string
-	// The rest is empty where the program's own defaults are right: only one that was
-	// moved has to be told.
+	// These directories are empty if mysqld's defaults are right. Only a relocated installation needs them.
 	base, plugins, messages string
 }
 

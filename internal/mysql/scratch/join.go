@@ -18,8 +18,8 @@ import (
 type replicaStatus struct {
 	receiver, applier           string
 	receiverError, applierError string
-	heartbeats                  int64  // of the link, MySQL's own
-	written                     string // the newest row of failoverd.heartbeat
+	heartbeats                  int64  // the number of MySQL replication heartbeats received
+	written                     string // the time of the newest row of failoverd.heartbeat
 	executed                    topology.GTIDSet
 }
 

@@ -14,8 +14,8 @@ import (
 // process is a mysqld that ends when this program does.
 type process struct {
 	child *os.Process
-	done  chan struct{} // closed when it has ended
-	err   error         // why; good once done is closed
+	done  chan struct{} // closed when the process has ended
+	err   error         // the exit error; valid once done is closed
 }
 
 // startProcess starts a program whose output goes to the file log. It keeps the starting thread alive, because Linux sends the parent-death

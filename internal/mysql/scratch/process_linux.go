@@ -2,7 +2,7 @@ package scratch
 
 import "syscall"
 
-// childProcAttr ends the child when its thread ends, and keeps a terminal's Ctrl-C from it.
+// childProcAttr returns attributes that end the child process with the thread that started it, and shield it from a terminal's Ctrl-C.
 func childProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -4,5 +4,5 @@ package scratch
 
 import "syscall"
 
-// childProcAttr keeps a terminal's Ctrl-C from the child. It outlives a parent that is killed.
+// childProcAttr returns attributes that shield the child process from a terminal's Ctrl-C. The child outlives a parent that is killed.
 func childProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }

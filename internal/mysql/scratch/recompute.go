@@ -21,9 +21,9 @@ const maxSampleBytes = 64 << 20
 
 // computedTable is a table with stored generated columns.
 type computedTable struct {
-	label, name   string // name is quoted
+	label, name   string // the table's name for messages, and quoted for SQL
 	bytes         int64
-	given, stored []string // names of columns, quoted
+	given, stored []string // the quoted names of the ordinary columns, and of the stored generated ones
 }
 
 // Recompute describes the stored generated columns whose values differ from what the backup's source would compute. It inserts rows

@@ -19,20 +19,19 @@ import (
 
 // Scratch starts temporary MySQL servers for drills (test restores). It implements restore.Scratch.
 type Scratch struct {
-	// Dir holds their directories; the system's temporary one when empty.
+	// Dir is the parent of the servers' directories. Empty means the system's temporary directory.
 	Dir string
-	// Mysqld and Memory are as in Options.
+	// Mysqld is the path of the binary, and Memory the buffer pool size in bytes; see Options.
 	Mysqld string
 	Memory int64
-	// Target and Source are the adapters that fill and read a server.
+	// Target returns the adapter that loads a backup into a server, and Source the adapter that reads a server.
 	Target func(mysql.Config) (restore.Target, error)
 	Source func(mysql.Config) (snapshot.Source, error)
 	// Player returns the adapter that replays a binary log into a server.
 	Player func(mysql.Config) binlog.Player
-	// Settle gives a server on a physical base the settings of its source.
+	// Settle applies the backed-up server's settings to a server that was started on a physical backup.
 	Settle func(context.Context, mysql.Config, snapshot.Schema) ([]snapshot.Note, error)
-	// From is the host:port that the restored server replicates from, empty for nothing,
-	// as Replication.
+	// From is the host:port that the restored server replicates from, with the login in Replication. Empty means no replication.
 	From        string
 	Replication mysql.Replication
 }
@@ -54,7 +53,7 @@ func (s Scratch) Free() (string, int64, error) {
 // Version returns the version of the mysqld that temporary servers run. It implements restore.Scratch.
 func (s Scratch) Version(ctx context.Context) (string, error) { return Version(ctx, s.Mysqld) }
 
-// StartOn starts a temporary server on a physical backup, which files unpacks. It implements restore.Scratch.
+// StartOn starts a temporary server on a physical backup, which the function files unpacks. It implements restore.Scratch.
 func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	files func(context.Context, string) error) (restore.DrillServer, error) {
 	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})

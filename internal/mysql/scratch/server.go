@@ -20,21 +20,19 @@ import (
 
 // Options configures a new server to restore into.
 type Options struct {
-	// Dir holds everything of it: my.cnf, data, error.log and the socket. It must be
-	// empty or not there.
+	// Dir holds all the server's files: my.cnf, data, error.log and the socket. It must be empty or missing.
 	Dir string
-	// Mysqld is the program. Empty: FAILOVERD_MYSQLD, else mysqld on PATH.
+	// Mysqld is the path of the mysqld binary. If it is empty, FAILOVERD_MYSQLD is used, or else mysqld on PATH.
 	Mysqld string
-	// Settings are those of the snapshot's Schema.
+	// Settings are the backed-up server's variables, from the backup's snapshot.Schema.
 	Settings map[string]string
-	// Memory is for the buffer pool while it is filled, bytes. With 0, the machine and Work decide.
+	// Memory is the buffer pool size during the restore, in bytes. With 0, it is derived from the machine's memory and Work.
 	Memory int64
 	// Work is about how many bytes will be written to the server; 0 when that is not known.
 	Work int64
-	// Files, if set, writes the data directory of a physical base. The server then starts on it instead of being initialized.
+	// Files, if set, writes the data directory from a physical backup. The server then starts on it instead of being initialized.
 	Files func(ctx context.Context, dataDir string) error
-	// Snapshot is the name of what it is made for. With a name, a server that was left
-	// unfinished in Dir is started again instead of being refused.
+	// Snapshot is the name of the backup to restore. If it is set, the server of an unfinished restore in Dir is resumed instead of refused.
 	Snapshot string
 
 	more []string // further options of mysqld
@@ -49,7 +47,7 @@ type Server struct {
 	account mysql.Account
 	proc    *process
 	db      *sql.DB
-	// recovers says that the server starts on data that it may first have to recover.
+	// recovers is true if the server starts on existing data, which may need crash recovery first.
 	recovers bool
 	uuid     string // as in Options
 }

@@ -25,11 +25,11 @@ const (
 	poolStep = 128 << 20
 	// baseMemoryBytes is the memory that mysqld and this program take without a buffer pool.
 	baseMemoryBytes = 768 << 20
-	// defaultWorkBytes is assumed of a server of which nobody said how much it gets.
+	// defaultWorkBytes is the assumed write volume of a restore if Options.Work is 0.
 	defaultWorkBytes = 256 << 20
 )
 
-// sizesFor chooses InnoDB's sizes for a restore that writes about work bytes. More than the work needs would only slow its start.
+// sizesFor chooses InnoDB's sizes for a restore that writes about work bytes. Larger sizes would only slow the server's start.
 func sizesFor(m hostResources, work int64) innodbSizes {
 	if work <= 0 {
 		work = defaultWorkBytes

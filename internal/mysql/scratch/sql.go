@@ -3,9 +3,8 @@ package scratch
 // Every statement that is sent to a scratch server, but by the adapters that fill and
 // read it, is in this file.
 
-// initializeSQL are run when a server is initialized: it has one account, which is
-// there for the restore, and no root without a password. The server reads a line as
-// a statement.
+// initializeSQL is run when a server is initialized. It creates the restore account and drops the passwordless root. The server reads each
+// line as one statement.
 const initializeSQL = `CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
 GRANT ALL ON *.* TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
 GRANT PROXY ON ''@'' TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
@@ -13,24 +12,23 @@ DROP USER root@localhost;
 `
 
 const (
-	// withoutLogSQL to closeServerSQL drop one's own account, and leave no GTID behind.
+	// withoutLogSQL to closeServerSQL drop the session's own account, and leave no GTID behind.
 	withoutLogSQL  = `SET SESSION sql_log_bin = 0`
 	openServerSQL  = `SET GLOBAL super_read_only = 0`
 	dropOwnSQL     = `DROP USER CURRENT_USER()`
 	closeServerSQL = `SET GLOBAL super_read_only = 1`
 
-	// changeSourceSQL is for a link that is looked at for some seconds. 8.0.23.
+	// changeSourceSQL sets up replication for a test of a few seconds. MySQL 8.0.23.
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = ?, SOURCE_USER = ?, SOURCE_PASSWORD = ?,
  SOURCE_AUTO_POSITION = 1, SOURCE_HEARTBEAT_PERIOD = 0.5, SOURCE_CONNECT_RETRY = 1, GET_SOURCE_PUBLIC_KEY = 1%s FOR CHANNEL ''`
 	changeSourceTLS   = `, SOURCE_SSL = 1`
 	changeSourceTLSCA = `, SOURCE_SSL = 1, SOURCE_SSL_CA = ?, SOURCE_SSL_VERIFY_SERVER_CERT = ?`
 	startReplicaSQL   = `START REPLICA FOR CHANNEL ''`
 	executedSQL       = `SELECT @@GLOBAL.gtid_executed`
-	// heartbeatThereSQL and heartbeatSQL read the table of the write probes; times are
-	// the master's.
+	// heartbeatThereSQL and heartbeatSQL read the table of the write probes; its times come from the master's clock.
 	heartbeatThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'failoverd' AND TABLE_NAME = 'heartbeat'`
 	heartbeatSQL      = `SELECT COALESCE(CONCAT(MAX(written)), '') FROM failoverd.heartbeat`
-	// linkSQL reads how the link is. The applier's error is the coordinator's or a worker's.
+	// linkSQL reads the state of replication. The applier's error comes from the coordinator or a worker.
 	linkSQL = `SELECT c.SERVICE_STATE, a.SERVICE_STATE, c.LAST_ERROR_MESSAGE,
  COALESCE((SELECT LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_coordinator WHERE LAST_ERROR_NUMBER <> 0 LIMIT 1),
   (SELECT LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker WHERE LAST_ERROR_NUMBER <> 0 LIMIT 1), ''),
@@ -40,12 +38,11 @@ JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = c.CHANN
 WHERE c.CHANNEL_NAME = ''`
 )
 
-// Stored generated columns are computed again in a database that is there for no longer.
+// These statements recompute stored generated columns in a temporary database.
 const (
 	systemZoneSQL = `SELECT @@GLOBAL.system_time_zone`
 	zoneSQL       = `SET SESSION time_zone = '%s'`
-	// computedSQL lists the columns of tables that have stored generated ones: those, and
-	// all that are given.
+	// computedSQL lists the non-virtual columns of each table that has a stored generated column.
 	computedSQL = `SELECT c.TABLE_SCHEMA, c.TABLE_NAME, c.COLUMN_NAME, c.EXTRA LIKE '%STORED GENERATED%', COALESCE(t.DATA_LENGTH, 0)
 FROM information_schema.COLUMNS c JOIN information_schema.TABLES t USING (TABLE_SCHEMA, TABLE_NAME)
 WHERE t.TABLE_TYPE = 'BASE TABLE' AND c.EXTRA NOT LIKE '%VIRTUAL GENERATED%' AND (c.TABLE_SCHEMA, c.TABLE_NAME) IN (
@@ -60,21 +57,23 @@ ORDER BY c.TABLE_SCHEMA, c.TABLE_NAME, c.ORDINAL_POSITION`
 	dropComputedSQL   = `DROP DATABASE IF EXISTS failoverd_drill`
 )
 
-// makeComputedSQL lets in what the source once let in.
+// makeComputedSQL creates the temporary database for recomputing generated columns. It relaxes the session to accept whatever the backed-up
+// server once accepted.
 var makeComputedSQL = []string{
 	dropComputedSQL, `CREATE DATABASE failoverd_drill`,
 	`SET SESSION sql_mode = 'ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO', sql_require_primary_key = 0, ` +
 		`sql_generate_invisible_primary_key = 0, foreign_key_checks = 0, innodb_strict_mode = 0`,
 }
 
-// restoreAccountSQL are run when a server first starts on the files of a physical base, whose accounts are those of its source.
+// restoreAccountSQL creates the restore account when a server first starts on a physical backup, which has only the donor's accounts.
 const restoreAccountSQL = `SET SESSION sql_log_bin = 0;
 DROP USER IF EXISTS '%[1]s'@'127.0.0.1';
 CREATE USER '%[1]s'@'127.0.0.1' IDENTIFIED BY '%[2]s';
 GRANT ALL ON *.* TO '%[1]s'@'127.0.0.1' WITH GRANT OPTION;
 `
 
-// A physical base is made by CLONE. The account at the donor needs BACKUP_ADMIN for that, and SELECT and PROCESS for the questions.
+// The statements that make a physical backup with CLONE. The account at the donor needs BACKUP_ADMIN, and SELECT and PROCESS for the
+// checks.
 const (
 	// cloneBytesSQL is the size of all files that CLONE copies, but for the redo log.
 	cloneBytesSQL = `SELECT CAST(COALESCE(SUM(FILE_SIZE), 0) AS SIGNED) + (SELECT CAST(COALESCE(SUM(TOTAL_EXTENTS * EXTENT_SIZE), 0) AS SIGNED)

@@ -12,13 +12,13 @@ import (
 type restoreState struct {
 	Snapshot string `json:"snapshot"`
 	Password string `json:"password"`
-	// Unpacking says that the files of a physical base were being written, and no server has started on them.
+	// Unpacking is true if the files of a physical backup were being written, and no server has started on them yet.
 	Unpacking bool `json:"unpacking,omitempty"`
 }
 
 func restoreStatePath(dir string) string { return filepath.Join(dir, "restore.json") }
 
-// Unfinished names the snapshot of a restore into dir that did not finish, empty when there is none.
+// Unfinished returns the name of the backup whose restore into dir did not finish, or "".
 func Unfinished(dir string) (snapshot string, err error) {
 	u, err := readRestoreState(dir)
 	if u.Unpacking { // New begins anew there, with any snapshot

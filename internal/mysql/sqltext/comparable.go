@@ -12,7 +12,8 @@ func NormalizeCreateTable(create string) string {
 }
 
 // normalizeCollations rewrites each column's character set as a COLLATE clause, and omits it where it equals the table's. What the server
-// prints depends on whether the column has inherited its collation, and no CREATE TABLE can say that once the table's default has changed.
+// prints depends on whether the column has inherited its collation, and CREATE TABLE cannot reproduce that once the table's default has
+// changed.
 func normalizeCollations(create string) string {
 	tokens, _ := Tokens(create, Mode{})
 	var charset, ofTable string

@@ -5,8 +5,8 @@ import (
 	"unicode"
 )
 
-// withoutIntroducers returns a definition without the introducers of its ASCII strings, for a comparison: ALTER TABLE rewrites them.
-// Those that give ASCII bytes another meaning stay.
+// withoutIntroducers removes character set introducers, such as _utf8mb4, from the ASCII strings of a definition. It serves comparisons,
+// because ALTER TABLE rewrites them. Introducers that give ASCII bytes another meaning stay.
 func withoutIntroducers(definition string) string {
 	tokens, _ := Tokens(definition, Mode{})
 	var out strings.Builder

@@ -3,7 +3,7 @@ package sqltext
 import "regexp"
 
 var (
-	// secrets finds from where on a statement may hold a password or its hash.
+	// secrets matches the rest of a statement from the point where a password or its hash may follow.
 	secrets = regexp.MustCompile(`(?is)\b(IDENTIFIED(?:\s+WITH\s+\S+)?|SET\s+PASSWORD|OPTIONS)\s.*`)
 	// An applier's error ends with the statement. A syntax error quotes a part of it before.
 	failedQuery = regexp.MustCompile(`(?s)\bQuery: '.*`)

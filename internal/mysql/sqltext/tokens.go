@@ -11,13 +11,13 @@ import (
 // and UTF-8.
 type Mode struct {
 	ANSIQuotes, NoBackslashEscapes bool
-	// OtherCharset says that the client's character set is not UTF-8.
+	// OtherCharset is true if the client's character set is not UTF-8.
 	OtherCharset bool
-	// Unknown says that neither sql_mode nor the character set is known. Double quotes then hold a name, and a backslash
-	// in quotes is unclear.
+	// Unknown is true if neither sql_mode nor the character set is known. Double quotes then hold a name, and a backslash in quotes counts as
+	// Unclear.
 	Unknown bool
-	// Strict makes unclear what only some servers or character sets read alike: a version comment for a MySQL after 8.0.26,
-	// a comment within another, a name that begins with $, and all beyond ASCII that is not UTF-8.
+	// Strict treats as Unclear whatever servers or character sets may read differently: a version comment for a MySQL after 8.0.26, a nested
+	// comment, a name that begins with $, and non-ASCII bytes that are not UTF-8.
 	Strict bool
 }
 
@@ -29,8 +29,8 @@ const (
 	Word       Kind = iota + 1 // a keyword, a number, or a name without quotes
 	QuotedName                 // with its quotes
 	Literal                    // a string, with its quotes
-	Sign                       // one byte
-	// Unclear has no text. The server may have read what follows it in another way.
+	Sign                       // one byte of punctuation or of an operator
+	// Unclear is a token without text. It warns that the server may have tokenized what follows differently.
 	Unclear
 )
 
@@ -84,7 +84,8 @@ func Join(tokens []Token) string {
 // Tokens cuts a statement into tokens, without its comments. Where the server may have read it in another way, certain is false
 // and the tokens are the most likely reading.
 //
-// The text of a version comment, /*!80000 … */, counts: a server takes the ! out of one that it did not execute.
+// The text of a version comment, /*!80000 … */, is tokenized too, because a server removes the ! from such a comment if it did not execute
+// it.
 func Tokens(sql string, mode Mode) (tokens []Token, certain bool) {
 	certain = true
 	for t := range Scan(sql, mode) {
@@ -134,9 +135,10 @@ const skipped Kind = 0
 // oldestVersion is the oldest MySQL that failoverd supports, as a version comment writes it.
 const oldestVersion = "80026"
 
+// lexer splits SQL text into tokens under a session's Mode.
 type lexer struct {
 	Mode
-	versioned bool // within /*! */
+	versioned bool // the position is inside a version comment, /*! … */
 }
 
 // next returns the kind and length of the first token in sql, and whether the server certainly read it the same way.

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// quotedValues find row values in MySQL's English messages, between the two groups. MySQL does not escape a value, and may cut a
-// message off inside of one. So a value ends at the last words that can follow it, or with the message.
+// quotedValues match the row values in MySQL's English error messages. A value lies between the two groups. MySQL does not escape a value,
+// and may truncate a message inside one. So a value runs to the last occurrence of the closing words, or to the end of the message.
 var quotedValues = []*regexp.Regexp{
 	valuePattern(`Duplicate entry '`, `' for key '`),
 	valuePattern(`, record '`, `' would lead to a duplicate entry`),
@@ -29,7 +29,7 @@ var errorsWithValues = []int{1062, 1292, 1366, 1586, 1761, 1762, 1859}
 
 var (
 	anyQuote = regexp.MustCompile(`(?s)(['"]).*`)
-	// changedRows finds from where on a statement that changes rows has their values.
+	// changedRows matches the rest of a DML statement from the point where row values may follow.
 	changedRows = regexp.MustCompile(`(?is)\b((?:INSERT|REPLACE|UPDATE|DELETE)\s.*?\b(?:VALUES?|SET|SELECT|WHERE|ON))\b.*`)
 )
 

@@ -10,14 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// Server is a session, or a pool of them, whose account has SYSTEM_VARIABLES_ADMIN.
+// Server is a MySQL session, or a pool of sessions, whose account has SYSTEM_VARIABLES_ADMIN.
 type Server interface {
 	conn.Querier
 	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
 const (
-	// ValueSQL is the value in a row of performance_schema.global_variables, which cuts it off at 1,024 characters.
+	// ValueSQL selects a value from performance_schema.global_variables. It reads init_connect directly, because that table truncates values
+	// at 1,024 characters.
 	ValueSQL = `IF(VARIABLE_NAME = 'init_connect', @@GLOBAL.init_connect, VARIABLE_VALUE)`
 	// GlobalsSQL reads the name and value of each global variable.
 	GlobalsSQL   = `SELECT LOWER(VARIABLE_NAME), COALESCE(` + ValueSQL + `, '') FROM performance_schema.global_variables`
@@ -25,7 +26,7 @@ const (
 	setGlobalSQL = `SET GLOBAL %s = %s`
 )
 
-// Global reads one global variable, which every account may. It is empty where the server does not know it.
+// Global reads one global variable, which needs no privilege. The value is empty if the server has no such variable.
 func Global(ctx context.Context, server conn.Querier, name string) (value string, err error) {
 	if err := conn.EachRow(ctx, server, globalSQL, []any{&value}, func() {}, name); err != nil {
 		return "", fmt.Errorf("server variable %s: %w", name, err)
@@ -45,8 +46,8 @@ func Globals(ctx context.Context, server Server) (map[string]string, error) {
 	return all, err
 }
 
-// Change sets the global variables that the server has and that differ, until it restarts. It returns them as they were,
-// also with an error. refused has a sentence for each value that the server does not know, such as a time zone.
+// Change sets the wanted global variables until the server restarts. It skips those that are missing or already right. before holds the old
+// values, even after an error. refused has a message for each value that the server does not know, such as a time zone.
 func Change(ctx context.Context, server Server, wanted []Setting) (before []Setting, refused []string, err error) {
 	have, err := Globals(ctx, server)
 	if err != nil {
@@ -68,10 +69,10 @@ func Change(ctx context.Context, server Server, wanted []Setting) (before []Sett
 	return before, refused, nil
 }
 
-// badValue are the server's errors for a value that it does not know: any, an engine, a time zone, a locale.
+// badValue lists MySQL's errors for an unknown value: the generic one, and those for an engine, a time zone and a locale.
 var badValue = []uint16{1231, 1286, 1298, 1649}
 
-// PutBack undoes Change. It tries every variable, whatever fails.
+// PutBack restores the global variables that Change returned. It continues after a failure, and returns all errors.
 func PutBack(ctx context.Context, server Server, before []Setting) (all error) {
 	for _, s := range slices.Backward(before) {
 		if _, err := server.ExecContext(ctx, fmt.Sprintf(setGlobalSQL, s.Name, s.SQL())); err != nil {

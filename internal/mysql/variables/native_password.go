@@ -25,7 +25,7 @@ const (
 const NativeSupportSQL = `COALESCE((SELECT IF(PLUGIN_STATUS = 'ACTIVE', 'ACTIVE', 'DISABLED') FROM information_schema.PLUGINS ` +
 	`WHERE PLUGIN_NAME = '` + NativePassword + `'), 'REMOVED')`
 
-// NativeSupportOf asks a server.
+// NativeSupportOf queries whether the server supports mysql_native_password.
 func NativeSupportOf(ctx context.Context, server Server) (NativeSupport, error) {
 	found, err := conn.Column[string](ctx, server, "SELECT "+NativeSupportSQL)
 	if err != nil {
@@ -34,7 +34,7 @@ func NativeSupportOf(ctx context.Context, server Server) (NativeSupport, error) 
 	return NativeSupport(found[0]), nil
 }
 
-// Remedy says which server takes such accounts, to a person whose server does not.
+// Remedy returns advice on how to get a server that accepts mysql_native_password accounts.
 func (n NativeSupport) Remedy() string {
 	if n == NativeRemoved {
 		return "MySQL 9 has no such plugin and no option for it: use a MySQL 8.4 with " + NativePassword + "=ON in my.cnf"
@@ -42,7 +42,7 @@ func (n NativeSupport) Remedy() string {
 	return "start an empty server with " + NativePassword + "=ON in my.cnf"
 }
 
-// HadNativePassword reports whether the source of a snapshot could create such accounts. source holds what the snapshot recorded.
+// HadNativePassword reports whether the backed-up server supported mysql_native_password. source holds its variables from the backup.
 func HadNativePassword(source map[string]string) bool {
 	return source[NativePassword] == "ON" || topology.ParseVersion(source["version"]).NativePasswordByDefault()
 }
@@ -68,7 +68,7 @@ func NativeAccounts(statement string) (accounts []string) {
 	return accounts
 }
 
-// AccountsText names the first of some accounts.
+// AccountsText joins the first five accounts for a message, with an ellipsis if there are more.
 func AccountsText(accounts []string) string {
 	const most = 5
 	if len(accounts) > most {

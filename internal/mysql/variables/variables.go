@@ -13,41 +13,41 @@ import (
 // Variable is a server variable that a restore depends on. A server of another version may not have it.
 type Variable struct {
 	Name string
-	// When names the parts of a restore in which it is set. It is 0 for one that is only kept or compared.
+	// When is the set of restore phases in which the variable is set. It is 0 for a variable that is only kept or compared.
 	When Phase
-	// Value is what it is set to. AsAtSource takes the value that the snapshot recorded.
+	// Value is the value during those phases. AsAtSource stands for the value that the backup recorded.
 	Value string
-	// Default stands in for the source's value where an older snapshot did not record it.
+	// Default is assumed as the backed-up server's value if an older backup did not record the variable.
 	Default string
-	// Keep says how a new server gets the source's value for good.
+	// Keep is how a newly created server permanently gets the backed-up server's value.
 	Keep Keep
-	// Effect says what another value changes, for a variable that only the start of a server can set. A restore warns of
-	// it before the first row if a table's definition contains Concerns.
+	// Effect describes the consequence of a different value, for a variable that can be set only at startup. A restore warns of it before it
+	// loads any row, if a table's definition contains the text Concerns.
 	Effect, Concerns string
 }
 
-// AsAtSource is the Value of a variable that is set as it was at the source.
+// AsAtSource is a placeholder for Variable.Value: the variable is set to its value at the backed-up server.
 const AsAtSource = "\x00source"
 
-// Phase is a set of parts of a restore.
+// Phase is a bit set of the restore phases in which a variable is set.
 type Phase int
 
-// The parts of a restore.
+// The phases of a restore.
 const (
 	Session Phase = 1 << iota // the sessions that load rows and make definitions
 	Load                      // the whole server, while a snapshot is loaded
 	Replay                    // the whole server, while the binary log is replayed
-	Haste                     // as Replay, unless every commit is to be synced
+	Haste                     // like Replay, but skipped if every commit must be synced to disk
 )
 
-// Keep is a way in which a new server gets the source's value for good.
+// Keep is a bit set of the ways in which a restored server permanently gets a variable's value from the backed-up server.
 type Keep int
 
 // The ways to keep a value. At a server that is not new, a note names each Persisted or Noted variable that differs.
 const (
 	InFile    Keep = 1 << iota // in its my.cnf
 	Persisted                  // by SET PERSIST, once the snapshot is loaded
-	Noted                      // by a person: it could lock the restore or the watchers out, so a note gives the SQL
+	Noted                      // by the operator, from SQL in the restore's notes: the value could lock out the restore or the watchers
 )
 
 const (
@@ -56,7 +56,7 @@ const (
 	otherWords    = "full-text keys find other words"
 )
 
-// All has a row for each variable. They are set in this order, and put back in the opposite one.
+// All lists the server variables that a restore depends on. They are set in this order, and reset in reverse order.
 //
 // The binary log itself has these for each statement, so a replay needs nothing for them: sql_mode, the character sets and
 // collations, auto_increment_increment and _offset, foreign_key_checks, unique_checks, explicit_defaults_for_timestamp,
@@ -209,14 +209,14 @@ const (
 	InitConnect = "init_connect"
 	// ReplayServerID is the server_id of a server during a replay.
 	ReplayServerID = "4294967293"
-	// NativePassword is an option and no variable. A snapshot records it as ON if that plugin is active.
+	// NativePassword names a startup option, not a variable. A backup records it as ON if that plugin is active.
 	NativePassword = "mysql_native_password"
 )
 
 // Setting is a value of a variable, as performance_schema shows it.
 type Setting struct{ Name, Value string }
 
-// During returns the settings for the given parts of a restore. source holds what the snapshot recorded.
+// During returns the settings for the given phases of a restore. source holds the variables that the backup recorded.
 func During(phases Phase, source map[string]string) (all []Setting) {
 	for _, v := range All {
 		value, known := v.Value, true
@@ -232,7 +232,7 @@ func During(phases Phase, source map[string]string) (all []Setting) {
 	return all
 }
 
-// Kept returns the source's settings that a new server keeps in that way.
+// Kept returns the settings in source, a backup's variables, that a restored server keeps in the given way.
 func Kept(way Keep, source map[string]string) (all []Setting) {
 	for _, v := range All {
 		if value, known := source[v.Name]; known && v.Keep&way != 0 {
@@ -242,7 +242,7 @@ func Kept(way Keep, source map[string]string) (all []Setting) {
 	return all
 }
 
-// Names returns the names of such variables.
+// Names returns the names of the variables in All for which such returns true.
 func Names(such func(Variable) bool) (names []string) {
 	for _, v := range All {
 		if such(v) {
@@ -252,7 +252,8 @@ func Names(such func(Variable) bool) (names []string) {
 	return names
 }
 
-// SQLMode adds to a session's mode those of the source's that change what an expression computes, or let it be computed.
+// SQLMode returns mode plus the flags of the backed-up server's sql_mode that affect the result of expressions. source holds that server's
+// variables.
 func SQLMode(mode string, source map[string]string) string {
 	for _, flag := range []string{"NO_UNSIGNED_SUBTRACTION", "TIME_TRUNCATE_FRACTIONAL"} {
 		if slices.Contains(strings.Split(source["sql_mode"], ","), flag) {
@@ -264,7 +265,7 @@ func SQLMode(mode string, source map[string]string) string {
 
 var wholeNumber = regexp.MustCompile(`^-?[0-9]+$`)
 
-// SQL is the value as SET takes it.
+// SQL returns the value as a literal for a SET statement.
 func (s Setting) SQL() string {
 	switch {
 	case wholeNumber.MatchString(s.Value):
