@@ -23,9 +23,9 @@ import (
 type addServerFlags struct {
 	product string
 	server  topology.Server
-	// replace says that its data may go, whoever made it.
+	// replace is true if the server's data may be overwritten, whoever wrote it.
 	replace bool
-	// config is a watcher's configuration, for the accounts that repair settings.
+	// config is the path of a watcher's configuration file. Its MySQL accounts are used to repair settings.
 	config      string
 	reason      string
 	dryRun, yes bool
@@ -202,7 +202,7 @@ func (c *cli) addToInventory(ctx context.Context, client *api.Client, a addServe
 	return nil
 }
 
-// requestAddition sends the request. It retries while a plan is open or somebody else changes the inventory.
+// requestAddition asks the leader to add the server. It retries while a plan is running or somebody else changes the inventory.
 func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addServerFlags, dryRun bool) (api.AddServerReply, error) {
 	ask := api.AddServerRequest{Name: a.server.Name, Host: a.server.Host, Port: a.server.Port, Seat: a.server.Seat, Zone: a.server.Zone,
 		Promote: a.server.Promote, ReplaceData: a.replace, FromBackup: a.copy.id != "", DryRun: dryRun}
@@ -229,7 +229,7 @@ func (c *cli) confirmAddition(ctx context.Context, a addServerFlags, losesData b
 	return c.confirm(ctx, fmt.Sprintf("Add %s to %s?", a.server.Name, a.product))
 }
 
-// repairNewServer repairs a new server's MySQL settings, if this machine has a watcher's configuration with the accounts.
+// repairNewServer corrects a new server's MySQL settings, if this machine has a watcher's configuration with the MySQL accounts.
 func (c *cli) repairNewServer(ctx context.Context, a addServerFlags) (repaired bool, err error) {
 	credentials, err := loadCredentials(a.config)
 	if errors.Is(err, fs.ErrNotExist) {

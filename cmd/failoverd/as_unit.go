@@ -15,8 +15,8 @@ import (
 // firstSetupFailure is the lowest exit code with which systemd says that it could not set a process up (systemd.exec(5)).
 const firstSetupFailure = 200
 
-// checkAsUnit repeats a checking command as the named service would run: with its user, credentials, environment and sandbox.
-// It reports false if the caller has to check by itself: there is no such service, or it reads another file than config.
+// checkAsUnit runs a checking command again as the named systemd service would run: with its user, credentials, environment and sandbox.
+// checked is false if there is no such service, or it reads another file than config. The caller must then check by itself.
 func (c *cli) checkAsUnit(cmd *cobra.Command, name, config string) (checked bool, err error) {
 	if systemd.InTrial() {
 		return false, nil
@@ -45,7 +45,7 @@ func (c *cli) checkAsUnit(cmd *cobra.Command, name, config string) (checked bool
 	return true, nil
 }
 
-// readsConfig says whether a unit's command line has config as its configuration file, by name or by default.
+// readsConfig reports whether a systemd unit's command line uses the configuration file config, explicitly or as the default.
 func readsConfig(line []string, cmd *cobra.Command, config string) bool {
 	if len(line) == 0 || filepath.Base(line[0]) != cmd.Root().Name() {
 		return false
@@ -57,7 +57,7 @@ func readsConfig(line []string, cmd *cobra.Command, config string) bool {
 	return err == nil && flags.Parse(line[1:]) == nil && filepath.Clean(*theirs) == ours
 }
 
-// givenFlags returns the flags of the command line, except for --config.
+// givenFlags returns the flags that the user gave on the command line, except for --config.
 func givenFlags(cmd *cobra.Command) (args []string) {
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		values := []string{f.Value.String()}

@@ -17,14 +17,14 @@ const pollEvery = 300 * time.Millisecond
 
 // leaderWait describes a command's wait for work that the leader does.
 type leaderWait struct {
-	// work names it, such as "the rolling restart". hint says how to go on if the command ends before the work.
+	// work names the work, such as "the rolling restart". hint tells the user how to go on if the command ends before the work does.
 	work, hint string
 	// every is the pause between two polls. A long poll needs none.
 	every time.Duration
-	// limit counts from the start of the wait. With sinceProgress it counts from the last progress.
+	// limit is the timeout. It counts from the start of the wait or, if sinceProgress is true, from the last progress.
 	limit         time.Duration
 	sinceProgress bool
-	// silence is how long polls may fail in a row, leaderTimeout if it is 0.
+	// silence is how long polls may keep failing. 0 means leaderTimeout.
 	silence time.Duration
 
 	// waitsFor is what the work waits for, as the last poll has set it.
@@ -45,7 +45,7 @@ const (
 	ended
 )
 
-// pendingIfRetryable converts the error of a poll to its result: poll again if no leader was reachable, else end the wait.
+// pendingIfRetryable classifies the error of a poll: pending (poll again) if no leader was reachable, and ended otherwise.
 func pendingIfRetryable(err error) (pollResult, error) {
 	if api.IsRetryable(err) {
 		return pending, err
@@ -53,7 +53,7 @@ func pendingIfRetryable(err error) (pollResult, error) {
 	return ended, err
 }
 
-// await polls until the work has ended. After Ctrl-C, without a leader, and at the limit it returns an error with the exit code 4.
+// await calls poll until the work has ended. It fails with exit code 4 after Ctrl-C, when no leader answers, or at the timeout.
 func (c *cli) await(ctx context.Context, w *leaderWait, poll func() (pollResult, error)) error {
 	w.line, w.progress = c.newProgressLine(), newIdleTimeout(w.limit)
 	defer w.line.end()
@@ -83,7 +83,7 @@ func (c *cli) await(ctx context.Context, w *leaderWait, poll func() (pollResult,
 // noteProgress restarts the timeout, because the awaited work has made progress.
 func (w *leaderWait) noteProgress() { w.progress.reset() }
 
-// show puts what the work waits for on the progress line.
+// show displays on the progress line what the work is waiting for.
 func (w *leaderWait) show(waitsFor string) {
 	w.waitsFor = waitsFor
 	w.line.show(waitsFor)

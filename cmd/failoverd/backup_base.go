@@ -30,7 +30,7 @@ func (c *cli) takeBase(ctx context.Context, service *backup.Service) error {
 	return err
 }
 
-// takeBasesOnSignal asks the dump service for a physical base backup at each SIGUSR1, until ctx ends.
+// takeBasesOnSignal asks the backup service for a physical base backup at each SIGUSR1, until ctx ends.
 func takeBasesOnSignal(ctx context.Context, service *backup.Service) {
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
@@ -47,7 +47,7 @@ func takeBasesOnSignal(ctx context.Context, service *backup.Service) {
 	}()
 }
 
-// printFiles lists the files of a physical base.
+// printFiles lists the files of a physical base backup.
 func (c *cli) printFiles(m snapshot.Manifest) {
 	t := table{}
 	t.head("FILE", "SIZE")

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// exportFlags holds the flags of an export. Those that choose the backup are a restore's.
+// exportFlags holds the flags of "backup export". The flags that choose the backup are shared with "backup restore".
 type exportFlags struct {
 	point             restoreFlags
 	dir               string

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// aroundSpan is how far --around looks to each side.
+	// aroundSpan is how far before and after its time --around searches.
 	aroundSpan = 5 * time.Minute
-	// logLines is the most transactions that are listed for a person.
+	// logLines is the maximum number of transactions that the table output lists.
 	logLines = 30
 )
 
@@ -131,17 +131,17 @@ type logSearchResult struct {
 	Read     int64     `json:"read"`
 	Matched  int64     `json:"matched"`
 	Undo     []logUndo `json:"undo"`
-	// KeysUnknown is why the foreign keys could not be read, so that cascades may be missing.
+	// KeysUnknown is the reason why the foreign keys could not be read. Changes by foreign key cascades may then be missing.
 	KeysUnknown string `json:"keysUnknown,omitempty"`
 }
 
-// logUndo is a transaction that may be the mistake, and the command that brings back what it destroyed.
+// logUndo is a transaction that the user may want to undo, with the command that restores the data that it destroyed.
 type logUndo struct {
 	search.Transaction
 	Command string `json:"command"`
 }
 
-// searchLog reads the stored log and prints what matches. After a failure it still prints what it found until then.
+// searchLog prints the matching transactions in the backed-up binary log. After a failure it still prints what it found until then.
 func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	list := search.Shortlist{Size: logLines, Near: l.around}
 	printer := c.newLogPrinter(l.output)
@@ -197,7 +197,8 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	return errors.Join(err, printer.finish(found, l))
 }
 
-// undoCommand returns the "backup restore" command that brings back what t destroyed, from the same stores and timeline.
+// undoCommand returns the "backup restore" command that restores the data that t destroyed, from the stores and the backup timeline that
+// were searched.
 func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
 	undo := l.filter.Undo(t)

@@ -38,7 +38,7 @@ func (p *logPrinter) printTransaction(t search.Transaction) error {
 	return err
 }
 
-// jsonLine is a value as one line of JSON, which is YAML too.
+// jsonLine encodes a value as one line of JSON, which is valid YAML too.
 func jsonLine(value any) (string, error) {
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
@@ -78,7 +78,7 @@ func (p *logPrinter) formatLines(t search.Transaction) string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// finish prints what follows the transactions.
+// finish prints the summary of the search after the list of transactions.
 func (p *logPrinter) finish(found logSearchResult, l logFlags) error {
 	if p.output == asTable {
 		p.printSummary(found, l)
@@ -98,7 +98,7 @@ func (p *logPrinter) finish(found logSearchResult, l logFlags) error {
 	return nil
 }
 
-// finishYAML prints the members of a JSON object after the list of transactions.
+// finishYAML ends the YAML output with the search summary, which is passed as a JSON object.
 func (p *logPrinter) finishYAML(object string) error {
 	if p.count == 0 {
 		p.printf("transactions: []")

@@ -73,7 +73,7 @@ restored. Shorten it only while no snapshot of the product runs ("failoverd stat
 	return cmd
 }
 
-// retentionToPrune returns the stored retention with the steps that flags name. cfg is nil with --store.
+// retentionToPrune returns the stored retention policy, overridden by the periods given as flags (named). cfg is nil with --store.
 func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump,
 	named snapshot.PartialRetention) (snapshot.Retention, error) {
 	if named.All != nil && named.Hourly != nil && named.Daily != nil {
@@ -98,17 +98,19 @@ func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Reposit
 
 // pruneOutput is what "backup prune" removed from one store, or would remove in a dry run.
 type pruneOutput struct {
-	Store    string          `json:"store"`
-	DryRun   bool            `json:"dryRun"`
-	Kept     []snapshot.Kept `json:"kept"`
-	Expired  []string        `json:"expired"`
-	Objects  int             `json:"objects"`
-	Uploads  int             `json:"uploads"` // unfinished ones
-	Bytes    int64           `json:"bytes"`
-	Left     int             `json:"left"`
-	LeftSize int64           `json:"leftBytes"`
-	Held     string          `json:"held,omitempty"`
-	Warnings []string        `json:"warnings,omitempty"`
+	Store   string          `json:"store"`
+	DryRun  bool            `json:"dryRun"`
+	Kept    []snapshot.Kept `json:"kept"`
+	Expired []string        `json:"expired"`
+	Objects int             `json:"objects"`
+	Uploads int             `json:"uploads"` // number of unfinished uploads
+	Bytes   int64           `json:"bytes"`
+	// Left and LeftSize measure the objects that remain in the store.
+	Left     int   `json:"left"`
+	LeftSize int64 `json:"leftBytes"`
+	// Held is the reason why data was left alone, if it was.
+	Held     string   `json:"held,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, request snapshot.SweepRequest, output format) (failed error) {

@@ -125,7 +125,7 @@ func parsePolicyParts(names []string) (parts []snapshot.PolicyPart, err error) {
 	return parts, nil
 }
 
-// refuseUnencrypted gives snapshot.ErrUnencrypted (backups would be unencrypted) exit code 3. Other errors pass unchanged.
+// refuseUnencrypted adds exit code 3 (refused) to snapshot.ErrUnencrypted. Other errors pass unchanged.
 func refuseUnencrypted(err error) error {
 	if errors.Is(err, snapshot.ErrUnencrypted) {
 		return &exitError{code: exitRefused, message: err.Error(), cause: err}

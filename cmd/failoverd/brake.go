@@ -96,7 +96,7 @@ func (c *cli) printBrake(b api.Brake) {
 	}
 }
 
-// joinSome joins the first names with commas, and adds "and N more" for the rest.
+// joinSome joins up to most names with commas, and adds "and N more" for the rest.
 func joinSome(names []string, most int) string {
 	if len(names) <= most+1 {
 		return strings.Join(names, ", ")
@@ -104,7 +104,7 @@ func joinSome(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// untilText returns "until" and the time t, or "until" and otherwise if t is zero.
+// untilText returns "until " followed by the time t. If t is zero, the text otherwise takes the place of the time.
 func untilText(t time.Time, otherwise string) string {
 	if t.IsZero() {
 		return "until " + otherwise

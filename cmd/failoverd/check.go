@@ -29,14 +29,14 @@ var checkWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 // checkValue is one measured value of a Nagios check, with its thresholds.
 type checkValue struct {
 	label  string
-	number float64 // infinite where it is not known, and that is as bad as can be
-	unit   string  // s, or nothing
-	// warning and critical are ranges. Those of the command line take their place in all but side values.
+	number float64 // infinite if the value is not known, which counts as the worst case
+	unit   string  // "s" or ""
+	// warning and critical are Nagios threshold ranges. --warning and --critical override them, unless side marks a secondary value.
 	warning, critical string
 	side              bool
-	// unknown says that recent facts do not tell. The state is then UNKNOWN, unless another value alerts.
+	// unknown is true if no recent probe gives the value. The state is then UNKNOWN, unless another value alerts.
 	unknown bool
-	// text is said while the value alerts.
+	// text is the message that is printed when the value violates a threshold.
 	text string
 }
 
@@ -179,8 +179,8 @@ func (c *cli) reportUnknown(args []string, err error) error {
 	return c.printCheckLine(name, checkUnknown, text, "")
 }
 
-// printCheckLine prints a Nagios plugin's one line, and returns its exit code as an error. It replaces line breaks and bars, which end the
-// text.
+// printCheckLine prints a Nagios plugin's output line, and returns its exit code as an error. It replaces line breaks and "|" in the text,
+// because Nagios takes them for its end.
 func (c *cli) printCheckLine(name string, state int, text, data string) error {
 	text = strings.NewReplacer("\n", " ", "|", "/").Replace(text)
 	if data != "" {

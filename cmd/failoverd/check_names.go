@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// nagiosCheck is one check of "failoverd check". If nothing is known, read returns no values and the reason.
+// nagiosCheck is one check of "failoverd check". If read can measure nothing, it returns no readings, and the reason as summary.
 type nagiosCheck struct {
 	name, about string
 	ofProducts  bool
@@ -30,7 +30,7 @@ var checks = []nagiosCheck{
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, checkConfigAge},
 }
 
-// boolValue returns a check value that is 1 if the condition holds, and otherwise 0 and CRITICAL.
+// boolValue returns a check value of 1 if the condition holds. If not, the value is 0 and CRITICAL, and otherwise is its message.
 func boolValue(label string, is bool, otherwise string) checkValue {
 	r := checkValue{label: label, critical: "1:", text: otherwise}
 	if is {
@@ -41,10 +41,11 @@ func boolValue(label string, is bool, otherwise string) checkValue {
 
 func msToSeconds(ms int64) float64 { return float64(ms) / 1000 }
 
-// levelStates maps each level to the state of a check.
+// levelStates maps each health level of a product to a Nagios state.
 var levelStates = map[summary.Level]int{summary.Healthy: checkOK, summary.InProgress: checkWarning, summary.AtRisk: checkWarning,
 	summary.NeedsYou: checkCritical, summary.Unknown: checkUnknown}
 
+// checkState is the Nagios check of each product's health level. said is the summary to print if no value alerts.
 func checkState(s api.Status, _ bool) (out []checkValue, said string) {
 	said = "there are no products"
 	for _, p := range s.Products {
@@ -63,6 +64,7 @@ func checkState(s api.Status, _ bool) (out []checkValue, said string) {
 	return out, said
 }
 
+// checkWriter is the Nagios check that each product has a master that takes writes.
 func checkWriter(s api.Status, _ bool) (out []checkValue, summary string) {
 	summary = "there are no products"
 	for _, p := range s.Products {
@@ -95,6 +97,7 @@ func checkProtection(s api.Status, one bool) (out []checkValue, summary string) 
 	return out, "every acknowledged write is on two servers"
 }
 
+// checkLag is the Nagios check of replication lag. one is true if the user named a single product.
 func checkLag(s api.Status, one bool) (out []checkValue, summary string) {
 	worst := 0.0
 	for _, p := range s.Products {
@@ -121,6 +124,7 @@ func checkLag(s api.Status, one bool) (out []checkValue, summary string) {
 	return out, fmt.Sprintf("no replica is more than %s behind", console.Age(int64(worst*1000)))
 }
 
+// checkQuorum is the Nagios check that the watchers have a leader and all work. The string is the summary.
 func checkQuorum(s api.Status, _ bool) ([]checkValue, string) {
 	a := s.Answering()
 	r := checkValue{label: "watchers", number: float64(a.Storing()), warning: fmt.Sprintf("%d:", max(a.Voters(), summary.EnoughWatchers)),
@@ -178,6 +182,7 @@ func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, summary string)
 	return out, backupCheckSummary(out, summary, "each product has a recent recovery point")
 }
 
+// checkDrillAge is the Nagios check that the last test restore passed and is recent.
 func checkDrillAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
@@ -198,7 +203,7 @@ func checkDrillAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	return out, backupCheckSummary(out, summary, "restore drills pass")
 }
 
-// backupCheckSummary picks the summary of a backup check by the number of products: ofOne, ofAll, or a text for none.
+// backupCheckSummary returns the summary of a backup check: ofOne for one product, ofAll for several, and a fixed text for none.
 func backupCheckSummary(out []checkValue, ofOne, ofAll string) string {
 	products := 0
 	for _, r := range out {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// alertRange is a threshold as Nagios' plugins take it: [@]START:END, END alone for 0:END, and ~ for no start. A value
-// outside alerts; with @ one inside, its ends included.
+// alertRange is a Nagios threshold range: [@]START:END, END alone for 0:END, and ~ for no start. A value outside the range alerts. With @,
+// a value inside it alerts, the ends included.
 type alertRange struct {
 	text       string // as it was given, for the performance data
 	start, end float64

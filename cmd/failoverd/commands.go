@@ -47,7 +47,7 @@ func commandGroup(name, short string, commands ...*cobra.Command) *cobra.Command
 	return group
 }
 
-// newSpelling is the annotation of a hidden old command that holds its present spelling.
+// newSpelling is the key of a cobra annotation on hidden legacy commands. Its value is the command that replaces the legacy one.
 const newSpelling = "new-spelling"
 
 // addLegacyCommands adds the top-level commands of earlier releases, which scripts and units still use.

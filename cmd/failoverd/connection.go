@@ -19,8 +19,8 @@ type connection struct {
 	ca, cert, key string
 }
 
-// findConnection takes each value from its flag, else from its variable, else from the client file.
-// An enrolled host that has none of these uses the certificate of one of its services.
+// findConnection returns the connection settings. Each comes from its flag, else its environment variable, else the client config file. An
+// enrolled host that has none of these uses the certificate of one of its services.
 func (c *cli) findConnection() (connection, error) {
 	with := c.connection.withDefaults(connection{ca: c.env("FAILOVERD_CA"), cert: c.env("FAILOVERD_CERT"), key: c.env("FAILOVERD_KEY"),
 		endpoints: splitEndpoints(c.env("FAILOVERD_ENDPOINTS"))})
@@ -60,7 +60,7 @@ func (c connection) withDefaults(other connection) connection {
 
 func (c connection) hasCertificate() bool { return c.ca != "" && c.cert != "" && c.key != "" }
 
-// isComplete reports whether there are endpoints, and a certificate if one of them may need it.
+// isComplete reports whether c has endpoints and, unless all of them are http:// URLs, a certificate.
 func (c connection) isComplete() bool {
 	needsCertificate := slices.ContainsFunc(c.endpoints, func(e string) bool { return !strings.HasPrefix(e, "http://") })
 	return len(c.endpoints) > 0 && (c.hasCertificate() || !needsCertificate)

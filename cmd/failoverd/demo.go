@@ -47,7 +47,7 @@ code is 1 when a promise was broken. Scripts: ` + names + `.`,
 	return cmd
 }
 
-// newDemoWebCommand is one of the demo's web servers, which the stage starts.
+// newDemoWebCommand returns the command that runs one web server of the demo. The demo starts it itself.
 func newDemoWebCommand() *cobra.Command {
 	w := &demo.Web{}
 	cmd := &cobra.Command{

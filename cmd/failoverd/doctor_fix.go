@@ -24,7 +24,7 @@ import (
 type doctorFixFlags struct {
 	products    []string
 	addr        string
-	config      string // a watcher's configuration file, for the accounts
+	config      string // path of a watcher's configuration file, which has the MySQL accounts
 	yes, dryRun bool
 }
 
@@ -119,7 +119,7 @@ func remedyItems(remedies []doctor.Remedy) (remarks []reportItem) {
 	return remarks
 }
 
-// applyRemedy makes the changes one by one, and goes on after one that failed.
+// applyRemedy changes a server's settings one by one, continues after a failure, and returns how many it changed.
 func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysql.Credentials) (changed int) {
 	for _, f := range r.Fixes {
 		after, err := f.Apply(ctx, credentials)
@@ -168,7 +168,7 @@ func loadCredentials(path string) (mysql.Credentials, error) {
 	return app.Credentials(cfg.MySQL)
 }
 
-// productCredentials returns files (the accounts of watcher.yaml) with the product's own passwords, if it has any.
+// productCredentials returns the MySQL accounts from watcher.yaml (files), with the product's own passwords if it has any.
 func (c *cli) productCredentials(ctx context.Context, product string, files mysql.Credentials) (mysql.Credentials, error) {
 	client, err := c.client()
 	if err != nil {

@@ -20,10 +20,10 @@ func acceptDays(cmd *cobra.Command) {
 	})
 }
 
-// durationFlag is a duration flag of pflag that is parsed by duration.Parse.
+// durationFlag wraps a pflag duration value so that it also accepts days, such as 30d.
 type durationFlag struct{ pflag.Value }
 
-// Set implements pflag.Value.
+// Set parses a duration, which may be given in days, and stores it in the flag.
 func (f durationFlag) Set(text string) error {
 	d, err := duration.Parse(text)
 	if err != nil {

@@ -23,7 +23,7 @@ type hostSetup struct {
 	*cli
 	options     enroll.Options
 	dryRun, yes bool
-	// waited is the latest thing that a step waited for, and waitedAt when that was printed.
+	// waited is the last "waiting for" message of a step, and waitedAt is when it was printed.
 	waited   string
 	waitedAt time.Time
 }
@@ -38,7 +38,7 @@ func (s *hostSetup) flags(cmd *cobra.Command) {
 	f.BoolVarP(&s.yes, "yes", "y", false, "do not ask, not even before a restart of MySQL")
 }
 
-// run calls a set-up with the options, and prints its outcome.
+// run runs do, the work of "init" or "enroll", with the options from the flags, and prints its outcome.
 func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, error)) error {
 	if err := s.checkCanAsk(s.yes || s.dryRun, yesOrDryRun); err != nil {
 		return err
@@ -163,7 +163,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 	return cmd
 }
 
-// maxTokenSize is far more than a token has.
+// maxTokenSize limits how many bytes are read for an enrollment token. Real tokens are much shorter.
 const maxTokenSize = 64 << 10
 
 // readToken returns the token from the argument, from standard input if that is "-", or from the file.

@@ -13,7 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// enrolledFile returns the path of a file beside the machine's client file, and whether the host has enrolled and has that file.
+// enrolledFile returns the path of the named file in the directory of this machine's client config file. has is true if the host has
+// enrolled and the file exists.
 func (c *cli) enrolledFile(name string) (path string, has bool) {
 	dir := filepath.Dir(c.systemClient)
 	path = filepath.Join(dir, name)
@@ -33,7 +34,7 @@ func (c *cli) hostConnection() connection {
 	return connection{}
 }
 
-// watchersRepository opens a product's backups with the keys of the watcher whose configuration is at path.
+// watchersRepository opens a product's backups with the object store keys of the watcher whose configuration is at path.
 func (c *cli) watchersRepository(ctx context.Context, path, product, identity string) (*snapshot.Repository, error) {
 	watcher, err := config.Load(path)
 	if err != nil {

@@ -38,7 +38,7 @@ const exitHelp = `Exit codes:
 // exitError is an error with its exit code and what to do about it.
 type exitError struct {
 	code    int
-	message string // none: the command has said everything
+	message string // empty if the command has already printed everything
 	reasons []string
 	hint    string
 	cause   error

@@ -23,7 +23,7 @@ type serverRef struct{ product, server string }
 // reportLine is a line below the heading of an item in the doctor's report.
 type reportLine struct {
 	label, text string
-	// copied is for a statement, which is never wrapped.
+	// copied is true for a statement that users copy. Such a line is never wrapped.
 	copied bool
 }
 

@@ -77,7 +77,8 @@ reload fails. When all sources are away the last good config stays in force.`,
 	return cmd
 }
 
-// useStoreKeys lets a run by hand read the file secrets/aws beside the configuration, which the unit gets as a credential.
+// useStoreKeys makes a manual run use the object store keys in secrets/aws, next to the configuration file. The systemd unit gets that file
+// as a credential.
 func useStoreKeys(config string) {
 	const variable = "AWS_SHARED_CREDENTIALS_FILE"
 	keys := filepath.Join(filepath.Dir(config), "secrets", "aws")

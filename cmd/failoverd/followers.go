@@ -105,10 +105,10 @@ func (s *percentFlag) String() string {
 	return fmt.Sprintf("%d%%", *s)
 }
 
-// Type implements pflag.Value.
+// Type returns the name of the value's type for the flag's help.
 func (s *percentFlag) Type() string { return "share" }
 
-// Set implements pflag.Value.
+// Set parses a percentage from the command line.
 func (s *percentFlag) Set(text string) error {
 	n, err := strconv.Atoi(strings.TrimSuffix(text, "%"))
 	if err != nil || n < 1 || n > 100 {
@@ -121,8 +121,8 @@ func (s *percentFlag) Set(text string) error {
 // reached reports whether moved is at least this percentage of all.
 func (s percentFlag) reached(moved, all int) bool { return moved*100 >= int(s)*all }
 
-// splitFollowers counts the web servers that run on epoch, and lists those still awaited, including any that a new leader has not heard
-// from. One that was silent before the switchover and still is may be gone, and is left out.
+// splitFollowers counts the web servers that have loaded the product's config of this epoch (moved), and lists the others (missing).
+// missing includes those that a new leader has not heard from. It omits those that are silent and were so before the switchover.
 func splitFollowers(now, before api.Followers, product string, epoch uint64) (moved int, missing []api.Follower) {
 	type key struct{ name, host, id string }
 	counted := map[key]api.Follower{}
@@ -147,7 +147,8 @@ func splitFollowers(now, before api.Followers, product string, epoch uint64) (mo
 	return moved, missing
 }
 
-// followerReportTime is how soon after a switchover every web server that moved has reported, also to a new leader.
+// followerReportTime is the time after a switchover within which every web server that uses the new master has reported that, even to a new
+// leader.
 const followerReportTime = 15 * time.Second
 
 // followersWaiter records the web servers before a switchover, and returns a function that waits for them to use the new master.
@@ -198,7 +199,7 @@ func (c *cli) followersWaiter(ctx context.Context, product string, enough percen
 	}, nil
 }
 
-// maxNamesShown is how many web servers a message names.
+// maxNamesShown is the maximum number of web servers that a message names.
 const maxNamesShown = 20
 
 // followersBehindError returns the error (exit code 7) for a finished switchover that too few web servers have picked up.

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
-// guardPollTimeout is a little longer than the leader takes to answer a guard's long poll. A later answer counts as lost.
+// guardPollTimeout limits the long poll of a guard (the agent beside mysqld). It is a little longer than the leader takes to answer.
 const guardPollTimeout = 5 * time.Second
 
 func (c *cli) guardCommand() *cobra.Command {

@@ -10,11 +10,11 @@ import (
 	"github.com/failoverd/failoverd/internal/host/systemd"
 )
 
-// guardEnvFile has the watchers' addresses and the certificate of a database server.
+// guardEnvFile is the environment file on a database host that names the watchers' addresses and the host's certificate.
 const guardEnvFile = "/etc/failoverd/guard.env"
 
-// guardClient returns the client that mysqld's unit uses. As there, guardEnvFile wins over the environment, in which an
-// operator has another certificate. Flags win over both.
+// guardClient returns an API client with the same settings as in mysqld's systemd unit. guardEnvFile overrides the environment, which may
+// name an operator's certificate. Flags override both.
 func (c *cli) guardClient() (*api.Client, error) {
 	if err := c.readGuardEnv(guardEnvFile); err != nil {
 		return nil, err

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// handOverWait is a little more than the leader takes at most, and less than mysqld-stop.conf allows.
+	// handOverWait is how long a stopping mysqld waits for its role to move to another server. It is a little more than the leader takes at
+	// most, and less than mysqld-stop.conf allows.
 	handOverWait = 25 * time.Second
-	// handOverRetry is enough for an election. A host that shuts down with all watchers loses this time.
+	// handOverRetry is how long to retry without a leader, enough for an election. If all watchers are down, it delays the shutdown.
 	handOverRetry = 3 * time.Second
 )
 

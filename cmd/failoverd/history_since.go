@@ -23,7 +23,7 @@ func (s *sinceFlag) flag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.text, "since", "", "all entries from this `time` on: "+sinceHelp)
 }
 
-// parse reads the flag. With it the number of entries n has no limit, unless --number was given too.
+// parse parses --since. If that flag is set and --number is not, it lifts *n, the limit on the number of history entries.
 func (s *sinceFlag) parse(cmd *cobra.Command, now time.Time, n *int) error {
 	if !cmd.Flags().Changed("since") {
 		return nil

@@ -21,11 +21,11 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// initBackup is the backup of "init --from-backup". It implements enroll.Backup.
+// initBackup holds the flags of "init --from-backup" and restores the backup that they select. It implements enroll.Backup.
 type initBackup struct {
 	*cli
 	chosen bool
-	// product is restored from store, which is the watchers' if empty.
+	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
 	product, store string
 	restoreFlags
 }
@@ -42,7 +42,7 @@ func (b *initBackup) flags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("to-time", "before")
 }
 
-// addTo checks the flags, and gives the installation its backup if they ask for one.
+// addTo validates the flags and, if --from-backup is set, makes b the backup that the new installation starts from.
 func (b *initBackup) addTo(in *enroll.Installation) error {
 	switch {
 	case !b.chosen && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
@@ -105,7 +105,7 @@ func restoreEndTime(choice restore.Choice) time.Time {
 	return choice.Manifest.Point
 }
 
-// checkNotGrowing refuses backups that still grow: their chain is alive, and would keep running beside the restored one.
+// checkNotGrowing fails if backups are still being written. The original servers are then alive, and would run beside the restored one.
 func (b *initBackup) checkNotGrowing(ctx context.Context, repository *snapshot.Repository) error {
 	end := func() time.Time {
 		choice, _ := restore.Choose(ctx, repository, restore.Wanted{}) // a backup without a usable end does not grow
@@ -132,7 +132,7 @@ func (b *initBackup) Restore(ctx context.Context, addr, user, passwordFile strin
 	return err
 }
 
-// dumpFlags returns the flags with which a new dump server continues these backups.
+// dumpFlags returns the command-line flags with which a new dump server (the backup host) continues these backups.
 func (b *initBackup) dumpFlags() (flags string) {
 	for _, flag := range [][2]string{{"--backup-store", b.store}, {"--identity", b.from.identity}} {
 		if flag[1] != "" {

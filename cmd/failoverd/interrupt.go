@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// cleanUpGrace is how long a command cleans up after Ctrl-C before a second one may end it.
+// cleanUpGrace is how long a command may clean up after Ctrl-C before a second Ctrl-C can kill it.
 const cleanUpGrace = 3 * time.Second
 
-// signalContext returns a context that ends at SIGINT or SIGTERM. If the process is still there some time after Ctrl-C, as with a
-// file system that hangs, it says so on out and lets the next one end the process.
+// signalContext returns a context that ends at SIGINT or SIGTERM. If the process still runs some time after Ctrl-C, as on a hung file
+// system, it prints a notice to out, and the next Ctrl-C kills the process.
 func signalContext(out io.Writer) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 1)

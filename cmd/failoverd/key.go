@@ -53,7 +53,7 @@ func (c *cli) keyGenerateCommand() *cobra.Command {
 	return cmd
 }
 
-// writeNew writes a file that is not there yet.
+// writeNew creates a file with this content. It fails if the file exists.
 func writeNew(path string, mode os.FileMode, body []byte) error {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {

@@ -31,9 +31,9 @@ type streams struct {
 	env                     func(string) string
 	now                     func() time.Time
 	inTerminal, outTerminal bool
-	retryFor                time.Duration // with watchers that are away; 0 is the client's own
-	hurry                   int           // divides the limits of waits; 0 leaves them
-	systemClient            string        // the machine's client file
+	retryFor                time.Duration // how long to retry unreachable watchers; 0 means the client's default
+	hurry                   int           // timeouts are divided by this in tests; 0 leaves them unchanged
+	systemClient            string        // path of the machine-wide client config file
 }
 
 // run executes one command line and returns its exit code.

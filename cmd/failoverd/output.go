@@ -31,10 +31,10 @@ func addFormatFlag(cmd *cobra.Command, to *format) {
 
 func (f *format) String() string { return string(*f) }
 
-// Type implements pflag.Value.
+// Type returns the name of the value's type for the flag's help.
 func (f *format) Type() string { return "format" }
 
-// Set implements pflag.Value.
+// Set parses the value of -o: table, json or yaml.
 func (f *format) Set(text string) error {
 	switch format(text) {
 	case asTable, asJSON, asYAML:
@@ -106,7 +106,7 @@ func plain(text string) cell { return cell{text, console.Plain} }
 type table struct {
 	indent string
 	rows   [][]cell
-	// whole is how many columns at the left are never cut, because people give them to other commands.
+	// whole is the number of leftmost columns that are never truncated, because users copy their values into other commands.
 	whole int
 }
 
@@ -127,7 +127,7 @@ func (t *table) row(cells ...cell) {
 	t.rows = append(t.rows, cells)
 }
 
-// printTable writes the table; what would not fit the page is cut at the longest column.
+// printTable prints the table. If it is wider than the page, the widest columns are truncated.
 func (c *cli) printTable(t table) {
 	widths := t.widths()
 	for _, row := range t.rows {

@@ -59,7 +59,7 @@ Exit codes: 0 done, 3 refused, 4 not finished.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// rotatePasswords asks the leader for one step after the other, until the rotation is done.
+// rotatePasswords has the leader rotate a product's MySQL passwords, one step per request, until the rotation is done.
 func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product string, limit time.Duration) error {
 	w := &leaderWait{work: "the rotation", every: rotationPause, limit: limit, sinceProgress: true,
 		hint: fmt.Sprintf("former passwords may still log in: \"failoverd passwords rotate %s\" continues it", product)}
@@ -91,7 +91,7 @@ func (c *cli) rotatePasswords(ctx context.Context, client *api.Client, product s
 	})
 }
 
-// rotationPause is the time between two tries of a step that has to wait.
+// rotationPause is the pause before a blocked step of a password rotation is tried again.
 const rotationPause = time.Second
 
 func (c *cli) passwordsShowCommand() *cobra.Command {

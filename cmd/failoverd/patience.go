@@ -11,9 +11,9 @@ import (
 const (
 	// frozenAfter is how long a watcher may give no sign of life before the next one is asked.
 	frozenAfter = 3 * time.Second
-	// leaderTimeout is how long a request is followed while no leader answers.
+	// leaderTimeout is how long a command keeps polling for its request's outcome while no leader answers.
 	leaderTimeout = 30 * time.Second
-	// defaultRefusalTimeout is how long a refused request is repeated. Most reasons pass, such as an outdated status probe.
+	// defaultRefusalTimeout is how long a refused request is retried. Most reasons are temporary, such as an outdated status probe.
 	defaultRefusalTimeout = 30 * time.Second
 	// serverIdleTimeout is how long a MySQL server may give no sign of life during a backup or a restore.
 	serverIdleTimeout = 30 * time.Second
@@ -60,7 +60,7 @@ func (s *idleWaitFlag) check() error {
 	return nil
 }
 
-// limit returns the value of --wait. Unless the flag was given, it is at least twice the timeout of the work itself.
+// limit returns the value of --wait. If the flag was not given, the result is at least twice timeout, the work's own time limit.
 func (s *idleWaitFlag) limit(timeout time.Duration) time.Duration {
 	if s.cmd.Flags().Changed("wait") {
 		return s.wait

@@ -43,6 +43,7 @@ func shellArg(text string) string {
 	}) + "'"
 }
 
+// escapeHidden replaces each control or invisible character in text by the result of escape.
 func escapeHidden(text string, escape func(rune) string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -18,7 +18,7 @@ type progressLine struct {
 	mu       sync.Mutex
 	out      io.Writer
 	terminal bool
-	width    int // of what stands there
+	width    int // length of the text now on the line
 	said     string
 	saidAt   time.Time
 }
@@ -26,7 +26,7 @@ type progressLine struct {
 // progressInterval is how often a progress line is printed when the output is not a terminal.
 const progressInterval = 30 * time.Second
 
-// newProgressLine writes to standard error, so that the output stays clean.
+// newProgressLine returns a progress line on standard error, so that standard output stays clean.
 func (c *cli) newProgressLine() *progressLine {
 	return &progressLine{out: c.err, terminal: c.outTerminal && c.env("TERM") != "dumb"}
 }
@@ -65,7 +65,7 @@ func (p *progressLine) end() {
 	p.width = 0
 }
 
-// progressText formats the bytes done, the expected total of (0 if unknown), the rate, and the time left at that rate.
+// progressText formats the bytes done, the total, the rate and the time left. The argument of is the total, or 0 if it is unknown.
 func progressText(bytes, of int64, spent time.Duration) string {
 	rate := int64(0)
 	if spent > 0 {

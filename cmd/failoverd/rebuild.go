@@ -88,7 +88,7 @@ rotation once it is confirmed to have no errant transactions.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// rebuildWait is how long a rebuild is followed unless --wait says otherwise.
+// rebuildWait is the default of --wait: how long the command waits for a rebuild to finish.
 const rebuildWait = time.Hour
 
 // rebuildFromBackup restores a backup into the server, but only if the watchers confirm that no server can be cloned. A
@@ -161,7 +161,8 @@ func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyI
 	return nil
 }
 
-// rejoin tells the watchers that the server was restored, and follows their plan. If they refuse, it stays out of rotation.
+// rejoin tells the watchers that the server was restored, and waits for them to bring it back into service. If they refuse, it stays out of
+// rotation.
 func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id string, o planFlags) error {
 	client, err := c.client()
 	if err != nil {
@@ -185,7 +186,7 @@ func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id
 	return nil
 }
 
-// reportRestored repeats the request until the watchers have probed the restored server, which they do within their next rounds.
+// reportRestored asks the watchers to take a restored server back. It retries until they have probed the server, which they do soon.
 func (c *cli) reportRestored(ctx context.Context, client *api.Client, product string, ask api.RebuildRequest) (api.PlanReply, error) {
 	var reply api.PlanReply
 	err := c.retryUpTo(ctx, c.refusalTimeout(), func(*progressLine) (again bool, err error) {
@@ -195,7 +196,8 @@ func (c *cli) reportRestored(ctx context.Context, client *api.Client, product st
 	return reply, err
 }
 
-// restoreChainServer restores a backup into a server of a chain, and returns the snapshot's name. Its errors have hints for that case.
+// restoreChainServer restores a backup into a server that the watchers manage, and returns the snapshot's ID. The hints in its errors are
+// written for such a server.
 func (c *cli) restoreChainServer(ctx context.Context, product string, r restoreFlags) (id string, err error) {
 	done, err := c.restoreBackup(ctx, product, r)
 	said, ok := errors.AsType[*exitError](err)

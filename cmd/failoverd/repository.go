@@ -15,16 +15,16 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// repositoryFlags say where the backups are: in the stores of a dump service's configuration, or
-// in one that is named, so that a restore needs nothing but the store.
+// repositoryFlags select the object stores with the backups: those in a dump service's configuration, or those given by --store. With
+// --store, a restore needs nothing but the store.
 type repositoryFlags struct {
 	config, identity string
 	stores           []string
-	// orWatchers lets a watcher's host without the product's dump service use the watchers' store.
+	// orWatchers allows a fallback to the watchers' store, on a watcher's host that has no dump service for the product.
 	orWatchers bool
 }
 
-// defaultDumpConfig is where the packages of a dump machine put it.
+// defaultDumpConfig is the default path of the dump service's configuration file.
 const defaultDumpConfig = "/etc/failoverd/dump.yaml"
 
 func (d *repositoryFlags) flags(cmd *cobra.Command) {

@@ -16,7 +16,8 @@ func (r restoreFlags) startOverHint() string {
 	return "run SET GLOBAL super_read_only = OFF at " + r.into + " and drop its databases, failoverd_restore last"
 }
 
-// unusableSnapshotError explains why snapshot m, which was named or begun, cannot be restored. It returns nil for other errors.
+// unusableSnapshotError explains why snapshot m cannot be restored. m is the snapshot that the user named, or that an interrupted restore
+// used. It returns nil if err has another cause.
 func unusableSnapshotError(err error, product string, m snapshot.Manifest, r restoreFlags) error {
 	past, isPast := errors.AsType[*restore.TooNewError](err)
 	damaged, isDamaged := errors.AsType[*restore.DamagedError](err)

@@ -31,10 +31,10 @@ type restoreFlags struct {
 	until              time.Time
 	gtids              topology.GTIDSet
 	before             string
-	stop               topology.GTIDSet // of before
+	stop               topology.GTIDSet // the GTID of --before, parsed
 	timeline           uint64
 	output             format
-	member             bool // the server is one of a chain, whose watchers take it in
+	member             bool // the target belongs to a managed chain, and the watchers will take it back
 }
 
 // accountFlags adds the flags for a restore into a running server.

@@ -30,7 +30,7 @@ func (r restoreFlags) checkMethod() error {
 	return nil
 }
 
-// planRestore chooses what to restore.
+// planRestore chooses the backup to restore and the method, physical or logical.
 func planRestore(ctx context.Context, repository *snapshot.Repository, wanted restore.Wanted, r restoreFlags) (restore.Plan, error) {
 	if r.makesWholeServer() {
 		return restore.PlanNewServer(ctx, repository, wanted, restore.Method(r.method), dump.ThisMachine(r.mysqld))

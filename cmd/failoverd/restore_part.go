@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// partHelp is what the help of a restore says of single tables and databases.
+// partHelp is the section of the help of "backup restore" about single tables and databases.
 const partHelp = `--table and --database restore a part, also into the master of a chain in use: replicas and
 backups get it through the binary log, and no setting changes. The part is as of --before,
 --to-time or --to-gtid; without one of these it is as the snapshot has it. A table that
@@ -99,7 +99,7 @@ func (c *cli) restorePart(ctx context.Context, choice restore.Choice, r restoreF
 	return part.Into(ctx, cfg, choice, o)
 }
 
-// explainPartError gives a failed restore of a part its exit code, and a hint on how to continue.
+// explainPartError gives a failed restore of single tables or databases its exit code, and a hint on how to continue.
 func explainPartError(ctx context.Context, err error, product string, r restoreFlags) error {
 	e := &exitError{code: exitRefused, message: err.Error(), cause: err}
 	exists, isThere := errors.AsType[*restore.ExistsError](err)

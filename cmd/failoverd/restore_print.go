@@ -95,7 +95,7 @@ func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlag
 	return nil
 }
 
-// printNotes prints each note with its SQL.
+// printNotes prints the notes of a restore for the operator, each with its SQL.
 func (c *cli) printNotes(notes []snapshot.Note) {
 	for _, n := range notes {
 		c.say("  note: ", n.Text)

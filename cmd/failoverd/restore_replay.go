@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// replayText is the line of progress while the binary log is replayed.
+// replayText formats the progress of a binary log replay as one line.
 func replayText(p restore.Progress) string {
 	text := fmt.Sprintf("replaying %s: %d done", plural(int(p.Transactions), "transaction"), p.Replayed)
 	switch {
@@ -20,7 +20,7 @@ func replayText(p restore.Progress) string {
 	return text
 }
 
-// stoppedHint says how to go on after the server refused a transaction. where is the server or its directory.
+// stoppedHint tells the user how to go on after the server refused a replayed transaction. where is the server or its directory.
 func stoppedHint(e *changes.StoppedError, where string) string {
 	before := "the same command with --before " + e.GTID + " as its only end finishes the restore without that transaction and all later ones"
 	switch {

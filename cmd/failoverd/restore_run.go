@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// unfinishedRestore returns the snapshot of an interrupted restore in the server of --into or --new, or "".
+// unfinishedRestore returns the snapshot ID of an interrupted restore in the target server (--into or --new), or "" if there is none.
 func (c *cli) unfinishedRestore(ctx context.Context, r restoreFlags) (id string, err error) {
 	if !r.part.Empty() { // a part starts over
 		return "", nil

@@ -49,6 +49,8 @@ unless it could read the binary log and a watcher answered.`,
 	return c.withConnectionFlags(cmd)
 }
 
+// rewind runs "failoverd rewind", which cuts unacknowledged transactions off a stopped server's binary log. If stamp is set, it creates
+// that file once a watcher has answered.
 func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error {
 	client, err := c.guardClient()
 	if err != nil {

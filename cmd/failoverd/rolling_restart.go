@@ -83,7 +83,8 @@ Exit codes: 0 done, 1 stopped or cancelled, 3 refused, 4 still running.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// startRollingRestart shows the servers' order, asks, and starts or resumes a rolling restart. It joins a running one without asking.
+// startRollingRestart shows the order of the servers, asks for confirmation, and starts or resumes a rolling restart. If one is running
+// already, it returns that one without asking.
 func (c *cli) startRollingRestart(ctx context.Context, client *api.Client, product string, o planFlags,
 	ask api.RollingRequest) (api.Rolling, error) {
 	ask.DryRun = true

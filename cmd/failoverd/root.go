@@ -18,7 +18,7 @@ type cli struct {
 	streams
 	connection  connection
 	forPrograms bool          // the output is JSON or YAML
-	lines       *bufio.Reader // of in, once something was asked
+	lines       *bufio.Reader // reads standard input; nil until the first prompt
 }
 
 func newRootCommand(c *cli) *cobra.Command {
@@ -113,7 +113,8 @@ func (c *cli) client() (*api.Client, error) {
 	return client, nil
 }
 
-// actor is the name of the caller for the history. With TLS the certificate's name is used instead, or beside a watcher's.
+// actor returns the caller's name for the history. With TLS the watchers record the certificate's name instead; for a watcher's certificate
+// they record both.
 func (c *cli) actor() string {
 	user := cmp.Or(c.env("SUDO_USER"), c.env("USER"), c.env("LOGNAME"))
 	host, err := os.Hostname()

@@ -54,7 +54,8 @@ Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// followSnapshot waits until the requested snapshot is taken. It gives up when nobody has been at work on it for as long as silence.
+// followSnapshot waits until the snapshot request with the number order is done. It gives up if no work is done on the request for the
+// duration silence.
 func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, limit, silence time.Duration,
 	output format) error {
 	w := &leaderWait{work: "the snapshot", every: pollEvery, limit: limit, silence: max(silence, 1),

@@ -90,11 +90,12 @@ type snapshotListEntry struct {
 	Physical  bool     `json:"physical,omitempty"`
 	Encrypted bool     `json:"encrypted"`
 	Damage    string   `json:"damage,omitempty"`
-	// RestorableUntil is absent for a snapshot that no restore of the current history begins with, and if that is not known.
+	// RestorableUntil is the latest time that can be restored from this snapshot. It is zero if that is unknown, or if no restore of the
+	// current backup history would start from this snapshot.
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
-// printTimelines lists the snapshots of each timeline, the current one last.
+// printTimelines lists the snapshots of each backup timeline (branch of the backup history), the current one last.
 func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.StoredSnapshot) {
 	if len(timelines) == 1 {
 		c.printSnapshotTable(held)
@@ -118,7 +119,7 @@ func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.Store
 	}
 }
 
-// timelineText names a timeline, its parent and its fork.
+// timelineText describes a backup timeline: its number, its parent timeline, and the point where it branched off.
 func timelineText(t snapshot.Timeline) string {
 	switch {
 	case t.Doubt != "":
@@ -180,7 +181,7 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 	return cmd
 }
 
-// findToShow is Repository.Find, but it also returns a damaged snapshot that is named.
+// findToShow finds the snapshot for "backup show". Unlike Repository.Find, it also returns a damaged snapshot if the user names it.
 func findToShow(ctx context.Context, repository *snapshot.Repository, held []snapshot.StoredSnapshot,
 	name string) (snapshot.NamedStore, snapshot.Manifest, error) {
 	place, m, err := repository.Find(ctx, name, time.Time{})

@@ -63,7 +63,7 @@ type verifyOutput struct {
 	Bytes   int64    `json:"bytes"`
 	Rows    int64    `json:"rows"`
 	Damages []string `json:"damages"`
-	// Log is nil where the binary log was not read.
+	// Log is the result for the binary log, nil if that was not read.
 	Log *verifyLogOutput `json:"log,omitempty"`
 }
 

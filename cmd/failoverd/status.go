@@ -354,7 +354,8 @@ func (c *cli) printProductNotes(p api.Product) {
 	c.printBackupProblems(p)
 }
 
-// describeFitness calls say with why a product is not protected, with each requirement that its servers fail, and with each warning.
+// describeFitness calls say with one line for each weakness of a product: why its writes are not on two servers, each requirement that its
+// servers fail, and each warning.
 func describeFitness(p api.Product, say func(string)) {
 	said := map[string]bool{p.Verdict.Why: true}
 	for _, v := range p.Also {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// backupCell is the age of the newest backup in object stores, for the table of products.
+// backupCell returns the table cell with the age of a product's newest backup.
 func backupCell(p api.Product) cell {
 	c := p.Backups
 	switch {
@@ -25,7 +25,7 @@ func backupCell(p api.Product) cell {
 	return cell{text, look}
 }
 
-// recoveryCell is the age of the last moment that a restore would reach, for the table of products.
+// recoveryCell returns the table cell with the age of the latest time to which a product can be restored.
 func recoveryCell(p api.Product) cell {
 	if p.Backups == nil {
 		return plain("")
@@ -45,7 +45,7 @@ func isBackupOverdue(c *api.Copies) bool {
 	return c.Newest != nil && c.Newest.AgeMs > 2*c.EveryMs+60_000
 }
 
-// anyBackups says whether any product has a dump service.
+// anyBackups reports whether any product has a dump service, which takes its backups.
 func anyBackups(products []api.Product) bool {
 	return slices.ContainsFunc(products, func(p api.Product) bool { return p.Backups != nil })
 }
@@ -125,5 +125,5 @@ func (c *cli) printBackupProblems(p api.Product) {
 	}
 }
 
-// longStallMs is the applier stall above which the status warns. A snapshot normally releases the applier sooner.
+// longStallMs is how long a snapshot may stall the replication applier before the status warns. Normal stalls are shorter.
 const longStallMs = 6000

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// longestLag is the lag of the slowest replica that answers. A delayed replica would hide the others' lag, and does not count.
+// longestLag formats the lag of the slowest reachable replica. Delayed replicas do not count, because they would hide the others' lag.
 func longestLag(p api.Product) string {
 	replicas := slices.DeleteFunc(answeringReplicas(p), func(s api.Server) bool { return s.Delay > 0 })
 	if len(replicas) == 0 {

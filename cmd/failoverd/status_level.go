@@ -39,7 +39,7 @@ func levelLines(products []api.Product) (lines []summary.Line) {
 }
 
 // printReadiness prints what the loss of one more host would do, one line for all products with the same answer. With many products it
-// omits the ackers whose loss is not known to stop writes.
+// lists a semi-sync replica only if its loss is known to stop writes.
 func (c *cli) printReadiness(products []api.Product) {
 	var texts []string
 	names := map[string][]string{}

@@ -30,7 +30,7 @@ func (c *cli) printSummaries(products []api.Product) {
 // wrapUnit matches a word or a quoted command. A line is never wrapped inside one, so that commands can be copied.
 var wrapUnit = regexp.MustCompile(`"[^"]{1,80}"\S*|\S+`)
 
-// printAnswers prints questions and answers in two columns, and an empty line.
+// printAnswers prints the lines of a status summary in two columns, question and answer, followed by an empty line.
 func (c *cli) printAnswers(lines []summary.Line) {
 	const column = len(summary.AskHappened) + 2
 	for _, line := range lines {

@@ -64,7 +64,7 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 type storeCheckOutput struct {
 	Name string `json:"name,omitempty"`
 	URL  string `json:"url"`
-	// Unusable is why nothing could be tried.
+	// Unusable is the reason why the store could not be tested at all.
 	Unusable   string     `json:"unusable,omitempty"`
 	Conditions s3.Finding `json:"conditionalWrites"`
 	List       s3.Finding `json:"list"`
@@ -74,9 +74,9 @@ type storeCheckOutput struct {
 	Versions   s3.Finding `json:"versions"`
 	Lock       s3.Finding `json:"objectLock"`
 	Lifecycle  s3.Finding `json:"lifecycle"`
-	// LifecycleRules are those that the bucket lacks or may lack, as a text in JSON.
+	// LifecycleRules is the JSON text of the lifecycle rules that the bucket lacks or may lack.
 	LifecycleRules string `json:"lifecycleRules,omitempty"`
-	// Missing is what each role lacks, by its name.
+	// Missing maps the name of each role to the permissions that it lacks.
 	Missing map[string][]string `json:"missing"`
 }
 

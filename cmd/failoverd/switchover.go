@@ -12,20 +12,20 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// planFlags holds the flags of a command that requests a plan.
+// planFlags holds the flags of a command that asks the leader to run a plan, such as a switchover.
 type planFlags struct {
 	reason      string
 	dryRun, yes bool
 	wait        time.Duration
 	output      format
-	// confirm asks before it is done; "Go ahead?" when nil.
+	// confirm asks the user before the plan runs. If it is nil, the question is "Go ahead?".
 	confirm func(context.Context, api.PlanReply) error
-	// then is done once the plan has succeeded.
+	// then is called after the plan has succeeded.
 	then func(context.Context, promote.Plan) error
 }
 
-// dryRunState is the chain's epoch and open plan as the dry run showed them. The real request carries both, so that two operators cannot do
-// the same thing twice.
+// dryRunState holds the chain's epoch and the ID of its running plan, as the dry run showed them. The real request carries both, so that
+// two operators cannot do the same thing twice.
 type dryRunState struct{ epoch, plan uint64 }
 
 func (o *planFlags) flags(cmd *cobra.Command) {

@@ -151,7 +151,8 @@ func (r *roundTrip) awaitHealthy(ctx context.Context) (p api.Product, err error)
 	return p, err
 }
 
-// makeCandidate makes the named server the candidate, unless it is already, or is a fallback, which needs no such step.
+// makeCandidate makes the named server the candidate for promotion. It does nothing if the server is the candidate already, or is a
+// fallback (runs an older MySQL series), which needs no such step.
 func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 	p, err := r.awaitHealthy(ctx)
 	if err != nil {
@@ -181,5 +182,5 @@ func (r *roundTrip) switchBackError(ctx context.Context, from, to string, err er
 		message: fmt.Sprintf("stopped after the first switchover: %s is the master of %s. The way back failed: %s", to, r.product, why.message)}
 }
 
-// fullReason is the reason for the history, within the limit that the watchers have for it.
+// fullReason returns the reason to record in the history, within the watchers' length limit.
 func (r *roundTrip) fullReason() string { return printable.Reason("rehearsal: " + r.reason) }

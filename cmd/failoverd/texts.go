@@ -21,7 +21,7 @@ func (s streams) filtered() streams {
 	return s
 }
 
-// unfiltered returns the stream behind a filter, for what moves the cursor or must stay byte for byte.
+// unfiltered returns w without its filter of control characters, for output that moves the cursor or must stay byte for byte.
 func unfiltered(w io.Writer) io.Writer {
 	if filter, ok := w.(*printable.Writer); ok {
 		return filter.To
@@ -29,7 +29,7 @@ func unfiltered(w io.Writer) io.Writer {
 	return w
 }
 
-// readTextFlags refuses a wrong --reason or --name before anything is asked, and notes whether the output is for programs.
+// readTextFlags validates --reason and --name before any request is sent, and records whether the output is JSON or YAML.
 func (c *cli) readTextFlags(cmd *cobra.Command) error {
 	for name, check := range map[string]func(string) error{"reason": printable.CheckReason, "name": printable.CheckName} {
 		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Value.String() != "" {

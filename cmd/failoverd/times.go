@@ -55,7 +55,7 @@ func parsePastTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, fmt.Errorf("%q is not a time such as %s", text, pastTimeHelp)
 }
 
-// localTimeLayouts are the ways to write a local time. Those without a date mean the next time that the clock shows it.
+// localTimeLayouts are the accepted formats of a local time. A time without a date means its next occurrence.
 var localTimeLayouts = []struct {
 	layout string
 	dated  bool

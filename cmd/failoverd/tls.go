@@ -160,7 +160,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 	return cmd
 }
 
-// isNotPlainWord reports whether a text is empty, or has more than the letters, digits and marks that a product's name may have.
+// isNotPlainWord reports whether text is empty or has a character other than ASCII letters, digits, ".", "_" and "-".
 func isNotPlainWord(text string) bool { return !plainWord.MatchString(text) }
 
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)

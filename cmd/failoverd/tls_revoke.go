@@ -103,7 +103,7 @@ func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequ
 	return nil
 }
 
-// printRevocation prints what a revocation ends, and what it does not.
+// printRevocation prints which access ends with a certificate's revocation, and which remains.
 func (c *cli) printRevocation(what string, ask api.RevokeRequest, reply api.RevokeReply) {
 	c.sayf("", "This revokes %s.", what)
 	for _, s := range reply.Sessions {

@@ -71,7 +71,7 @@ its server keeps its entry in the inventory.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// createToken returns a token for the roles and the product, or for the replacement of a host if old names one.
+// createToken creates an enrollment token for the roles and the product or, if old names a host, for that host's replacement.
 func (c *cli) createToken(ctx context.Context, client *api.Client, roles []string, product string, old hostRemoval) (api.TokenInfo, error) {
 	switch {
 	case old.Name == "" && old.DryRun:

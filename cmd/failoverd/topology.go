@@ -84,7 +84,7 @@ func (b *replicationTree) source(s api.Server) string {
 	return ""
 }
 
-// add adds a row for s and then for its replicas. mark is the prefix of its row, and below that of the rows under it.
+// add adds a row for s and then rows for its replicas. mark is the tree prefix of the row of s, and below is that of the replicas' rows.
 func (b *replicationTree) add(s api.Server, mark, below string) {
 	if b.printed[s.Name] {
 		return

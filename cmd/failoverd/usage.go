@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// explainWrongArgs makes cmd answer wrong arguments with its usage line.
+// explainWrongArgs makes the error for wrong positional arguments of cmd include its usage line.
 func explainWrongArgs(cmd *cobra.Command) {
 	check := cmd.Args
 	if check == nil {
@@ -36,8 +36,8 @@ func explainWrongArgs(cmd *cobra.Command) {
 	}
 }
 
-// checkFlagRules answers a required flag that is missing, and flags that do not go together, with the usage line. Cobra's errors for
-// them have no type, so the flags' names are taken from the end of their text.
+// checkFlagRules returns a usage error if a required flag is missing or flags conflict. Cobra's errors for these have no type, so the
+// flags' names are parsed from the error text.
 func checkFlagRules(cmd *cobra.Command) error {
 	err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups())
 	if err == nil {
@@ -118,7 +118,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 		hint: didYouMean(suggestions) + fmt.Sprintf("\"%s --help\" lists the commands", cmd.CommandPath())}
 }
 
-// synonyms are the words that other programs have for failoverd's commands.
+// synonyms maps command names that are common in other programs to failoverd's names for them.
 var synonyms = map[string]string{"list": "ls", "rm": "remove", "delete": "remove"}
 
 // commandHints maps subcommands that users expect, and that do not exist, to the commands that do the job.

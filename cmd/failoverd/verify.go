@@ -88,7 +88,7 @@ Exit codes: 0 all replicas are equal, 1 one differs, 3 refused, 4 not everything
 	return c.withConnectionFlags(cmd)
 }
 
-// compareData starts a comparison, or joins the one under way, and waits for its end.
+// compareData starts a comparison of the replicas' data with the master's, or joins the running one, and waits for its end.
 func (c *cli) compareData(ctx context.Context, client *api.Client, product string, ask api.VerifyRequest,
 	limit time.Duration) (api.VerifyState, error) {
 	state, err := client.Verify(ctx, product, ask)
@@ -168,6 +168,7 @@ func quoteControls(text string) string {
 	return text
 }
 
+// verificationError converts the result of a data comparison to the command's error. It returns nil if the data is equal.
 func verificationError(product string, state api.VerifyState) error {
 	again := fmt.Sprintf("run \"failoverd verify %s\"", product)
 	switch {

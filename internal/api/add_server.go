@@ -9,7 +9,7 @@ import (
 
 // AddServerRequest asks to add a running MySQL server to a product's inventory. An AdmitRequest then brings it into service.
 type AddServerRequest struct {
-	// Name, Host, Port, Seat, Zone and Promote are the server's keys in the inventory. Seat is slave or dump.
+	// Name, Host, Port, Seat, Zone and Promote are the fields of the server's inventory entry. Seat, its role, is slave or dump.
 	Name    string              `json:"name"`
 	Host    string              `json:"host"`
 	Port    int                 `json:"port"`
@@ -18,22 +18,22 @@ type AddServerRequest struct {
 	Promote topology.Preference `json:"promote,omitempty"`
 	// ReplaceData accepts a server that holds foreign data or errant transactions.
 	ReplaceData bool `json:"replaceData,omitempty"`
-	// FromBackup says that the caller restores a backup into the server between the dry run and the real request.
-	// The server then needs no donor, and only the dry run looks for obstacles.
+	// FromBackup is true if the caller restores a backup into the server between the dry run and the real request. The server then needs no
+	// clone donor, and only the dry run looks for obstacles.
 	FromBackup bool `json:"fromBackup,omitempty"`
 	DryRun     bool `json:"dryRun,omitempty"`
 }
 
 // AddServerReply says what an AddServerRequest changed, or would change.
 type AddServerReply struct {
-	// Known says that the inventory had the server already, so nothing changed. InRotation says that it also serves.
+	// Known is true if the inventory had the server already, so nothing changed. InRotation is true if it also serves clients.
 	Known      bool `json:"known,omitempty"`
 	InRotation bool `json:"inRotation,omitempty"`
 	// Change has the diff of the inventory and the doctor's findings for the new server.
 	Change InventoryChange `json:"change"`
 	// Refusal is set by a dry run when the doctor found obstacles. It is the error that the real request would get.
 	Refusal *Error `json:"refusal,omitempty"`
-	// LosesData says that the server holds data of its own, which a clone will overwrite.
+	// LosesData is true if the server holds data of its own, which a clone will overwrite.
 	LosesData bool `json:"losesData,omitempty"`
 }
 
@@ -41,17 +41,17 @@ type AddServerReply struct {
 type AdmitRequest struct {
 	// ReplaceData lets the clone overwrite foreign data and errant transactions. It accepts no other loss.
 	ReplaceData bool `json:"replaceData,omitempty"`
-	// Reason is for the history.
+	// Reason is recorded in the history.
 	Reason string `json:"reason,omitempty"`
 }
 
 // Admission is the progress of bringing a newly added server into service.
 type Admission struct {
 	State AdmissionState `json:"state"`
-	// Text says what the server waits for, or why it is blocked. Help says how to unblock it.
+	// Text describes what the server waits for, or why it is blocked. Help tells the user how to unblock it.
 	Text string `json:"text,omitempty"`
 	Help string `json:"help,omitempty"`
-	// Plan is the open plan that the server waits for, such as its clone. It is 0 when there is none.
+	// Plan is the ID of the running plan that the server waits for, such as its clone. It is 0 when there is none.
 	Plan uint64 `json:"plan,omitempty"`
 }
 

@@ -20,7 +20,7 @@ const (
 // silentAfter is the time without contact after which a watcher counts as unreachable. The leader hears each about ten times a second.
 const silentAfter = 3 * time.Second
 
-// PresenceOf says whether the member w answers. A member that the leader has never heard is silent.
+// PresenceOf returns whether watcher w is reachable. A watcher that the leader has never heard from is PresenceSilent.
 func (s Status) PresenceOf(w Watcher) Presence {
 	switch {
 	case w.ID == s.Watcher, w.LastContactMs >= 0 && w.LastContactMs < silentAfter.Milliseconds():
@@ -42,7 +42,7 @@ func (s Status) WithPresence() Status {
 
 // VoterPresence groups the IDs of the voting watchers by whether they are reachable.
 type VoterPresence struct {
-	// SeenBy is the watcher whose knowledge this is.
+	// SeenBy is the ID of the watcher that made these observations.
 	SeenBy  string
 	Answer  []string
 	Silent  []string
@@ -51,7 +51,7 @@ type VoterPresence struct {
 	CannotStore []Watcher
 }
 
-// Answering says which voting watchers answer. It also works on the status from a watcher of an earlier release.
+// Answering groups the voting watchers by whether they are reachable. It also works on the status from an earlier release.
 func (s Status) Answering() VoterPresence {
 	with := func(p Presence) []string {
 		ids := []string{}

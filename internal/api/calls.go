@@ -80,7 +80,8 @@ func (c *Client) Rewind(ctx context.Context, ask RewindRequest) (RewindReply, er
 	return call[RewindReply](ctx, c, "/v1/rewind", ask, false)
 }
 
-// Guard sends a guard's long poll to the leader. The reply says whether to kill mysqld; if not, it comes only after a few seconds.
+// Guard sends the long poll of a guard (the agent beside mysqld) to the leader. The reply tells the guard whether to kill mysqld. A "no"
+// comes only after a few seconds.
 func (c *Client) Guard(ctx context.Context, ask GuardRequest) (GuardReply, error) {
 	path := "/v1/guard"
 	if len(ask.Disks) > 0 {
@@ -89,7 +90,7 @@ func (c *Client) Guard(ctx context.Context, ask GuardRequest) (GuardReply, error
 	return call[GuardReply](ctx, c, path, ask, false)
 }
 
-// Rebuild clones another server into this one. With ask.Restored, the server was already restored from a backup and only rejoins.
+// Rebuild replaces the data of ask.Server by a clone. With ask.Restored, the server was already restored from a backup and only rejoins.
 func (c *Client) Rebuild(ctx context.Context, product string, ask RebuildRequest) (PlanReply, error) {
 	return call[PlanReply](ctx, c, productPath(product, "rebuild"), ask, !ask.DryRun)
 }
@@ -160,12 +161,12 @@ func (c *Client) ChangeMode(ctx context.Context, product string, ask ModeRequest
 	return c.post(ctx, productPath(product, "mode"), ask)
 }
 
-// Pause suspends automatic failovers and repairs of a product. Repairs that keep commits from waiting go on, and so does publishing.
+// Pause suspends automatic failovers and repairs of a product. Repairs that unblock commits continue, and the config is still published.
 func (c *Client) Pause(ctx context.Context, product string, ask PauseRequest) error {
 	return c.post(ctx, productPath(product, "pause"), ask)
 }
 
-// Resume ends a pause.
+// Resume ends a product's pause, so that automatic failovers and repairs run again.
 func (c *Client) Resume(ctx context.Context, product string) error {
 	return c.post(ctx, productPath(product, "resume"), struct{}{})
 }

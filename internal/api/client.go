@@ -25,13 +25,13 @@ import (
 // Client calls the watchers' API. It is safe for concurrent use. A failed call returns the watcher's *Error, or ErrUnreachable if no
 // watcher answered. If a change was sent and its answer was lost, the error matches ErrUnknownOutcome instead.
 type Client struct {
-	watchers       func() []string // their present base URLs
+	watchers       func() []string // returns the watchers' current base URLs
 	reads, changes *http.Client
 	first          atomic.Int32 // the endpoint that answered last
 
 	// Actor is the caller's name when there is no client certificate.
 	Actor string
-	// Printable makes the texts of replies fit for a terminal: each is one line of limited length, without control characters.
+	// If Printable is true, each text in a reply is made safe for a terminal: one line of limited length, without control characters.
 	Printable bool
 	// Via is ViaCLI for the command line, empty for any other program.
 	Via string
@@ -40,9 +40,10 @@ type Client struct {
 	RetryFor time.Duration
 	// AnswerTimeout is how long one watcher may take to answer before the next is asked. Default 40 s.
 	AnswerTimeout time.Duration
-	// FrozenAfter, if set, gives a watcher up when it has shown no sign of life for so long, however slow the request is.
+	// FrozenAfter, if set, is how long a watcher may show no sign of life before it is skipped. A slow request alone does not count.
 	FrozenAfter time.Duration
-	// SeeksLeader makes a read that only watchers without a leader answer go on for RetryFor, also to the watchers that those name.
+	// If SeeksLeader is true and only watchers without a leader answer a read, the client retries for RetryFor. It also tries the peers that
+	// those watchers name.
 	SeeksLeader bool
 	// OnLeaderless, if set, is called with the watcher's ID when a read returns the answer of a watcher that does not lead,
 	// because no leader was found. Such an answer may be out of date.
@@ -55,14 +56,14 @@ var ErrUnreachable = errors.New("no watcher answers")
 const (
 	defaultRetryFor = 5 * time.Second
 	connectTimeout  = time.Second
-	answerTimeout   = 40 * time.Second // beyond every route's own limit
+	answerTimeout   = 40 * time.Second // longer than the timeout of any route
 	maxReply        = 64 << 20
-	maxHops         = 3  // from watcher to leader to the leader after that
-	maxNamed        = 16 // more watchers than any cluster has
+	maxHops         = 3  // redirects: from a watcher to the leader, and on to a newer leader
+	maxNamed        = 16 // peers to try; more than any cluster has
 )
 
-// NewClient returns a client for the watchers at addresses. Each is a base URL, host:port, or the absolute path of a file with such.
-// A host:port uses https if tlsConfig is set, and http otherwise.
+// NewClient returns a client for the watchers at addresses. Each is a base URL, a host:port, or the absolute path of a file that lists
+// addresses. A host:port uses https if tlsConfig is set, and http otherwise.
 func NewClient(addresses []string, tlsConfig *tls.Config) (*Client, error) {
 	if len(addresses) == 0 {
 		return nil, errors.New("no watcher's address is given: use --endpoints or FAILOVERD_ENDPOINTS")
@@ -122,14 +123,14 @@ type exchange struct {
 	method, path string
 	body         []byte
 	out          any
-	// changes says that the request may have an effect, and must not be sent twice.
+	// changes is true if the request may have an effect, and so must not be sent twice.
 	changes bool
 }
 
 // reply is one watcher's HTTP response.
 type reply struct {
 	host string
-	// next is the URL of a redirect. Without one, there is a refusal or a body.
+	// next is the URL of a redirect. If it is empty, either refusal or body is set.
 	next    string
 	refusal error
 	body    []byte
@@ -262,10 +263,10 @@ func ReadError(response *http.Response, body []byte) error {
 	return &Error{Code: Internal, Message: fmt.Sprintf("%s answered %s: %s", response.Request.URL.Host, response.Status, text)}
 }
 
-// LeaderlessHeader marks a response that may be out of date, because the watcher cannot refer to a leader. Its value is its ID.
+// LeaderlessHeader marks a response that may be out of date, because the watcher cannot redirect to a leader. It holds the watcher's ID.
 const LeaderlessHeader = "Failoverd-Leaderless"
 
-// PeersHeader has the base URL of another watcher. A watcher that cannot refer a read to a leader sends one for each that it knows.
+// PeersHeader holds the base URL of another watcher. A watcher that cannot redirect a read to a leader sends it for each known peer.
 const PeersHeader = "Failoverd-Peer"
 
 // ActorHeader carries the caller's name for the history. It counts only without TLS, or with a watcher's certificate.

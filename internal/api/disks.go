@@ -15,7 +15,7 @@ type Space struct {
 // Low reports whether less than a tenth is free. deploy/alerts.yaml has the same limit.
 func (s Space) Low() bool { return s.FreeBytes < s.SizeBytes/10 }
 
-// Full reports whether a write must be expected to fail. Some file systems refuse it before the last block is used.
+// Full reports whether so little is free that writes are likely to fail. Some file systems refuse them before the last block is used.
 func (s Space) Full() bool { return s.FreeBytes < 1<<20 && s.Low() }
 
 func (s Space) encode() string { return fmt.Sprintf("%d/%d", s.FreeBytes, s.SizeBytes) }
@@ -31,9 +31,9 @@ func parseSpace(text string) *Space {
 
 // Storage is the state of a watcher's disk. Only the leader knows that of the others.
 type Storage struct {
-	// Disk is the file system of its data directory, nil when unknown.
+	// Disk is the space on the file system of the watcher's data directory, nil when unknown.
 	Disk *Space `json:"disk,omitempty"`
-	// CannotStore says why it cannot store journal entries. Such a watcher does not count for a majority.
+	// CannotStore is the reason why the watcher cannot store journal entries. Such a watcher does not count for a majority.
 	CannotStore string `json:"cannotStore,omitempty"`
 }
 
@@ -55,7 +55,7 @@ func ParseStorage(header string) Storage {
 // FileKind is a kind of MySQL files: data, binary log or relay log. The values are a wire format and metric labels.
 type FileKind string
 
-// The values of Files.
+// The values of FileKind.
 const (
 	DataFiles FileKind = "data"
 	BinaryLog FileKind = "binlog"
@@ -68,11 +68,10 @@ type Disk struct {
 	Space
 }
 
-// Disks is the disk space that the guard on a database server has measured.
+// Disks is the disk space of a database server, as measured by its guard (the agent beside mysqld).
 type Disks []Disk
 
-// Query returns the disks as query parameters. Watchers of earlier releases ignore these, whereas they refuse a request with a
-// member that they do not know.
+// Query encodes the disks as URL query parameters. Older watchers ignore a query parameter, but refuse an unknown JSON field.
 func (d Disks) Query() url.Values {
 	query := url.Values{}
 	for _, disk := range d {
@@ -81,7 +80,7 @@ func (d Disks) Query() url.Values {
 	return query
 }
 
-// ParseDisks is the inverse of Disks.Query. It leaves out what it cannot read: a guard's poll must not fail for that.
+// ParseDisks is the inverse of Disks.Query. It skips malformed values, so that they do not fail the request that carries them.
 func ParseDisks(query url.Values) (disks Disks) {
 	for _, holds := range []FileKind{DataFiles, BinaryLog, RelayLog} {
 		if space := parseSpace(query.Get(string(holds))); space != nil {

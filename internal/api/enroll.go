@@ -13,18 +13,18 @@ type CARequest struct {
 	Pin string `json:"pin"`
 }
 
-// CAReply has the installation's ca.crt. The host must compare its Pin with the token's.
+// CAReply has the installation's ca.crt. The host must check that the file's hash (see Pin) matches the hash in its token.
 type CAReply struct {
 	CA string `json:"ca"`
 }
 
 // EnrollRequest redeems an enrollment token for a host. The same host may repeat the request.
 type EnrollRequest struct {
-	// Secret, Product and Roles are the token's. Roles may be fewer.
+	// Secret, Product and Roles come from the token. Roles may be a subset of the token's roles.
 	Secret  string             `json:"secret"`
 	Product string             `json:"product,omitempty"`
 	Roles   []journal.HostRole `json:"roles"`
-	// Name, Address and Zone are the host's, for the inventory and for its certificates.
+	// Name, Address and Zone describe the host. They go into the inventory and its certificates.
 	Name    string `json:"name"`
 	Address string `json:"address"`
 	Zone    string `json:"zone,omitempty"`
@@ -39,15 +39,15 @@ type Grant struct {
 	Watchers []Watcher `json:"watchers"`
 	// Master names the product's master, or its first server. It is empty when there is none.
 	Master string `json:"master,omitempty"`
-	// First says that the host's MySQL server becomes the master of a new product. Known says that the inventory has it already.
+	// First is true if the host's MySQL server becomes the master of a new product. Known is true if the inventory has that server already.
 	First bool `json:"first,omitempty"`
 	Known bool `json:"known,omitempty"`
-	// Replaces is the name that the host must take, if the token is for a replacement. FormerUUID is that host's MySQL server.
+	// Replaces is the name of the host that this one replaces, and which it must take. FormerUUID is the old host's server_uuid.
 	Replaces   string `json:"replaces,omitempty"`
 	FormerUUID string `json:"formerUUID,omitempty"`
-	// Certificates has a chain in PEM for each of the requests.
+	// Certificates has a PEM certificate chain for each signing request, by role.
 	Certificates map[string]string `json:"certificates,omitempty"`
-	// Passwords are the product's, for the host's MySQL server. A watcher's Settings have those for its files: see ForProduct.
+	// Passwords are the product's own passwords, for the host's MySQL server. Settings has those for a watcher's files. See ForProduct.
 	Passwords journal.PasswordSet `json:"passwords,omitempty"`
 	Settings
 }
@@ -59,7 +59,7 @@ type Settings struct {
 	Control     Account `json:"control,omitzero"`
 	Replication Account `json:"replication,omitzero"`
 	Dump        Account `json:"dump,omitzero"`
-	// Store is the URL of the primary object store. StoreHasKeys says that the watchers use access keys for it, and no role of the machine.
+	// Store is the URL of the primary object store. StoreHasKeys is true if the watchers use access keys for it, not a machine role.
 	Store        string `json:"store"`
 	StoreHasKeys bool   `json:"storeHasKeys,omitempty"`
 	// StoreKeys are for watchers and dump servers.
@@ -96,16 +96,16 @@ type SigningKeys struct {
 // EnrollServerRequest brings the MySQL server of an enrolled host into its product. Repeat it while it gets AdmissionWaiting.
 type EnrollServerRequest struct {
 	Port int `json:"port"`
-	// Empty says that the server has no data and no source.
+	// Empty is true if the server has no data and no replication source.
 	Empty bool `json:"empty,omitempty"`
-	// Policy is the product's, from a backup. Only the first server of a new product may bring one.
+	// Policy is the product's policy, read from a backup. Only the first server of a new product may set it.
 	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
 // RefreshReply answers an enrolled host's periodic refresh with the current watchers and, when due, a renewed certificate.
 type RefreshReply struct {
 	Watchers []Watcher `json:"watchers"`
-	// Certificate is the chain in PEM that replaces the caller's. It is empty until a renewal is due.
+	// Certificate is the caller's renewed certificate chain, in PEM. It is empty until a renewal is due.
 	Certificate string `json:"certificate,omitempty"`
 }
 
@@ -119,7 +119,8 @@ func CertificateRoles(roles []journal.HostRole) (all []string) {
 	return all
 }
 
-// CertificateFor describes an enrolled host's certificate. A watcher's names its address, and any other is bound to the product.
+// CertificateFor returns the request for an enrolled host's certificate. A watcher's certificate names the host's address. Certificates of
+// other roles are limited to the product.
 func CertificateFor(role, product, name, address string) pki.Request {
 	request := pki.Request{Role: role, Name: name}
 	if role == pki.RoleWatcher {

@@ -34,7 +34,7 @@ type Error struct {
 	Reasons []string `json:"reasons,omitempty"`
 	// Help is what to do about it, often a command.
 	Help string `json:"help,omitempty"`
-	// Plan is the plan that this is about, 0 when there is none or it is not known.
+	// Plan is the ID of the plan that the error is about, 0 when there is none or it is not known.
 	Plan uint64 `json:"plan,omitempty"`
 	// Backup is set when a rebuild was refused for lack of a donor, and the server can be restored from a backup instead.
 	Backup *CopyInstead `json:"copy,omitempty"`
@@ -46,9 +46,9 @@ type Error struct {
 type CopyInstead struct {
 	Server string `json:"server"`
 	Addr   string `json:"addr"` // host:port
-	// UUID is the server's last known one, before the server was set up again.
+	// UUID is the last known server_uuid, from before the server was set up again.
 	UUID string `json:"uuid,omitempty"`
-	// Choice is true when a clone is possible too, if the caller accepts the loss named in Reasons.
+	// Choice is true if a clone is possible too, provided that the caller accepts the data loss named in Error.Reasons.
 	Choice bool `json:"choice,omitempty"`
 }
 

@@ -17,10 +17,10 @@ import (
 
 // Event is one item of the event stream: a new history entry, or the progress of an open plan.
 type Event struct {
-	// Position is where to resume after a lost connection. Only entries have one: open plans are sent again on each new
+	// Position is where to resume after a lost connection. Only history entries have a position: running plans are sent again on each new
 	// connection.
 	Position uint64 `json:"position,omitempty"`
-	// Missed says that the history does not reach back to the position that was asked for.
+	// Missed is true if events were lost, because the history does not reach back to the requested position.
 	Missed bool              `json:"missed,omitempty"`
 	Entry  *journal.Entry    `json:"entry,omitempty"`
 	Open   *promote.Progress `json:"open,omitempty"`

@@ -17,7 +17,7 @@ type Explanation struct {
 	Verdict topology.Verdict `json:"verdict"`
 	// Summary is nil from a watcher of an earlier release.
 	Summary *Summary `json:"summary,omitempty"`
-	// Level is Product.Level for these probes. It is empty from a watcher of an earlier release, and so is Readiness.
+	// Level is the product's health level (see Product.Level). Level and Readiness are empty from a watcher of an earlier release.
 	Level     summary.Level     `json:"level,omitempty"`
 	Readiness promote.Readiness `json:"readiness,omitempty"`
 	// MayAct is true when failoverd may act by itself. Otherwise Why has the reason.
@@ -25,17 +25,17 @@ type Explanation struct {
 	Why      string            `json:"why,omitempty"`
 	Waiting  string            `json:"waiting,omitempty"`
 	Underway bool              `json:"underway,omitempty"` // the awaited step only takes time
-	Fits     []topology.Fit    `json:"fits"`               // every rule, in order
-	Views    []topology.View   `json:"views"`              // one per watcher that can be asked
+	Fits     []topology.Fit    `json:"fits"`               // the result of every rule, in order
+	Views    []topology.View   `json:"views"`              // the probe results of each reachable watcher
 	Open     *promote.Progress `json:"open"`               // the open plan, nil when there is none
-	// Plan is what the verdict asks for, nil when it asks for nothing.
+	// Plan is the plan that the verdict calls for, nil if no action is needed.
 	Plan *promote.Plan `json:"plan"`
 	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit.
 	Ackers []string `json:"ackers"`
 	Acks   int      `json:"acks"`
-	// NoFailover is Product.NoFailover.
+	// NoFailover is the reason why writes would not return by themselves if the master were lost, as in Product.
 	NoFailover string `json:"noFailover,omitempty"`
-	// Override is the command for a manual failover, when failoverd does not fail over by itself. Loss is what that may lose.
+	// Override is the command for a manual failover, when failoverd does not fail over by itself. Loss is the data that it may lose.
 	Override string        `json:"override,omitempty"`
 	Loss     *promote.Loss `json:"loss,omitempty"`
 	Fitness
@@ -47,7 +47,7 @@ type Explanation struct {
 
 // Fitness says whether a chain's acknowledged writes are on two servers, and which requirements its servers fail.
 type Fitness struct {
-	// Protected says that recent facts prove every acknowledged write to be on two servers. ProtectedWhy says what is missing.
+	// Protected is true if recent probes prove every acknowledged write to be on two servers. Otherwise ProtectedWhy has the reason.
 	Protected    bool   `json:"protected"`
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
 	// Unmet are the requirements that servers fail, by server.
@@ -64,8 +64,8 @@ func (p Product) Unmet() map[string][]topology.Unmet {
 	return out
 }
 
-// Comparison is the result of the latest "failoverd verify", which compares the replicas' data with the master's.
-// A repair since then does not change it. Server.Doubt says whether a server's data is still in doubt.
+// Comparison is the result of the latest "failoverd verify", which compares the replicas' data with the master's. A later repair does not
+// change it. Server.Doubt shows whether a server's data is still suspected to differ.
 type Comparison struct {
 	Result  journal.Equality `json:"result"`
 	Ended   time.Time        `json:"ended"`

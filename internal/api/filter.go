@@ -15,7 +15,7 @@ type Filter struct {
 	Products []string
 	// Find selects products whose Product.Words contain all words of this text.
 	Find string
-	// Attention leaves out healthy products.
+	// If Attention is true, healthy products are left out.
 	Attention bool
 	// Limit is the page size, 0 for no limit. After is the last name of the previous page.
 	Limit int

@@ -12,12 +12,12 @@ import (
 
 // Followers is the leader's list of the web servers that follow the published config.
 type Followers struct {
-	// Version is that of the newest published document, 0 when there is none.
+	// Version is the version of the newest published config, 0 when there is none.
 	Version uint64 `json:"version"`
 	// Complete is true when the leader has led long enough for every web server to report.
 	Complete bool `json:"complete"`
-	// Followers has those that report, and those of the first release that reject the config. The one that is behind for
-	// longest is first.
+	// Followers lists the web servers that report, and those of the first release that reject the config. The web server that has been
+	// outdated for longest is first.
 	Followers []Follower `json:"followers"`
 }
 
@@ -25,7 +25,7 @@ type Followers struct {
 type Follower struct {
 	Name string `json:"name"` // the name in its certificate
 	Host string `json:"host"` // the address that it reports from
-	// ID distinguishes web servers with the same name and address. Machine is its host name.
+	// ID distinguishes web servers with the same name and address. Machine is the web server's host name.
 	ID      string `json:"id,omitempty"`
 	Machine string `json:"machine,omitempty"`
 	// Products lists the products that it follows. It is empty when it follows all.
@@ -36,7 +36,7 @@ type Follower struct {
 	Version uint64            `json:"version"`
 	Epochs  map[string]uint64 `json:"epochs"`
 	Reload  *Reload           `json:"reload,omitempty"` // the latest
-	// BehindSince is when a newer version than its own was published, zero when there is none.
+	// BehindSince is when a config newer than Version was published, zero when there is none.
 	BehindSince time.Time `json:"behindSince,omitzero"`
 	// Refusing is true when it receives a newer config and rejects it. Refused is the reason that it reports.
 	Refusing bool   `json:"refusing,omitempty"`
@@ -49,7 +49,7 @@ type Follower struct {
 // Reload is a web server's latest attempt to load a config.
 type Reload struct {
 	Target  string    `json:"target"`
-	Version uint64    `json:"version"` // of the document
+	Version uint64    `json:"version"` // the version of the config
 	At      time.Time `json:"at"`
 	TookMs  int64     `json:"tookMs"`
 	// Error is why it failed, empty when it succeeded.

@@ -6,18 +6,18 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// HostInfo describes a host.
+// HostInfo describes an enrolled host and its last contact with the leader.
 type HostInfo struct {
 	journal.HostRecord
-	// LastContactMs is the time since the leader last heard from it. It is -1 if the leader has not since its start.
+	// LastContactMs is the time since the leader last heard from the host, or -1 if it has not done so since it started.
 	LastContactMs int64 `json:"lastContactMs"`
 }
 
 // HostReport is what a host reports about itself when it refreshes a certificate. Releases up to 0.3.0 send it empty.
 type HostReport struct {
 	Version string `json:"version,omitempty"`
-	// Operator is the certificate that "failoverd init" has left there, and HasCAKey says that ca.key is there too.
-	// Both count only from a watcher.
+	// Operator is the operator's certificate that "failoverd init" left on the host. HasCAKey is true if ca.key is there too. Both are ignored
+	// unless the host is a watcher.
 	Operator *journal.Credential `json:"operator,omitempty"`
 	HasCAKey bool                `json:"hasCAKey,omitempty"`
 }
@@ -26,7 +26,7 @@ type HostReport struct {
 type RemoveHostRequest struct {
 	// Name is NAME, or NAME@ADDRESS where several hosts have one name.
 	Name string `json:"name"`
-	// Replace keeps the host's entry in the inventory, and asks for a token with which another host takes its place. For is that token's.
+	// Replace keeps the host's inventory entry, and asks for an enrollment token for its replacement. For is the token's lifetime.
 	Replace bool   `json:"replace,omitempty"`
 	For     string `json:"for,omitempty"`
 	DryRun  bool   `json:"dryRun,omitempty"`
@@ -35,15 +35,15 @@ type RemoveHostRequest struct {
 // HostRemoval is the progress of a host's removal.
 type HostRemoval struct {
 	Host journal.HostRecord `json:"host"`
-	// Steps are what was left to do when the request came.
+	// Steps lists the steps that remained when the request arrived.
 	Steps []string `json:"steps"`
-	// Waits says what the removal waits for, unless it is Done.
+	// Waits describes what the removal waits for, unless it is Done.
 	Waits string   `json:"waits,omitempty"`
 	Done  bool     `json:"done"`
 	Notes []string `json:"notes,omitempty"`
-	// Secrets are those that the host knew.
+	// Secrets lists the secrets that the host knew.
 	Secrets []KnownSecret `json:"secrets,omitempty"`
-	// Token is the one for the replacement.
+	// Token is the enrollment token for the replacement host.
 	Token *TokenInfo `json:"token,omitempty"`
 }
 

@@ -4,7 +4,7 @@ package api
 type InventoryReply struct {
 	// Inventory is YAML, as InventoryRequest takes it.
 	Inventory string `json:"inventory"`
-	// Products are the names in it.
+	// Products lists the names of the products in the inventory.
 	Products []string `json:"products"`
 }
 
@@ -30,7 +30,7 @@ type InventoryChange struct {
 	Diff string `json:"diff"`
 	// Notes point out parts of the request that have no effect, or a surprising one.
 	Notes []string `json:"notes"`
-	// Left lists manual work at servers that leave the inventory.
+	// Left lists what the operator must do by hand at servers that leave the inventory.
 	Left []string `json:"left,omitempty"`
 	// Findings are the doctor's warnings and errors.
 	Findings []Finding `json:"findings,omitempty"`
@@ -39,7 +39,7 @@ type InventoryChange struct {
 // AdoptRequest asks to discover the replica set of a running server. The request changes nothing.
 type AdoptRequest struct {
 	Addr string `json:"addr"`
-	// Product is the name that the chain gets in the answer.
+	// Product is the name for the discovered replica set in the returned inventory.
 	Product string `json:"product,omitempty"`
 }
 

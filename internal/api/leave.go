@@ -4,7 +4,7 @@ import "context"
 
 // LeaveRequest tells the leader that failoverd is being taken off a host.
 type LeaveRequest struct {
-	// UUID is that of the host's MySQL server. Without it the caller is a watcher that stops for good.
+	// UUID is the server_uuid of the host's MySQL server. If it is empty, the caller is a watcher that stops for good.
 	UUID   string `json:"uuid,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
 }
@@ -13,7 +13,7 @@ type LeaveRequest struct {
 type LeaveReply struct {
 	// Released are the products that are set to mode observe, and whose semi-sync is switched off.
 	Released []string `json:"released,omitempty"`
-	// Server is the name of the server with the UUID, and Master that of its product's master. Both are empty if no product has it.
+	// Server is the name of the server with the request's UUID, and Master is the name of its master. Both are empty for an unknown UUID.
 	Server string `json:"server,omitempty"`
 	Master string `json:"master,omitempty"`
 }

@@ -28,7 +28,7 @@ func (p Product) Level() summary.Level {
 	return summary.Healthy
 }
 
-// hasVerdict reports whether a leader has set the verdict. A later release may use a rule that this one does not know.
+// hasVerdict reports whether a leader has diagnosed the product. The verdict may name a rule that only a later release knows.
 func (p Product) hasVerdict() bool {
 	return p.Verdict.Row().Name != "" || p.Verdict.Action != topology.None && p.Verdict.Action != ""
 }
@@ -67,17 +67,18 @@ func (p Product) inferWritesWork() topology.Claim {
 	}
 }
 
-// FailoverReadiness returns p.Readiness. An older watcher sends none and checks only the servers, so the answer is then no or unknown.
+// FailoverReadiness returns whether writes would recover after the loss of a host (p.Readiness). An older watcher sends no Readiness and
+// checks only the servers, so the answer is then no or unknown.
 func (p Product) FailoverReadiness() promote.Readiness {
 	return readinessOrFallback(p.Readiness, p.NoFailover)
 }
 
-// FailoverReadiness returns e.Readiness, or an answer of no or unknown if an older watcher sent none.
+// FailoverReadiness returns whether writes would recover after the loss of a host. For an older watcher the answer is no or unknown.
 func (e Explanation) FailoverReadiness() promote.Readiness {
 	return readinessOrFallback(e.Readiness, e.NoFailover)
 }
 
-// readinessOrFallback returns sent or, if an older watcher sent none, a readiness derived from its reason noFailover.
+// readinessOrFallback returns sent. If an older watcher sent no readiness, it derives one from noFailover, the reason against a failover.
 func readinessOrFallback(sent promote.Readiness, noFailover string) promote.Readiness {
 	switch {
 	case len(sent) > 0:

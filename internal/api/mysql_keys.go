@@ -8,11 +8,12 @@ type MySQLKeysRequest struct {
 	PublicKey []byte `json:"publicKey"`
 }
 
-// MySQLKeys are in PEM. They are empty if the watchers verify the servers with another CA than the installation's.
+// MySQLKeys holds a MySQL server's certificate and RSA keys, in PEM. They are empty if the watchers verify the servers with a CA other than
+// the installation's own.
 type MySQLKeys struct {
-	// Certificate is the server's, with its chain.
+	// Certificate is the server's TLS certificate, with its chain.
 	Certificate string `json:"certificate,omitempty"`
-	// PrivateRSA and PublicRSA are the product's pair for logins without TLS.
+	// PrivateRSA and PublicRSA are the product's RSA key pair for logins without TLS.
 	PrivateRSA string `json:"privateRSA,omitempty"`
 	PublicRSA  string `json:"publicRSA,omitempty"`
 }

@@ -13,10 +13,10 @@ import (
 type LinkRequest struct {
 	// Name is the person whom the link is for, the caller when empty.
 	Name string `json:"name,omitempty"`
-	// Role is what that person may do, and Products limits the session. When empty, they are the most that the caller may give.
+	// Role is what that person may do, and Products limits the session to these products. Each defaults to the most that the caller may grant.
 	Role     journal.Role `json:"role,omitempty"`
 	Products []string     `json:"products,omitempty"`
-	// For is how long the session lasts ("12h").
+	// For is how long the session lasts, such as "12h".
 	For string `json:"for,omitempty"`
 }
 
@@ -49,7 +49,7 @@ type PanelSession struct {
 	IssuedBy string `json:"issuedBy,omitempty"`
 }
 
-// IssuerHeader names who issued the session of the panel user in ActorHeader. It counts only when that one does.
+// IssuerHeader names who issued the session of the panel user in ActorHeader. It is trusted only when ActorHeader is trusted.
 const IssuerHeader = "X-Failoverd-Issuer"
 
 // issuerKey is the context key of the value for IssuerHeader.

@@ -7,10 +7,11 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// NewPassword returns a password that fits CHANGE REPLICATION SOURCE, and has every kind of character that validate_password asks for.
+// NewPassword returns a random password. It is short enough for CHANGE REPLICATION SOURCE, and has every kind of character that
+// validate_password asks for.
 func NewPassword() string { return rand.Text() + "-a1Z" }
 
-// PasswordsReply has the newest MySQL passwords of a product. Own is empty if it has those of the watchers' files.
+// PasswordsReply has the newest MySQL passwords of a product. Own is empty if the product uses the passwords in the watchers' files.
 type PasswordsReply struct {
 	Own journal.PasswordSet `json:"own,omitempty"`
 }
@@ -19,9 +20,9 @@ type PasswordsReply struct {
 // next step, until it is Done.
 type Rotation struct {
 	ID uint64 `json:"id,omitempty"`
-	// Cleared are the servers at which only the new passwords log in, and the sessions from before have been ended.
+	// Cleared lists the servers that accept only the new passwords, and whose older sessions have been ended.
 	Cleared []string `json:"cleared,omitempty"`
-	// Waiting says what keeps the next step from being taken.
+	// Waiting is the reason why the next step cannot be taken yet.
 	Waiting string `json:"waiting,omitempty"`
 	Done    bool   `json:"done,omitempty"`
 }

@@ -21,7 +21,7 @@ func (c *Client) makePrintable(reply any) {
 	})
 }
 
-// printableSentence returns text as one line without control characters, cut to four times the longest reason.
+// printableSentence returns text as one line without control characters, truncated to four times the length limit of a reason.
 func printableSentence(text string) string {
 	return printable.Line(printable.Truncate(text, 4*printable.MaxReason))
 }

@@ -10,10 +10,10 @@ import (
 
 // SwitchoverRequest asks for a planned change of master.
 type SwitchoverRequest struct {
-	// To is the new master, the candidate when empty.
+	// To is the new master. Empty means the candidate.
 	To     string `json:"to,omitempty"`
 	Reason string `json:"reason,omitempty"`
-	// DryRun only makes the plan.
+	// If DryRun is true, the plan is returned and not run.
 	DryRun bool `json:"dryRun,omitempty"`
 	// At is the scheduled time, zero for now. The leader at that time does the switchover if the chain is healthy and has the
 	// same epoch.
@@ -33,11 +33,11 @@ type RaiseRequest struct {
 
 // FailoverRequest asks for a manual failover.
 type FailoverRequest struct {
-	// To is the new master, the best heir when empty.
+	// To is the new master. Empty means the replica that is best suited for promotion.
 	To string `json:"to,omitempty"`
-	// Reason is for the history. It is required, except in a dry run.
+	// Reason is recorded in the history. It is required, except in a dry run.
 	Reason string `json:"reason,omitempty"`
-	// AcceptDataLoss goes on without the unreachable servers. The plan's Loss says how much may be lost.
+	// AcceptDataLoss allows the failover without the unreachable servers. The plan's Loss describes how much may be lost.
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
 	Epoch          uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
@@ -58,7 +58,7 @@ type DeadRequest struct {
 type MaintenanceRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
-	// For is how long ("2h"). When it is empty, maintenance lasts until a person ends it.
+	// For is the duration of the maintenance, such as "2h". When it is empty, maintenance lasts until a person ends it.
 	For    string `json:"for,omitempty"`
 	End    bool   `json:"end,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
@@ -74,7 +74,7 @@ type RebuildRequest struct {
 	// UUID before the restore.
 	Restored string `json:"restored,omitempty"`
 	Was      string `json:"was,omitempty"`
-	// AcceptDataLoss goes on although data is lost. The plan's Loss says what.
+	// AcceptDataLoss allows the rebuild even if it loses data. The plan's Loss describes that data.
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	Reason         string `json:"reason,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
@@ -90,7 +90,7 @@ type ModeRequest struct {
 // PauseRequest asks to suspend automatic failovers and repairs of a product. Repairs that keep commits from waiting go on.
 type PauseRequest struct {
 	Reason string `json:"reason"`
-	// For is how long ("1h"). When it is empty, the pause lasts until a person resumes the product.
+	// For is the duration of the pause, such as "1h". When it is empty, the pause lasts until a person resumes the product.
 	For   string `json:"for,omitempty"`
 	Epoch uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
 }
@@ -99,7 +99,7 @@ type PauseRequest struct {
 type BrakeRequest struct {
 	Mode   journal.BrakeMode `json:"mode"`
 	Reason string            `json:"reason,omitempty"` // required unless Mode is watch
-	// For is how long ("10m"). When it is empty, the mode stays until a person changes it.
+	// For is how long the mode lasts, such as "10m". When it is empty, the mode stays until a person changes it.
 	For string `json:"for,omitempty"`
 }
 
@@ -112,21 +112,20 @@ type PlanReply struct {
 	// Overrides is the open plan that this one replaces, and Waiting the server that it waited for.
 	Overrides *promote.Progress `json:"overrides,omitempty"`
 	Waiting   string            `json:"waiting,omitempty"`
-	// Notes say what a person should know before it is done.
+	// Notes are warnings for the person who confirms the plan.
 	Notes []string `json:"notes"`
 }
 
 // PlanState is the progress of a plan. Open is set while it runs, and Outcome after it has ended.
 type PlanState struct {
 	Open *promote.Progress `json:"open,omitempty"`
-	// Waiting names the server that the open plan waits for. Underway says that nothing is wrong and the step only takes
-	// time.
+	// Waiting names the server that the running plan waits for. Underway is true if nothing is wrong and the step only takes time.
 	Waiting  string         `json:"waiting,omitempty"`
 	Underway bool           `json:"underway,omitempty"`
 	Outcome  *journal.Entry `json:"outcome,omitempty"`
 }
 
-// Finished says whether the plan has ended.
+// Finished reports whether the plan has ended.
 func (p PlanState) Finished() bool { return p.Outcome != nil }
 
 // Succeeded reports whether the plan has ended successfully.

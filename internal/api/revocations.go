@@ -14,15 +14,15 @@ const (
 
 // RevokeRequest asks to revoke certificates.
 type RevokeRequest struct {
-	// Role and Name are the owner's.
+	// Role and Name identify the owner of the certificates.
 	Role string `json:"role"`
 	Name string `json:"name"`
 	// Key is the SHA-256 of one public key, in hexadecimal. Without it, every certificate that the owner has now is revoked.
 	Key string `json:"key,omitempty"`
-	// Product limits that to certificates that are bound to this product.
+	// Product, if set, limits the revocation to certificates that are bound to this product.
 	Product string `json:"product,omitempty"`
 	Reason  string `json:"reason,omitempty"`
-	// Own allows it although the caller's own certificate is among them.
+	// Own allows the revocation even if it covers the caller's own certificate.
 	Own    bool `json:"own,omitempty"`
 	DryRun bool `json:"dryRun,omitempty"`
 }
@@ -31,9 +31,9 @@ type RevokeRequest struct {
 type RevokeReply struct {
 	// Already is true if the key was revoked before. Nothing changed then.
 	Already bool `json:"already,omitempty"`
-	// Sessions are those in the panel that end with it.
+	// Sessions lists the panel sessions that the revocation ends.
 	Sessions []PanelSession `json:"sessions"`
-	// Seen is true if the leader knows of such a certificate. Otherwise Others has the names with that role that it knows.
+	// Seen is true if the leader knows a matching certificate. Otherwise Others lists the known names that have the requested role.
 	Seen   bool     `json:"seen"`
 	Others []string `json:"others,omitempty"`
 }

@@ -11,10 +11,9 @@ type RewindRequest struct {
 	UUID    string           `json:"uuid"`
 	Version string           `json:"version"`
 	Held    topology.GTIDSet `json:"held"`
-	// Cut is empty in the first request. In the second it repeats the set from the first answer.
+	// Cut is the set of transactions to remove. It is empty in the first request. The second request repeats it from the first reply.
 	Cut topology.GTIDSet `json:"cut,omitzero"`
-	// Log is a binary log file with these transactions, for the leader to save. Kept is the path if the server saved them
-	// itself.
+	// Log is a binary log file with the transactions of Cut, for the leader to save. Kept is their path if the server saved them itself.
 	Log  []byte `json:"log,omitempty"`
 	Kept string `json:"kept,omitempty"`
 }
@@ -23,42 +22,42 @@ type RewindRequest struct {
 type RewindReply struct {
 	Product string `json:"product,omitempty"`
 	Server  string `json:"server,omitempty"`
-	// Cut are the transactions to cut off; none when the binary log stays as it is.
+	// Cut is the set of transactions to remove. It is empty if the binary log stays as it is.
 	Cut topology.GTIDSet `json:"cut,omitzero"`
-	// Again says that the answer is not known yet, and to ask again soon.
+	// Again is true if the answer is not known yet. The server should ask again soon.
 	Again bool   `json:"again,omitempty"`
 	Why   string `json:"why"`
-	// Saved is where the transactions are. It is set once they may be cut off.
+	// Saved is where a copy of the transactions was stored. They may be removed once it is set.
 	Saved string `json:"saved,omitempty"`
-	// Unsaved says why no object store took the transactions. The server must then save them itself.
+	// Unsaved is the reason why no object store took the transactions. The server must then save them itself.
 	Unsaved string `json:"unsaved,omitempty"`
-	// Recipients are the age public keys for which it then encrypts them: those of the backups.
+	// Recipients are the age public keys of the backups. A server that saves the transactions itself encrypts them for these keys.
 	Recipients []string `json:"recipients,omitempty"`
 }
 
 // GuardRequest is a guard's long poll. A guard runs beside mysqld and kills it at the leader's request.
 type GuardRequest struct {
-	// UUID is the server's.
+	// UUID is the server_uuid of the MySQL server.
 	UUID string `json:"uuid"`
 	// Confirm asks whether the kill request in the previous answer is still valid, because that answer may have been delayed.
 	// Ended reports that mysqld was killed.
 	Confirm bool `json:"confirm,omitempty"`
 	Ended   bool `json:"ended,omitempty"`
-	// Failed says why mysqld was not killed: the guard cannot tell whether it runs, or it is shutting down cleanly.
+	// Failed is the reason why mysqld was not killed: the guard cannot tell whether it runs, or it is shutting down cleanly.
 	Failed string `json:"failed,omitempty"`
 	// Disks is the free space at the server. It is sent in the query.
 	Disks Disks `json:"-"`
 }
 
-// GuardReply answers a guard's poll. It comes at once when mysqld is to be killed, and otherwise after a few seconds.
+// GuardReply answers the poll of a guard (the agent beside mysqld). It comes at once if mysqld is to be killed, else after a few seconds.
 type GuardReply struct {
 	// End tells the guard to kill mysqld with SIGKILL. Its supervisor starts it again.
 	End bool   `json:"end,omitempty"`
 	Why string `json:"why,omitempty"`
-	// IfFrozen spares a mysqld that answers on its own host.
+	// If IfFrozen is true, the guard kills mysqld only if it does not answer on its own host either.
 	IfFrozen bool `json:"ifFrozen,omitempty"`
-	// CommitDelay is a master's setting without flow control. The guard restores it when the leader is gone.
+	// CommitDelay is the master's commit delay without flow control. The guard restores this setting when the leader is gone.
 	CommitDelay *topology.CommitDelay `json:"commitDelay,omitempty"`
-	// NoAcker says that no acknowledged write depends on the server's relay log.
+	// NoAcker is true if no acknowledged write depends on the server's relay log.
 	NoAcker bool `json:"noAcker,omitempty"`
 }

@@ -7,14 +7,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// RollingRequest asks to begin a rolling restart, or to resume one that has stopped. It changes nothing about one that runs.
+// RollingRequest asks to begin a rolling restart, or to resume one that has stopped. A running one is not affected.
 type RollingRequest struct {
 	Reason string `json:"reason,omitempty"`
-	// Timeout limits each wait. 0 is ten minutes, or what the stopped one had.
+	// Timeout limits each wait. 0 means ten minutes or, when a rolling restart is resumed, its earlier timeout.
 	Timeout topology.Duration `json:"timeout,omitempty"`
 	DryRun  bool              `json:"dryRun,omitempty"`
-	// Version, if given, is that of the dry run's answer. The request is refused as stale if another rolling restart has
-	// come and gone since.
+	// Version, if set, is copied from the dry run's reply. The request is refused as stale if another rolling restart has run since.
 	Version *uint64 `json:"version,omitempty"`
 	Epoch   uint64  `json:"epoch,omitempty"` // as in SwitchoverRequest
 }
@@ -29,32 +28,32 @@ type Rolling struct {
 // RollingReply answers a RollingRequest.
 type RollingReply struct {
 	Rolling
-	// Joined says that it was running already.
+	// Joined is true if the rolling restart was running already.
 	Joined bool `json:"joined,omitempty"`
 	// Notes are warnings for the person who confirms it.
 	Notes []string `json:"notes,omitempty"`
 }
 
-// RestartReport is a guard's poll, sent every few seconds, for the leader's request to restart mysqld.
+// RestartReport is the poll by which a guard (the agent beside mysqld) asks every few seconds whether to restart mysqld.
 type RestartReport struct {
-	// UUID is the server's.
+	// UUID is the server_uuid of the MySQL server.
 	UUID string `json:"uuid"`
-	// Unable says why the guard cannot restart mysqld now, empty when it can.
+	// Unable is the reason why the guard cannot restart mysqld now, empty when it can.
 	Unable string `json:"unable,omitempty"`
-	// Confirm is an order that the guard is about to carry out.
+	// Confirm is the ID of the restart order that the guard is about to carry out, for the leader to confirm.
 	Confirm uint64 `json:"confirm,omitempty"`
-	// Last is the latest order that it carried out, and Failed why that did not succeed.
+	// Last is the ID of the latest restart order that the guard carried out. Failed is the error if that restart failed.
 	Last   uint64 `json:"last,omitempty"`
 	Failed string `json:"failed,omitempty"`
 }
 
-// RestartOrder answers a RestartReport, and tells the guard whether to restart mysqld.
+// RestartOrder answers a RestartReport, and tells the guard (the agent beside mysqld) whether to restart mysqld.
 type RestartOrder struct {
 	// Order identifies the order to restart mysqld, 0 for none. The guard carries it out only when it is Confirmed.
 	Order     uint64 `json:"order,omitempty"`
 	Confirmed bool   `json:"confirmed,omitempty"`
 	Why       string `json:"why,omitempty"`
-	// Soon asks for frequent reports, because a rolling restart runs.
+	// Soon is true if the guard should poll more often, because a rolling restart is running.
 	Soon bool `json:"soon,omitempty"`
 }
 
@@ -68,12 +67,12 @@ func (c *Client) LastRollingRestart(ctx context.Context, product string) (Rollin
 	return get[Rolling](ctx, c, productPath(product, "rolling-restart"), nil)
 }
 
-// CancelRollingRestart ends a rolling restart for good. A restart that has begun is finished.
+// CancelRollingRestart ends a rolling restart for good. A server that is already restarting finishes its restart.
 func (c *Client) CancelRollingRestart(ctx context.Context, product string) error {
 	return c.delete(ctx, productPath(product, "rolling-restart"))
 }
 
-// ReportRestart sends a guard's poll, and returns whether the leader wants mysqld restarted.
+// ReportRestart sends the poll of a guard (the agent beside mysqld), and returns whether the leader wants mysqld restarted.
 func (c *Client) ReportRestart(ctx context.Context, report RestartReport) (RestartOrder, error) {
 	return call[RestartOrder](ctx, c, "/v1/guard/restart", report, false)
 }

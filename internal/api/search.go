@@ -18,11 +18,11 @@ import (
 type leaderSearch struct {
 	*Client
 	exchange
-	// named are further base URLs, which watchers without a leader have named.
+	// named holds the base URLs of further watchers, learned from watchers without a leader.
 	named []string
 	// alone is the best reply of a watcher that does not lead. It is used if no leader is found.
 	alone *reply
-	// down says why each host did not answer in this round, so that a frozen leader is waited for only once.
+	// down holds the error of each host that did not answer in this round, so that a frozen leader is waited for only once.
 	down map[string]error
 }
 
@@ -128,7 +128,7 @@ func (s *leaderSearch) followRedirects(ctx context.Context, address string) (r r
 	return reply{refusal: &Error{Code: NoQuorum, Message: "the watchers do not agree on who leads", Help: HelpNoQuorum}}, nil
 }
 
-// decode returns the reply's refusal, or stores its body in the exchange's variable.
+// decode returns the error in a reply, if it has one. Otherwise it decodes the reply's body into e.out.
 func (e exchange) decode(r reply) error {
 	if r.refusal != nil || e.out == nil {
 		return r.refusal

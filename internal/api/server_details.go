@@ -17,7 +17,7 @@ type ServerDetails struct {
 	Server Server `json:"server"`
 	// Probe is the latest status probe that succeeded, however old. It is nil when there was none.
 	Probe *Probe `json:"probe"`
-	// Unmet are all requirements that this probe shows to be unmet, also those that are only advice.
+	// Unmet lists all requirements that the server failed in this probe, including those that are only advice.
 	Unmet    []UnmetRequirement `json:"unmet"`
 	Activity ActivityReading    `json:"activity"`
 	Trends   Trends             `json:"trends"`
@@ -25,7 +25,7 @@ type ServerDetails struct {
 
 // Probe is the replication state and the settings of a server at one moment.
 type Probe struct {
-	// AgeMs is its age. Current is false when the server does not answer now, or its probes do not end.
+	// AgeMs is the age of the probe. Current is false if the server does not answer now, or its probes hang.
 	AgeMs   int64 `json:"ageMs"`
 	Current bool  `json:"current"`
 
@@ -56,9 +56,9 @@ type UnmetRequirement struct {
 // ActivityReading is the latest reading of a server's long statements and long open transactions.
 type ActivityReading struct {
 	topology.Activity
-	// LongMs is the age from which they are listed.
+	// LongMs is the minimum age of the statements and transactions that are listed.
 	LongMs int64 `json:"longMs"`
-	// AgeMs is the age of the reading, nil when there is none. Problem says why there is no newer one.
+	// AgeMs is the age of the reading, nil when there is none. Problem is the reason why there is no newer reading.
 	AgeMs   *int64 `json:"ageMs"`
 	Problem string `json:"problem,omitempty"`
 }
@@ -109,7 +109,7 @@ type Trends struct {
 // Series is a time series of one metric. A nil value is unknown.
 type Series struct {
 	Current *float64 `json:"current"`
-	// Peaks has the highest value of each StepMs, the oldest first. The last one is the present step.
+	// Peaks has the highest value in each interval of StepMs milliseconds, the oldest first. The last interval is the current one.
 	Peaks  []*float64 `json:"peaks"`
 	StepMs int64      `json:"stepMs"`
 }

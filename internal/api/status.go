@@ -17,7 +17,7 @@ type Status struct {
 	Leads   bool   `json:"leads"`
 	Leader  Leader `json:"leader"`
 	Term    uint64 `json:"term"`
-	// Entries is how many entries the journal has had.
+	// Entries is the number of entries that were ever written to the Raft journal.
 	Entries  uint64    `json:"entries"`
 	Watchers []Watcher `json:"watchers"`
 	Products []Product `json:"products"` // by name
@@ -48,7 +48,7 @@ type Head struct {
 	StoreError    string `json:"storeError,omitempty"`
 	// Stores has all object stores, the primary one first. Only the leader sets it.
 	Stores []ConfigStore `json:"stores,omitempty"`
-	// KeyID names the key that signed the newest.
+	// KeyID identifies the key that signed the newest version.
 	KeyID string `json:"keyId,omitempty"`
 }
 
@@ -77,22 +77,22 @@ type Product struct {
 	// Protected is true if every acknowledged write is measured to be on two servers now. ProtectedWhy says what is missing.
 	Protected    bool   `json:"protected"`
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
-	// Promise says where the second copy of an acknowledged write is: "disk" or "memory". It is empty without semi-sync.
+	// Promise is where the second copy of an acknowledged write is: "disk" or "memory". It is empty without semi-sync.
 	Promise topology.Promise `json:"promise,omitempty"`
 	// FailoverMs estimates how long writes would stop if the master's mysqld died now. It is nil unless Readiness says yes.
 	FailoverMs *int64 `json:"failoverMs,omitempty"`
 	// ThrottleMicros is by how much failoverd delays the master's commits now, in microseconds.
 	ThrottleMicros int64 `json:"throttleMicros,omitempty"`
-	// WritesStalled says that commits have waited so long for an acknowledgement that a person is paged.
+	// WritesStalled is true if commits have waited so long for an acknowledgement that a person is paged.
 	WritesStalled bool `json:"writesStalled,omitempty"`
 	// Warnings are about the chain's shape. They change no verdict.
 	Warnings []topology.Warning `json:"warnings,omitempty"`
-	// Readiness says whether writes would return by themselves after the loss of the master's host, and of each acker's. It is empty
-	// from a watcher of an earlier release.
+	// Readiness predicts whether writes would recover by themselves after the loss of the master's host, or of a semi-sync replica's host. It
+	// is empty from a watcher of an earlier release.
 	Readiness promote.Readiness `json:"readiness,omitempty"`
-	// NoFailover is the reason of Readiness if its answer for the master is no.
+	// NoFailover is the reason why writes would not recover after the loss of the master, if Readiness predicts that.
 	NoFailover string `json:"noFailover,omitempty"`
-	// Versions says which versions of MySQL the chain runs, the way back and the next step of the upgrade. It is empty with one series.
+	// Versions describes an upgrade in progress: the MySQL versions, the way back and the next step. It is empty if all run one series.
 	Versions string              `json:"versions,omitempty"`
 	Servers  []Server            `json:"servers"`
 	Last     *topology.Promotion `json:"lastPromotion,omitempty"`
@@ -114,7 +114,7 @@ type Server struct {
 	// Contacts summarizes the watchers' status probes. Up is true when at least one watcher reaches the server.
 	Contacts string `json:"contacts"`
 	Up       bool   `json:"up"`
-	// Stuck is true when it answers, and cannot write its relay log or be examined. Up is false then.
+	// Stuck is true if the server answers, but cannot write its relay log or cannot be examined. Up is false then.
 	Stuck bool `json:"stuck,omitempty"`
 	// Unmet lists the requirements that it fails. Excluded is true when one of them makes failoverd ignore the server.
 	Unmet    []topology.Unmet `json:"unmet,omitempty"`
@@ -128,9 +128,9 @@ type Server struct {
 	LagMs *int64 `json:"lagMs"`
 	// Behind is its measured lag, nil while it or the master does not answer. Unlike LagMs, it is known while replication is stopped.
 	Behind *Lag `json:"behind,omitempty"`
-	// Facts are the newest known, nil when there are none.
+	// Facts is the result of the latest successful status probe, nil when there is none.
 	Facts *Facts `json:"facts"`
-	// Disks is the free space that its guard reports. Without a guard it is unknown, and Disks is empty.
+	// Disks is the free space that the server's guard (the agent beside mysqld) reports. It is empty without a guard.
 	Disks Disks `json:"disks,omitempty"`
 }
 
@@ -157,10 +157,10 @@ type Link struct {
 
 // ConfigStore is the state of one object store to which the web servers' config is published.
 type ConfigStore struct {
-	// Name is "store" for the first one.
+	// Name is the store's name. The primary store is named "store".
 	Name    string `json:"name"`
 	Version uint64 `json:"version"`
-	// BehindMs is for how long it has lacked the newest document, in milliseconds; 0 when it has it.
+	// BehindMs is how long the store has lacked the newest config, in milliseconds. It is 0 if the store is up to date.
 	BehindMs int64 `json:"behindMs"`
 	// Error is the error of the latest write.
 	Error string `json:"error,omitempty"`
@@ -176,13 +176,13 @@ type Certificate struct {
 // Brake is the state of the global brake, which stops automatic failovers when many products fail at once.
 type Brake struct {
 	Mode journal.BrakeMode `json:"mode"`
-	// Actor, Reason and Until belong to a person's decision. They are empty in mode watch. Until is zero when the mode
-	// stays until a person changes it.
+	// Actor, Reason and Until record who set the mode, why and until when. They are empty in mode watch. Until is zero when the mode stays
+	// until a person changes it.
 	Actor  string    `json:"actor,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	Until  time.Time `json:"until,omitzero"`
-	// Failed lists the products that failed over recently or are about to. Most is the limit at which the brake holds the
-	// others. Products is the number of all products.
+	// Failed lists the products that failed over recently or are about to. Most is the number of those at which the brake blocks further
+	// failovers. Products is the number of all products.
 	Failed   []string `json:"failed"`
 	Most     int      `json:"most"`
 	Products int      `json:"products"`
@@ -206,7 +206,7 @@ type Copies struct {
 type SnapshotReply struct {
 	// Order is the number of the request. The snapshot is done when Copies.Done has reached it.
 	Order uint64 `json:"order"`
-	// Waiting says why the snapshot cannot start yet. It is empty when it can.
+	// Waiting is the reason why the snapshot cannot start yet. It is empty when it can.
 	Waiting string `json:"waiting,omitempty"`
 }
 

@@ -23,14 +23,14 @@ type Token struct {
 	Product string
 	// Endpoints are the watchers, as host:port.
 	Endpoints []string
-	// Pin is the Pin of the installation's ca.crt.
+	// Pin is the hash of the installation's ca.crt. See the function Pin.
 	Pin    string
 	Secret string
 }
 
 const tokenFormat = "fd1"
 
-// Pin returns the hash by which a token names a CA file.
+// Pin returns the hash by which an enrollment token identifies a CA file.
 func Pin(ca []byte) string {
 	sum := sha256.Sum256(ca)
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum[:])
@@ -45,7 +45,7 @@ func (t Token) Text() string {
 	return strings.Join([]string{tokenFormat, journal.JoinRoles(t.Roles, "+"), t.Product, endpoints, t.Pin, t.Secret}, "/")
 }
 
-// ID names the token without its secret.
+// ID returns an identifier of the token that does not reveal its secret.
 func (t Token) ID() string { return journal.Token{Hash: HashSecret(t.Secret)}.ID() }
 
 // tokenPattern matches a whole token.
@@ -89,7 +89,7 @@ func ParseHostRoles[T ~string](names []T) ([]journal.HostRole, error) {
 	return roles, nil
 }
 
-// TokenRequest asks for a token.
+// TokenRequest asks for a one-time token with which a host can enroll.
 type TokenRequest struct {
 	Roles []journal.HostRole `json:"roles"`
 	// Product is needed for a database or dump server. A web server without it may follow all products.
@@ -110,7 +110,7 @@ const (
 	TokenRevoked TokenState = "revoked"
 )
 
-// TokenInfo describes a token.
+// TokenInfo describes an enrollment token and whether it has been used.
 type TokenInfo struct {
 	ID      string             `json:"id"`
 	Roles   []journal.HostRole `json:"roles"`

@@ -10,7 +10,7 @@ import (
 
 // VerifyRequest asks for a comparison of the replicas' data with the master's.
 type VerifyRequest struct {
-	// Load is the percentage of the time in which the master is read, 50 when 0.
+	// Load is the percentage of the time that the comparison may spend reading the master. 0 means 50.
 	Load int `json:"load,omitempty"`
 	// Timeout is how long a lagging replica or a busy table is waited for, a minute when 0.
 	Timeout topology.Duration `json:"timeout,omitempty"`
@@ -22,7 +22,7 @@ type VerifyState struct {
 	// Started is true when this request started the running comparison.
 	Started bool                  `json:"started,omitempty"`
 	Last    *journal.Verification `json:"last,omitempty"`
-	// Result is that of Last for all replicas together, unknown without one.
+	// Result is the outcome of Last for all replicas together. It is unknown if Last is nil.
 	Result journal.Equality `json:"result"`
 }
 

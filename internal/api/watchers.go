@@ -37,7 +37,7 @@ type TransferRequest struct {
 // LocalStatus is the status as one watcher sees it, without asking the leader.
 type LocalStatus struct {
 	Endpoint string `json:"endpoint"`
-	// Status is that watcher's own view, nil when it did not answer; Error says why.
+	// Status is the watcher's own status. If the watcher did not answer, Status is nil and Error has the reason.
 	Status *Status `json:"status,omitempty"`
 	Error  string  `json:"error,omitempty"`
 }

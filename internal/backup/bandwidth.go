@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// minSampleBytes is how many bytes must be written to tell a store's bandwidth.
+	// minSampleBytes is how many bytes must be written to measure a store's bandwidth.
 	minSampleBytes = 1 << 20
 	// A store has low bandwidth once writes have waited lowBandwidthWait, while it takes less than lowBandwidthRate bytes a second and
 	// another store takes lowBandwidthFactor times as many.

@@ -11,17 +11,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// BaseTiming holds the facts that decide whether a physical base is due.
+// BaseTiming holds the facts that decide whether a physical base backup is due.
 type BaseTiming struct {
 	Timing
-	// Logical says that there is a logical snapshot. That one comes first: more can be restored from it.
+	// Logical is true if a logical snapshot exists. A logical snapshot is taken first, because it allows more kinds of restore.
 	Logical bool
 }
 
-// minBaseBackoff is the shortest backoff after a failed physical base. An attempt may have copied the whole server.
+// minBaseBackoff is the shortest backoff after a failed physical base backup. It is long because an attempt may copy the whole server.
 const minBaseBackoff = 10 * time.Minute
 
-// BaseDue reports whether a physical base should start now. If t.Every is 0, only an operator's request starts one.
+// BaseDue reports whether a physical base backup should start now. If t.Every is 0, only an operator's request starts one.
 func BaseDue(t BaseTiming) bool {
 	if t.Requested {
 		return t.Wait == ""
@@ -38,7 +38,7 @@ func BaseDue(t BaseTiming) bool {
 // RequestBase asks a running service to take a physical base (a copy of the data directory) now.
 func (s *Service) RequestBase() { s.withLock(func() { s.baseRequested = true }) }
 
-// baseLoop takes a physical base whenever one is due. Snapshots and shipping go on meanwhile.
+// baseLoop takes a physical base backup whenever one is due. Snapshots and binary log shipping go on meanwhile.
 func (s *Service) baseLoop(ctx context.Context) {
 	t := BaseTiming{Timing: Timing{Product: s.config.Product, Every: s.config.BaseEvery}}
 	var taken snapshot.Manifest // a survey that began before it was stored does not know it
@@ -79,7 +79,7 @@ func (s *Service) baseLoop(ctx context.Context) {
 	}
 }
 
-// takeBase takes one physical base. A failover cancels it as it does a snapshot, and the error is then a cancelledError.
+// takeBase takes one physical base backup. If a failover cancels it, the error is a cancelledError.
 func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	task := s.takeOptions()
 	task.Physical = true
@@ -94,13 +94,13 @@ func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (s
 	return m, err
 }
 
-// runningBase is the physical base that is being taken, zero while there is none.
+// runningBase describes the physical base backup that is being taken. It is zero while there is none.
 type runningBase struct {
 	epoch  uint64
 	cancel context.CancelCauseFunc
 }
 
-// OnceBase takes one physical base now and copies it to all stores.
+// OnceBase takes one physical base backup now and copies it to all stores.
 func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {
@@ -125,8 +125,8 @@ func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (s
 	return m, s.maintainStores(ctx)
 }
 
-// lockFor takes the lock that a backup needs. A physical base leaves the server's lock to the snapshots that run beside it; its
-// Cloner has a lock of its own.
+// lockFor takes the server's backup lock for a logical snapshot. A physical base backup does not take it, so that snapshots can run
+// meanwhile; its Cloner has a lock of its own.
 func (c *Runner) lockFor(ctx context.Context, t TakeOptions) (release func(), err error) {
 	switch {
 	case !t.Physical:

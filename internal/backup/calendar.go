@@ -9,10 +9,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// calendarPeriod is how far back a report lists the days with snapshots and drills.
+// calendarPeriod is how far back a report lists the days with snapshots and drills (test restores).
 const calendarPeriod = 6 * 7 * 24 * time.Hour
 
-// calendar counts the snapshots and drills of each day, by UTC date.
+// calendar counts the snapshots and drills (test restores) of each day, by UTC date.
 type calendar map[string]*wire.Day
 
 // day returns the entry for the UTC date of at, and creates it if needed.
@@ -24,7 +24,7 @@ func (c calendar) day(at time.Time) *wire.Day {
 	return c[date]
 }
 
-// addDrills counts the passed and failed drills of one store. Each report is in only one store.
+// addDrills counts the passed and failed test restores from one store's reports. Each report is in only one store.
 func (c calendar) addDrills(reports []snapshot.DrillReport) {
 	for _, r := range reports {
 		if r.Passed {

@@ -14,7 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// drillAndScrubLoop runs drills and scrubs when they are due. A scrub that was due before the service started is skipped.
+// drillAndScrubLoop runs drills (test restores) and scrubs (checksum checks of stored backups) when they are due. A scrub that was due
+// before the service started is skipped.
 func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	scrubbed := time.Now()
 	for ; ctx.Err() == nil; retry.Sleep(ctx, 10*tickInterval) {
@@ -65,7 +66,7 @@ func (s *Service) drill(ctx context.Context) {
 		time.Duration(note.RestoreMs)*time.Millisecond)
 }
 
-// Drill implements Operations. It test-restores the newest backup on a temporary server.
+// Drill test-restores the newest backup on a temporary server.
 func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 	report, err := restore.Drills{Repository: c.Repository.WithoutSlow(ctx), Scratch: c.Scratch, Workers: c.Workers}.Run(ctx, "")
 	if report.LogFailed && ctx.Err() == nil {
@@ -76,13 +77,13 @@ func (c *Runner) Drill(ctx context.Context) (wire.DrillNote, error) {
 	return SummarizeDrill(report), err
 }
 
-// SummarizeDrill returns the summary of a drill report that is sent to the watchers.
+// SummarizeDrill returns the summary of a test restore that is sent to the watchers.
 func SummarizeDrill(r snapshot.DrillReport) wire.DrillNote {
 	return wire.DrillNote{ID: r.Snapshot, Snapshot: r.Snapshot, At: r.Finished, Passed: r.Passed, Why: strings.Join(r.Failed, "; "),
 		TookMs: r.Finished.Sub(r.Started).Milliseconds(), RestoreMs: int64(r.RTOSeconds * 1000), BytesPerSecond: int64(r.BytesPerSecond)}
 }
 
-// DrillEvent returns the history entry for a drill.
+// DrillEvent returns the history entry for a test restore.
 func DrillEvent(n wire.DrillNote) wire.Event {
 	e := wire.Event{What: "drill", Outcome: "done", Ms: n.TookMs}
 	if n.Snapshot != "" {

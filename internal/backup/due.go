@@ -15,14 +15,14 @@ type Timing struct {
 	Now     time.Time
 	// Newest is when the newest snapshot began, zero without one.
 	Newest time.Time
-	// Failures is how many attempts failed since the last good one, Failed when the latest of them did.
+	// Failures is the number of failed attempts since the last good snapshot. Failed is the time of the latest failure.
 	Failures int
 	Failed   time.Time
-	// Needed is when it turned out that a restore falls short until there is a new snapshot; zero if it does not.
+	// Needed is when the service noticed that a restore would be incomplete until a new snapshot is taken. It is zero otherwise.
 	Needed time.Time
-	// Requested says that a person asked for one.
+	// Requested is true if an operator asked for a snapshot.
 	Requested bool
-	// Wait and Acks are the leader's, see Orders.
+	// Wait is the leader's reason why no snapshot may be taken now, or "". Acks is true if the server is a semi-sync replica now.
 	Wait string
 	Acks bool
 }
@@ -52,7 +52,7 @@ type RestoreTiming struct {
 	Heard   time.Time
 	// Previous is the outcome of the previous request.
 	Previous wire.Refilling
-	// Failures is how many attempts in a row failed for that server, Failed when the latest did.
+	// Failures is the number of consecutive failed restores into that server. Failed is the time of the latest failure.
 	Failures int
 	Failed   time.Time
 }

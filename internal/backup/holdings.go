@@ -14,15 +14,15 @@ import (
 
 // Holdings lists the snapshots and the binary log in a product's stores, from which the restorable time ranges are computed.
 type Holdings struct {
-	// line is the history that a restore follows unless it is told otherwise; nil if that is not known.
+	// line is the sequence of backup timelines that a restore follows by default, nil if that is not known.
 	line      snapshot.Lineage
 	snapshots []snapshot.StoredSnapshot // the oldest first
 	logs      map[string]binlog.Extent  // by store
-	// unknown is the first reason why they are incomplete.
+	// unknown is the first reason why the listing is incomplete, or "".
 	unknown string
 }
 
-// ReadHoldings lists the binary log in each store, and combines it with the results of Repository.List (held and unread).
+// ReadHoldings lists the binary log in each store, and combines it with the snapshots (held) and errors (unread) from Repository.List.
 func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
 	return readHoldings(ctx, r, held, unread, binlog.ReadExtent)
 }
@@ -54,8 +54,8 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 	return h
 }
 
-// Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero for a snapshot that a restore uses
-// only on request.
+// Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero for a snapshot that is restored only if
+// the user explicitly asks for it.
 func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 	if h.line == nil || h.line.Last().Doubt != "" || m.Damage != "" || !m.Diverged.Empty() || !h.line.Holds(m) {
 		return time.Time{}

@@ -167,8 +167,7 @@ func (s *Service) finishRequestLocked(order uint64, why string) {
 	}
 }
 
-// surveyStores refreshes what the service knows of the stores. If no store answers, it keeps the newest snapshot that it
-// knew.
+// surveyStores lists the backups in all stores again. If no store answers, the service keeps the newest snapshot that it knew.
 func (s *Service) surveyStores(ctx context.Context) {
 	s.surveying <- struct{}{} // an older survey must not replace a newer one
 	defer func() { <-s.surveying }()
@@ -217,7 +216,8 @@ func (s *Service) shipLoop(ctx context.Context, store string) {
 	}
 }
 
-// recordShipped records the progress of shipping to a store, and reports new gaps, new timelines and recovery from a failure.
+// recordShipped records the progress of binary log shipping to a store. It reports new gaps in the log, new backup timelines, and the end
+// of a failure.
 func (s *Service) recordShipped(store string, now Shipped) {
 	if now.Unavailable != nil {
 		s.recordShipFailure(store, now.Unavailable)

@@ -17,7 +17,7 @@ const (
 	// A snapshot abandons a store after slowProbes slow probes in a row, one each slowProbeEvery. Much work is lost, so one is not enough.
 	slowProbes     = 3
 	slowProbeEvery = 5 * time.Second
-	// cleanupTimeout is how long the next store waits for a snapshot that has left a slow one to end.
+	// cleanupTimeout is how long to wait for an abandoned snapshot in a slow store to end, before the next store is tried.
 	cleanupTimeout = 12 * time.Second
 )
 
@@ -52,7 +52,7 @@ func (c *Runner) takeWithFallback(ctx context.Context,
 	return snapshot.Manifest{}, errors.New(strings.Join(failures, "; "))
 }
 
-// storeListError is the error of a store whose snapshots or timelines cannot be listed.
+// storeListError is the error of a store whose snapshots or backup timelines cannot be listed.
 type storeListError struct{ error }
 
 func (u storeListError) Unwrap() error { return u.error }

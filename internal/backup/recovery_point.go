@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Shipped is the progress of binary log shipping to one store, with its timeline and encryption.
+// Shipped is the progress of binary log shipping to one store, with the log's backup timeline and whether it is encrypted.
 type Shipped struct {
 	binlog.Shipped
 	Timeline  snapshot.Timeline
@@ -19,12 +19,12 @@ type Shipped struct {
 type RestoreStart struct {
 	GTIDs topology.GTIDSet
 	Point time.Time
-	// Damage is what a scrub has found wrong with the log after it, or empty.
+	// Damage describes the damage that verification has found in the binary log after the snapshot, or is empty.
 	Damage string
 }
 
-// recoveryPoint returns the last moment that a restore from a store reaches, or zero if that is not known. If the restore does not
-// reach the end of the log, gap says why. base is nil for a store without a snapshot of this history.
+// recoveryPoint returns the latest time that can be restored from a store, or zero if that is not known. If a restore cannot reach the end
+// of the binary log, gap has the reason. base is nil if the store has no snapshot of the current backup history.
 func recoveryPoint(base *RestoreStart, log Shipped) (at time.Time, gap string) {
 	switch {
 	case log.Timeline.Doubt != "":

@@ -27,7 +27,7 @@ type restoreState struct {
 	requested time.Time // when the leader last asked for the restore
 }
 
-// ErrNothingToResume means that a server holds transactions but no unfinished restore. It is left untouched.
+// ErrNothingToResume means that the target server holds transactions that are not from an unfinished restore. It is left untouched.
 var ErrNothingToResume = errors.New("no restore was begun there")
 
 const (

@@ -24,14 +24,14 @@ type Runner struct {
 	// Server is the name of the server that is backed up.
 	Server string
 	Source snapshot.Source
-	// Changes says what changed since the last snapshot; nil reads everything each time.
+	// Changes finds what changed since the last snapshot. If it is nil, every snapshot reads all data.
 	Changes snapshot.ChangeReader
 	Log     binlog.Log
 	// Lock keeps other processes from backing up the same server. Its error names the process that holds the lock.
 	Lock func(ctx context.Context) (release func(), err error)
-	// Cloner copies the server's files for a physical base. It is nil where none are configured.
+	// Cloner copies the server's files for a physical base backup. It is nil if such backups are not configured.
 	Cloner snapshot.Cloner
-	// Scratch makes servers for drills.
+	// Scratch starts temporary MySQL servers for test restores.
 	Scratch restore.Scratch
 	// Restore restores the newest backup into a server of the chain.
 	Restore func(ctx context.Context, repository *snapshot.Repository, order wire.Refill,
@@ -51,7 +51,7 @@ type Runner struct {
 	logDamage  map[string]damagedLog // by store
 	swept      map[string]time.Time
 	marks      map[string]*snapshot.RefCache
-	refused    map[string]bool // by store: it refused a snapshot, and none was copied to it since
+	refused    map[string]bool // by store: true if it refused a snapshot, and none was copied to it since
 	bandwidths bandwidths
 	scrubs     map[string]logScrubState // by store
 }
@@ -59,7 +59,7 @@ type Runner struct {
 // sweepEvery is how often expired backups are removed from a store. Each sweep lists the whole store.
 const sweepEvery = time.Hour
 
-// Take implements Operations. It takes a snapshot into the first store that accepts it.
+// Take takes a snapshot into the first store that accepts it.
 func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	release, err := c.lockFor(ctx, t)
 	if err != nil {
@@ -75,7 +75,7 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	})
 }
 
-// takeInto takes one snapshot or physical base into store p, on the timeline that placed names.
+// takeInto takes one snapshot or physical base backup into store p. placed gives the backup timeline that it belongs to.
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
@@ -123,8 +123,8 @@ func chooseParent(manifests []snapshot.Manifest) *snapshot.Manifest {
 	return nil
 }
 
-// loadParent reads the full manifest of the parent snapshot. It returns nil if it cannot, as without the private key. The next snapshot
-// is then a full one.
+// loadParent reads the full manifest of the snapshot that an incremental one builds on. It returns nil if that fails, for example without
+// the private key. The next snapshot is then a full one.
 func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
 	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
 		return nil
@@ -137,7 +137,7 @@ func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *
 	return &m
 }
 
-// Tend implements Operations. It writes the timelines and the missing snapshots to a store, and removes expired backups.
+// Tend maintains one store: it writes the list of backup timelines, copies the missing snapshots, and removes expired backups.
 func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {
@@ -203,7 +203,7 @@ func (c *Runner) sweepIfDue(ctx context.Context, p snapshot.NamedStore) error {
 	return nil
 }
 
-// RestoreServer implements Operations. It restores the newest backup into a server of the chain.
+// RestoreServer restores the newest backup into the server that order names, and reports its progress to tell.
 func (c *Runner) RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error) {
 	return c.Restore(ctx, c.Repository, order, tell)
 }

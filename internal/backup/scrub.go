@@ -22,7 +22,7 @@ func (s *Service) scrub(ctx context.Context) {
 	}
 }
 
-// Scrub implements Operations. It verifies the newest snapshots and the binary log in each store that is not slow.
+// Scrub verifies the checksums of the newest snapshots and of the binary log, in each store that is not slow.
 func (c *Runner) Scrub(ctx context.Context) error {
 	var failures []string
 	for _, p := range c.Repository.WithoutSlow(ctx).Stores {
@@ -79,21 +79,21 @@ func (c *Runner) findDamage(ctx context.Context, p snapshot.NamedStore, m snapsh
 	return "", err
 }
 
-// logScrubState records how far the scrubs of one store's binary log have got.
+// logScrubState records how far the scrubs (periodic checksum checks) of one store's binary log have got.
 type logScrubState struct {
 	rounds uint64
 	last   map[uint64]uint64 // the number of the newest segment that was read, by timeline
 }
 
-// scrubRounds is the number of scrubs in which every older segment is read again.
+// scrubRounds is the number of scrubs (periodic checksum checks) that it takes to read all older binary log segments again.
 const scrubRounds = 7
 
-// isDue reports whether the next scrub reads a segment: each new one, and the older ones in turn.
+// isDue reports whether the next scrub verifies this binary log segment. Each scrub reads all new segments and a share of the older ones.
 func (l logScrubState) isDue(id binlog.SegmentID) bool {
 	return id.Seq > l.last[id.Timeline] || id.Seq%scrubRounds == l.rounds%scrubRounds
 }
 
-// scrubLog verifies the binary log of a store, with the segments that are due.
+// scrubLog verifies the binary log of a store. It reads the new segments and a share of the older ones.
 func (c *Runner) scrubLog(ctx context.Context, p snapshot.NamedStore) (errs []error) {
 	c.mu.Lock()
 	before := c.scrubs[p.Name]

@@ -24,25 +24,25 @@ type Service struct {
 	config ServiceConfig
 
 	mu sync.Mutex
-	// What the leader last said, and when; zero while it has not been heard.
+	// orders is the leader's latest answer, and heard is when it arrived. Both are zero until the leader has answered.
 	orders wire.Orders
 	heard  time.Time
-	asked  time.Time // when the report was sent that it answered
+	asked  time.Time // when the report that the leader answered was sent
 	// refused is why the leader refuses this service.
 	refused string
 	survey  Survey
-	// surveyed says that there was one: before it nothing is due.
+	// surveyed is true once the stores have been listed. No backup is due before that.
 	surveyed bool
 	// The snapshot being taken.
 	began    time.Time
-	taking   uint64 // its epoch
+	taking   uint64 // the chain's epoch at the start of the snapshot
 	progress snapshot.Progress
 	cancel   context.CancelCauseFunc
 	waiting  string
 	// The physical base being taken, and whether a person has asked for one.
 	base          runningBase
 	baseRequested bool
-	// Failures in a row, when the first and the latest was, and why.
+	// The number of consecutive failed snapshots, the times of the first and the latest failure, and the error.
 	failures              int
 	failedFirst, failedAt time.Time
 	failing               string
@@ -53,11 +53,11 @@ type Service struct {
 	ships                 map[string]*shipState
 	events                []wire.Event
 	cuts                  []snapshot.Cut // as the leader told them
-	// needed is as in Timing, and need its reason.
+	// needed is when the service noticed that a restore needs a new snapshot (see Timing.Needed), and need is the reason.
 	needed time.Time
 	need   string
-	tend   map[string]chan struct{} // by store: wakes the loop that tends it
-	// surveying is full while a survey runs.
+	tend   map[string]chan struct{} // by store: wakes its maintenance loop
+	// surveying is a semaphore that is held while the stores are listed.
 	surveying chan struct{}
 }
 
@@ -65,11 +65,11 @@ type Service struct {
 type ServiceConfig struct {
 	Product, Server string
 	Every           time.Duration
-	// DrillEvery, ScrubEvery and BaseEvery may be 0: never.
+	// The intervals of test restores, checksum checks and physical base backups. 0 means never.
 	DrillEvery, ScrubEvery, BaseEvery time.Duration
-	// Stores are their names, the preferred one first.
+	// Stores lists the names of the object stores, the preferred store first.
 	Stores []string
-	// Ship says whether the binary log is shipped.
+	// Ship is true if the binary log is continuously copied to the stores.
 	Ship bool
 	Work Operations
 	// Leader is nil for a service without watchers.
@@ -84,7 +84,7 @@ type Leader interface {
 	Report(ctx context.Context, r wire.Report) (wire.Orders, error)
 	// Refilling reports the progress of an automatic restore.
 	Refilling(ctx context.Context, told wire.Refilling) error
-	// Note puts an event into the history. It may be called again for the same one.
+	// Note records an event in the history. It may be called again for the same event.
 	Note(ctx context.Context, e wire.Event) error
 }
 
@@ -96,47 +96,47 @@ var ErrNotNow = errors.New("no snapshot is taken now")
 
 // Operations is the work that a Service schedules. Each method returns soon after its context ends.
 type Operations interface {
-	// Survey says what the stores hold. A store that does not answer is in it with its error.
+	// Survey lists the backups in all stores. A store that does not answer is included with its error.
 	Survey(ctx context.Context) Survey
-	// Take takes a snapshot and stores it in the first store that takes it.
+	// Take takes a snapshot into the first store that accepts it.
 	Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error)
-	// Tend writes the chain's promotions to a store, copies the snapshots that it lacks, and removes what is no longer kept.
+	// Tend maintains a store: it records the chain's promotions, copies the missing snapshots, and removes expired backups.
 	Tend(ctx context.Context, store string, chain binlog.Chain) error
-	// Drill restores the newest snapshot and the binary log on a scratch server and compares. The error says
-	// why there is no outcome; what the drill found is in the note.
+	// Drill restores the newest snapshot and the binary log on a temporary server, and compares the result with the backup. The note has the
+	// outcome. An error means that the test could not run.
 	Drill(ctx context.Context) (wire.DrillNote, error)
-	// Scrub reads what is stored of the newest snapshot and of the binary log, and holds it against its checksums.
+	// Scrub verifies the newest stored snapshot and the stored binary log against their checksums.
 	Scrub(ctx context.Context) error
 	// RestoreServer restores the newest snapshot and the binary log after it into a server of the chain, which must be empty or hold an
 	// unfinished restore. It reports its progress to tell.
 	RestoreServer(ctx context.Context, order wire.Refill, tell func(phase string, bytes, total int64)) (RestoreResult, error)
-	// Ship ships the binary log to a store until ctx ends or it cannot go on. It tells how far it is.
+	// Ship copies the binary log to a store until ctx ends or an error occurs. It reports its progress to tell.
 	Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error
 }
 
 // TakeOptions are the settings of one snapshot.
 type TakeOptions struct {
 	binlog.Chain
-	// Latest returns the chain as it is by now. It may be nil.
+	// Latest returns the current state of the chain. It may be nil.
 	Latest func() binlog.Chain
-	// Full says that everything is read again.
+	// Full is true if all data is read again, instead of only the changes.
 	Full bool
 	// Physical asks for a physical base instead of a logical snapshot.
 	Physical bool
-	// DisabledEvents are as in Orders, nil while the leader has not been heard.
+	// DisabledEvents lists the scheduled MySQL events that are disabled at the master. It is nil until the leader has answered.
 	DisabledEvents []string
 }
 
 // Survey describes the backups in all stores at one time: the newest snapshots, the last drill and the errors.
 type Survey struct {
-	// Newest is the newest sound snapshot in any store, nil without one. Damaged names a newer one that is not.
+	// Newest is the newest undamaged snapshot in any store, or nil. Damaged names a newer snapshot that is damaged.
 	Newest  *snapshot.Manifest
 	Damaged string
-	// PhysicalBegan is when the newest good physical base of the current history began, zero without one. The other members
-	// leave physical bases out.
+	// PhysicalBegan is the start time of the newest good physical base backup of the current backup history, or zero. The other fields ignore
+	// physical backups.
 	PhysicalBegan time.Time
 	Stores        []wire.StoreReport // their ages are as of At
-	// Bases are the newest good snapshots of the current history, by store.
+	// Bases has, for each store, the snapshot that a restore would start from: the newest good one of the current backup history.
 	Bases    map[string]*RestoreStart
 	Holdings Holdings
 	Drill    *wire.DrillNote
@@ -148,10 +148,10 @@ type Survey struct {
 type shipState struct {
 	Shipped
 	known bool   // the shipper has reported, or failed
-	gap   string // that the history has
+	gap   string // the gap in the log that was already recorded in the history
 	err   string
-	since time.Time // since when it fails
-	noted bool      // its failing is in the history
+	since time.Time // when shipping began to fail
+	noted bool      // the failure was recorded in the history
 }
 
 const (
@@ -164,7 +164,7 @@ const (
 	maxQueuedEvents    = 32
 )
 
-// NewService returns a Service, to be Run once.
+// NewService returns a Service that has not started yet. Its Run may be called only once.
 func NewService(c ServiceConfig) *Service {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
@@ -299,8 +299,8 @@ func (s *Service) sendReport(ctx context.Context, instance string) error {
 	return err
 }
 
-// whyCancelLocked returns why a running snapshot of that epoch must be cancelled, or "". A higher epoch reveals a promotion that ended
-// between two answers of the leader.
+// whyCancelLocked returns why a snapshot that began in this epoch must be cancelled, or "". If the leader's epoch is higher, a promotion
+// happened between two of its answers.
 func (s *Service) whyCancelLocked(epoch uint64) string {
 	if why := s.whyWaitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why

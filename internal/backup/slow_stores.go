@@ -80,8 +80,8 @@ func (c *Runner) wasSlow(store string) bool {
 	return slices.Contains(c.stores.slow, store)
 }
 
-// cancelWhenSlow returns a context that is cancelled with snapshot.ErrSlow once the store was slow at that many probes in a row, one
-// each interval.
+// cancelWhenSlow returns a context that is cancelled with snapshot.ErrSlow if the store stays slow. It checks once per interval, and looks
+// is the number of consecutive slow results that cancels.
 func (c *Runner) cancelWhenSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context,
 	context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -114,27 +114,27 @@ func callUnlessSlow[T any](ctx context.Context, s failFastStore, call func(conte
 	return object.RunCancelable(ctx, func() (T, error) { return call(ctx) })
 }
 
-// Get implements object.Store.
+// Get reads an object. It fails with snapshot.ErrSlow while the store is slow.
 func (s failFastStore) Get(ctx context.Context, key string) (object.Object, error) {
 	return callUnlessSlow(ctx, s, func(ctx context.Context) (object.Object, error) { return s.Store.Get(ctx, key) })
 }
 
-// GetRange implements object.Store.
+// GetRange reads a part of an object. It fails with snapshot.ErrSlow while the store is slow.
 func (s failFastStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
 	return callUnlessSlow(ctx, s, func(ctx context.Context) ([]byte, error) { return s.Store.GetRange(ctx, key, offset, size) })
 }
 
-// List implements object.Store.
+// List lists the objects under prefix. It fails with snapshot.ErrSlow while the store is slow.
 func (s failFastStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 	return callUnlessSlow(ctx, s, func(ctx context.Context) ([]object.Entry, error) { return s.Store.List(ctx, prefix) })
 }
 
-// Put implements object.Store.
+// Put writes an object and returns its ETag. It fails with snapshot.ErrSlow while the store is slow.
 func (s failFastStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
 	return callUnlessSlow(ctx, s, func(ctx context.Context) (string, error) { return s.Store.Put(ctx, key, body, cond) })
 }
 
-// Delete implements object.Store.
+// Delete removes an object. It fails with snapshot.ErrSlow while the store is slow.
 func (s failFastStore) Delete(ctx context.Context, key string) error {
 	_, err := callUnlessSlow(ctx, s, func(ctx context.Context) (struct{}, error) { return struct{}{}, s.Store.Delete(ctx, key) })
 	return err

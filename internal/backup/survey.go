@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// Survey implements Operations. It lists the backups in all stores. A read error goes into the report of its store.
+// Survey lists the backups in all stores. A read error goes into the report of its store.
 func (c *Runner) Survey(ctx context.Context) Survey {
 	now := time.Now()
 	s := Survey{At: now, Bases: map[string]*RestoreStart{}}
@@ -80,8 +80,8 @@ func (c *Runner) Survey(ctx context.Context) Survey {
 	return s
 }
 
-// extentCache caches the listing of each store's binary log. A listing takes hundreds of requests, so the shippers report what was added
-// since.
+// extentCache caches the listing of each store's binary log, which takes hundreds of requests. What is added after a listing is known from
+// the progress reports of binary log shipping.
 type extentCache struct {
 	mu     sync.Mutex
 	listed map[string]cachedExtent // by store
@@ -91,12 +91,12 @@ type extentCache struct {
 type cachedExtent struct {
 	binlog.Extent
 	at time.Time
-	// timeline is the one that it follows, and known is how many timelines there were.
+	// timeline is the number of the backup timeline that was listed, and known is how many timelines existed then.
 	timeline uint64
 	known    int
 }
 
-// extentIn is binlog.ReadExtent with a cache. It lists a store again after a sweep, and when a new timeline has begun.
+// extentIn lists a store's binary log, with a cache. It lists again after the store was pruned, and when a new backup timeline has begun.
 func (c *Runner) extentIn(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore,
 	line snapshot.Lineage) (binlog.Extent, error) {
 	timelines, err := r.TimelinesIn(ctx, p)

@@ -12,23 +12,24 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// timelineState is what a Runner knows about the timeline that its server is on.
+// timelineState is what a Runner knows about the backup timeline (branch of the backup history) that its server is on.
 type timelineState struct {
-	turn sync.Mutex // one Place at a time
+	turn sync.Mutex // held while the timeline is determined, so that only one caller does it
 
 	witness binlog.Witness
 
 	mu   sync.Mutex
 	last binlog.Placement
-	// shippers are those that follow the server's log on that timeline. While one does, the server's history cannot have changed.
+	// shippers has, by store, the function that stops binary log shipping on this timeline. While a shipper runs, the server's history cannot
+	// have changed.
 	shippers map[string]context.CancelCauseFunc
 }
 
-// errNewTimeline ends the shippers of a timeline that is no longer the current one.
+// errNewTimeline stops binary log shipping on a backup timeline that is no longer the current one.
 var errNewTimeline = errors.New("a new timeline has begun")
 
-// resolveTimeline returns the timeline that the server is on, and starts a new one if the server continues none. Unless again is set, it
-// reuses the last result while a shipper runs, which proves that the history is unchanged.
+// resolveTimeline returns the backup timeline that the server is on, and starts a new one if its history continues none. Unless again is
+// set, it reuses the last result while binary log shipping runs, which proves that the history is unchanged.
 func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
 	if placed, proved := c.cachedPlacement(ctx, chain); proved && !again {
 		return placed, nil
@@ -56,10 +57,12 @@ func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again 
 	return placed, err
 }
 
-// timelineListTimeout limits the search for timelines that another process has started: a store that hangs must not delay the others.
+// timelineListTimeout limits the search of a store for backup timelines that another process has started. A store that hangs must not delay
+// the others.
 const timelineListTimeout = 5 * time.Second
 
-// cachedPlacement returns the server's last known timeline with the chain's latest promotions added, and whether that is still valid.
+// cachedPlacement returns the server's last known backup timeline, with the chain's latest promotions added. The bool is true if that
+// timeline is still valid.
 func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
 	c.placing.mu.Lock()
 	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
@@ -75,7 +78,7 @@ func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlo
 		all.Current().Number == placed.Timelines.Current().Number
 }
 
-// timelines returns the timelines and promotions that every store should record.
+// timelines returns the backup timelines and promotions that every store should record.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
 	stored, err := c.failFastRepository().Timelines(ctx)
 	if err != nil || len(chain.AddPromotions(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
@@ -88,7 +91,8 @@ func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Ti
 	return stored, nil
 }
 
-// writeTimelines writes the timelines to a store, before anything that belongs to them, and returns the server's lineage.
+// writeTimelines records the backup timelines in a store, which must happen before their backups are written. It returns the server's
+// timeline with its ancestors.
 func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
 	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, placed.Timelines); err != nil {
 		return nil, err
@@ -96,8 +100,8 @@ func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, plac
 	return placed.Timelines.Lineage(0)
 }
 
-// divergedGTIDs returns the transactions of a snapshot that its chain lost in a promotion. GTIDs that the leader reports as filled with
-// empty transactions do not count. Nor do those in good snapshots of this epoch, which covers the time when the leader is down.
+// divergedGTIDs returns the transactions of a snapshot that its chain lost in a promotion. It leaves out empty, the GTIDs that the leader
+// reports as filled with empty transactions. In case the leader is down, it also leaves out those in good snapshots of this epoch.
 func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty topology.GTIDSet,
 	before []snapshot.Manifest) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
@@ -109,7 +113,7 @@ func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, 
 	return lost
 }
 
-// Ship implements Operations. It ships the binary log to a store, and starts over when a new timeline begins.
+// Ship continuously copies the binary log to a store, and starts over when a new backup timeline begins.
 func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
 	for again := false; ; {
 		err := c.shipTimeline(ctx, c.Repository.StoreNamed(store), chain, again, tell)
@@ -121,7 +125,7 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 	}
 }
 
-// shipTimeline ships the binary log to store p until an error occurs or a new timeline begins.
+// shipTimeline copies the binary log to store p until an error occurs or a new backup timeline begins.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
 	start, err := c.awaitFirstSnapshot(ctx, p)
 	if err != nil {
@@ -163,7 +167,8 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	return err
 }
 
-// registerShipper records that a store's shipper runs, or with a nil stop that it has ended. It reports whether t is the current timeline.
+// registerShipper records that binary log shipping to a store has started or, if stop is nil, has ended. It reports whether t is the
+// current backup timeline.
 func (c *Runner) registerShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
 	c.placing.mu.Lock()
 	defer c.placing.mu.Unlock()

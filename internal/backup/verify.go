@@ -40,11 +40,11 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 // LogReport is the result of verifying the binary log in one store.
 type LogReport struct {
 	binlog.Scrubbed
-	// Refusal says why a restore from this store alone would be refused, nil if it would not.
+	// Refusal is the error that a restore from this store alone would fail with, or nil.
 	Refusal error
 }
 
-// VerifyLog reads the segments that due selects, and then the log that a restore of the newest snapshot needs.
+// VerifyLog verifies a store's binary log: first the segments that due selects, then those that a restore of the newest snapshot needs.
 func VerifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore,
 	due func(binlog.SegmentID) bool) (report LogReport, err error) {
 	if report.Scrubbed, err = binlog.Scrub(ctx, p.Store, repository.Codec, repository.Product, due); err == nil {

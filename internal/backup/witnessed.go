@@ -15,14 +15,14 @@ import (
 // checkedSource is a snapshot.Source that compares the server with its master, to find stale data and errant transactions.
 type checkedSource struct {
 	snapshot.Source
-	// log is witnessed, and before are the snapshots of the timeline, the oldest first.
+	// log is the server's binary log, checked against the master. before has the earlier snapshots of the backup timeline, oldest first.
 	log    binlog.Log
 	before []snapshot.Manifest
-	// seen is the server at the last probe.
+	// seen is the server's state at the last probe.
 	seen binlog.State
 }
 
-// newCheckedSource wraps the Runner's source so that it is compared with the master. before are the timeline's snapshots.
+// newCheckedSource wraps the Runner's source so that it is compared with the master. before has the earlier snapshots of the timeline.
 func (c *Runner) newCheckedSource(t TakeOptions, before []snapshot.Manifest) *checkedSource {
 	chain := t.Latest
 	if chain == nil {
@@ -31,7 +31,7 @@ func (c *Runner) newCheckedSource(t TakeOptions, before []snapshot.Manifest) *ch
 	return &checkedSource{Source: c.Source, log: c.placing.witness.Log(c.Log, chain), before: before}
 }
 
-// Open implements snapshot.Source.
+// Open opens a consistent read view of the server, and measures how far its data is behind the master.
 func (s *checkedSource) Open(ctx context.Context, workers int) (snapshot.Point, error) {
 	point, err := s.Source.Open(ctx, workers)
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *checkedSource) Open(ctx context.Context, workers int) (snapshot.Point, 
 	return checkedPoint{point, stale}, nil
 }
 
-// maxCurrentAge is the age up to which data counts as current although the server cannot prove that.
+// maxCurrentAge is how far a snapshot's data may be behind and still count as current, when the server cannot prove that it is current.
 const maxCurrentAge = 2 * time.Second
 
 // staleness returns how far a snapshot's data is behind the master, or nil if it is current.
@@ -92,8 +92,8 @@ func (s *checkedSource) errantGTIDs(ctx context.Context, point snapshot.PointInf
 	return s.seen.Errant.Common(point.GTIDs)
 }
 
-// roleAt returns the server's replication role when the snapshot was taken. The last probe came later, so the role is "" for a replica
-// that has committed as the master since.
+// roleAt returns the server's replication role at the time of the snapshot, from a probe that came later. It returns "" (unknown) if the
+// server is a replica but has committed as the master in between.
 func (s *checkedSource) roleAt(point snapshot.PointInfo) snapshot.Role {
 	if s.seen.Role == snapshot.RoleReplica && !point.GTIDs.Contains(s.seen.Executed.OfServer(point.UUID).Minus(s.seen.Local)) {
 		return ""
@@ -107,7 +107,7 @@ type checkedPoint struct {
 	stale *snapshot.Staleness
 }
 
-// About implements snapshot.Point.
+// About returns the description of the snapshot's read view, including how far its data is behind the master.
 func (p checkedPoint) About() snapshot.PointInfo {
 	about := p.Point.About()
 	about.Stale = p.stale

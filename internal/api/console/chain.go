@@ -47,8 +47,8 @@ func Progress(open promote.Progress) string {
 	return text
 }
 
-// Waiting describes what a plan waits for. The prefix "waiting: " is left out for a step that only takes time, which underway says, or the
-// text from a watcher of the first release.
+// Waiting formats what a plan waits for, with the prefix "waiting: ". It omits the prefix for a step that only takes time. Such a step is
+// recognized by underway or, from a watcher of the first release, by its text.
 func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
 	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())
@@ -58,7 +58,7 @@ func Waiting(waiting string, underway bool) string {
 	return "waiting: " + StepCause(waiting)
 }
 
-// DescribeDurability says whether acknowledged writes are on the acker's disk or only in its memory. It returns "" if unknown.
+// DescribeDurability describes whether acknowledged writes are on the semi-sync replica's disk or only in its memory ("" if unknown).
 func DescribeDurability(p topology.Promise) string {
 	switch p {
 	case topology.OnDisk:
@@ -69,7 +69,7 @@ func DescribeDurability(p topology.Promise) string {
 	return ""
 }
 
-// DescribeThrottle returns the sentence that flow control delays commits by micros microseconds.
+// DescribeThrottle returns a status sentence that says by how much flow control delays each commit.
 func DescribeThrottle(micros int64) string {
 	return fmt.Sprintf("flow control delays commits by %.1f ms, so that the candidate keeps up", float64(micros)/1000)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// DescribeLoss returns a sentence for each thing that a failover from this server, or a rebuild, may lose.
+// DescribeLoss describes the data that a failover or a rebuild may lose, a sentence for each kind. from is the old master.
 func DescribeLoss(from string, loss *promote.Loss) []string {
 	if len(loss.Reasons) > 0 && from == "" { // of a rebuild
 		return loss.Reasons
@@ -38,7 +38,7 @@ func DescribeLoss(from string, loss *promote.Loss) []string {
 	return append(out, fmt.Sprintf("%s was not probed since this watcher leads: how much it committed is not known", from))
 }
 
-// SplitBrainWarning names the server to fence by hand before a failover with this loss. It returns "" if there is none.
+// SplitBrainWarning returns a warning that names the server to fence by hand before a forced failover, or "" if there is none.
 func SplitBrainWarning(from string, loss *promote.Loss) string {
 	switch {
 	case slices.Contains(loss.Absent, from):

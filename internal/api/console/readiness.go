@@ -11,11 +11,12 @@ import (
 type HostLossEffect struct {
 	Answer   topology.Answer
 	OfMaster bool
-	// Text has no full stop.
+	// Text describes the effect, without a full stop.
 	Text string
 }
 
-// DescribeReadiness describes the effect of losing the master's host, then each acker's. It returns nil if the master is already lost.
+// DescribeReadiness describes the effect of losing the master's host, then that of losing each semi-sync replica's host. It returns nil if
+// the master is already lost.
 func DescribeReadiness(ready promote.Readiness, v topology.Verdict) (out []HostLossEffect) {
 	if v.Action == topology.Failover || v.Row().BlocksFailover != "" {
 		return nil

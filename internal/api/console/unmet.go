@@ -10,7 +10,7 @@ import (
 )
 
 // DescribeUnmet describes the requirements that servers fail, with consequence and fix. Servers with the same fault share a text. It omits
-// what the operator chose in the inventory, and doubted data while its cause is listed.
+// restrictions that the operator chose in the inventory. It also omits that a server's data is suspect if the cause is listed.
 func DescribeUnmet(byServer map[string][]topology.Unmet) []string {
 	var faults []string
 	servers := map[string][]string{}

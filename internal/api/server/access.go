@@ -28,7 +28,7 @@ var (
 	guards       = access{[]string{pki.RoleGuard, pki.RoleOperator, pki.RoleWatcher}}
 	machines     = access{[]string{pki.RoleWatcher, pki.RoleGuard, pki.RoleDump, pki.RoleFollower}}
 	backupMakers = access{[]string{pki.RoleDump, pki.RoleOperator, pki.RoleWatcher}}
-	// statusReaders include the dump service, which has its product's data anyway.
+	// statusReaders includes the dump service, which can read its product's data anyway.
 	statusReaders = access{[]string{pki.RoleOperator, pki.RoleViewer, pki.RoleWatcher, pki.RoleDump}}
 )
 

@@ -20,7 +20,7 @@ type Certificates struct {
 	Own []string
 
 	mu   sync.Mutex
-	seen map[[2]string]seenCertificate // by role and name, the latest
+	seen map[[2]string]seenCertificate // the latest certificate for each role and name
 }
 
 // seenCertificate is a certificate and the time of the last connection that presented it.

@@ -16,7 +16,7 @@ type endpoint struct {
 	query   query
 }
 
-// query describes query parameters, by name.
+// query maps the name of each query parameter to its description in the OpenAPI document.
 type query map[string]string
 
 func (e endpoint) withQuery(q query) endpoint {
@@ -55,7 +55,7 @@ func withProductMethod[In, Out any](do func(context.Context, control.Caller, str
 	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), c.product(), ask) })
 }
 
-// withAck is like withProductMethod, for a method that returns only an error.
+// withAck is like withProductMethod, for a method that returns only an error. On success the endpoint answers with an api.Ack.
 func withAck[In any](do func(context.Context, control.Caller, string, In) error) endpoint {
 	return withBody[api.Ack](func(ctx context.Context, c *call, ask In) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.product(), ask)

@@ -35,7 +35,7 @@ type planPosition struct {
 type eventCursor struct {
 	position uint64
 	sent     map[string]planPosition
-	// sees reports whether the client may hear of a product.
+	// sees reports whether the client may receive events about a product.
 	sees func(product string) bool
 }
 

@@ -19,7 +19,7 @@ import (
 
 // Config has the parts of a watcher that the routes use. Logger and the fields after it are optional.
 type Config struct {
-	// Control decides on the requests.
+	// Control validates and carries out the requests.
 	Control *control.Service
 	Node    Node
 	Journal Journal
@@ -39,7 +39,7 @@ type Config struct {
 	Certificates *Certificates
 	// Notifier sends notifications.
 	Notifier Notifier
-	// Peers is the client that relays health checks and refusals to the leader. Without it only the leader handles them.
+	// Peers relays health checks, and reports of revoked certificates, to the leader. If it is nil, only the leader handles them.
 	Peers *http.Client
 	// Storage, if set, returns the state of this watcher's disk, for the leader.
 	Storage func() api.Storage

@@ -17,7 +17,7 @@ import (
 const (
 	healthCheckPath = "/v1/products/{product}/servers/{server}/"
 	throttlePath    = "/v1/products/{product}/throttle"
-	// defaultThrottleLag is the limit of a throttle check that names none.
+	// defaultThrottleLag is the replica lag that a throttle check tolerates unless the request gives a limit.
 	defaultThrottleLag = time.Second
 	// checkTimeout is shorter than the timeout of load balancers, so that they get the reason for a failure.
 	checkTimeout = 1500 * time.Millisecond
@@ -25,7 +25,7 @@ const (
 	relayedHeader = "Failoverd-Relayed-By"
 )
 
-// healthChecks returns the routes for load balancers and schema changes. A watcher that is not the leader relays them to the leader.
+// healthChecks returns the routes that load balancers and online schema change tools poll. Other watchers relay them to the leader.
 func (h *handler) healthChecks() []route {
 	return []route{
 		{"GET " + healthCheckPath + "writer", readers, here, checkTimeout, noBody[api.InRole](h.checkWriter),
@@ -94,7 +94,7 @@ func (h *handler) checkReader(ctx context.Context, c *call) (any, error) {
 	return h.Control.CheckReader(ctx, c.product(), c.request.PathValue("server"), limits)
 }
 
-// checkThrottle answers an online schema change, such as gh-ost's. It succeeds only if the change may go on.
+// checkThrottle answers the poll of an online schema change tool, such as gh-ost. It succeeds only if the tool may go on writing.
 func (h *handler) checkThrottle(ctx context.Context, c *call) (any, error) {
 	query, err := c.parameters("lag")
 	if err != nil {

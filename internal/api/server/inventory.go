@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// maxInventory limits a request to change the inventory, in bytes. It fits the largest file, and the old inventory beside it.
+// maxInventory is the size limit of a request to change the inventory, in bytes. It has room for the largest new and old inventory.
 const maxInventory = 16 << 20
 
 func (h *handler) changeInventory(ctx context.Context, c *call, ask api.InventoryRequest) (any, error) {

@@ -21,7 +21,7 @@ import (
 const (
 	// recheckEvery is how often the certificate of a request that is still open is checked again.
 	recheckEvery = time.Second
-	// reportEvery is how often a watcher logs and reports the callers of one revocation at most. reportTimeout limits one report.
+	// reportEvery is the minimum time between two reports of the use of a revoked certificate. reportTimeout limits one report.
 	reportEvery   = 10 * time.Second
 	reportTimeout = 2 * time.Second
 )
@@ -37,6 +37,7 @@ func (h *handler) revoke(ctx context.Context, c *call, ask api.RevokeRequest) (a
 	return h.Control.Revoke(ctx, c.caller(), ask, h.Certificates.contacts())
 }
 
+// recordRefusal takes another watcher's report that it refused a revoked certificate, for the history.
 func (h *handler) recordRefusal(ctx context.Context, _ *call, refusal journal.Refusal) (any, error) {
 	return api.Ack{OK: true}, h.Control.RecordRefusal(ctx, refusal)
 }
@@ -89,7 +90,7 @@ func (h *handler) refuseRevoked(w http.ResponseWriter, r *http.Request, who pki.
 	writeError(w, &api.Error{Code: api.Forbidden, Message: why, Help: help, Revoked: true})
 }
 
-// reportRefusal asks the leader to record a refused caller in the history, if that is due.
+// reportRefusal asks the leader to record in the history that a revoked certificate was used, if such an entry is due.
 func (h *handler) reportRefusal(r *http.Request, revocation journal.Revocation) error {
 	if !revocation.RefusalIsDue(h.Now()) {
 		return nil

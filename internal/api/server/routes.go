@@ -16,7 +16,7 @@ import (
 type answeredBy int
 
 const (
-	here        answeredBy = iota // the one that was asked
+	here        answeredBy = iota // the watcher that received the request
 	leaderFirst                   // the leader, or this watcher while there is no leader
 	leaderOnly
 )

@@ -23,8 +23,8 @@ var scopedRoutes = []string{
 	"POST /v1/rewind", "POST /v1/hand-over", "POST /v1/leave", waitGuard, reportRestart, enrollServer, mysqlKeys, refreshHost,
 }
 
-// addServer is the route that adds a server. A product-bound certificate may not use it, because it makes the watchers log in at any
-// address, with passwords that products may share.
+// addServer is the route that adds a server. A certificate that is limited to products may not use it: the route makes the watchers log in
+// at any address, with passwords that other products may share.
 const addServer = "POST /v1/products/{product}/servers"
 
 // checkScope returns an error if the certificate is bound to products, and the request is about more than those.

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// limitTexts applies the limits of package printable to a decoded request. What a person typed is refused when it is too long,
-// and what a machine reports is cut. No control character stays in either.
+// limitTexts enforces the length limits of package printable on a decoded request. Overlong text is refused if a person typed it, and
+// truncated if a machine reported it. No control character stays in either.
 func limitTexts(request any) error {
 	var refusal error
 	check := func(member string, err error) {
@@ -42,7 +42,7 @@ func limitTexts(request any) error {
 	return nil
 }
 
-// hasTypedName reports whether a person chose the name or the ID in a request.
+// hasTypedName reports whether the name or ID in this kind of request is typed by a person, and not reported by a machine.
 func hasTypedName(request any) bool {
 	switch request.(type) {
 	case *api.LinkRequest, *api.RevokeRequest, *api.JoinRequest, *api.AddServerRequest, *api.EnrollRequest:

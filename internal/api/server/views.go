@@ -18,8 +18,8 @@ import (
 
 // Views has the results of this watcher's own status probes, which the leader collects.
 type Views interface {
-	// Views returns this watcher's view of a product's chain. With look, it probes the servers first. The caller may change
-	// the sightings. The error wraps api.ErrNotFound if there is no such product.
+	// Views returns this watcher's probe results for a product's servers. With look, it probes them first. The caller may modify the results.
+	// The error wraps api.ErrNotFound if there is no such product.
 	Views(ctx context.Context, product string, look bool) (topology.View, error)
 }
 
@@ -33,7 +33,7 @@ const (
 	viewsNews    = "news"  // 1: with "after", answer with the changes only
 )
 
-// The headers of the answer.
+// The response headers of GET /v1/peer/views.
 const (
 	answerHeader      = "Failoverd-Answer"      // views.Reply.ID
 	passedHeader      = "Failoverd-Passed"      // views.Reply.Passed

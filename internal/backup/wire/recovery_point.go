@@ -6,7 +6,7 @@ import "slices"
 type RecoveryPoint struct {
 	// AgeMs is the time since that moment, -1 when no backup is known to be restorable.
 	AgeMs int64 `json:"ageMs"`
-	// LimitMs is the age that it stays below while all is well.
+	// LimitMs is the highest AgeMs that is expected while backups are healthy.
 	LimitMs int64 `json:"limitMs"`
 	// Store is the store that reaches that moment.
 	Store string `json:"store,omitempty"`
@@ -69,5 +69,5 @@ func (r Report) recoveryLimitMs() int64 {
 // Known reports whether any backup is known to be restorable.
 func (p RecoveryPoint) Known() bool { return p.AgeMs >= 0 }
 
-// Behind reports whether the recovery point is unknown, or older than it is while all is well.
+// Behind reports whether the recovery point is unknown or older than its limit, LimitMs.
 func (p RecoveryPoint) Behind() bool { return !p.Known() || p.AgeMs > p.LimitMs }

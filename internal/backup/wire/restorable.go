@@ -11,20 +11,20 @@ import (
 // Restorable says to which moments a product can be restored, and whether its backups are encrypted.
 type Restorable struct {
 	Encryption EncryptedPart `json:"encryption"`
-	// Windows are the latest periods of which every moment can be restored, the oldest first. EarlierWindows counts those before.
+	// Windows are the latest time ranges for point-in-time restore, the oldest first. EarlierWindows counts the older ranges.
 	Windows        []Window `json:"windows"`
 	EarlierWindows int      `json:"earlierWindows,omitempty"`
-	// Snapshots counts the sound snapshots outside the windows. Oldest and Newest are the moments of the first and the last sound one.
+	// Snapshots counts the undamaged snapshots outside the windows. Oldest and Newest are the times of the first and last undamaged snapshot.
 	Snapshots int       `json:"snapshots"`
 	Oldest    time.Time `json:"oldest,omitzero"`
 	Newest    time.Time `json:"newest,omitzero"`
-	// Unknown says what could not be examined, so that more may be restorable.
+	// Unknown describes what could not be examined. If it is set, more may be restorable than is listed.
 	Unknown string `json:"unknown,omitempty"`
-	// Behind says what keeps the dump slave from having the master's data. Only a dump service knows.
+	// Behind is the reason why the backed-up replica lacks some of the master's data. Only a dump service sets it.
 	Behind string `json:"behind,omitempty"`
 }
 
-// Window is a period of which every moment can be restored.
+// Window is a time range in which a product can be restored to any point in time.
 type Window struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`

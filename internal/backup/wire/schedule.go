@@ -6,14 +6,13 @@ import (
 	"strconv"
 )
 
-// Schedule says how often a dump service ships the binary log and runs a drill, in milliseconds. 0 is never.
+// Schedule holds a dump service's intervals for binary log shipping and for drills (test restores), in milliseconds. 0 means never.
 type Schedule struct {
 	ShipEveryMs  int64 `json:"shipEveryMs"`
 	DrillEveryMs int64 `json:"drillEveryMs"`
 }
 
-// Query returns the schedule as query parameters. Watchers of earlier releases ignore these, whereas they refuse a report
-// with a member that they do not know.
+// Query encodes the schedule as URL query parameters. Older watchers ignore a query parameter, but refuse an unknown JSON field.
 func (s Schedule) Query() url.Values {
 	return url.Values{"shipEveryMs": {strconv.FormatInt(s.ShipEveryMs, 10)}, "drillEveryMs": {strconv.FormatInt(s.DrillEveryMs, 10)}}
 }

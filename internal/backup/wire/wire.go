@@ -13,7 +13,7 @@ import (
 type Report struct {
 	// Instance names the process. It reveals a second dump service for the same product, which is a mistake.
 	Instance string `json:"instance"`
-	// Leaving says that this is the process's last report: another may follow at once.
+	// Leaving is true in the last report of a process. Another process may then take over at once.
 	Leaving bool `json:"leaving,omitempty"`
 	// Server is the name of the server that is backed up.
 	Server string `json:"server"`
@@ -23,39 +23,37 @@ type Report struct {
 	Newest *Copy `json:"newest,omitempty"`
 	// Running is the snapshot being taken, nil when none is.
 	Running *Running `json:"running,omitempty"`
-	// NextMs is the time until the next is due.
+	// NextMs is the time until the next snapshot is due.
 	NextMs int64 `json:"nextMs"`
-	// Waiting says why none is begun although it is due.
+	// Waiting is the reason why a snapshot that is due has not started.
 	Waiting string `json:"waiting,omitempty"`
-	// Failing is why the latest attempt failed, empty after a good one; FailingMs is for
-	// how long it has been so.
+	// Failing is the error of the latest snapshot, empty after a success. FailingMs is how long snapshots have been failing.
 	Failing   string        `json:"failing,omitempty"`
 	FailingMs int64         `json:"failingMs,omitempty"`
 	Stores    []StoreReport `json:"stores"`
-	Drill     *DrillNote    `json:"drill,omitempty"` // the latest
+	Drill     *DrillNote    `json:"drill,omitempty"` // the latest test restore
 	Drilling  bool          `json:"drilling,omitempty"`
-	// Days are those of the last weeks with a snapshot or a drill, the oldest first.
+	// Days lists the days of the last weeks that had a snapshot or a test restore, the oldest first.
 	Days []Day `json:"days,omitempty"`
-	// Cut is the highest epoch whose beginning this process was told of, see Orders.Cuts.
+	// Cut is the highest epoch whose starting point the leader has sent to this process. See Orders.Cuts.
 	Cut uint64 `json:"cut,omitempty"`
-	// Done is the number of the latest request to take one that was carried out, and
-	// DoneWhy why that did not succeed.
+	// Done is the number of the latest snapshot request that was carried out. DoneWhy is its error, if it failed.
 	Done    uint64 `json:"done,omitempty"`
 	DoneWhy string `json:"doneWhy,omitempty"`
 	// Schedule is nil from a service of an earlier release. It is sent in the query, see Schedule.Query.
 	Schedule *Schedule `json:"schedule,omitempty"`
 	// Encryption is nil from a service of an earlier release, and from one that does not know it yet. It is sent in the query too.
 	Encryption *Encryption `json:"-"`
-	// Password is the latest that the service has stored. It is nil from one that takes none, and is sent in the query too.
+	// Password identifies the newest password that the service has stored, nil if it accepts none. It is sent in the query too.
 	Password *PasswordID `json:"-"`
 	// Restorable is nil from a service of an earlier release. It is sent in the query too.
 	Restorable *Restorable `json:"restorable,omitempty"`
 }
 
-// Day counts the snapshots and drills of one day (UTC).
+// Day counts the snapshots and drills (test restores) of one day (UTC).
 type Day struct {
 	Date string `json:"date"` // such as 2026-12-22
-	// Snapshots are those that are kept, Passed and Failed the drills.
+	// Snapshots counts the day's snapshots that are still kept. Passed and Failed count its test restores.
 	Snapshots int `json:"snapshots,omitempty"`
 	Passed    int `json:"passed,omitempty"`
 	Failed    int `json:"failed,omitempty"`
@@ -64,7 +62,7 @@ type Day struct {
 // Copy is the summary of a snapshot.
 type Copy struct {
 	ID string `json:"id"`
-	// Point is when the data was so, by the dump machine's clock; AgeMs the time since.
+	// Point is the time that the snapshot's data is from, by the dump machine's clock. AgeMs is the time since then.
 	Point       time.Time `json:"point"`
 	AgeMs       int64     `json:"ageMs"`
 	Epoch       uint64    `json:"epoch"`
@@ -75,14 +73,14 @@ type Copy struct {
 	StoredBytes int64     `json:"storedBytes"`
 	TookMs      int64     `json:"tookMs"`
 	StallMs     int64     `json:"stallMs"`
-	// Diverged says that it holds transactions that its chain does not.
+	// Diverged is true if the snapshot holds transactions that its chain does not have.
 	Diverged bool `json:"diverged,omitempty"`
 }
 
 // Running is the progress of the snapshot that is being taken.
 type Running struct {
-	ForMs int64 `json:"forMs"` // since it began
-	// Bytes were read, of Of that are expected; canonical rows, 0 when not known.
+	ForMs int64 `json:"forMs"` // time since the snapshot began
+	// Bytes is how much row data was read, in the canonical encoding. Of is the expected total, 0 when not known.
 	Bytes int64 `json:"bytes"`
 	Of    int64 `json:"of"`
 }
@@ -90,24 +88,23 @@ type Running struct {
 // StoreReport is the state of the backups in one store.
 type StoreReport struct {
 	Name string `json:"name"`
-	// Newest is the newest snapshot there, empty for none; AgeMs its age.
+	// Newest is the ID of the store's newest snapshot, empty if there is none. AgeMs is its age.
 	Newest string `json:"newest,omitempty"`
 	AgeMs  int64  `json:"ageMs"`
-	// Behind is how many snapshots are still to come from another store.
+	// Behind is the number of snapshots that still have to be copied from another store.
 	Behind int `json:"behind"`
 	// Error is why the store cannot be used, empty when it can.
 	Error string `json:"error,omitempty"`
-	// ShippedMs is how much is lost if all but this store is: the age of the last moment that a restore from it
-	// reaches. -1 when the binary log is not shipped, or that moment is not known.
+	// ShippedMs is the age of the latest time that can be restored from this store alone. It is -1 if the binary log is not shipped, or that
+	// time is not known.
 	ShippedMs int64 `json:"shippedMs"`
-	// Gap says what keeps a restore from the newest snapshot from reaching the end of the log, empty for nothing. The next
-	// snapshot ends that.
+	// Gap is the reason why a restore from the newest snapshot cannot reach the end of the binary log, or "". A new snapshot clears it.
 	Gap string `json:"gap,omitempty"`
-	// ShipError is why it is not shipped at the moment.
+	// ShipError is the reason why the binary log is not being shipped to this store now.
 	ShipError string `json:"shipError,omitempty"`
 }
 
-// DrillNote is the summary of a drill.
+// DrillNote is the summary of a drill (a test restore).
 type DrillNote struct {
 	ID       string    `json:"id"`
 	Snapshot string    `json:"snapshot"`
@@ -115,45 +112,45 @@ type DrillNote struct {
 	AgeMs    int64     `json:"ageMs"`
 	Passed   bool      `json:"passed"`
 	Why      string    `json:"why,omitempty"` // why it did not pass
-	// TookMs is the whole drill's time and RestoreMs that until the restored server could serve.
+	// TookMs is the duration of the whole drill. RestoreMs is the time until the restored server could serve queries.
 	TookMs    int64 `json:"tookMs"`
 	RestoreMs int64 `json:"restoreMs"`
-	// BytesPerSecond are canonical rows restored a second.
+	// BytesPerSecond is the speed of the restore, in bytes of canonically encoded rows.
 	BytesPerSecond int64 `json:"bytesPerSecond"`
 }
 
 // Orders are the leading watcher's answer to a Report: what the service is to do, or to wait for.
 type Orders struct {
-	// Epoch is the chain's, Seat the seat of the server that is backed up.
+	// Epoch is the chain's current epoch. Seat is the role in the chain of the server that is backed up.
 	Epoch uint64        `json:"epoch"`
 	Seat  topology.Seat `json:"seat"`
-	// Wait says why no snapshot may be taken now, empty when one may: a plan is open
-	// that promotes, or the server's data is not its chain's.
+	// Wait is the reason why no snapshot may be taken now, or "". Either a promotion is running, or the server's data differs from its chain's
+	// data.
 	Wait string `json:"wait,omitempty"`
-	// Acks says that the server acknowledges commits at the moment, so that it is better left alone.
+	// Acks is true if the server is a semi-sync replica now, so that snapshots are better postponed.
 	Acks bool `json:"acks,omitempty"`
-	// Cuts are the ends of earlier epochs that the service was not told of yet.
+	// Cuts lists where each earlier epoch's history ended, for the epochs that the service does not know yet.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
-	// Empty are GTIDs that a master filled with empty transactions, as after a rewind. They make no snapshot diverge.
+	// Empty holds the GTIDs that a master filled with empty transactions, as after a rewind. They do not make a snapshot diverged.
 	Empty topology.GTIDSet `json:"empty,omitzero"`
-	// Doubt says why the server or its binary log may lack rows, and DoubtMs for how long that is known.
+	// Doubt is the reason to suspect that the server or its binary log lacks rows. DoubtMs is how long that has been known.
 	Doubt   string `json:"doubt,omitempty"`
 	DoubtMs int64  `json:"doubtMs,omitempty"`
-	// Take is the number of the latest request to take one now, 0 for none.
+	// Take is the number of the latest request for an immediate snapshot, 0 if there is none.
 	Take uint64 `json:"take,omitempty"`
-	// DisabledEvents are the scheduled events, as database.name, that a person switched off
-	// at the master. Nil from a leader that does not say.
+	// DisabledEvents lists the scheduled MySQL events, as database.name, that a person disabled at the master. It is nil if the leader does
+	// not send the list.
 	DisabledEvents []string `json:"disabledEvents,omitzero"`
 	// Refill names an empty server of the chain that the service is to restore a backup into, for as long as it is set.
 	// Services of earlier releases do not know it.
 	Refill *Refill `json:"refill,omitempty"`
-	// Master is nil while a promotion is open or the master does not answer, and from a leader of an earlier release.
+	// Master is the master's state. It is nil during a promotion, while the master does not answer, and from an older leader.
 	Master *Master `json:"master,omitempty"`
-	// Quarantined says that the server's data is not its chain's.
+	// Quarantined is true if the server's data differs from its chain's data.
 	Quarantined bool `json:"quarantined,omitempty"`
-	// Policy is the product's, which the service stores with the backups. Nil from a leader of an earlier release.
+	// Policy is the product's policy, which the service stores with the backups. It is nil from a leader of an earlier release.
 	Policy *topology.Policy `json:"policy,omitempty"`
-	// Password is set until the service reports that it has stored it.
+	// Password is the dump account's newest password. It is sent until the service reports that it has stored it.
 	Password *Password `json:"password,omitempty"`
 }
 
@@ -162,7 +159,7 @@ type Master struct {
 	UUID     string           `json:"uuid"`
 	AgeMs    int64            `json:"ageMs"`
 	Executed topology.GTIDSet `json:"executed"`
-	// Lacks are transactions of the server that is backed up which the master never had.
+	// Lacks holds the transactions that the backed-up server has and the master never had.
 	Lacks topology.GTIDSet `json:"lacks,omitzero"`
 }
 
@@ -172,7 +169,7 @@ type Refill struct {
 	Addr   string `json:"addr"` // host:port
 	// UUID is the server_uuid that the leader saw.
 	UUID string `json:"uuid"`
-	// Resume says that the server holds transactions: only a restore that was begun there may go on.
+	// Resume is true if the server holds transactions. The service may then only continue an interrupted restore.
 	Resume bool `json:"resume,omitempty"`
 }
 
@@ -182,15 +179,15 @@ type Refilling struct {
 	Instance string `json:"instance"`
 	Server   string `json:"server"`
 	UUID     string `json:"uuid"`
-	// Phase is what the restore is at, empty while none runs. ForMs is the time since it began; of its Total
-	// bytes, Bytes are in.
+	// Phase is the current phase of the restore, empty while none runs. ForMs is the time since the restore began. Bytes is how much of Total
+	// has been restored.
 	Phase string `json:"phase,omitempty"`
 	ForMs int64  `json:"forMs,omitempty"`
 	Bytes int64  `json:"bytes,omitempty"`
 	Total int64  `json:"total,omitempty"`
 	// Failing is why the latest attempt failed, empty after a good one.
 	Failing string `json:"failing,omitempty"`
-	// Restored is the snapshot that the server holds with all that was shipped after it, once it is whole.
+	// Restored is the ID of the restored snapshot. It is set once the snapshot and the binary log after it are fully applied.
 	Restored string `json:"restored,omitempty"`
 }
 
