@@ -18,17 +18,17 @@ const maxChangesBytes = 32 << 20
 type parentSnapshot struct {
 	manifest Manifest
 	schema   Schema
-	plain    []byte // of the schema
+	plain    []byte // the schema as uncompressed JSON
 	catalog  Catalog
 	tables   map[TableID]*ParentTable
-	choices  []TableChoice // by table, of the new snapshot
-	latest   time.Time     // see Changed.Latest
-	// warnings are those of the log since then.
+	choices  []TableChoice // how the new snapshot backs up each table
+	latest   time.Time     // see ChangeSet.Latest
+	// warnings come from reading the binary log since the parent.
 	warnings []string
 }
 
-// FullDue reports whether the next snapshot must be a full one, and why: the newest cannot be its parent, or the last full one is older
-// than every. A full snapshot is compared with what the binary log says changed since the previous full one.
+// FullDue reports whether the next snapshot must be a full one, and why. That is so if newest is nil, diverged or damaged, or if the last
+// full snapshot is older than the interval every. A full snapshot is compared with what the binary log says changed since the previous one.
 func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, why string) {
 	switch {
 	case newest == nil:
@@ -188,7 +188,7 @@ func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total i
 }
 
 // driftedTables returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
-// the log, or the parent or the log is wrong.
+// being logged, or the parent or the log is wrong.
 func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID) {
 	for i, s := range summaries {
 		if c := b.choices[i]; c.Expected && (s.Rows != c.Summary.Rows || s.Sum != c.Summary.Sum) {

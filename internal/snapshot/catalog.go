@@ -73,6 +73,7 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 	return nil
 }
 
+// lostPiecesText is the Manifest.Damage of a snapshot that lacks delta pieces (see hasLostDeltas).
 const lostPiecesText = "changed rows are missing, as in incremental snapshots of failoverd 0.3.0 and earlier"
 
 // hasLostDeltas detects a bug of releases up to 0.3.0. With more than deltaBytes of changed rows, they recorded the last delta piece, or
@@ -91,8 +92,8 @@ func (t TableData) hasLostDeltas() bool {
 // damageByCatalog caches the results of findLostDeltas by the catalog's SHA-256, because catalogs are large and a sweep lists every hour.
 var damageByCatalog sync.Map
 
-// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog
-// only if that is possible. It ignores a missing or damaged catalog: another store may have it.
+// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog only
+// if the snapshot can have that fault. It ignores a missing or damaged catalog: another store may have it.
 func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil

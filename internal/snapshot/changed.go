@@ -12,53 +12,52 @@ import (
 
 // ChangeReader reads from a server's binary log which rows changed between two snapshots.
 type ChangeReader interface {
-	// Since reads the transactions that upto has and from lacks, and gives what they
-	// changed in each table of the schema, which is the server's at upto. What
-	// does not fit into memory is handed over on the way. What the log cannot tell is no error.
+	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
+	// Changes that exceed the memory limit go to memory.Settle on the way. It is no error if the log cannot tell what changed.
 	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
 }
 
 // MemoryLimit limits the memory for row changes read from the binary log, and says how to flush them.
 type MemoryLimit struct {
-	// Limit is about how many bytes.
+	// Limit is the approximate limit in bytes.
 	Limit int64
-	// Settle takes over the changes of a table so far, which are then forgotten.
+	// Settle receives the changes collected so far for one table. They are then dropped from memory.
 	Settle func(TableID, *TableChanges) error
 }
 
 // ChangeSet holds the changes that the binary log records between two snapshots, by table.
 type ChangeSet struct {
-	// Whole says why every table must be read whole; empty when the tables know.
+	// Whole is the reason why every table must be read in full. If it is empty, Tables has the changes.
 	Whole string
-	// Tables has a row for each table that changed, or may have.
+	// Tables has an entry for each table that changed, or may have changed.
 	Tables map[TableID]*TableChanges
-	// Latest is when the last of the transactions was committed at the master. It is zero without any, and with Whole.
+	// Latest is when the master committed the last of the transactions. It is zero if there are none, or if Whole is set.
 	Latest time.Time
-	// ReadBytes were read from the log.
+	// ReadBytes is the number of bytes read from the binary log.
 	ReadBytes int64
-	// Warnings are sentences on where the log shows that the server may differ from its source.
+	// Warnings describe signs in the binary log that the server may differ from its source.
 	Warnings []string
 }
 
 // TableChanges holds the changes to one table between two snapshots.
 type TableChanges struct {
-	// Whole says why the table must be read whole: then the rest is empty.
+	// Whole is the reason why the table must be read in full. If it is set, the other fields are empty.
 	Whole string
-	// Rows are the changed rows by their key: the canonical row of the key's columns alone.
+	// Rows maps each changed row's key, as AppendKeyRow encodes it, to its change.
 	Rows map[string]RowChange
-	// Added are the canonical rows that came to a table without a key.
+	// Added holds the rows that were inserted into a table that has no key.
 	Added [][]byte
-	// Bytes is about what all this takes in memory.
+	// Bytes is the approximate memory that these changes take.
 	Bytes int64
 }
 
 // RowChange is the net change of one row between two snapshots.
 type RowChange struct {
-	// Was says that there was such a row, Sum and Size are of its canonical form then.
+	// Was is true if the row existed in the earlier snapshot. Sum and Size are the hash and length that it had there.
 	Was  bool
 	Sum  Sum
 	Size int64
-	// Now is the canonical row at last, nil when it was deleted.
+	// Now is the row's final value, or nil if it was deleted.
 	Now []byte
 }
 
@@ -85,8 +84,8 @@ func (t *TableChanges) ReadWhole(why string) {
 	}
 }
 
-// Note records a row change: before is nil for an insert, after is nil for a delete. Both are canonical rows, and after is retained. A
-// change that contradicts earlier ones marks the table to be read in full.
+// Note records a row change: before is nil for an insert, after is nil for a delete. Both are rows in MySQL's binary protocol, and after is
+// retained. A change that contradicts earlier ones marks the table to be read in full.
 func (t *TableChanges) Note(table *Table, before, after []byte) error {
 	if t.Whole != "" {
 		return nil
@@ -162,7 +161,7 @@ func (t *TableChanges) addRow(key string, after []byte) {
 	t.Rows[key] = change
 }
 
-// AppendKeyRow appends to dst a canonical row that has only the key columns of row.
+// AppendKeyRow appends to dst a row that has only the key columns of row. Both are canonical rows (MySQL's binary protocol).
 func AppendKeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	fields, err := SplitRow(row, table.Wires(), make([][]byte, 0, len(table.Columns)))
 	if err != nil {
@@ -175,7 +174,8 @@ func AppendKeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	return JoinRow(dst, wires, values), nil
 }
 
-// LimitMemory flushes the largest tables' changes through memory.Settle if they exceed the limit, until half of it is free.
+// LimitMemory does nothing while the changes fit memory.Limit. Otherwise it passes the largest tables' changes to memory.Settle, until half
+// of the limit is free.
 func (c *ChangeSet) LimitMemory(memory MemoryLimit) error {
 	total := int64(0)
 	for _, t := range c.Tables {

@@ -67,7 +67,7 @@ func NewEncryptedCodec(keys EncryptionKeys) (*Codec, error) {
 // Encrypts reports whether the codec encrypts what it writes.
 func (b *Codec) Encrypts() bool { return len(b.keys.Recipients) > 0 }
 
-// Recipients returns the public keys for which it encrypts, sorted.
+// Recipients returns the public keys for which the codec encrypts, sorted.
 func (b *Codec) Recipients() (keys []string) {
 	for _, recipient := range b.keys.Recipients {
 		if key, ok := recipient.(fmt.Stringer); ok { // as all are that ParseKeys returns
@@ -137,17 +137,16 @@ type EncryptionKeys struct {
 	Identities []age.Identity
 }
 
-// String hides the identities from any log.
+// String describes the keys without the identities (private keys), so that they never reach a log.
 func (k EncryptionKeys) String() string {
 	return fmt.Sprintf("{%d recipients, %d identities}", len(k.Recipients), len(k.Identities))
 }
 
-// GoString hides the identities from %#v too.
+// GoString keeps the identities (private keys) out of %#v output.
 func (k EncryptionKeys) GoString() string { return k.String() }
 
-// ParseKeys reads recipients, each as "age-keygen -y" prints it, and the identities
-// of a file that age-keygen has written, which may be nil. Comments and empty lines
-// are allowed. No error quotes an identity.
+// ParseKeys parses age public keys (recipients, as "age-keygen -y" prints them) and a private key file (identities, which may be nil).
+// Comments and empty lines are allowed. No error quotes a private key.
 func ParseKeys(recipients []string, identities io.Reader) (EncryptionKeys, error) {
 	var keys EncryptionKeys
 	if len(recipients) > 0 {

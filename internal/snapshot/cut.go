@@ -12,13 +12,15 @@ import (
 // Cut records a promotion: the GTID set at which the history of earlier epochs ends.
 type Cut = topology.Cut
 
+// cutPrefix returns the key prefix of a product's promotion and timeline records.
 func cutPrefix(product string) string { return Prefix(product) + "cuts/" }
 
+// cutKey returns the key of the record of the promotion that began an epoch.
 func cutKey(product string, timeline, epoch uint64) string {
 	return fmt.Sprintf("%s%s%010d.json", cutPrefix(product), TimelinePrefix(timeline), epoch)
 }
 
-// MergeCuts returns the cuts of either list by epoch. Of two with the same epoch it keeps the first list's.
+// MergeCuts returns the union of two lists of promotion records, ordered by epoch. If both have an epoch, the record in cuts wins.
 func MergeCuts(cuts, others []Cut) []Cut {
 	all := slices.Concat(cuts, others)
 	slices.SortStableFunc(all, func(a, b Cut) int { return cmp.Compare(a.Epoch, b.Epoch) })
@@ -27,18 +29,19 @@ func MergeCuts(cuts, others []Cut) []Cut {
 
 // Sighting says where and when transactions were seen: in a snapshot, or in a server's binary log.
 type Sighting struct {
-	// Epoch is the one that the dump service knew of. It hears of a promotion a moment late, or not at all while no watcher answers.
+	// Epoch is the epoch that the dump service knew at that time. The service learns of a promotion a moment late, and not at all while no
+	// watcher answers.
 	Epoch uint64
 	At    time.Time
-	// UUID is that of the server that held them.
+	// UUID identifies the server that held the transactions.
 	UUID string
 }
 
-// Diverged returns the transactions of a set that did not survive the promotions.
+// Diverged returns the transactions of set that were lost in the promotions that cuts records. seen says where and when set was seen.
 //
-// A later promotion loses what its new master lacked, unless that may have been committed after it. The promotion that began the epoch
-// loses only what former masters or the server itself committed beyond it: a transaction of any other origin, such as a source outside
-// the chain, came through the present master.
+// A promotion after the sighting loses what its new master lacked, unless that may have been committed after the promotion. The promotion
+// that began seen.Epoch loses only later commits of former masters and of the server itself. A transaction of any other origin, such as a
+// source outside the chain, came through the present master.
 func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topology.GTIDSet) {
 	for i := len(cuts) - 1; i >= 0 && !set.Empty(); i-- {
 		c, earlier := cuts[i], cuts[:i]
@@ -60,8 +63,8 @@ func Diverged(cuts []Cut, seen Sighting, set topology.GTIDSet) (diverged topolog
 	return diverged
 }
 
-// formerMasterGTIDs returns the transactions of a set whose origin was the master before or at one of the cuts. Where the first cut
-// does not name the master before it, every origin in it may be that one.
+// formerMasterGTIDs returns the transactions of set that originated on an old or new master of the promotions in cuts. If the first
+// promotion does not name its old master, every origin in its GTID set counts as that master.
 func formerMasterGTIDs(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet) {
 	for _, c := range cuts {
 		found = found.Union(set.OfServer(c.UUID)).Union(set.OfServer(c.From))

@@ -7,9 +7,11 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// damageMarkText is the Manifest.Damage of a snapshot that verification marked as damaged. A mark is not encrypted, so it names no table.
+// damageMarkText is the Manifest.Damage of a snapshot that failed verification. It names no table, because the stored marker is not
+// encrypted.
 const damageMarkText = `a part of it is not as it was written; "failoverd backup verify" says which`
 
+// damagePrefix returns the key prefix of the marker objects that flag snapshots as damaged.
 func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 
 // MarkDamage records the result of a verification in the store, for other processes. It writes a damage mark if the snapshot is damaged,
@@ -33,6 +35,7 @@ func damageMarks(ctx context.Context, store object.Store, product string) (map[s
 	return damageMarksIn(entries, product), err
 }
 
+// damageMarksIn returns the IDs of the snapshots that a store's listing shows as marked damaged.
 func damageMarksIn(entries []object.Entry, product string) map[string]bool {
 	marks := map[string]bool{}
 	for _, e := range entries {
@@ -43,7 +46,8 @@ func damageMarksIn(entries []object.Entry, product string) map[string]bool {
 	return marks
 }
 
-// withFindings adds what became known after the snapshot was taken: a damage mark, and what did not survive a later promotion.
+// withFindings returns m with what became known after the snapshot was taken: that it is marked as damaged, and which of its transactions a
+// later promotion lost.
 func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manifest {
 	if marks[m.ID] && m.Damage == "" {
 		m.Damage, m.marked = damageMarkText, true
@@ -52,8 +56,8 @@ func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manif
 	return m
 }
 
-// mergeDamage merges the damage that another store lists for the same snapshot. Lost deltas are lost in every store, even in one that
-// lacks the catalog that shows it. A damage mark counts only if every store has one.
+// mergeDamage combines m.Damage with what another store lists for the same snapshot. Lost deltas count if any store reports them, because
+// all stores lack them. A failed verification counts only if every store reports one.
 func (m *Manifest) mergeDamage(other Manifest) {
 	if m.marked && !other.marked || m.Damage == "" && !other.marked {
 		m.Damage, m.marked = other.Damage, false

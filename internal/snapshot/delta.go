@@ -61,6 +61,7 @@ func (p *deltaBuffer) add(row ChangedRow) {
 	}
 }
 
+// write stores the buffered rows as one Delta: as upserts if isUpsert is true, and otherwise as deletes.
 func (p *deltaBuffer) write(ctx context.Context, packer *Packer, isUpsert bool) (Delta, error) {
 	ref, err := packer.Add(ctx, p.plain)
 	if err != nil {

@@ -12,32 +12,30 @@ type DrillReport struct {
 	Snapshot string `json:"snapshot"`
 	// Store is the store that the snapshot was read from.
 	Store string `json:"store,omitempty"`
-	// Passed says that everything was found to be as it is to be; otherwise Failed
-	// names each thing that is not, and where.
+	// Passed is true if all checks passed. Otherwise Failed describes each failed check.
 	Passed   bool      `json:"passed"`
 	Failed   []string  `json:"failed,omitempty"`
 	Started  time.Time `json:"started"`
 	Finished time.Time `json:"finished"`
-	// RTOSeconds is from nothing to a server that has everything and is closed; the
-	// checks that follow are not in it. Phases are its parts, and then the checks.
+	// RTOSeconds is the recovery time: from the start until the restored, read-only server has all data. It excludes the checks that follow.
+	// Phases has the duration of each part of the recovery, and then of the checks.
 	RTOSeconds float64 `json:"rtoSeconds"`
 	Phases     []Phase `json:"phases"`
-	// RPOSeconds is how old the snapshot was when the drill began: what would have been
-	// lost without the binary log.
+	// RPOSeconds is the age of the snapshot when the drill began: the data that would have been lost without the binary log.
 	RPOSeconds float64 `json:"rpoSeconds"`
 	Tables     int     `json:"tables"`
 	Rows       int64   `json:"rows"`
-	Bytes      int64   `json:"bytes"` // canonical
-	// BytesPerSecond is that of the rows going in, keys included.
+	Bytes      int64   `json:"bytes"` // uncompressed
+	// BytesPerSecond is the rate at which rows were loaded, including the time to build indexes.
 	BytesPerSecond float64          `json:"bytesPerSecond"`
 	GTIDs          topology.GTIDSet `json:"gtids"`
 	// Replayed is the number of transactions of the stored binary log that were replayed on the snapshot, and ReplayedUntil
 	// when the last of them was committed.
 	Replayed      int64     `json:"replayedTransactions"`
 	ReplayedUntil time.Time `json:"replayedUntil,omitzero"`
-	// LogFailed says that a restore would not reach the end of the stored binary log.
+	// LogFailed is true if a restore would not reach the end of the stored binary log.
 	LogFailed bool `json:"logFailed,omitempty"`
-	// Joined is what arrived by replication, empty where there was nothing to join.
+	// Joined describes the transactions that arrived in the replication test. It is empty if there was no source to replicate from.
 	Joined string `json:"joined,omitempty"`
 	Notes  []Note `json:"notes,omitempty"`
 }
@@ -54,14 +52,14 @@ type Phase struct {
 	Seconds float64 `json:"seconds"`
 }
 
-// Note is something about a restored server that a person should know.
+// Note is a message to the operator about a restored server.
 type Note struct {
-	// Differs says that it is not what the snapshot says, though its rows are.
+	// Differs is true if the note reports a difference between the restored server and the backup.
 	Differs bool   `json:"differs,omitempty"`
 	Text    string `json:"text"`
-	// SQL would make what could not be made here. It holds no password.
+	// SQL is a statement that creates the object that the restore could not create. It holds no password.
 	SQL string `json:"sql,omitempty"`
-	// Of names that thing as CompareSchemas does.
+	// Of is the kind and name of the object that the note is about, as in restore.Difference.
 	Of string `json:"of,omitempty"`
 }
 

@@ -19,14 +19,14 @@ type objectJSON struct {
 // plainObject is Object without its JSON methods.
 type plainObject Object
 
-// MarshalJSON implements json.Marshaler.
+// MarshalJSON encodes the value as JSON, with its CREATE statement in base64 if that is not valid UTF-8.
 func (o Object) MarshalJSON() ([]byte, error) {
 	out := objectJSON{plainObject: plainObject(o)}
 	out.Create, out.CreateBase64 = encodeText(o.Create)
 	return json.Marshal(out)
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON decodes what MarshalJSON wrote, and restores the exact bytes of the CREATE statement.
 func (o *Object) UnmarshalJSON(data []byte) (err error) {
 	var in objectJSON
 	if err := json.Unmarshal(data, &in); err != nil {
@@ -46,14 +46,14 @@ type tableJSON struct {
 // plainTable is Table without its JSON methods.
 type plainTable Table
 
-// MarshalJSON implements json.Marshaler.
+// MarshalJSON encodes the value as JSON, with its CREATE statement in base64 if that is not valid UTF-8.
 func (t Table) MarshalJSON() ([]byte, error) {
 	out := tableJSON{plainTable: plainTable(t)}
 	out.Create, out.CreateBase64 = encodeText(t.Create)
 	return json.Marshal(out)
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON decodes what MarshalJSON wrote, and restores the exact bytes of the CREATE statement.
 func (t *Table) UnmarshalJSON(data []byte) (err error) {
 	var in tableJSON
 	if err := json.Unmarshal(data, &in); err != nil {
@@ -72,6 +72,7 @@ func encodeText(text string) (plain, inBase64 string) {
 	return "", base64.StdEncoding.EncodeToString([]byte(text))
 }
 
+// decodeText is the inverse of encodeText.
 func decodeText(plain, inBase64 string) (string, error) {
 	if inBase64 == "" {
 		return plain, nil

@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Load reads the full manifest of a listed snapshot from the first store that can supply it, and returns the store to read from. That
-// store falls back on the others for damaged or missing pieces, and calls Warn. For a snapshot with lost deltas it returns ErrDamaged
-// and also the manifest, so that it can be shown or verified.
+// Load reads the full manifest of a listed snapshot from the first store that can supply it, and returns the store to read from. That store
+// falls back on the others for damaged or missing pieces, and calls Warn. If the snapshot lacks some of its changed rows (deltas), Load
+// returns ErrDamaged and also the manifest, so that it can be shown or verified.
 func (d *Repository) Load(ctx context.Context, s StoredSnapshot) (NamedStore, Manifest, error) {
 	var failures []error
 	for _, name := range s.Stores {
@@ -100,7 +100,7 @@ func (f *fallbackStore) tryLast(p NamedStore) {
 	f.order = append(slices.DeleteFunc(f.order, func(other NamedStore) bool { return other.Name == p.Name }), p)
 }
 
-// reportFallback warns, once for each subject, that a read failed and the store named instead supplied the data.
+// reportFallback warns, once for each subject, that a read failed and another store supplied the data. instead is that store's name.
 func (f *fallbackStore) reportFallback(subject string, failure error, instead string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,21 +13,20 @@ type sweepView struct {
 	product string
 	entries []object.Entry
 	now     time.Time
-	// expired are the keys of manifests that go, marked those of objects that what is
-	// kept refers to.
+	// expired has the keys of the manifests to remove. marked has the keys of the objects that kept snapshots refer to.
 	expired []string
 	marked  map[string]bool
-	// logFrom is as in Retained: the binary log from then on stays, however old it is.
+	// logFrom is the time from which the binary log is kept, however old it is (see Retained.LogFrom).
 	logFrom time.Time
-	grace   time.Duration
-	binlog  time.Duration
+	grace   time.Duration // see SweepRequest.Grace
+	binlog  time.Duration // how long the binary log is kept
 }
 
 const (
 	// drillRetention is how long drill reports are kept. The newest minDrillsKept stay regardless.
 	drillRetention = 400 * 24 * time.Hour
 	minDrillsKept  = 20
-	// deadLeaseRetention is how long dead leases are left for persons to see.
+	// deadLeaseRetention is how long expired leases are kept, so that an operator can see them.
 	deadLeaseRetention = 24 * time.Hour
 	// clockSlack is the difference that is allowed between the clocks of the store and of the dump machine.
 	clockSlack = 6 * time.Hour
@@ -38,9 +37,9 @@ func (v sweepView) expiredManifests() []object.Entry {
 	return slices.DeleteFunc(slices.Clone(v.entries), func(e object.Entry) bool { return !slices.Contains(v.expired, e.Key) })
 }
 
-// garbage returns the objects to remove besides manifests: data that no kept snapshot refers to, unless its snapshot wrote something
-// within the grace period; old binary log segments, but never the last, which the next continues; and old reports and leases. Other
-// objects were not made by this program, and stay.
+// garbage returns the objects to remove besides manifests. These are unreferenced data (unless its snapshot wrote something within the
+// grace period), old reports and leases, and old binary log segments. The last segment stays, because the next one continues it. Objects
+// that this program did not write stay too.
 func (v sweepView) garbage() []object.Entry {
 	latest := map[string]time.Time{} // that anything of a snapshot was written
 	drills, last := 0, ""            // the last segment

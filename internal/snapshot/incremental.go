@@ -19,16 +19,15 @@ const (
 	ByWhole  TableMethod = "whole"  // everything is read again
 )
 
-// The cost of backing up a table is counted in bytes. What is read from the server is stored too; a
-// row of a delta is stored now, read on top at each restore, and read once more when
-// its chunk or its table is read again.
+// These constants weigh the methods of backing up a table; costs are in bytes. A byte that is read from the server counts twice, because it
+// is also stored. A byte of a delta counts three times: it is stored, applied at each restore, and read again with its chunk.
 const (
 	readCost  = 2
 	deltaCost = 3
-	// rangeCost is what one more range to read costs.
+	// rangeCost is the fixed cost of reading one more key range.
 	rangeCost = 16 << 10
-	// maxDeltaShare bounds a table's deltas to this part of its chunks, and maxDeltas the number of small ones: a restore must
-	// not spend most of its time on deltas. A table of which no part can be read by itself may have as much as its chunks.
+	// A table's deltas may be at most 1/maxDeltaShare the size of its chunks, and maxDeltas limits the number of small deltas, so that a
+	// restore does not spend most of its time on them. A table that cannot be read in key ranges may have deltas as large as its chunks.
 	maxDeltaShare = 2
 	maxDeltas     = 64
 )
@@ -38,9 +37,9 @@ type ParentTable struct {
 	Table   Table
 	Summary TableSummary
 	Data    TableData
-	// unchecked says that its deltas cannot be added up: see Manifest.Checked.
+	// unchecked is true if the table's deltas do not record the rows that they replace, so that their hashes cannot be added up.
 	unchecked bool
-	// settled is the choice for these changes, without its rows; zero if there are none.
+	// settled is the backup method chosen for the changes so far, without its Rows. It is zero if there were no changes.
 	settled TableChoice
 }
 
@@ -66,26 +65,25 @@ func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice Ta
 // TableChoice says how a snapshot backs up one table, and why.
 type TableChoice struct {
 	Way TableMethod
-	// Why says what speaks against the cheaper ways, empty for BySame.
+	// Why is the reason why no cheaper method was used. It is empty for BySame.
 	Why string
-	// Dirty are the places of the parent's chunks to read again, ascending.
+	// Dirty has the indexes of the parent's chunks that must be read again, ascending.
 	Dirty []int
-	// Rows are the changed ones, by key, of a ByDelta.
+	// Rows has the changed rows in key order, if Way is ByDelta.
 	Rows []ChangedRow
-	// Expected says that Summary is what the table must be now: the
-	// parent's rows with the changes of the log.
+	// Expected is true if Summary predicts the table's present content: the parent's rows plus the changes in the binary log.
 	Expected bool
 	Summary  TableSummary
 }
 
-// ChangedRow is a row of a delta.
+// ChangedRow is an inserted, updated or deleted row that an incremental snapshot stores in a Delta.
 type ChangedRow struct {
-	Key   []byte // canonical, see AppendKeyRow
-	Now   []byte // nil when it is deleted
-	at    int    // the place of its chunk, -1 when unknown
-	seek  RowKey
-	was   Sum   // of the row that had this key, zero without one
-	grows int64 // by so many bytes
+	Key   []byte // the key columns, see AppendKeyRow
+	Now   []byte // the new row, or nil if the row was deleted
+	at    int    // the index of the row's chunk, or -1 if unknown
+	seek  RowKey // the key as integers, if the table is Seekable
+	was   Sum    // the hash of the old row; zero for an insert
+	grows int64  // by how many bytes the change enlarges the table
 }
 
 // ChooseMethod picks the cheapest way to back up a table. parent is nil if the earlier snapshot lacks the table, and change is nil if

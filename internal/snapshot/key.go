@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// KeyOf extracts the key from a canonical row. The table must be Seekable, that is, have an integer key.
+// KeyOf extracts the key from an encoded row. The table must be Seekable, that is, have an integer key.
 func (t Table) KeyOf(row []byte) (RowKey, error) {
 	fields, err := SplitRow(row, t.Wires(), nil)
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Lease is an object in the store that marks backups as in use, so that a sweep leaves them. It is valid while it is rewritten
-// regularly, so that of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are compared. A nil Lease
-// protects nothing.
+// Lease is an object in the store that marks backups as in use, so that a sweep (garbage collection) leaves them. It stays valid while it
+// is rewritten regularly, so the lease of a dead process soon expires. Its age is by the store's clock: no two machines' clocks are
+// compared. A nil Lease protects nothing.
 type Lease struct {
 	store object.Store
 	key   string
@@ -26,14 +26,14 @@ type Lease struct {
 	done  chan struct{}
 
 	mu      sync.Mutex
-	renewed time.Time // the latest time, by this machine's clock
+	renewed time.Time // the last renewal, by this machine's clock
 }
 
 const (
-	// leaseTTL is for how long a lease holds that is not renewed, by the store's clock.
+	// leaseTTL is how long a lease stays valid without renewal, by the store's clock.
 	leaseTTL        = 15 * time.Minute
 	leaseRenewEvery = 2 * time.Minute
-	// leaseTimeout bounds one renewal, and the end.
+	// leaseTimeout limits one request to renew or release a lease.
 	leaseTimeout = 30 * time.Second
 	// leasePollEvery is how often a process that waits for another's lease asks again.
 	leasePollEvery = time.Second
@@ -41,8 +41,8 @@ const (
 
 // The kinds of leases.
 const (
-	leaseReader = "readers" // of one snapshot, which follows
-	leaseWriter = "writers" // of something that refers to objects which were there before
+	leaseReader = "readers" // held by a reader of one snapshot, whose ID follows in the key
+	leaseWriter = "writers" // held by a writer whose new backup refers to existing objects
 	leaseSweep  = "sweeps"
 )
 
@@ -65,9 +65,8 @@ func LeaseSnapshot(ctx context.Context, store object.Store, product, id, what st
 	return l, nil
 }
 
-// LeaseAll keeps every object of a product from being swept until End. A process needs it before it refers to existing
-// objects that perhaps nothing else refers to. It waits for a running sweep, and returns ErrBusy when ctx ends
-// meanwhile.
+// LeaseAll takes a lease that protects all objects of a product from a sweep until End. A process needs it before it refers to existing
+// objects, which may look like garbage. It waits for a running sweep, and returns ErrBusy if ctx ends first. what labels the lease.
 func LeaseAll(ctx context.Context, store object.Store, product, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseWriter), what)
 	if err != nil {
@@ -108,6 +107,7 @@ func leaseKey(product string, path ...string) string {
 	return fmt.Sprintf("%sleases/%s/%x.json", Prefix(product), strings.Join(path, "/"), random)
 }
 
+// takeLease writes a lease under key, with the label what, and keeps renewing it until End.
 func takeLease(ctx context.Context, store object.Store, key, what string) (*Lease, error) {
 	host, _ := os.Hostname() // it is for persons only
 	body, err := json.Marshal(map[string]any{"what": what, "host": host, "pid": os.Getpid()})
@@ -171,8 +171,8 @@ func (l *Lease) End() {
 	_ = l.store.Delete(ctx, l.key)
 }
 
-// liveLeases lists the valid leases of others: for each kind, the part of their keys after the kind. ours is the key of a lease that was
-// just written, and gives the store's current time.
+// liveLeases returns the valid leases of other processes, as a map from the kind of lease to the rest of each key. ours is the key of a
+// lease that the caller just wrote; its timestamp gives the store's current time.
 func liveLeases(ctx context.Context, store object.Store, product, ours string) (map[string][]string, error) {
 	entries, err := store.List(ctx, Prefix(product)+"leases/")
 	if err != nil {

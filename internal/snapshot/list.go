@@ -42,7 +42,7 @@ func wasDeleted(ctx context.Context, store object.Store, product, id string, err
 	return err == nil && len(entries) == 0
 }
 
-// loadManifests reads the manifests of these IDs, in their order. Each error is an manifestError.
+// loadManifests reads the manifests with these IDs, in that order. Each error in bad is a manifestError.
 func loadManifests(ids []string, load func(id string) (Manifest, error)) (found []Manifest, bad []error) {
 	loaded, errs := make([]Manifest, len(ids)), make([]error, len(ids))
 	var group errgroup.Group
@@ -122,8 +122,8 @@ func LoadManifest(ctx context.Context, store object.Store, codec *Codec, product
 	return m, nil
 }
 
-// PutManifest writes the manifest, which makes the snapshot exist, so all its data must be stored already. Without a key, an encrypted
-// manifest shows only its Outline. The error is object.ErrConflict if another snapshot has that ID.
+// PutManifest writes the manifest, which makes the snapshot exist, so all its data must be stored already. Without the private key, an
+// encrypted manifest shows only its Outline. The error is object.ErrConflict if another snapshot has that ID.
 func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manifest) error {
 	body, err := json.MarshalIndent(m, "", " ")
 	if err == nil {
@@ -220,6 +220,7 @@ func LoadSchema(ctx context.Context, store object.Store, codec *Codec, m Manifes
 	return s, nil
 }
 
+// loadJSON reads and decodes the data at ref, and unmarshals it as JSON.
 func loadJSON(ctx context.Context, store object.Store, codec *Codec, ref Ref, into any) error {
 	plain, err := Read(ctx, store, codec, ref)
 	if err != nil {

@@ -6,69 +6,66 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Format is the version in which logical snapshots are written, and FormatPhysical that of physical bases. A reader refuses a
-// version that it does not know, so a release without physical bases never takes their files for tables.
+// Format is the storage format version of logical snapshots, and FormatPhysical that of physical backups. A reader refuses a version that
+// it does not know, so a release without physical backups never mistakes their files for tables.
 const (
 	Format         = 1
 	FormatPhysical = 2
 )
 
-// Manifest describes a snapshot. It is written last, and only if there is none with its name: a snapshot exists if and
-// only if its manifest does. It is small; the objects that it refers to grow with the data.
+// Manifest describes a snapshot (a backup of a whole server). It is written last and never overwritten: a snapshot exists if and only if
+// its manifest does. It is small; the objects that it refers to grow with the data.
 type Manifest struct {
 	Format  int    `json:"format"`
 	ID      string `json:"id"` // see NewID
 	Product string `json:"product"`
-	// Timeline is the history that it belongs to. A stored manifest without one is on the first.
+	// Timeline is the number of the backup history that the snapshot belongs to. Zero in a stored manifest means the first.
 	Timeline uint64 `json:"timeline,omitempty"`
-	// Physical says that the snapshot is a physical base: the files of a data directory instead of rows. Its Tables and its
-	// Catalog then list files (see TableID.Path), and the chunks hold their bytes.
+	// Physical is true if the snapshot holds the files of a data directory instead of rows (a "physical base"). Tables and Catalog then list
+	// files (see TableID.Path), and the chunks hold their bytes.
 	Physical bool `json:"physical,omitempty"`
-	// Epoch is the chain's when the point was taken.
+	// Epoch is the replication chain's epoch when the snapshot was taken.
 	Epoch uint64 `json:"epoch"`
-	// Server is the dump slave's name, UUID and Version are its own.
+	// Server, UUID and Version identify the MySQL server that was backed up.
 	Server  string `json:"server"`
 	UUID    string `json:"uuid"`
 	Version string `json:"version"`
-	// Role is the server's at the point. It is empty if that is not known; releases up to 0.3.0 did not record it.
+	// Role is that server's replication role at the time. It is empty if unknown; releases up to 0.3.0 did not record it.
 	Role Role `json:"role,omitempty"`
-	// GTIDs is exactly what the snapshot holds.
+	// GTIDs is exactly the set of transactions that the snapshot holds.
 	GTIDs topology.GTIDSet `json:"gtids"`
-	// Started and Finished are when work on it began and ended, Point is when the
-	// data was as it is here; the dump machine's clock.
+	// Started and Finished are when the backup began and ended. Point is the moment whose data it holds. All are by the dump host's clock.
 	Started  time.Time `json:"started"`
 	Point    time.Time `json:"point"`
 	Finished time.Time `json:"finished"`
-	// StallMs is for how long the applier stood still, milliseconds.
+	// StallMs is how long the server's applier was stopped for the snapshot, in milliseconds.
 	StallMs int64 `json:"stallMs"`
-	// Full says that everything was read from the server; otherwise Parent is the
-	// snapshot whose chunks were referred to.
+	// Full is true if all data was read from the server. Otherwise Parent is the ID of the snapshot whose chunks are reused.
 	Full   bool   `json:"full"`
 	Parent string `json:"parent,omitempty"`
-	// FullAt is the Point of the latest full snapshot that it goes back to, its own when it is full.
+	// FullAt is the Point of the full snapshot that this one builds on, or its own Point if it is full.
 	FullAt time.Time `json:"fullAt,omitzero"`
-	// Drifted are tables that were read and are not what the snapshot before and the log
-	// since would make of them: something changed them past the log. This snapshot has them as they are.
+	// Drifted lists the tables whose rows differ from what the previous snapshot and the binary log predict, because of unlogged changes. This
+	// snapshot has their actual rows.
 	Drifted []TableID `json:"drifted,omitempty"`
-	// Schema holds the Schema, Catalog the Catalog, both JSON.
+	// Schema and Catalog locate the stored JSON of the snapshot's Schema and Catalog.
 	Schema  Ref            `json:"schema"`
 	Catalog Ref            `json:"catalog"`
 	Totals  Totals         `json:"totals"`
 	Tables  []TableSummary `json:"tables"`
-	// Diverged are transactions in it that the chain does not have: the dump slave
-	// was ahead of the server that was promoted. Such a snapshot is not restored
-	// unless that is asked for.
+	// Diverged has the snapshot's transactions that the chain lacks, because the backed-up replica was ahead of the promoted server. Such a
+	// snapshot is restored only on request.
 	Diverged topology.GTIDSet `json:"diverged,omitzero"`
-	// Checked says that its objects were read back before it was listed, and that its deltas say what they replace.
+	// Checked is true if the snapshot's objects were read back before the manifest was written, and its deltas record what they replace.
 	// Releases up to 0.3.0 did neither.
 	Checked bool `json:"checked,omitempty"`
-	// Damage says why the snapshot cannot be restored whole. It is not stored: a listing finds it out.
+	// Damage is the reason why the snapshot cannot be fully restored, or "". It is not stored: listing the snapshots fills it in.
 	Damage string `json:"damage,omitempty"`
-	marked bool   // it is known only from a mark, see MarkDamage
-	// Encrypted says whether it is, and Recipients for which public keys. Releases up to 0.3.0 did not record these.
+	marked bool   // Damage is known only from a failed verification, see MarkDamage
+	// Encrypted is true if the snapshot is encrypted, and Recipients has the public keys. Releases up to 0.3.0 did not record these.
 	Encrypted  bool     `json:"encrypted,omitempty"`
 	Recipients []string `json:"recipients,omitempty"`
-	// Warnings are sentences on what the snapshot cannot hold exactly.
+	// Warnings describe what the snapshot could not capture exactly.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -85,12 +82,12 @@ const (
 type TableSummary struct {
 	TableID
 	Rows int64 `json:"rows"`
-	// Bytes are of its canonical rows.
+	// Bytes is the uncompressed size of the table's rows.
 	Bytes int64 `json:"bytes"`
 	Sum   Sum   `json:"sum"`
-	// Way is how it was taken: whole, same, chunks or delta.
+	// Way is the TableMethod by which the table was backed up: whole, same, chunks or delta.
 	Way string `json:"way"`
-	// Why says what spoke against a cheaper way, empty where everything is read anyway.
+	// Why is the reason why no cheaper method was used. It is empty if all tables are read in full anyway.
 	Why string `json:"why,omitempty"`
 }
 
@@ -107,8 +104,8 @@ func (m Manifest) Summaries() map[TableID]TableSummary {
 type Totals struct {
 	Tables int   `json:"tables"`
 	Rows   int64 `json:"rows"`
-	Bytes  int64 `json:"bytes"` // of canonical rows
-	// ReadBytes were read from the server, canonical; StoredBytes were written to the store for it.
+	Bytes  int64 `json:"bytes"` // uncompressed size of the rows
+	// ReadBytes counts the row bytes read from the server. StoredBytes counts the bytes written to the store for this snapshot.
 	ReadBytes   int64 `json:"readBytes"`
 	StoredBytes int64 `json:"storedBytes"`
 }
@@ -133,15 +130,15 @@ type TableData struct {
 	Deltas []Delta `json:"deltas,omitempty"`
 }
 
-// Chunk is about a megabyte of rows in key order: each a uvarint of its length and
-// the canonical row; then compressed as one zstd frame, and encrypted if the store is.
+// Chunk is a stored block of about a megabyte of rows in key order. Each row is a uvarint length and the row in MySQL's binary protocol.
+// The block is compressed as one zstd frame, and encrypted if the store is.
 type Chunk struct {
 	Ref
 	Rows int64 `json:"rows"`
-	Raw  int64 `json:"raw"` // bytes of the canonical rows
+	Raw  int64 `json:"raw"` // uncompressed size of the rows, in bytes
 	Sum  Sum   `json:"sum"`
-	// The rows are those with After < key <= Upto, in a table that is Seekable. A
-	// table's first chunk has no After, its last no Upto, and they leave no gap.
+	// If the table is Seekable, the chunk holds the rows with After < key <= Upto. A table's first chunk has no After, its last has no Upto,
+	// and the ranges leave no gap.
 	After RowKey `json:"after,omitempty"`
 	Upto  RowKey `json:"upto,omitempty"`
 }
@@ -151,15 +148,15 @@ type Chunk struct {
 type Delta struct {
 	Deletes *Chunk `json:"deletes,omitempty"` // rows with the key's columns alone
 	Upserts *Chunk `json:"upserts,omitempty"`
-	// Replaces is the sum of the rows that it deletes or overwrites; known in a snapshot that is Checked.
+	// Replaces is the hash of the rows that the delta deletes or overwrites. It is set if Manifest.Checked is true.
 	Replaces Sum `json:"replaces,omitzero"`
-	// Touches are the places in the table's Chunks that its keys belong to, as runs of
-	// first and last; known for a table that is Seekable.
+	// Touches has the indexes of the table's chunks that the delta's keys fall in, as [first, last] ranges. It is set if the table is
+	// Seekable.
 	Touches [][2]int `json:"touches,omitempty"`
 }
 
 // Raw returns the uncompressed size of the delta's rows and keys, in bytes.
 func (d Delta) Raw() int64 { return chunkOrZero(d.Deletes).Raw + chunkOrZero(d.Upserts).Raw }
 
-// RowKey is a value of a Seekable table's key: a decimal number for each of its columns.
+// RowKey is the value of a table's integer key: one decimal number for each key column.
 type RowKey []string

@@ -61,8 +61,8 @@ func (k *RefCache) dataKeys(ctx context.Context, store object.Store, codec *Code
 	return objects, nil
 }
 
-// catalogKeys returns the key of each object that a stored catalog refers to, once. It does not parse the rest, which takes
-// long for thousands of tables. A catalog is compact JSON, and within a string a quotation mark is escaped, so only a Ref has this text.
+// catalogKeys returns the distinct keys of the objects that a stored catalog refers to. It searches the text, because parsing takes long
+// for thousands of tables. That is safe: a catalog is compact JSON with quotation marks escaped in strings, so only a Ref matches.
 func catalogKeys(catalog []byte) (keys []string, err error) {
 	const member = `"key":`
 	seen := map[string]bool{}

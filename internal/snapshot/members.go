@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Members are the values that an ENUM or SET column allows. MySQL shows definitions in utf8mb3, so that SHOW CREATE TABLE and
-// information_schema have a question mark for each four-byte character in them. They also end a member before the first byte that
-// is no character of the column: CONVERT TO CHARACTER SET leaves such bytes, for it does not convert members.
+// Members holds the exact values that an ENUM or SET column allows. SHOW CREATE TABLE and information_schema use utf8mb3, so they show each
+// four-byte character as a question mark. They also truncate a value at the first byte that is invalid in the column's character set;
+// CONVERT TO CHARACTER SET leaves such bytes, because it does not convert the values.
 type Members struct {
 	Column string `json:"column"`
 	// Hex has each member in order, in hexadecimal and in the column's character set. It is empty if they could not be read.
@@ -38,7 +38,7 @@ func HiddenMembersWarning(id TableID, c Column) string {
 		"they are restored as \"?\". Each row keeps the number of its member", c.Name, id)
 }
 
-// UncheckedMembers returns warnings for the ENUM and SET columns whose members may be inexact, in a snapshot of an earlier release.
+// UncheckedMembers returns a warning for each ENUM or SET column whose allowed values an earlier release may have recorded inexactly.
 func (s Schema) UncheckedMembers() (warnings []string) {
 	for _, t := range s.Tables {
 		for _, c := range t.Columns {

@@ -11,26 +11,26 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// packBytes is the size at which the next pack is begun. Stores charge for requests, and a pack takes six. On the other
-// hand, a pack can be removed only when nothing in it is used any more.
+// packBytes is the size at which a pack (an object that holds many chunks) is finished. Larger packs cost less, because stores charge for
+// requests and a pack takes six. But a pack can be removed only when nothing in it is used any more.
 const packBytes = 32 << 20
 
 // abortTimeout bounds the removal of an upload that failed.
 const abortTimeout = 10 * time.Second
 
-// Packer collects pieces in packs, objects of 32 MiB and more, and uploads them while they grow. Each goroutine uses its
-// own. Call Close when it ends before a Flush.
+// Packer combines small pieces of data into packs (objects of 32 MiB and more), and uploads them while they grow. Each goroutine needs its
+// own Packer. Call Close if the work ends before a Flush.
 type Packer struct {
 	store  object.Store
 	codec  *Codec
-	prefix string // of the packs' keys; a number follows
+	prefix string // a pack's key is this prefix and a number
 	number int
 
-	upload object.Upload // of the present pack; nil before its first piece
-	bytes  int64         // of the present pack
-	last   Ref           // its last piece
-	sealed []byte        // memory for one piece
-	stored int64         // bytes of all pieces
+	upload object.Upload // the current pack's upload; nil before its first piece
+	bytes  int64         // the size of the current pack
+	last   Ref           // the last piece of the current pack
+	sealed []byte        // a reused buffer for one encoded piece
+	stored int64         // the total size of all added pieces
 }
 
 // NewPacker returns a Packer whose packs' keys are prefix and a number. No other Packer may ever use that prefix.
@@ -87,8 +87,8 @@ func (p *Packer) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Close aborts the upload of what was added and not flushed. It may be called at any time, also after the caller's context has ended. A
-// sweep removes what it cannot.
+// Close aborts the upload of what was added and not flushed. It may be called at any time, also after the caller's context has ended. If
+// the abort fails, a later sweep removes the upload.
 func (p *Packer) Close() {
 	if p.upload == nil {
 		return

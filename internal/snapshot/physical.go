@@ -16,14 +16,14 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// Cloner copies the files of a server for a physical base.
+// Cloner copies a server's data directory for a physical backup.
 type Cloner interface {
-	// Clone returns a copy that holds all rows of the server, or an error. disabledEvents is as in TakeRequest. tell hears how many
-	// bytes are copied, of about how many.
+	// Clone returns a copy that holds all rows of the server, or an error. disabledEvents is as in TakeRequest. tell is called with the bytes
+	// copied so far and the estimated total.
 	Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (Clone, error)
 }
 
-// Clone is the data directory of a server that was shut down cleanly and replicates from nobody.
+// Clone is a copy of a server's data directory, cleanly shut down and with no replication source configured.
 type Clone struct {
 	About  PointInfo
 	Schema Schema
@@ -35,14 +35,14 @@ type Clone struct {
 const (
 	// fileChunkBytes is how much of a file one chunk holds. A terabyte then has a catalog of about 30 MB.
 	fileChunkBytes = 8 << 20
-	// maxPackers bounds the memory of a physical base: each takes about five chunks.
+	// maxPackers limits the parallel uploads of a physical backup. Each takes the memory of about five chunks.
 	maxPackers = 3
 )
 
 // Logical reports whether the snapshot holds rows, not files. Any server can load it, and an incremental snapshot can build on it.
 func (m Manifest) Logical() bool { return !m.Physical }
 
-// Path returns the file that an entry of a physical base stands for, relative to the data directory: Database is its directory and
+// Path returns the file that an entry of a physical backup stands for, relative to the data directory: Database is the file's directory and
 // Name its name. An entry without a Name is the directory itself.
 func (t TableID) Path() string { return path.Join(t.Database, t.Name) }
 
@@ -101,8 +101,8 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	return m, err
 }
 
-// fileChunkSum returns the Sum of a chunk of a physical base, which ties its stored bytes to its file and position. Releases up to 0.3.0
-// left it zero.
+// fileChunkSum returns the Sum of chunk number at of a file in a physical backup. It ties the stored bytes to their file and position.
+// Releases up to 0.3.0 left it zero.
 func (t TableData) fileChunkSum(at int) Sum {
 	return hashRow(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
@@ -134,14 +134,14 @@ func listFiles(dir string) (c Catalog, err error) {
 	return c, err
 }
 
-// FilePiece is a chunk of a physical base, with its file and offset.
+// FilePiece is a chunk of a physical backup, with its file and offset.
 type FilePiece struct {
 	Path  string // see TableID.Path
 	At    int64  // the offset in the file
 	Chunk *Chunk
 }
 
-// FilePieces lists the chunks of a physical base.
+// FilePieces lists the chunks of a physical backup.
 func (c Catalog) FilePieces() (pieces []FilePiece) {
 	for _, file := range c.Tables {
 		at, name := int64(0), file.Path()
@@ -153,7 +153,7 @@ func (c Catalog) FilePieces() (pieces []FilePiece) {
 	return pieces
 }
 
-// packFiles stores the chunks of the catalog, and notes in it where they are. stored is called by several goroutines.
+// packFiles stores the chunks of the files in dir, and records their locations in catalog. Several goroutines call stored, once per chunk.
 func packFiles(ctx context.Context, r TakeRequest, prefix, dir string, catalog Catalog, stored func(Chunk)) error {
 	all := catalog.FilePieces()
 	pieces := make(chan FilePiece, len(all))
@@ -195,7 +195,7 @@ func readAt(name string, at int64, into []byte) error {
 	return nil
 }
 
-// CheckFileBytes verifies that plain has the size of this chunk of a physical base. The error wraps ErrDamaged.
+// CheckFileBytes verifies that plain has the size of this chunk of a physical backup. The error wraps ErrDamaged.
 func (c Chunk) CheckFileBytes(plain []byte) error {
 	if int64(len(plain)) != c.Raw {
 		return fmt.Errorf("%s: %w: it holds %d bytes of the file, not %d", c.Ref, ErrDamaged, len(plain), c.Raw)

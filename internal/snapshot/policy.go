@@ -15,21 +15,22 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Policy governs the backups of a product. Each of their stores has a copy, so that it outlives the dump host. It is not encrypted,
-// and holds no secret and no path of one.
+// Policy holds the retention, encryption and stores of a product's backups. Each store has a copy, so that it survives the loss of the dump
+// host. It is not encrypted, and holds no secret and no path to a secret.
 type Policy struct {
 	// Retention is nil while it is not known. Nothing expires then.
 	Retention *Retention `json:"retention,omitempty"`
-	// Recipients are the age public keys for which backups are encrypted. Plain says that a person has ended the encryption.
+	// Recipients are the age public keys for which backups are encrypted. Plain is true if an operator has turned encryption off.
 	Recipients []string `json:"recipients,omitempty"`
 	Plain      bool     `json:"plain,omitempty"`
 	// Stores are all stores of the backups, the preferred one first.
 	Stores []PolicyStore `json:"stores,omitempty"`
-	// Unconfirmed are the further stores that a copied or moved store named. They may belong to the original, and are not used.
+	// Unconfirmed lists stores that are known only from the policy in a copied or moved store. They may belong to the original installation,
+	// and are not used.
 	Unconfirmed []PolicyStore `json:"unconfirmed,omitempty"`
-	// Here is the URL of the store in which this copy lies, as its writer knew it.
+	// Here is the URL of the store that this copy was written to, as its writer knew it.
 	Here string `json:"here,omitempty"`
-	// Changed is when the policy last changed, and Weakened when a person last gave a part of it up.
+	// Changed is when the policy last changed. Weakened is when an operator last weakened it, for example by a shorter retention.
 	Changed  time.Time `json:"changed"`
 	Weakened time.Time `json:"weakened,omitzero"`
 }
@@ -50,7 +51,7 @@ type ObjectLock struct {
 // policyFormat is the version of the policy's objects. A reader refuses a higher one.
 const policyFormat = 1
 
-// checksummedJSON is the stored form of an object that is overwritten. No manifest has its checksum, so it carries its own.
+// checksummedJSON is the stored form of a JSON object that is overwritten. It carries its own checksum, because no manifest has it.
 type checksummedJSON struct {
 	Format  int             `json:"format"`
 	SHA256  string          `json:"sha256"` // of Content in its compact form, hexadecimal
@@ -126,18 +127,18 @@ func (p Policy) String() string {
 type FoundPolicy struct {
 	// Policy is nil if the store has none that can be read.
 	Policy *Policy
-	// Copied says that Policy was written to another store: this one is a copy of that, or was moved.
+	// Copied is true if Policy was first written to another URL, so that this store was copied or moved.
 	Copied bool
-	// Err says why it is not known what the store holds. It is ErrDamaged for a damaged policy.
+	// Err is the error from reading the store. It is ErrDamaged for a damaged policy.
 	Err error
-	// Newest is the name of the newest snapshot, empty without one, and Encrypted says whether it is.
+	// Newest is the ID of the newest snapshot, or "" if there is none. Encrypted is true if that snapshot is encrypted.
 	Newest    string
 	Encrypted bool
-	// Outlived is the answer of Repository.Outlived, where that was asked.
+	// Outlived is true if Repository.Outlived was called, and found snapshots that the default retention would have removed.
 	Outlived bool
 }
 
-// FindPolicy reads a store's policy, and whether its newest snapshot is encrypted. It needs no identity.
+// FindPolicy reads a store's policy, and whether its newest snapshot is encrypted. It needs no private key.
 func FindPolicy(ctx context.Context, store object.Store, product string) (found FoundPolicy) {
 	switch p, err := ReadPolicy(ctx, store, product); {
 	case err == nil:

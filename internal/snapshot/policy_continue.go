@@ -31,26 +31,26 @@ func weakenCommand(part PolicyPart) string {
 // ConfiguredPolicy is the backup policy in a dump service's configuration. Values that it omits come from the stored policy.
 type ConfiguredPolicy struct {
 	Retention PartialRetention
-	// Recipients are those that it names, and OfIdentity the public keys of its identity.
+	// Recipients are the configured public keys. OfIdentity are the public keys derived from the configured private keys.
 	Recipients, OfIdentity []string
 	Stores                 []PolicyStore
-	// Weaken are the parts in which it counts although it is weaker than the stored policy.
+	// Weaken lists the parts in which the configuration applies even if it is weaker than the stored policy.
 	Weaken []PolicyPart
 }
 
 // Continuation is the backup policy in force after the configuration is merged with the stored policy, and the resulting warnings.
 type Continuation struct {
 	Policy Policy
-	// Weaker has a sentence for each value of the configuration that is not applied. Unknown says why the retention is not known.
+	// Weaker has a message for each configured value that is ignored as too weak. Unknown is the reason why the retention is not known.
 	Weaker  []string
 	Unknown string
-	// Warnings have a sentence for each thing that a person should decide.
+	// Warnings has a message for each matter that an operator should decide.
 	Warnings []string
-	// Unread says that the retention is not known because a store or its policy cannot be read.
+	// Unread is true if the retention is not known because a store or its policy cannot be read.
 	Unread bool
-	// Halt says why no backup may be written: it would be a plain one where encrypted ones may be meant.
+	// Halt, if not nil, forbids new backups: they would be unencrypted, although encryption may be intended.
 	Halt error
-	// Provisional says that the policy must not be stored, for that would hide what cannot be read.
+	// Provisional is true if the policy must not be stored, because it would hide a stored policy that cannot be read now.
 	Provisional bool
 }
 
@@ -112,8 +112,8 @@ func (k *policyResolver) readErrors() (errs error) {
 	return errs
 }
 
-// resolveStores sets the policy's stores: the configured ones, each with the stronger object lock, then the stored ones that the
-// configuration omits. A copied store looks like a moved one, so the stores that either names stay unconfirmed until configured.
+// resolveStores sets the policy's stores: the configured ones, each with the stronger object lock, then those of the stored policy (was)
+// that the configuration omits. Stores known only from a copied or moved store stay unconfirmed, because a copy looks like a move.
 func (k *policyResolver) resolveStores(was Policy) {
 	stores, left := slices.Clone(k.Stores), slices.Concat(was.Stores, was.Unconfirmed)
 	matched := make([]bool, len(stores))
@@ -291,7 +291,7 @@ func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 	return &p
 }
 
-// RecipientsWith returns the policy's recipients, and after them those of the others that it lacks.
+// RecipientsWith returns the policy's public keys, followed by the keys in others that it lacks.
 func (p Policy) RecipientsWith(others []string) []string {
 	all := slices.Clone(p.Recipients)
 	for _, r := range others {

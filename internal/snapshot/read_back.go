@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// verifyWritten checks a new snapshot before its manifest is written: each table's pieces add up to its sum, and the store returns what
-// was written. It needs no private key.
+// verifyWritten checks a new snapshot before its manifest is written: the hashes of each table's pieces add up to the table's hash, and the
+// store returns what was written. It needs no private key.
 func verifyWritten(ctx context.Context, store object.Store, m Manifest, catalog Catalog) error {
 	if err := catalog.check(m); err != nil {
 		return err

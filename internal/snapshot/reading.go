@@ -17,10 +17,10 @@ import (
 type tablePlan struct {
 	Way TableMethod
 	Why string
-	// Pieces are, in the order of the key, chunks to keep and ranges to read.
+	// Pieces lists the chunks to reuse and the key ranges to read, in key order.
 	Pieces []planPiece
 	Deltas []Delta
-	// Total is what the table holds where chunks do not tell, because of deltas.
+	// Total is the table's row count, size and hash. It is set if the chunks alone do not give them, because of deltas.
 	Total *TableSummary
 }
 
@@ -47,13 +47,13 @@ type tableReader struct {
 	point   Point
 	tables  []Table
 	prefix  string
-	chunk   int // bytes of rows that make a chunk
-	sealers int
+	chunk   int // the target size of a chunk, in bytes
+	sealers int // the number of goroutines that compress and store chunks
 	free    chan []byte
-	limiter *rate.Limiter // of bytes read; nil without a limit
+	limiter *rate.Limiter // limits the bytes read per second; may be nil
 
 	mu       sync.Mutex
-	chunks   [][][]Chunk // by table, piece and place in it
+	chunks   [][][]Chunk // indexed by table, plan piece and position in the piece
 	unsent   []int       // ranges that the server has not sent to the end, by table
 	left     []int       // ranges that are not read to the end, by table
 	progress Progress
@@ -63,11 +63,10 @@ type tableReader struct {
 const (
 	chunkBytes    = 1 << 20
 	maxChunkBytes = 16 << 20
-	// maxChunks bounds what a snapshot has of them, for each costs memory until the
-	// catalog is written: of 64 GB and more the chunks are larger.
+	// maxChunks limits the number of chunks in a snapshot, because each takes memory until the catalog is written. From 64 GB of data on, the
+	// chunks get larger instead.
 	maxChunks = 1 << 16
-	// rangeBytes is about how much of a table makes a range of its own: much less than
-	// would leave one worker reading when the others are done.
+	// rangeBytes is the target size of a key range. It is small, so that no worker is left reading long after the others are done.
 	rangeBytes = 24 << 20
 	maxRanges  = 256
 )
@@ -103,9 +102,9 @@ type readJob struct {
 // pendingChunk is a chunk that was read and not yet stored.
 type pendingChunk struct {
 	readJob
-	place int
-	last  bool  // of its range
-	chunk Chunk // but for its hash, its place in the store, and where it begins
+	place int   // the chunk's position in its key range
+	last  bool  // true for the last chunk of its key range
+	chunk Chunk // Sum, Ref and After are not set yet
 	plain []byte
 }
 
@@ -346,6 +345,7 @@ func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 	}
 }
 
+// sumRows returns the content hash of the rows in a decoded chunk.
 func sumRows(plain []byte) (Sum, error) {
 	var sum Sum
 	err := EachRow(plain, func(row []byte) error {

@@ -27,7 +27,7 @@ type Repository struct {
 	Product string
 	Stores  []NamedStore
 	Codec   *Codec
-	// Warn is told of each damaged or missing object that a reader did without. It may be nil.
+	// Warn is called for each damaged or missing object that a reader worked around. It may be nil.
 	Warn func(error)
 
 	mu        sync.Mutex
@@ -39,7 +39,7 @@ type Repository struct {
 // StoredSnapshot is a snapshot and the names of the stores that have it.
 type StoredSnapshot struct {
 	Manifest
-	Stores []string // in the order of the repository's
+	Stores []string // in the order of Repository.Stores
 }
 
 // List returns the snapshots in all stores, the oldest first, and the read errors, each with the name of its store.
@@ -57,7 +57,7 @@ func (d *Repository) List(ctx context.Context) ([]StoredSnapshot, []error) {
 	return all, errs
 }
 
-// MergeListing adds one store's manifests to the list of all snapshots, and keeps the oldest first.
+// MergeListing adds the manifests of the store named place to the list of all snapshots, and keeps the oldest first.
 func MergeListing(all []StoredSnapshot, place string, manifests []Manifest) []StoredSnapshot {
 	for _, m := range manifests {
 		at := slices.IndexFunc(all, func(h StoredSnapshot) bool { return h.ID == m.ID })
@@ -118,7 +118,7 @@ func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []er
 var ErrNoSnapshot = errors.New("no such snapshot")
 
 // Find returns the snapshot with that ID or ID prefix, and the first store that has it. An empty id means the newest logical snapshot of
-// the current timeline that has not diverged. A non-zero before excludes later snapshots.
+// the current timeline (backup history) that holds no transactions lost in a promotion. A non-zero before excludes later snapshots.
 func (d *Repository) Find(ctx context.Context, id string, before time.Time) (NamedStore, Manifest, error) {
 	all, errs := d.List(ctx)
 	if id == "" {

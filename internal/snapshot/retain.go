@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Retention is how long snapshots are kept, by their age: all of them, then the first of
-// each hour, then the first of each day (UTC).
+// Retention says how long snapshots are kept. Up to the age All, every snapshot stays; up to Hourly, the first of each hour; up to Daily,
+// the first of each day (UTC).
 type Retention struct {
 	All    time.Duration `json:"allNs"`
 	Hourly time.Duration `json:"hourlyNs"`
@@ -48,11 +48,11 @@ func (p PartialRetention) Over(base Retention) Retention {
 // StoreContents describes the backups in a store, as the input of the retention decision.
 type StoreContents struct {
 	Manifests []Manifest
-	// Timelines may be nil for a store that has only the first.
+	// Timelines may be nil if the store has only the first timeline.
 	Timelines Timelines
-	// Drilled says when a drill that passed last restored a snapshot, by its ID.
+	// Drilled maps a snapshot's ID to the time of its last successful test restore.
 	Drilled map[string]time.Time
-	// Logged says that the store has binary log, and Gaps are where that goes on after a missing part.
+	// Logged is true if the store holds binary log. Gaps lists the points at which that log resumes after a missing part.
 	Logged bool
 	Gaps   []LogGap
 }
@@ -70,13 +70,14 @@ type Kept struct{ ID, Why string }
 type Retained struct {
 	Kept    []Kept
 	Expired []string
-	// LogFrom is the point of the oldest snapshot that restores continue by the binary log. It is zero if no snapshot is sound.
+	// LogFrom is the time of the oldest snapshot that point-in-time restores start from. It is zero if no snapshot is usable.
 	LogFrom time.Time
 }
 
-// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last trusted one, the
-// last drilled one, those that point-in-time restores need, and any dated in the future by a wrong clock. Diverged and damaged snapshots
-// represent no hour or day, because no restore picks them by itself; they are kept as long as hourly ones, for inspection.
+// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last one from a trusted
+// server, the last test-restored one, those that point-in-time restores need, and any dated in the future by a wrong clock. Diverged and
+// damaged snapshots never count as the first of an hour or day, because no restore picks them by itself. They are kept as long as hourly
+// ones, for inspection.
 func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retained) {
 	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
 	if h.Timelines == nil {
@@ -131,10 +132,10 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 	return r
 }
 
-// isUsable reports whether a snapshot is neither diverged nor damaged.
+// isUsable reports whether a snapshot is undamaged and holds no transactions that a promotion lost.
 func isUsable(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
 
-// mayBeDamaged reports whether a snapshot may have lost deltas, which cannot be checked without the private key.
+// mayBeDamaged reports whether an encrypted snapshot may lack changed rows (see hasLostDeltas). Only the private key could show that.
 func mayBeDamaged(m Manifest) bool { return m.Encrypted && m.Sealed() && !m.Full && !m.Checked }
 
 // neededForRestores returns the snapshots that point-in-time restores start from, as a map from ID to reason. from is the earliest time
@@ -188,7 +189,7 @@ func (h StoreContents) isTrusted(m Manifest) bool {
 	return err == nil && line.Last().Doubt == "" && line.Holds(m)
 }
 
-// newest returns the newest logical snapshot that fits and is neither diverged nor damaged.
+// newest returns the newest logical snapshot for which fits is true, and that is neither diverged nor damaged.
 func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	for _, m := range slices.Backward(h.Manifests) {
 		if m.Logical() && isUsable(m) && fits(m) {
@@ -198,7 +199,7 @@ func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	return Manifest{}, false
 }
 
-// newestOn returns the newest usable logical snapshot that fits, on a timeline or on its ancestors before the fork.
+// newestOn is like newest, but considers only the snapshots in the history of the given backup timeline, including its ancestors.
 func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
 	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
 	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })
@@ -207,7 +208,7 @@ func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Mani
 func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }
 func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
 
-// periodOf returns the retention bucket (hour or day) of a snapshot. Each timeline has its own buckets, and so do physical bases.
+// periodOf returns the retention bucket (hour or day) of a snapshot. Each timeline has its own buckets, and so do physical backups.
 func periodOf(m Manifest, layout string) string {
 	return fmt.Sprint(TimelinePrefix(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
 }

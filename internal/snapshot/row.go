@@ -13,10 +13,10 @@ import (
 // nothing. Strings are in their column's own character set. It depends on nothing
 // but the values and the columns' types.
 
-// Wire is a column's type in the binary protocol ("enum_field_types").
+// Wire is a column's type in MySQL's binary protocol ("enum_field_types").
 type Wire byte
 
-// The types whose length is not written before the value as for a string.
+// The column types that the binary protocol does not send as length-encoded strings.
 const (
 	WireTiny      Wire = 1
 	WireShort     Wire = 2
@@ -100,7 +100,7 @@ func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 	return fields, nil
 }
 
-// JoinRow is the inverse of SplitRow: it appends the canonical row of the values to dst.
+// JoinRow is the inverse of SplitRow: it encodes the values as one row in MySQL's binary protocol, and appends it to dst.
 func JoinRow(dst []byte, wires []Wire, fields [][]byte) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, (len(wires)+9)/8)...)
@@ -157,7 +157,7 @@ func appendLengthEncoded(dst []byte, n uint64) []byte {
 	return binary.LittleEndian.AppendUint64(append(dst, 0xfe), n)
 }
 
-// AppendRow appends a row to a chunk's plain content.
+// AppendRow appends a row, with its length before it, to the uncompressed content of a chunk.
 func AppendRow(plain, row []byte) []byte {
 	return append(binary.AppendUvarint(plain, uint64(len(row))), row...)
 }

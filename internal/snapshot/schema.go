@@ -18,14 +18,14 @@ type Schema struct {
 	// Objects are views, routines, triggers and events, in the order of their kinds.
 	Objects  []Object  `json:"objects"`
 	Accounts []Account `json:"accounts"`
-	// Parts and TimeZones, the names that it knows, are not in snapshots of before 2026-12-18.
+	// Parts lists plugins and the like, and TimeZones the server's named time zones. Snapshots from before 2026-12-18 lack both.
 	Parts     []Part   `json:"parts,omitempty"`
 	TimeZones []string `json:"timeZones,omitempty"`
-	// LeftOut are the tables that the server has and the snapshot lacks: unreadable ones, and those that people made in the
-	// databases mysql and sys. A replay skips their changes.
+	// LeftOut lists the tables that the server has and the snapshot lacks: unreadable tables, and user tables in the databases mysql and sys.
+	// A binary log replay skips their changes.
 	LeftOut []TableID `json:"leftOut,omitempty"`
-	// Prepared are the XA transactions that were prepared and not ended. The snapshot lacks their rows and has their GTIDs,
-	// so that a replay on it cannot commit them.
+	// Prepared lists the XA transactions that were prepared and not ended. The snapshot has their GTIDs but not their rows, so a binary log
+	// replay on it cannot commit them.
 	Prepared []string `json:"prepared,omitempty"`
 }
 
@@ -34,7 +34,7 @@ type Schema struct {
 type Part struct {
 	Kind string `json:"kind"` // in words, such as "authentication plugin"
 	Name string `json:"name"`
-	// Create is the statement that makes it. That of a server may hold a password.
+	// Create is the statement that creates the object. A CREATE SERVER statement may hold a password.
 	Create string `json:"create"`
 }
 
@@ -52,18 +52,17 @@ type Table struct {
 	Create   string `json:"create"` // as SHOW CREATE TABLE prints it, invisible keys and columns included
 	// Columns are those whose values are stored: all but the generated ones, in order.
 	Columns []Column `json:"columns"`
-	// Key are the places in Columns of the primary key, or of a unique key without
-	// NULLs; empty for a table without either.
+	// Key has the indexes in Columns of the primary key, or of a unique key without NULLs. It is empty if the table has neither.
 	Key []int `json:"key,omitempty"`
 	// KeyName is the name of that index.
 	KeyName string `json:"keyName,omitempty"`
-	// AutoIncrement is the next value, 0 without one: it is in no row.
+	// AutoIncrement is the table's next AUTO_INCREMENT value, or 0 if it has none. The rows do not show it.
 	AutoIncrement uint64 `json:"autoIncrement,omitempty"`
-	// Proof is the Fingerprint of Create, as the server sent it, and of what
-	// information_schema says of columns and checks. A drill compares it; empty in older snapshots.
+	// Proof is a hash (Fingerprint) of Create as the server sent it, and of the columns and checks in information_schema. A test restore
+	// compares it. It is empty in older snapshots.
 	Proof      string      `json:"proof,omitempty"`
 	Histograms []Histogram `json:"histograms,omitempty"`
-	// Members has an entry for each column whose members Create may not show exactly. Snapshots up to 0.3.0 have none.
+	// Members has the values of each ENUM or SET column that Create may not show exactly. Snapshots up to 0.3.0 have none.
 	Members []Members `json:"members,omitempty"`
 }
 
@@ -74,7 +73,7 @@ type Histogram struct {
 	AutoUpdate bool   `json:"autoUpdate,omitempty"`
 }
 
-// ID names the table within its server.
+// ID returns the table's database and name.
 func (t Table) ID() TableID { return TableID{t.Database, t.Name} }
 
 // Wires returns the binary protocol type of each column.
@@ -116,15 +115,14 @@ type Column struct {
 	Type     string `json:"type"`
 	Wire     Wire   `json:"wire"`
 	Unsigned bool   `json:"unsigned,omitempty"`
-	// Kind says what the values in a row stand for where the type does not: "enum"
-	// and "set" are read as their numbers (LONGLONG unsigned), so that the error
-	// value of an ENUM is told from an empty string; "json" is its text in utf8mb4;
-	// "bit", "geometry" and "vector" are bytes. Empty for all others.
+	// Kind names the encoding of the values, where Wire does not tell it. "enum" and "set" are stored as unsigned LONGLONG numbers, so that an
+	// ENUM's error value differs from an empty string. "json" is text in utf8mb4. "bit", "geometry" and "vector" are bytes. Kind is empty for
+	// all other types.
 	Kind string `json:"kind,omitempty"`
-	// Typed says that the text of a JSON document may be followed by the types of its values (package jsondoc). Older
-	// snapshots have the text alone.
+	// Typed is true if the text of a JSON document may be followed by the types of its values (package jsondoc). Older snapshots have only the
+	// text.
 	Typed bool `json:"typed,omitempty"`
-	// Charset is that of a character column, empty for others.
+	// Charset is the character set of a text column, and empty for other columns.
 	Charset string `json:"charset,omitempty"`
 }
 
@@ -133,27 +131,26 @@ type Object struct {
 	Kind     string `json:"kind"` // view, function, procedure, trigger or event
 	Database string `json:"database"`
 	Name     string `json:"name"`
-	// Create is the statement with its definer, in the bytes that the server keeps: those
-	// of Charset, which the session that runs it has as its character_set_client.
+	// Create is the CREATE statement with its definer, encoded in Charset as the server keeps it. A session that runs it must use Charset as
+	// its character_set_client.
 	Create string `json:"create"`
-	// What was in force when it was made: part of its meaning.
+	// The next fields are the settings in force when the object was created. They affect its meaning.
 	SQLMode           string `json:"sqlMode,omitempty"`
 	Charset           string `json:"charset,omitempty"`           // character_set_client
 	Collation         string `json:"collation,omitempty"`         // collation_connection
 	DatabaseCollation string `json:"databaseCollation,omitempty"` // of its database
 	TimeZone          string `json:"timeZone,omitempty"`          // of an event
-	// Asleep says of an event that it is disabled here because it came by replication, as
-	// its Create says. A replica does not know whether it is enabled where it comes from.
+	// Asleep is true for a scheduled event that is DISABLE ON REPLICA in Create. A replica does not know whether its source has it enabled.
 	Asleep bool `json:"asleep,omitempty"`
-	// AtMaster is what an event that is Asleep is at the master: EventEnabled, EventDisabled
-	// or EventUnknown. Snapshots that do not say so have it empty, and such an event is enabled.
+	// AtMaster is the status of such an event on the master: EventEnabled, EventDisabled or EventUnknown. If the snapshot did not record it,
+	// it is empty and the event counts as enabled.
 	AtMaster string `json:"atMaster,omitempty"`
-	// Proof is the Fingerprint of Create, as the server sent it; empty for events, whose
-	// status a restore changes, and in older snapshots.
+	// Proof is a hash (Fingerprint) of Create as the server sent it. It is empty in older snapshots, and for events, whose status a restore
+	// changes.
 	Proof string `json:"proof,omitempty"`
 }
 
-// What an event is at the master, see Object.AtMaster.
+// The statuses of a scheduled event on the master, see Object.AtMaster.
 const (
 	EventEnabled  = "enabled"
 	EventDisabled = "disabled"
@@ -171,16 +168,16 @@ func Fingerprint(texts ...string) string {
 	return hex.EncodeToString(h.Sum(nil)[:12])
 }
 
-// Account is a user or a role. Grants name others, so all accounts are created first.
+// Account is a MySQL user or role. Grants refer to other accounts, so a restore creates all accounts first.
 type Account struct {
 	User string `json:"user"`
 	Host string `json:"host"`
 	// Create is CREATE USER with the password's hash: a secret, see Manifest.
 	Create string   `json:"create"`
 	Grants []string `json:"grants"` // roles and PROXY included
-	// DefaultRole is the statement that sets its default roles, empty without any.
+	// DefaultRole is the statement that sets the account's default roles, or "" if it has none.
 	DefaultRole string `json:"defaultRole,omitempty"`
-	// SecondPassword is the hash, in hexadecimal, of the one that ALTER USER … RETAIN
-	// CURRENT PASSWORD keeps: a secret, and not in Create.
+	// SecondPassword is the hash, in hexadecimal, of the password that ALTER USER … RETAIN CURRENT PASSWORD keeps. It is a secret, and is not
+	// in Create.
 	SecondPassword string `json:"secondPassword,omitempty"`
 }

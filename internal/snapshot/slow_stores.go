@@ -26,7 +26,7 @@ func (d *Repository) eachStore(ask func(at int, p NamedStore)) {
 	asking.Wait()
 }
 
-// Probe makes a request of all stores at once, and returns their errors in their order within ProbeTimeout.
+// Probe runs request on all stores in parallel, for at most ProbeTimeout. It returns one error or nil for each store, in their order.
 func (d *Repository) Probe(ctx context.Context, request func(context.Context, object.Store) error) []error {
 	ctx, cancel := context.WithTimeout(ctx, ProbeTimeout)
 	defer cancel()
@@ -56,8 +56,8 @@ func (d *Repository) SlowStores(ctx context.Context) (slow []string) {
 	return slow
 }
 
-// WithoutSlow returns a repository for one command, in which the stores that are slow now fail every call with ErrSlow. It calls Warn
-// for each. The others are waited for however long they take later: a restore may need what only they have.
+// WithoutSlow returns a repository for one command, in which the stores that are slow now fail every call with ErrSlow. It calls Warn for
+// each. The other stores get no timeout, even if they become slow later: a restore may need data that only they have.
 func (d *Repository) WithoutSlow(ctx context.Context) *Repository {
 	slow := d.SlowStores(ctx)
 	if len(slow) == 0 {

@@ -10,61 +10,56 @@ import (
 
 // Source is a MySQL server that a snapshot can be taken from.
 type Source interface {
-	// Open fixes a Point with so many sessions to read it. The server's applier stands
-	// still for as long as that takes, and runs again before Open returns, whatever it
-	// returns.
+	// Open creates a consistent read view, with one session for each worker. It stops the server's applier meanwhile, and restarts it before
+	// it returns, even on an error.
 	Open(ctx context.Context, workers int) (Point, error)
 }
 
 // Point is a consistent read view of a server at one GTID set. It does not change, however long it is read.
 type Point interface {
-	// About may say more of Stall and Warnings once the tables are read.
+	// About describes the read view. Its Stall and Warnings may grow while the tables are read.
 	About() PointInfo
-	// Schema is everything but the rows, at the same point.
+	// Schema returns all definitions and accounts as of the read view.
 	Schema(ctx context.Context) (Schema, error)
-	// Estimate is about how large a table is, bytes: good enough to begin with the
-	// largest, and for nothing else.
+	// Estimate returns a table's approximate size in bytes. It is only good enough to read the largest tables first.
 	Estimate(t Table) int64
-	// Ranges cuts a table into at most n ranges that leave no gap and can be read side
-	// by side. It gives one without bounds for a table that is not Seekable, and none for
-	// one whose rows are another table's or another server's.
+	// Ranges splits a table into at most n gapless key ranges that can be read in parallel. It returns one unbounded range for a table that is
+	// not Seekable, and none for a table whose rows belong to another table or server.
 	Ranges(ctx context.Context, t Table, n int) ([]Range, error)
-	// Read gives the canonical rows of a range to yield, in the order of the key if the
-	// table is Seekable. Workers are numbered from 0, and each reads one range at a time.
-	// A row is only good during the call.
+	// Read calls yield with each row of a range, in key order if the table is Seekable. A row is valid only during the call. Workers are
+	// numbered from 0, and each reads one range at a time.
 	Read(ctx context.Context, worker int, t Table, r Range, yield func(row []byte) error) error
-	// Done says that nothing more is read of a table, so that the server may change it. After the last table, an error says
-	// that what was read cannot be trusted.
+	// Done releases a table that is completely read, so that the server may change it. After the last table, an error means that the data read
+	// cannot be trusted.
 	Done(ctx context.Context, t Table) error
 	Close() error
 }
 
-// ErrBlocksServer means that a snapshot was abandoned, because the server was waiting for a table that could not be read in time. A
-// Source does that only a few times in a row for one table.
+// ErrBlocksServer means that a snapshot was abandoned, because it held a table that the server was waiting for and could not read it in
+// time. A Source gives up only a few times in a row for the same table.
 var ErrBlocksServer = errors.New("the snapshot gave way")
 
 // Staleness says that a replica was behind its source when a snapshot was taken.
 type Staleness struct {
 	// Why is a clause about the server, such as "its applier is stopped".
 	Why string
-	// Current is when the master had this data. It is zero if the server does not know.
+	// Current is when the master had the data that the replica has now. It is zero if the replica does not know.
 	Current time.Time
 }
 
 // PointInfo describes a consistent read view: its GTID set, server, time and warnings.
 type PointInfo struct {
-	// GTIDs is exactly what the point holds.
+	// GTIDs is exactly the set of transactions that the view contains.
 	GTIDs topology.GTIDSet
-	// UUID and Version are the server's.
+	// UUID and Version identify the server.
 	UUID, Version string
-	// At is when the server had the data of the point, by the own clock.
+	// At is when the server had this data, by this machine's clock.
 	At time.Time
-	// Stale is nil unless the master had newer data by then.
+	// Stale is nil unless the master already had newer data at that time.
 	Stale *Staleness
-	// Stall is for how long the applier stood still, or, at a server that takes writes,
-	// for how long those waited.
+	// Stall is how long the applier was stopped or, on a writable server, how long writes were blocked.
 	Stall time.Duration
-	// Warnings are sentences on what the point cannot hold exactly.
+	// Warnings describe what the view cannot capture exactly.
 	Warnings []string
 }
 

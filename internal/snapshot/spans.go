@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// spanBytes is about how much is read of an object at once.
+	// spanBytes is the target size of one read request.
 	spanBytes = 8 << 20
-	// parallelSpans is how many requests are under way.
+	// parallelSpans is the number of read requests that run in parallel.
 	parallelSpans = 4
 )
 

@@ -59,7 +59,7 @@ func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	return failed
 }
 
-// isManifestErrorOf returns a predicate for the listing error which says that this snapshot exists but cannot be read.
+// isManifestErrorOf returns a predicate that matches the error for an unreadable manifest of the snapshot with that ID.
 func isManifestErrorOf(id string) func(error) bool {
 	return func(err error) bool {
 		unread, ok := errors.AsType[*manifestError](err)
@@ -173,7 +173,7 @@ func copyObjects(ctx context.Context, from, to object.Store, product string, ref
 	return copyMissing(ctx, from, to, product, spans, refs)
 }
 
-// copyMissing copies the objects in spans that the destination lacks, and verifies the checksums of their pieces.
+// copyMissing copies the objects that the destination lacks, and verifies the checksums of their pieces. spans is keyed by object.
 func copyMissing(ctx context.Context, from, to object.Store, product string, spans map[string][]span, refs []Ref) error {
 	ours, err := dataSizes(ctx, from, product)
 	if err != nil {
@@ -218,7 +218,8 @@ func dataSizes(ctx context.Context, store object.Store, product string) (map[str
 	return sizes, nil
 }
 
-// copyObject copies a whole object, and verifies the pieces in spans as it goes. No copied snapshot refers to the bytes between them.
+// copyObject copies a whole object, and verifies the pieces in spans as it goes. The bytes between the spans are not verified, because no
+// copied snapshot refers to them.
 func copyObject(ctx context.Context, from, to object.Store, key string, size int64, spans []span, refs []Ref, cond object.Condition) error {
 	upload, err := to.Upload(ctx, key)
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"math/bits"
 )
 
-// Sum is the content hash of a set of rows: the sum, modulo 2^256, of the SHA-256 of each canonical row. Rows may be
-// added in any order and removed again, so that a table's sum follows from the rows that changed. A row that exists
-// twice counts twice. It detects damage and mistakes, not an adversary who can choose rows.
+// Sum is the content hash of a set of rows: the sum, modulo 2^256, of the SHA-256 of each encoded row. Rows may be added in any order and
+// removed again, so a table's hash can be updated from its changed rows alone. A row that exists twice counts twice. It detects damage and
+// mistakes, not an adversary who can choose rows.
 type Sum [4]uint64
 
 // Add adds a row to the hash.
@@ -53,10 +53,10 @@ func (s Sum) String() string {
 	return hex.EncodeToString(raw[:])
 }
 
-// MarshalText implements encoding.TextMarshaler.
+// MarshalText encodes the hash as 64 hexadecimal digits.
 func (s Sum) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
+// UnmarshalText parses a hash from 64 hexadecimal digits.
 func (s *Sum) UnmarshalText(text []byte) error {
 	raw, err := hex.DecodeString(string(text))
 	if err != nil || len(raw) != sha256.Size {

@@ -19,8 +19,8 @@ func loadSummary(ctx context.Context, store object.Store, codec *Codec, product,
 	return m, err
 }
 
-// readSummary reads what a listing needs of a manifest: all but its Tables, which are megabytes for thousands of tables. Of one
-// that the codec cannot decrypt it returns the outline. It parses and checks the tables only if thorough is set.
+// readSummary reads a manifest without its Tables, which take megabytes for thousands of tables. If the codec cannot decrypt the manifest,
+// it returns only the unencrypted Outline fields. It parses and checks the tables only if thorough is set.
 func readSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
 	key := ManifestKey(product, id)
 	o, err := store.Get(ctx, key)
@@ -45,8 +45,8 @@ func readSummary(ctx context.Context, store object.Store, codec *Codec, product,
 	return m, nil
 }
 
-// decodeSummary decodes a manifest without parsing its tables. PutManifest indents its JSON, and no string of JSON holds a line
-// break: so two lines mark where they begin and end. ok is false for anything else, of which decodeManifest tells the fault.
+// decodeSummary decodes a manifest without parsing its tables. It finds them by their first and last line, which is safe because
+// PutManifest indents its JSON and JSON strings hold no line break. If ok is false, decodeManifest reports what is wrong.
 func decodeSummary(codec *Codec, body []byte, product, id string) (m Manifest, ok bool) {
 	_, sealed, encrypted := splitOutline(body)
 	if encrypted {

@@ -15,24 +15,23 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// SweepRequest says what is to be removed from a store.
+// SweepRequest holds the arguments of Sweep: the store to prune, and what to keep in it.
 type SweepRequest struct {
 	Store   object.Store
 	Codec   *Codec
 	Product string
 	// Retention is DefaultRetention when it is zero.
 	Retention Retention
-	// Explicit says that a person has named the retention, so that Repository.Sweep applies it although the stored one is longer.
+	// Explicit is true if an operator gave the retention. Repository.Sweep then applies it even if the stored retention is longer.
 	Explicit bool
-	// Drilled and Gaps are as in Holdings.
+	// Drilled and Gaps are the passed test restores and the binary log gaps, as in StoreContents.
 	Drilled map[string]time.Time
 	Gaps    []LogGap
-	// Grace is how long nothing must have been written of a snapshot before what no
-	// manifest refers to is garbage; 0: DefaultGrace.
+	// Grace is how long a snapshot must have written nothing before its unreferenced data counts as garbage. Zero means DefaultGrace.
 	Grace time.Duration
-	// DryRun has nothing written or removed.
+	// DryRun makes the sweep only report, and write or remove nothing.
 	DryRun bool
-	// Marks, if given, remembers from one sweep to the next what snapshots refer to.
+	// Marks caches, from one sweep to the next, which objects each snapshot refers to. It may be nil.
 	Marks *RefCache
 }
 
@@ -43,18 +42,18 @@ const DefaultGrace = 24 * time.Hour
 type SweepReport struct {
 	Kept    []Kept
 	Expired []string
-	// Removed objects, manifests included, and Discarded unfinished uploads.
+	// Removed and RemovedBytes count the removed objects, including manifests. Discarded counts the aborted unfinished uploads.
 	Removed      int
 	RemovedBytes int64
 	Discarded    int
-	// Left and LeftBytes are all other objects of the product.
+	// Left and LeftBytes count the product's remaining objects.
 	Left      int
 	LeftBytes int64
-	// Held says why nothing, or nothing but manifests, was removed; empty when all was.
+	// Held is the reason why nothing, or only manifests, were removed. It is empty if the sweep was complete.
 	Held string
-	// Warnings are sentences on what a person should look at.
+	// Warnings describe what an operator should look at.
 	Warnings []string
-	// Garbage are the keys that a dry run would remove.
+	// Garbage lists, in a dry run, the keys that would be removed.
 	Garbage []string
 }
 
@@ -83,8 +82,8 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 // sweeper holds the state of one call of Sweep.
 type sweeper struct {
 	SweepRequest
-	key    string   // of the lease
-	lease  *Lease   // nil in a dry run, and while the store takes none
+	key    string   // the key of the sweep's lease
+	lease  *Lease   // nil in a dry run, and while the store rejects writes
 	listed []string // the snapshots that the sweep has seen
 	report SweepReport
 }
@@ -140,8 +139,8 @@ func (s *sweeper) run(ctx context.Context) error {
 	return s.sweep(ctx, view)
 }
 
-// markReferenced marks the objects that a kept snapshot refers to. If it cannot be decrypted, a full snapshot marks all that it wrote,
-// and an incremental one also all earlier data, by name or by the store's clock.
+// markReferenced marks the objects that kept snapshot m refers to. If m cannot be decrypted, it marks all objects that m wrote. If m is
+// also incremental, it marks all earlier data too, judged by name or by the store's clock.
 func (s *sweeper) markReferenced(ctx context.Context, m Manifest, view sweepView) error {
 	if !m.Sealed() {
 		return s.Marks.markReferenced(ctx, s.Store, s.Codec, m, view.marked)
@@ -177,7 +176,8 @@ func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, mani
 	return h, err
 }
 
-// applyRetention fills in the report's kept and expired snapshots. It returns the expired manifests' keys, and Retained.LogFrom.
+// applyRetention fills in the report's kept and expired snapshots. Snapshots in read are being restored, and stay. It returns the keys of
+// the expired manifests, and the time from which the binary log must be kept.
 func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired []string, logFrom time.Time) {
 	retained := ApplyRetention(s.Retention, h, time.Now())
 	s.report.Kept = retained.Kept

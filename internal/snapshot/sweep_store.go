@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Sweep removes expired snapshots and unreferenced data from store p. It fills in the request's Store, Codec, Product and Drilled.
-// Unless the retention is Explicit, it also keeps what the store's own copy of the policy keeps.
+// Sweep removes expired snapshots and unreferenced data from store p. It fills in the request's Store, Codec, Product and Drilled. Unless
+// r.Explicit is set, it also keeps what the retention policy stored in p keeps.
 func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (report SweepReport, err error) {
 	var warnings []string
 	if !r.Explicit {
@@ -32,7 +32,7 @@ func (d *Repository) Sweep(ctx context.Context, p NamedStore, r SweepRequest) (r
 	return report, err
 }
 
-// passedDrills returns the time of the last passed drill of each snapshot, by ID.
+// passedDrills returns the time of the last successful test restore of each snapshot, by ID.
 func (d *Repository) passedDrills(ctx context.Context, p NamedStore) (map[string]time.Time, error) {
 	drills, err := d.Drills(ctx, p)
 	passed := map[string]time.Time{}

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// TableCheck adds up the rows of a table as they are after its deltas, and compares them with the manifest. Its user passes it
-// the chunks that it reads anyway. Call ReadDeltas, then Count for any of the chunks, also concurrently, then Finish.
+// TableCheck computes a table's row count and hash with its deltas applied, and compares them with the manifest. The caller passes it the
+// chunks that it reads anyway. Call ReadDeltas, then Count for any of the chunks, also concurrently, then Finish.
 type TableCheck struct {
 	table Table
 	wires []Wire
@@ -17,9 +17,9 @@ type TableCheck struct {
 	want  TableSummary
 	seeds [2]maphash.Seed
 
-	// A pass counts the rows whose keyHash falls to it. There is one pass unless the deltas have more than keysPerPass rows.
+	// Rows are divided among the passes by their keyHash. There is only one pass unless the deltas have more than keysPerPass rows.
 	pass, passes uint64
-	// changed are the keys of the deltas in this pass. Rows of chunks with one of these keys do not count.
+	// changed has the keys of the deltas' rows in this pass. A chunk's row with such a key is superseded, and is not counted.
 	changed map[keyHash]struct{}
 
 	mu      sync.Mutex
@@ -97,8 +97,8 @@ func (c *TableCheck) Count(chunk Chunk, plain []byte) error {
 	})
 }
 
-// Finish reads what Count was not given, and returns the number of rows. The error wraps ErrDamaged if the table is not what the
-// manifest says.
+// Finish reads the chunks that were not passed to Count, and returns the table's row count. The error wraps ErrDamaged if the table differs
+// from the manifest.
 func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 	defer func() { c.changed = nil }()
 	var left []Chunk
@@ -129,7 +129,8 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 	return c.have.Rows, err
 }
 
-// addPiece verifies a piece, and adds the rows of this pass for whose key counts is true. Without key columns it adds all rows.
+// addPiece verifies a piece, and adds to the totals each row of this pass whose key the predicate counts accepts. Without key columns it
+// adds all rows.
 func (c *TableCheck) addPiece(piece Chunk, plain []byte, wires []Wire, keyColumns []int, counts func(keyHash) bool) error {
 	var have TableSummary
 	var fields [][]byte

@@ -18,29 +18,29 @@ type TakeRequest struct {
 	Store   object.Store
 	Codec   *Codec
 	Product string
-	// Timeline is the one that the server is on; the first when zero.
+	// Timeline is the number of the server's backup history. Zero means the first.
 	Timeline uint64
-	// Epoch is the chain's, Server the name of the server that is read.
+	// Epoch is the replication chain's current epoch. Server is the name of the server that is read.
 	Epoch  uint64
 	Server string
-	// Workers is how many sessions read side by side; 4 when zero.
+	// Workers is the number of sessions that read in parallel. Zero means 4.
 	Workers int
-	// BytesPerSecond bounds what is read from the server, canonical bytes; 0 is no bound.
+	// BytesPerSecond limits the rate at which rows are read from the server. Zero means no limit.
 	BytesPerSecond int64
-	// Parent is the snapshot before, in the same store, and Changes what the server's log
-	// says of the time since: with both, only what changed is read. Nil: everything is.
+	// Parent is the previous snapshot in the same store, and Changes reads the server's binary log since then. If both are set, only changed
+	// data is read. Otherwise everything is read.
 	Parent  *Manifest
 	Changes ChangeReader
-	// Full reads everything all the same, and holds it against Parent and Changes.
+	// Full forces all data to be read, and compares it with what Parent and Changes predict.
 	Full bool
-	// Diverged says which of the point's transactions the chain does not have. May be nil.
+	// Diverged returns the snapshot's transactions that the chain does not have. It may be nil.
 	Diverged func(point PointInfo) topology.GTIDSet
-	// Role says what the server was at the point. It is called after Diverged. May be nil.
+	// Role returns the server's replication role at the time of the snapshot. It is called after Diverged, and may be nil.
 	Role func(point PointInfo) Role
-	// DisabledEvents are those that are switched off at the master, as database.name. A replica does not know this. Nil:
-	// not known.
+	// DisabledEvents lists the scheduled events that are disabled on the master, as database.name, which a replica cannot know. Nil means
+	// unknown.
 	DisabledEvents []string
-	// Progress hears how far it is, about once a megabyte. It must not wait. May be nil.
+	// Progress is called about once per megabyte and must not block. It may be nil.
 	Progress func(Progress)
 }
 
@@ -58,11 +58,11 @@ func (r TakeRequest) divergedAndRole(point PointInfo) (diverged topology.GTIDSet
 // Progress is the progress of a running snapshot.
 type Progress struct {
 	ID string
-	// Tables are all of them, Done those that are read to the end.
+	// Tables is the total number of tables, and Done the number that are completely read.
 	Tables, Done int
-	// Rows and Bytes (canonical) were read, Stored bytes were made of them.
+	// Rows and Bytes count what was read from the server. Stored counts the compressed bytes written.
 	Rows, Bytes, Stored int64
-	// Estimate is about how many bytes there are to read, as the server reckons.
+	// Estimate is the server's estimate of the total bytes to read.
 	Estimate int64
 	Elapsed  time.Duration
 }
@@ -148,8 +148,8 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	return m, err
 }
 
-// backdate moves the Point of a replica that was behind to when the master had its data, and warns. The Point is never before a
-// transaction of the snapshot: a restore to a time between them would have too much. before may be nil.
+// backdate sets m.Point of a lagging replica's snapshot to the time when the master had that data, and adds a warning. It never sets a time
+// before the snapshot's last transaction, because a restore to a time in between would get too much. before may be nil.
 func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
 	current := stale.Current
 	if before != nil && (!current.IsZero() || !before.latest.IsZero() || m.GTIDs.Equal(before.manifest.GTIDs)) {

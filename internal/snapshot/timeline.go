@@ -18,27 +18,27 @@ import (
 // belong to it.
 const FirstTimeline = 1
 
-// Timeline is one history of a product. Every snapshot and every segment of the binary log belongs to exactly one.
+// Timeline is one branch of a product's backup history. Every snapshot and every stored binary log segment belongs to exactly one.
 type Timeline struct {
 	Number uint64 `json:"number"`
-	// Parent is the timeline that it branched off, or 0. Fork is what it shares with the parent.
+	// Parent is the timeline that this one branched off, or 0. Fork is the set of transactions that it shares with the parent.
 	Parent uint64           `json:"parent,omitempty"`
 	Fork   topology.GTIDSet `json:"fork,omitzero"`
-	// Began is when the dump service noticed the fork, and Why is what it saw.
+	// Began is when the dump service started this timeline, and Why is the reason.
 	Began time.Time `json:"began,omitzero"`
 	Why   string    `json:"why,omitempty"`
-	// Epoch is the chain's at that time, or 0 if no watcher answered. UUID is that of the server that was backed up.
+	// Epoch is the chain's epoch at that time, or 0 if no watcher answered. UUID identifies the server that was backed up.
 	Epoch uint64 `json:"epoch,omitempty"`
 	UUID  string `json:"uuid,omitempty"`
-	// Doubt says why the server that it is taken from may lack rows. Such a timeline begins where the server was last trusted,
-	// at the time Trusted, and no other timeline inherits anything beyond that.
+	// Doubt is the reason why the backed-up server may lack rows, or "". Such a timeline begins at Trusted, the last time at which the server
+	// was trusted. No other timeline inherits anything after that.
 	Doubt   string    `json:"doubt,omitempty"`
 	Trusted time.Time `json:"trusted,omitzero"`
-	// Skips are the transactions that are not to be taken from the server's log, because they were logged in doubt.
+	// Skips has the transactions that must not be taken from the server's binary log, because the server was suspect when it logged them.
 	Skips topology.GTIDSet `json:"skips,omitzero"`
-	// ends is the fork of a child in doubt, if there is one.
+	// ends is the Fork of a child timeline that has a Doubt, or nil.
 	ends *topology.GTIDSet
-	// Cuts are the promotions within it, by epoch. Each is an object of its own.
+	// Cuts has the promotions within this timeline, ordered by epoch. Each is stored as a separate object.
 	Cuts []Cut `json:"-"`
 }
 
@@ -81,7 +81,7 @@ func (ts Timelines) Lineage(number uint64) (Lineage, error) {
 	return line, nil
 }
 
-// Merge returns the union of two lists of timelines, and of their cuts.
+// Merge returns the union of two lists of timelines, and of their promotion records.
 func (ts Timelines) Merge(others Timelines) Timelines {
 	all := slices.Clone(ts)
 	for _, t := range others {
@@ -101,7 +101,7 @@ type Lineage []Timeline
 // Last returns the timeline that the lineage leads to.
 func (l Lineage) Last() Timeline { return l[len(l)-1] }
 
-// Inherited returns those transactions of a set, which belongs to l[at], that every later timeline has kept.
+// Inherited returns the transactions of set that every timeline after l[at] has kept. set belongs to the timeline l[at].
 func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
 	for _, child := range l[at+1:] {
 		set = set.Common(child.Fork)
@@ -112,7 +112,7 @@ func (l Lineage) Inherited(at int, set topology.GTIDSet) topology.GTIDSet {
 	return set
 }
 
-// Holds reports whether a snapshot belongs to this history: it is on the last timeline, or on an ancestor before the fork.
+// Holds reports whether a snapshot belongs to this history: it is on the last timeline, or on an ancestor before the branch point.
 func (l Lineage) Holds(m Manifest) bool {
 	at := Timelines(l).index(m.Timeline)
 	return at >= 0 && l.Inherited(at, m.GTIDs).Equal(m.GTIDs)
@@ -136,13 +136,13 @@ func CutTimelinePrefix(name string) (number uint64, rest string) {
 	return FirstTimeline, name
 }
 
-// TimelineKey is the key of a timeline's record. It lies among the cuts, where releases without timelines stop at it
-// instead of mixing two histories.
+// TimelineKey returns the key of a timeline's record. The key lies among the promotion records, so that a release without timelines stops
+// at it instead of mixing two histories.
 func TimelineKey(product string, number uint64) string {
 	return cutPrefix(product) + TimelinePrefix(number) + "timeline.json"
 }
 
-// PutTimelines writes the records and cuts that the store lacks.
+// PutTimelines writes the timeline and promotion records that the store lacks.
 func PutTimelines(ctx context.Context, store object.Store, product string, ts Timelines) error {
 	entries, err := store.List(ctx, cutPrefix(product))
 	if err != nil {
@@ -163,7 +163,7 @@ func PutTimelines(ctx context.Context, store object.Store, product string, ts Ti
 	return nil
 }
 
-// putRecord writes a timeline or a cut as JSON, unless the store has it already.
+// putRecord writes a timeline or promotion record as JSON, unless the store's listing (there) has it already.
 func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there []object.Entry, key string, record T) error {
 	if slices.ContainsFunc(there, func(e object.Entry) bool { return e.Key == key }) {
 		return nil
@@ -178,7 +178,7 @@ func putRecord[T Timeline | Cut](ctx context.Context, store object.Store, there 
 	return err
 }
 
-// readTimelines reads the timelines and cuts that entries, a listing of cutPrefix, names.
+// readTimelines reads the timeline and promotion records in entries, which is a listing of cutPrefix.
 func readTimelines(ctx context.Context, store object.Store, product string, entries []object.Entry) (Timelines, error) {
 	ts, cuts := Timelines{{Number: FirstTimeline}}, map[uint64][]Cut{}
 	for _, e := range entries {
@@ -204,7 +204,7 @@ func readTimelines(ctx context.Context, store object.Store, product string, entr
 	return ts, nil
 }
 
-// TimelinesIn returns the timelines in one store. They are read again only when there are more: they never change.
+// TimelinesIn returns the backup timelines in one store. Records never change, so it reads them again only if their number has grown.
 func (d *Repository) TimelinesIn(ctx context.Context, p NamedStore) (Timelines, error) {
 	entries, err := p.Store.List(ctx, cutPrefix(d.Product))
 	if err != nil {

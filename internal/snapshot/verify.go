@@ -15,21 +15,21 @@ import (
 // VerifyReport is the result of verifying a snapshot in one store.
 type VerifyReport struct {
 	ID string
-	// Deep says that every row was counted.
+	// Deep is true if the data was also decoded, and every row counted.
 	Deep bool
-	// Pieces were read, of Bytes as stored; Rows were counted.
+	// Pieces and Bytes count the stored data that was read. Rows counts the rows that were checked.
 	Pieces int
 	Bytes  int64
 	Rows   int64
-	// Damages are all that is not as it was written, in no order that means anything.
+	// Damages lists the damaged or missing parts, in no particular order.
 	Damages []Damage
 }
 
 // Damage describes one damaged or missing part of a snapshot.
 type Damage struct {
-	// Table is what it belongs to, zero for what is of no table.
+	// Table is the affected table, or zero if the damage is not in a table.
 	Table TableID
-	// Place is the piece of an object, zero when it is about a whole table.
+	// Place locates the damaged bytes. It is zero if the damage concerns a whole table.
 	Place Ref
 	What  string
 }
@@ -113,11 +113,11 @@ type tableChunk struct {
 type verifiedTable struct {
 	id    TableID
 	check *TableCheck
-	// spoiled says that something of it could not be read, so that its totals mean nothing.
+	// spoiled is true if a piece of the table could not be read, so that its totals mean nothing.
 	spoiled atomic.Bool
 }
 
-// verifyChecksums verifies the checksum of every piece, and counts no rows. In a deep verification of a physical base it also decodes them.
+// verifyChecksums verifies the checksum of every piece, and counts no rows. A deep verification of a physical backup also decodes them.
 func (v *verifier) verifyChecksums(ctx context.Context, store object.Store, catalog Catalog) error {
 	var parts []tableChunk
 	for _, t := range catalog.Tables {
@@ -185,7 +185,7 @@ func (v *verifier) recordTableError(t *verifiedTable, err error) error {
 	return nil
 }
 
-// reader reads pieces of a table one after the other. It notes those that are damaged, and goes on.
+// reader returns a PieceReader that reads a table's pieces in order. It records damaged pieces, and goes on.
 func (v *verifier) reader(ctx context.Context, store object.Store, t *verifiedTable) PieceReader {
 	return func(pieces []Chunk, use func(Chunk, []byte) error) error {
 		for _, piece := range pieces {

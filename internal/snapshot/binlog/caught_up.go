@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// idleMarker is a stored record that all transactions committed until At were shipped. It proves that the log is complete up to that
-// time, even if its last transaction is older.
+// idleMarker is a stored record that all transactions committed until At were shipped (copied to the store). It proves that the stored
+// binary log is complete up to that time, even if its last transaction is older.
 type idleMarker struct {
 	Timeline uint64           `json:"timeline,omitempty"`
 	At       time.Time        `json:"at"`
@@ -25,7 +25,7 @@ func shippedPrefix(product string) string { return snapshot.Prefix(product) + "s
 // idleMarkerKey returns the key of the idle marker of the timeline that is being shipped.
 func idleMarkerKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
 
-// endedMarkerKey returns the key that keeps a timeline's last idle marker once another timeline is shipped.
+// endedMarkerKey returns the key under which a timeline's last idle marker is archived once shipping moves to another timeline.
 func endedMarkerKey(product string, timeline uint64) string {
 	return shippedPrefix(product) + snapshot.TimelinePrefix(timeline) + "ended.json"
 }

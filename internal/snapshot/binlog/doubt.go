@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// maxDetectionDelay is how long the watchers may take to notice that a server leaves rows out.
+// maxDetectionDelay is how long the watchers may take to notice that a server is missing rows.
 const maxDetectionDelay = 5 * time.Second
 
-// forkForDoubt returns a new timeline for the backups of a server that may lack rows. It forks from t where the server was last trusted.
+// forkForDoubt returns a new backup timeline for a server that may lack rows. It branches off t where the server was last trusted.
 func forkForDoubt(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex, manifests []snapshot.StoredSnapshot,
 	chain Chain) (snapshot.Timeline, error) {
 	child := snapshot.Timeline{Parent: t.Number, Fork: t.Fork, Epoch: chain.Epoch, Doubt: chain.Doubt,
@@ -37,7 +37,7 @@ func forkForDoubt(ctx context.Context, t snapshot.Timeline, shelves []*segmentIn
 	return child, nil
 }
 
-// trustedHeads returns the timeline heads without what was backed up while the server was suspected of lacking rows.
+// trustedHeads returns the timeline summaries in heads, without what was backed up while the server was suspected of lacking rows.
 func trustedHeads(timelines snapshot.Timelines, heads []timelineHead) []timelineHead {
 	heads = slices.DeleteFunc(slices.Clone(heads), func(h timelineHead) bool { return h.Doubt != "" })
 	for i, h := range heads {

@@ -10,16 +10,16 @@ import (
 
 // Event is one event of a binary log.
 type Event struct {
-	// Raw is the event without a checksum, good during the call only.
+	// Raw is the event without its checksum. It is valid only during the callback.
 	Raw []byte
-	// Format says that it tells how to read what follows, and belongs to no transaction.
+	// Format is true for a format description event, which belongs to no transaction.
 	Format bool
-	// Begins says that it is the first of a transaction, GTID which, and Committed when that
-	// was committed first, by the clock of the server that did.
+	// Begins is true for the first event of a transaction. GTID and Committed are then its GTID and its original commit time, by the clock of
+	// the server that first committed it.
 	Begins    bool
 	GTID      topology.GTIDSet
 	Committed time.Time
-	// Ends says that it is the last of its transaction.
+	// Ends is true for the last event of a transaction.
 	Ends bool
 }
 
@@ -39,9 +39,8 @@ func (s Segment) Each(yield func(Event) error) error {
 	})
 }
 
-// An event is stored with a byte before it that says whether a transaction begins
-// or ends with it, for this package does not know what is in events; with the first of a
-// transaction go its GTID and time of commit.
+// These flags, in a byte before each stored event, mark the first and last event of a transaction, because this package does not parse
+// events. The first event is also stored with the transaction's GTID and commit time.
 const (
 	eventBegins = 1
 	eventEnds   = 2

@@ -12,19 +12,19 @@ import (
 
 // Chain is the state of the backed-up server's replication chain, as the watchers report it.
 type Chain struct {
-	// Watched says that there are watchers. Epoch is 0 until one has answered.
+	// Watched is true if watchers are configured. Epoch is 0 until a watcher has answered.
 	Watched bool
 	Epoch   uint64
-	Cuts    []snapshot.Cut
-	// Wait says why the server's data may not be the chain's now.
+	Cuts    []snapshot.Cut // the chain's promotions
+	// Wait is the reason why the server's data may differ from the chain's at the moment, or "".
 	Wait string
-	// Doubt says why the server may lack rows although it has their GTIDs. The watchers noticed that at DoubtSince.
+	// Doubt is the reason why the server may lack rows although it has their GTIDs, or "". The watchers noticed that at DoubtSince.
 	Doubt      string
 	DoubtSince time.Time
-	// Empty are GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
+	// Empty has the GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
 	Empty       topology.GTIDSet
 	Quarantined bool
-	// Master is nil while the leader does not tell. Asked is when the leader was asked.
+	// Master is nil while the leading watcher reports none. Asked is when the leader was asked.
 	Master *Master
 	Asked  time.Time
 }
@@ -34,11 +34,11 @@ type Master struct {
 	UUID     string
 	At       time.Time
 	Executed topology.GTIDSet
-	// Lacks are transactions of the backed-up server that the master never had.
+	// Lacks has the transactions of the backed-up server that the master never had.
 	Lacks topology.GTIDSet
 }
 
-// DoubtChanged reports whether the watchers have begun or ceased to doubt the server since a timeline began.
+// DoubtChanged reports whether, since timeline t began, the watchers have begun or ceased to suspect the server of lacking rows.
 func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }
@@ -47,12 +47,12 @@ func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 type timelineHead struct {
 	snapshot.Timeline
 	gtids topology.GTIDSet
-	// epoch is the highest that occurs in it, and servers are the UUIDs of those that it was last taken from.
+	// epoch is the timeline's highest epoch. servers has the UUIDs of the servers that its latest backups came from.
 	epoch   uint64
 	servers []string
 	tip     Tip
 	errant  topology.GTIDSet
-	// newest is its newest snapshot that is not diverged, or zero.
+	// newest is the timeline's newest snapshot that has not diverged, or zero.
 	newest snapshot.Manifest
 }
 
@@ -73,8 +73,8 @@ func (c Chain) cutsOf(t snapshot.Timeline) []snapshot.Cut {
 // ErrUndecided means that a server does not continue the stored backups, but it is too early to start a new timeline.
 var ErrUndecided = errors.New("the server does not continue the stored backups")
 
-// whyFork returns why the server needs a new timeline, or "" if it continues h. reused means that the server has a different transaction
-// under the last shipped GTID.
+// whyFork returns why the server needs a new backup timeline, or "" if it continues the timeline h. reused is true if the server has a
+// different transaction under the last shipped GTID.
 func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, error) {
 	lost := h.gtids.Minus(server.Executed)
 	promoted := slices.ContainsFunc(slices.Concat(h.Cuts, chain.Cuts), func(c snapshot.Cut) bool { return c.UUID == server.Master })

@@ -18,7 +18,8 @@ func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, a
 	return r.Sweep(ctx, p, ask)
 }
 
-// gaps returns where each gapless part of the log begins. It reads only a few headers for each part, because they all name its Run.
+// gaps returns where each gapless part of the log begins. It reads only a few segment headers per part, because each header records the
+// start of its part (Segment.Run).
 func (s *segmentIndex) gaps(ctx context.Context) (gaps []snapshot.LogGap, err error) {
 	for timeline := range s.written {
 		for ids := s.segmentsOf(timeline); len(ids) > 0; {

@@ -16,7 +16,7 @@ var ErrHistory = errors.New("the stored binary log does not reach that point")
 // ShortError means that the stored binary log ends before the requested point. It wraps ErrHistory or the error of a store.
 type ShortError struct {
 	error
-	// Until is the latest time that a restore from the same snapshot can reach, zero if it is only the snapshot's.
+	// Until is the latest time that a restore from the same snapshot can reach. It is zero if no log follows the snapshot.
 	Until time.Time
 }
 
@@ -26,17 +26,17 @@ func (e *ShortError) Unwrap() error { return e.error }
 // HistoryRequest selects the part of the stored binary log to replay: from a snapshot's GTIDs to a time, a GTID set or the end.
 type HistoryRequest struct {
 	Repository *snapshot.Repository
-	// Lineage is the history to follow. Nil means the current timeline's.
+	// Lineage is the backup timeline to follow, with its ancestors. Nil means the current timeline.
 	Lineage snapshot.Lineage
-	// From is what the restored snapshot holds, and FromTimeline is the one that it is on.
+	// From is the GTID set of the restored snapshot, and FromTimeline is that snapshot's timeline.
 	From         topology.GTIDSet
 	FromTimeline uint64
-	// At most one of: ToTime ends before the first transaction that was committed later; ToGTIDs ends as soon as all of these
-	// are there; Before ends before this one transaction. Without any it goes to the end of what was shipped.
+	// Set at most one of these. ToTime stops before the first transaction committed after it, ToGTIDs once all of its GTIDs are included, and
+	// Before just before that transaction. If none is set, the history goes to the end of the stored log.
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
 	Before  topology.GTIDSet
-	// Diverged also takes what did not survive a promotion, or was written to the dump slave.
+	// Diverged also includes the transactions that a promotion lost, or that were written directly to the dump slave.
 	Diverged bool
 }
 
@@ -44,23 +44,24 @@ type HistoryRequest struct {
 type History struct {
 	steps []historySegment
 
-	// GTIDs are its transactions, without those of From.
+	// GTIDs has the transactions to replay. It excludes those of HistoryRequest.From.
 	GTIDs topology.GTIDSet
-	// Last is when the latest of them was committed, zero without any.
+	// Last is the commit time of the latest transaction, or zero if there is none.
 	Last time.Time
-	// Until is the time up to which it lacks nothing, zero if that is not known. It is set for a history that goes to the end.
+	// Until is the time up to which the history is complete, or zero if unknown. It is set if the history goes to the end of the log.
 	Until time.Time
-	// Omit is what a Player leaves out of them.
+	// Omit names the statements and rows that a Player skips.
 	Omit Omit
-	// LeftOut are transactions that did not survive a promotion, or were written to the dump slave.
+	// LeftOut has the transactions that are excluded because a promotion lost them, or they were written directly to the dump slave.
 	LeftOut topology.GTIDSet
-	// Abandoned is an ancestor that had gone on beyond the fork at ToTime, while the lineage had not yet; 0 if there is none.
+	// Abandoned is an ancestor timeline that, at ToTime, had transactions past the branch point while the followed timeline had none yet. It
+	// is 0 if there is none.
 	Abandoned uint64
-	// Rival is an earlier timeline that was still shipped beside this one until the end; 0 if there is none.
+	// Rival is an earlier timeline that kept receiving binary log in parallel with this one until the end, or 0.
 	Rival uint64
-	// Skipped are the problems that another store made up for.
+	// Skipped has the read errors that were worked around by reading another store.
 	Skipped []error
-	// Segments and Bytes, of raw events, are how much is read.
+	// Segments and Bytes count the segments to read, and the size of their raw events.
 	Segments int
 	Bytes    int64
 }
@@ -68,7 +69,7 @@ type History struct {
 // historySegment is one segment of a History, with the transactions to replay from it.
 type historySegment struct {
 	segmentRef
-	// begins are the transactions of the history that begin in it, and continues is the one that goes on in it.
+	// begins has the history's transactions that begin in this segment. continues is the one carried over from the previous segment.
 	begins, continues topology.GTIDSet
 }
 
@@ -100,13 +101,14 @@ func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 }
 
 const (
-	// rivalSlack is for how long a timeline must have been shipped alone to be the only living one.
+	// rivalSlack is how long a timeline must have been the only one receiving binary log to count as the only active one.
 	rivalSlack = time.Minute
-	// lateSegmentGrace is how long after a fork the same service may still finish a segment of the parent.
+	// lateSegmentGrace is how long after a new timeline begins the same service may still finish a segment of the parent timeline.
 	lateSegmentGrace = 10 * time.Second
 )
 
-// findRivalTimeline returns another timeline to which a second dump service shipped after t began and until t's last minute, or 0.
+// findRivalTimeline returns the number of another timeline that a second dump service was writing in parallel with t, or 0. It counts only
+// if it was written after t began, and up to t's last minute.
 func findRivalTimeline(ctx context.Context, s *segmentIndex, t snapshot.Timeline) (number uint64) {
 	if t.Number == snapshot.FirstTimeline {
 		return 0
@@ -170,6 +172,6 @@ const ReplayUser = "replay"
 
 // Player replays stored binary log into a restored server.
 type Player interface {
-	// Play returns when the server has executed all of the history, or cannot. The notes say what it left out.
+	// Play replays r.History, and returns when the server has executed all of it or has failed. The notes say what was left out.
 	Play(ctx context.Context, r Replay) (notes []snapshot.Note, err error)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Upto returns the history limited to the transactions in held, for Play. Its times and sizes remain those of the whole.
+// Upto returns a copy of the history that plays only the transactions in held. Its times and sizes remain those of the whole history.
 func (h *History) Upto(held topology.GTIDSet) *History {
 	part := *h
 	part.GTIDs, part.steps = h.GTIDs.Common(held), slices.Clone(h.steps)

@@ -11,12 +11,10 @@ import (
 
 // Log reads the binary log of a running server.
 type Log interface {
-	// State says what the server has. The log holds what is executed and not purged.
+	// State returns the server's GTID sets and replication state. The log holds the executed transactions that are not purged.
 	State(ctx context.Context) (State, error)
-	// Follow gives the events of all transactions but those in without to yield, in the
-	// order of the log, and goes on with what is written later. Each time there is no
-	// more for the moment it calls idle. It ends with the first error of either, or of
-	// its own: ErrPurged when the log lacks what was asked for.
+	// Follow calls yield with the events of all transactions except those in without, in log order, and then waits for new ones. It calls idle
+	// whenever it has caught up. It returns the first error of a callback or its own; ErrPurged means that the log lacks a part.
 	Follow(ctx context.Context, without topology.GTIDSet, yield func(Event) error, idle func() error) error
 }
 
@@ -25,24 +23,24 @@ var ErrPurged = errors.New("the server no longer has that part of its binary log
 
 // State is the replication state of the backed-up server: its GTID sets, its source and how current it is.
 type State struct {
-	// Master is the UUID of its source, or its own if it has none. It is empty while a replica has not reached its source.
+	// UUID identifies the server. Master is its source's UUID, or its own if it has no source, or "" until a replica reaches its source.
 	UUID, Master     string
 	Executed, Purged topology.GTIDSet
-	// Fresh says that Executed has everything that the server's source had at that time; zero when that is not known. A
-	// server without a source is always up to date. A Witness says this of the master instead.
+	// Fresh is a time at which the source had nothing that Executed lacks, or zero if unknown. A server without a source is always up to date.
+	// A Witness compares with the master instead of the source.
 	Fresh time.Time
-	// Behind is a clause on why Fresh is not known, such as "its applier is stopped". It is empty for a lag that passes by itself.
+	// Behind is the reason why Fresh is unknown, such as "its applier is stopped". It is empty for a lag that passes by itself.
 	Behind string
-	// Disconnected says that it has a link and receives nothing. Relayed says that its source has not itself committed the last
+	// Disconnected is true if the server has a source but receives nothing. Relayed is true if the source did not itself commit the last
 	// transaction that it sent, so that the source may be a replica.
 	Disconnected, Relayed bool
-	// Mutual says that its source also replicates from it, as in a master-master pair.
+	// Mutual is true if the source also replicates from this server, as in a master-master pair.
 	Mutual bool
-	// Writable says that read_only is off.
+	// Writable is true if read_only is off.
 	Writable, SuperReadOnly bool
 
-	// The rest is known to a Witness only. Local are the transactions of a replica that no master committed. Errant are those of
-	// them that may have changed rows or definitions.
+	// Only a Witness sets the remaining fields. Local has a replica's transactions that no master committed. Errant is the part of Local that
+	// may have changed rows or definitions.
 	Local, Errant topology.GTIDSet
 	Quarantined   bool
 	Role          snapshot.Role

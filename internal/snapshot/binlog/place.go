@@ -9,15 +9,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Placement says which timeline the backups of a server belong to.
+// Placement says which timeline (branch of the backup history) a server's backups belong to.
 type Placement struct {
-	// Timelines are all that the stores should have. The server is on the current one.
+	// Timelines lists all timelines that the stores should have. The server is on the current one.
 	Timelines snapshot.Timelines
-	// Epoch is the highest that is known of that timeline.
+	// Epoch is the highest known epoch of that timeline.
 	Epoch uint64
-	// Forked says that the timeline has just begun.
+	// Forked is true if that timeline has just been created.
 	Forked bool
-	// Past is what the stores held before. Only Place sets it.
+	// Past summarizes what the stores held before. Only ResolveTimeline sets it.
 	Past Past
 }
 
@@ -152,8 +152,8 @@ func probeServer(ctx context.Context, log Log, tip Tip) (server State, reused bo
 	return server, reused, err
 }
 
-// nextTimelineNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know, so in that
-// case each store allocates only from its own residue class.
+// nextTimelineNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know. In that case
+// each store allocates from its own disjoint set of numbers (a residue class).
 func nextTimelineNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*segmentIndex) (number uint64) {
 	for _, t := range timelines {
 		number = max(number, t.Number+1)

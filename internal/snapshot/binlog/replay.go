@@ -7,7 +7,7 @@ import (
 
 // Replay holds the arguments of Player.Play: the binary log to replay, and the snapshot that it continues.
 type Replay struct {
-	// From is what the restored snapshot holds.
+	// From is the GTID set of the restored snapshot.
 	From    topology.GTIDSet
 	History *History
 	// Settings and LeftOut are those of the snapshot's Schema.

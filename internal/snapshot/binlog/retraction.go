@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// retraction says that some transactions in the segments before a number do not count: the server was without them afterwards.
-// Releases before 0.3.0 wrote one where a timeline begins now, so only the first timeline has any.
+// retraction is a stored record that withdraws GTIDs from the segments numbered below Before, because the server later lacked them.
+// Releases before 0.3.0 wrote one instead of starting a new timeline, so only the first timeline has any.
 type retraction struct {
 	Before uint64           `json:"before"`
 	GTIDs  topology.GTIDSet `json:"gtids"`

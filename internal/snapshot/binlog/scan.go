@@ -14,7 +14,7 @@ import (
 // ScanRequest says which part of the stored log to read.
 type ScanRequest struct {
 	Repository *snapshot.Repository
-	// Timeline is the one to follow, with its ancestors up to their forks. 0 means the current one.
+	// Timeline is the backup history to read, including its ancestors up to their branch points. 0 means the current one.
 	Timeline uint64
 	// Since and Until bound the times of commit. Zero is no bound.
 	Since, Until time.Time
@@ -25,7 +25,7 @@ type Scanned struct {
 	Timeline snapshot.Timeline
 	// Begins is when the oldest stored transaction was committed. Ends is the time up to which the log was shipped.
 	Begins, Ends time.Time
-	// Gaps are sentences on what is missing or damaged in the part that was read.
+	// Gaps describes what is missing or damaged in the part that was read.
 	Gaps []string
 	// LeftOut are transactions in that part that the master does not have. They were not yielded.
 	LeftOut topology.GTIDSet
@@ -63,7 +63,7 @@ type scanner struct {
 	seen  topology.GTIDSet
 }
 
-// scanTimeline reads one timeline in the store that has the most of it.
+// scanTimeline reads the timeline at index at of the lineage, from the store that has the most of it.
 func (s *scanner) scanTimeline(ctx context.Context, shelves []*segmentIndex, at int) error {
 	t, best, most := s.line[at], shelves[0], Segment{}
 	for _, shelf := range shelves {

@@ -4,7 +4,7 @@ import "github.com/failoverd/failoverd/internal/snapshot"
 
 // Scope names the databases, tables and accounts whose changes are looked for in the binary log.
 type Scope struct {
-	// Databases count with everything in them, also with what is created later.
+	// Databases includes all objects in these databases, also those created later.
 	Databases []string
 	// Tables may also name triggers.
 	Tables []snapshot.TableID
@@ -12,9 +12,9 @@ type Scope struct {
 	Users []string
 }
 
-// Omit names what a replay leaves out. The server gets an empty transaction for each such statement, and so its GTID.
+// Omit names what a replay leaves out. The server gets an empty transaction for each omitted statement, so that it still has the GTID.
 type Omit struct {
 	Accounts, Events bool
-	// AllButRowsOf, unless it is empty, leaves out every definition, and the rows of all other tables.
+	// AllButRowsOf, if not empty, replays only the row changes of these tables, and omits all DDL.
 	AllButRowsOf []snapshot.TableID
 }

@@ -17,17 +17,17 @@ const parallelScrubs = 2
 
 // Scrubbed is the result of verifying the binary log segments in one store.
 type Scrubbed struct {
-	// Read segments were compared with their checksums. Sealed ones were not: a release before 0.3.0 encrypted them, and
-	// the identity is missing.
+	// Read counts the segments whose checksums were verified. Sealed counts those that could not be: a release before 0.3.0 encrypted them,
+	// and the private key is missing.
 	Read, Sealed int
 	// Last is the highest number of a segment in the store, by timeline.
 	Last map[uint64]uint64
-	// Damages name each segment that is not what was written, and each run of missing ones.
+	// Damages has an error for each damaged segment, and for each run of missing segments.
 	Damages []error
 }
 
-// Scrub looks for missing segments among all that a store keeps, and reads those that due selects. The error says why not all
-// of them could be looked at.
+// Scrub verifies a store's binary log: it looks for missing segments, and checks the checksums of those for which due is true. An error
+// means that the check is incomplete; damage is reported in the result.
 func Scrub(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, due func(SegmentID) bool) (Scrubbed, error) {
 	ids, err := ListSegments(ctx, store, product)
 	if err != nil {

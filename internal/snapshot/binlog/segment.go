@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// segmentFormat is the version of what is written. A reader refuses a higher one.
+// segmentFormat is the format version of the segments that are written. A reader refuses a higher one.
 const segmentFormat = 1
 
 // Segment is one stored object of binary log events, with its header. A segment without events marks a gap.
@@ -25,51 +25,48 @@ type Segment struct {
 	Format  int    `json:"format"`
 	Product string `json:"product"`
 	SegmentID
-	// UUID is that of the server whose log it is.
+	// UUID identifies the server that the events came from.
 	UUID string `json:"uuid"`
-	// Previous are all transactions before it: those that the segments before hold, and those
-	// that history began with.
+	// Previous has all transactions before this segment: those in earlier segments, and those from before the stored log began.
 	Previous topology.GTIDSet `json:"previous"`
-	// GTIDs are the transactions that end in it, First and Last their first and last
-	// time of commit, zero without any.
+	// GTIDs has the transactions that end in this segment. First and Last are their earliest and latest commit time, or zero.
 	GTIDs topology.GTIDSet `json:"gtids"`
 	First time.Time        `json:"first,omitzero"`
 	Last  time.Time        `json:"last,omitzero"`
-	// Continues says that it begins in the midst of the transaction that the segment
-	// before it left Unfinished.
+	// Continues is true if the segment begins inside the transaction that the previous segment names in Unfinished.
 	Continues  bool   `json:"continues,omitempty"`
 	Unfinished string `json:"unfinished,omitempty"`
-	// Gap says why something is missing between the segment before it and this one.
+	// Gap is the reason why transactions are missing between the previous segment and this one, or "".
 	Gap string `json:"gap,omitempty"`
-	// Closed is when it was shipped, by the dump machine's clock.
+	// Closed is when the segment was stored, by the dump host's clock.
 	Closed time.Time `json:"closed,omitzero"`
-	// Run and Tip are carried from segment to segment, so that the last one tells all that a shipper needs to go on.
+	// Run and Tip are copied from segment to segment, so that shipping can resume from the last segment alone.
 	Run Run `json:"run,omitzero"`
 	Tip Tip `json:"tip,omitzero"`
-	// Local and Errant are as in State when it was closed. The times of local transactions say nothing of the master, so Until
-	// then is the time up to which the log is the master's.
+	// Local and Errant are the values in State when the segment was stored. Commit times of local transactions say nothing about the master,
+	// so in that case Until is the time up to which the log has the master's transactions.
 	Local  topology.GTIDSet `json:"local,omitzero"`
 	Errant topology.GTIDSet `json:"errant,omitzero"`
 	Until  time.Time        `json:"until,omitzero"`
-	// SHA256 is of Events as stored, hexadecimal.
+	// SHA256 is the checksum of Events as stored, in hexadecimal.
 	SHA256 string `json:"sha256,omitempty"`
 
-	// Events are laid out as rows of a chunk: a raw format description, then events as encodeEvent has them.
+	// Events holds length-prefixed entries, like the rows of a chunk: a raw format description, then events from encodeEvent.
 	Events []byte `json:"-"`
 
-	encrypted bool // as it was read
+	encrypted bool // the stored object was encrypted
 }
 
 // Run describes the start of a gapless part of the stored log: its very beginning, or the end of a gap.
 type Run struct {
-	// Needs is what a snapshot must hold so that the log from here on can be replayed on it.
+	// Needs is the GTID set that a snapshot must hold so that this part of the log can be replayed on it.
 	Needs topology.GTIDSet `json:"needs,omitzero"`
-	// Gap says what is missing before. Until is the time up to which the log before the gap is whole, zero if that is not known.
+	// Gap describes what is missing before this part. Until is the time up to which the earlier log is complete, or zero if unknown.
 	Gap   string    `json:"gap,omitempty"`
 	Until time.Time `json:"until,omitzero"`
 }
 
-// Tip is the last transaction that was shipped. Its time tells it from another one that has been given the same GTID.
+// Tip identifies the last transaction that was shipped to a store. The commit time distinguishes it from another with a reused GTID.
 type Tip struct {
 	GTID      topology.GTIDSet `json:"gtid"`
 	Committed time.Time        `json:"committed"`
@@ -89,8 +86,8 @@ func (s Segment) completeUntil() time.Time {
 // SegmentID identifies a segment by its timeline, epoch and sequence number, which make up its key.
 type SegmentID struct {
 	Timeline uint64 `json:"timeline,omitempty"`
-	// Epoch is the chain's when the segment was begun, as the shipper knew it. Seq counts
-	// the segments of a timeline from 1, over all epochs, without a gap.
+	// Epoch is the chain's epoch, as the shipper knew it, when the segment was begun. Seq numbers the segments of a timeline from 1, across
+	// all epochs and without a gap.
 	Epoch uint64 `json:"epoch"`
 	Seq   uint64 `json:"seq"`
 }
@@ -98,7 +95,7 @@ type SegmentID struct {
 // SegmentPrefix returns the key prefix of a product's segments. Their keys sort by timeline, epoch and sequence number.
 func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "binlog/" }
 
-// Key is the segment's key.
+// Key returns the segment's object key in a store.
 func (id SegmentID) Key(product string) string {
 	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePrefix(id.Timeline), id.Epoch, id.Seq)
 }
@@ -130,13 +127,14 @@ func listWithTimes(ctx context.Context, store object.Store, product string) ([]S
 // clearHeader is the unencrypted first line of an encrypted segment. It has the header, for a machine without the private key.
 type clearHeader struct {
 	Segment Segment `json:"outline"`
-	// SHA256 is of what follows the line, hexadecimal.
+	// SHA256 is the checksum of the bytes after this line, in hexadecimal.
 	SHA256 string `json:"sha256"`
 }
 
 const clearHeaderMagic = `{"outline":`
 
-// PutSegment writes a new segment. Finding the same one there, as after a lost reply, is no error. A different one is object.ErrConflict.
+// PutSegment writes a new segment, and returns its stored size. It is no error if the same segment exists already, as after a lost reply.
+// If a different one exists, the error is object.ErrConflict.
 func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, s Segment) (bytes int64, err error) {
 	body, err := encodeSegment(codec, s)
 	if err != nil {
@@ -193,6 +191,7 @@ func GetHeader(ctx context.Context, store object.Store, codec *snapshot.Codec, p
 	return s, err
 }
 
+// getSegment reads a segment as GetSegment does if events is true, and otherwise as GetHeader does.
 func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID,
 	events bool) (Segment, error) {
 	var s Segment
@@ -215,6 +214,7 @@ func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 	return s, nil
 }
 
+// decodeSegment decodes a stored segment. If events is false, only the header is needed.
 func decodeSegment(codec *snapshot.Codec, body []byte, events bool) (s Segment, err error) {
 	if bytes.HasPrefix(body, []byte(clearHeaderMagic)) {
 		var line []byte

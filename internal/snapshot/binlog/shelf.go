@@ -21,13 +21,13 @@ type segmentIndex struct {
 	product string
 
 	ids         []SegmentID
-	written     map[uint64]time.Time  // see listWithTimes
+	written     map[uint64]time.Time  // when each timeline's last segment was written
 	idleMarkers map[uint64]idleMarker // by timeline
 	retractions []retraction
 }
 
-// readIndex lists the segments in a store, and reads the idle markers of these timelines. It reads those first, so that none is ahead of
-// the listing.
+// readIndex lists the segments in a store, and reads each timeline's idleMarker (the time up to which its log is complete). It reads the
+// markers first, so that none is ahead of the listing.
 func readIndex(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, timelines []snapshot.Timeline) (s *segmentIndex,
 	err error) {
 	s = &segmentIndex{NamedStore: p, codec: r.Codec, product: r.Product, idleMarkers: map[uint64]idleMarker{}}
@@ -125,7 +125,8 @@ func (s *segmentIndex) findStart(ctx context.Context, ids []SegmentID, tooLate f
 	return 0, failure
 }
 
-// lostGTIDs returns the GTIDs of set, seen in a segment, that are not part of timeline t: lost in a promotion, errant or retracted.
+// lostGTIDs returns the GTIDs of set that are not part of timeline t: lost in a promotion, errant or retracted. set was seen in the given
+// segment at the given time.
 func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {

@@ -20,37 +20,37 @@ type ShipRequest struct {
 	Store   object.Store
 	Codec   *snapshot.Codec
 	Product string
-	// Lineage leads to the timeline that the server is on. Nil means the first.
+	// Lineage is the server's backup timeline with its ancestors. Nil means the first timeline.
 	Lineage snapshot.Lineage
-	// Epoch is the chain's at present, as far as is known: it may lag behind by one, for what
-	// did not survive a promotion is told by it.
+	// Epoch returns the chain's current epoch, as far as it is known. It may lag by one; it is used to tell which transactions a promotion
+	// lost.
 	Epoch func() uint64
-	// Starts are what the snapshots in the store hold, the oldest first. In a store without a log, history begins at the first
-	// that the server's log reaches back to, or else with what comes from now on.
+	// Starts has the GTID sets of the snapshots in the store, the oldest first. If the store has no log yet, shipping begins at the first set
+	// that the server's log reaches back to, or else with new transactions.
 	Starts []topology.GTIDSet
-	// Every and Bytes close a segment; 5 s and 16 MiB when zero.
+	// A segment is stored once it is as old as Every or as large as Bytes. Zero means 5 s and 16 MiB.
 	Every time.Duration
 	Bytes int
 	// Now is the clock, time.Now when nil.
 	Now func() time.Time
-	// Report hears how far it is; may be nil.
+	// Report is called with the progress. It may be nil.
 	Report func(Shipped)
 }
 
 // Shipped is the progress of binary log shipping to one store.
 type Shipped struct {
 	GTIDs topology.GTIDSet
-	// Until says that everything that the master had at that time is there. It is zero if that is not known. Recorded is the
-	// same as far as the store says so: it follows at intervals while nothing is committed.
+	// Until is the time up to which all of the master's transactions are stored, or zero if unknown. Recorded is the same time as recorded in
+	// the store, which is updated only at intervals while nothing is committed.
 	Until, Recorded time.Time
-	// Behind is as in State.
+	// Behind is the reason why the server is not known to be up to date (see State.Behind).
 	Behind string
 	// Unavailable is the error of a store that is being tried again.
 	Unavailable error
-	// Segments and Bytes were written by this Ship.
+	// Segments and Bytes count what this call of Ship has written.
 	Segments int
 	Bytes    int64
-	// Run is where the log that reaches Until begins.
+	// Run is the start of the gapless part of the log that reaches Until.
 	Run Run
 }
 
@@ -78,24 +78,24 @@ func Ship(ctx context.Context, r ShipRequest) error {
 // shipper holds the state of one call of Ship.
 type shipper struct {
 	ShipRequest
-	next    Segment // that is being filled
-	format  []byte
-	packed  []byte    // reused
-	begun   time.Time // when its first event came
-	inside  bool
-	current topology.GTIDSet // the transaction that is going on
-	commit  time.Time
+	next    Segment          // the segment that is being filled
+	format  []byte           // the latest format description event
+	packed  []byte           // a reused buffer for one encoded event
+	begun   time.Time        // when the segment's first event arrived
+	inside  bool             // a transaction has begun and not ended
+	current topology.GTIDSet // the GTID of that transaction
+	commit  time.Time        // the commit time of that transaction
 	shipped Shipped
 	asked   time.Time // when the server's state was asked for
-	// foreign is the last time of commit in next of a transaction that is not the server's own.
+	// foreign is the latest commit time, in the segment next, of a transaction that originated on another server.
 	foreign time.Time
-	// note is the last that this shipper wrote, and pending one that is not written yet.
+	// note is the last idle marker that this shipper wrote. pending is a marker that is not written yet.
 	note, pending *idleMarker
-	// noteAfter is how far Until may run ahead of Recorded.
+	// noteAfter is how far Shipped.Until may run ahead of Shipped.Recorded before a new idle marker is written.
 	noteAfter time.Duration
 }
 
-// ErrForked means that the server lacks transactions that were shipped on the timeline. It needs a new timeline.
+// ErrForked means that the server lacks transactions that are in the stored log of its backup timeline. It needs a new timeline.
 var ErrForked = errors.New("the server is not on this timeline")
 
 // resume finds the GTID set at which shipping continues. It records a gap at once, so that no restore mistakes the log before the gap
@@ -260,8 +260,8 @@ func (s *shipper) onIdle(ctx context.Context) error {
 // maxMarkerIntervals is the longest time between two idle markers, in multiples of ShipRequest.Every.
 const maxMarkerIntervals = 16
 
-// writeMarkerIfDue writes an idle marker if one is due. Each is a new version in a versioned bucket, so they get rarer while nothing is
-// committed. In between, it checks that the store answers and still has the last one.
+// writeMarkerIfDue writes the idleMarker note if one is due. Each write adds a version in a versioned bucket, so writes get rarer while
+// nothing is committed. In between, it checks that the store answers and still has the last marker.
 func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
 		stored, err := getIdleMarker(ctx, s.Store, idleMarkerKey(s.Product))
@@ -283,8 +283,8 @@ func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 // finalMarkerTimeout limits the write of the last idle marker when shipping ends.
 const finalMarkerTimeout = 2 * time.Second
 
-// flushMarker writes the pending idle marker at shutdown. Without it a restore loses nothing, but refuses the last idle moments as a
-// target.
+// flushMarker writes the pending idleMarker at shutdown. Without it no data is lost, but a restore would refuse a target time in the last
+// idle moments.
 func (s *shipper) flushMarker(ctx context.Context) {
 	if s.pending != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalMarkerTimeout)
@@ -309,14 +309,14 @@ func (s *shipper) retryUnavailable(ctx context.Context, request func() error) er
 	}
 }
 
-// retryingStore is a store that retries Put with the same bytes. A segment that was encrypted again would differ from one whose reply
-// was lost.
+// retryingStore wraps a store so that Put is retried with the same bytes. Encrypting a segment again would give other bytes, which would
+// conflict with a write that succeeded but whose reply was lost.
 type retryingStore struct {
 	object.Store
 	shipper *shipper
 }
 
-// Put implements object.Store.
+// Put writes an object, and retries while the store is unavailable.
 func (i retryingStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
 	err = i.shipper.retryUnavailable(ctx, func() (err error) {
 		etag, err = i.Store.Put(ctx, key, body, cond)

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Span is a gapless part of a store's binary log. It takes a server from GTID set From to To, which is all that the master had at Until.
+// Span is a gapless part of a store's binary log. Replaying it takes a server from GTID set From to To. To is what the master had at Until.
 type Span struct {
 	From, To topology.GTIDSet
 	Until    time.Time
@@ -19,15 +19,15 @@ type Span struct {
 // Extent describes which parts of the binary log a store holds, from its listing and a few headers. Only a scrub finds damage in between.
 type Extent struct {
 	Spans []Span
-	// Encrypted and Plain say that such segments were met.
+	// Encrypted and Plain are true if encrypted and unencrypted segments were found, respectively.
 	Encrypted, Plain bool
-	// Untold says that there are segments which do not tell where their gaps are: those of releases before 0.3.0, and unreadable ones.
+	// Untold is true if some segments do not record the log's gaps: those of releases before 0.3.0, and unreadable ones.
 	Untold bool
-	// Damaged is when a scrub last found damage in it, zero if none did. It then serves only snapshots that began later.
+	// Damaged is when Scrub last found damage in this log, or zero. The log is then usable only with snapshots that began later.
 	Damaged time.Time
 }
 
-// ReadExtent finds out which parts of a lineage's binary log one store holds.
+// ReadExtent returns which parts of the binary log store p holds for a backup timeline and its ancestors (line).
 func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, line snapshot.Lineage) (Extent, error) {
 	s, err := readIndex(ctx, r, p, line)
 	if err != nil {
@@ -76,7 +76,7 @@ func (m *extentBuilder) header(ctx context.Context, id SegmentID) Segment {
 	return header
 }
 
-// inherits reports whether all later timelines have kept a GTID set of the timeline at that index.
+// inherits reports whether all later timelines have kept set, which belongs to the timeline m.line[at].
 func (m *extentBuilder) inherits(at int, set topology.GTIDSet) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// historyWalker reads the segments of a lineage in order, and collects the requested transactions in a History.
+// historyWalker reads the segments of a backup timeline and its ancestors in order, and collects the requested transactions in a History.
 type historyWalker struct {
 	HistoryRequest
 	h       *History
 	indexes []*segmentIndex
 
-	at    int              // the timeline's place in the lineage
+	at    int              // the index in Lineage of the timeline being read
 	seen  topology.GTIDSet // From, and all that was taken or left out
 	ended bool             // the target is reached
 	open  *openTransaction
@@ -28,18 +28,19 @@ type historyWalker struct {
 type openTransaction struct {
 	gtid      topology.GTIDSet
 	committed time.Time
-	began     int // its first step
+	began     int // the index in History.steps of its first segment
 	events    int
-	// suspect says that it did not survive a promotion, unless it is empty: a master fills such GTIDs with empty transactions.
+	// suspect is true if a promotion lost this GTID. The transaction still counts if it is empty, because a master fills such GTIDs with empty
+	// transactions.
 	suspect bool
-	// local says that the dump slave committed it, so that its time says nothing of what the master had.
+	// local is true if the dump slave itself committed the transaction, so that its time says nothing about the master.
 	local bool
 }
 
 // emptyTransactionEvents is the number of events in an empty transaction: GTID, BEGIN and COMMIT.
 const emptyTransactionEvents = 3
 
-// errStop ends the reading of a timeline: at the target, or at the fork.
+// errStop ends the reading of a timeline: at the requested point, or where the next timeline branches off.
 var errStop = errors.New("nothing more is wanted")
 
 // readLineage reads the timelines in order, from the snapshot's to the last.
@@ -136,7 +137,7 @@ func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool
 	return false, nil
 }
 
-// missingGTIDs returns the GTIDs of set, known at a segment, that belong to the history and have not been read.
+// missingGTIDs returns the GTIDs of set that belong to the history and have not been read. set comes from the given segment.
 func (w *historyWalker) missingGTIDs(s *segmentIndex, in Segment, set topology.GTIDSet) topology.GTIDSet {
 	missing := w.Lineage.Inherited(w.at, set).Minus(w.seen)
 	return missing.Minus(s.lostGTIDs(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
@@ -281,7 +282,8 @@ func (w *historyWalker) beginTransaction(s *segmentIndex, segment Segment, e Eve
 	return nil
 }
 
-// beyondFork handles a transaction that an ancestor timeline logged after the fork. late means that it was committed after ToTime.
+// beyondFork skips a transaction that an ancestor timeline logged after the next timeline branched off, or stops the walk there. late is
+// true if the transaction was committed after ToTime.
 func (w *historyWalker) beyondFork(late bool) error {
 	if w.onLastTimeline() { // it was shipped in doubt
 		return nil

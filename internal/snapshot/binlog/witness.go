@@ -22,21 +22,21 @@ type Witness struct {
 
 // Past summarizes the stored backups of the current timeline: their servers, GTIDs and last transaction.
 type Past struct {
-	// Servers are the UUIDs of those that it was last taken from.
+	// Servers has the UUIDs of the servers that the latest backups came from.
 	Servers []string
-	// GTIDs include Errant. Tip is the transaction that was shipped last.
+	// GTIDs has all stored transactions, including the Errant ones. Tip is the transaction that was shipped last.
 	GTIDs, Errant, Tip topology.GTIDSet
-	// Roles has the role of the newest snapshot's server by its UUID, unless a promotion or a shipped transaction came later.
+	// Roles maps the UUID of the newest snapshot's server to its role, unless a promotion or a shipped transaction came later.
 	Roles map[string]snapshot.Role
 }
 
 // Inspector is a Log that can tell what transactions did.
 type Inspector interface {
-	// Change names the first transaction of the set that may have changed rows or definitions; empty when none has.
+	// Change describes the first transaction of set that may have changed rows or definitions. It returns "" if there is none.
 	Change(ctx context.Context, set topology.GTIDSet) (string, error)
 }
 
-// Recall sets the stored history that is the starting point for a server that is seen for the first time.
+// Recall gives the witness a summary of the stored backups. It derives a server's initial role and errant transactions from that.
 func (w *Witness) Recall(past Past) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +53,7 @@ type checkedLog struct {
 	chain   func() Chain
 }
 
-// State implements Log. It adds the server's role, errant transactions and freshness.
+// State returns the server's state, with its role, its errant transactions and how current it is compared with the master.
 func (l checkedLog) State(ctx context.Context) (State, error) {
 	w := l.witness
 	w.mu.Lock()
@@ -102,7 +102,7 @@ func (l checkedLog) awaitLeaderAnswer(ctx context.Context, moment time.Time) Cha
 	}
 }
 
-// withoutStaleMaster returns the chain without its Master if the leader was last asked before a moment.
+// withoutStaleMaster returns c with Master set to nil if the leading watcher was last asked before moment.
 func (c Chain) withoutStaleMaster(moment time.Time) Chain {
 	if c.Asked.Before(moment) {
 		c.Master = nil
@@ -113,11 +113,12 @@ func (c Chain) withoutStaleMaster(moment time.Time) Chain {
 // roleState tracks whether the backed-up server is a master or a replica, and which of its own transactions are errant.
 type roleState struct {
 	uuid string
-	// replica says that it is not the master. linked says that it was seen with a link since it last was.
+	// replica is true if the server is not the master. linked is true if it has been seen with a source since it was last the master.
 	replica, linked bool
-	// reigning says that the last transactions that are known of it are its own as the master: more of them may follow.
+	// reigning is true if the server's last known transactions were committed by it as the master, so that more may follow.
 	reigning bool
-	// known are its own transactions that were judged. local are those that no master committed, each errant or harmless.
+	// known has the server's own transactions that are already classified. local has those that it did not commit as the master; each of them
+	// is either errant or harmless.
 	known, local, errant, harmless topology.GTIDSet
 }
 
@@ -198,8 +199,8 @@ func (s roleState) freshness(server State, chain Chain, now time.Time) (fresh ti
 	return fresh, "its source is not known to be the master, and may lack the master's latest transactions"
 }
 
-// LastCommit returns when the latest transaction of a set was committed. It returns zero if the set is empty, or the server's log no
-// longer tells.
+// LastCommit returns when the latest transaction of set was committed. executed is the server's gtid_executed. It returns zero if set is
+// empty, or the server's log no longer has the transaction.
 func LastCommit(ctx context.Context, log Log, executed, set topology.GTIDSet) (at time.Time, err error) {
 	for _, uuid := range set.Servers() { // a server commits in the order of its GTIDs
 		if last := set.Last(uuid); last > 1 {

@@ -16,7 +16,7 @@ type Key struct {
 	Child, Parent          snapshot.TableID
 	Columns, ParentColumns []string
 	OnDelete, OnUpdate     sqltext.Action
-	// Generated says that one of ParentColumns is, so that an update of any column may change it. The user of a Graph sets it.
+	// Generated is true if one of ParentColumns is a generated column, which an update of any column may change. The caller sets it.
 	Generated bool
 }
 
@@ -78,7 +78,7 @@ func (g Graph) Rename(from, to snapshot.TableID) {
 	}
 }
 
-// Change says that rows of a table are deleted, or else updated.
+// Change is a delete (if Deletes is true) or an update of rows in a table.
 type Change struct {
 	Table   snapshot.TableID
 	Deletes bool

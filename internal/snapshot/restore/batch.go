@@ -91,8 +91,8 @@ func remainingWork(tables []snapshot.Table, data map[snapshot.TableID]snapshot.T
 	return all
 }
 
-// nextTask takes the next task out of all, or returns a zero task if none can start now. left is false if no task was left to hand out.
-// It prefers the table with the fewest workers, because workers in one table slow each other down.
+// nextTask takes the next task from the tables in all, or returns a zero task if none can start now. left is false if no task remains. It
+// prefers the table with the fewest workers, because workers in one table slow each other down.
 func nextTask(all []*tableWork) (t task, left bool) {
 	var best *tableWork
 	for _, w := range all {

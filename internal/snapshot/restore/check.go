@@ -14,19 +14,19 @@ import (
 
 // Readable is a restored server that the checks can read back.
 type Readable interface {
-	// Read fixes the point at which the server is read.
+	// Read opens a consistent read view of the server, with one session for each worker.
 	Read(ctx context.Context, workers int) (snapshot.Point, error)
 }
 
 // ExecutedFunc reads the gtid_executed of a restored server.
 type ExecutedFunc func(context.Context) (topology.GTIDSet, error)
 
-// DiffersError means that a snapshot and the binary log after it do not give what a newer snapshot holds.
+// DiffersError means that an older snapshot plus the binary log after it gives other data than a newer snapshot holds.
 type DiffersError struct {
 	Older, Newer string
-	// Physical and Damaged describe the newer one.
+	// Physical and Damaged are true if the newer snapshot is a physical backup, or is damaged.
 	Physical, Damaged bool
-	// Names are those of the objects that differ, each after its kind.
+	// Names lists the objects that differ, each as its kind and name.
 	Names []string
 }
 
@@ -49,7 +49,7 @@ func (c Choice) Reaches() topology.GTIDSet {
 	return c.Manifest.GTIDs.Union(c.History.GTIDs)
 }
 
-// checkPoint compares the transactions that a restore has delivered with the plan, and with the point that was asked for.
+// checkPoint verifies that the GTIDs that a restore has delivered are the chosen ones, and match the requested point.
 func (c Choice) checkPoint(delivered topology.GTIDSet) error {
 	if more := delivered.Minus(c.Reaches()).Union(delivered.Common(c.wanted.Before)); !more.Empty() {
 		return fmt.Errorf("%w: it also holds %s", ErrWrongPoint, more)
@@ -111,7 +111,8 @@ func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Opti
 	return c.checkExecuted(ctx, server.executed, result)
 }
 
-// compareServer compares a server that is at the point of the newer snapshot with that snapshot. older is the chosen one's schema.
+// compareServer compares a server with the newer snapshot, once the replay has reached that snapshot's GTIDs. older is the schema of the
+// snapshot that was loaded.
 func (c Choice) compareServer(ctx context.Context, server Readable, older snapshot.Schema, o Options, result *Result) error {
 	n, workers := c.newer, max(1, o.Workers)
 	point, err := server.Read(ctx, workers)
@@ -158,11 +159,12 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 	return c.reportDifferences(names, result)
 }
 
-// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
+// Defines reports whether a statement in binary log h may change the definition of an object in scope, or change its rows without row
+// events.
 type Defines func(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
 
-// compareStored compares the chosen snapshot with the newer one where no server replays the binary log. It trusts the log to
-// explain a changed definition if a statement names the object, or one that it changes with. defines may be nil if there is no log.
+// compareStored compares the chosen snapshot with the newer one, for cases in which no server replays the binary log. It accepts a changed
+// definition if a logged statement names the object, or another whose DDL affects it. defines may be nil if there is no log.
 func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, result *Result) error {
 	n := c.newer
 	if n == nil {
@@ -238,8 +240,8 @@ func (o Options) filterSchema(s snapshot.Schema) snapshot.Schema {
 	return s
 }
 
-// Passes reports whether a newer logical snapshot already holds a transaction of the replay. It is false if the chosen snapshot was
-// requested by name.
+// Passes reports whether the replayed transaction gtid is already contained in a newer logical snapshot. It is false if the chosen snapshot
+// was requested by name.
 func (c Choice) Passes(gtid topology.GTIDSet) bool {
 	return c.newer != nil && c.newer.Logical() && c.wanted.Snapshot == "" && c.newer.GTIDs.Contains(gtid)
 }

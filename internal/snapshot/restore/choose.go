@@ -22,17 +22,17 @@ type Wanted struct {
 	// ToTime stops the replay before the first later commit. ToGTIDs stops it once the server has all of these.
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
-	// Before stops it before this one transaction.
+	// Before stops the replay just before the transaction with this GTID.
 	Before topology.GTIDSet
-	// Timeline is the history to follow. 0 means the current one, or that of a named snapshot which is no part of it.
+	// Timeline is the backup history to follow. Zero means the current one or, if the named Snapshot is not part of that, the snapshot's own.
 	Timeline uint64
-	// Fits leaves out snapshots that this restore cannot use. Nil leaves out physical bases, from which only PlanNewServer restores.
+	// Fits reports whether this restore can use a snapshot. Nil accepts only logical snapshots; physical ones need PlanNewServer.
 	Fits func(snapshot.Manifest) bool
 	// SnapshotOnly skips the binary log after the snapshot.
 	SnapshotOnly bool
 	// IncludeDiverged also restores transactions that did not survive a promotion.
 	IncludeDiverged bool
-	// CatchesUp says that the server gets the rest from a master afterwards. An IncompleteError is then only a warning.
+	// CatchesUp is true if the server will replicate the rest from a master afterwards. An IncompleteError is then only a warning.
 	CatchesUp bool
 	// Unfinished returns the snapshot of an interrupted restore in the target server, or "". Choose picks that snapshot again,
 	// unless Snapshot is set. It may be nil.
@@ -47,7 +47,7 @@ type Choice struct {
 	// From is the store that the snapshot is read from.
 	From     snapshot.NamedStore
 	Manifest snapshot.Manifest
-	// Timeline is the history that the restore follows.
+	// Timeline is the branch of the backup history that the restore follows.
 	Timeline snapshot.Timeline
 	// History is the binary log to replay after the snapshot. It is nil if there is no replay.
 	History *binlog.History
@@ -57,7 +57,7 @@ type Choice struct {
 	codec     *snapshot.Codec
 	lease     *snapshot.Lease
 	wanted    Wanted
-	newer     *newerSnapshot // nil unless the replay passes one
+	newer     *newerSnapshot // a newer snapshot that the replay passes, or nil
 	skippedID string         // the newest damaged snapshot that would have been chosen
 }
 
@@ -74,7 +74,7 @@ func (e *SnapshotGoneError) Error() string {
 	return fmt.Sprintf("the restore of snapshot %s is unfinished, and no store has that snapshot any more", e.ID)
 }
 
-// TooNewError means that a snapshot which was named, or whose restore is unfinished, is from after the point that was asked for.
+// TooNewError means that the snapshot is later than the requested point. It was either requested by name, or its restore is being resumed.
 type TooNewError struct {
 	ID      string
 	Point   time.Time
@@ -85,7 +85,8 @@ func (e *TooNewError) Error() string {
 	return fmt.Sprintf("snapshot %s is as of %s, which is after the point that was asked for", e.ID, e.Point.UTC().Format(time.RFC3339Nano))
 }
 
-// IncompleteError means that a restore to the end would lack transactions of the master that only a diverged snapshot holds.
+// IncompleteError means that a restore to the end of the log would lack some of the master's transactions. Only a diverged snapshot has
+// them, that is, one that also holds transactions lost in a failover.
 type IncompleteError struct {
 	// Newer is the diverged snapshot.
 	Newer          snapshot.Manifest
@@ -97,9 +98,9 @@ func (e *IncompleteError) Error() string {
 		e.Lacks, e.Newer.ID, e.Newer.Diverged)
 }
 
-// AmbiguousError means that the requested point could be on either of two timelines, so the operator must name one.
+// AmbiguousError means that the requested point could be on either of two timelines (backup histories), so the operator must name one.
 type AmbiguousError struct {
-	// Current is the one that a restore follows unless it is told otherwise.
+	// Current is the timeline that a restore follows by default. Other is the alternative.
 	Current, Other uint64
 	Why            string
 }
@@ -208,7 +209,7 @@ type chooser struct {
 	resumed    bool
 }
 
-// findSnapshot returns the named snapshot, or else the newest one of the lineage before the wanted point, and its store.
+// findSnapshot returns the named snapshot, or else the newest one in the requested history before the wanted point, and its store.
 func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m snapshot.Manifest, err error) {
 	if s.timelines, err = s.repository.Timelines(ctx); err != nil {
 		return from, m, err
@@ -267,7 +268,7 @@ func (s *chooser) isCandidate(m snapshot.Manifest) bool {
 		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
 }
 
-// isPastTarget reports whether a snapshot is after the requested point. It is not if it lacks a part of the requested GTID set.
+// isPastTarget reports whether a snapshot is after the requested point. A snapshot that lacks some of the requested GTIDs is not.
 func (s *chooser) isPastTarget(m snapshot.Manifest) bool {
 	return !s.ToTime.IsZero() && m.Point.After(s.ToTime) || !s.Before.Empty() && m.GTIDs.Contains(s.Before) ||
 		!s.ToGTIDs.Empty() && m.GTIDs.Contains(s.ToGTIDs) && !s.ToGTIDs.Contains(m.GTIDs)

@@ -16,10 +16,10 @@ import (
 type Difference struct {
 	Of    string // the object's kind and name
 	Text  string
-	Extra bool // the snapshot does not have it
+	Extra bool // only the restored server has the object
 
 	kind string
-	id   snapshot.TableID // of an account, its user as the Name
+	id   snapshot.TableID // for an account, Name is the user
 }
 
 // The kinds of a Difference besides those of snapshot.Object.
@@ -66,7 +66,7 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	return all
 }
 
-// columnsText describes a table's columns, without what only says how a release stores their values.
+// columnsText describes a table's columns for comparison. It omits storage details that differ between failoverd releases.
 func columnsText(t snapshot.Table) string {
 	columns := slices.Clone(t.Columns)
 	for i := range columns {

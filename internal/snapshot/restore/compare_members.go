@@ -6,7 +6,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// compareMembers finds the ENUM and SET columns whose true members differ, where both schemas have them. CREATE TABLE does not show that.
+// compareMembers finds the ENUM and SET columns whose exact values differ, which SHOW CREATE TABLE can hide. It compares only columns for
+// which both schemas record them.
 func compareMembers(want, have snapshot.Schema) (all []Difference) {
 	restored := map[snapshot.TableID]snapshot.Table{}
 	for _, t := range have.Tables {

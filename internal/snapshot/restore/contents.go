@@ -41,8 +41,8 @@ func (c Choice) Contents(ctx context.Context) (Contents, error) {
 // Notes returns the warnings about what the snapshot does not hold exactly.
 func (c Contents) Notes() []snapshot.Note { return c.stored.notes }
 
-// Rows returns iterators that download and verify the rows of a table when they are called. Base fails at its end unless the
-// table, after its deltas, has the count and sum of the manifest.
+// Rows returns iterators that download and verify the rows of a table when they are called. The Base iterator fails at its end unless the
+// table, after its deltas, has the row count and hash in the manifest.
 func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
 	stored, data := c.stored.rowsOf(c.choice.From.Store, c.choice.codec, c.tables[id]), c.stored.data[id]
 	rows := TableRows{Count: c.stored.summaries[id].Rows, Base: func(yield func(row []byte) error) error {
@@ -63,8 +63,8 @@ func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
 	return rows
 }
 
-// Compare compares the contents with the newer snapshot that the binary log passes, if there is one. It returns a DiffersError,
-// or notes if the older snapshot was asked for by its name.
+// Compare compares the contents with a newer snapshot within the range of the chosen binary log, if there is one. It reports differences as
+// a DiffersError, or as notes if the older snapshot was requested by name.
 func (c Contents) Compare(ctx context.Context, defines Defines) ([]snapshot.Note, error) {
 	var result Result
 	err := c.choice.compareStored(ctx, defines, Options{part: c.part}, &result)

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Part returns the contents with only these tables and their triggers, and these databases with all that is in them. It
-// fails if the snapshot lacks one.
+// Part returns the contents limited to the given tables, with their triggers, and the given whole databases. It fails if the snapshot lacks
+// one of them.
 func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents, error) {
 	part := Selection{Tables: tables, Databases: databases}.Folded(c.Job.Schema.Settings)
 	if h := c.choice.History; h != nil && !h.GTIDs.Empty() {

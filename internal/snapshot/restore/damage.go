@@ -11,9 +11,9 @@ import (
 // DamagedError means that a restore needs a snapshot that is damaged.
 type DamagedError struct {
 	error
-	// Resumed says that the target holds an unfinished restore of it.
+	// Resumed is true if the target server holds an unfinished restore of that snapshot.
 	Resumed bool
-	// Avoidable says that there is an earlier snapshot that is not known to be damaged.
+	// Avoidable is true if there is an earlier snapshot that is not known to be damaged.
 	Avoidable bool
 }
 
@@ -34,8 +34,8 @@ func (s *chooser) shouldSkip(h snapshot.StoredSnapshot) bool {
 	return h.Damage != "" && h.Logical() && len(h.Stores) == 1 && !s.SnapshotOnly && s.fallbackSnapshot(h.Manifest) != ""
 }
 
-// fallbackSnapshot returns the ID of an earlier logical snapshot that shares no data with m, or else of the full snapshot that m builds
-// on, which shares no delta with it. It returns "" if there is neither.
+// fallbackSnapshot returns the ID of a snapshot to use if m is damaged. It prefers an earlier logical snapshot that shares no data with m.
+// Otherwise it takes the full snapshot that m builds on, which shares no delta with m. It returns "" if there is neither.
 func (s *chooser) fallbackSnapshot(m snapshot.Manifest) (id string) {
 	for _, h := range slices.Backward(s.held) {
 		if h.Logical() && h.Damage == "" && h.Point.Before(m.Point) && s.isCandidate(h.Manifest) {

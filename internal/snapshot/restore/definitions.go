@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	// ignoredOptions matches what SHOW CREATE prints differently for the same table or database: the counter, a character set that its
-	// collation implies, and the place and encryption, which a restore notes when it cannot keep them.
+	// ignoredOptions matches what SHOW CREATE may print differently for the same table or database: AUTO_INCREMENT, a character set that the
+	// collation implies, and the location and encryption. A restore adds a note if it cannot keep those last two.
 	ignoredOptions = regexp.MustCompile(` AUTO_INCREMENT=\d+| CHARACTER SET \w+( COLLATE)| /\*!\d+ (?:DEFAULT )?ENCRYPTION='[YN]' \*/|` +
 		` ENCRYPTION='[YN]'| /\*!50100 TABLESPACE .*? \*/| (?:DATA|INDEX) DIRECTORY='[^']*'`)
 	// eventStatus matches the status of an event, which differs between a master and its replicas.
@@ -54,7 +54,8 @@ func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	return e
 }
 
-// eventsLeftDisabled names the events that run at the master according to want, and that a replay has left disabled in have.
+// eventsLeftDisabled returns the scheduled events that are enabled on the master according to want, but left disabled by the replay in
+// have.
 func eventsLeftDisabled(want, have snapshot.Schema) (names []string) {
 	for _, o := range have.Objects {
 		if o.Asleep && slices.ContainsFunc(want.Objects, func(w snapshot.Object) bool {

@@ -19,7 +19,7 @@ import (
 type Scratch interface {
 	BaseScratch
 	Disk
-	// Start starts a new, empty server. settings are those of the server that was backed up.
+	// Start starts a new, empty server. settings are the variables of the server that was backed up.
 	Start(ctx context.Context, settings map[string]string) (DrillServer, error)
 }
 
@@ -56,14 +56,14 @@ type DrillRequest struct {
 	Workers  int
 	Progress func(Progress) // may be nil
 
-	chosen Choice          // what Run has chosen; zero otherwise
-	notes  []snapshot.Note // of the choice
-	// fallBack is asked when a physical base differs from a newer snapshot. If it returns true, the drill ends without a report.
+	chosen Choice          // set by Drills.Run; zero otherwise
+	notes  []snapshot.Note // notes on how the snapshot was chosen
+	// fallBack is called if a physical backup differs from a newer snapshot. If it returns true, the drill ends without a report.
 	fallBack func() bool
 	refusal  error // why a restore would be refused
 }
 
-// Drills runs drills on the backups of a repository.
+// Drills runs drills (test restores) on the backups of a repository.
 type Drills struct {
 	Repository *snapshot.Repository
 	Scratch    Scratch
@@ -251,7 +251,7 @@ func (d *drill) choice() Choice {
 // drillReader adapts a DrillServer to the Readable interface, for the checks of a replay.
 type drillReader struct{ DrillServer }
 
-// Read implements Readable.
+// Read opens a consistent read view of the drill's server.
 func (s drillReader) Read(ctx context.Context, workers int) (snapshot.Point, error) {
 	source, err := s.Source()
 	if err != nil {
@@ -269,8 +269,8 @@ func (s drillReader) executedGTIDs(ctx context.Context) (topology.GTIDSet, error
 	return point.About().GTIDs, nil
 }
 
-// replay replays the stored binary log with the checks of a restore. No checksum of the rows at its end exists, but the applier
-// stops at a row that it does not find.
+// replay replays the stored binary log, with the same checks as a restore. There is no checksum to compare the final rows with, but the
+// applier stops if it does not find a row.
 func (d *drill) replay(ctx context.Context, server DrillServer) error {
 	began, result := time.Now(), Result{Report: Report{Notes: d.report.Notes}}
 	err := d.timed(PhaseReplay, func() error {

@@ -12,11 +12,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// BaseScratch is the part of a Scratch that a drill of a physical base needs.
+// BaseScratch starts temporary servers for test restores of physical backups.
 type BaseScratch interface {
-	// Version returns that of the servers, such as 8.4.6.
+	// Version returns the MySQL version of the temporary servers, such as 8.4.6.
 	Version(ctx context.Context) (string, error)
-	// StartOn starts a server on the data directory that files writes. schema is that of the physical base.
+	// StartOn calls files to fill a data directory, and starts a server on it. schema is the physical backup's schema.
 	StartOn(ctx context.Context, schema snapshot.Schema, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
 }
 
@@ -25,7 +25,7 @@ func (d Drills) machine() Machine {
 	return Machine{Processors: runtime.GOMAXPROCS(0), Version: func(ctx context.Context) (string, error) { return d.Scratch.Version(ctx) }}
 }
 
-// loadMetadata reads the metadata of the drill's snapshot. For a physical base that is only the schema.
+// loadMetadata reads the metadata of the drill's snapshot. For a physical backup that is only the schema.
 func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	if d.Manifest.Logical() {
 		return readMetadata(ctx, d.Store, d.Codec, d.Manifest)
@@ -34,7 +34,7 @@ func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	return p, err
 }
 
-// start starts the drill's server: an empty one, or one on the files of a physical base.
+// start starts the drill's server: an empty one, or one on the files of a physical backup.
 func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer, error) {
 	if d.Manifest.Logical() {
 		return d.Scratch.Start(ctx, schema.Settings)
@@ -48,8 +48,8 @@ func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer,
 	})
 }
 
-// readRows reads every row of a server on a physical base, which makes InnoDB check their pages. A base has no sums of rows to
-// compare them with: its files were compared as they were unpacked.
+// readRows reads every row of a server restored from a physical backup, so that InnoDB checks the pages. Such a backup has no row hashes to
+// compare; its files were verified as they were unpacked.
 func (d *drill) readRows(ctx context.Context, point snapshot.Point, schema snapshot.Schema, workers int) error {
 	var next, rows atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// The speeds behind an estimate are rounded figures of "make bench WHAT=snapshot". Only their ratios decide between two ways.
+// The speeds for estimating restore time are rounded results of "make bench WHAT=snapshot". Only their ratios decide between methods.
 const (
-	// rowBytesPerSecond and fileBytesPerSecond are of one processor. More than maxProcessors wait for the disk.
+	// rowBytesPerSecond and fileBytesPerSecond are per processor. Beyond maxProcessors, the disk is the limit.
 	rowBytesPerSecond  = 15e6
 	fileBytesPerSecond = 150e6
 	maxProcessors      = 8
@@ -76,7 +76,7 @@ func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress
 // etaMeter computes the time left of a restore: from the estimate at first, and then from the rate that a phase reports.
 type etaMeter struct {
 	load, replay time.Duration // the estimate
-	began        time.Time     // of the load, and then of the replay
+	began        time.Time     // when the load began, and later when the replay began
 	last         Progress
 	// ends is when the load or the replay will end at the rate that was last reported; zero before that.
 	ends time.Time

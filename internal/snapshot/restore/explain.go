@@ -72,7 +72,7 @@ func grantsOf(d Difference, s snapshot.Schema) []string {
 	return nil
 }
 
-// regrantedRoutines returns the routines of the grants that only one of the lists has.
+// regrantedRoutines returns the stored routines named in GRANT statements that are in only one of the two lists.
 func regrantedRoutines(was, is []string) (routines []snapshot.TableID) {
 	for _, grant := range slices.Concat(was, is) {
 		if slices.Contains(was, grant) && slices.Contains(is, grant) {
@@ -113,8 +113,8 @@ func viewDependencies(view snapshot.Object, s snapshot.Schema) (used []snapshot.
 // eventEndPattern matches the end time of a scheduled event, and its ON COMPLETION [NOT] PRESERVE clause.
 var eventEndPattern = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
 
-// isExpiredEvent reports whether the difference is a scheduled event that the server may have dropped by itself before then. MySQL does
-// not always log that.
+// isExpiredEvent reports whether d is about a scheduled event that may have expired by the given time. MySQL then drops it, and does not
+// always log that.
 func isExpiredEvent(d Difference, older snapshot.Schema, then time.Time) bool {
 	const eastmost = 14 * time.Hour // the schedule is in the event's time zone
 	if d.kind != "event" || !d.Extra {

@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// keptGeneratedIndex returns a note if a replayed table differs from the source's only by indexes that MySQL made for foreign keys.
-// The source drops such an index by itself when a later one covers it. No definition shows that it was generated, so a restored table
-// keeps it, and the later index may get another name.
+// keptGeneratedIndex returns a note and true if a replayed table differs from the source's only by indexes that MySQL generated for foreign
+// keys. The source drops such an index when a later one covers it. A restored table keeps it, because no definition shows that it was
+// generated, and the later index may get another name.
 func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot.Note, only bool) {
 	source, restored := findTable(d.id, want), findTable(d.id, have)
 	if d.kind != kindTable || source.Create == "" || restored.Create == "" {
@@ -38,7 +38,8 @@ func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot
 		"at the source. The later one may have another name here", d.id)}, true
 }
 
-// cutIndexes takes the plain indexes that begin with one of the column lists out of a table. It returns them sorted, without their names.
+// cutIndexes removes from a table's definition the plain indexes that begin with one of the given column lists. It returns the remaining
+// table, and the removed indexes, sorted and without their names.
 func cutIndexes(t snapshot.Table, columns []string) (rest snapshot.Table, indexes []string) {
 	lines := slices.DeleteFunc(strings.Split(t.Create, "\n"), func(line string) bool {
 		head := sqltext.Head(line, sqltext.Mode{}, 3)

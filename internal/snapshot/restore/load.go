@@ -24,7 +24,8 @@ type LoadRequest struct {
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
 
-	// readBack reads the target, to check what an earlier attempt loaded. Its Point is nil if a replay has changed the rows since.
+	// readBack opens a read view of the target, to check what an earlier attempt loaded. It returns nil if a replay has changed the rows
+	// since.
 	readBack func(ctx context.Context, workers int) (snapshot.Point, error)
 }
 
@@ -37,7 +38,8 @@ type Progress struct {
 	Total  int64         `json:"total"`     // bytes of all rows, uncompressed
 	Rate   float64       `json:"rate"`      // bytes/s since the first row was loaded
 	Left   time.Duration `json:"leftNanos"` // at this rate; 0 when not known
-	// Replayed of Transactions are executed, in the phase "replay". Waiting says why that has not advanced for some seconds.
+	// In the phase "replay", Replayed counts the executed transactions and Transactions is their total. Waiting is the reason if the replay
+	// has not advanced for some seconds.
 	Replayed     int64  `json:"replayed,omitempty"`
 	Transactions int64  `json:"transactions,omitempty"`
 	Waiting      string `json:"waiting,omitempty"`
@@ -61,7 +63,7 @@ func (r *Report) addNotes(notes []snapshot.Note) {
 	}
 }
 
-// Differs reports whether a note says that something is not as in the backup, although the server could have held it.
+// Differs reports whether any note describes a difference between the restored server and the backup.
 func (r Report) Differs() bool {
 	return slices.ContainsFunc(r.Notes, func(n snapshot.Note) bool { return n.Differs })
 }

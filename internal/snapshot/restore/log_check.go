@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// CheckLog reads the binary log after the newest snapshot of one store, as a restore from that store alone would. broken says why
-// such a restore would be refused. It is nil too where the store has no snapshot that can be read here.
+// CheckLog reads the binary log after the newest snapshot in store p, as a restore from that store alone would. broken is the reason why
+// such a restore would be refused. It is nil if the log is fine, or if the store has no snapshot that can be read here.
 func CheckLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (broken, err error) {
 	c, err := Choose(ctx, repository.Only(p), Wanted{})
 	switch {

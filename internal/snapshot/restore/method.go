@@ -13,10 +13,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Method selects whether a new server is restored from a physical base or from a logical snapshot.
+// Method selects whether a new server is restored from a physical backup or from a logical snapshot.
 type Method string
 
-// Faster leaves the choice to an estimate. Physical is a physical base, Logical a logical snapshot; the binary log follows either.
+// The restore methods. Faster picks Physical or Logical by estimated duration. The binary log is replayed after either.
 const (
 	Faster   Method = "auto"
 	Physical Method = "physical"
@@ -25,18 +25,18 @@ const (
 
 // Machine describes the host on which a new server is restored.
 type Machine struct {
-	// Version returns the version of its mysqld. It is called only if there is a physical base.
+	// Version returns the version of the host's mysqld. It is called only if there is a physical backup.
 	Version func(context.Context) (string, error)
-	// Processors is how many of them the restore can keep busy.
+	// Processors is the number of CPUs that the restore can use.
 	Processors int
 }
 
 // Plan is the snapshot and binary log that a new server is restored from, with the reason and a fallback.
 type Plan struct {
 	Choice
-	// Why says for which reason this kind of snapshot was chosen. It is empty if there is no physical base.
+	// Why is the reason why this kind of snapshot was chosen. It is empty if there is no physical backup.
 	Why string
-	// instead is the logical snapshot, for when the physical base turns out to be unusable. It may be nil.
+	// instead is the logical snapshot to fall back on if the physical backup is unusable. It may be nil.
 	instead *candidate
 }
 
@@ -56,8 +56,8 @@ func (p Plan) Method() Method {
 	return Logical
 }
 
-// FallBack changes a plan whose physical base is unusable to the logical snapshot. It returns false if there is none that restores
-// as much, or if the base was asked for.
+// FallBack switches the plan from an unusable physical backup to the logical snapshot. It returns false if no logical snapshot restores as
+// much, or if the physical backup was explicitly requested.
 func (p *Plan) FallBack(ctx context.Context) bool {
 	if p.instead == nil {
 		return false
@@ -76,7 +76,7 @@ const reasonRequested = "it was asked for"
 // ErrMethod means that the kind of snapshot that was asked for cannot be restored.
 var ErrMethod = errors.New("it cannot be restored this way")
 
-// PlanNewServer chooses between a physical base and a logical snapshot for a new server. Its errors are those of Choose, and ErrMethod.
+// PlanNewServer chooses between a physical backup and a logical snapshot for a new server. Its errors are those of Choose, and ErrMethod.
 func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wanted, method Method, on Machine) (p Plan, err error) {
 	method = cmp.Or(method, Faster)
 	unfinished := ""
@@ -130,7 +130,7 @@ type candidate struct {
 	choosing *chooser
 	choice   Choice
 	err      error
-	followed bool
+	followed bool // the binary log has been read
 }
 
 // pickCandidate chooses a snapshot for the wanted point, without reading the binary log.
@@ -147,8 +147,8 @@ func (w *candidate) loadHistory(ctx context.Context) {
 	}
 }
 
-// compareCandidates chooses between a logical snapshot and a physical base. It reads the binary log after the newer one, which both
-// need. It reads the earlier log only if the older one would win by the manifests and the store's listing.
+// compareCandidates chooses between a logical snapshot and a physical backup (base). It reads the binary log after the newer one, which
+// both need. It reads the earlier log only if an estimate from the manifests and the store's listing favours the older one.
 func compareCandidates(ctx context.Context, method Method, logical, base *candidate, processors int) (chosen Method, why string,
 	err error) {
 	older, newer, olderMethod := base, logical, Physical
@@ -174,7 +174,7 @@ func compareCandidates(ctx context.Context, method Method, logical, base *candid
 	}
 }
 
-// withEstimatedHistory returns c with the least binary log that would take it as far as newer. The result serves only for a time estimate.
+// withEstimatedHistory returns c with a lower-bound guess of the binary log needed to get as far as newer. Use it only to estimate time.
 func (c Choice) withEstimatedHistory(ctx context.Context, newer Choice) Choice {
 	c.History = &binlog.History{GTIDs: newer.Reaches().Minus(c.Manifest.GTIDs)}
 	// A store that cannot be listed is reported by the restore.
@@ -204,9 +204,9 @@ type methodEstimate struct {
 	point   time.Time
 	reaches topology.GTIDSet
 	takes   time.Duration
-	// drifted says that a later snapshot found rows that were changed past the binary log.
+	// drifted is true if a later snapshot found rows that were changed without being logged.
 	drifted bool
-	// outdated says that a later snapshot has other definitions.
+	// outdated is true if a later snapshot has different definitions.
 	outdated bool
 }
 
@@ -222,7 +222,7 @@ func (c Choice) estimateMethod(err error, processors int) methodEstimate {
 	return o
 }
 
-// chooseMethod decides between a logical snapshot and a physical base. Speed counts only if both restore the same data.
+// chooseMethod decides between a logical snapshot and a physical backup (base). Speed counts only if both restore the same data.
 func chooseMethod(method Method, logical, base methodEstimate) (chosen Method, why string, err error) {
 	switch {
 	case base.err != nil:

@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// newerSnapshot is the newest snapshot before the wanted point, where a restore begins at an older one. It alone shows what was
-// changed in between without the binary log, for example with sql_log_bin = 0.
+// newerSnapshot is the newest snapshot before the wanted point, if the restore starts from an older one. Comparing with it is the only way
+// to find changes in between that were not logged, for example with sql_log_bin = 0.
 type newerSnapshot struct {
 	snapshot.Manifest
 	schema snapshot.Schema
 	// redefined are the differences between its definitions and those of the older snapshot. The binary log may explain them.
 	redefined []Difference
-	// drifted are the tables in which a snapshot since the older one found rows that were changed without the binary log.
+	// drifted lists the tables in which a snapshot after the older one found unlogged row changes.
 	drifted []snapshot.TableID
-	// unproved are the tables whose rows no snapshot since the older one has compared with the binary log.
+	// unproved has the tables whose rows no snapshot after the older one has checked against the binary log.
 	unproved map[snapshot.TableID]bool
 }
 
@@ -60,6 +60,7 @@ func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 	return nil
 }
 
+// sameSeries reports whether two MySQL versions belong to the same release series, such as 8.4.
 func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
 
 // loadIgnoringDamage loads a manifest even if its snapshot has lost rows. Its definitions and sums are still right.
@@ -107,7 +108,7 @@ func (s *chooser) findUnverifiedTables(ctx context.Context, n *newerSnapshot, ol
 	maps.DeleteFunc(n.unproved, func(_ snapshot.TableID, unproved bool) bool { return !unproved || n.Physical }) // a base has no sums
 }
 
-// settings returns the settings of the chosen snapshot as they were at the wanted point, for the binary log has no SET GLOBAL.
+// settings returns the recorded server settings, updated to the wanted point from the newer snapshot. SET GLOBAL is not in the binary log.
 func (c Choice) settings(recorded map[string]string) map[string]string {
 	if c.newer == nil || !sameSeries(c.newer.Version, c.Manifest.Version) {
 		return recorded

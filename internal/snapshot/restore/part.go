@@ -17,7 +17,7 @@ import (
 
 // TemporaryServers starts the temporary server on which the binary log is replayed when only some tables are restored.
 type TemporaryServers interface {
-	// Defines reports whether a statement of the history may change a definition in scope, or rows without row events.
+	// Defines reports whether a statement in binary log h may change a definition in scope, or change rows without row events.
 	Defines(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
 	// Start returns an empty server.
 	Start(ctx context.Context, settings map[string]string) (TemporaryServer, error)
@@ -29,7 +29,7 @@ type TemporaryServer interface {
 	Close() error
 }
 
-// The phases of a part's restore that a whole one does not have.
+// The phases that only a partial restore (of selected tables or databases) has.
 const (
 	PhaseScan  = "search the binary log"
 	PhaseStart = "start a temporary server"
@@ -37,7 +37,7 @@ const (
 	PhasePlace = "put in place"
 )
 
-// ExistsError means that the server has tables under the names to restore.
+// ExistsError means that the target server already has tables with the names to be restored.
 type ExistsError struct{ Tables []snapshot.TableID }
 
 func (e *ExistsError) Error() string {
@@ -47,7 +47,7 @@ func (e *ExistsError) Error() string {
 	return fmt.Sprintf("it has %d of the tables already, such as %s", len(e.Tables), e.Tables[0])
 }
 
-// RenamedError means that the triggers, constraints or children of a table to restore are now those of another table.
+// RenamedError means that the triggers, constraints or child tables of Table, which is to be restored, now belong to the table To.
 type RenamedError struct{ Table, To snapshot.TableID }
 
 func (e *RenamedError) Error() string {
@@ -94,8 +94,8 @@ func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, 
 	return result, err
 }
 
-// RestoreAccounts restores the snapshot's accounts and settings alone into an empty server, which a part then goes into. The
-// server gets none of the snapshot's GTIDs, so that no chain takes it for a whole copy.
+// RestoreAccounts restores only the snapshot's accounts and settings into an empty server, before a partial restore. The server gets none
+// of the snapshot's GTIDs, so that no replication chain mistakes it for a complete copy.
 func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) error {
 	_, err := LoadSnapshot(ctx, c.loadRequest(target, Options{}, func(job *Job) error {
 		job.GTIDs, job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = topology.GTIDSet{}, nil, nil, nil
@@ -105,7 +105,7 @@ func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) e
 	return err
 }
 
-// replayAndCopy brings a temporary server to the wanted point, and copies the part from it.
+// replayAndCopy restores a temporary server to the wanted point, and copies the selected tables from it into target.
 func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target, w TemporaryServers, o Options,
 	reduce func(*Job) error) (result Result, err error) {
 	schema, err := c.Schema(ctx)
@@ -184,8 +184,8 @@ func scopeOf(part Selection, needed []snapshot.Table, schema snapshot.Schema) bi
 	return scope
 }
 
-// withEncryption asks for encryption again where the snapshot has it, for a temporary server has no keyring. A table that is
-// new since the snapshot follows its database.
+// withEncryption returns the temporary server's schema (now) with the encryption options of the snapshot's schema (then) put back. A
+// temporary server has no keyring. A table that is newer than the snapshot follows its database.
 func withEncryption(now, then snapshot.Schema) snapshot.Schema {
 	const on, off = " ENCRYPTION='Y'", " ENCRYPTION='N'"
 	was := map[snapshot.TableID]bool{}
@@ -211,7 +211,8 @@ func withEncryption(now, then snapshot.Schema) snapshot.Schema {
 	return now
 }
 
-// withUnknownEventStatus marks the events that the replay made or altered: a replica does not learn whether they are enabled.
+// withUnknownEventStatus sets EventUnknown on the scheduled events that the replay created or altered, because a replica does not learn
+// whether they are enabled.
 func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 	objects = slices.Clone(objects)
 	for i := range objects {
@@ -230,7 +231,7 @@ func noteConcerns(n snapshot.Note, part Selection) bool {
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 
-// copyPart copies the job's tables from point into target, and lets the target finish. It puts what it did into report.
+// copyPart copies the job's tables from a server's read view (point) into target, calls target.Finish, and fills in report.
 func copyPart(ctx context.Context, job Job, point snapshot.Point, target Target, o Options, report *Report) error {
 	began := time.Now()
 	if _, err := target.Begin(ctx, job); err != nil {
@@ -254,7 +255,7 @@ func copyPart(ctx context.Context, job Job, point snapshot.Point, target Target,
 	return err
 }
 
-// copyTable creates a table and copies its rows, a range of its key for each worker.
+// copyTable creates a table in target and copies its rows, one key range for each worker. It returns the rows and bytes copied.
 func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, target Target, workers int) (int64, int64, error) {
 	if err := target.Create(ctx, t, point.Estimate(t)); err != nil {
 		return 0, 0, err
@@ -294,7 +295,8 @@ func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, targ
 	return all.Rows, all.Bytes, errors.Join(point.Done(ctx, t), target.Index(ctx, t))
 }
 
-// checkCopy compares the rows that were sent with the count at the target and, if they were read in ranges, with the whole table.
+// checkCopy compares the rows that were sent with the target's row count. If ranged is true, it also compares them with a read of the whole
+// source table.
 func checkCopy(ctx context.Context, t snapshot.Table, point snapshot.Point, target Target, sent snapshot.TableSummary, ranged bool) error {
 	if ranged {
 		if whole, err := sumOfTable(ctx, point, 0, t); err != nil {

@@ -4,7 +4,7 @@ import (
 	"context"
 )
 
-// Work returns about how many bytes a restore writes through its server: rows and binary log, but not the files of a physical base.
+// Work estimates the bytes that a restore writes through its server: rows and binary log, but not the files of a physical backup.
 func (c Choice) Work() int64 {
 	work := int64(1)
 	if c.Manifest.Logical() {
@@ -25,7 +25,7 @@ func (o Options) ReportPhase(phase string) {
 	}
 }
 
-// AfterUnpack finishes the restore of a physical base on the server that runs on its files: it replays the binary log.
+// AfterUnpack finishes a physical restore: it replays the binary log on the server that was started on the unpacked files.
 func (c Choice) AfterUnpack(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History != nil {

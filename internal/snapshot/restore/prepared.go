@@ -8,9 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// avoidPreparedXA replaces a snapshot that was taken while XA transactions were prepared. It lacks their rows, so that
-// a replay on it stops where one of them is committed. The newest earlier snapshot without any gets them from the binary
-// log. If there is none, or the log does not reach back to it, the choice stays.
+// avoidPreparedXA switches c to an earlier snapshot if XA transactions were prepared when the chosen one was taken. That snapshot lacks
+// their rows, so a replay would stop at their commit. It picks the newest earlier snapshot without any. If there is none, or the binary log
+// does not reach back to it, c is unchanged.
 func (s *chooser) avoidPreparedXA(ctx context.Context, c *Choice) {
 	if !s.hasPreparedXA(ctx, c.From, c.Manifest) {
 		return

@@ -17,7 +17,7 @@ type Server interface {
 	Readable
 	// Lock keeps other restores out of the server until release is called.
 	Lock(ctx context.Context) (release func(), err error)
-	// CheckReplay refuses a server at which the replay is known to stop. It is called before anything is loaded.
+	// CheckReplay returns an error if the replay is known to fail on this server. It is called before anything is loaded.
 	CheckReplay(ctx context.Context, r binlog.Replay) error
 	// Open returns the target that loads the snapshot. If replayFollows is true, the restore counts as unfinished until Forget.
 	Open(replayFollows bool) (ResumableTarget, error)

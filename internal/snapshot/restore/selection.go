@@ -14,16 +14,16 @@ import (
 type Selection struct {
 	Tables    []snapshot.TableID `json:"tables,omitempty"`
 	Databases []string           `json:"databases,omitempty"`
-	// As is the new name of the one selected table, or in its Database alone that of the one selected database.
+	// As is the new name of the single selected table. For a single selected database, only As.Database is set.
 	As snapshot.TableID `json:"as,omitzero"`
-	// Replace lets a restored table take the place of one that exists. That one is kept under another name.
+	// Replace lets a restored table replace an existing table, which is kept under another name.
 	Replace bool `json:"replace,omitempty"`
 }
 
 // Empty reports whether nothing is selected.
 func (s Selection) Empty() bool { return len(s.Tables)+len(s.Databases) == 0 }
 
-// Renames reports whether the part is restored as a copy under another name.
+// Renames reports whether the selection is restored as a copy under another name.
 func (s Selection) Renames() bool { return s.As.Database != "" }
 
 // Has reports whether a table of the backup is selected.
@@ -63,7 +63,7 @@ func (s Selection) IsOwnCopy() bool {
 	return s.Renames() && (slices.Contains(s.Tables, s.As) || slices.Contains(s.Databases, s.As.Database))
 }
 
-// ErrOwnCopy means that a copy was asked for under the original's name, in other letters.
+// ErrOwnCopy means that the requested name of a copy differs from the original's only in case, which the server ignores.
 var ErrOwnCopy = errors.New("the copy's name is that of the original, for lower_case_table_names is 1")
 
 // MissingError means that a selected table or database is not in the backup at the wanted point.
@@ -117,8 +117,8 @@ func (s Selection) touchesDatabase(database string) bool {
 		slices.ContainsFunc(s.Tables, func(id snapshot.TableID) bool { return id.Database == database })
 }
 
-// withAncestors returns the selected tables and all that their foreign keys lead to, directly or not. A replay of the
-// selected tables needs these: it checks rows against them, and before MySQL 9.6 their changes cascade without being logged.
+// withAncestors returns the selected tables and all their foreign key parents, direct or indirect. A replay of the selected tables needs
+// the parents: it checks rows against them, and before MySQL 9.6 their changes cascade without being logged.
 func (s Selection) withAncestors(tables []snapshot.Table) []snapshot.Table {
 	left := map[snapshot.TableID]snapshot.Table{}
 	var found []snapshot.Table

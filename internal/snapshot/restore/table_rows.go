@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// storedRows delivers the rows of one table, to a server or to an export, and adds up what it delivers.
+// storedRows reads one table's rows from a snapshot, for a server or an export, and counts and hashes them for verification.
 type storedRows struct {
 	store object.Store
 	codec *snapshot.Codec
@@ -32,7 +32,7 @@ func (s *storedRows) chunks(ctx context.Context, chunks []snapshot.Chunk) Rows {
 	}
 }
 
-// delta returns an iterator over the verified rows of one side of a delta, or nil if the delta lacks that side.
+// delta returns an iterator over the verified rows of a delta's deletes or upserts, or nil if the delta has none.
 func (s *storedRows) delta(ctx context.Context, piece *snapshot.Chunk) Rows {
 	if piece == nil {
 		return nil
@@ -43,7 +43,7 @@ func (s *storedRows) delta(ctx context.Context, piece *snapshot.Chunk) Rows {
 	}
 }
 
-// verify compares the count and sum of the rows, after the deltas, with the manifest. It follows the last call of chunks.
+// verify compares the table's row count and hash, after the deltas, with the manifest. Call it after all chunks are read.
 func (s *storedRows) verify(ctx context.Context) error {
 	err := s.readDeltas(ctx)
 	if err == nil {

@@ -43,13 +43,13 @@ type Job struct {
 	// Single means that only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
 	// restored, and the server is not made read-only.
 	Single bool
-	// Others are the backup's tables that a Single job leaves out.
+	// Others lists the backup's tables that are not restored, if Single is set.
 	Others []snapshot.Table
-	// Grants are the GRANT statements of the accounts that a Single job leaves out.
+	// Grants has the GRANT statements of the accounts that are not restored, if Single is set.
 	Grants []string
-	// Notes are what is known of a Single job before the target gets it. The target tells them before it changes anything.
+	// Notes has the warnings known in advance, if Single is set. The target reports them before it changes anything.
 	Notes []snapshot.Note
-	// WithoutAccounts means that the accounts are left out, so that the server's own are not worth a note.
+	// WithoutAccounts is true if accounts are not restored. The target then adds no note about the server's existing accounts.
 	WithoutAccounts bool
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.
 	At    time.Time

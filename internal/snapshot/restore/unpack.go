@@ -14,15 +14,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Unpack writes the files of the chosen physical base into dir, and syncs them. It verifies every chunk before it writes it.
+// Unpack writes the files of the chosen physical backup into dir, and syncs them. It verifies every chunk before it writes it.
 func (c Choice) Unpack(ctx context.Context, dir string, o Options) error {
 	return unpack(ctx, LoadRequest{Store: c.From.Store, Codec: c.codec, Manifest: c.Manifest, Workers: o.Workers, Progress: o.Progress}, dir)
 }
 
-// maxUnpackers bounds the memory of unpack: each worker holds a chunk as it is stored, decrypted and plain.
+// maxUnpackers limits the workers of unpack, to bound memory: each holds a chunk in its stored, decrypted and decompressed form.
 const maxUnpackers = 16
 
-// unpack writes the files of a physical base into dir in parallel, and syncs them.
+// unpack writes the files of a physical backup into dir in parallel, and syncs them.
 func unpack(ctx context.Context, req LoadRequest, dir string) error {
 	catalog, err := snapshot.LoadCatalog(ctx, req.Store, req.Codec, req.Manifest)
 	if err != nil {
@@ -86,7 +86,7 @@ func unpack(ctx context.Context, req LoadRequest, dir string) error {
 	})
 }
 
-// createFiles makes the directories of a physical base, and its files without their bytes.
+// createFiles creates the directories and files of a physical backup, without the files' content.
 func createFiles(root *os.Root, catalog snapshot.Catalog) error {
 	for _, entry := range catalog.Tables {
 		err := root.MkdirAll(entry.Database, 0o750)

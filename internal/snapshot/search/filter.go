@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Filter selects changes in the binary log by table, kind and size. The zero value selects all but the write probes. Names match
-// case-insensitively, because statements spell them freely where lower_case_table_names is set.
+// Filter selects changes in the binary log by table, kind and size. The zero value selects all but the watchers' heartbeat writes. Names
+// match case-insensitively, because statements spell them freely where lower_case_table_names is set.
 type Filter struct {
-	// A change must be of one of Tables or in one of Databases, if there are any, or cascade to such a table.
+	// If Tables or Databases is set, a change must be to one of them, directly or by a foreign key cascade.
 	Tables    []snapshot.TableID
 	Databases []string
 	Kinds     []Kind
@@ -42,13 +42,14 @@ func (f Filter) matchesCascade(to Cascade) bool {
 	return len(f.Tables)+len(f.Databases) > 0 && f.matchesName(Change{Database: to.Database, Table: to.Name}) && f.matchesKind(to.Kind)
 }
 
-// matchesName reports whether a change is to one of the filter's tables or databases. Without any, all but write probes match.
+// matchesName reports whether a change is to one of the filter's tables or databases. If it names none, all but heartbeat writes match.
 func (f Filter) matchesName(c Change) bool {
 	return len(f.Tables)+len(f.Databases) == 0 && !c.isWriteProbe() || len(f.TablesIn(c)) > 0 ||
 		slices.ContainsFunc(f.Databases, func(name string) bool { return strings.EqualFold(name, c.Database) })
 }
 
-// isWriteProbe reports whether a watcher wrote its heartbeat row. There are three a second, and each would be a suspect on a quiet master.
+// isWriteProbe reports whether the change is a watcher's heartbeat write. There are three a second, and on a quiet master each would look
+// like the mistake that is searched for.
 func (c Change) isWriteProbe() bool {
 	return c.Database == "failoverd" && c.Table == "heartbeat" && (c.Kind == Insert || c.Kind == Update)
 }

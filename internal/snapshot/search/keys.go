@@ -13,12 +13,12 @@ import (
 // ForeignKeys tracks the foreign keys of a snapshot through the DDL statements after it. The zero value knows none.
 type ForeignKeys struct {
 	graph cascade.Graph
-	// logged says that the server writes the rows of a cascade to its log, and folds that it keeps names in lower case.
+	// logged is true if the server writes cascaded rows to its binary log. folds is true if it stores names in lower case.
 	logged, folds bool
 	reached       map[cascade.Change][]Cascade
 }
 
-// ForeignKeysOf returns the foreign keys in a snapshot's schema. version is that of its server.
+// ForeignKeysOf returns the foreign keys in a snapshot's schema. version is the MySQL version of the backed-up server.
 func ForeignKeysOf(schema snapshot.Schema, version string) ForeignKeys {
 	return ForeignKeys{graph: cascade.GraphOf(schema.Tables), reached: map[cascade.Change][]Cascade{},
 		logged: topology.ParseVersion(version).LogsCascades() && schema.Settings["innodb_native_foreign_keys"] != "ON",
@@ -45,7 +45,7 @@ func (k ForeignKeys) Mark(t Transaction) {
 	}
 }
 
-// cascadesOf returns the cascades that a change can have.
+// cascadesOf returns the tables whose rows foreign keys may delete or update as a result of the change.
 func (k ForeignKeys) cascadesOf(first cascade.Change) []Cascade {
 	found, known := k.reached[first]
 	if !known && len(k.graph[first.Table]) > 0 {

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Shortlist keeps the transactions that a person should see, in memory that does not grow with the log. It groups changes
-// by table and kind, and keeps the largest of each group. So one DROP is not lost among a million inserts, nor one large
-// DELETE among a million small ones.
+// Shortlist keeps the binary log transactions that are most likely an operator's mistake, in bounded memory. It groups changes by table and
+// kind, and keeps the largest of each group. So one DROP is not lost among a million inserts, nor one large DELETE among a million small
+// ones.
 type Shortlist struct {
 	// Size is the most transactions that Transactions returns.
 	Size int
-	// Near is when the mistake is thought to have happened. Of equal changes the nearest is kept, or the first without it.
+	// Near is the suspected time of the mistake. Among equal changes the nearest to it is kept or, if Near is zero, the first.
 	Near time.Time
 	// Seen counts the transactions that were added.
 	Seen int64
@@ -33,7 +33,7 @@ const (
 type groupKey struct {
 	database, table string
 	kind            Kind
-	uncounted       bool
+	uncounted       bool // the changes are statements, whose row count is unknown
 }
 
 // changeGroup counts the changes of one table and kind, and keeps the largest.
@@ -81,7 +81,8 @@ func (s *Shortlist) compare(a, b shortlistEntry) int {
 		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
 }
 
-// distance returns the time between a statement and Near. It is zero for row events: a mistake in equal batches began with the first.
+// distance returns the time between a statement and Near. For row events it returns zero, so that the first of several equal batches wins:
+// the mistake began there.
 func (s *Shortlist) distance(e shortlistEntry) time.Duration {
 	if s.Near.IsZero() || e.change.Statement == "" {
 		return 0
@@ -97,8 +98,8 @@ func (c Change) rowsDestroyed() int64 {
 	return c.maxRows()
 }
 
-// ranked returns the groups of statements and those of rows, the most suspect first. A statement that runs again and again
-// is routine, so rare ones come before it.
+// ranked returns the groups of statements and the groups of row events, the most likely mistake first. A frequent statement is routine, so
+// rare ones rank higher.
 func (s *Shortlist) ranked() (statements, rows []groupKey) {
 	for key := range s.groups {
 		if key.uncounted {
@@ -128,7 +129,7 @@ func (s *Shortlist) dropLeastSuspect() {
 	}
 }
 
-// Transactions returns all that were added if they fit, and otherwise the most suspect ones, in the order of the log.
+// Transactions returns the added transactions in log order. If there are more than Size, it returns only the most likely mistakes.
 func (s *Shortlist) Transactions() []Transaction {
 	if s.Seen <= int64(s.Size) {
 		return s.first
@@ -151,9 +152,9 @@ func (s *Shortlist) Transactions() []Transaction {
 // maxSuspectStatements is how many destructive statements Suspects names.
 const maxSuspectStatements = 3
 
-// Suspects returns the transactions that are most likely the mistake, in the order of the log: the rarest destructive
-// statements, and the largest update or delete. Beside such statements, a change of one row is no suspect. Changes that
-// only cascade to what was asked for have suspects of their own, so that they hide no other.
+// Suspects returns the transactions that are most likely the mistake, in log order: the rarest destructive statements, and the largest
+// update or delete. If there are such statements, a change of one row is ignored. Changes that match the filter only by a foreign key
+// cascade are ranked separately, so that they hide no direct change.
 func (s *Shortlist) Suspects() []Transaction {
 	chosen := map[int64]Transaction{}
 	statements, rows := s.ranked()

@@ -12,7 +12,7 @@ import (
 // Transaction is what one transaction of the binary log did.
 type Transaction struct {
 	GTID string `json:"gtid"`
-	// Committed is by the clock of the master that committed it.
+	// Committed is the commit time, by the clock of the original master.
 	Committed time.Time `json:"committed"`
 	// Changes has one entry for each table and kind, in the order of their first events.
 	Changes []Change `json:"changes"`
@@ -30,14 +30,14 @@ type Change struct {
 	Rows int64 `json:"rows,omitempty"`
 	// Statement is the text of the first statement that made the change, without secrets.
 	Statement string `json:"statement,omitempty"`
-	// Destroys says that rows which were there before may be gone or different.
+	// Destroys is true if existing rows may have been deleted or overwritten.
 	Destroys bool `json:"destroys,omitempty"`
-	// Cascades are what foreign keys may have done to other tables because of it. Keys.Mark fills them in.
+	// Cascades lists the other tables that foreign keys may have changed as a result. ForeignKeys.Mark fills it in.
 	Cascades []Cascade `json:"cascades,omitempty"`
-	// Moves are all renames of a statement, in their order. Only its first change has them.
+	// Moves lists all renames of a statement, in order. Only the statement's first Change has them.
 	Moves []Move `json:"-"`
 
-	indirect bool // a Filter asked for it only because of its Cascades
+	indirect bool // the change matches a Filter only through its Cascades
 }
 
 // Move is the renaming of one table.
@@ -47,7 +47,7 @@ type Move struct{ From, To snapshot.TableID }
 type Cascade struct {
 	snapshot.TableID
 	Kind Kind `json:"kind"`
-	// Logged says that the server logs such rows, as MySQL does since 9.6.
+	// Logged is true if the server writes the cascaded rows to the binary log, as MySQL does since 9.6.
 	Logged bool `json:"logged,omitempty"`
 }
 

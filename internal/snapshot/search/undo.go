@@ -10,13 +10,14 @@ import (
 type Undo struct {
 	Tables    []snapshot.TableID
 	Databases []string
-	// Cascaded are those of Tables that are there because a foreign key leads to them.
+	// Cascaded lists the entries of Tables that are included only because a foreign key cascades to them.
 	Cascaded []snapshot.TableID
-	// Doubtful are not in Tables. They have changed only if an update changed a column that their foreign keys refer to, which few do.
+	// Doubtful lists further tables, not in Tables. They changed only if an update changed a column that they refer to, which is rare.
 	Doubtful []snapshot.TableID
 }
 
-// Undo returns what a transaction from Apply destroyed, as far as the filter asks for it, with both ends of its cascades.
+// Undo returns the tables and databases whose data t destroyed, as far as the filter selects them. It includes the parent and child tables
+// of foreign key cascades. t must be a result of Apply.
 func (f Filter) Undo(t Transaction) (u Undo) {
 	causes := slices.Clone(t.Changes)
 	for _, c := range t.Others {
