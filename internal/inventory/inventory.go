@@ -48,13 +48,14 @@ type file struct {
 	Products map[string]product `yaml:"products"`
 }
 
+// product is one product's entry in the YAML document: its policy and its servers.
 type product struct {
 	Durability   topology.Durability  `yaml:"durability"`
 	Ackers       []topology.Seat      `yaml:"ackers"`
 	Acks         *int                 `yaml:"acks"` // 0 is given on purpose, and wrong
 	Rebuild      topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog bool                 `yaml:"syncRelayLog"`
-	// The durations are read as text, because one that is written differs from one that is left out.
+	// The durations are read as text, to tell an explicit zero from a missing value.
 	MaxLoss       string   `yaml:"maxLoss"`
 	MaxApplyLag   string   `yaml:"maxApplyLag"`
 	AloneAfter    string   `yaml:"aloneAfter"`
@@ -155,16 +156,17 @@ func (p product) toChain(name string) (topology.Chain, *fieldError) {
 	return chain, validate(chain)
 }
 
+// hasDefaultTimeouts reports whether DeadAfter and LinkDeadAfter have their default values.
 func hasDefaultTimeouts(p topology.Policy) bool {
 	usual := topology.DefaultPolicy()
 	return p.DeadAfter == usual.DeadAfter && p.LinkDeadAfter == usual.LinkDeadAfter
 }
 
+// productPath returns the YAML path of the named product.
 func productPath(name string) string { return fmt.Sprintf("$.products.'%s'", name) }
 
-// Parse reads an inventory, products sorted by name. Everything in it is strict:
-// an error is about the first thing that is wrong and starts with "NAME:LINE: ".
-// A key with nothing under "products:" gives an empty inventory.
+// Parse reads a YAML inventory strictly, and returns its chains sorted by product. An error describes the first mistake and starts with
+// "NAME:LINE: ". A "products:" key with nothing under it gives an empty inventory.
 func Parse(name string, source []byte) ([]topology.Chain, error) {
 	text, err := yamlfile.Parse(name, source)
 	if err != nil {
@@ -215,6 +217,7 @@ var (
 
 const nameRule = "is not a name: up to 63 letters, digits, '.', '_' or '-', the first a letter or digit"
 
+// validate returns the first invalid value of the chain with its YAML path, or nil.
 func validate(chain topology.Chain) *fieldError {
 	at := productPath(chain.Product)
 	if !namePattern.MatchString(chain.Product) {

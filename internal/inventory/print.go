@@ -13,9 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Print writes chains as Parse reads them, sorted by name. What is as by default
-// is left out, and so is everything that failoverd keeps for itself: mode, epoch,
-// ackers, standing.
+// Print formats chains as the YAML that Parse reads, sorted by name. It leaves out default values, and the state that failoverd keeps
+// itself: mode, epoch, current ackers and standing.
 func Print(chains []topology.Chain) string {
 	if len(chains) == 0 {
 		return "products: {}\n"
@@ -34,6 +33,7 @@ func sortedByProduct(chains []topology.Chain) []topology.Chain {
 	return out
 }
 
+// printChain writes one product's YAML entry to b.
 func printChain(b *strings.Builder, chain topology.Chain) {
 	fmt.Fprintf(b, "  %s:\n", yamlScalar(chain.Product))
 	p, d := chain.Policy, topology.DefaultPolicy()
@@ -103,6 +103,7 @@ var (
 	reserved = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|y|n|null|nan|inf)$`)
 )
 
+// yamlScalar returns s as a YAML string, quoted if necessary.
 func yamlScalar(s string) string {
 	if plainPattern.MatchString(s) && !reserved.MatchString(s) {
 		return s

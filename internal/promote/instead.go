@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Alternative advises what to do when r is refused, or returns "". It names another request only if that would be accepted now. The
-// reasons of a Refusal name no request, because one planner does not know whether another would refuse.
+// Alternative advises what to do when r is refused, or returns "". It suggests another request only if that would be accepted now. A
+// Refusal itself suggests none, because one planner does not know whether another would refuse. open is the running plan, or nil.
 func (r Request) Alternative(c topology.Case, open *Progress) string {
 	p := c.Digest()
 	for _, way := range r.alternatives(p) {
@@ -27,7 +27,7 @@ func (r Request) Alternative(c topology.Case, open *Progress) string {
 	return ""
 }
 
-// Advice names r's command if that is accepted now. If not, it says why, and what to do instead.
+// Advice returns advice to run r's command, if that would be accepted now. Otherwise it says why not, and what to do instead.
 func (r Request) Advice(c topology.Case, open *Progress) string {
 	if accepted := FirstAccepted(c, open, r); accepted != nil {
 		return fmt.Sprintf("run %q", accepted.Command())
@@ -53,6 +53,7 @@ type alternative struct {
 	text    string
 }
 
+// alternatives lists other requests that could achieve the aim of r.
 func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 	master := p.Chain.Master()
 	server, known := p.Chain.Server(r.Server)

@@ -7,7 +7,7 @@ import (
 )
 
 // Outage estimates how long no client could write: from the first hung commit, or the master's last answer, until the new master was
-// writable and had an acker. It is 0 if the steps do not show both.
+// writable and had a semi-sync replica. phases are the results of the plan's steps. It is 0 if they do not show both.
 func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	sum := StoppedBefore(seen)
 	began := kind == Failover || sum > 0
@@ -36,7 +36,8 @@ func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	return 0
 }
 
-// opensWithoutAcker reports whether the plan makes a new master writable before any acker is attached, so that its first commits wait.
+// opensWithoutAcker reports whether the plan makes a new master writable before any semi-sync replica is attached, so that its first
+// commits wait.
 func (p Plan) opensWithoutAcker() bool {
 	return p.Kind.Promotes() && p.After != nil && p.After.AcksAtMaster() > 0 &&
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Kind is what a plan is for.
+// Kind is the kind of a Plan, such as a failover or a rebuild.
 type Kind string
 
 // The kinds of plan. They are a wire format: append, never rename.
@@ -46,8 +46,8 @@ const (
 	Revoked Goal = "revoked"
 	// Drained: the server has executed all that its relay log holds; its SQL thread runs.
 	Drained Goal = "drained"
-	// Fed: the server holds everything that N−W+1 stopped ackers which vouch for their relay logs and any other reachable survivor hold,
-	// and the high-water mark.
+	// Fed: the server has fetched all that N−W+1 stopped ackers with intact relay logs hold, all that other reachable survivors hold, and the
+	// high-water mark.
 	Fed Goal = "fed"
 	// Armed: the server receives from its source and offers acknowledgements.
 	Armed Goal = "armed"
@@ -115,43 +115,41 @@ const (
 	Dismissed Goal = "dismissed"
 )
 
-// Step is one goal and the server that it is about. It is plain data.
+// Step is one step of a plan: a goal (a state to reach) and the server that must reach it. It is plain data.
 type Step struct {
 	Goal   Goal   `json:"goal"`
 	Server string `json:"server,omitempty"`
-	// Source is the other end, for caught-up, following and armed.
+	// Source is the server's replication source, for the goals CaughtUp, Following and Armed.
 	Source string `json:"source,omitempty"`
-	// Others are servers for which the goal is tried but not needed; for ackers, the new
-	// set; for awake, the events that stay disabled; for dismissed, the replicas.
+	// Others lists further servers at which the goal is tried but not required. For the goal Ackers it is the new acker set, for Awake the
+	// events that stay disabled, and for Dismissed the replicas.
 	Others []string `json:"others,omitempty"`
-	// Floor is the set that the server must hold when the step is done; for burned, none
-	// for that of Source.
+	// Floor is the GTID set that the server must hold when the step is done. For the goal Burned, empty means the set of Source.
 	Floor topology.GTIDSet `json:"floor,omitzero"`
-	// Ackers and Need, for revoked and fed: so many of these servers must be
-	// stopped, or have been stopped and fed from. For ackers and acks, Need is how
-	// many acknowledgements the master waits for. For delayed, it is SOURCE_DELAY in seconds.
+	// Ackers lists the semi-sync replicas for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched
+	// from. For Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
 	Ackers []string `json:"ackers,omitempty"`
 	Need   int      `json:"need,omitempty"`
-	// Silent are those of Ackers that did not answer when the plan was made. The steps revoked and fed ask them only
-	// when the others are not enough, because each costs a second.
+	// Silent lists the servers in Ackers that did not answer when the plan was made. Revoked and Fed steps ask them only if the others are not
+	// enough, because each costs a second.
 	Silent []string `json:"silent,omitempty"`
-	// Except are transactions that fed does not ask for: somebody wrote them at a replica.
+	// Except holds transactions that a Fed step does not fetch, because somebody wrote them directly at a replica.
 	Except topology.GTIDSet `json:"except,omitzero"`
-	// Lossy lets fed go on without the servers that cannot be reached: a person accepted the loss.
+	// Lossy lets a Fed step finish without the unreachable servers: an operator accepted the loss.
 	Lossy bool `json:"lossy,omitempty"`
-	// Dead says of a disarmed step that a person answers for it: the server does not run.
+	// Dead is true in a Disarmed step if an operator has stated that the server does not run.
 	Dead bool `json:"dead,omitempty"`
-	// Standing, Why and Until are the outcome of a standing step.
+	// Standing, Why and Until are the values that a Standing step records for the server.
 	Standing topology.Standing `json:"standing,omitempty"`
 	Why      string            `json:"why,omitempty"`
 	Until    time.Time         `json:"until,omitzero"`
-	// Restoring, in a standing step, orders a restore: see topology.Server. Every other standing step ends that order.
+	// Restoring requests a restore from a backup in a Standing step: see topology.Server. Every other Standing step cancels that request.
 	Restoring string `json:"restoring,omitempty"`
-	// Process is the run of mysqld that a relaxed step is for. The journal notes it when it accepts the plan.
+	// Process identifies the run of mysqld that a Relaxed step is for. The journal records it when it accepts the plan.
 	Process string `json:"process,omitempty"`
-	// Where is the place of the transactions that the server of a saved step has saved itself.
+	// Where is the location of the transactions of a Saved step, if the server has saved them itself.
 	Where string `json:"where,omitempty"`
-	// Servers is the new seating of a seats step.
+	// Servers lists the servers with their new seats (roles), for a Seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.
 	Lenient bool `json:"lenient,omitempty"`
@@ -184,8 +182,8 @@ func (s Step) String() string {
 	return b.String()
 }
 
-// Plan is the list of steps that brings one chain to its next shape. It is
-// committed to the journal before its first effect.
+// Plan is the list of steps that carries out one change of a chain, such as a failover. It is committed to the journal before any step
+// runs.
 type Plan struct {
 	// ID is given by the journal, unique over all products.
 	ID      uint64 `json:"id"`
@@ -199,7 +197,7 @@ type Plan struct {
 	Actor string            `json:"actor"` // failoverd, or the person's name
 	// Via is the way by which a person asked: panel, cli or api.
 	Via string `json:"via,omitempty"`
-	// Scheduled says that this is the switchover which the journal kept until its time.
+	// Scheduled is true for a switchover that was scheduled in advance.
 	Scheduled bool `json:"scheduled,omitempty"`
 	// Rolling is the version of the rolling restart that made the plan, 0 for any other plan.
 	Rolling uint64 `json:"rolling,omitempty"`
@@ -208,13 +206,13 @@ type Plan struct {
 	Target string `json:"target,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []Witness `json:"seen,omitempty"`
-	// Purpose tells the plan from others of its kind.
+	// Purpose distinguishes the plan from others of the same Kind.
 	Purpose Purpose `json:"purpose,omitempty"`
 	// Protection says whether the chain was protected when the master of a failover failed. If it was not, Committed is what that
 	// master was last seen to have executed. Both are for the history.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
 	Committed  topology.GTIDSet         `json:"committed,omitzero"`
-	// Loss is what a person accepted to lose, nil for every plan that loses nothing.
+	// Loss is the data loss that an operator accepted. It is nil for a plan that loses nothing.
 	Loss  *Loss  `json:"loss,omitempty"`
 	Steps []Step `json:"steps"`
 	// Commit is the index of the step that is the point of no return: once it may have begun, the plan cannot be
@@ -222,7 +220,7 @@ type Plan struct {
 	Commit int `json:"commit"`
 	// Undo are the steps that take the chain back when the plan is given up before Commit.
 	Undo []Step `json:"undo,omitempty"`
-	// After is the chain once the commit step is done, nil when it stays.
+	// After is the state of the chain once the step at Commit is done. It is nil if the plan does not replace that state.
 	After *topology.Chain `json:"after,omitempty"`
 }
 
@@ -239,31 +237,29 @@ func (p Plan) Disarms(server string) bool {
 	return false
 }
 
-// Loss is how much a forced failover, or a rebuild, may lose.
+// Loss describes the data that a forced failover, or a rebuild, may lose.
 type Loss struct {
-	// Known are transactions below the high-water mark that no reachable server holds.
+	// Known holds the transactions that the master was seen to commit and that no reachable server has.
 	Known topology.GTIDSet `json:"known,omitzero"`
-	// Absent are the ackers that may hold more and cannot be asked or stopped.
+	// Absent lists the semi-sync replicas that may hold more, and can be neither queried nor stopped.
 	Absent []string `json:"absent,omitempty"`
 	// Restarted are the ackers that may have lost the end of their relay logs.
 	Restarted []string `json:"restarted,omitempty"`
-	// SeenAgo is how long ago the master was last probed: what it acknowledged
-	// since then is not below the mark.
+	// SeenAgo is how long ago the master was last probed. Known does not cover what the master acknowledged since.
 	SeenAgo topology.Duration `json:"seenAgo,omitempty"`
-	// Reasons are the sentences that were accepted with a rebuild: what is lost by it, or
-	// may be. Known is then what cannot be saved.
+	// Reasons are the warnings that the operator accepted for a rebuild. Known then holds the transactions that cannot be saved.
 	Reasons []string `json:"reasons,omitempty"`
-	// Store says that a backup would not lose some of it.
+	// Store is true if a restore from a backup would avoid some of the loss.
 	Store bool `json:"store,omitempty"`
 }
 
-// Progress is a plan in the journal and how far it is.
+// Progress is a running plan as the journal has it, with how far it has got.
 type Progress struct {
 	Plan Plan `json:"plan"`
 	// Next is the first step not known to be done; it indexes Undo while Undoing.
 	Next    int  `json:"next"`
 	Undoing bool `json:"undoing,omitempty"`
-	// AbortWhy says why the plan was given up.
+	// AbortWhy is the reason why the plan was aborted.
 	AbortWhy string `json:"abortWhy,omitempty"`
 	// Notes has one entry per finished step.
 	Notes []Note `json:"notes"`
@@ -275,28 +271,28 @@ type Note struct {
 	Text string `json:"text,omitempty"`
 	// Ms is how long the step took, in milliseconds.
 	Ms int64 `json:"ms"`
-	// Failed marks a lenient step that was given up.
+	// Failed is true if an optional step (Step.Lenient) failed and was skipped.
 	Failed bool `json:"failed,omitempty"`
-	// HighWater is what the step proved the next master to hold. It becomes part of the chain's high-water mark with the
-	// promotion. The replicas of that master may lack some of it for a while and must not be promoted meanwhile.
+	// HighWater holds the GTIDs that the step proved the next master to have. The promotion adds them to the chain's high-water mark. That
+	// master's replicas may lack some of them for a while, and must not be promoted meanwhile.
 	HighWater topology.GTIDSet `json:"highWater,omitzero"`
-	// Cut is what a writable step found executed at the next master before it was opened,
-	// or, when that was cut short and done again, with what it took since.
+	// Cut is what the next master had executed when a Writable step was about to make it writable. If the step was interrupted and repeated,
+	// it includes the writes since.
 	Cut topology.GTIDSet `json:"cut,omitzero"`
-	// Unacked marks a writable step that opened the next master before any acker was attached to it: its commits wait.
+	// Unacked is true if a Writable step made the next master writable before it had a semi-sync replica, so that its commits wait.
 	Unacked bool `json:"unacked,omitempty"`
-	// Errant is what a saved or harmless step found; Clone the latest clone that the server had
-	// received then, "none" for none.
+	// Errant holds the transactions that a Saved or Harmless step found. Clone identifies the latest clone that the server had received by
+	// then, or is "none".
 	Errant topology.GTIDSet `json:"errant,omitzero"`
 	Clone  string           `json:"clone,omitempty"`
-	// Saved is what a saved step has put away, nil for nothing.
+	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`
-	// Donor is the address that a cloned step found the data to come from.
+	// Donor is the address of the server that a Cloned step copied from.
 	Donor string `json:"donor,omitempty"`
-	// Process is the run of mysqld that a durable step found.
+	// Process identifies the run of mysqld that a Durable step found.
 	Process string `json:"process,omitempty"`
-	// Burned are the GTIDs that a sole or harmless step is about and a burned step took out of
-	// use, and Absent the servers that could not be asked whether they hold them.
+	// Burned holds the GTIDs that a NotHeldElsewhere or Harmless step checked, or that a Burned step took out of use. Absent lists the servers
+	// that could not be asked whether they hold them.
 	Burned topology.GTIDSet `json:"burned,omitzero"`
 	Absent []string         `json:"absent,omitempty"`
 }
@@ -320,8 +316,8 @@ func (p Progress) Opened() bool {
 	return p.Plan.Kind.Promotes() && !p.Undoing && p.Next > p.Plan.Commit
 }
 
-// HandsOver reports whether the plan may have begun to take the writes from the present master, and has not promoted its target
-// yet: no server is the writer meanwhile.
+// HandsOver reports whether the plan is between two masters: it may have stopped writes at the old one, and has not yet promoted its
+// target.
 func (p Progress) HandsOver() bool {
 	switch {
 	case !p.Plan.Kind.Promotes() || p.Opened():

@@ -8,8 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Refusal says why no plan was made. Each reason is a sentence, with the command
-// or setting that helps where there is one.
+// Refusal is the error that explains why no plan was made. Each reason is a sentence, with the command or setting that helps, if any.
 type Refusal struct{ Reasons []string }
 
 // Error joins the reasons.
@@ -65,7 +64,7 @@ var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) 
 	topology.Restore:    planRestore,
 }
 
-// planReopen plans making a read-only master writable again, after arming its ackers.
+// planReopen plans making a read-only master writable again, after switching semi-sync on at its replicas.
 func planReopen(p *topology.Assessment, v topology.Verdict) Plan {
 	plan := Plan{Kind: Reopen, Target: v.Server}
 	for _, acker := range p.Chain.Ackers {
@@ -99,7 +98,7 @@ func planProtect(p *topology.Assessment, v topology.Verdict) Plan {
 	}}
 }
 
-// planMend plans a repair that changes no seat, such as of a replication link, a stopped applier or harmless errant GTIDs.
+// planMend plans a repair that changes no server's role, such as of a replication link, a stopped applier or harmless errant GTIDs.
 func planMend(p *topology.Assessment, v topology.Verdict) Plan {
 	switch {
 	case v.Rule == topology.RuleServerStray:
@@ -159,6 +158,8 @@ func planQuarantine(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
+// planFence plans stopping writes at a server that is not the master. If commits may be waiting there, its guard (host agent) kills it if
+// it can.
 func planFence(p *topology.Assessment, v topology.Verdict) Plan {
 	step := Step{Goal: Fenced, Server: v.Server}
 	if facts, _ := p.Facts(v.Server); facts != nil && facts.Open() && facts.Source.Enabled && p.Killable(v.Server) { // commits may wait there
@@ -167,10 +168,12 @@ func planFence(p *topology.Assessment, v topology.Verdict) Plan {
 	return Plan{Kind: Fence, Steps: []Step{step}}
 }
 
+// planPublish plans publishing the present topology.
 func planPublish(*topology.Assessment, topology.Verdict) Plan {
 	return Plan{Kind: Publish, Steps: []Step{{Goal: Published}}}
 }
 
+// listServers returns the chain's servers as text, such as "db1 (master), db2 (candidate)".
 func listServers(chain topology.Chain) string {
 	var out []string
 	for _, s := range chain.Servers {
@@ -189,6 +192,7 @@ func union(set []string, names ...string) []string {
 	return out
 }
 
+// applierErrorText returns the applier's error text or, if that is empty, a phrase that says that the SQL thread is off.
 func applierErrorText(text string) string {
 	if text == "" {
 		return "its SQL thread is off"

@@ -59,7 +59,8 @@ func ForMarkDead(c topology.Case, name, actor, reason string) (*Plan, error) {
 		Purpose: MarksDead, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// AwaitedAckers returns a mark-dead request for each acker that alone keeps a lost master from being replaced.
+// AwaitedAckers returns a "server mark-dead" request for each unreachable semi-sync replica that is the only obstacle to replacing a lost
+// master.
 func AwaitedAckers(p *topology.Assessment) (requests []Request) {
 	for _, name := range p.Chain.Ackers {
 		after := p.Case

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withDelayResets adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target is fed, and
-// at all of them if the plan is aborted.
+// withDelayResets adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target has fetched
+// what it lacks, and at all of them if the plan is aborted.
 func withDelayResets(p *topology.Assessment, plan Plan) Plan {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
@@ -25,6 +25,7 @@ func withDelayResets(p *topology.Assessment, plan Plan) Plan {
 	return plan
 }
 
+// delayStep returns the step that sets the server's SOURCE_DELAY.
 func delayStep(server string, delay topology.Duration) Step {
 	return Step{Goal: Delayed, Server: server, Need: int(delay.Std() / time.Second)}
 }
@@ -72,7 +73,7 @@ func moveDelayWarning(p *topology.Assessment, name string) string {
 		"and put back afterwards", name, facts.Link.Delay)
 }
 
-// mayFeed reports whether a failover may have to wait for what the named server holds: see copyFrom.
+// mayFeed reports whether a failover to target may have to fetch transactions from the named server: see copyFrom.
 func mayFeed(p *topology.Assessment, name, target string) bool {
 	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(target)

@@ -9,8 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planFailover plans an automatic failover: revoke, drain, feed, open (docs/design.md, rule 3). Only steps that data depends on come
-// before the publish. Replicas are repointed afterwards.
+// planFailover plans an automatic failover: stop the semi-sync replicas, execute the relay log, fetch what the target lacks, make it
+// writable (docs/design.md, rule 3). Only steps that data depends on come before the new master is published. Replicas are repointed
+// afterwards.
 func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
 	plan := failoverTo(p, target)
@@ -21,6 +22,7 @@ func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
+// failoverTo builds the failover plan that promotes target.
 func failoverTo(p *topology.Assessment, target string) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	after := p.Promoted(target, topology.Out, fmt.Sprintf("was the master of epoch %d when that failed", chain.Epoch))
@@ -81,8 +83,8 @@ func failoverTo(p *topology.Assessment, target string) Plan {
 	return withOpenSteps(p, withDelayResets(p, plan), after)
 }
 
-// liftQuarantines returns the servers after a quarantined one became the master. Its transactions now belong to the chain, so the other
-// quarantined servers with sound data are checked again.
+// liftQuarantines returns the updated server list after a quarantined server became the master. Its transactions now belong to the chain,
+// so the other quarantined servers with complete data are checked again.
 func liftQuarantines(p *topology.Assessment, servers []topology.Server, master string) []topology.Server {
 	for i, s := range servers {
 		switch {
@@ -95,8 +97,8 @@ func liftQuarantines(p *topology.Assessment, servers []topology.Server, master s
 	return servers
 }
 
-// ForFailover plans the failover that an operator asks for: to the named heir, to the best one when empty. Nothing is lost by it
-// unless acceptLoss is given and something has to be; then the Loss in the plan says how much that may be.
+// ForFailover plans a failover that an operator requests, to the named server or, if to is empty, the best one. It loses no data unless
+// acceptLoss is set and a loss is unavoidable; Plan.Loss then says how much may be lost.
 func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*Plan, error) {
 	p := c.Digest()
 	chain := c.Chain
@@ -228,7 +230,7 @@ func follows(p *topology.Assessment, name, source string) bool {
 	return facts != nil && facts.Link != nil && facts.Link.SourceAddr == s.Addr()
 }
 
-// requiredGTIDs returns the GTIDs that the new master must hold: the high-water mark, or none with async durability.
+// requiredGTIDs returns the GTIDs that the new master must hold: all that the old master was seen to commit, or none with async durability.
 func requiredGTIDs(chain topology.Chain) topology.GTIDSet {
 	if chain.Policy.Durability == topology.Async {
 		return topology.GTIDSet{}
@@ -236,8 +238,8 @@ func requiredGTIDs(chain topology.Chain) topology.GTIDSet {
 	return chain.HighWater
 }
 
-// withOpenSteps adds the steps that failover and switchover share: arm the new acker, make the target writable, publish, repoint the
-// replicas. The new master waits for one acknowledgement until more ackers are in sync, whatever the policy wants.
+// withOpenSteps adds the steps that failover and switchover share: set up the new semi-sync replica, make the target writable, publish,
+// repoint the replicas. The new master waits for one acknowledgement until more ackers are in sync, whatever the policy wants.
 func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
 	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
@@ -295,8 +297,8 @@ func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan
 	return plan
 }
 
-// releaseAckerSteps returns the steps that keep the master committing once this acker has moved to the next master: the master waits for
-// fewer acknowledgements, or the target acknowledges if no other server does.
+// releaseAckerSteps returns the steps that keep the old master committing once this semi-sync replica has moved to the next master. Either
+// the old master waits for fewer acknowledgements or, if no other server acknowledges, the target does.
 func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	chain := p.Chain
 	left := len(p.ActiveAckers(topology.AckerChange{Drop: []string{acker}}.Apply(chain.Ackers), nil))
@@ -309,9 +311,9 @@ func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
 
-// newAckers returns the acker set after a promotion, the acker that will acknowledge at once (arm), and whether that one must first be
-// repointed to the new master (adopt). A silent slave stays in the set: it may be frozen but attached and armed, and the set must cover
-// every server that can acknowledge.
+// newAckers returns the set of semi-sync replicas after a promotion. arm is the one that will acknowledge at once, and adopt is true if
+// that one must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with semi-sync
+// on, and the set must cover every server that can acknowledge.
 func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, arm string, adopt bool) {
 	if after.Policy.Durability != topology.SemiSync {
 		return nil, "", false
@@ -370,15 +372,16 @@ func isGoodAcker(p *topology.Assessment, name, master string) bool {
 	return p.Up(name) && !p.BarredUnder(master, name, topology.AsAcker) && !hasOwnWrites(p, name, master)
 }
 
+// hasOwnWrites reports whether the named server holds transactions that were written directly at a replica, and that the next master lacks.
 func hasOwnWrites(p *topology.Assessment, name, master string) bool {
 	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(master)
 	return theirs != nil && ours != nil && !ours.Held().Contains(theirs.Held().Common(p.WrittenAtReplicas()))
 }
 
-// mayFollow reports whether a server without new facts may be attached to the next master, and armed. It may if it should be
-// attached there, because a frozen server may execute the statement late; if it may acknowledge, in rotation or not, and an aborted
-// switchover moved it there, or it kept that link while it was the master; or if it may still be armed. A replica of a server that
+// mayFollow reports whether a server without a recent probe might be a semi-sync replica of the next master. It might in three cases. It
+// should replicate from there, and a frozen server may execute that statement late. It may acknowledge, in rotation or not, and has that
+// link from an aborted switchover or from its time as master. Or it may still have semi-sync on (Chain.Armed). A replica of a server that
 // left rotation is repointed, but not while it is silent.
 func mayFollow(chain topology.Chain, name, master string) bool {
 	s, _ := chain.Server(name)

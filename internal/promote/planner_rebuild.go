@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ForRebuild plans the rebuild that an operator asks for, from the named donor or the least useful healthy server. Where data
-// would be lost by it, it is refused; with acceptLoss it goes on, and the Loss in the plan says what that is.
+// ForRebuild plans a rebuild that an operator requests: a clone of the named donor, or of the least important healthy server. A rebuild
+// that would lose data is refused unless acceptLoss is set; Plan.Loss then describes the loss.
 func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss bool) (*Plan, error) {
 	c.Overwrite = name
 	p, chain := c.Digest(), c.Chain
@@ -67,7 +67,7 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	return &plan, nil
 }
 
-// hasSubstitute reports whether another server can take over from an acker in rotation before its rebuild.
+// hasSubstitute reports whether another server can take over from a semi-sync replica in rotation before that is rebuilt.
 func hasSubstitute(p *topology.Assessment, acker topology.Server) bool {
 	_, ok := p.DropAcker(acker.Name)
 	return ok && acker.Standing == topology.In
@@ -106,13 +106,15 @@ func applierFailed(facts *topology.Facts) bool {
 	return facts != nil && facts.Link != nil && facts.Link.SQLError != ""
 }
 
+// planRebuild plans an automatic rebuild of the verdict's server from the best clone donor.
 func planRebuild(p *topology.Assessment, v topology.Verdict) Plan {
 	donor, _ := p.Donor(v.Server)
 	return rebuildPlan(p, v.Server, donor, nil)
 }
 
-// rebuildPlan plans a rebuild after the given steps: save what only this server has, clone the donor, and rejoin after a GTID check. If
-// the given steps change the acker set, the chain's set is out of date, and no second change is made from it.
+// rebuildPlan returns a plan that runs the given steps and then rebuilds the server: save what only it has, clone the donor, and rejoin
+// after a GTID check. If the given steps already change the set of semi-sync replicas, the plan does not change it again from the outdated
+// set.
 func rebuildPlan(p *topology.Assessment, name, donor string, steps []Step) Plan {
 	facts, _ := p.Facts(name)
 	reformed := slices.ContainsFunc(steps, func(s Step) bool { return s.Goal == Ackers })
@@ -145,8 +147,8 @@ func resetDelaySteps(p *topology.Assessment, name string) []Step {
 	return []Step{back}
 }
 
-// planBurn plans burning the GTIDs of a rebuilt server's old errant transactions. It runs once the server is in rotation, because it may
-// be the only possible acker. The server is not promoted before that.
+// planBurn plans committing empty transactions under the GTIDs of a rebuilt server's old errant transactions, so that it cannot reuse them.
+// It runs once the server is in rotation, because that may be the only possible semi-sync replica. The server is not promoted before that.
 func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }

@@ -6,13 +6,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ruleMovedByHand is the rule of the plan that makes no server writable, because an operator already did.
+// ruleMovedByHand is the rule of a plan that only records an operator's manual promotion. Such a plan makes no server writable.
 const ruleMovedByHand = topology.RuleMasterMoved
 
-// planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No
-// step revokes, drains or feeds, because that server takes writes already. The next acker is armed first, so that commits have an
-// acker from the moment in which they must wait for one. The old master stays in rotation when it follows the new one. Otherwise
-// it rejoins after its GTIDs were checked.
+// planRecord records a change of master that an operator made: the server that all others follow is the master of a new epoch. No step
+// stops replicas or fetches from them, because that server takes writes already. Its semi-sync replica is set up first, so that commits
+// never wait without one. The old master stays in rotation when it follows the new one. Otherwise it rejoins after its GTIDs were checked.
 func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	standing, why := topology.Out, fmt.Sprintf("was the master of epoch %d when %s was made the master by hand", chain.Epoch, v.Server)

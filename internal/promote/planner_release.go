@@ -11,8 +11,8 @@ import (
 // Release is the kind of plan that switches semi-sync off at servers before they leave the inventory.
 const Release Kind = "release"
 
-// ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is an acker. They
-// go into maintenance, so that no repair arms them again meanwhile. The plan is nil if none of them answers.
+// ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is in the acker
+// set. They go into maintenance, so that no repair switches it on again meanwhile. The plan is nil if none of them answers.
 func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 	p := c.Digest()
 	var steps []Step
@@ -32,9 +32,9 @@ func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 	return releasePlan(c.Chain, steps, strings.Join(leaving, ", "), actor)
 }
 
-// ForProductRelease plans that a product in mode observe leaves the inventory with the named servers. The master stops
-// waiting for acknowledgements first. If that is not possible its ackers stay armed, or its commits would wait for ever.
-// The plan is nil when nothing can be done.
+// ForProductRelease plans switching semi-sync off at the named servers when their product, in mode observe, leaves the inventory. The
+// master stops waiting for acknowledgements first. If that is not possible, its replicas keep semi-sync on, or its commits would wait for
+// ever. The plan is nil when nothing can be done.
 func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
 	p, chain, master := c.Digest(), c.Chain, c.Chain.Master()
 	var steps []Step
@@ -53,7 +53,8 @@ func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
 	return releasePlan(chain, steps, "product "+chain.Product, actor)
 }
 
-// releaseReplica switches both sides of semi-sync off at a replica. needed says that the master depends on it.
+// releaseReplica returns the steps that switch both sides of semi-sync off at a replica. needed is true if the master depends on that
+// replica.
 func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	facts, _ := p.Facts(name)
 	if needed || isSecondWriter(p, name) {
@@ -78,6 +79,7 @@ func isSecondWriter(p *topology.Assessment, name string) bool {
 	return name != p.Chain.Master() && p.Up(name) && facts != nil && facts.Open() && facts.Source.Enabled
 }
 
+// releasePlan wraps the steps in a plan for removing what from the inventory. It returns nil if there are no steps.
 func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 	if len(steps) == 0 {
 		return nil
@@ -86,8 +88,8 @@ func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 		Why: "removal of " + what + " from the inventory", Steps: steps, Commit: len(steps)}
 }
 
-// LeftAfterRelease says what an operator has to do at the leaving servers that a release does not reach, the master first. done
-// are the notes of the plan's finished steps. plan may be nil.
+// LeftAfterRelease lists what an operator must do by hand at the leaving servers where the plan did not switch semi-sync off, the master
+// first. done has the results of the plan's finished steps. plan may be nil.
 func LeftAfterRelease(c topology.Case, leaving []string, plan *Plan, done []Note) []string {
 	p := c.Digest()
 	var left []string

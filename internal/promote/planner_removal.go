@@ -10,12 +10,12 @@ import (
 // Removal plans taking a replica out of its chain when its host is removed.
 type Removal struct {
 	Server string
-	// Replaced says that the server keeps its entry in the inventory, for the host that replaces it.
+	// Replaced is true if the server keeps its inventory entry, for the host that replaces it.
 	Replaced bool
 }
 
-// Requests lists what must be done before the plan ForRelease, so that no seat and no acknowledgement depends on the server.
-// Each request is planned when the one before it is done.
+// Requests lists the requests that must run before ForRelease, so that the server is not needed in its role or as a semi-sync replica. Each
+// request is planned when the one before it is done.
 func (r Removal) Requests(c topology.Case) (requests []Request) {
 	p, chain := c.Digest(), c.Chain
 	server, _ := chain.Server(r.Server)
@@ -41,8 +41,8 @@ func (r Removal) Requests(c topology.Case) (requests []Request) {
 	return requests
 }
 
-// staysAcker reports whether the server is lost and the only acker. Its replacement then inherits that role, as a server with an empty
-// disk does.
+// staysAcker reports whether the server is lost and the only semi-sync replica. Its replacement then inherits that role, as a server with
+// an empty disk does.
 func (r Removal) staysAcker(p *topology.Assessment) bool {
 	others := topology.AckerChange{Drop: []string{r.Server}}.Apply(p.Chain.Ackers)
 	return r.Replaced && !p.Alive(r.Server) && len(others) == 0
@@ -71,7 +71,7 @@ func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
 	return r.newPlan(c, append(r.dismissSteps(c), Step{Goal: Published, Lenient: true}), actor), nil
 }
 
-// ForRelease plans that the server's replication ends. It goes into maintenance, so that no repair takes it back.
+// ForRelease plans ending the server's replication. The server goes into maintenance, so that no repair restarts it as a replica.
 func (r Removal) ForRelease(c topology.Case, actor string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(r.Server)
@@ -92,6 +92,7 @@ func (r Removal) ForRelease(c topology.Case, actor string) (*Plan, error) {
 	return r.newPlan(c, slices.Concat(steps, []Step{{Goal: Published, Lenient: true}}, r.dismissSteps(c)), actor), nil
 }
 
+// dismissSteps returns a step for each source that must kill its dump threads for the server.
 func (r Removal) dismissSteps(c topology.Case) (steps []Step) {
 	sources, _ := r.Sessions(c)
 	for _, source := range sources {
@@ -100,6 +101,7 @@ func (r Removal) dismissSteps(c topology.Case) (steps []Step) {
 	return steps
 }
 
+// newPlan wraps the steps in a plan for the removal of the host.
 func (r Removal) newPlan(c topology.Case, steps []Step, actor string) *Plan {
 	return &Plan{Product: c.Chain.Product, Kind: Release, Epoch: c.Chain.Epoch, Rule: topology.RuleOperator, Actor: actor,
 		Why: "removal of the host " + r.Server, Steps: steps, Commit: len(steps)}

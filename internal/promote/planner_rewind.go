@@ -8,17 +8,17 @@ import (
 
 // Rewind is the decision whether to cut unacknowledged transactions from the end of a server's binary log before it starts.
 type Rewind struct {
-	// Cut are the transactions that nobody acknowledged and the chain will never have; none when the log stays.
+	// Cut holds the transactions to remove: nobody acknowledged them, and the chain will never have them. If it is empty, the log stays.
 	Cut topology.GTIDSet
-	// Again says that it is not known yet: the server asks again in a moment.
+	// Again is true if the decision cannot be made yet. The server asks again in a moment.
 	Again bool
-	// Why is the reason of either, in a sentence.
+	// Why is the reason for the decision, as a sentence.
 	Why string
 }
 
-// ForRewind decides for a server that does not run and whose binary log holds the transactions in held. open is the
-// chain's open plan, or nil. Only what a master left behind that nobody acknowledged is cut: nothing of it was
-// committed in the engine, so the server's recovery rolls it back.
+// ForRewind decides whether to truncate the binary log of a stopped server, which holds the transactions in held. open is the chain's
+// running plan, or nil. Only a former master's unacknowledged transactions are cut. None of them was committed in the engine, so crash
+// recovery rolls them back.
 func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDSet) Rewind {
 	p, chain := c.Digest(), c.Chain
 	server, _ := chain.Server(name)
@@ -79,8 +79,8 @@ func RewindNoted(chain topology.Chain, cut topology.GTIDSet) bool {
 	return chain.Retired.Union(chain.Burning).Union(chain.Burned).Contains(cut)
 }
 
-// RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. Those GTIDs are burned once
-// it is back, as after a rebuild, so that it does not reuse them.
+// RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. The master commits empty
+// transactions under those GTIDs once the server is back, as after a rebuild, so that it does not reuse them.
 func RewindPlan(chain topology.Chain, name string, r Rewind, where, actor string) *Plan {
 	return &Plan{Kind: Mend, Product: chain.Product, Epoch: chain.Epoch, Rule: "rewind", Why: r.Why + "; they are in " + where,
 		Actor: actor, Purpose: Rewinds, Commit: 1,

@@ -8,10 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planReform makes the acker set what it should be. The journal's set grows
-// before a server may acknowledge and shrinks after it stopped; the number that
-// the master waits for grows at the master first and shrinks in the journal
-// first. Ackers that do not answer and are not proven dead stay in the set.
+// planReform plans a change of the set of semi-sync replicas (ackers). A server joins the journal's set before it may acknowledge, and
+// leaves it after it has stopped. The number of acknowledgements is raised at the master first, and lowered in the journal first. Ackers
+// that do not answer and are not proven dead stay in the set.
 func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	if v.Rule == topology.RuleAckerSlow {
 		return Plan{Kind: Mend, Target: v.Server, Steps: []Step{{Goal: Following, Server: v.Server, Source: p.Chain.Master()}}}
@@ -50,6 +49,7 @@ func planUnblockLogins(p *topology.Assessment, change topology.AckerChange) Plan
 	return Plan{Kind: Reform, Target: master, Steps: steps}
 }
 
+// ackerChangeSteps returns the steps that carry out a change of the set of semi-sync replicas, in the order that planReform describes.
 func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Step {
 	chain, master := p.Chain, p.Chain.Master()
 	need, set := chain.AcksNeeded(), chain.Ackers
@@ -106,8 +106,9 @@ func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Ste
 	return append(steps, Step{Goal: Ackers, Others: after, Need: change.Acks})
 }
 
-// confirmSteps returns the step between disarming an acker and removing it from the journal's set, if one is needed. A commit that waits
-// for several acknowledgements still counts those of former ackers. A later commit cannot, so it proves that enough of the others have it.
+// confirmSteps returns the step that commits an empty transaction after an acker's semi-sync is switched off and before it leaves the
+// journal's set, if that is needed. A commit that waits for several acknowledgements still counts those of former ackers. A later commit
+// cannot, so it proves that enough of the others have the earlier ones.
 func confirmSteps(chain topology.Chain, need int) []Step {
 	if need > 1 || chain.Alone() {
 		return []Step{{Goal: Confirmed, Server: chain.Master()}}
@@ -115,8 +116,8 @@ func confirmSteps(chain topology.Chain, need int) []Step {
 	return nil
 }
 
-// ForMakeCandidate plans swapping the seats of the named slave and the candidate, without interrupting writes. It precedes a switchover to
-// that slave.
+// ForMakeCandidate plans swapping the roles of the named slave and the candidate (the standby master), without interrupting writes. It
+// precedes a switchover to that slave.
 func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
@@ -141,10 +142,12 @@ func ForMakeCandidate(c topology.Case, name, actor, reason string) (*Plan, error
 	return &plan, nil
 }
 
+// planMakeCandidate plans making the verdict's server the candidate (the standby master).
 func planMakeCandidate(p *topology.Assessment, v topology.Verdict) Plan {
 	return candidateSwapPlan(p, v.Server)
 }
 
+// candidateSwapPlan builds the plan in which the named slave and the candidate swap roles.
 func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 	chain, master := p.Chain, p.Chain.Master()
 	candidate, _ := chain.At(topology.Candidate)
@@ -182,8 +185,8 @@ func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Raise, Target: name, Steps: append(steps, Step{Goal: Published})}
 }
 
-// ForMaintenance plans that a server leaves rotation until an operator ends the maintenance or its time is over. No other server
-// depends on it meanwhile.
+// ForMaintenance plans taking a server out of rotation until an operator ends the maintenance or its time is over. No other server depends
+// on it meanwhile.
 func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)

@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ForStop returns the next plan that frees a stopping server of its duties, and nil when writes do not depend on it.
-// A master hands over by a switchover, to a slave if the candidate cannot take over. An acker is replaced, and keeps its
-// seat. These are automatic actions: mode and pause forbid them as they forbid others. A Refusal says why there is no plan.
+// ForStop returns the next plan that lets a server shut down without stopping writes, or nil if writes do not depend on it. A master is
+// switched over, to a slave if the candidate cannot take over. A semi-sync replica hands that duty to another server, and keeps its place
+// in the chain. Mode and pause forbid these plans like any automatic action. A Refusal says why there is no plan.
 func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	switch {
@@ -21,6 +21,7 @@ func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	return nil, nil
 }
 
+// planMasterStop plans the switchover away from a master that is shutting down, or the change of candidate that must precede it.
 func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	if may, why := p.Chain.MayAct(p.Now, topology.Failover); !may {
 		return nil, Refusal{[]string{why}}
@@ -38,6 +39,7 @@ func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	return ForSwitchover(p.Case, "", actor, why)
 }
 
+// planAckerStop plans replacing a semi-sync replica that is shutting down.
 func planAckerStop(p *topology.Assessment, name, actor string) (*Plan, error) {
 	chain := p.Chain
 	if may, why := chain.MayAct(p.Now, topology.Reform); !may {

@@ -2,8 +2,8 @@ package promote
 
 import "cmp"
 
-// Purpose tells plans apart that share a Kind. It is for people, and decides nothing. Most plans have none, and neither have those of
-// earlier releases. The values are a wire format: append, never rename.
+// Purpose tells plans apart that share a Kind. It is only displayed. Most plans have none, and neither have those of earlier releases. The
+// values are a wire format: append, never rename.
 type Purpose string
 
 // The purposes.
@@ -48,7 +48,7 @@ var kindDisplayNames = map[Kind]string{
 // Name returns the plan's display name, such as "change of candidate".
 func (p Plan) Name() string { return p.Purpose.Name(p.Kind) }
 
-// SavedTransactions says where a step put the transactions that only one server had.
+// SavedTransactions records where the transactions that only one server had were saved, and how many they are.
 type SavedTransactions struct {
 	Server string `json:"server"`
 	Count  int64  `json:"count"`

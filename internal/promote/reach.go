@@ -33,14 +33,14 @@ type stepContext struct {
 	note  *Note
 }
 
-// noteHighWater records in the step's note the GTIDs that the next master is proved to hold.
+// noteHighWater records in the step's result the GTIDs that the next master is proved to hold.
 func (s stepContext) noteHighWater(set topology.GTIDSet) {
 	if s.plan.Kind.Promotes() && s.chain.Policy.Durability == topology.SemiSync {
 		s.note.HighWater = set
 	}
 }
 
-// GoalHandler pairs a goal with the function that reaches it.
+// GoalHandler pairs a step's goal with the function that reaches it. That function returns a message for the history, which may be empty.
 type GoalHandler struct {
 	Goal  Goal
 	reach func(context.Context, stepContext) (string, error)
@@ -49,6 +49,7 @@ type GoalHandler struct {
 // Goals maps each goal to its handler. A handler checks whether the goal holds before it acts, so another leader may repeat any step.
 var Goals []GoalHandler
 
+// init fills Goals.
 func init() { // not a literal, because reach functions refer to the table's users
 	Goals = []GoalHandler{
 		{Revoked, revokeAckers},
@@ -103,6 +104,7 @@ func Reach(ctx context.Context, w World, chain topology.Chain, plan Plan, step S
 	return Note{}, fmt.Errorf("step %q is not known to this version of failoverd: upgrade this watcher", step.Goal)
 }
 
+// lookup returns the inventory entry of the named server, and the interface that controls it.
 func (s stepContext) lookup(name string) (topology.Server, Server, error) {
 	info, ok := s.chain.Server(name)
 	if !ok {
@@ -111,6 +113,7 @@ func (s stepContext) lookup(name string) (topology.Server, Server, error) {
 	return info, s.Server(info), nil
 }
 
+// stepServer returns the interface that controls the step's server.
 func (s stepContext) stepServer() (Server, error) {
 	_, server, err := s.lookup(s.step.Server)
 	return server, err
@@ -145,5 +148,5 @@ func (s stepContext) fitness(name string, facts topology.Facts) *topology.Fitnes
 	return s.chain.Fitness(map[string]topology.Facts{name: facts})
 }
 
-// journalOnly returns the handler of steps that change only the journal. It does nothing.
+// journalOnly is the handler of steps that change only the journal. It does nothing.
 func journalOnly(context.Context, stepContext) (string, error) { return "", nil }

@@ -15,7 +15,7 @@ const (
 	applierProbes     = 10
 )
 
-// resumeApplier restarts an applier that stopped with an error, and checks that it keeps running.
+// resumeApplier restarts an applier that stopped with an error, and checks that it keeps running. It returns a history message.
 func resumeApplier(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQLError == "" {

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// catchUpLag is how soon a target must execute what its source has, so that closing the source stops writes for no longer.
-	// It grows to maxCatchUpLag: some loads have no shorter transactions.
+	// catchUpLag is the lag that the target must reach before the master is made read-only, since writes stop for that long. It grows to
+	// maxCatchUpLag, because some workloads have no shorter transactions.
 	catchUpLag    = 100 * time.Millisecond
 	maxCatchUpLag = time.Second
-	// maxCatchUpTime ends a switchover whose target gets on and does not catch up.
+	// maxCatchUpTime ends a switchover whose target makes progress but does not catch up.
 	maxCatchUpTime = time.Minute
 	// A switchover delays commits by firstThrottle, then twice as long each time, up to gentleThrottle. After gentleFor
 	// that limit rises by 50 ms a second, to the bound of all throttles.
@@ -26,7 +26,7 @@ const (
 )
 
 // catchUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
-// meanwhile. The step closed ends the throttle, or else the controller does.
+// meanwhile. The Closed step ends the throttle, or else the controller does. It returns a history message.
 func catchUp(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.probeSource(ctx)
 	if err != nil {
@@ -71,7 +71,8 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 	}
 }
 
-// nextThrottle returns the next commit delay while a switchover waits for its target. still is how long the target has stood still.
+// nextThrottle returns the next commit delay while a switchover waits for its target. now is the present delay, waited the time waited so
+// far, and still how long the target has made no progress.
 func nextThrottle(now, waited, still time.Duration) time.Duration {
 	switch {
 	case still >= stuckAfter:
@@ -91,7 +92,7 @@ func unthrottle(ctx context.Context, info topology.Server, server Server, facts 
 }
 
 // relaxSyncs lets the server execute its relay log without a sync for each commit, but only in the run of mysqld that the journal has
-// noted.
+// recorded. It returns a history message.
 func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -105,7 +106,7 @@ func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
 }
 
 // restoreSyncs makes the server sync each commit again. It probes after the flush: only the run of mysqld that wrote without syncs can
-// confirm that all is on disk.
+// confirm that all is on disk. It returns a history message.
 func restoreSyncs(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.lookup(s.step.Server)
 	if err != nil {

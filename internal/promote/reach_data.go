@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// revokeAckers stops the IO threads of the target and of so many ackers that the old master can never get enough acknowledgements again,
-// whether it is dead, frozen or thawed (docs/design.md, rule 3).
+// revokeAckers stops the IO threads of the target and of so many semi-sync replicas that the old master can never get enough
+// acknowledgements again, whether it is dead, frozen or thawed (docs/design.md, rule 3). It returns a history message.
 func revokeAckers(ctx context.Context, s stepContext) (string, error) {
 	stopped, left, err := revokeAll(ctx, s, s.step.answeringServers())
 	if err == nil && stopped < s.step.Need && len(s.step.Silent) > 0 {
@@ -33,8 +33,8 @@ func revokeAckers(ctx context.Context, s stepContext) (string, error) {
 	return "", nil
 }
 
-// revokeAll stops the receivers of the named servers. It returns the number of stopped ackers and the servers that did
-// not answer. The error is that of the step's server.
+// revokeAll stops the IO threads of the named servers. stopped counts the semi-sync replicas among them, and left lists the servers that
+// did not answer. Only a failure at the step's own server is an error.
 func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int, left []string, err error) {
 	var all []topology.Server
 	for _, name := range names {
@@ -80,7 +80,8 @@ func (s stepContext) returnedServers() []string {
 	return out
 }
 
-// revoke stops the receiver. A replica of the old master also loses its right to acknowledge: an operator may start it at any time.
+// revoke stops the server's IO thread. At a replica of the old master it also switches semi-sync off, because an operator may start the
+// thread again at any time.
 func revoke(ctx context.Context, s stepContext, server Server) error {
 	facts, err := server.Look(ctx)
 	if err != nil || facts.Link == nil {
@@ -97,6 +98,7 @@ func revoke(ctx context.Context, s stepContext, server Server) error {
 	return nil
 }
 
+// drainRelayLog waits until the step's server has executed its whole relay log. It returns a history message.
 func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
 	server, err := s.stepServer()
 	if err != nil {
@@ -106,8 +108,8 @@ func drainRelayLog(ctx context.Context, s stepContext) (string, error) {
 	return note, dropSkippedRelayLog(ctx, s, server, err)
 }
 
-// drain executes all that the relay log holds. It never stops the SQL thread:
-// restarting replication may discard what was received.
+// drain waits until the server has executed its whole relay log, and returns a history message. It never stops the SQL thread: restarting
+// replication may discard what was received.
 func drain(ctx context.Context, server Server, timeout time.Duration) (string, error) {
 	facts, err := server.Look(ctx)
 	if err != nil || facts.Link == nil {
@@ -133,8 +135,8 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 	return fmt.Sprintf("applied %d transactions", pending.Count()), nil
 }
 
-// feedTarget makes the target fetch every acknowledged write: all that enough stopped ackers hold and, where possible, what the other
-// survivors hold.
+// feedTarget makes the promotion target fetch every acknowledged write. It must fetch from Step.Need stopped semi-sync replicas, and also
+// fetches from the other survivors where it can. It returns a history message.
 func feedTarget(ctx context.Context, s stepContext) (string, error) {
 	info, target, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -188,7 +190,8 @@ func (s stepContext) checkPromotable(f *topology.Fitness) error {
 	return nil
 }
 
-// feedAll feeds the target from each named server. in counts the ackers among them that vouch, and whose transactions the target now has.
+// feedAll makes the target fetch what it lacks from each named server. in counts the semi-sync replicas among them whose relay log is known
+// to be intact, and whose transactions the target now has. notes are history messages.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
 	seen := probeInParallel(ctx, s, append([]string{s.step.Server}, names...))
 	fitness := s.chain.Fitness(seen.facts())
@@ -229,8 +232,8 @@ var errApplierStuck = errors.New("its applier stopped")
 // errMissingRows says that a survivor has GTIDs without their rows. The target would count them as executed.
 var errMissingRows = errors.New("it does not hold everything")
 
-// feedFrom makes target fetch what it lacks from one survivor, and reports whether that survivor vouches for its relay log. If it is the
-// only one that may have what another cannot apply, it gets as much time as an acker.
+// feedFrom makes target fetch what it lacks from one surviving replica. vouches is true if that replica is sure to still have all that it
+// acknowledged. only is true if it alone may have what another cannot apply; it then gets as much time as a semi-sync replica.
 func feedFrom(ctx context.Context, s stepContext, target Server, name string, only bool, seen probeResults,
 	fitness *topology.Fitness) (note string,
 	vouches bool, err error) {
@@ -257,7 +260,8 @@ func feedFrom(ctx context.Context, s stepContext, target Server, name string, on
 	return note, info.Vouches(theirs), err
 }
 
-// copyFrom makes the target replicate from a survivor until it has executed what that survivor held in the facts theirs.
+// copyFrom makes the target replicate from the survivor info until it has executed all that the survivor's probe (theirs) showed. only is
+// as in feedFrom. It returns a history message.
 func copyFrom(ctx context.Context, s stepContext, target Server, info topology.Server, theirs topology.Facts, only bool,
 	seen probeResults, fitness *topology.Fitness) (string, error) {
 	name, survivor := info.Name, s.Server(info)
@@ -385,7 +389,8 @@ func (l probeResults) getOrProbe(ctx context.Context, name string, server Server
 	return server.Look(ctx)
 }
 
-// finishFeed stops the target's receiver, drains its relay log and returns its facts. It cleans up after an interrupted feed.
+// finishFeed stops the target's IO thread, waits until its relay log is executed, and returns a new probe. It cleans up after an
+// interrupted fetch from another replica.
 func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
 	facts, err := target.Look(ctx)
 	if err != nil || facts.Link == nil {
@@ -403,7 +408,8 @@ func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
 }
 
 // awaitReceived waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
-// arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for it too.
+// arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for it too. It
+// returns a history message.
 func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.probeSource(ctx)
 	if err != nil {

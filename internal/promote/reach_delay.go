@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// applyDelay sets the inventory's SOURCE_DELAY, or puts back one that the plan had to lift.
+// applyDelay sets the inventory's SOURCE_DELAY, or puts back one that the plan had to lift. It returns a history message.
 func applyDelay(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 // reconnectTime is how long a replica that runs is given to connect again. Its first try is at once.
 const reconnectTime = time.Second
 
-// killDumpThreads kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected.
+// killDumpThreads kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected. It returns a
+// history message.
 func killDumpThreads(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil {

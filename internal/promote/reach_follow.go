@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// makeReplica makes the server read-only and has it replicate from the step's source. It fails if the server has executed anything that
-// the master lacks.
+// makeReplica makes the server read-only and has it replicate from the step's source. It fails if the server has executed anything that the
+// master lacks. It returns a history message.
 func makeReplica(ctx context.Context, s stepContext) (string, error) {
 	source, _, err := s.lookup(s.step.Source)
 	if err != nil {
@@ -174,8 +174,8 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 		theirs.Count(), judge, theirs)
 }
 
-// referenceServer returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has been fed by
-// then.
+// referenceServer returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has fetched all
+// missing transactions by then.
 func (s stepContext) referenceServer() string {
 	if s.plan.Kind == Failover {
 		return s.plan.Target
@@ -197,7 +197,7 @@ func (s stepContext) referenceFacts(ctx context.Context) (topology.Facts, error)
 }
 
 // fenceServer stops a server from taking writes, in the order that was measured to give no false acknowledgement: disconnect the clients,
-// release the waiting commits, set read-only. Offline mode then ends, so that the server can rejoin.
+// release the waiting commits, set read-only. Offline mode then ends, so that the server can rejoin. It returns a history message.
 func fenceServer(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil {

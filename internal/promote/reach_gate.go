@@ -14,8 +14,8 @@ import (
 // donorTimeout is how long a donor gets to execute what its clone must hold. Under load even the best replica is always a little behind.
 const donorTimeout = 5 * time.Second
 
-// checkReplaceable returns the last check before a server's data is replaced. It probes all servers again, and returns an error if
-// anything would be lost that no operator accepted, whether a rule or an operator asked for the rebuild.
+// checkReplaceable is the last check before a server's data is replaced. It probes all servers again, and returns an error if anything
+// would be lost that no operator accepted, whether a rule or an operator asked for the rebuild.
 func checkReplaceable(ctx context.Context, s stepContext) error {
 	order := topology.Replacement{Chain: s.chain, Target: s.step.Server, Source: s.step.Source, Facts: probeAll(ctx, s),
 		Saved: s.chain.Retired.Union(s.chain.Burning)}

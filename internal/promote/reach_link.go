@@ -23,7 +23,8 @@ func resumeReceiver(ctx context.Context, server Server, found topology.Facts, fa
 	return errors.Join(failure, server.StartReceiver(ctx))
 }
 
-// reconnectReceiver restarts only the IO thread, so the relay log stays. If the source refuses it, a second restart corrects the link.
+// reconnectReceiver restarts only the IO thread, so the relay log stays. If the source refuses it, a second restart corrects the link. It
+// returns a history message.
 func reconnectReceiver(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil || facts.Link == nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // unblockLogins ends the waiting commits that block logins or a clone. If there were any, the server is left read-only, and a later step
-// opens it.
+// makes it writable. It returns a history message.
 func unblockLogins(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	switch {

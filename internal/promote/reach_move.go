@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// endLink stops the receiver before the check for errant transactions: until then the old link may bring in what the new source never had.
-// The check covers the relay log, which then stays for the new link. Only a relay log that fails it, or that MySQL cannot keep, is
-// executed first.
+// endLink stops the IO thread before a change of source, and then checks for errant transactions: until it stops, the old link may bring in
+// what the new source never had. The check covers the relay log, which is kept for the new link. Only a relay log that fails the check, or
+// that MySQL cannot keep, is executed first. It returns a history message.
 func endLink(ctx context.Context, s stepContext, server Server, found topology.Facts) (string, error) {
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
@@ -78,7 +78,8 @@ func checkRelayLog(ctx context.Context, s stepContext, server Server, facts topo
 	return err
 }
 
-// refetch discards the relay log of a server that must not execute it now. The new source sends it again, without the surplus.
+// refetch discards the relay log of a server that must not execute it now. The new source sends it again, without surplus (the transactions
+// that the master lacks). It returns a history message.
 func refetch(ctx context.Context, s stepContext, server Server, facts topology.Facts, surplus topology.GTIDSet) (string, error) {
 	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
@@ -95,7 +96,7 @@ func refetch(ctx context.Context, s stepContext, server Server, facts topology.F
 }
 
 // startsApplier reports whether the step may start a stopped applier. One that was stopped without an error is started only by plans that
-// repair it. The rules ask for those if no operator stopped it, or long ago.
+// repair it. The rules ask for such a plan unless an operator stopped the applier recently.
 func (s stepContext) startsApplier(facts topology.Facts) bool {
 	return !facts.Link.ApplierStopped() || slices.Contains([]Kind{Mend, Rejoin, Rebuild}, s.plan.Kind) ||
 		s.plan.Kind == Protect && facts.Link.IO == topology.Off
@@ -106,7 +107,7 @@ func (s stepContext) needsReceiver() bool {
 	return s.plan.Target == s.step.Server || s.plan.After != nil && s.plan.After.IsAcker(s.step.Server) || s.plan.arms(s.step.Server)
 }
 
-// arms reports whether the plan makes the named server acknowledge.
+// arms reports whether the plan makes the named server a semi-sync replica.
 func (p Plan) arms(name string) bool {
 	return slices.ContainsFunc(p.Steps, func(step Step) bool { return step.Goal == Armed && step.Server == name })
 }

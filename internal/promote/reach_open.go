@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+// armAcker makes the step's server a semi-sync replica of the step's source. It refuses during a clone. It returns a history message.
 func armAcker(ctx context.Context, s stepContext) (string, error) {
 	source, _, err := s.lookup(s.step.Source)
 	if err != nil {
@@ -33,8 +34,8 @@ func armAcker(ctx context.Context, s stepContext) (string, error) {
 	return "", setReplicaSemiSync(ctx, server, facts, true)
 }
 
-// attachQuarantined makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it
-// is rebuilt once another has taken over.
+// attachQuarantined makes a quarantined server replicate and acknowledge, because no other server can. Its GTIDs are not checked, and it is
+// rebuilt once another has taken over. It returns a history message.
 func attachQuarantined(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (string, error) {
 	if !facts.SuperReadOnly {
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
@@ -50,8 +51,8 @@ func attachQuarantined(ctx context.Context, s stepContext, server Server, facts 
 	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// releaseCommits releases the waiting commits that the present ackers had received before they became ackers. It does nothing if no commit
-// waits.
+// releaseCommits unblocks commits that the present semi-sync replicas received before semi-sync was switched on there, and so never
+// acknowledge. It does nothing if no commit waits.
 func releaseCommits(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil || !facts.Open() || facts.Source.Waiting == 0 || facts.LoginsHeldBy != "" { // then it could not connect
@@ -69,6 +70,7 @@ func confirmAcks(ctx context.Context, s stepContext) (string, error) {
 	return "", server.Nudge(ctx)
 }
 
+// disarmAcker switches semi-sync off at the step's server, unless an operator has declared it dead. It returns a history message.
 func disarmAcker(ctx context.Context, s stepContext) (string, error) {
 	if s.step.Dead {
 		return "a person says that it does not run", nil
@@ -96,8 +98,8 @@ func setReplicaSemiSync(ctx context.Context, server Server, facts topology.Facts
 	return server.StartReceiver(ctx)
 }
 
-// handOverWrites returns the central step of a switchover: it makes the old master read-only and waits until the target has executed
-// everything. No client can write until the step writable.
+// handOverWrites is the central step of a switchover: it makes the old master read-only and waits until the target has executed everything.
+// No client can write until the Writable step. It returns a history message.
 func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	info, old, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -145,7 +147,7 @@ func closeMaster(ctx context.Context, s stepContext, info topology.Server, old S
 	return old.SetSuperReadOnly(ctx, true)
 }
 
-// makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once.
+// makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once. It returns a history message.
 func makeWritable(ctx context.Context, s stepContext) (string, error) {
 	note, err := openServer(ctx, s)
 	if err == nil && s.plan.Kind == Switchover && s.step.Server == s.plan.From {
@@ -154,6 +156,7 @@ func makeWritable(ctx context.Context, s stepContext) (string, error) {
 	return note, err
 }
 
+// openServer makes the step's server writable, and records a new master's GTIDs in the step's result. It returns a history message.
 func openServer(ctx context.Context, s stepContext) (string, error) {
 	server, facts, err := s.probe(ctx)
 	if err != nil {
@@ -195,7 +198,7 @@ func openServer(ctx context.Context, s stepContext) (string, error) {
 	return ended, server.SetSuperReadOnly(ctx, false)
 }
 
-// waitsForMore reports whether commits at the server wait for more acknowledgements than that.
+// waitsForMore reports whether commits at the server wait for more acknowledgements than acks.
 func waitsForMore(facts topology.Facts, acks int) bool {
 	if acks == 0 {
 		return facts.Source.Enabled
@@ -221,6 +224,7 @@ func applyAckCount(ctx context.Context, s stepContext) (string, error) {
 	return "", setAckCount(ctx, server, facts, s.step.Need)
 }
 
+// wakeEvents enables the scheduled events that replication left disabled at the step's server. It returns a history message.
 func wakeEvents(ctx context.Context, s stepContext) (string, error) {
 	server, err := s.stepServer()
 	if err != nil {
@@ -242,6 +246,7 @@ func (s stepContext) acksNeeded() int {
 	return chain.AcksAtMaster()
 }
 
+// publishChain publishes the chain's present topology.
 func publishChain(ctx context.Context, s stepContext) (string, error) {
 	return "", s.Publish(ctx, s.chain.Product)
 }
@@ -250,6 +255,7 @@ func publishChain(ctx context.Context, s stepContext) (string, error) {
 // tables and logs, and commits would queue behind them.
 const firstWritesGrace = 200 * time.Millisecond
 
+// detachFromSource removes the replication link of the step's server, and switches semi-sync off on its replica side.
 func detachFromSource(ctx context.Context, s stepContext) (string, error) {
 	if s.plan.Kind.Promotes() && !s.plan.opensWithoutAcker() { // else the first writes wait for a later step
 		if err := s.Pause(ctx, firstWritesGrace); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// saveErrant saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown
-// since the plan was made.
+// saveErrant saves the server's errant transactions before its data is replaced. It computes the set again, because it may have grown since
+// the plan was made. It returns a history message.
 func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	if !s.step.Floor.Empty() { // the server does not run, and saved them itself
 		s.note.Errant = s.step.Floor
@@ -96,7 +96,7 @@ func errantAt(ctx context.Context, s stepContext, info topology.Server, facts to
 }
 
 // cloneFromDonor replaces the server's data by a clone. It returns ErrUnderway until that is done, and other repairs may go first
-// meanwhile.
+// meanwhile. The string is a history message.
 func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	if s.step.Server == s.chain.Master() {
 		return "", fmt.Errorf("%s is the master of epoch %d", s.step.Server, s.chain.Epoch)
@@ -150,8 +150,9 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, ErrUnderway)
 }
 
-// checkNotHeldElsewhere checks that no other server has a rebuilt server's errant transactions before their GTIDs are burned, because
-// afterwards the difference is invisible. An unreachable server is doubted when it returns.
+// checkNotHeldElsewhere checks that no other server has a rebuilt server's errant transactions. It runs before the master commits empty
+// transactions under their GTIDs, which would hide the difference. An unreachable server is checked when it returns. It returns a history
+// message.
 func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 	set, executed, err := s.retiredGTIDs(ctx, s.step.Server)
 	set = set.Minus(executed) // it does not give them again, as topology.Assessment.Reusable says
@@ -201,9 +202,9 @@ func (s stepContext) retiredGTIDs(ctx context.Context, name string) (set, execut
 	return s.chain.Retired.Union(s.chain.Burned).OfServer(facts.UUID), facts.Executed, err
 }
 
-// burnGTIDs makes the master commit empty transactions under the GTIDs of the rebuilt server's errant transactions. As a
-// later master that server would use these GTIDs again, and a server that still has the old transactions would skip the
-// new ones.
+// burnGTIDs makes the master commit empty transactions under the GTIDs of the rebuilt server's errant transactions. As a later master that
+// server would use these GTIDs again, and a server that still has the old transactions would skip the new ones. It returns a history
+// message.
 func burnGTIDs(ctx context.Context, s stepContext) (string, error) {
 	set := s.step.Floor
 	if set.Empty() {

@@ -8,8 +8,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// classifyErrant reads a server's errant transactions from its binary log. If they changed nothing, the master will burn their GTIDs and
-// the server stays. Otherwise the journal records that the server is errant.
+// classifyErrant reads a server's errant transactions from its binary log. If they changed nothing, the master will commit empty
+// transactions under their GTIDs and the server stays. Otherwise the journal records that the server is errant. It returns a history
+// message.
 func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.lookup(s.step.Server)
 	if err != nil {
@@ -44,8 +45,8 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
 }
 
-// checkBurnedAreEmpty returns an error if the next master has rows under GTIDs that all other servers burned. It does not need the old
-// master.
+// checkBurnedAreEmpty returns an error if the next master has rows under the GTIDs in doubt, which are empty transactions on all other
+// servers. It does not need the old master. The string is a history message.
 func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
 	if doubt.Empty() {
 		return "", nil
@@ -60,8 +61,9 @@ func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doub
 	return fmt.Sprintf("%d transactions changed nothing", doubt.Count()), nil
 }
 
-// changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once they are burned the difference is
-// invisible. An unreachable replica is taken to have what the step's server has, unless that server used these GTIDs twice.
+// changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
+// transactions under them, the difference is invisible. An unreachable replica is taken to have what the step's server has, unless that
+// server used these GTIDs twice.
 func (s stepContext) changeElsewhere(ctx context.Context, set topology.GTIDSet) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not
-// executed. A relay log is data, so it is discarded only while its content exists elsewhere.
+// refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not executed. A relay
+// log is data, so it is discarded only while its content exists elsewhere. It returns a history message.
 func refetchTornRelayLog(ctx context.Context, s stepContext, server Server) (string, error) {
 	s.step.Source = cmp.Or(s.step.Source, s.chain.Master()) // plans of earlier releases name none
 	facts, err := server.Look(ctx)
@@ -54,9 +54,9 @@ func checkNotPurged(ctx context.Context, s stepContext, facts topology.Facts) er
 	return nil
 }
 
-// dropSkippedRelayLog handles a drain that timed out. An applier skips events with its own server_id, and then idles with transactions
-// that it will never execute. Such a relay log is discarded if other servers hold its content. The step still fails, so that the rules see
-// whether a gap is left.
+// dropSkippedRelayLog is called when a wait for the relay log to be executed has timed out. An applier skips events with its own server_id,
+// and then idles with transactions that it will never execute. Such a relay log is discarded if other servers hold its content. The step
+// still fails, so that the rules see whether a gap is left.
 func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, failure error) error {
 	if !errors.Is(failure, ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
@@ -77,8 +77,8 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 	return cmp.Or(server.DropRelayLog(ctx), fmt.Errorf("its applier had passed over %s, so its relay log was discarded", pending))
 }
 
-// copiesNeeded returns how many other servers must hold a relay log that is discarded: the master and one more, in a chain of two
-// the master.
+// copiesNeeded returns how many other servers must hold a relay log's transactions before it is discarded: the master and one more, or only
+// the master in a chain of two.
 func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) }
 
 // awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master

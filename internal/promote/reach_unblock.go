@@ -18,7 +18,7 @@ const (
 )
 
 // waitUnblocking repeats a wait that acknowledged writes depend on. Between tries it removes what blocks the applier: locks of any kind,
-// and a delay. It returns what it removed.
+// and a delay. It returns a description of what it removed.
 func waitUnblocking(ctx context.Context, server Server, timeout time.Duration, wait func(time.Duration) error) (string, error) {
 	var notes []string
 	var refused error
@@ -37,7 +37,8 @@ func waitUnblocking(ctx context.Context, server Server, timeout time.Duration, w
 	}
 }
 
-// forceDrain drains the relay log of a server that a promotion waits for, and removes locks and delays that block its applier.
+// forceDrain waits until a server that a promotion needs has executed its relay log. It removes locks and delays that block the applier,
+// and returns a history message.
 func forceDrain(ctx context.Context, server Server, timeout time.Duration) (string, error) {
 	var note string
 	ended, err := waitUnblocking(ctx, server, timeout, func(slice time.Duration) (err error) {

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Readiness says whether writes would return by themselves after the loss of one host. It has the master's host first, then each
-// acker's.
+// Readiness predicts whether writes would resume automatically after the loss of one host. It has an entry for the master's host, then one
+// for the host of each semi-sync replica.
 type Readiness []Rehearsal
 
 // Rehearsal is the result of simulating the loss of one server's host: whether writes would return, and how soon.
@@ -21,12 +21,12 @@ type Rehearsal struct {
 	// Obstacle and Why give the reason unless the answer is yes.
 	Obstacle Obstacle `json:"obstacle,omitempty"`
 	Why      string   `json:"why,omitempty"`
-	// Detection is how long it takes until the plan can take effect, and Repair how long writes then wait. Both are 0 if writes go on.
+	// Detection is the time until the recovery plan can start, and Repair how long writes wait after that. Both are 0 if writes never stop.
 	Detection topology.Duration `json:"detection,omitempty"`
 	Repair    topology.Duration `json:"repair,omitempty"`
 }
 
-// Obstacle is the kind of reason for which writes would not return. The values are a wire format: append, never rename.
+// Obstacle classifies why writes would not resume after the loss of a host. The values are a wire format: append, never rename.
 type Obstacle string
 
 // The obstacles.
@@ -40,7 +40,7 @@ const (
 	ObstacleNoAcker  Obstacle = "no-acker"  // there would be a master, and no server to acknowledge its commits
 )
 
-// Master returns the rehearsal of the loss of the master's host. Its answer is unknown in an empty Readiness.
+// Master returns the result of the simulated loss of the master's host. Its answer is unknown in an empty Readiness.
 func (r Readiness) Master() Rehearsal {
 	if len(r) == 0 {
 		return Rehearsal{Answer: topology.Unknown}
@@ -48,7 +48,7 @@ func (r Readiness) Master() Rehearsal {
 	return r[0]
 }
 
-// Worst returns the first rehearsal whose answer is no, else the first that is unknown, else the master's.
+// Worst returns the first simulated host loss whose answer is no, else the first whose answer is unknown, else that of the master's host.
 func (r Readiness) Worst() Rehearsal {
 	for _, answer := range []topology.Answer{topology.No, topology.Unknown} {
 		if i := slices.IndexFunc(r, func(one Rehearsal) bool { return one.Answer == answer }); i >= 0 {
@@ -58,7 +58,7 @@ func (r Readiness) Worst() Rehearsal {
 	return r.Master()
 }
 
-// Against returns the reason if the answer is no, and "" otherwise.
+// Against returns why writes would not resume if the answer is no, and "" otherwise.
 func (r Rehearsal) Against() string {
 	if r.Answer != topology.No {
 		return ""
@@ -66,26 +66,26 @@ func (r Rehearsal) Against() string {
 	return r.Why
 }
 
-// Watcher is a voting member of the Raft cluster, as a rehearsal needs it.
+// Watcher is a voting member of the Raft cluster, as input to the simulation of a host loss.
 type Watcher struct {
 	ID, Host string
 	Leads    bool
-	// Stores says whether it would store a journal entry now. Why tells the reason for no, as in "does not answer".
+	// Stores says whether the watcher would store a journal entry now. If not, Why is the reason, such as "does not answer".
 	Stores topology.Answer
 	Why    string
 }
 
-// Conditions is the input of a rehearsal besides the chain and its servers: the watchers, the open plan and the global brake.
+// Conditions is what the simulation of a host loss needs besides the chain and its servers.
 type Conditions struct {
 	Watchers []Watcher
-	// Open is the chain's open plan, nil if there is none.
+	// Open is the chain's running plan, or nil.
 	Open *Progress
-	// Braked says that the global brake would refuse an automatic failover of this chain.
+	// Braked is true if the global brake (the limit on mass failovers) would refuse an automatic failover of this chain.
 	Braked bool
 }
 
-// Rehearse simulates the loss of the master's host, and of each acker's, by running the rules and the planner on the present facts. It is
-// pure.
+// Rehearse simulates the loss of the master's host, and of each semi-sync replica's, by running the rules and the planner on the present
+// facts. It is pure.
 func Rehearse(p *topology.Assessment, when Conditions) Readiness {
 	master := p.Chain.Master()
 	out := Readiness{rehearseLoss(p, when, master)}
@@ -100,8 +100,8 @@ func Rehearse(p *topology.Assessment, when Conditions) Readiness {
 const (
 	// electionTime is how long the watchers take to replace a leader whose host is lost (cluster.Timing).
 	electionTime = topology.Duration(2 * time.Second)
-	// silentWatcherTime is the most that a watcher costs that does not answer. Until its view is too old, the leader waits
-	// watcher.AnswerTimeout for it before the verdict that it acts on, and may just have begun to wait for the verdict before.
+	// silentWatcherTime is the longest delay that an unreachable watcher causes. Until its view is too old, the leader waits
+	// watcher.AnswerTimeout for it before each verdict, and may just have begun to wait for the previous verdict.
 	silentWatcherTime = topology.Duration(2 * 700 * time.Millisecond)
 	// fullDiskTime is how long a new leader may try a server with a full disk, until that server's guard has found it.
 	fullDiskTime = topology.Duration(5 * time.Second)
@@ -129,6 +129,7 @@ func noticeTime(p *topology.Assessment, when Conditions, left []Watcher) topolog
 	return took
 }
 
+// rehearseLoss simulates the loss of the named server's host, and predicts whether and how soon writes would resume.
 func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsal {
 	server, _ := p.Chain.Server(name)
 	loss, left := lossOfHost(p, when, server)
@@ -190,7 +191,8 @@ func lossOfHost(p *topology.Assessment, when Conditions, server topology.Server)
 	return loss, left
 }
 
-// checkMayAct answers no if the mode, a pause or the brake would keep the controller from a failover or a change of ackers.
+// checkMayAct returns a result with the answer no if the mode, a pause or the global brake forbids automatic recovery. That is a failover
+// if ofMaster is true, and otherwise a change of semi-sync replicas.
 func checkMayAct(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
 	action := topology.Reform
 	if ofMaster {
@@ -289,10 +291,12 @@ func whyNoFailover(p *topology.Assessment) string {
 	return r.Why
 }
 
+// answerNo returns the result that writes would not resume, with a formatted reason.
 func answerNo(obstacle Obstacle, format string, args ...any) Rehearsal {
 	return Rehearsal{Answer: topology.No, Obstacle: obstacle, Why: fmt.Sprintf(format, args...)}
 }
 
+// answerUnknown returns the result that it is unknown whether writes would resume, with a formatted reason.
 func answerUnknown(format string, args ...any) Rehearsal {
 	return Rehearsal{Answer: topology.Unknown, Why: fmt.Sprintf(format, args...)}
 }

@@ -11,7 +11,7 @@ import (
 // ackerChangeTime is what it takes to give the master another acker (docs/figures.md).
 const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 
-// simulatePlan predicts whether the plan would bring writes back, and how soon. now has the present facts, and after those without the
+// simulatePlan predicts whether the plan would bring writes back, and how soon. now is the present state, and after the state without the
 // lost host.
 func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	var receiving topology.Duration
@@ -48,8 +48,9 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	return Rehearsal{Answer: topology.Yes, Repair: took + receiving}
 }
 
-// whyAckerCannotMove returns why the next acker could not replicate from the target if it had received more from the old master, or "". It
-// is delayed or stopped, so it does not feed the target, and its relay log must be fetched again: see refetch.
+// whyAckerCannotMove returns why the next semi-sync replica could not be repointed to the target if it had received more from the old
+// master, or "". Such a replica is delayed or stopped, so the target cannot fetch from it, and its relay log must be fetched again: see
+// refetch.
 func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	i := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed })
 	if i < 0 {
@@ -73,8 +74,8 @@ func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	return ""
 }
 
-// nextAckerTime returns the next acker, if it replicates from the old master, and how long a failover may wait for it. It must execute
-// what only it has received before the target can fetch that.
+// nextAckerTime returns the next master's semi-sync replica, if it replicates from the old master, and how long a failover may wait for it.
+// It must execute what only it has received before the target can fetch that.
 func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topology.Duration) {
 	for _, s := range p.Chain.Servers {
 		if facts, _ := p.Facts(s.Name); plan.arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {
@@ -121,6 +122,7 @@ func whyBlocked(p *topology.Assessment, step Step) string {
 	return whyControlRefused(p, step.Server)
 }
 
+// whyControlRefused returns why failoverd's control account does not work at the named server, or "".
 func whyControlRefused(p *topology.Assessment, name string) string {
 	if why := p.Denied(name).Control; why != "" {
 		return "the control account does not work at " + name + ": " + why
@@ -128,6 +130,7 @@ func whyControlRefused(p *topology.Assessment, name string) string {
 	return ""
 }
 
+// whyReplRefused returns why the replication account does not work at source, or "".
 func whyReplRefused(p *topology.Assessment, source string) string {
 	if why := p.Denied(source).Replication; why != "" {
 		return "the replication account does not work at " + source + ": " + why

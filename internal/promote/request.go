@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Request is a command of an operator that changes something. Advice names one only after Accepted has passed it.
+// Request is an operator's command that changes something. Advice suggests a request only if FirstAccepted has passed it.
 type Request struct {
 	Verb    Verb   `json:"verb"`
 	Product string `json:"product"`
@@ -60,7 +60,7 @@ func (r Request) Plan(c topology.Case, actor, reason string) (*Plan, error) {
 	return nil, nil
 }
 
-// Replaces reports whether the request may abort the open plan. If not, it must wait until that plan ends.
+// Replaces reports whether the request may abort the running plan. If not, it must wait until that plan ends.
 func (r Request) Replaces(open Progress) bool {
 	switch r.Verb {
 	case VerbModeAuto, VerbResume, VerbBrakeWatch, VerbBrakeOff:

@@ -8,20 +8,17 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Course is the decision about an open plan: go on, abort, and so on.
+// Course is the decision about a running plan: continue it, abort it, and so on.
 type Course string
 
 // The courses.
 const (
 	GoOn Course = "go-on"
-	// Abort gives the plan up: nothing was opened, its undo steps run. While they
-	// do, it gives those up too.
+	// Abort gives the plan up before any server was made writable, and runs its undo steps. During the undo, it gives those up too.
 	Abort Course = "abort"
-	// Supersede takes the plan's promotion as having happened, because it may
-	// have, and closes it: the new master is judged like any other.
+	// Supersede ends the plan and records its promotion as done, because it may be. The new master is then judged like any other.
 	Supersede Course = "supersede"
-	// GiveWay gives a rebuild up for another repair. Nothing failed, and it can wait for
-	// the end of a tick.
+	// GiveWay aborts a rebuild in favour of another repair. Nothing failed, and the abort can wait for the end of a tick.
 	GiveWay Course = "give-way"
 	// Hold leaves the step that failed alone for now, and Skip goes on without it.
 	Hold Course = "hold"
@@ -35,8 +32,8 @@ const rebuildTimeout = topology.Duration(time.Minute)
 // failed.
 const GivesWayPrefix = "gives way: "
 
-// Yields reports whether the open plan may be interrupted mid-step for something more urgent. It may not during an undo, during a failover
-// until its target is writable, or in a switchover's commit step. Repairs finish what an interrupted plan leaves.
+// Yields reports whether the running plan may be interrupted mid-step for something more urgent. It may not during an undo, during a
+// failover until its target is writable, or in a switchover's commit step. Repairs finish what an interrupted plan leaves.
 func (p Progress) Yields() bool {
 	switch {
 	case p.Undoing:
@@ -47,8 +44,8 @@ func (p Progress) Yields() bool {
 	return p.Plan.Kind == Switchover && !p.MayHaveOpened()
 }
 
-// Resume decides whether an open plan goes on, given fresh probes. It is pure. failed is the error of the last try of the plan's next
-// step, empty before the first.
+// Resume decides whether a running plan goes on, given fresh probes, and returns the reason as the string. It is pure. failed is the error
+// of the last try of the plan's next step, empty before the first.
 func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 	plan := open.Plan
 	switch {
@@ -68,8 +65,8 @@ func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeSwitchover decides about a switchover whose target is not writable yet. Aborting loses nothing, so a failure, a failover or a
-// repair that unblocks commits aborts it.
+// resumeSwitchover decides whether a switchover whose target is not writable yet goes on, and says why. Aborting loses nothing, so a
+// failure, a failover or a repair that unblocks commits aborts it.
 func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -83,8 +80,8 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeUndo decides about a plan that is being undone. It aborts the undo if the old master died, lost its data or was replaced by an
-// operator, because waiting would never end. No other server was made writable, so the chain is judged as it is.
+// resumeUndo decides whether the undo of a plan goes on, and says why. It aborts the undo if the old master died, lost its data or was
+// replaced by an operator, because waiting would never end. No other server was made writable, so the chain is judged as it is.
 func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed == "" {
 		return GoOn, ""
@@ -98,9 +95,9 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 	return GoOn, ""
 }
 
-// resumeFailover decides about a failover whose step failed before the target became writable. If the target cannot be made ready, an old
-// master that is back is preferred, unless it came back with less than its acker. An operator's failover goes on until its target is put
-// into backoff.
+// resumeFailover decides whether a failover goes on after a step failed before the target became writable, and says why. If the target
+// cannot be made ready, an old master that is back is preferred, unless it came back with fewer transactions than its semi-sync replica. An
+// operator's failover goes on until its target is put into backoff.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Digest(), open.Plan
 	switch {
@@ -135,8 +132,8 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 	return GoOn, ""
 }
 
-// resumeFailedKill decides about a failover whose kill step failed, as when the guard is lost with its host. The same failover goes on
-// when one without a guard would begin, so that hooks and operators see only one.
+// resumeFailedKill decides whether a failover goes on after its kill step failed, as when the guard (host agent) is lost with its host, and
+// says why. It goes on at the time when a failover without a kill would begin, so that hooks and operators see only one failover.
 func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
 	p := c.Digest()
@@ -149,15 +146,15 @@ func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string
 	return Abort, fmt.Sprintf("%s is not known to be killed (%s): it is judged as a master without a guard", plan.From, failed)
 }
 
-// hasBetterTarget reports whether another server would be promoted by now, because the plan's target was lost or is incomplete. A drain
-// that makes progress is not abandoned for a server that merely ranks first.
+// hasBetterTarget reports whether another server would be promoted by now, because the plan's target was lost or is incomplete. A target
+// that makes progress on its relay log is not abandoned for a server that merely ranks first.
 func hasBetterTarget(p *topology.Assessment, plan Plan) bool {
 	target, _ := p.Target()
 	return target != "" && target != plan.Target && !p.KeepsTarget(plan.Target, target)
 }
 
-// resumeRepair decides about a plan that promotes no server. A failed repair is dropped, and the rules ask again if needed. A repair never
-// blocks a failover.
+// resumeRepair decides whether a plan that promotes no server goes on, and says why. A failed repair is dropped, and the rules ask again if
+// needed. A repair never blocks a failover.
 func resumeRepair(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -191,8 +188,8 @@ func missedStepServer(c topology.Case, open Progress) string {
 	return ""
 }
 
-// resumeRebuild decides whether a rebuild yields to another repair. It does not yield to one that a pause forbids. An operator's rebuild
-// yields only if its clone has begun or writes are at risk, because the rules would not plan it again.
+// resumeRebuild decides whether a rebuild yields to another repair, and says why. It does not yield to one that a pause forbids. An
+// operator's rebuild yields only if its clone has begun or writes are at risk, because the rules would not plan it again.
 func resumeRebuild(c topology.Case, open Progress) (Course, string) {
 	p := c.Digest()
 	due := p.Due()
@@ -208,8 +205,8 @@ func resumeRebuild(c topology.Case, open Progress) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeOpened decides about a promotion past its point of no return. It judges the chain as it will be, and supersedes the plan if the
-// new master has died too.
+// resumeOpened decides whether a promotion past its point of no return goes on, and says why. It judges the chain as it will be, and
+// supersedes the plan if the new master has died too.
 func resumeOpened(c topology.Case, open Progress, failed string) (Course, string) {
 	was := "was opened"
 	switch {

@@ -7,29 +7,29 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Rolling is a rolling restart: every server of a chain is restarted once, the master last. It is not a plan, because a
-// restart takes minutes and an open plan holds up repairs. It makes short plans, and is replaced whole in the journal.
+// Rolling is a rolling restart: every server of a chain is restarted once, the master last. It is not a Plan, because a restart takes
+// minutes and a running Plan holds up repairs. It makes short Plans, and is replaced whole in the journal.
 type Rolling struct {
-	// ID is the journal index of its beginning, Version that of its latest change.
+	// ID is the journal index at which the rolling restart began. Version is the index of its latest change.
 	ID      uint64       `json:"id"`
 	Version uint64       `json:"version"`
 	State   RollingState `json:"state"`
-	// Problem says why it stopped.
+	// Problem is the reason why the rolling restart stopped.
 	Problem string `json:"problem,omitempty"`
-	// Actor, Via and Why are those of the request that began or resumed it.
+	// Actor, Via and Why say who began or resumed the rolling restart, through which interface, and for what reason.
 	Actor string    `json:"actor"`
 	Via   string    `json:"via,omitempty"`
 	Why   string    `json:"why"`
 	Began time.Time `json:"began"`
-	// Timeout limits each wait, except that for a backup.
+	// Timeout limits each wait, except a wait for a backup.
 	Timeout topology.Duration `json:"timeout"`
-	// Epoch is the chain's, as long as nobody else changes the master.
+	// Epoch is the epoch that the chain is expected to have. It differs from the chain's if somebody else changed the master.
 	Epoch uint64 `json:"epoch"`
 	// Heir is the target of the switchover, empty when the master needs no restart.
 	Heir string `json:"heir,omitempty"`
 	// Servers are in the order of their restarts.
 	Servers []Restart `json:"servers"`
-	// Out is the server that it holds in maintenance, empty for none.
+	// Out is the server that the rolling restart holds in maintenance, or "".
 	Out string `json:"out,omitempty"`
 }
 
@@ -48,12 +48,12 @@ const (
 type Restart struct {
 	Server string       `json:"server"`
 	Stage  RestartStage `json:"stage"`
-	// Process is the run of mysqld that is to end. Any other run proves the restart.
+	// Process identifies the run of mysqld that must end. Any other run proves the restart.
 	Process string `json:"process"`
-	// Order identifies the latest order to its guard, which carries out no order twice. Ordered is its time.
+	// Order identifies the latest restart request to the server's guard (host agent), which runs no request twice. Ordered is its time.
 	Order   uint64    `json:"order,omitempty"`
 	Ordered time.Time `json:"ordered,omitzero"`
-	// Owes is what the master had executed when the server was back. The server has caught up when it has that.
+	// Owes is what the master had executed when the server came back. The server has caught up once it has these GTIDs.
 	Owes topology.GTIDSet `json:"owes,omitzero"`
 }
 
@@ -83,8 +83,8 @@ func (r Rolling) Current() (Restart, bool) {
 	return r.Servers[at], true
 }
 
-// OrderFor returns the ID of the restart request that the named server's guard may carry out, or 0. The server must be in this rolling
-// restart's maintenance, and no write may depend on it.
+// OrderFor returns the ID of the restart request that the named server's guard (host agent) may carry out, or 0. The server must have been
+// put into maintenance by this rolling restart, and no write may depend on it.
 func (r *Rolling) OrderFor(chain topology.Chain, name string) uint64 {
 	if r == nil || r.State != RollingRunning || r.Out != name || r.Epoch != chain.Epoch || chain.Master() == name || chain.IsAcker(name) {
 		return 0

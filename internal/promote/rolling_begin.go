@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// GuardFaults says, by server, why its guard cannot restart it. A server without an entry can be restarted.
+// GuardFaults maps a server name to the reason why its guard (host agent) cannot restart it. A server without an entry can be restarted.
 type GuardFaults map[string]string
 
 // ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last has stopped, the result resumes it and
@@ -63,7 +63,8 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 	return r, append(notes, rollingNotes(p, r)...), nil
 }
 
-// restartOrder orders the restarts: those of known that have happened, then the slaves, the dump slaves, the candidate and the master.
+// restartOrder returns the restarts in order: first those in known that are already done, then the slaves, the dump slaves, the candidate
+// and the master.
 func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	var happened, pending []Restart
 	for _, s := range known {
@@ -93,6 +94,7 @@ func switchoverTarget(p *topology.Assessment, earlier string) string {
 	return candidate.Name
 }
 
+// rollingNotes returns the warnings for the operator who confirms a rolling restart.
 func rollingNotes(p *topology.Assessment, r Rolling) (notes []string) {
 	if p.Chain.Policy.Durability != topology.SemiSync {
 		notes = append(notes, "durability is async: the product is unprotected, now and during the restarts")

@@ -11,10 +11,10 @@ import (
 
 // Move is what a rolling restart does next. At most one of Next, Plan and Waits is set.
 type Move struct {
-	// Next replaces it in the journal.
+	// Next is the new state of the rolling restart, to be stored in the journal.
 	Next *Rolling
 	Plan *Plan
-	// Waits names the server that it waits for. Unlimited says that this wait does not count towards the timeout.
+	// Waits names the server to wait for. Unlimited is true if this wait does not count towards the timeout.
 	Waits     string
 	Unlimited bool
 }
@@ -126,8 +126,8 @@ func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, 
 	return Move{Next: r.withRestart(s)}
 }
 
-// Confirm confirms the current restart request to the guard and returns the updated state, or why the guard may not restart the server
-// now. c must be fresh.
+// Confirm is the last check before a guard (host agent) restarts its server. It returns the updated state if the restart may go ahead now,
+// and otherwise the reason against it. c must be fresh.
 func (r Rolling) Confirm(c topology.Case) (confirmed *Rolling, against string) {
 	p := c.Digest()
 	s, _ := r.Current()
@@ -215,4 +215,5 @@ func (r Rolling) runOrWait(plan *Plan, err error) Move {
 	return Move{Plan: plan}
 }
 
+// reason returns the reason text for the plans that the rolling restart makes.
 func (r Rolling) reason() string { return "rolling restart (" + r.Why + ")" }

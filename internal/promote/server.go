@@ -12,27 +12,25 @@ import (
 // server is down, frozen or cut off, and the outcome of a change is unknown.
 var ErrUnreachable = errors.New("unreachable")
 
-// Server is what the steps need of one MySQL server, in MySQL's own terms. Each
-// call bounds itself (a few seconds at most, with a short lock_wait_timeout) and
-// may be repeated. Errors other than ErrUnreachable are the server's own
-// refusals. The MySQL adapter and the simulator's fake implement it and pass one
-// conformance suite.
+// Server is the interface through which plan steps control one MySQL server. Each call has its own timeout (a few seconds at most, with a
+// short lock_wait_timeout) and may be repeated. Errors other than ErrUnreachable come from the server itself. The MySQL adapter and the
+// simulator's fake implement it, and pass one conformance suite.
 type Server interface {
-	// Look gathers the full facts.
+	// Look runs a full status probe.
 	Look(ctx context.Context) (topology.Facts, error)
-	// Position is the server's UUID and what it has executed, for a twentieth of what a probe costs.
+	// Position returns the server's UUID and executed GTID set. It costs a twentieth of a full probe.
 	Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error)
 	// Logged is Position with the commits that are in the binary log and not finished: replicas may have them already.
 	Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error)
 	// SetCommitDelay holds each group of commits back, until the server restarts.
 	SetCommitDelay(ctx context.Context, d topology.CommitDelay) error
-	// SetSyncs off lets a read-only server commit without syncs, until it restarts; an open one stays as it is. On, it syncs
-	// each commit again, and returns when all earlier ones are on disk.
+	// SetSyncs with on false lets a read-only server commit without syncs until it restarts; a writable server is not changed. With on true it
+	// syncs each commit again, and returns when all earlier commits are on disk.
 	SetSyncs(ctx context.Context, on bool) error
 	// StopReceiver stops the IO thread; no error when there is no link.
 	StopReceiver(ctx context.Context) error
-	// StartReceiver starts the IO thread. The semi-sync replica flag takes effect here, and
-	// a heartbeat that comes too rarely to tell a silent source becomes a short one. So is Link.Drift corrected.
+	// StartReceiver starts the IO thread, which applies the semi-sync replica setting. It also corrects Link.Drift, and shortens a heartbeat
+	// period that is too long to detect a silent source.
 	StartReceiver(ctx context.Context) error
 	// StartApplier starts the SQL thread and leaves the IO thread alone.
 	StartApplier(ctx context.Context) error
@@ -47,12 +45,12 @@ type Server interface {
 	EmptyRelayLog(ctx context.Context) error
 	// SetDelay sets SOURCE_DELAY and starts the applier. The relay log and the receiver stay as they are.
 	SetDelay(ctx context.Context, delay time.Duration) error
-	// DropRelayLog is ForgetSource whatever the relay log holds: that is lost here.
+	// DropRelayLog is like ForgetSource, but discards unexecuted transactions in the relay log instead of refusing.
 	DropRelayLog(ctx context.Context) error
-	// SetSuperReadOnly closes the server, or opens it for writes.
+	// SetSuperReadOnly makes the server read-only, or writable.
 	SetSuperReadOnly(ctx context.Context, on bool) error
-	// AwaitStatements returns when nothing has run there for so long that a closing would probably give up on it. Writes go
-	// on meanwhile. ErrNotYet names the sessions that are left after the bound.
+	// AwaitStatements waits until no statement has run so long that it would probably block making the server read-only. Writes go on
+	// meanwhile. At the timeout it returns ErrNotYet with the remaining sessions.
 	AwaitStatements(ctx context.Context) error
 	// SetOffline turns offline mode on (every ordinary client, and the replicas'
 	// dump threads, lose their connections) or off.
@@ -70,8 +68,7 @@ type Server interface {
 	// commits that it had received before: those wait until a later one is
 	// acknowledged, and then are let go with it.
 	Nudge(ctx context.Context) error
-	// ForeignTables asks for Facts.ForeignTables now; a probe may tell what was some
-	// minutes ago.
+	// ForeignTables reads Facts.ForeignTables now. A probe's value may be some minutes old.
 	ForeignTables(ctx context.Context) ([]string, error)
 	// Clone replaces all data of the server by a copy of the donor's, and restarts
 	// it. It returns nil once the order is under way or if one is already; how far
@@ -109,7 +106,7 @@ type Server interface {
 // ErrNotYet says that a wait ended before its condition held.
 var ErrNotYet = errors.New("not yet")
 
-// World is what steps need from outside: the chain's servers, the publisher, proxies, guards, the object store and a way to wait.
+// World is what steps need from outside: the chain's servers, the publisher, proxies, host agents, the object store and a way to wait.
 type World interface {
 	// Server returns the server by its name in the inventory.
 	Server(s topology.Server) Server
@@ -119,12 +116,12 @@ type World interface {
 	// Publish makes the chain known to the outside. It returns when watchers can
 	// tell followers; the object store catches up by itself when it is away.
 	Publish(ctx context.Context, product string) error
-	// AnnounceSwitchover has proxies hold new connections for the master of this epoch, and gives their running work a second to end.
-	// It returns a sentence for the history, if there is any proxy. It cannot fail, for no promise rests on it.
+	// AnnounceSwitchover has proxies hold new connections for the master of this epoch, and gives their running work a second to end. It
+	// returns a sentence for the history, if there is any proxy. It cannot fail, because no guarantee depends on it.
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
-	// WithdrawSwitchover has them go on with that master.
+	// WithdrawSwitchover tells the proxies to continue with the master of this epoch.
 	WithdrawSwitchover(product string, epoch uint64)
-	// Kill has the guard on the server's host kill mysqld, within a few seconds. It returns nil only when that is certain.
+	// Kill has the server's guard (host agent) kill mysqld, within a few seconds. It returns nil only when that is certain.
 	Kill(ctx context.Context, s topology.Server, why string) error
 	// Pause waits, and returns early with an error when ctx ends.
 	Pause(ctx context.Context, d time.Duration) error
@@ -133,6 +130,6 @@ type World interface {
 	Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (where string, err error)
 }
 
-// ErrUnderway is wrapped when a goal takes longer than a try and nothing is
-// wrong: the step is tried again, and other repairs may go first.
+// ErrUnderway is wrapped in the error of a step that needs more time although nothing is wrong. The step is tried again, and other repairs
+// may go first.
 var ErrUnderway = errors.New("under way")

@@ -22,8 +22,8 @@ const (
 	maxNames   = 12 // of products with one answer
 )
 
-// FleetLines returns the four questions with their answers for several products, the most urgent products first. A question may have
-// several lines: only the first has the Question.
+// FleetLines returns the four status questions (see Summary) with their answers for several products, the most urgent products first. A
+// question may have several lines: only the first has the Question.
 func FleetLines(products []ProductSummary, now time.Time) []Line {
 	products = slices.Clone(products)
 	slices.SortStableFunc(products, func(a, b ProductSummary) int { return cmp.Compare(b.Urgency(), a.Urgency()) })
@@ -38,7 +38,8 @@ func FleetLines(products []ProductSummary, now time.Time) []Line {
 		fleetAnswers(products, AskDo, "Nothing", func(s Summary) (string, bool) { return s.Do.Text, !s.Do.Needed && len(s.Happened) == 0 }))
 }
 
-// fleetAnswers puts products with the same answer on one line. Those whose answer is the usual one are only counted.
+// fleetAnswers returns the lines for one question, with all products that have the same answer on one line. Products with the usual answer
+// are only counted.
 func fleetAnswers(products []ProductSummary, question, usual string, answer func(Summary) (text string, isUsual bool)) []Line {
 	var texts, others []string
 	names, usuals := map[string][]string{}, 0

@@ -64,7 +64,7 @@ func (s Situation) repeatsFailover(v topology.Verdict, past, recent history) boo
 	})
 }
 
-// describeTrouble describes a verdict by which writes have stopped or are at risk.
+// describeTrouble describes the present problem by which writes have stopped or are at risk.
 func (s Situation) describeTrouble() Happening {
 	h, master := Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)}, s.Seen.Chain.Master()
 	if lasted := s.Seen.TroubleFor(); lasted > 0 {
@@ -83,6 +83,7 @@ func (s Situation) describeTrouble() Happening {
 	return h
 }
 
+// whyNoFailover returns a phrase that explains why no other server has taken over from the lost master.
 func (s Situation) whyNoFailover() string {
 	const none = "no other server has taken over: "
 	switch chain := s.Seen.Chain; {
@@ -100,6 +101,7 @@ func (s Situation) whyNoFailover() string {
 	return "a failover is about to begin"
 }
 
+// describeOpenPlan describes the running failover or switchover in a sentence or two.
 func describeOpenPlan(open promote.Progress) string {
 	plan := open.Plan
 	switch {
@@ -145,10 +147,11 @@ func happeningOf(e *journal.Entry) Happening {
 	return h
 }
 
-// maxTimeBetweenSteps is how much of a plan's time may lie outside its steps. A plan with more has waited, and its steps do not show how
-// long.
+// maxTimeBetweenSteps is how much of a plan's duration its steps may leave unexplained. Beyond that the plan has waited, and the outage
+// cannot be computed from its steps.
 const maxTimeBetweenSteps = 2 * time.Second
 
+// describeOutage returns a sentence, with a leading space, about how long writes stopped during the entry's promotion.
 func describeOutage(e *journal.Entry) string {
 	if e.Result == journal.ResultSuperseded {
 		return fmt.Sprintf(" Then %s failed too.", e.To)

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// lost answers whether writes were lost: for the present if the master is lost, else for the worst reported entry, preferring a failover.
-// A loss in another entry of the last day is added as a sentence.
+// lost answers whether writes were lost. If the master is lost now, the answer is about that. Otherwise it is about the worst reported
+// history entry, preferably a failover. A loss in another entry of the last day is added as a sentence.
 func (s Situation) lost(past, recent history) topology.Claim {
 	claim, about := s.lostInReported(past, s.reportedEntries(past, recent))
 	for _, e := range recent {
@@ -49,6 +49,7 @@ func (s Situation) lostInReported(past, told history) (worst topology.Claim, abo
 
 var nothingLost = topology.Claim{Answer: topology.No, Text: "No."}
 
+// lossRank orders answers about lost writes from best to worst: no, unknown, yes.
 func lossRank(c topology.Claim) int {
 	return slices.Index([]topology.Answer{topology.No, topology.Unknown, topology.Yes}, c.Answer)
 }
@@ -58,7 +59,7 @@ func (past history) filterFailovers(failovers bool) history {
 	return slices.DeleteFunc(slices.Clone(past), func(e *journal.Entry) bool { return e.FailedOver() != failovers })
 }
 
-// lostNow says whether writes are lost while the master is down or cannot be probed. found is false for any other master.
+// lostNow says whether writes are lost while the master is down or cannot be probed. found is false if the master has neither problem.
 func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	master, open := s.Seen.Chain.Master(), s.openPromotion()
 	switch {
@@ -105,6 +106,7 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 const protectionNotRecorded = "The history does not say whether the product was protected: " +
 	"an earlier release of failoverd made the failover."
 
+// lossAfterManualMove returns the answer about lost writes after an operator promoted master by hand: unknown.
 func lossAfterManualMove(master string) topology.Claim {
 	return topology.Claimf(topology.Unknown, "failoverd did not move the master. %s had every write that the watchers had seen.", master)
 }
@@ -162,6 +164,7 @@ func wasUnprotected(e *journal.Entry) bool {
 	return e.Loss != nil || e.Protection != nil && !e.Protection.Held
 }
 
+// lostInFailover says whether the failover e lost writes.
 func (past history) lostInFailover(e *journal.Entry) topology.Claim {
 	var why string
 	switch {
@@ -199,6 +202,7 @@ func (past history) lostInFailover(e *journal.Entry) topology.Claim {
 	return claim
 }
 
+// describeSaved returns a sentence that says where the entry saved the transactions that only one server had.
 func describeSaved(e *journal.Entry) string {
 	saved := e.Saved()
 	what := fmt.Sprintf("%s that only %s had", plural(saved.Count, "transaction"), saved.Server)

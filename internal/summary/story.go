@@ -63,7 +63,7 @@ func isNotable(e *journal.Entry) bool {
 		kind == promote.Reopen && e.Result == journal.ResultDone || e.Saved() != nil || e.Loss != nil
 }
 
-// healedAt returns when the master that failed was back in rotation, and now while it is not.
+// healedAt returns when the failover's old master came back into rotation. While it has not, it returns now.
 func (past history) healedAt(failover *journal.Entry, chain topology.Chain, now time.Time) time.Time {
 	if back := past.rejoinEntry(failover); back != nil {
 		return back.At

@@ -11,13 +11,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Summary has the four answers for one product. No text has a time in it that changes from one second to the next.
+// Summary answers an on-call operator's four questions about one product: what happened, do writes work, were writes lost, and what to do.
+// No text contains a time that changes from one second to the next.
 type Summary struct {
 	// Happened has what is wrong now and what happened in the last day, the most important first. It is empty when there is neither.
 	Happened []Happening `json:"happened"`
 	// Writes says whether the master commits its clients' writes now.
 	Writes topology.Claim `json:"writes"`
-	// Lost says whether the master lacks a write that a client was told is committed, as a result of what Happened lists.
+	// Lost says whether the events in Happened lost a write that a client was told is committed.
 	Lost topology.Claim `json:"lost"`
 	Do   Task           `json:"do"`
 }
@@ -27,7 +28,7 @@ type Happening struct {
 	Kind Kind `json:"kind"`
 	// At is when it began. It is zero when that is not known.
 	At time.Time `json:"at,omitzero"`
-	// Plan is the number of the plan that tells more, 0 when there is none.
+	// Plan is the ID of the plan that has the details, or 0.
 	Plan uint64 `json:"plan,omitempty"`
 	Text string `json:"text"`
 }
@@ -49,7 +50,7 @@ const (
 type Task struct {
 	// Needed is false when nothing has to be done now.
 	Needed bool `json:"needed"`
-	// Chosen says that the task only takes back what a person chose: a pause, mode observe or the brake. It may wait.
+	// Chosen is true if the task only undoes an operator's own choice: a pause, mode observe or the global brake. Such a task may wait.
 	Chosen bool `json:"chosen,omitempty"`
 	// Command is the first thing to type, and is set whenever Needed is. It never accepts a loss of data.
 	Command string `json:"command,omitempty"`
@@ -63,22 +64,22 @@ type Task struct {
 type Situation struct {
 	// Seen is what the watchers see now. Its Now is the present time.
 	Seen *topology.Assessment
-	// Verdict is the leader's. A watcher that does not lead has one of no rule. Also has the alerts beside it.
+	// Verdict is the leader's verdict; on a watcher that does not lead, it names no rule. Also lists the other alerts.
 	Verdict topology.Verdict
 	Also    []topology.Verdict
-	// Waiting says what the open plan or a repair waits for. It is empty when that only takes its time.
+	// Waiting is what the running plan or a repair waits for. It is empty if that is merely slow.
 	Waiting string
-	// Product is the journal's, and Past has its entries, oldest first.
+	// Product is the product's state in the journal. Past has its history entries, oldest first.
 	Product *journal.Product
 	Past    []*journal.Entry
 	// Readiness says whether the loss of one more host would be survived.
 	Readiness promote.Readiness
-	// Braked says that the global brake would refuse an automatic failover.
+	// Braked is true if the global brake (the limit on mass failovers) would refuse an automatic failover.
 	Braked bool
 	// BrakedBy is the person who has put the global brake on, empty for none.
 	BrakedBy string
 	Backups  Backups
-	// LowDisks are the servers whose guards report little free space.
+	// LowDisks lists the servers whose guard (host agent) reports little free space.
 	LowDisks []string
 	// Voters is the number of voting watchers, 0 if it is not known.
 	Voters int
@@ -95,8 +96,8 @@ func Of(s Situation) Summary {
 		Do: s.withChannels(s.task(past, recent))}
 }
 
-// OfPlan returns the summary of one plan that has ended. past has the entries of its product, oldest first, e among them. Writes and Do
-// are about the present, and so are taken from present. That is nil if the product was not examined since the plan ended.
+// OfPlan returns the summary of the finished plan e. past has the product's history, oldest first, including e. Writes and Do describe the
+// current state, and are copied from present. present is nil if the product was not examined since the plan ended.
 func OfPlan(e *journal.Entry, past []*journal.Entry, present *Summary) Summary {
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined afterwards.")
 	out := Summary{Happened: []Happening{happeningOf(e)}, Writes: unknown, Lost: history(past).lostBy(e),
@@ -137,7 +138,7 @@ func (s Summary) Urgency() int {
 // maxProbeAge is the age after which no status probe counts any more.
 const maxProbeAge = 10 * time.Second
 
-// sincePromotion returns the situation without what is from before the latest promotion: status probes, and the leader's verdict.
+// sincePromotion returns the situation without the status probes and the verdict that predate the latest promotion.
 func (s Situation) sincePromotion() Situation {
 	c, open := s.Seen.Case, s.Product.Open
 	if c.Chain.Last == nil || !s.hasLeaderVerdict() {
@@ -154,7 +155,7 @@ func (s Situation) sincePromotion() Situation {
 	return s
 }
 
-// hasLeaderVerdict reports whether the verdict is a leader's.
+// hasLeaderVerdict reports whether s.Verdict comes from the leading watcher.
 func (s Situation) hasLeaderVerdict() bool { return s.Verdict.Row().Name != "" }
 
 // lacksViews reports whether the watchers cannot tell how the servers are.
@@ -175,6 +176,7 @@ func (s Situation) failoverDue() bool {
 	return s.Verdict.Action == topology.Failover || s.Verdict.Row().BlocksFailover != ""
 }
 
+// writes answers whether the master commits its clients' writes now.
 func (s Situation) writes() topology.Claim {
 	if !s.hasLeaderVerdict() {
 		return topology.Claimf(topology.Unknown, "No leading watcher has examined the servers.")

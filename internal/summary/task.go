@@ -67,7 +67,7 @@ func (s Situation) firstAccepted(candidates ...promote.Request) *promote.Request
 	return promote.FirstAccepted(s.Seen.Case, s.Product.Open, candidates...)
 }
 
-// requestTask returns the task of making an accepted request. The format's first argument is its command, in quotes.
+// requestTask returns a task that tells the operator to run request r. The format's first argument is r's command, in quotes.
 func requestTask(r *promote.Request, format string, args ...any) Task {
 	t := commandTask(strings.TrimPrefix(r.Command(), "failoverd "), format, args...)
 	t.Request = r
@@ -88,6 +88,7 @@ func commandTask(command, format string, args ...any) Task {
 // maxShortRepair is the longest that a plan takes if it neither waits nor copies data.
 const maxShortRepair = 10 * time.Second
 
+// taskNow returns the operator's task for what is wrong at present.
 func (s Situation) taskNow(past, recent history) Task {
 	product, open := s.Seen.Chain.Product, s.Product.Open
 	switch {
@@ -116,6 +117,7 @@ func (s Situation) taskNow(past, recent history) Task {
 	return first
 }
 
+// taskFor returns what the operator has to do about verdict v.
 func (s Situation) taskFor(v topology.Verdict, past, recent history) Task {
 	chain := s.Seen.Chain
 	product, master := chain.Product, chain.Master()
@@ -145,6 +147,7 @@ func (s Situation) taskFor(v topology.Verdict, past, recent history) Task {
 	return Task{Text: "Nothing. failoverd repairs it by itself."}
 }
 
+// taskForAlert returns what the operator has to do about an alert, which failoverd cannot repair itself.
 func (s Situation) taskForAlert(v topology.Verdict) Task {
 	product := s.Seen.Chain.Product
 	if t := s.taskForVersion(v); t.Needed {
@@ -229,6 +232,7 @@ func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
 	return startServerTask(s.Seen.Chain, v.Server, "Until it is back, the product may not survive another failure.")
 }
 
+// startServerTask returns the task of starting mysqld at the named server, with why as its last sentence.
 func startServerTask(chain topology.Chain, name, why string) Task {
 	server, _ := chain.Server(name)
 	t := Task{Needed: true, Command: "systemctl start mysql"}

@@ -7,8 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withChannels adds to a task the outside replication channels that a promotion left behind. No other task hides them, because the master
-// receives nothing from them until an operator acts. They are held back only while there is no master.
+// withChannels adds to a task the advice about replication channels from outside the chain that a promotion left at an old master. No other
+// task hides this advice, because the new master receives nothing from those sources until an operator acts. It is left out only while
+// there is no master.
 func (s Situation) withChannels(other Task) Task {
 	if s.lacksViews() || s.openPromotion() != nil || s.failoverDue() {
 		return other
@@ -55,6 +56,7 @@ func (s Situation) channelWarning(c topology.OutsideChannel) string {
 	return ""
 }
 
+// taskForChannel returns the task of starting, moving or removing a replication channel from outside the chain.
 func (s Situation) taskForChannel(c topology.OutsideChannel) Task {
 	master, lost := s.Seen.Chain.Master(), s.Seen.ChannelLost(c)
 	if c.Server == master && !lost {

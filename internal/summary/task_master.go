@@ -25,6 +25,7 @@ func (s Situation) taskForLostMaster() Task {
 	return t
 }
 
+// taskForHanging returns the task for a master whose commits hang: check its disk, or fail over.
 func (s Situation) taskForHanging() Task {
 	chain := s.Seen.Chain
 	if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
@@ -46,7 +47,7 @@ func (s Situation) taskForDispute(v topology.Verdict) Task {
 	return t
 }
 
-// taskForStall advises how to get an acker back when the master's commits wait.
+// taskForStall advises how to get a semi-sync replica back when the master's commits wait.
 func (s Situation) taskForStall() Task {
 	chain, open := s.Seen.Chain, s.Product.Open
 	if due := s.Seen.Due(); needsPlan(due) {
@@ -94,7 +95,7 @@ func (s Situation) taskToReturn(server topology.Server) Task {
 	return Task{}
 }
 
-// missingReplica is a replica that does not answer, an acker if there is one. It is empty if all answer.
+// missingReplica returns a replica that does not answer, preferably a semi-sync one, or "" if all answer.
 func (s Situation) missingReplica() string {
 	chain := s.Seen.Chain
 	names := slices.Clone(chain.Ackers)
@@ -109,7 +110,8 @@ func (s Situation) missingReplica() string {
 	return ""
 }
 
-// orUnprotected appends the last resort for stalled commits: mode observe, which is never refused, and semi-sync off.
+// orUnprotected appends to the task the last resort for stalled commits: switch to mode observe, which is never refused, and turn semi-sync
+// off.
 func (s Situation) orUnprotected(t Task) Task {
 	master := s.Seen.Chain.Master()
 	t.Text += fmt.Sprintf(" Or go on unprotected: \"failoverd mode %s observe\", then %s at %s%s.",

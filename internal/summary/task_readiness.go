@@ -8,7 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// taskForReadiness names what to change so that the loss of one more host is survived. It is empty if that is so, or not known.
+// taskForReadiness advises what to change so that the product survives the loss of one more host. The task is empty if it would survive
+// already, or if that is unknown.
 func (s Situation) taskForReadiness() Task {
 	var later Task
 	for _, r := range s.Readiness {
@@ -25,6 +26,7 @@ func (s Situation) taskForReadiness() Task {
 	return later
 }
 
+// taskForObstacle returns the task of removing what would keep writes from resuming after the simulated host loss r.
 func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 	chain := s.Seen.Chain
 	why := fmt.Sprintf("If the host of %s were lost now, writes would not return by themselves: %s.", r.Server, r.Why)
@@ -59,7 +61,7 @@ func (s Situation) taskForObstacle(r promote.Rehearsal) Task {
 	return commandTask("doctor "+chain.Product, "%[2]s Find the cause: %[1]s.", why)
 }
 
-// serversAtFault reports whether the servers would keep writes from returning after the loss of some host.
+// serversAtFault reports whether the state of the MySQL servers would keep writes from resuming after the loss of some host.
 func (s Situation) serversAtFault() bool {
 	return slices.ContainsFunc(s.Readiness, func(r promote.Rehearsal) bool {
 		return r.Obstacle == promote.ObstacleServers || r.Obstacle == promote.ObstacleNoAcker
@@ -78,6 +80,7 @@ func (s Situation) taskToAllow(why string) Task {
 	return commandTask("doctor "+chain.Product, "%[2]s The servers are not fit for mode auto. See what they lack: %[1]s.", why)
 }
 
+// taskForBrake returns the task of releasing the global brake, which blocks automatic failovers.
 func (s Situation) taskForBrake() Task {
 	if s.BrakedBy != "" {
 		return requestTask(s.firstAccepted(promote.Request{Verb: promote.VerbBrakeWatch}),
@@ -88,6 +91,7 @@ func (s Situation) taskForBrake() Task {
 			"so the global brake holds. If the watchers are not at fault: %s.")
 }
 
+// taskForFewWatchers returns the task of adding watchers until the cluster survives the loss of one.
 func (s Situation) taskForFewWatchers() Task {
 	has := "is only one watcher"
 	if s.Voters > 1 {
@@ -100,7 +104,7 @@ func (s Situation) taskForFewWatchers() Task {
 // Backups is what the leader knows of a product's backups.
 type Backups struct {
 	State BackupState
-	// Server is the one beside which the dump service runs.
+	// Server is the server on whose host the dump service (the backup daemon) runs.
 	Server string
 }
 
@@ -115,6 +119,7 @@ const (
 	BackupsNoSnapshot                    // the dump service works, and the stores hold no snapshot
 )
 
+// taskForBackups returns the task for backups that fail or are missing.
 func (s Situation) taskForBackups() Task {
 	switch s.Backups.State {
 	case BackupsFailing:

@@ -21,7 +21,7 @@ const (
 // Line is one question with its answer.
 type Line struct{ Question, Answer string }
 
-// Lines returns the four questions with their answers. A zero now leaves out how long ago things happened, for a text that is kept.
+// Lines returns the four status questions with their answers. If now is zero, relative times are left out, as for a stored text.
 func (s Summary) Lines(now time.Time) []Line {
 	return []Line{{AskHappened, s.HappenedText(now)}, {AskWrites, s.Writes.Text}, {AskLost, s.Lost.Text}, {AskDo, s.Do.Text}}
 }

@@ -34,7 +34,7 @@ func Versions(p *topology.Assessment) string {
 	return strings.Join(append(parts, "Next: "+nextUpgradeStep(p)), ". ")
 }
 
-// describeWayBack says whether an upgrade can be rolled back by a switchover to this fallback.
+// describeWayBack says whether an upgrade can be rolled back by a switchover to s, a replica of the older MySQL series.
 func describeWayBack(p *topology.Assessment, s topology.Server) string {
 	back := promote.FirstAccepted(p.Case, nil, promote.Request{Verb: promote.VerbSwitchover, Server: s.Name})
 	age, known := p.DataAge(s.Name)
@@ -50,7 +50,7 @@ func describeWayBack(p *topology.Assessment, s topology.Server) string {
 }
 
 // nextUpgradeStep advises the next step of a MySQL upgrade: the replicas with the fewest duties first, then a switchover, and the last
-// fallback at the end.
+// server of the older series at the end.
 func nextUpgradeStep(p *topology.Assessment) string {
 	if i := slices.IndexFunc(p.Chain.Servers, func(s topology.Server) bool { return s.Standing == topology.Maintenance }); i >= 0 {
 		name := p.Chain.Servers[i].Name
@@ -82,6 +82,7 @@ func nextUpgradeStep(p *topology.Assessment) string {
 	return fmt.Sprintf("switch over to the new series, which is not possible yet: see \"failoverd doctor %s\"", p.Chain.Product)
 }
 
+// describeUpgradeOf returns the advice to upgrade MySQL at s, with a warning if that makes a rollback impossible.
 func describeUpgradeOf(p *topology.Assessment, s topology.Server) string {
 	text := "upgrade MySQL at " + s.Name
 	another := slices.ContainsFunc(p.Chain.Servers, func(o topology.Server) bool { return o.Name != s.Name && p.IsFallback(o.Name) })
@@ -94,8 +95,7 @@ func describeUpgradeOf(p *topology.Assessment, s topology.Server) string {
 	return text
 }
 
-// taskForVersion returns the task for an alert that has the server's version of MySQL as its cause, or that no rebuild can end
-// because of it.
+// taskForVersion returns the task for an alert that the server's MySQL version causes, or keeps a rebuild from fixing.
 func (s Situation) taskForVersion(v topology.Verdict) Task {
 	p, name := s.Seen, v.Server
 	status := "status " + p.Chain.Product
@@ -118,8 +118,8 @@ func (s Situation) taskForVersion(v topology.Verdict) Task {
 	return Task{}
 }
 
-// taskForUpgradedReplica returns the task for a replica of a newer series than the master whose applier has stopped. It is not
-// needed where the task for any stopped applier will do.
+// taskForUpgradedReplica returns the task for a replica of a newer series than the master whose applier has stopped. Needed is false if the
+// general task for a stopped applier will do.
 func (s Situation) taskForUpgradedReplica(name string) Task {
 	status := "status " + s.Seen.Chain.Product
 	facts, _ := s.Seen.Facts(name)

@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// AckerChange is how the acker set should change.
+// AckerChange describes a change to the set of ackers (the semi-sync replicas that acknowledge the master's commits).
 type AckerChange struct {
-	// Grow are the servers to take in, Drop those to let go.
+	// Grow lists the servers to add to the set, and Drop the servers to remove.
 	Grow, Drop []string
-	// Gone are those of Drop that need not be asked to stop, for their process is dead.
+	// Gone lists the servers in Drop whose mysqld is dead, so that they need not be told to stop acknowledging.
 	Gone []string
 	// Acks is how many acknowledgements the master should wait for afterwards.
 	Acks int
@@ -31,7 +31,7 @@ func (r AckerChange) Apply(before []string) []string {
 	return out
 }
 
-// WantsAcker reports whether the policy wants servers of this seat to acknowledge.
+// WantsAcker reports whether the policy wants servers in this seat (role in the chain) to be semi-sync replicas.
 func (p Policy) WantsAcker(seat Seat) bool {
 	if len(p.Ackers) == 0 {
 		return seat == Candidate
@@ -39,15 +39,15 @@ func (p Policy) WantsAcker(seat Seat) bool {
 	return slices.Contains(p.Ackers, seat)
 }
 
-// shouldAck reports whether the server should be in the acker set.
+// shouldAck reports whether the server should be in the set of semi-sync replicas.
 func (p *Assessment) shouldAck(s Server) bool {
 	return s.Standing == In && s.Name != p.master.Name && p.Chain.Policy.WantsAcker(s.Seat) && p.mayAck(s.Name) && !p.IsStopping(s.Name)
 }
 
-// mayAck reports whether no requirement keeps the server from acknowledging.
+// mayAck reports whether the server meets the requirements for a semi-sync replica.
 func (p *Assessment) mayAck(name string) bool { return p.Barred(name, AsAcker) == nil }
 
-// eligibleAckers returns the servers of the set that may acknowledge.
+// eligibleAckers returns the servers of the set that meet the requirements for a semi-sync replica.
 func (p *Assessment) eligibleAckers(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
 }
@@ -94,7 +94,8 @@ func (p *Assessment) keepsUp(s *serverState) bool {
 }
 
 // isProvenDead reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
-// account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until it is armed.
+// account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd switches it
+// on again.
 func (p *Assessment) isProvenDead(name string) bool {
 	a, mf := p.seen[name], p.masterFacts()
 	if a == nil || mf == nil || !p.refusedByMajority(a) || a.alive > 0 {
@@ -169,7 +170,8 @@ func (p *Assessment) rescueChange() (AckerChange, string) {
 	return AckerChange{}, ""
 }
 
-// policyChange returns the acker change that restores the policy's acker set and compensates for silent ackers, as far as is possible now.
+// policyChange returns the change that brings the set of semi-sync replicas back to what the policy wants, as far as is possible now. It
+// also makes up for those that do not answer.
 func (p *Assessment) policyChange() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.silentCover()
@@ -229,7 +231,8 @@ func (p *Assessment) policyChange() AckerChange {
 	return r
 }
 
-// countInSync counts the servers of the set that acknowledge for the master and keep up, or will once they are armed.
+// countInSync counts the servers of the set that acknowledge for the master and keep up. arming lists the servers at which semi-sync is
+// about to be switched on.
 func (p *Assessment) countInSync(set, arming []string) int {
 	n := 0
 	for _, name := range p.ActiveAckers(set, arming) {
@@ -240,8 +243,8 @@ func (p *Assessment) countInSync(set, arming []string) int {
 	return n
 }
 
-// ActiveAckers returns the servers of the set that receive from the master with semi-sync on, or will once they are armed. They need not
-// keep up: under load a replica lacks a commit at most probes, until the master waits for it.
+// ActiveAckers returns the servers of the set that receive from the master with semi-sync on, or will once it is switched on (arming). They
+// need not keep up: under load a replica lacks a commit at most probes, until the master waits for it.
 func (p *Assessment) ActiveAckers(set, arming []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool {
 		s := p.seen[name]

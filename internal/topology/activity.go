@@ -1,11 +1,11 @@
 package topology
 
-// Activity is what runs long on a server. It is for people to read, and no verdict depends on it.
+// Activity lists the long-running statements and transactions of a server. It is only displayed: no decision depends on it.
 type Activity struct {
-	// Sessions are those with a long statement or a long open transaction, the oldest first. More is true when some are left out.
+	// Sessions have a long statement or a long open transaction, the oldest first. More is true if the list is truncated.
 	Sessions []LongSession `json:"sessions"`
 	More     bool          `json:"more,omitempty"`
-	// Missing says what the server's performance_schema does not record, each with how to switch it on.
+	// Missing lists what the server's performance_schema does not record, with advice on how to switch each on.
 	Missing []string `json:"missing,omitempty"`
 }
 

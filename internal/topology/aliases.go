@@ -14,6 +14,7 @@ func (f *Fitness) Spell(server, text string) string {
 	return text
 }
 
+// applyAliases replaces each variable name in text with its alias.
 func applyAliases(text string, aliases map[string]string) string {
 	for name, alias := range aliases {
 		text = strings.ReplaceAll(text, name, alias)

@@ -7,9 +7,9 @@ import "fmt"
 // acknowledges may be nowhere else, so nothing is promoted without it, and the set shrinks
 // again only once the other server has everything.
 
-// absentPeer returns the other server of a chain of two if its absence lets the master commit alone now (aloneAfter). A replica that only
-// the watchers miss still acknowledges. One that must be rebuilt counts as absent: its clone would wait for the master's commits, and they
-// for the clone.
+// absentPeer returns the only replica of a two-server chain if it is gone and Policy.AloneAfter now lets the master commit without it. A
+// replica that only the watchers cannot reach still acknowledges, and is not gone. A replica that must be rebuilt counts as gone: its clone
+// and the master's commits would wait for each other.
 func (p *Assessment) absentPeer() string {
 	mf := p.masterFacts()
 	if p.Chain.Policy.AloneAfter == 0 || len(p.Chain.Servers) != 2 || mf == nil {
@@ -29,8 +29,8 @@ func (p *Assessment) absentPeer() string {
 	return ""
 }
 
-// whyAcksUnreachable returns why no server may be promoted if the master acknowledged alone, or through a replica that no failover can
-// stop or query. Otherwise it is empty.
+// whyAcksUnreachable returns why a promotion could lose acknowledged writes, or "". Either the master committed without semi-sync, or a
+// replica acknowledged that a failover can neither stop nor query.
 func (p *Assessment) whyAcksUnreachable() string {
 	if hosts := p.unknownAckers(); len(hosts) > 0 {
 		return fmt.Sprintf("%s had acknowledgements from %s, which is none of its ackers, and those writes may be nowhere else",

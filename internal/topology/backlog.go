@@ -25,8 +25,8 @@ func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
 	return Duration(at.Sub(b.wholeAt))
 }
 
-// Backlogs tracks the Backlog of each replica of a chain. It does so only with async durability: with semi-sync the acker has every write
-// that counts.
+// Backlogs tracks the Backlog of each replica of a chain. It does so only with async durability: with semi-sync a replica has every
+// acknowledged write.
 type Backlogs struct {
 	master string
 	of     map[string]*Backlog
@@ -59,8 +59,8 @@ func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
 // defaultMaxLoss applies when the policy sets no MaxLoss.
 const defaultMaxLoss = Duration(time.Minute)
 
-// excessLoss describes the loss if an async failover would lose more than MaxLoss, counting all that the target can be fed. Otherwise it
-// is empty.
+// excessLoss describes the data that a failover with async replication would lose, if that exceeds Policy.MaxLoss, and returns ""
+// otherwise. What the target can fetch from other replicas is not lost.
 func (p *Assessment) excessLoss() string {
 	target, _ := p.chooseTarget()
 	if p.Chain.Policy.Durability != Async || target == nil || target.facts == nil {
@@ -90,8 +90,8 @@ func (p *Assessment) feeders(target *serverState) []*serverState {
 	return out
 }
 
-// Unreceived returns what an async failover to target would lose: the master's last seen transactions that neither target nor a server
-// that can feed it holds. It is empty if the master waited for acknowledgements.
+// Unreceived returns what an async failover to target would lose: the master's last seen transactions that neither target nor a server that
+// it can fetch from holds. It is empty if the master waited for acknowledgements.
 func (p *Assessment) Unreceived(target string) GTIDSet {
 	s, master := p.seen[target], p.seen[p.master.Name].facts
 	if p.Chain.AcksAtMaster() > 0 || s == nil || s.facts == nil || master == nil {

@@ -4,19 +4,19 @@ import "slices"
 
 // Backoffs lists what the leader tried recently, and does not retry until some time has passed.
 type Backoffs struct {
-	// Repairs are those that failed. Judge passes over them, so that they do not stand in the way of others.
+	// Repairs lists the repairs that failed. Judge skips them, so that they do not block other repairs.
 	Repairs []Backoff `json:"repairs,omitempty"`
 	// FailedTargets are the servers that a failover could not promote in time. Other servers are preferred.
 	FailedTargets []string `json:"failedTargets,omitempty"`
 	// AcksLowered are the masters that keep waiting for fewer acknowledgements: while the reason lasts, each try to raise the
 	// number stalls the writes again.
 	AcksLowered []string `json:"acksLowered,omitempty"`
-	// FailingAppliers are the servers whose applier has stopped again at each start for a minute. Such a server counts as lost for
-	// its seat, and no other server should replicate from it.
+	// FailingAppliers are the servers whose applier has stopped again at each start for a minute. Such a server cannot keep its role in the
+	// chain, and no other server should replicate from it.
 	FailingAppliers []string `json:"failingAppliers,omitempty"`
 	// AckersReconnected are the masters whose ackers were reconnected.
 	AckersReconnected []string `json:"ackersReconnected,omitempty"`
-	// AckerTried are the masters at which a replica had its trial as a faster acker.
+	// AckerTried lists the masters at which another replica was already tried as a faster semi-sync replica.
 	AckerTried []string `json:"ackerTried,omitempty"`
 }
 

@@ -8,8 +8,9 @@ import (
 // ManualGrace is how long failoverd does not undo an operator's manual change: a master made read-only, or a replica stopped.
 const ManualGrace = Duration(5 * time.Minute)
 
-// ByHand reports whether an operator made this master read-only or stopped this replica, by comparing two probes that are this far apart.
-// was is the previous result. A restart does not count, although it leaves a server read-only and may stop replication.
+// ByHand reports whether an operator made this master read-only or stopped this replica. It compares f with the earlier probe before; apart
+// is the time between the two, and was is the previous result. A restart does not count, although it leaves a server read-only and may stop
+// replication.
 func (f Facts) ByHand(before *Facts, apart Duration, was bool) bool {
 	const rounding = Duration(2 * time.Second)
 	if before == nil || f.Uptime == 0 || f.Uptime+rounding < before.Uptime+apart || f.UUID != before.UUID {
@@ -50,8 +51,8 @@ func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 			p.master.Name, FormatTime(until), p.Chain.Product)}, ok
 }
 
-// stoppedByHand reports whether an operator stopped the replica's applier, and until when that is respected. For an acker it is respected
-// only while it acknowledges, or writes would wait.
+// stoppedByHand reports whether an operator stopped the replica's SQL thread, and until when failoverd leaves it stopped. A semi-sync
+// replica is left alone only while it still acknowledges, or writes would wait.
 func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 	if s.facts == nil || s.facts.Link == nil || !s.facts.Link.ApplierStopped() {
 		return time.Time{}, false
@@ -68,6 +69,7 @@ func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 	return p.manualGraceEnd(&stopped)
 }
 
+// replicaStopped matches a replica that an operator stopped, for as long as failoverd leaves it stopped.
 func replicaStopped(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]

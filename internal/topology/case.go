@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// Case is everything a verdict may depend on. It is plain data, so a verdict can
-// be replayed from its file.
+// Case is the whole input of the rules for one chain: its recorded state and the watchers' probe results. It is plain data, so a verdict
+// can be replayed from a file.
 type Case struct {
 	Chain Chain `json:"chain"`
-	// Watchers is how many watchers vote in the cluster.
+	// Watchers is the number of voting watchers in the cluster.
 	Watchers int `json:"watchers"`
 	// Views has at most one view per watcher.
 	Views []View `json:"views"`
-	// Now is the leader's clock. It is used for pauses and the hold-down alone.
+	// Now is the leader's clock. It is used only for pauses and the hold-down after a failover.
 	Now time.Time `json:"now"`
 	// Settled is the time since the chain was last changed by a plan, or since the leader was elected. Facts from before
 	// say nothing about the present chain and do not count. 0 means without limit.
@@ -24,30 +24,30 @@ type Case struct {
 	// MarkAge is the time since the chain's high-water mark last grew: probes of the master
 	// from before may lack some of it. 0 means that all probes are younger.
 	MarkAge Duration `json:"markAge,omitempty"`
-	// Published says that the newest published document shows the chain as it is.
+	// Published is true if the newest published topology document shows the present chain.
 	Published bool `json:"published"`
-	// Backoffs are what the leader does not try again at the moment.
+	// Backoffs lists the repairs that the leader does not retry at the moment.
 	Backoffs Backoffs `json:"backoffs,omitzero"`
-	// Refilling is the server that a dump service fills from a backup at the moment, empty for none. It
-	// ends that within seconds once a server can be copied.
+	// Refilling is the server into which the dump service is restoring a backup, or "". The service stops within seconds once another server
+	// can be cloned.
 	Refilling string `json:"refilling,omitempty"`
 	// Backups is what the leader knows of the product's dump service.
 	Backups Backups `json:"backups,omitzero"`
-	// Guarded are the servers whose guard waits for the leader's orders, or did a moment ago.
+	// Guarded lists the servers whose guard (host agent) is waiting for the leader's orders, or was a moment ago.
 	Guarded []string `json:"guarded,omitempty"`
 	// RelayLogFull are the servers whose guard reports no room for the relay log.
 	RelayLogFull []string `json:"relayLogFull,omitempty"`
-	// Stopping names, by server, the process that has announced its stop to the leader.
+	// Stopping maps a server name to the mysqld process that has announced its shutdown to the leader.
 	Stopping map[string]string `json:"stopping,omitempty"`
 	// Overwrite is the server whose data a person wants replaced, even if it is foreign.
 	Overwrite string `json:"overwrite,omitempty"`
-	// CaughtUp names, by server, the process of a restarted acker that the leader has seen to catch up with the master.
+	// CaughtUp maps the name of a restarted acker to its mysqld process, once the leader has seen that catch up with the master.
 	CaughtUp map[string]string `json:"caughtUp,omitempty"`
-	// Promoting says that the open plan may have opened a server which the journal does not have as the master yet.
+	// Promoting is true if the running plan may have made a server writable that the journal does not yet list as the master.
 	Promoting bool `json:"promoting,omitempty"`
-	// Difference is nil unless the latest comparison found all replicas to differ alike.
+	// Difference is nil unless the latest data comparison found the same difference from the master at all replicas.
 	Difference *Difference `json:"difference,omitempty"`
-	// Restarting is nil except in Assessment.Cured.
+	// Restarting lists the servers that are about to be restarted. It is nil except in the result of Assessment.AfterRestarts.
 	Restarting []string `json:"-"`
 }
 
@@ -60,46 +60,47 @@ type Assessment struct {
 	*Fitness
 	fresh  []View
 	master Server
-	// servers, by name, in rotation or not
+	// seen has the state of every server, in rotation or not, by name.
 	seen map[string]*serverState
 }
 
 // serverState is one server's state, merged from the fresh views of all watchers.
 type serverState struct {
-	server                                   Server
+	server Server
+	// These count the watchers by probe result. alive counts any other sign of life, absent the watchers with no probe of the server.
 	answered, refused, silent, alive, absent int
-	// offline are those of alive that reported offline mode.
+	// offline counts the watchers in alive that found the server in offline mode.
 	offline int
-	// unanswered is how long a majority has missed it, or while fewer miss it, the shortest of theirs.
+	// unanswered is how long a majority of the watchers could not reach the server. Without a majority it is the shortest of misses.
 	unanswered Duration
 	misses     []Duration
 	// hanging is how long the write probes of a majority have hung.
 	hanging Duration
 	hangs   []Duration
-	// lacks is how much of the master's latest writes it has not received, as a majority has it.
+	// lacks is the age of the oldest write that the server has not received from the master, according to a majority.
 	lacks   Duration
 	lacking []Duration
-	// stalled is how long commits wait there, as every view has it that can tell.
+	// stalled is how long commits have waited at the server: the shortest time that any watcher reports.
 	stalled      Duration
 	stalledKnown bool
-	// facts are the youngest of all views, and facts Age is their age.
+	// facts is the newest status probe of all watchers, and factsAge is its age.
 	facts    *Facts
 	factsAge Duration
 	lasting  stableFacts
-	// examined is the age of the youngest probe of it, however often the chain changed since, 0 when there was none.
+	// examined is the age of the newest status probe, even one from before the chain last changed. It is 0 if there was none.
 	examined Duration
 	lastErr  string
-	// byHand is how long ago a person closed or stopped it at most, 0 when none did.
+	// byHand is at most how long ago an operator made the server read-only or stopped its replication, or 0.
 	byHand Duration
-	// ran says that it has not restarted since it was last seen open.
+	// ran is true if the server has not restarted since it was last seen writable.
 	ran bool
-	// denied is what any watcher was refused: each of them may lead next.
+	// denied lists the accounts that the server refused to any watcher, since each watcher may be the next leader.
 	denied Denials
-	// excluded is why it cannot take part, nil when it can.
+	// excluded is the essential requirement that the server fails, or nil.
 	excluded *Unmet
-	// probesHang are those of answered whose status probes get no answer.
+	// probesHang counts the watchers in answered whose status probes get no answer.
 	probesHang int
-	// jam says how its receiver is known to be stuck, and jammedFor since when: see hideStuck.
+	// jam is the evidence that the server's IO thread is stuck, and jammedFor is for how long: see hideStuck.
 	jam       string
 	jammedFor Duration
 }
@@ -150,6 +151,7 @@ func (c Case) Digest() *Assessment {
 	return p
 }
 
+// addView merges one watcher's view of the server into s. Status probes older than settled (Case.Settled) are not used as facts.
 func (s *serverState) addView(v View, settled Duration) {
 	sighting, ok := v.Sightings[s.server.Name]
 	if !ok {
@@ -218,6 +220,7 @@ const blindTimeout = Duration(30 * time.Second)
 // probesStale reports whether the server answers pings but no status probe has finished for blindTimeout. Its disk may hang.
 func (s *serverState) probesStale() bool { return s.up() && s.examined >= blindTimeout }
 
+// quorum returns the number of watchers that make a majority.
 func (p *Assessment) quorum() int { return p.Watchers/2 + 1 }
 
 // factsBeforeMaster returns the newest facts of a server that were read no later than the master's, so that their GTID sets can be
@@ -262,8 +265,8 @@ func (p *Assessment) directReplicas() []*serverState {
 	return out
 }
 
-// follows reports whether the server was last seen to replicate from source: a slave whose candidate is lost follows the master
-// for a while.
+// follows reports whether the server was last seen to replicate from source. That need not be its usual source: a slave replicates from the
+// master while the candidate is lost.
 func (p *Assessment) follows(s *serverState, source Server) bool {
 	return s.facts != nil && s.facts.Link != nil && s.facts.Link.SourceAddr == source.Addr()
 }
@@ -317,7 +320,8 @@ func (p *Assessment) replicasLostMaster(timeout Duration) (bool, string) {
 	return true, fmt.Sprintf("%d of its direct replicas lost it too", agreed)
 }
 
-// missingEverywhere returns the transactions below the high-water mark that no server in rotation that answers holds.
+// missingEverywhere returns the transactions that the master was seen to commit (the high-water mark) and that no reachable server in
+// rotation holds.
 func (p *Assessment) missingEverywhere() GTIDSet {
 	var held GTIDSet
 	last := p.NeedsServerOutOfRotation()
@@ -329,10 +333,11 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 	return p.Chain.HighWater.Minus(held)
 }
 
-// MissingEverywhere returns the transactions below the high-water mark that no server in rotation that answers holds.
+// MissingEverywhere returns the transactions that the master was seen to commit (the high-water mark) and that no reachable server in
+// rotation holds.
 func (p *Assessment) MissingEverywhere() GTIDSet { return p.missingEverywhere() }
 
-// HeldNowhere is like MissingEverywhere, but also counts what servers with doubted data hold.
+// HeldNowhere is like MissingEverywhere, but also counts what is held by servers whose data may be incomplete.
 func (p *Assessment) HeldNowhere() GTIDSet {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
@@ -422,7 +427,7 @@ func (p *Assessment) Contacts(name string) string {
 	return s.describeContacts(p.Watchers)
 }
 
-// WithChain returns an assessment of the same facts for another chain, such as the one that a plan will leave.
+// WithChain returns an assessment of the same facts for another state of the chain, such as the state after a planned change.
 func (p *Assessment) WithChain(chain Chain) *Assessment {
 	c := p.Case
 	c.Chain = chain

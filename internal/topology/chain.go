@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Seat is a server's purpose in its chain. Seats are failoverd's own words; for replication MySQL's source and replica
-// are used.
+// Seat is a server's role in its replication chain: master, candidate, slave or dump. The two ends of a replication link are called source
+// and replica instead, as in MySQL.
 type Seat string
 
 // The seats of a chain: master → candidate → slave, and master → dump.
@@ -18,15 +18,15 @@ const (
 	Dump      Seat = "dump"
 )
 
-// Standing says whether a server takes part in its chain.
+// Standing says whether a server is in rotation (in use by its chain), and if not, why.
 type Standing string
 
 const (
 	// In means the server is in rotation.
 	In Standing = "in"
-	// Out means it left (it was the master that failed) and must prove itself before it comes back.
+	// Out means that the server left rotation, as a failed master does, and must pass a GTID check before it returns.
 	Out Standing = "out"
-	// Quarantined means its proof failed: it holds transactions the chain does not.
+	// Quarantined means that the check failed: the server holds transactions that the chain does not.
 	Quarantined Standing = "quarantined"
 	// Maintenance means that a person took it out of rotation, for a while or until further notice.
 	Maintenance Standing = "maintenance"
@@ -40,42 +40,41 @@ type Server struct {
 	Zone     string   `json:"zone" yaml:"zone"`
 	Seat     Seat     `json:"seat" yaml:"seat"`
 	Standing Standing `json:"standing,omitempty" yaml:"-"`
-	// Why says what made the server leave rotation; empty while it is in.
+	// Why is the reason why the server left rotation. It is empty while the server is in rotation.
 	Why string `json:"why,omitempty" yaml:"-"`
-	// Until is when maintenance ends by itself; zero: when a person ends it.
+	// Until is when the maintenance ends by itself. If it is zero, an operator must end it.
 	Until time.Time `json:"until,omitzero" yaml:"-"`
 	// UUID is the server's server_uuid as last seen, for the published file.
 	UUID string `json:"uuid,omitempty" yaml:"-"`
-	// ReusedGTIDs are transactions that this server may have with another content than its chain: their GTIDs were used again
-	// while it could not be asked.
+	// ReusedGTIDs are GTIDs under which this server may hold other transactions than its chain: they were reused while it was unreachable.
 	ReusedGTIDs GTIDSet `json:"doubt,omitzero" yaml:"-"`
-	// Harmless are transactions that this server was read to have, and its chain not,
-	// which hold neither rows nor definitions; Real are others that it was read to have.
+	// Harmless are this server's errant transactions that were read and found to change neither rows nor definitions. Real are the other
+	// errant transactions that were read.
 	Harmless GTIDSet `json:"harmless,omitzero" yaml:"-"`
 	Real     GTIDSet `json:"real,omitzero" yaml:"-"`
-	// CloneMark is the clone that it had received before its rebuild began, "none"
-	// for none, empty while no rebuild is due.
+	// CloneMark identifies the last clone that the server had received before its rebuild began, or is "none". It is empty while no rebuild is
+	// due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
 	// Restoring is the server_uuid of the data directory into which the dump service may restore a backup, empty for none.
 	Restoring string `json:"restoring,omitempty" yaml:"-"`
-	// Promote says whether it should become the master; empty is neutral.
+	// Promote is the operator's preference for promoting this server. Empty means neutral.
 	Promote Preference `json:"promote,omitempty" yaml:"promote"`
-	// Delay is the SOURCE_DELAY that failoverd keeps at this server, 0 to leave that to people. With it, Promote is never:
-	// that is all that watchers of earlier releases read.
+	// Delay is the SOURCE_DELAY that failoverd keeps at this server; 0 leaves that setting to the operator. With a delay Promote is
+	// PromoteNever, because watchers of earlier releases read only Promote.
 	Delay Duration `json:"delay,omitempty" yaml:"delay"`
-	// Barred are the roles that the requirements denied it when it was last seen.
+	// Barred are the roles that the server was denied when it was last seen, because it failed requirements.
 	Barred Role `json:"barred,omitempty" yaml:"-"`
-	// Doubt is the doubt about its rows, nil for none.
+	// Doubt is the reason why the server may lack rows, or nil.
 	Doubt *Suspicion `json:"suspect,omitempty" yaml:"-"`
-	// LinkTLS is what its last encrypted link had. A master and a clone have no link to keep that in.
+	// LinkTLS has the options of the server's last encrypted link. A master or a fresh clone has no link that could keep them.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
-	// Process is the run of mysqld that has everything which this server acknowledged. Unsynced says that some of that may be in
-	// memory alone. See Vouches.
+	// Process identifies the run of mysqld that has all that this server acknowledged. Unsynced is true if some of that may be only in memory.
+	// See Vouches.
 	Process  string `json:"process,omitempty" yaml:"-"`
 	Unsynced bool   `json:"unsynced,omitempty" yaml:"-"`
 	// Relaxed is the run of mysqld that a failover lets commit without syncs, empty when all that it executed is on disk.
 	Relaxed string `json:"relaxed,omitempty" yaml:"-"`
-	// CommitDelay is what a person has set there. A throttle ends with that.
+	// CommitDelay is the commit delay that an operator set at the server. It is restored when failoverd stops throttling commits.
 	CommitDelay CommitDelay `json:"commitDelay,omitzero" yaml:"-"`
 }
 
@@ -89,7 +88,7 @@ const (
 	PromoteNever   Preference = "never"
 )
 
-// WithFindingsOf returns s with the fields copied from known that the journal keeps about a server's data and replication link.
+// WithFindingsOf returns a copy of s that has known's recorded findings about the server's data and replication link.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
@@ -101,7 +100,7 @@ func (s Server) WithFindingsOf(known Server) Server {
 // Addr is host:port.
 func (s Server) Addr() string { return net.JoinHostPort(s.Host, strconv.Itoa(s.Port)) }
 
-// Mode says what failoverd may do to a product by itself.
+// Mode says whether failoverd acts on a product (one replicated database) automatically, or only observes it.
 type Mode string
 
 const (
@@ -111,7 +110,7 @@ const (
 	Auto Mode = "auto"
 )
 
-// Durability is what an acknowledged commit means.
+// Durability is the guarantee that a client has for a commit that succeeded.
 type Durability string
 
 const (
@@ -121,7 +120,7 @@ const (
 	Async Durability = "async"
 )
 
-// RebuildMode says what becomes of a server whose data must be replaced by a clone of another's.
+// RebuildMode says whether failoverd replaces a broken server's data with a clone automatically, on request, or never.
 type RebuildMode string
 
 const (
@@ -129,15 +128,15 @@ const (
 	RebuildAuto RebuildMode = "auto"
 	// RebuildAsk waits for a person's order.
 	RebuildAsk RebuildMode = "ask"
-	// RebuildNever leaves it to people, and refuses to.
+	// RebuildNever leaves the repair to the operator: failoverd refuses to rebuild, even on request.
 	RebuildNever RebuildMode = "never"
 )
 
 // Policy is what an operator may tune for one product.
 type Policy struct {
 	Durability Durability `json:"durability" yaml:"durability"`
-	// Ackers are the seats whose servers acknowledge, Acks how many of them the
-	// master waits for. When fewer can, it waits for those that there are, at least one.
+	// Ackers lists the seats (roles) whose servers are semi-sync replicas. Acks is how many of them the master waits for. If fewer are
+	// available, it waits for those, and at least for one.
 	Ackers []Seat `json:"ackers,omitempty" yaml:"ackers"`
 	Acks   int    `json:"acks,omitempty" yaml:"acks"`
 	// SyncRelayLog demands sync_relay_log = 1 of the ackers, so that an acknowledged write is on two disks.
@@ -146,29 +145,26 @@ type Policy struct {
 	MaxApplyLag Duration `json:"maxApplyLag,omitempty" yaml:"maxApplyLag"`
 	// Rebuild says what becomes of a server in quarantine.
 	Rebuild RebuildMode `json:"rebuild,omitempty" yaml:"rebuild"`
-	// WriteProbe is the time between two commits of each watcher to a heartbeat
-	// row at the master; 0 means that nothing is written. Without it a master that
-	// answers queries and commits nothing is not found out.
+	// WriteProbe is how often each watcher commits to a heartbeat row at the master; 0 turns that off. Without it, a master that answers
+	// queries but commits nothing is not detected.
 	WriteProbe Duration `json:"writeProbe,omitempty" yaml:"writeProbe"`
-	// HangAfter is how long the write probes of a majority must go without a commit, while no commit waits for an
-	// acknowledgement, to count as death.
+	// HangAfter is how long the write probes of a majority must hang before the master counts as dead. It does not apply while commits wait
+	// for an acknowledgement.
 	HangAfter Duration `json:"hangAfter,omitempty" yaml:"hangAfter"`
 	// MaxLoss is, with asynchronous durability, how much of the master's latest writes a
 	// failover may drop without asking a person; 0 for a minute.
 	MaxLoss Duration `json:"maxLoss,omitempty" yaml:"maxLoss"`
-	// AloneAfter is, in a chain of two servers, how long the other one must be gone before the
-	// master acknowledges alone: unprotected until it is back. 0: its writes wait.
+	// AloneAfter is how long the only replica of a two-server chain must be gone before the master commits without semi-sync, until the
+	// replica is back. With 0, writes wait.
 	AloneAfter Duration `json:"aloneAfter,omitempty" yaml:"aloneAfter"`
-	// DeadAfter is how long the master must leave every probe unanswered before
-	// silence counts as death. A freeze shorter than this moves nothing.
+	// DeadAfter is how long the master must leave every probe unanswered before it counts as dead. A shorter freeze causes no failover.
 	DeadAfter Duration `json:"deadAfter" yaml:"deadAfter"`
-	// KillAfter is how long a silent master with a guard is given before it is killed, if that is less than DeadAfter.
-	// 0 is 850 ms while DeadAfter and LinkDeadAfter have their defaults, and DeadAfter otherwise.
+	// KillAfter is how long a silent master with a guard (host agent) is given before it is killed, if that is less than DeadAfter. 0 means
+	// 850 ms while DeadAfter and LinkDeadAfter have their defaults, and DeadAfter otherwise.
 	KillAfter Duration `json:"killAfter,omitempty" yaml:"killAfter"`
 	// VerifyEvery is the time between two comparisons of the servers' data, 0 for none.
 	VerifyEvery Duration `json:"verifyEvery,omitempty" yaml:"verifyEvery"`
-	// LinkDeadAfter is how long a replica must have heard nothing, neither
-	// transaction nor heartbeat, to be a witness of its source's death.
+	// LinkDeadAfter is how long a replica must have heard nothing, neither transaction nor heartbeat, to confirm that its source is dead.
 	LinkDeadAfter Duration `json:"linkDeadAfter" yaml:"linkDeadAfter"`
 	// HoldDown is how long after a promotion a merely silent master is left alone.
 	HoldDown Duration `json:"holdDown" yaml:"holdDown"`
@@ -191,7 +187,7 @@ func DefaultPolicy() Policy {
 	}
 }
 
-// Pause is an operator's pause of one chain: no server changes its seat meanwhile. See Action.runsWhilePaused.
+// Pause is an operator's order to suspend failovers and other role changes in one chain. See Action.runsWhilePaused.
 type Pause struct {
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason"`
@@ -217,37 +213,34 @@ type Chain struct {
 	Pause   *Pause   `json:"pause,omitempty"`
 	// Epoch counts the promotions of this chain, from 1.
 	Epoch uint64 `json:"epoch"`
-	// Ackers is the committed acker set: always a superset of the servers whose
-	// receipt can really let the master acknowledge a commit. The master is in it while
-	// it acknowledges alone.
+	// Ackers is the recorded set of semi-sync replicas. It always includes every server whose acknowledgement can complete a commit. The
+	// master itself is in it while it commits without semi-sync.
 	Ackers []string `json:"ackers"`
-	// Acks is how many acknowledgements the master waits for at least, 0 for one.
-	// It grows at the master first, and shrinks here first.
+	// Acks is the least number of acknowledgements that the master waits for; 0 means one. An increase is made at the master first, a decrease
+	// here first.
 	Acks int `json:"acks,omitempty"`
-	// Attached is the master while it may still have the link of the replica that it
-	// was, and offer acknowledgements over it; empty once that is gone.
+	// Attached names the master while it may still have the replication link from before its promotion, with semi-sync on. It is empty once
+	// that link is gone.
 	Attached string `json:"attached,omitempty"`
-	// Fencing is the master whose fence was given up half done: offline mode may have stayed.
+	// Fencing names a master whose fencing was aborted halfway, so that it may still be in offline mode.
 	Fencing string `json:"fencing,omitempty"`
-	// Armed are servers that may offer acknowledgements although nothing here says so: a cancelled promotion may have
-	// armed them ahead, or they left rotation and were not disarmed first. A silent server in this list may acknowledge
-	// for the next master.
+	// Armed lists servers outside Ackers that may have semi-sync on: a cancelled promotion switched it on early, or they left rotation with it
+	// on. A silent server in this list may acknowledge for the next master.
 	Armed []string `json:"armed,omitempty"`
 	// HighWater is a set of transactions that the master had committed; a
 	// server that lacks any of them is never promoted.
 	HighWater GTIDSet `json:"highWater,omitzero"`
-	// Opened is what the master had executed when it was opened as such, empty in the first
-	// epoch: one that lacks any of it has lost its data.
+	// Opened is what the master had executed when it became writable; it is empty in the first epoch. A master that lacks any of it has lost
+	// its data.
 	Opened GTIDSet `json:"opened,omitzero"`
-	// Retired are the errant transactions of servers whose data was replaced. A server
-	// gives out the first GTID that it does not hold, so it would give these again.
+	// Retired are the errant GTIDs of servers whose data was replaced. MySQL assigns the first GTID that it does not hold, so those servers
+	// would reuse them.
 	Retired GTIDSet `json:"retired,omitzero"`
-	// Burned are GTIDs that a master took out of use. Where durability is asynchronous, the next master may have received
-	// none of that, and would give its own of them again.
+	// Burned are GTIDs that a master took out of use by committing empty transactions. With async durability the next master may not have
+	// received those, and would reuse the ones of its own UUID.
 	Burned GTIDSet `json:"burned,omitzero"`
-	// Burning are the GTIDs that the master takes out of use at the moment: replicas
-	// receive them before the master shows them. They are of Retired, or of transactions
-	// that changed nothing.
+	// Burning are the GTIDs that the master is taking out of use now; replicas receive them before the master shows them. They come from
+	// Retired, or from errant transactions that changed nothing.
 	Burning GTIDSet `json:"burning,omitzero"`
 	// DisabledEvents are the scheduled events, as schema.name, that were switched
 	// off by a person when the master was last probed. The next master cannot
@@ -256,7 +249,7 @@ type Chain struct {
 	// Outsiders are the replicas that are not in the inventory, UnknownAckers the hosts of those that acknowledge for the master.
 	Outsiders     []string `json:"outsiders,omitempty"`
 	UnknownAckers []string `json:"unknownAckers,omitempty"`
-	// Channels are the master's channels from outside, and those that earlier masters left behind.
+	// Channels are the master's replication channels from outside the chain, and such channels that earlier masters left behind.
 	Channels []OutsideChannel `json:"channels,omitempty"`
 	// Stale are servers in rotation whose data is too old for readers: the published file
 	// leaves them out.
@@ -274,7 +267,7 @@ func (c Chain) Server(name string) (Server, bool) {
 	return Server{}, false
 }
 
-// At returns the first server in that seat.
+// At returns the first server in that seat (role in the chain), and false if there is none.
 func (c Chain) At(seat Seat) (Server, bool) {
 	for _, s := range c.Servers {
 		if s.Seat == seat {
@@ -290,7 +283,7 @@ func (c Chain) Master() string {
 	return s.Name
 }
 
-// IsAcker reports whether the named server is in the committed acker set.
+// IsAcker reports whether the named server is in the recorded set of semi-sync replicas.
 func (c Chain) IsAcker(name string) bool {
 	for _, acker := range c.Ackers {
 		if acker == name {
@@ -300,7 +293,7 @@ func (c Chain) IsAcker(name string) bool {
 	return false
 }
 
-// AcksNeeded returns how many of the ackers have each acknowledged commit, 0 without semi-sync.
+// AcksNeeded returns how many semi-sync replicas are sure to hold each acknowledged commit. It is 0 without semi-sync.
 func (c Chain) AcksNeeded() int {
 	if c.Policy.Durability != SemiSync {
 		return 0
@@ -308,7 +301,7 @@ func (c Chain) AcksNeeded() int {
 	return max(c.Acks, 1)
 }
 
-// Alone reports whether the master may acknowledge what no other server has received.
+// Alone reports whether the master of a semi-sync chain is allowed to commit without waiting for any replica.
 func (c Chain) Alone() bool { return c.Policy.Durability == SemiSync && c.IsAcker(c.Master()) }
 
 // AcksAtMaster returns how many acknowledgements the master is set to wait for: 0 with async, or while it commits alone.
@@ -319,16 +312,16 @@ func (c Chain) AcksAtMaster() int {
 	return c.AcksNeeded()
 }
 
-// NextAcker returns the server that will acknowledge for the candidate once that is master: a slave in rotation, if possible in
-// another zone. It is armed ahead of time, so that a promotion need not wait for it. Empty when there is none.
+// NextAcker returns the server that will be the candidate's semi-sync replica once the candidate is master, or "". It is a slave in
+// rotation, if possible in another zone. Semi-sync is switched on there early, so that a promotion need not wait for it.
 func (c Chain) NextAcker() string {
 	candidate, _ := c.At(Candidate)
 	next, _ := c.candidateFor(candidate)
 	return next.Name
 }
 
-// SourceOf returns the server that the named one should replicate from; empty for the master. Slaves follow the candidate while it
-// is in rotation, else the master, and always the master where the policy wants them to acknowledge or while they do.
+// SourceOf returns the server that the named one should replicate from, or "" for the master. A slave replicates from the candidate. It
+// replicates from the master instead if the candidate is out of rotation, or if the slave is or should be a semi-sync replica.
 func (c Chain) SourceOf(name string) string {
 	server, ok := c.Server(name)
 	if !ok || server.Seat == Master {
@@ -350,8 +343,8 @@ func (c Chain) MayAckUnder(name, source string) bool {
 	return c.IsAcker(name) || (name == c.NextAcker() && source != c.Master())
 }
 
-// Promoted returns the chain as it is after target became master: the slaves
-// move up, the old master goes to the tail, out of rotation when it failed.
+// Promoted returns the chain as it is after target became master. The slaves move up, and the old master goes to the end with the standing
+// oldMaster: out of rotation if it failed.
 func (c Chain) Promoted(target string, oldMaster Standing, why string) Chain {
 	out := c
 	out.Servers = nil

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Channel is how a replication channel of a writable server is set up.
+// Channel describes the setup of a replication channel on a writable server.
 type Channel struct {
 	// Name is empty for the default channel.
 	Name       string `json:"name"`
@@ -25,12 +25,12 @@ type ChannelState struct {
 // a dead master.
 type OutsideChannel struct {
 	Channel
-	// Server is where it was last seen, and Data tells that server's data directory of that time from a later one.
+	// Server is where the channel was last seen. Data identifies that server's data directory at the time.
 	Server string `json:"server"`
 	Data   string `json:"data"`
-	// Pending says that it replaces a channel that was left behind, and has not received anything yet.
+	// Pending is true if the channel replaces one that a former master left behind, and has not received anything yet.
 	Pending bool `json:"pending,omitempty"`
-	// Replaced says that a later master has such a channel too. All that is left to do is to remove this one.
+	// Replaced is true if a later master has an equivalent channel, so that this one only has to be removed.
 	Replaced bool `json:"replaced,omitempty"`
 }
 
@@ -67,7 +67,8 @@ func (f Facts) dataID() string {
 	return f.UUID + " " + f.Clone.Begun
 }
 
-// ChannelsLeft returns the outside channels of earlier masters that no person has removed, and their replacements that do not receive yet.
+// ChannelsLeft returns the replication channels from outside the chain that need an operator: those still at a former master, and
+// replacements that do not receive yet.
 func (p *Assessment) ChannelsLeft() []OutsideChannel {
 	return slices.DeleteFunc(p.currentChannels(), func(c OutsideChannel) bool { return !p.isLeftBehind(c) })
 }

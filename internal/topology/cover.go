@@ -6,20 +6,21 @@ import "time"
 // of the acker set reconnects a replica.
 const coverTimeout = Duration(5 * time.Second)
 
-// ackerCover describes how to compensate for silent ackers. They cannot leave the acker set: they may be cut off from the watchers only,
-// and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that answer hold every
-// acknowledged write, and revoking them is enough.
+// ackerCover describes how to compensate for silent ackers (semi-sync replicas). They cannot leave the acker set: they may be cut off from
+// the watchers only, and still acknowledge. If the master waits for one more acknowledgement than there are silent ackers, those that
+// answer hold every acknowledged write, and a failover need stop only them.
 type ackerCover struct {
-	// silent are the ackers that do not answer or are stuck: those that answer and are out of rotation are switched off instead.
+	// silent lists the ackers that do not answer or are stuck. An acker that answers but is out of rotation is switched off instead.
 	silent []string
-	// unexamined says that an acker answers and has no facts yet: it may be stuck.
+	// unexamined is true if an acker answers but has no status probe yet, so that it may be stuck.
 	unexamined bool
-	// acks is how many acknowledgements that asks for, 0 when too few others can.
+	// acks is how many acknowledgements the master must wait for. It is 0 if too few other servers can acknowledge.
 	acks int
-	// spare is the server that should acknowledge too, so that there are enough; empty when there are.
+	// spare is the server to add as an acker so that there are enough, or "" if none is needed.
 	spare string
 }
 
+// silentCover works out how to compensate for semi-sync replicas that do not answer.
 func (p *Assessment) silentCover() ackerCover {
 	c, lately := ackerCover{}, false
 	for _, name := range p.Chain.Ackers {

@@ -5,8 +5,8 @@ import "time"
 // maxProbeAge is the age above which a status probe says nothing about a server's lag. Servers are probed every second.
 const maxProbeAge = Duration(5 * time.Second)
 
-// DataAge returns how much older than the master's the data of the named server is at most, over all links in between. It is not
-// known while a server in between cannot be asked, or its applier does not run.
+// DataAge returns an upper bound for the named server's lag behind the master, over all replication links in between. known is false while
+// a server in between is unreachable, or its applier is stopped.
 func (p *Assessment) DataAge(name string) (age Duration, known bool) {
 	for range p.Chain.Servers { // a ring ends, too
 		if name == p.master.Name {

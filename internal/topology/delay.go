@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxDelay is the longest delay that the inventory allows. It is below the SOURCE_DELAY with which the adapter parks a stopped
-// applier.
+// maxDelay is the longest delay that the inventory allows. It is below the SOURCE_DELAY with which the MySQL adapter keeps a stopped
+// applier from executing anything.
 const maxDelay = Duration(34 * 365 * 24 * time.Hour)
 
 // WithDelay returns the server as a delayed replica, which is never promoted. A delay of 0 changes nothing.

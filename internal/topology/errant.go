@@ -1,10 +1,9 @@
 package topology
 
-// Errant returns the transactions that a server has and the master will never have, or has with another content. The two servers
-// may have been examined one after the other, in either order. Therefore some transactions do not count: those that the master
-// gave itself, which may wait for an acknowledgement; those that the server received over the link that a new master still has;
-// and, at a server of the chain or one with a fresh copy of its data, the GTIDs that are being taken out of use, unless it has
-// given a retired one of its own again. Transactions that were read and changed nothing do not count either.
+// Errant returns the transactions that a server has and the master will never have, or has with other content. The two may have been probed
+// in either order, so these do not count: the master's own transactions, which may be waiting for an acknowledgement; those received over
+// the link that a new master still has; and the GTIDs in Chain.Burning. The last holds at a server of the chain or a fresh copy of its
+// data, unless it has reused a retired GTID of its own. Transactions that were read and found to change nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	errant := c.withoutImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
@@ -26,13 +25,13 @@ func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
 
 // UnsavedError reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.
 type UnsavedError struct {
-	// Set are those that are not saved.
+	// Set holds the transactions that were not saved.
 	Set GTIDSet
-	// Where names the place of the others, and how many these are.
+	// Where describes where the other transactions were saved, and how many they are.
 	Where string
 }
 
-// Error implements error.
+// Error describes which transactions could not be saved.
 func (u *UnsavedError) Error() string { return u.Where }
 
 // Replaced reports whether a clone has completed at the server since its rebuild began.

@@ -8,8 +8,8 @@ import (
 // A fallback is a replica of an older series than the master. It may stop at any statement that its series does not know, and what
 // it alone has acknowledged could then reach no other server. So it takes no duty that a server of the master's series can take.
 
-// fallbackBars are the roles denied to a fallback. AsMaster is not among them: a fallback is the last heir (see drawback), and the
-// operator's way back from an upgrade.
+// fallbackBars are the roles denied to a fallback, a replica with an older MySQL series than the master. AsMaster is not among them: a
+// fallback is promoted as a last resort (see drawback), or to roll an upgrade back.
 const fallbackBars = AsAcker | AsSource
 
 // olderThanMaster is the check of ReqOlderSeries: it fails for a server of an older MySQL series than the master's.
@@ -36,16 +36,17 @@ func (s checkTarget) masterVersion() string {
 // IsFallback reports whether the named server runs an older series of MySQL than the master.
 func (f *Fitness) IsFallback(name string) bool { return f.Fails(name, ReqOlderSeries) }
 
-// BarredUnder reports whether the named server would be denied one of these roles if master were the master.
+// BarredUnder reports whether the named server would be denied one of these roles if the server named master were promoted.
 func (f *Fitness) BarredUnder(master, name string, roles Role) bool {
 	return f.barredIgnoringSeries(name, roles) || roles.Has(fallbackBars) && f.Older(name, master)
 }
 
+// barredIgnoringSeries reports whether the named server is denied one of these roles for a reason other than an older MySQL series.
 func (f *Fitness) barredIgnoringSeries(name string, roles Role) bool {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.Requirement != ReqOlderSeries }) != nil
 }
 
-// Promoted is Chain.Promoted, and also works out which servers are fallbacks under the new master.
+// Promoted is Chain.Promoted, and also works out which servers run an older MySQL series than the new master.
 func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Chain {
 	chain := p.Chain
 	chain.Servers = slices.Clone(chain.Servers)
@@ -80,13 +81,13 @@ func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (b
 	return best
 }
 
-// spareFallback returns a fallback that could be added to the present master's ackers, or "".
+// spareFallback returns a replica with an older MySQL series that could be added to the master's semi-sync replicas, or "".
 func (p *Assessment) spareFallback() string {
 	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersLost, name) })
 }
 
-// intendedSource is Chain.SourceOf, except that a fallback whose applier has stopped replicates from the candidate, whatever its seat. It
-// could not pass on what it alone received from the master, and then could not acknowledge for the next master.
+// intendedSource is Chain.SourceOf, with one exception: a replica of an older MySQL series whose applier has stopped replicates from the
+// candidate. Under the master it could receive transactions that it cannot pass on, and then could not acknowledge for the next master.
 func (p *Assessment) intendedSource(name string) string {
 	candidate, ok := p.Chain.At(Candidate)
 	s := p.seen[name]
@@ -108,8 +109,8 @@ func (f *Fitness) DowngradeNote(target string) string {
 	return fmt.Sprintf("The master goes back to MySQL %s", SeriesOf(f.version(target)))
 }
 
-// FallbackError describes the error at which the named fallback's applier has stopped. It is empty while it replicates, and for any other
-// server.
+// FallbackError describes the applier error of a replica that runs an older MySQL series than the master. It is empty while that replica
+// replicates, and for any other server.
 func (f *Fitness) FallbackError(name string) string {
 	if !f.IsFallback(name) {
 		return ""

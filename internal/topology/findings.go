@@ -2,10 +2,10 @@ package topology
 
 import "slices"
 
-// Findings are what the journal keeps of the servers' facts, because it must outlast a leader, a restart of the server or
-// the death of the master.
+// Findings are the probe results that the journal records, because they must outlast a change of leader, a server's restart or the master's
+// death.
 type Findings struct {
-	// Servers has the servers of which something is new, by name.
+	// Servers has an entry for each server with a new finding, by name.
 	Servers       map[string]ServerFindings `json:"servers,omitempty"`
 	UnknownAckers []string                  `json:"unknownAckers,omitempty"`
 	Outsiders     []string                  `json:"outsiders,omitempty"`
@@ -13,7 +13,7 @@ type Findings struct {
 	Channels []OutsideChannel `json:"channels,omitzero"`
 }
 
-// ServerFindings are the fields of Server with the same names. Doubt is set only when the doubt is new.
+// ServerFindings holds new values for the fields of Server with the same names. Doubt is set only if it is new.
 type ServerFindings struct {
 	Barred  Role       `json:"barred,omitempty"`
 	Doubt   *Suspicion `json:"suspect,omitempty"`

@@ -20,7 +20,8 @@ type checkedServer struct {
 	unmet []Unmet
 }
 
-// Unmet is a requirement that a server fails, and what follows from that.
+// Unmet is a requirement that a server fails: the value found, how to fix it (Mend), and the roles that it forbids (Bars) or makes unsafe
+// (Weakens).
 type Unmet struct {
 	Requirement string `json:"requirement"`
 	Found       string `json:"found"`
@@ -39,14 +40,14 @@ func (u Unmet) Chosen() bool { return u.Requirement == ReqPromote || u.Requireme
 // Suspicion says that a server may lack rows although it has their GTIDs, or that a comparison proved a difference. It
 // lasts until the data is compared and found equal, or replaced.
 type Suspicion struct {
-	// Requirement is the one that was not met, here or at a server that this one got data from.
+	// Requirement names the requirement that was not met, at this server or at one that it got data from.
 	Requirement string    `json:"requirement,omitempty"`
 	Why         string    `json:"why"`
 	Since       time.Time `json:"since,omitzero"`
 	Differs     bool      `json:"differs,omitempty"`
 }
 
-// Inherited returns the doubt for a server that got its data from the doubted one. how describes the way, such as replication.
+// Inherited returns the Suspicion for a server that got its data from the suspect server. how names the way, such as replication.
 func (s *Suspicion) Inherited(how string) *Suspicion {
 	if s == nil {
 		return nil
@@ -68,6 +69,7 @@ func (c Chain) Fitness(facts map[string]Facts) *Fitness {
 	})
 }
 
+// newFitness checks every server of the chain against the requirements. factsOf returns a server's probe results.
 func newFitness(c *Chain, factsOf func(name string) (*Facts, stableFacts)) *Fitness {
 	f := &Fitness{chain: c, servers: make([]checkedServer, len(c.Servers))}
 	for i := range c.Servers {
@@ -94,6 +96,7 @@ func newFitness(c *Chain, factsOf func(name string) (*Facts, stableFacts)) *Fitn
 	return f
 }
 
+// newUnmet describes the server's failure of requirement r.
 func (e *checkedServer) newUnmet(r *Requirement) Unmet {
 	u := Unmet{Requirement: r.Name, Found: e.facts.Spell(r.check.found(e.checkTarget)),
 		Mend: e.facts.Spell(r.MendAt(e.fitness.chain.Product, e.server.Name)), Bars: r.Bars, Weakens: r.Weakens, row: r}
@@ -142,8 +145,8 @@ func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 	return nil
 }
 
-// joinsWithBurned reports whether a new server has replicated GTIDs that the chain burned, and so may have their rows. A server that was
-// just restored does not count: it has them from the backup, in no binary log.
+// joinsWithBurned reports whether a new server has replicated GTIDs that the chain has only as empty transactions (Chain.Burned), and so
+// may have rows under them. A server that was just restored does not count: it has them from the backup, in no binary log.
 func (e *checkedServer) joinsWithBurned() bool {
 	if e.server.UUID != "" || e.server.Standing != Out {
 		return false
@@ -152,7 +155,7 @@ func (e *checkedServer) joinsWithBurned() bool {
 	return !burned.Empty() && (e.facts.Link != nil || !e.facts.Purged.Contains(burned))
 }
 
-// skipsRowsAt returns the failed requirement that makes the server drop rows in that place, or nil.
+// skipsRowsAt returns the failed requirement that makes the server drop rows in its applier or its binary log (where), or nil.
 func (e *checkedServer) skipsRowsAt(where SkipPoint) *Requirement {
 	for i := range Requirements {
 		if r := &Requirements[i]; r.Skips == where && !r.check.met(e.checkTarget) {
@@ -179,7 +182,8 @@ func (f *Fitness) byName(name string) *checkedServer {
 	return nil
 }
 
-// Check tests one requirement at the named server, even one that bars no role. known is false if the facts cannot decide it.
+// Check tests one requirement at the named server, even one that bars no role. found is the value seen. known is false if the facts cannot
+// decide it.
 func (f *Fitness) Check(r Requirement, name string) (found string, met, known bool) {
 	e := f.byName(name)
 	if e == nil || r.check.met == nil {
@@ -188,7 +192,7 @@ func (f *Fitness) Check(r Requirement, name string) (found string, met, known bo
 	return r.check.found(e.checkTarget), r.check.met(e.checkTarget), true
 }
 
-// Unmet returns the requirements with roles that the named server fails.
+// Unmet returns the requirements that the named server fails, of those that affect a role.
 func (f *Fitness) Unmet(name string) []Unmet {
 	if e := f.byName(name); e != nil {
 		return e.unmet
@@ -196,6 +200,7 @@ func (f *Fitness) Unmet(name string) []Unmet {
 	return nil
 }
 
+// firstUnmet returns the first requirement that the named server fails and that fits accepts, or nil.
 func (f *Fitness) firstUnmet(name string, fits func(Unmet) bool) *Unmet {
 	unmet := f.Unmet(name)
 	if i := slices.IndexFunc(unmet, fits); i >= 0 {
@@ -214,8 +219,8 @@ func (f *Fitness) Unable(name string, roles Role) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
 }
 
-// ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. A server that is unable to be
-// an acker is not armed; if it is armed already, another takes over first.
+// ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. It is not switched on at a
+// server that fails a strict requirement; if it is on already, another server takes over first.
 func (f *Fitness) ShouldOfferAcks(name, source string) bool {
 	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.byName(name).facts.ReplicaSemiSync)
 }
@@ -223,6 +228,7 @@ func (f *Fitness) ShouldOfferAcks(name, source string) bool {
 // Fails reports whether the named server fails the named requirement.
 func (f *Fitness) Fails(name, requirement string) bool { return f.unmetNamed(name, requirement) != nil }
 
+// unmetNamed returns the named server's failure of the named requirement, or nil if it meets it.
 func (f *Fitness) unmetNamed(name, requirement string) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Requirement == requirement })
 }
@@ -243,7 +249,7 @@ func (f *Fitness) Untrusted(name string) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars&relayRoles == relayRoles && !u.Chosen() })
 }
 
-// Refusal says in a sentence that the server may not have the role, why, and what helps.
+// Refusal returns a sentence that explains why the server may not have the role, and how to fix that.
 func (u Unmet) Refusal(server string, role Role) string {
 	return fmt.Sprintf("%s may not be %s (%s). To change that: %s", server, role, u, u.Mend)
 }

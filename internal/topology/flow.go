@@ -19,13 +19,13 @@ const throttleMark = 37
 // MaxThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
 const MaxThrottle = 500 * time.Millisecond
 
-// Throttled returns the setting that delays commits by about so long, and no less than an operator has set.
+// Throttled returns the setting that delays commits by about the given time, and by no less than the operator's setting d.
 func (d CommitDelay) Throttled(by time.Duration) CommitDelay {
 	micros := min(max(int(min(by, MaxThrottle).Microseconds()), d.Micros), int(time.Second.Microseconds())-100)
 	return CommitDelay{Micros: micros/100*100 + throttleMark}
 }
 
-// Throttle is by how much failoverd delays commits with this setting, 0 when it is an operator's.
+// Throttle returns the delay if failoverd set it to throttle commits, and 0 if an operator set it.
 func (d CommitDelay) Throttle() time.Duration {
 	if d.Micros%100 != throttleMark {
 		return 0
@@ -35,7 +35,7 @@ func (d CommitDelay) Throttle() time.Duration {
 
 // ThrottleWatch tracks a master's commit delay, to detect a throttle that was left behind while no leader can be reached.
 type ThrottleWatch struct {
-	// Own is the latest setting that was no throttle.
+	// Own is the latest commit delay that an operator set, as opposed to failoverd.
 	Own CommitDelay
 
 	last  CommitDelay
@@ -58,8 +58,8 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// PacedCandidate returns the facts, and their age, of the candidate that flow control keeps within MaxApplyLag. They are nil if slower
-// commits would not help, or failoverd may not act.
+// PacedCandidate returns the candidate's status probe and its age, if flow control should keep its lag within MaxApplyLag. The facts are
+// nil if slower commits would not help, or failoverd may not act.
 func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
@@ -76,9 +76,9 @@ func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 // falls as the delay grows, by a factor that depends on the number of clients. Flow therefore scales the delay by the ratio of the actual
 // rate to the wanted one.
 type Flow struct {
-	// Delay is what the master should have now, 0 for none.
+	// Delay is the commit delay that the master should have now, 0 for none.
 	Delay time.Duration
-	// Stuck says that the candidate has work and does not get on. Nothing is delayed for it.
+	// Stuck is true if the candidate has work but makes no progress. Commits are not delayed then.
 	Stuck bool
 
 	samples []flowSample // of the last flowWindow, oldest first
@@ -95,9 +95,9 @@ const (
 	flowWindow = 900 * time.Millisecond
 	// flowStuckAfter is how long a candidate may execute nothing before it is given up.
 	flowStuckAfter = 3 * time.Second
-	// flowUnit stands for what a commit takes without a delay: scaling begins from it, and ends there.
+	// flowUnit is the assumed duration of a commit without a delay. Scaling of the delay starts and ends there.
 	flowUnit = 4 * time.Millisecond
-	// flowHorizon is the least time in which a difference from the aim is made up for.
+	// flowHorizon is the shortest time over which a deviation from the target lag is corrected.
 	flowHorizon = 2 * time.Second
 )
 

@@ -11,18 +11,16 @@ import (
 type Replacement struct {
 	Chain          Chain
 	Target, Source string
-	// Stored says that a backup takes the place of the source, Begun that it is half in the target.
+	// Stored is true if the data comes from a backup instead of a clone of Source. Begun is true if that backup is partly restored.
 	Stored, Begun bool
-	// Facts are those of every server that answers, by name.
+	// Facts has the status probe of every server that answers, by name.
 	Facts map[string]Facts
-	// Saved is what the store has of the target's errant transactions, or will have before
-	// its data goes.
+	// Saved holds the target's errant transactions that are in the object store, or will be before the target's data is erased.
 	Saved GTIDSet
 	// Lag is how many transactions a replica may still lack: probes that were taken one
 	// after the other differ by what was committed between them.
 	Lag int64
-	// Agreed says that a person was told what is at stake and goes on; Lost are the
-	// transactions that were named.
+	// Agreed is true if an operator has accepted the risks. Lost holds the transactions whose loss the operator was told of.
 	Agreed bool
 	Lost   GTIDSet
 }
@@ -31,11 +29,11 @@ type Replacement struct {
 type Objection struct {
 	// Text is a sentence for a person.
 	Text string
-	// Ask says that a person may go on in spite of it.
+	// Ask is true if an operator may override the objection.
 	Ask bool
 	// Lost are the transactions that would be gone for good.
 	Lost GTIDSet
-	// Store says that a backup does not have this fault.
+	// Store is true if the objection would not apply to a restore from a backup.
 	Store bool
 }
 
@@ -64,9 +62,9 @@ func softObjection(format string, args ...any) Objection {
 	return Objection{Text: fmt.Sprintf(format, args...), Ask: true}
 }
 
-// MasterMustHold returns the GTIDs that the master must have before other servers are compared with it: the high-water mark, what it had
-// at its promotion and, if its UUID has changed, what others hold of its old UUID. Only it created those, and a new UUID means a new data
-// directory.
+// MasterMustHold returns the GTIDs that the master must have before other servers are compared with it: all that it was seen to commit, and
+// all that it had at its promotion. If its UUID has changed, so that its data directory is new, it also needs what other servers hold of
+// its old UUID: only it can have created those.
 func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
 	master, _ := c.At(Master)
 	owed := c.knownOnMaster()
@@ -100,8 +98,8 @@ func (c Chain) Emptied(s Server, f Facts) bool {
 	return s.UUID != "" && s.UUID != f.UUID && f.Held().WithoutServer(f.UUID).Empty() && !s.Replaced(f)
 }
 
-// Mark returns the high-water mark that the master and every clone donor must have. It is empty with async durability, where a promotion
-// may have lost part of it.
+// Mark returns the high-water mark: the transactions that the master was seen to commit. The master and every clone donor must have them.
+// It is empty with async durability, where a promotion may have lost some.
 func (c Chain) Mark() GTIDSet {
 	if c.Policy.Durability != SemiSync {
 		return GTIDSet{}
@@ -109,8 +107,8 @@ func (c Chain) Mark() GTIDSet {
 	return c.HighWater
 }
 
-// masterObjections objects unless the master answers and has all that the chain committed. Otherwise it cannot show that others are
-// errant.
+// masterObjections returns objections unless the master answers and has all that the chain committed. Without that, errant transactions
+// cannot be identified.
 func (r Replacement) masterObjections() []Objection {
 	name := r.Chain.Master()
 	facts, answers := r.Facts[name]
@@ -149,6 +147,7 @@ func (r Replacement) onlyOnTarget() GTIDSet {
 	return errant.Union(facts.Held().Minus(facts.Executed).WithoutServer(master.UUID).Minus(master.Held()))
 }
 
+// errantOn returns the errant transactions of the named server.
 func (r Replacement) errantOn(name string) GTIDSet {
 	server, _ := r.Chain.Server(name)
 	return r.Chain.Errant(server, r.Facts[name], r.Facts[r.Chain.Master()])
@@ -160,6 +159,7 @@ func (r Replacement) targetEmptied() bool {
 	return clone != nil && clone.Emptied
 }
 
+// donorObjections returns the reasons against cloning from r.Source.
 func (r Replacement) donorObjections() []Objection {
 	server, known := r.Chain.Server(r.Source)
 	facts, answers := r.Facts[r.Source]
@@ -262,8 +262,8 @@ func (r Replacement) redundancyObjections() []Objection {
 	return out
 }
 
-// holdsCopy reports whether s is a reliable holder of the transactions that the rebuild erases. It must be in rotation, or quarantined for
-// extra transactions. The latter counts only if the journal knows the master's GTIDs: otherwise the master may be what lacks some.
+// holdsCopy reports whether s reliably holds goes, the transactions that the rebuild erases. s must be in rotation, or quarantined for
+// extra transactions. The latter counts only if the journal knows the master's GTIDs: otherwise the master may be the one that lacks some.
 func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
 	if s.Name == r.Chain.Master() {
 		return true
@@ -284,6 +284,7 @@ func (f Facts) cloneUnfinished() bool {
 	return f.Clone != nil && (f.Clone.Emptied || f.Clone.State == CloneInProgress)
 }
 
+// without returns the names that are not in others.
 func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }

@@ -17,7 +17,7 @@ type GTIDSet struct {
 	lines []gtidLine // sorted by origin, none empty
 }
 
-// gtidLine is everything that one origin (a server UUID, or UUID and tag) committed.
+// gtidLine holds the transaction numbers of one origin: a server UUID, or a UUID and a tag.
 type gtidLine struct {
 	origin string     // "uuid" or "uuid:tag", lower case
 	runs   []gtidSpan // sorted, disjoint, not adjacent
@@ -60,6 +60,7 @@ func GTIDSpan(origin string, first, last int64) GTIDSet {
 	return GTIDSet{lines: []gtidLine{{origin, []gtidSpan{{first, last}}}}}
 }
 
+// appendGTIDItem parses one comma-separated item of a GTID set, such as "uuid:1-5:7", and appends it to lines.
 func appendGTIDItem(lines []gtidLine, item string) ([]gtidLine, error) {
 	uuid, fields, found := strings.Cut(item, ":")
 	uuid = strings.ToLower(strings.TrimSpace(uuid))
@@ -312,6 +313,7 @@ func (s GTIDSet) Minus(other GTIDSet) GTIDSet {
 	return out
 }
 
+// minusSpans returns the parts of runs that cut does not cover.
 func minusSpans(runs, cut []gtidSpan) []gtidSpan {
 	var out []gtidSpan
 	for _, run := range runs {

@@ -11,15 +11,15 @@ import (
 
 // HostLoss describes a hypothetical host failure, for the readiness check.
 type HostLoss struct {
-	// Servers stop answering, and Watchers stop reporting.
+	// Servers are the servers that stop answering, and Watchers the watchers that stop reporting.
 	Servers, Watchers []string
 	// Contact is how the probes of those servers fail, and For is how long ago that began.
 	Contact Contact
 	For     Duration
 }
 
-// After returns what the watchers would see after the loss. The other servers stay as they are, except that they no longer hear
-// a lost source.
+// After returns a simulated assessment of the chain after the loss of a host. The other servers stay as they are, except that they no
+// longer hear a lost source.
 func (p *Assessment) After(loss HostLoss) *Assessment {
 	c := p.Case
 	c.Now = c.Now.Add(loss.For.Std())
@@ -58,7 +58,7 @@ func (p *Assessment) After(loss HostLoss) *Assessment {
 	return c.Digest()
 }
 
-// replicaAfter returns the facts of a replica after the loss.
+// replicaAfter returns what a probe of the replica would show after the simulated loss of a host.
 func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 	source := p.byAddr(f.Link.SourceAddr)
 	if source == nil || !slices.Contains(loss.Servers, source.server.Name) {
@@ -105,7 +105,8 @@ func (p *Assessment) queueTime(name string) Duration {
 	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate))
 }
 
-// AckTime returns how long commits would wait for the ackers that are left without these servers. There must be enough: see AcksLeft.
+// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. Enough must remain: see
+// AcksLeft.
 func (p *Assessment) AckTime(lost []string) Duration {
 	times := []Duration{0}
 	for _, acker := range p.ActiveAckers(without(p.Chain.Ackers, lost), nil) {
@@ -115,8 +116,8 @@ func (p *Assessment) AckTime(lost []string) Duration {
 	return times[p.Chain.AcksAtMaster()]
 }
 
-// RevokeTime returns how long it may take to stop the receivers of a master that has been silent for so long. After
-// replica_net_timeout a receiver connects again, and STOP REPLICA waits until that attempt has timed out too.
+// RevokeTime returns how long it may take to stop the IO threads of the replicas, after their master has been silent for the given time.
+// After replica_net_timeout an IO thread connects again, and STOP REPLICA waits until that attempt has timed out too.
 func (p *Assessment) RevokeTime(silent Duration) (longest Duration) {
 	for _, s := range p.directReplicas() {
 		if !s.up() || s.facts == nil {
@@ -140,8 +141,8 @@ func (p *Assessment) VerdictTimes(server string) []Duration {
 	return []Duration{ackerTimeout, stallTimeout, max(stallTimeout, policy.AloneAfter)}
 }
 
-// Recovery returns the verdict whose plan lets writes go on without the lost server, and true. Other repairs are taken as done. If the
-// rules ask for no such plan, it returns the verdict that says why.
+// Recovery returns the verdict whose plan lets writes continue without the lost server, assuming that other repairs are done. If no rule
+// asks for such a plan, due is false and the verdict says why.
 func (p *Assessment) Recovery(lost string) (v Verdict, due bool) {
 	for _, rule := range Rules {
 		if !slices.Contains([]Action{Failover, Record, Wait, Alert}, rule.Action) && rule.Name != RuleAckersLost {

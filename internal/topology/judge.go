@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Action is what a verdict asks for.
+// Action is what failoverd should do about a chain, such as wait, alert or fail over.
 type Action string
 
 // The actions. All but None, Wait and Alert are carried out by a plan.
@@ -28,11 +28,11 @@ const (
 	Record     Action = "record" // another server is the master already
 )
 
-// Verdict is the named rule that fits a chain, and why.
+// Verdict is the result of judging a chain: the first rule that matches, its action, and the reason.
 type Verdict struct {
 	Rule   RuleName `json:"rule"`
 	Action Action   `json:"action"`
-	// Server is the server that the rule is about, empty when it is the chain.
+	// Server is the server that the rule is about. It is empty if the rule is about the whole chain.
 	Server string `json:"server,omitempty"`
 	// Why is one sentence for a person.
 	Why string `json:"why"`
@@ -57,20 +57,20 @@ func (v Verdict) Advice(product string) string {
 	return strings.NewReplacer("PRODUCT", product, "SERVER", cmp.Or(v.Server, "SERVER"), "`", `"`).Replace(v.Row().Do)
 }
 
-// Rule is one row of the table: when its condition holds, its verdict is given.
+// Rule is one row of the table Rules: a condition on a chain's state, and the action to take when it holds.
 type Rule struct {
 	Name RuleName
-	// Title is for a rule whose name says too little to people.
+	// Title is a display name, for a rule whose Name says too little.
 	Title    string
 	Severity Severity
-	// AboutMaster says that the master is in trouble, so that a person may want to fail over.
+	// AboutMaster is true if the master is in trouble, so that an operator may want to fail over.
 	AboutMaster bool
-	// BlocksFailover is set where the master is lost and a person must decide: why failoverd does not fail over.
+	// BlocksFailover is the reason why failoverd does not fail over. It is set if the master is lost and an operator must decide.
 	BlocksFailover string
-	// Why explains the rule in the manual, and Do what a person does about it; empty where failoverd does it all.
+	// Why explains the rule in the manual. Do tells the operator what to do; it is empty if failoverd does everything.
 	Why, Do string
 	Action  Action
-	// when returns the subject and the sentence, or ok = false.
+	// when is the condition. If it holds, it returns the server concerned, the reason, and true.
 	when func(p *Assessment) (ruleMatch, bool)
 }
 
@@ -83,7 +83,8 @@ const (
 	Critical                 // writes have stopped or are at risk
 )
 
-// WritesAtRisk reports whether the verdict's repair cannot wait for another plan: commits wait, or go where they should not.
+// WritesAtRisk reports whether the verdict's repair is too urgent to wait for a running plan: commits are blocked, or reach the wrong
+// server.
 func (p *Assessment) WritesAtRisk(v Verdict) bool {
 	return v.Row().Severity == Critical || v.Action == Fence || v.Rule == RuleAckersLost || v.Rule == RuleLoginsBlocked || p.Stalled() > 0
 }
@@ -123,6 +124,7 @@ func (p *Assessment) Alerts() []Verdict {
 	return out
 }
 
+// verdict builds the verdict for a match of this rule.
 func (r Rule) verdict(f ruleMatch) Verdict {
 	return Verdict{Rule: r.Name, Action: r.Action, Server: f.server, Why: f.why, Cause: f.cause, Errant: f.errant}
 }

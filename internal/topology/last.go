@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// isLastAcker reports whether commits would wait without this server's acknowledgements. It then stays an acker, errant or not, until
-// another has taken over. Of several out of rotation, only as many stay as are needed.
+// isLastAcker reports whether commits would wait without this server's acknowledgements. It then stays a semi-sync replica, even if errant,
+// until another takes over. Of several such servers out of rotation, only as many stay as are needed.
 func (p *Assessment) isLastAcker(name string) bool {
 	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
@@ -24,7 +24,7 @@ func (p *Assessment) isLastAcker(name string) bool {
 	return missing > 0
 }
 
-// acknowledges reports whether the server is a committed acker, in rotation or not, that receives from the master with semi-sync on.
+// acknowledges reports whether the server is in Chain.Ackers, in rotation or not, and receives from the master with semi-sync on.
 func (p *Assessment) acknowledges(name string) bool {
 	s := p.seen[name]
 	return p.Chain.IsAcker(name) && p.isReceiving(s) && s.facts.ReplicaSemiSync
@@ -46,7 +46,7 @@ func (p *Assessment) IsLastAcker(name string) bool { return p.isLastAcker(name) 
 
 // quarantinedAcker returns a quarantined server that can acknowledge when no server in rotation can, or "". Otherwise commits would wait
 // for its rebuild, and its clone for the commits. It prefers one that already receives from the master. It returns "" if the master has
-// lost commits: two servers without that data would continue together.
+// lost commits: the two would then continue without that data.
 func (p *Assessment) quarantinedAcker() string {
 	if p.referenceFacts() == nil {
 		return ""
@@ -109,8 +109,8 @@ func (p *Assessment) lateAcker() string {
 	return ""
 }
 
-// attachable reports whether a quarantined server can be made to replicate from the master, as after its link ended with a rebuild or an
-// aborted failover. MySQL refuses a replica that has more of the source's own transactions than the source.
+// attachable reports whether a quarantined server can be made to replicate from the master again, as after a rebuild or an aborted failover
+// ended its link. MySQL refuses a replica that has more of the source's own transactions than the source.
 func (p *Assessment) attachable(s *serverState) bool {
 	mf := p.masterFacts()
 	if mf == nil || !s.up() || s.facts == nil || s.facts.Open() || s.facts.cloneUnfinished() || p.isFarBehind(s) || s.unappliable() > 0 {
@@ -120,8 +120,8 @@ func (p *Assessment) attachable(s *serverState) bool {
 	return held.Contains(mf.Purged) && mf.Executed.Contains(held.OfServer(mf.UUID))
 }
 
-// RebuildDeadlock returns why the server must not be rebuilt now, or "": it is the last acker, so commits would wait for the clone, and
-// the clone for them.
+// RebuildDeadlock returns why the server must not be rebuilt now, or "": it is the last semi-sync replica, so commits would wait for the
+// clone, and the clone for them.
 func (p *Assessment) RebuildDeadlock(name string) string {
 	if !p.isLastAcker(name) || p.isCloned(name) {
 		return ""

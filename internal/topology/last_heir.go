@@ -2,8 +2,9 @@ package topology
 
 import "slices"
 
-// lastResortHeir returns the server to promote when a promotion needs a server that is out of rotation, or nil. That server is promoted
-// itself or feeds the heir, and its extra transactions become the chain's. A regular heir that is away is waited for first.
+// lastResortHeir returns the server to promote if a promotion needs a server that is out of rotation, or nil. That server is promoted
+// itself, or the new master fetches from it; its extra transactions become part of the chain. A regular candidate or slave that is
+// unreachable is waited for first.
 func (p *Assessment) lastResortHeir() *serverState {
 	if p.whyAcksUnreachable() != "" {
 		return nil
@@ -41,8 +42,8 @@ func (p *Assessment) NeedsServerOutOfRotation() bool {
 // masterGone reports whether a majority of the watchers cannot reach the master, or the master has lost its data.
 func (p *Assessment) masterGone() bool { return p.masterMissed() || p.LostData() }
 
-// Sound reports whether all of the server's transactions may become the chain's. It is in rotation; or its data is complete, and it is out
-// only for transactions whose GTIDs no other server uses for other content.
+// Sound reports whether the chain can safely adopt all of the server's transactions. That holds for a server in rotation. A server out of
+// rotation must have complete data, and be out only for transactions whose GTIDs no other server uses for other content.
 func (p *Assessment) Sound(name string) bool {
 	s := p.seen[name]
 	switch {

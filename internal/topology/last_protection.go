@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// LastProtection says whether the chain was protected when its master failed. It is evidence for people, and decides nothing.
+// LastProtection records whether semi-sync protected the writes when a master failed. It is only displayed: no decision depends on it.
 type LastProtection struct {
-	// Held is true if the master's last status probe proves that each acknowledged write was on two servers. Why says what is missing.
+	// Held is true if the master's last status probe proves that each acknowledged write was on two servers. Otherwise Why is the reason.
 	Held bool   `json:"held"`
 	Why  string `json:"why,omitempty"`
 }

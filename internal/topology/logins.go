@@ -12,14 +12,14 @@ const MaxAccounts = 200
 
 // Logins are a server's accounts as user@host, without MySQL's own. Each list is sorted, and may lack some at a server with very many.
 type Logins struct {
-	// Open can log in. Locked have ACCOUNT LOCK. NoPlugin are the others: their authentication plugin is not active.
+	// Open accounts can log in. Locked accounts have ACCOUNT LOCK. NoPlugin accounts use an authentication plugin that is not active.
 	Open     []string `json:"open,omitempty"`
 	Locked   []string `json:"locked,omitempty"`
 	NoPlugin []string `json:"noPlugin,omitempty"`
-	// Native are those of Open that have mysql_native_password.
+	// Native lists the accounts in Open that use mysql_native_password.
 	Native []string `json:"native,omitempty"`
-	// Since is what the server had executed when the lists were first read as they are, and empty if they were never read otherwise.
-	// Until is what it had executed when they were last read.
+	// Since is the server's executed GTID set when the lists were first seen with this content; it is empty if they never changed. Until is
+	// that set when they were last read.
 	Since GTIDSet `json:"since,omitzero"`
 	Until GTIDSet `json:"until,omitzero"`
 }
@@ -52,8 +52,8 @@ func (l *Logins) concurrent(other *Logins) bool {
 	return l.Until.Contains(other.Since) && other.Until.Contains(l.Since)
 }
 
-// missingAccounts returns those that can log in at the master and do not exist at the named server, as far as that is known. They
-// bar nothing: a site may keep accounts for one host, or not replicate them.
+// missingAccounts returns the accounts that can log in at the master and are known not to exist at the named server. They do not prevent a
+// promotion: a site may keep accounts for one host, or not replicate them.
 func (f *Fitness) missingAccounts(name string) []string {
 	e, master := f.byName(name), f.master.logins
 	if e == nil || master == nil || e.lasting.logins == nil || !e.lasting.logins.concurrent(master) {
@@ -72,6 +72,7 @@ func (f *Fitness) MissingAccounts(target string) string {
 	return f.describeMissing(target, f.missingAccounts(target))
 }
 
+// describeMissing returns a warning that the named server lacks these accounts of the master, or "" if there are none.
 func (f *Fitness) describeMissing(name string, accounts []string) string {
 	if len(accounts) == 0 {
 		return ""
@@ -84,7 +85,7 @@ func isLocalAccount(account string) bool {
 	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, account[strings.LastIndex(account, "@")+1:])
 }
 
-// lockedOut names the master's accounts that cannot log in at the server. What is not known bars nothing.
+// lockedOut names the master's accounts that cannot log in at the server. Unknown accounts do not count against the server.
 func (s checkTarget) lockedOut() string {
 	here, master := s.lasting.logins, s.fitness.master.logins
 	if here == nil || master == nil || s.server.Seat == Master {
@@ -99,6 +100,7 @@ func (s checkTarget) lockedOut() string {
 	return ""
 }
 
+// describeNativeAccounts lists the server's first few accounts that use mysql_native_password.
 func (s checkTarget) describeNativeAccounts() string {
 	if s.lasting.logins == nil {
 		return ""
@@ -133,6 +135,7 @@ func (f *Fitness) LockedOutBy(target string) string {
 	return ""
 }
 
+// joinFirstFew joins up to five names, and adds "and more" if there are more.
 func joinFirstFew(names []string) string {
 	const most = 5
 	if len(names) > most {

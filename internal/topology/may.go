@@ -14,8 +14,7 @@ import (
 // who moves the master manually. Mend, Quarantine and Rebuild touch servers that a person may be working at.
 func (a Action) runsWhilePaused() bool { return a == Reform || a == Protect || a == Publish }
 
-// MayAct says whether failoverd may carry out this action on this chain by itself
-// at this time, and if not, why.
+// MayAct reports whether failoverd may carry out this action automatically now. If not, the string is the reason.
 func (c Chain) MayAct(now time.Time, action Action) (bool, string) {
 	if c.Mode != Auto {
 		return false, fmt.Sprintf("mode is %s, and failoverd acts only in mode auto", c.Mode)
@@ -36,9 +35,9 @@ func (c Chain) Paused(now time.Time) bool {
 	return c.Pause != nil && (c.Pause.Until.IsZero() || now.Before(c.Pause.Until))
 }
 
-// Due returns the verdict to act on: that of Judge or, if a pause forbids its action, the first later one that is allowed. Otherwise a
-// paused verdict would hide that commits wait for an acker. If the master is dead, suspected or read-only, or another server is writable,
-// nothing is skipped: an operator may be moving the master.
+// Due returns the verdict to act on. That is Judge's verdict or, if a pause forbids its action, the next matching one that is allowed.
+// Otherwise a pause could hide that commits wait for a semi-sync replica. Nothing is skipped if the master is dead, suspected or read-only,
+// or another server is writable: an operator may be moving the master.
 func (p *Assessment) Due() Verdict { return p.DueAfter(p.Judge()) }
 
 // DueAfter is Due for a caller that already has the result of Judge, which halves the cost.

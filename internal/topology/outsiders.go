@@ -36,7 +36,7 @@ func (f *Fitness) Outsiders() []Outsider {
 	return out
 }
 
-// memberFor returns the chain's server that a connected replica is, or nil.
+// memberFor returns the inventory entry of a connected replica, or nil if it is not in the chain.
 func (f *Fitness) memberFor(r Replica) *Server {
 	for _, e := range f.servers {
 		unseen := e.server.UUID == "" && e.facts == noFacts
@@ -130,7 +130,8 @@ func (p *Assessment) unknownAckers() []string {
 	return hosts
 }
 
-// armedInMaintenance returns the servers at which an operator switched semi-sync on. At any other server the rules switch it off.
+// armedInMaintenance returns the servers in maintenance that have semi-sync on, which an operator did. At any other server the rules switch
+// it off.
 func (p *Assessment) armedInMaintenance() (names []string) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; s.Standing == Maintenance && !p.Chain.IsAcker(s.Name) && seen.up() && p.follows(seen, p.master) &&

@@ -18,7 +18,7 @@ type Pace struct {
 // paceWindow is the shortest time that a rate is measured over: commits come in groups.
 const paceWindow = 700 * time.Millisecond
 
-// Observe records a probe, and returns the values for its Facts.Rate and Link.Drain.
+// Observe records a status probe. It returns the transactions executed per second, and the estimated time to execute the relay log.
 func (p *Pace) Observe(f *Facts, at time.Time) (rate int, drain Duration) {
 	executed, held := f.Executed.Count(), f.Held()
 	pending := held.Count() - executed
@@ -41,7 +41,7 @@ func (p *Pace) Observe(f *Facts, at time.Time) (rate int, drain Duration) {
 	return int(p.rate), max(p.drainTime(pending, f.Link.Behind), Duration(at.Sub(p.movedAt))) // a long transaction may take as long again
 }
 
-// standstillAfter is how long an applier that has work may finish no transaction before it stands still.
+// standstillAfter is how long a busy applier may finish no transaction before it counts as stalled.
 const standstillAfter = 2 * time.Second
 
 // Standstill reports whether the applier has had work and finished no transaction for standstillAfter.
@@ -64,6 +64,7 @@ func (p *Pace) drainTime(pending int64, behind Duration) Duration {
 	return drain
 }
 
+// movingAverage returns the average was, updated with the sample now at a weight of one third.
 func movingAverage(was, now float64) float64 {
 	if was == 0 {
 		return now
@@ -71,11 +72,11 @@ func movingAverage(was, now float64) float64 {
 	return (2*was + now) / 3
 }
 
-// promotionTime is what a failover takes besides the drain, from the death of mysqld to the first write (docs/figures.md).
+// promotionTime is what a failover takes besides executing the relay log, from the death of mysqld to the first write (docs/figures.md).
 const promotionTime = Duration(200 * time.Millisecond)
 
-// PromotionTime is for about how long writes would stop if mysqld at the master died now and the target were promoted, and the server
-// that most of it is spent on.
+// PromotionTime estimates how long writes would stop if the master's mysqld died now and target were promoted. server is the one that
+// accounts for most of that time.
 func (p *Assessment) PromotionTime(target string) (took Duration, server string) {
 	heir := p.seen[target]
 	if heir.facts == nil || heir.facts.Link == nil {
@@ -97,8 +98,8 @@ func (p *Assessment) PromotionTime(target string) (took Duration, server string)
 	return promotionTime + took, server
 }
 
-// AtLongTransaction reports whether the named server's applier runs and finishes nothing, for no reason that a failover would end.
-// Its Drain is a guess then.
+// AtLongTransaction reports whether the named server's applier seems to be in a long transaction: it runs and finishes nothing, and no lock
+// or delay that a failover would end explains that. Its Link.Drain is only a guess then.
 func (p *Assessment) AtLongTransaction(name string) bool {
 	f, _ := p.Facts(name)
 	return f != nil && f.Link != nil && f.Link.SQL == On && f.Link.Delay == 0 && f.WritesHeldBy == "" && f.Link.Standstill
@@ -122,6 +123,7 @@ func (p Policy) slowFailover() Duration {
 	return Duration(30 * time.Second)
 }
 
+// failoverSlow matches if a failover would stop writes for too long, because a replica has much of its relay log left to execute.
 func failoverSlow(p *Assessment) (ruleMatch, bool) {
 	took, server := p.FailoverTime()
 	if server == "" || took < p.Chain.Policy.slowFailover() {
@@ -132,8 +134,8 @@ func failoverSlow(p *Assessment) (ruleMatch, bool) {
 		formatLong(took), server, facts.Held().Minus(facts.Executed).Count())}, true
 }
 
-// Draining names the server whose running applier a failover to the target waits for: the target, or else an acker that has received
-// what the target lacks. Without either it is the target, which may just have finished.
+// Draining names the server whose applier a failover to target waits for: target itself, or else a semi-sync replica that has received what
+// target lacks. If neither is busy it returns target, which may just have finished.
 func (p *Assessment) Draining(target string) string {
 	heir := p.seen[target]
 	if !heir.up() || heir.facts == nil {
@@ -148,16 +150,16 @@ func (p *Assessment) Draining(target string) string {
 	return target
 }
 
-// KeepsTarget reports whether a failover that is draining should keep its target: the other heir ranks no better, and has not executed
-// what is being drained.
+// KeepsTarget reports whether a failover that waits for a relay log to be executed should keep its target instead of switching to other. It
+// should if other ranks no better, and has not executed those transactions either.
 func (p *Assessment) KeepsTarget(target, other string) bool {
 	draining := p.Draining(target)
 	return p.WhyNotHeir(target) == "" && p.drawback(p.seen[target]) <= p.drawback(p.seen[other]) &&
 		!p.seen[other].facts.Executed.Contains(p.seen[draining].facts.Held())
 }
 
-// Advances reports whether the draining server is worth waiting for: its applier makes progress, or is in a long transaction that no other
-// survivor has finished. before is what it had executed a while ago.
+// Advances reports whether a failover should keep waiting for the named server to execute its relay log: its applier makes progress, or is
+// in a long transaction that no other survivor has finished. before is what it had executed a while ago.
 func (p *Assessment) Advances(draining string, before GTIDSet) bool {
 	s := p.seen[draining]
 	if !s.up() || s.facts == nil || s.facts.Link == nil || s.facts.Link.SQL != On {

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Recommended returns p with a write probe, flow control and a weekly comparison, where it has none. A product that enrollment founds
-// gets DefaultPolicy().Recommended(), and doctor advises the others of the difference. The write probe needs its table at the master.
+// Recommended returns p with a write probe, flow control and a weekly data comparison added where they are missing. A product created by
+// enrolling a host gets DefaultPolicy().Recommended(); for others, doctor recommends the difference. The write probe needs its table at the
+// master.
 func (p Policy) Recommended() Policy {
 	if p.WriteProbe == 0 {
 		p.WriteProbe = Duration(time.Second)

@@ -10,13 +10,13 @@ import (
 // Refill describes a server that needs new data while no server can be cloned. Once it is empty, a backup can be restored into it.
 type Refill struct {
 	Server string `json:"server"`
-	// Why says why no server can be cloned.
+	// Why is the reason why no server can be cloned.
 	Why string `json:"why"`
-	// Against says why the server may not be filled now, and what a person can do about it. Empty when it may.
+	// Against is the reason why no backup may be restored into the server now, with advice for the operator. It is empty if one may.
 	Against string `json:"against,omitempty"`
-	// Resumes says that a restore that was begun there may go on, although the server holds transactions by now.
+	// Resumes is true if an interrupted restore may continue, although the server holds transactions by now.
 	Resumes bool `json:"resumes,omitempty"`
-	// Prepare says that it has to leave rotation, or forget its source, before it is filled.
+	// Prepare is true if the server must leave rotation, or drop its replication link, before the restore.
 	Prepare bool `json:"prepare,omitempty"`
 }
 
@@ -51,17 +51,17 @@ func (p *Assessment) AutoRestore() (Refill, bool) {
 	return Refill{}, false
 }
 
-// Backups is what the leader knows of a product's dump service, for automatic restores.
+// Backups is what the leader knows of a product's dump service (its backup daemon), for automatic restores.
 type Backups struct {
-	// Ready says that a dump service reports and has a backup.
+	// Ready is true if a dump service is reporting and has a backup.
 	Ready bool `json:"ready,omitempty"`
 	// Taking is the server of which a snapshot is being taken, empty for none.
 	Taking string `json:"taking,omitempty"`
 	// NoDonorFor is how long this leader has seen no server that could be cloned.
 	NoDonorFor Duration `json:"noDonorFor,omitempty"`
-	// MayHaveOrder says that the service may still act on an order, of this leader or of the one before.
+	// MayHaveOrder is true if the service may still act on a restore request from this leader or the previous one.
 	MayHaveOrder bool `json:"mayHaveOrder,omitempty"`
-	// Server and UUID are those of the restore that the service reports on. Running says that it is at work, and Restored
+	// Server and UUID identify the target of the restore that the service reports on. Running is true while that restore runs, and Restored
 	// names the snapshot once it is done.
 	Server   string `json:"server,omitempty"`
 	UUID     string `json:"uuid,omitempty"`
@@ -122,6 +122,7 @@ func (p *Assessment) restoreReported(name string) bool {
 		seen.server.Standing == Quarantined
 }
 
+// serverNeedsRestore matches an empty server whose automatic restore from a backup is due, or has just finished.
 func serverNeedsRestore(p *Assessment) (ruleMatch, bool) {
 	switch r, stage := p.RestoreStage(); stage {
 	case RestoreDue:

@@ -9,11 +9,12 @@ import (
 // happens (Server.Relaxed), and forgets it once all is on disk again. A power loss in between can leave rows and binary
 // log at odds, so a server that restarts meanwhile is doubted.
 
-// minDrainToRelax is the shortest drain time for which syncs are relaxed. Making the server durable again also takes some milliseconds.
+// minDrainToRelax is how long executing a relay log must take before per-commit syncs are switched off to speed it up. Switching them on
+// again also takes some milliseconds.
 const minDrainToRelax = Duration(500 * time.Millisecond)
 
-// MayRelax reports whether relaxed syncs would shorten the server's drain, and break no promise. A synced relay log is promised to
-// survive a power loss, and MySQL deletes it as it is executed.
+// MayRelax reports whether the server may execute its relay log without a sync for each commit, and would gain by it. It may not if its
+// relay log is synced: those writes must survive a power loss, and MySQL deletes the log as it is executed.
 func (p *Assessment) MayRelax(name string) bool {
 	f, _ := p.Facts(name)
 	return f != nil && f.Link != nil && f.Link.Drain >= minDrainToRelax && f.Process != "" && !f.SyncsRelayLog() &&
@@ -21,8 +22,8 @@ func (p *Assessment) MayRelax(name string) bool {
 		f.Settings["sync_binlog"] == "1" && f.Settings["innodb_flush_log_at_trx_commit"] == "1"
 }
 
-// RelaxedDoubt returns a doubt about the server's data if it restarted while its syncs were relaxed, and nil otherwise. process identifies
-// its present run of mysqld.
+// RelaxedDoubt returns a Suspicion that the server lost data if it restarted while per-commit syncs were off, and nil otherwise. process
+// identifies its present run of mysqld.
 func (s Server) RelaxedDoubt(process string) *Suspicion {
 	if s.Relaxed == "" || process == "" || process == s.Relaxed {
 		return nil

@@ -1,9 +1,9 @@
 package topology
 
-// Repair says how "doctor --fix" meets a requirement at a running server.
+// Repair describes how "doctor --fix" makes a running server meet a requirement.
 type Repair struct {
 	Kind RepairKind
-	// Variable and Value are what the kinds that persist set.
+	// Variable and Value are the system variable and its new value, for the kinds that use SET PERSIST.
 	Variable, Value string
 	// Note is shown with the repair. For Manual it is the reason why a person has to do it.
 	Note string
@@ -27,8 +27,10 @@ const (
 
 var needsRestart = manualRepair("it needs my.cnf and a restart")
 
+// manualRepair returns a Repair that is left to the operator, for the given reason.
 func manualRepair(reason string) Repair { return Repair{Kind: Manual, Note: reason} }
 
+// persistRepair returns a Repair that sets the variable with SET PERSIST.
 func persistRepair(variable, value string) Repair {
 	return Repair{Kind: Persist, Variable: variable, Value: value}
 }

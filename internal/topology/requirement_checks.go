@@ -37,10 +37,12 @@ func variableCheck(name string, good func(value string) bool) check {
 	}
 }
 
+// variableIs returns a check that the system variable has one of the right values, given in upper case.
 func variableIs(name string, right ...string) check {
 	return variableCheck(name, func(value string) bool { return slices.Contains(right, strings.ToUpper(value)) })
 }
 
+// numericCheck returns a check that the system variable is a number that good accepts.
 func numericCheck(name string, good func(uint64) bool) check {
 	return variableCheck(name, func(value string) bool {
 		n, err := strconv.ParseUint(value, 10, 64)
@@ -53,6 +55,7 @@ func noFault(fault func(checkTarget) string) check {
 	return check{func(s checkTarget) bool { return fault(s) == "" }, func(s checkTarget) string { return cmp.Or(fault(s), "none") }}
 }
 
+// failsIf returns a check that fails with the text fault if has returns true.
 func failsIf(fault string, has func(*Facts) bool) check {
 	return noFault(func(s checkTarget) string {
 		if has(s.facts) {
@@ -128,7 +131,8 @@ func uniqueCheck[T comparable](name string, of func(*Facts) T) check {
 
 var seatOrder = []Seat{Master, Candidate, Slave, Dump}
 
-// notDoubted returns a check that fails if the server's data is proved to differ (differs) or only doubted (!differs).
+// notDoubted returns a check of the server's data. If differs is true, it fails for data that is proved to differ from the master's.
+// Otherwise it fails for data that is only suspected to.
 func notDoubted(differs bool) check {
 	return noFault(func(s checkTarget) string {
 		if s.suspect == nil || s.suspect.Differs != differs {
@@ -138,7 +142,7 @@ func notDoubted(differs bool) check {
 	})
 }
 
-// lostByMaster describes a replica that has a new data directory or has skipped transactions, or returns "". The master has its own
+// describeLostData describes a replica that has a new data directory or has skipped transactions, or returns "". The master has its own
 // rules.
 func (s checkTarget) describeLostData() string {
 	chain := s.fitness.chain

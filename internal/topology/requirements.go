@@ -9,27 +9,27 @@ import (
 // Requirement is one condition that a MySQL server must meet, such as a setting. The rules and doctor share them.
 type Requirement struct {
 	Name string
-	// Why is the reason for it. Mend is the SQL for root, the line for my.cnf or the command that meets it.
+	// Why is the reason for the requirement. Mend is the fix: SQL for root, a line for my.cnf or a command.
 	Why, Mend string
 	// Repair is what "doctor --fix" does about it.
 	Repair Repair
-	// Error says that doctor reports a failure as an error at every server, whatever its roles are.
+	// Error is true if doctor reports a failure as an error at every server, whatever its roles are.
 	Error bool
-	// Bars are the roles that a server which fails is not given. It acknowledges all the same while no other server can,
-	// unless Strict is set. Either way the product is not protected.
+	// Bars are the roles that a failing server is not given. Unless Strict is set, it still acknowledges while no other server can. Either way
+	// the product counts as unprotected.
 	Bars   Role
 	Strict bool
 	// Weakens are the roles in which a server that fails leaves the product unprotected. Others are preferred for them.
 	Weakens Role
 	// SemiSync limits Bars and Weakens to products with semi-sync.
 	SemiSync bool
-	// Essential says that a server which fails cannot take part at all: failoverd sends it no statement but its probes.
+	// Essential is true if a failing server cannot take part at all: failoverd only probes it.
 	Essential bool
-	// ByRestart says that my.cnf and a restart meet it, so that a failure is no reason against a rolling restart.
+	// ByRestart is true if my.cnf and a restart fix a failure, so that it does not block a rolling restart.
 	ByRestart bool
-	// Skips says where rows go missing without a trace in the GTIDs. Whoever may lack them is doubted from then on.
+	// Skips is where a failing server drops rows without a trace in the GTIDs. Each server that may lack them is suspect from then on.
 	Skips SkipPoint
-	// check is zero where the watchers' facts do not tell: doctor alone finds out, and no role depends on it.
+	// check is zero if the watchers' probes cannot test the requirement. Then only doctor tests it, and no role depends on it.
 	check check
 }
 

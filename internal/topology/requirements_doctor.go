@@ -121,6 +121,7 @@ var doctorRequirements = []Requirement{
 		Mend: "GRANT REPLICATION SLAVE ON *.* TO <the replication account>"},
 }
 
+// passwordExpiry returns the requirement that the account's password does not expire.
 func passwordExpiry(account string) Requirement {
 	return Requirement{Name: account + "-expiry", Repair: manualRepair("only root can alter accounts"),
 		Why:  "when a password expires, sessions that exist go on, and no new one can be made",

@@ -2,9 +2,9 @@ package topology
 
 import "slices"
 
-// dropCuredByRestart removes the failed requirements that restarting these servers can fix. A doubt is removed with its cause, because a
-// comparison can settle it afterwards. A filter on the master's binary log stays: the switchover before its restart would lose the
-// filtered rows.
+// dropCuredByRestart removes the failed requirements that restarting these servers can fix. A suspicion of missing rows is removed with its
+// cause, because a data comparison can settle it afterwards. A filter on the master's binary log stays: the switchover before its restart
+// would lose the filtered rows.
 func (f *Fitness) dropCuredByRestart(restarting []string) {
 	for i := range f.servers {
 		e := &f.servers[i]

@@ -76,5 +76,5 @@ const (
 	RuleHealthy              RuleName = "healthy"
 )
 
-// RuleOperator stands in a plan that an operator asked for.
+// RuleOperator is the rule name recorded in a plan that an operator requested.
 const RuleOperator RuleName = "operator"

@@ -299,6 +299,7 @@ var Rules = []Rule{
 		}},
 }
 
+// tooFewViews matches if fewer than a majority of the watchers have a fresh probe of the master.
 func tooFewViews(p *Assessment) (ruleMatch, bool) {
 	views := len(p.fresh) - p.seen[p.master.Name].absent // one that has not asked the master yet is none
 	if views >= p.quorum() {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// extraAcker returns the best server to add to the present master's ackers, or "".
+// extraAcker returns the best server to add to the master's semi-sync replicas, or "".
 func (p *Assessment) extraAcker() string { return p.substituteAcker("") }
 
 // substituteAcker returns the best server to take over acknowledging from the leaving one, or "".
@@ -16,7 +16,7 @@ func (p *Assessment) substituteAcker(leaving string) string {
 	})
 }
 
-// bestAcker returns the best new acker among the servers that may accepts, or "".
+// bestAcker returns the best new semi-sync replica among the servers for which may returns true, or "".
 func (p *Assessment) bestAcker(may func(name string) bool) string {
 	best, bestRank := "", 0
 	for _, s := range p.Chain.Servers {
@@ -59,7 +59,7 @@ func (p *Assessment) isReadyReplica(s Server) bool {
 		!p.IsStopping(s.Name)
 }
 
-// ackersLost matches if too few ackers work, and a change of the acker set would let commits go on.
+// ackersLost matches if too few semi-sync replicas work, and a change of their set would let commits go on.
 func ackersLost(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || mf.whyLoginsBlocked() != "" { // the next acker cannot log in
@@ -75,6 +75,8 @@ func ackersLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: why}, true
 }
 
+// describeAckerLoss returns the reason text of ackersLost. live and need count the working and the required ackers; then describes the
+// remedy.
 func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string) string {
 	if live >= need && stalled {
 		return fmt.Sprintf("commits at %s wait for %s, although the ackers {%s} answer: %s",
@@ -97,8 +99,8 @@ func (p *Assessment) isFarBehind(s *serverState) bool {
 	return p.masterFacts() != nil && p.Lags(s.server.Name, p.master.Name)
 }
 
-// Lags reports whether the named server has yet to receive so many of other's transactions that commits there would wait for it. What a
-// busy server executes between the two probes does not count.
+// Lags reports whether the named server is so far behind other in receiving that semi-sync commits at other would wait for it. What a busy
+// server executes between the two probes does not count.
 func (p *Assessment) Lags(name, other string) bool {
 	s, o := p.seen[name], p.seen[other]
 	if s == nil || o == nil || s.facts == nil || o.facts == nil {
@@ -116,6 +118,7 @@ const ackerTimeout = Duration(900 * time.Millisecond)
 // that hangs under an acker shows only in this.
 const stallTimeout = Duration(1200 * time.Millisecond)
 
+// refusedByMajority reports whether the server refuses the connections of a majority of the watchers, and answers none.
 func (p *Assessment) refusedByMajority(s *serverState) bool {
 	return s.refused >= p.quorum() && s.answered == 0
 }
@@ -157,7 +160,7 @@ func masterUnprotected(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// ackersAstray matches if the acker set differs from what the policy wants.
+// ackersAstray matches if the set of semi-sync replicas differs from what the policy wants.
 func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync || p.masterFacts() == nil {
 		return ruleMatch{}, false

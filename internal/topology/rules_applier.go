@@ -2,6 +2,7 @@ package topology
 
 import "fmt"
 
+// applierStopped matches a replica in rotation whose SQL thread stopped with an error, and should be started again.
 func applierStopped(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]

@@ -13,7 +13,7 @@ const (
 	heldDownKillAfter = Duration(10 * time.Second)
 )
 
-// killTimeout returns how long a master with a guard may be silent before it is killed, 0 when it is given all of DeadAfter.
+// killTimeout returns how long a master may be silent before its guard (host agent) kills it. 0 means that it gets all of DeadAfter.
 // Timeouts that an operator set win over the default.
 func (p Policy) killTimeout() Duration {
 	usual := DefaultPolicy()
@@ -26,14 +26,15 @@ func (p Policy) killTimeout() Duration {
 	return p.KillAfter
 }
 
-// Killable reports whether a guard waits at the server, and the server has no table which a kill would leave half written.
+// Killable reports whether the server's guard (host agent) is ready for orders, and the server has no table that a kill would leave half
+// written.
 func (p *Assessment) Killable(name string) bool {
 	return slices.Contains(p.Guarded, name) && !slices.ContainsFunc(p.servers,
 		func(e checkedServer) bool { return len(e.facts.ForeignTables) > 0 })
 }
 
-// masterFrozen matches a silent master that its guard should kill, but only if a failover can follow at once. A master that refuses
-// connections is dead or shutting down, and is never killed.
+// masterFrozen matches a silent master that its guard (host agent) should kill, but only if a failover can follow at once. A master that
+// refuses connections is dead or shutting down, and is never killed.
 func masterFrozen(p *Assessment) (ruleMatch, bool) {
 	m, policy := p.seen[p.master.Name], p.Chain.Policy
 	if m.silent < p.quorum() || m.refused > 0 || !slices.Contains(p.Guarded, p.master.Name) {
@@ -53,7 +54,7 @@ func masterFrozen(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, m.describeContacts(p.Watchers), m.unanswered.Std().Round(10*time.Millisecond), how)}, true
 }
 
-// SignOfLife says how the master is known to answer again after it was silent. It is empty when it is not.
+// SignOfLife describes the evidence that a silent master answers again, or returns "" if there is none.
 func (p *Assessment) SignOfLife() string {
 	m := p.seen[p.master.Name]
 	if p.masterMissed() || m.answered+m.alive == 0 {
@@ -62,8 +63,8 @@ func (p *Assessment) SignOfLife() string {
 	return fmt.Sprintf("%s answers again: it is %s", p.master.Name, m.describeContacts(p.Watchers))
 }
 
-// MayBeBack reports whether a master that still answers on its own host should be spared the kill: its network may be back before the
-// watchers notice. One that stays cut off during the hold-down is killed in the end, because nothing else replaces it.
+// MayBeBack reports whether to hold off killing a master that still answers on its own host: its network may be back before the watchers
+// notice. A master that stays cut off during the hold-down after a failover is killed in the end, because nothing else replaces it.
 func (p *Assessment) MayBeBack() bool {
 	return p.MissedFor(p.master.Name) < 2*max(p.Chain.Policy.DeadAfter, heldDownKillAfter)
 }

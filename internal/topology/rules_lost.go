@@ -40,6 +40,7 @@ func (p *Assessment) unprobedServers() []string {
 	return out
 }
 
+// masterMustHold returns the GTIDs that the master must have unless it has lost data: see Chain.MasterMustHold.
 func (p *Assessment) masterMustHold() GTIDSet {
 	if mf := p.masterFacts(); mf == nil || mf.UUID == p.master.UUID {
 		return p.Chain.knownOnMaster()
@@ -65,12 +66,13 @@ func (p *Assessment) lostByMaster() GTIDSet {
 	return lost
 }
 
-// LostData reports whether the master answers and lacks what it had committed: it is open, or its data directory is a new one.
+// LostData reports whether the master answers but lacks transactions that it had committed, and is writable or has a new data directory.
 func (p *Assessment) LostData() bool {
 	mf := p.masterFacts()
 	return mf != nil && (mf.Open() || mf.UUID != p.master.UUID) && !p.lostByMaster().Empty()
 }
 
+// masterLostData matches a master that answers but has lost committed transactions, if another server can take over.
 func masterLostData(p *Assessment) (ruleMatch, bool) {
 	if !p.LostData() {
 		return ruleMatch{}, false
@@ -85,6 +87,7 @@ func masterLostData(p *Assessment) (ruleMatch, bool) {
 			p.master.Name, lost.Count(), heir.server.Name)}, true
 }
 
+// masterBelowHighWater matches a master that lacks transactions which it was seen to commit, or that has a new data directory.
 func masterBelowHighWater(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil {

@@ -31,6 +31,7 @@ func fenceUnfinished(p *Assessment) (ruleMatch, bool) {
 	return f, ok
 }
 
+// findHalfFenced finds a server that an unfinished fencing left in offline mode.
 func (p *Assessment) findHalfFenced() (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -69,8 +70,9 @@ func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 	return false, "", false
 }
 
-// masterCutOff reports whether the replicas confirm that a silent master is lost: all of them lost it, or so many ackers that it cannot
-// commit, even if others still hear it. An acker with semi-sync off, such as one that was being dropped, acknowledges nothing.
+// masterCutOff reports whether the replicas confirm that a silent master is lost: either all of them lost it, or so many semi-sync replicas
+// did that it cannot commit. The string gives the evidence. An acker with semi-sync off, such as one that was being dropped, acknowledges
+// nothing.
 func (p *Assessment) masterCutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
 	agree, how := p.replicasLostMaster(timeout)
@@ -102,7 +104,8 @@ func (p *Assessment) masterCutOff() (bool, string) {
 	return true, how
 }
 
-// deadUnconfirmed reports whether the watchers have lost the master while no direct replica answers to confirm it.
+// deadUnconfirmed reports whether the watchers have lost the master while no direct replica answers to confirm it. The string gives the
+// evidence.
 func (p *Assessment) deadUnconfirmed() (string, bool) {
 	m := p.seen[p.master.Name]
 	if !p.masterRefused() && (!p.masterMissed() || m.unanswered < p.Chain.Policy.DeadAfter) {
@@ -144,8 +147,8 @@ func noTarget(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{why: why, cause: cause}, why != ""
 }
 
-// noCompleteTarget matches if a server could be promoted, but committed transactions are on no server that answers. While a silent server
-// may still hold them, noTarget matches instead and waits.
+// noCompleteTarget matches if a server could be promoted, but committed transactions are missing from every server that answers. While a
+// silent server may still hold them, noTarget matches instead and waits.
 func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability == Async {
 		return ruleMatch{}, false
@@ -158,6 +161,7 @@ func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, missing)}, !missing.Empty()
 }
 
+// inHoldDown reports whether the last failover was less than Policy.HoldDown ago.
 func (p *Assessment) inHoldDown() bool {
 	last := p.Chain.Last
 	return last != nil && last.Kind == "failover" && p.Now.Sub(last.At).Abs() < p.Chain.Policy.HoldDown.Std()
@@ -169,7 +173,7 @@ func (p *Assessment) canFailOver() bool {
 	return target != nil && p.missingEverywhere().Empty() && p.excessLoss() == ""
 }
 
-// masterHeldDown matches a silent or hanging master during the hold-down that follows a failover.
+// masterHeldDown matches a silent or hanging master that is not replaced, because the last failover was less than Policy.HoldDown ago.
 func masterHeldDown(p *Assessment) (ruleMatch, bool) {
 	if !p.inHoldDown() {
 		return ruleMatch{}, false
@@ -186,6 +190,7 @@ func masterHeldDown(p *Assessment) (ruleMatch, bool) {
 			how, p.Now.Sub(p.Chain.Last.At).Round(time.Second), p.Chain.Policy.HoldDown, p.master.Name)}, true
 }
 
+// masterDead matches a master that is certainly dead, because it refuses connections.
 func masterDead(p *Assessment) (ruleMatch, bool) {
 	certain, how, dead := p.masterDeath()
 	return ruleMatch{server: p.master.Name, why: how}, dead && certain
@@ -197,6 +202,7 @@ func masterSilent(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: how}, dead && !certain
 }
 
+// masterHanging matches a master that counts as dead because its write probes hang.
 func masterHanging(p *Assessment) (ruleMatch, bool) {
 	how, ok := p.masterHangs()
 	return ruleMatch{server: p.master.Name, why: how}, ok
@@ -235,6 +241,7 @@ func (p *Assessment) hangsWithoutAckWait() bool {
 	return len(p.Chain.Ackers) > 0
 }
 
+// commitsHanging matches if commits hang at the master although none waits for an acknowledgement, as with a full disk.
 func commitsHanging(p *Assessment) (ruleMatch, bool) {
 	how := p.CommitsHang()
 	if how == "" {
@@ -306,8 +313,9 @@ func masterClosedToProbes(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("%s is %s: %s", p.master.Name, m.describeContacts(p.Watchers), m.lastErr)}, true
 }
 
-// ackerAhead returns the acker in rotation that has transactions which the closed master lacks and once had: those that it gave
-// itself, and those that the journal names. Others never belonged to the chain, for example writes of an operator at a replica.
+// ackerAhead returns a semi-sync replica in rotation that holds transactions which the read-only master has lost, and those transactions.
+// Only the master's own and those that the journal records count. Others, such as an operator's writes at a replica, never belonged to the
+// chain.
 func (p *Assessment) ackerAhead() (*serverState, GTIDSet) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() {
@@ -344,7 +352,7 @@ func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, more.Count(), a.server.Name)}, true
 }
 
-// masterClosed matches a read-only master, unless it is kept so for a clone.
+// masterClosed matches a read-only master, unless it is kept read-only until a clone is done.
 func masterClosed(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	return ruleMatch{server: p.master.Name, why: p.master.Name + " is the master and read-only"}, mf != nil && !mf.Open() &&

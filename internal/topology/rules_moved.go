@@ -12,8 +12,8 @@ func (s *serverState) actsAsMaster() bool {
 	return s.server.Standing == In && s.up() && s.facts != nil && s.facts.Open() && (s.facts.Link == nil || s.facts.Link.IO == Off)
 }
 
-// splitBySource splits the replicas in rotation into those that replicate from x, directly or not, and the others. moved counts those of
-// the first that an operator repointed.
+// splitBySource splits the replicas in rotation into those that replicate from x, directly or not (with), and the others (against). moved
+// counts the replicas in with that an operator repointed.
 func (p *Assessment) splitBySource(x *serverState) (with, against []string, moved int) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -104,7 +104,8 @@ func (p *Assessment) whyNotSoleWriter(x *serverState) string {
 	return ""
 }
 
-// whyMayLackWrites returns which acknowledged writes x may lack, or "". It counts ackers as a failover does.
+// whyMayLackWrites returns which acknowledged writes x may lack, or "". It needs the evidence of as many semi-sync replicas as a failover
+// does.
 func (p *Assessment) whyMayLackWrites(x *serverState) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)

@@ -64,7 +64,7 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 // maxDonorDrain is about how long a rebuild waits for its donor to execute what the clone must have.
 const maxDonorDrain = Duration(5 * time.Second)
 
-// poorDonor reports whether a replica, or the replica that it follows, would not have in time what a clone must have.
+// poorDonor reports whether a replica, or its source, lags too much to have in time the transactions that a clone of it must contain.
 func (p *Assessment) poorDonor(s *serverState) bool {
 	source := p.byAddr(s.facts.Link.SourceAddr)
 	return s.applierLags() || source != nil && source.server.Name != p.master.Name && source.applierLags()
@@ -120,6 +120,7 @@ func (p *Assessment) CloneBegun(name string) bool {
 	return !s.up() || s.facts != nil && (s.facts.cloneUnfinished() || s.server.Replaced(*s.facts))
 }
 
+// serverQuarantined matches a quarantined server, and explains why it is not being rebuilt.
 func serverQuarantined(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Standing == Quarantined {

@@ -16,6 +16,7 @@ func (p *Assessment) errantAt(s *serverState) GTIDSet {
 	return p.Chain.Errant(s.server, *s.facts, *mf)
 }
 
+// serverErrant matches a replica that has errant transactions, or that is quarantined and needlessly still has semi-sync on.
 func serverErrant(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Name == p.master.Name || s.Standing == Maintenance || p.inBackoff(RuleServerErrant, s.Name) {
@@ -96,7 +97,7 @@ func serverReturned(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// replicaAstray matches a replica whose replication link is wrong. Ackers come first, because commits may wait for them.
+// replicaAstray matches a replica whose replication link is wrong. Semi-sync replicas come first, because commits may wait for them.
 func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 	if p.masterFacts() == nil {
 		return ruleMatch{}, false
@@ -121,17 +122,17 @@ func replicaAstray(p *Assessment) (first ruleMatch, ok bool) {
 	return first, ok
 }
 
-// mayEncryptLinks reports whether a plain link that works is restarted with TLS now. It is no fault while failoverd may not act.
+// mayEncryptLinks reports whether working replication links without TLS should be restarted with TLS now. While failoverd may not act, such
+// a link is not a fault.
 func (p *Assessment) mayEncryptLinks() bool {
 	may, _ := p.Chain.MayAct(p.Now, Mend)
 	return may
 }
 
-// SourceFor returns the server that the named one should replicate from now: the master, while its proper source is away or has
-// purged what it still needs, as a server does that was just rebuilt. Nor does MySQL let a replica follow a source that lacks
-// GTIDs of its own which the replica holds (error 13114), as a rebuilt one does until it has executed those that the master took
-// out of use. Nobody follows a server that the requirements bar as a source, or one whose newer MySQL may send what an older one
-// does not know. Every plan takes its sources from here.
+// SourceFor returns the server that the named one should replicate from now; every plan takes its sources from here. That is its usual
+// source, or the master if the usual one cannot serve: it is unreachable, fails a requirement, runs a newer MySQL series, or has purged
+// what the replica needs, as after a rebuild. MySQL also refuses a source that lacks GTIDs of its own UUID which the replica holds (error
+// 13114). A rebuilt server lacks those until it has executed the empty transactions that the master committed under them.
 func (p *Assessment) SourceFor(name string) Server {
 	source, _ := p.Chain.Server(p.intendedSource(name))
 	s, replica := p.seen[source.Name], p.seen[name]
@@ -158,6 +159,7 @@ func (p *Assessment) SourceFor(name string) Server {
 	return source
 }
 
+// describeLinkFault describes how a replica's link differs from the wanted source and semi-sync setting, or returns "".
 func describeLinkFault(f *Facts, source Server, mayAck bool) string {
 	switch {
 	case f.Link == nil:
@@ -194,6 +196,7 @@ func eventsAsleep(p *Assessment) (ruleMatch, bool) {
 		true
 }
 
+// replicaBroken matches a server whose SQL thread has stopped with an error, unless it is in maintenance.
 func replicaBroken(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -204,6 +207,7 @@ func replicaBroken(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
+// serverMissing matches a server that no watcher can query, unless it is in maintenance.
 func serverMissing(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]

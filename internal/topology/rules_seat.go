@@ -6,15 +6,16 @@ import (
 	"time"
 )
 
-// candidateTimeout is how long a candidate may be away before a slave takes its
-// seat. Longer than a restart takes.
+// candidateTimeout is how long the candidate (the standby master) may be unreachable before a slave replaces it. It is longer than a
+// restart.
 const candidateTimeout = Duration(time.Minute)
 
-// nextCandidate returns the best slave that could take the candidate's seat now.
+// nextCandidate returns the best slave that could become the candidate (the standby master) now.
 func (p *Assessment) nextCandidate(rule RuleName) (Server, bool) {
 	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.inBackoff(rule, s.Name) })
 }
 
+// candidateLost matches if a slave should replace the candidate (the standby master), as when that is out of rotation or long unreachable.
 func candidateLost(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil {
@@ -44,6 +45,7 @@ func candidateLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
 }
 
+// candidateSameZone matches if the candidate is in the master's zone, and a slave in another zone could replace it.
 func candidateSameZone(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.isReceiving(p.seen[candidate.Name]) {
@@ -81,6 +83,7 @@ func gtidsReusable(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
+// maintenanceOver matches a server whose maintenance time has expired, and that answers.
 func maintenanceOver(p *Assessment) (ruleMatch, bool) {
 	if p.masterFacts() == nil {
 		return ruleMatch{}, false

@@ -26,6 +26,7 @@ func (p *Assessment) isLinkSilent(s *serverState) bool {
 	return p.byAddr(link.SourceAddr).up() && link.Silence > max(maxLinkSilence, 3*link.Heartbeat)
 }
 
+// linkSilent matches a replica that has long received nothing from its source, although the source answers.
 func linkSilent(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; p.Up(p.master.Name) && p.isLinkSilent(seen) {
@@ -55,6 +56,7 @@ func formatLong(d Duration) string {
 // maxMeasured caps measured durations: a link that is silent for this long counts as never heard.
 const maxMeasured = 24 * time.Hour
 
+// replicaBehind matches a replica without a SOURCE_DELAY whose applier lags by more than maxReaderLag.
 func replicaBehind(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]
@@ -110,6 +112,7 @@ func (p *Assessment) writeProbeRefusal(s *serverState) (why string) {
 	return why
 }
 
+// accountRefused matches a server that refuses one of failoverd's accounts: probe, control or replication.
 func accountRefused(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]

@@ -14,8 +14,8 @@ const (
 	stuckAfter     = Duration(time.Minute)
 )
 
-// Headline returns the verdict to show to operators: v, or writes-stalled if commits have waited for pageAfter, whatever failoverd is
-// still trying. waiting is what the open plan waits for or failed with.
+// Headline returns the verdict to show to operators: v, or writes-stalled if commits have waited for pageAfter, whatever failoverd is still
+// trying. waiting is the running plan's present wait or error.
 func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	f, ok := writesStalled(p)
 	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" {
@@ -27,6 +27,7 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
 }
 
+// writesStalled matches if commits have waited for acknowledgements for pageAfter or longer.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || p.Stalled() < pageAfter {
@@ -43,6 +44,7 @@ func writesStalled(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, formatLong(p.Stalled()), joinNames(causes))}, true
 }
 
+// describeAcker describes the state of a semi-sync replica while commits wait for it, such as "is far behind".
 func (p *Assessment) describeAcker(name string) string {
 	s := p.seen[name]
 	switch {
@@ -112,7 +114,7 @@ func (p *Assessment) onlyAckerCloning(works func(acker *serverState) bool) strin
 	return name
 }
 
-// AwaitsRebuild returns the server whose rebuild has begun while no other could acknowledge, empty for none.
+// AwaitsRebuild returns the server that is being rebuilt while no other could be the semi-sync replica, or "".
 func (p *Assessment) AwaitsRebuild() string {
 	name := ""
 	for _, s := range p.Chain.Servers {

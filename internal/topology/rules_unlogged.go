@@ -10,7 +10,7 @@ type Difference struct {
 	Replicas []string `json:"replicas"`
 	// Where names the tables, as in " in `shop`.`t`".
 	Where string `json:"where"`
-	// FormerMaster says that another server was promoted since, and that Replicas has only the master of that comparison.
+	// FormerMaster is true if another server was promoted since the comparison. Replicas then lists only the master of that time.
 	FormerMaster bool `json:"formerMaster,omitempty"`
 }
 
@@ -38,6 +38,7 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 	return never
 }
 
+// describeUnlogged describes the transactions that missingUnlogged finds, or returns "".
 func (s checkTarget) describeUnlogged() string {
 	if set := s.missingUnlogged(); !set.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that master %s has in no binary log: %s", set.Count(), s.fitness.chain.Master(), set)
@@ -72,7 +73,7 @@ func masterUnlogged(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: order[0], why: why}, true
 }
 
-// DiffersAlike reports whether the named replica differs from the master as all others do.
+// DiffersAlike reports whether a data comparison found the same difference from the master at the named replica as at all others.
 func (p *Assessment) DiffersAlike(name string) bool {
 	return p.Difference != nil && slices.Contains(p.Difference.Replicas, name)
 }

@@ -28,11 +28,11 @@ const (
 	Unclear Contact = "unclear"
 )
 
-// Missed reports whether the contact counts towards death.
+// Missed reports whether the probe was refused or got no answer. Only these results are evidence of a server's death.
 func (c Contact) Missed() bool { return c == Refused || c == Silent }
 
-// Sighting is what one watcher knows of one server. A failed probe is data.
-// Ages are measured by the watcher that made it, so clocks need not agree.
+// Sighting is one watcher's latest probe results for one server, failures included. That watcher measures all ages, so clocks need not
+// agree.
 type Sighting struct {
 	Server  string  `json:"server"`
 	Contact Contact `json:"contact"`
@@ -41,32 +41,29 @@ type Sighting struct {
 	// Unanswered is the time since the first probe that went unanswered was
 	// sent; 0 while the server answers.
 	Unanswered Duration `json:"unanswered,omitempty"`
-	// Facts are the latest full facts, nil when there never were any.
+	// Facts is the latest complete status probe, or nil if there never was one.
 	Facts *Facts `json:"facts,omitempty"`
 	// FactsAge is the time since Facts were gathered.
 	FactsAge Duration `json:"factsAge,omitempty"`
-	// Stalled is the time over which every probe saw commits wait for an
-	// acknowledgement and none of them get it; 0 when that is not so.
+	// Stalled is how long commits have waited for an acknowledgement without any getting one, or 0.
 	Stalled Duration `json:"stalled,omitempty"`
 	// Hanging is the time since the oldest write probe that is not committed was
 	// sent; 0 while they are committed, and without write probes.
 	Hanging Duration `json:"hanging,omitempty"`
 	// BeatRefused is the text of the latest write probe's ErrWriteProbeUnusable, and empty after any other answer.
 	BeatRefused string `json:"beatRefused,omitempty"`
-	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It goes on when the server
-	// is closed or lost. It is evidence for people, and decides nothing.
+	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It keeps counting when the server is
+	// read-only or lost. It is only displayed.
 	Uncommitted Duration `json:"uncommitted,omitempty"`
-	// ByHand is the time since the last probe before a person closed this master or stopped this replica; 0 when no
-	// person did.
+	// ByHand is the time since the last probe before an operator made this master read-only or stopped this replica, or 0.
 	ByHand Duration `json:"byHand,omitempty"`
-	// ProbesHang says that the server answers pings, and that the latest status probes all ran out of time.
+	// ProbesHang is true if the server answers pings, but the latest status probes all timed out.
 	ProbesHang bool `json:"probesHang,omitempty"`
-	// Lacks is how much later the master's latest known commit is than all that this
-	// replica has received, with asynchronous durability alone: see Backlog.
+	// Lacks is how far this replica is behind the master in receiving. It is set only with async durability: see Backlog.
 	Lacks Duration `json:"lacks,omitempty"`
 }
 
-// Facts is the state of one server at one moment.
+// Facts is the result of one status probe: the state of one MySQL server at one moment.
 type Facts struct {
 	UUID          string  `json:"uuid"`
 	Version       string  `json:"version"`
@@ -76,10 +73,10 @@ type Facts struct {
 	Offline       bool    `json:"offline"`
 	Executed      GTIDSet `json:"executed"`
 	Purged        GTIDSet `json:"purged,omitzero"`
-	// Link is its replication link, nil when it has no source.
+	// Link is the server's replication link, or nil if it has no source.
 	Link   *Link          `json:"link,omitempty"`
 	Source SourceSemiSync `json:"semiSyncSource"`
-	// ReplicaSemiSync says whether the server offers to acknowledge for its source.
+	// ReplicaSemiSync is true if semi-sync is enabled on the server's replica side.
 	ReplicaSemiSync bool `json:"semiSyncReplica"`
 	// HangingCommits is how many sessions have been in their commit for 5 s and more.
 	HangingCommits int `json:"hangingCommits,omitempty"`
@@ -105,7 +102,7 @@ type Facts struct {
 	HeartbeatLag Duration `json:"heartbeatLag,omitempty"`
 	// Settings are the variables that the requirements name, by name.
 	Settings map[string]string `json:"settings,omitempty"`
-	// Aliases has the server's own name for each of Settings that it calls otherwise, as the old semi-sync plugins do. See Spell.
+	// Aliases maps a name in Settings to the server's own name for it, where that differs, as with the old semi-sync plugins. See Spell.
 	Aliases map[string]string `json:"aliases,omitempty"`
 	// Uptime is how long the server process has run, by the server's own clock; 0 when
 	// it is not known.
@@ -114,53 +111,52 @@ type Facts struct {
 	Process string `json:"process,omitempty"`
 	// Rate is how many transactions a second the server has executed of late: see Pace.
 	Rate int `json:"rate,omitempty"`
-	// CommitDelay is its present setting, a person's or a throttle.
+	// CommitDelay is the server's present commit delay, set by an operator or by failoverd's throttle.
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 	// Partial names each filter or setting that keeps transactions, or parts of them, out
 	// of this server's data or out of its binary log; empty when it holds and passes on all.
 	Partial []string `json:"partial,omitempty"`
 	// Channels are the named replication channels that the server has in addition to its link.
 	Channels []string `json:"channels,omitempty"`
-	// Sources are all its channels, the default one too. Only the watchers' probes of a writable server read them.
+	// Sources are all replication channels, the default one too. Only the watchers' probes of a writable server read them.
 	Sources []ChannelState `json:"sources,omitempty"`
-	// ForeignTables are tables of people's that are not InnoDB and hold rows, such as
-	// "shop.log (MyISAM)", the first few of them: a clone brings them empty.
+	// ForeignTables lists the first few non-InnoDB user tables that hold rows, such as "shop.log (MyISAM)". A clone leaves them empty.
 	ForeignTables []string `json:"foreignTables,omitempty"`
-	// Refuses is why the server refuses new sessions of the account that looked, while
-	// older ones go on: its password expired or was changed. Empty when it does not.
+	// Refuses is the reason why the server refuses new sessions of the probing account while older ones still work: its password expired or
+	// was changed. Otherwise it is empty.
 	Refuses string `json:"refuses,omitempty"`
 	// Denied says which of the other accounts were refused when they were last tried.
 	Denied Denials `json:"denied,omitzero"`
 	// Logins is nil while the accounts are not known, as when the control account may not read them.
 	Logins *Logins `json:"logins,omitempty"`
-	// Unlogged are those of Partial that filter the binary log: binlog_do_db and binlog_ignore_db.
+	// Unlogged lists the entries of Partial that filter the binary log: binlog_do_db and binlog_ignore_db.
 	Unlogged []string `json:"unlogged,omitempty"`
-	// Replicas are all who read the binary log here, but for failoverd's own readers.
+	// Replicas are all readers of the server's binary log, except failoverd's own.
 	Replicas []Replica `json:"replicas,omitempty"`
 	// Imported is what the named channels have received.
 	Imported GTIDSet `json:"imported,omitzero"`
-	// Databases are the first few that people made.
+	// Databases lists the first few user databases.
 	Databases []string `json:"databases,omitempty"`
-	// Unsurveyed says that Databases and Unlogged were not read yet since the server started.
+	// Unsurveyed is true if Databases and Unlogged have not been read since the server started.
 	Unsurveyed bool `json:"unsurveyed,omitempty"`
-	// BootsOpen and BootsArmed say that the server will certainly start writable, or as a semi-sync replica.
+	// BootsOpen is true if the server will certainly start writable, BootsArmed if it will certainly start as a semi-sync replica.
 	BootsOpen  bool `json:"bootsOpen,omitempty"`
 	BootsArmed bool `json:"bootsArmed,omitempty"`
-	// ConnectionsFull says that max_connections is used up, so that no replica can log in.
+	// ConnectionsFull is true if max_connections is used up, so that no replica can log in.
 	ConnectionsFull bool `json:"connectionsFull,omitempty"`
 }
 
-// Denials are why accounts cannot log in or lack a privilege; empty for one that works.
+// Denials has, for each of failoverd's accounts, why it cannot log in or lacks a privilege. The field of a working account is empty.
 type Denials struct {
 	Control     string `json:"control,omitempty"`
 	Replication string `json:"replication,omitempty"`
 }
 
-// Replica is one dump thread of a source.
+// Replica is a connected replica as its source sees it: one binlog dump thread.
 type Replica struct {
-	// UUID is the replica's server_uuid, empty for a reader that tells none.
+	// UUID is the replica's server_uuid. It is empty for a binlog reader that sends none.
 	UUID string `json:"uuid,omitempty"`
-	// Host is where it connects from, Session the id that KILL takes.
+	// Host is the host that the replica connects from. Session is the processlist id, which KILL takes.
 	Host     string `json:"host"`
 	Session  uint64 `json:"session"`
 	SemiSync bool   `json:"semiSync,omitempty"`
@@ -173,11 +169,12 @@ type LinkTLS struct {
 	CA     string `json:"ca,omitempty"`
 	Cert   string `json:"cert,omitempty"`
 	Key    string `json:"key,omitempty"`
-	// Optional says that nobody has asked for TLS. failoverd has tried it by itself, and switches it off for a source without TLS.
+	// Optional is true if failoverd tried TLS without being asked to. It then switches TLS off for a source that has none.
 	Optional bool `json:"optional,omitempty"`
 }
 
-// OwnCA is the CA file of a link that failoverd verifies by itself, for as long as that works. It is in the replica's data directory.
+// OwnCA is the CA file that failoverd uses on its own initiative to verify a link's source, as long as that works. It is in the replica's
+// data directory.
 const OwnCA = "./ca.pem"
 
 // Required returns the TLS options that an operator or the configuration asked for, without those that failoverd tried by itself. A link
@@ -211,7 +208,7 @@ type SourceSemiSync struct {
 	// false when the server fell back to asynchronous.
 	Enabled bool `json:"enabled"`
 	On      bool `json:"on"`
-	// Clients is how many replicas offer to acknowledge here.
+	// Clients is the number of connected semi-sync replicas.
 	Clients int `json:"clients"`
 	// Waiting is how many sessions wait for an acknowledgement.
 	Waiting int `json:"waiting"`
@@ -219,20 +216,19 @@ type SourceSemiSync struct {
 	Acks int `json:"acks,omitempty"`
 }
 
-// Clone is a copy of another server's data under way, or the latest one.
+// Clone is the status of the running or latest CLONE into a server.
 type Clone struct {
 	// State is performance_schema's: Not Started, In Progress, Completed, Failed.
 	State string `json:"state"`
 	// Source is the donor, host:port.
 	Source string `json:"source"`
-	// Begun tells this clone from another; it is the server's own time of its start.
+	// Begun is the start time by the server's clock. It distinguishes this clone from others.
 	Begun string `json:"begun,omitempty"`
 	// Stage is the present stage and how far it is, such as "FILE COPY 34%".
 	Stage string `json:"stage,omitempty"`
 	Error string `json:"error,omitempty"`
-	// Emptied says that the data that was there is gone and the copy is not complete:
-	// the server holds nothing to rely on, whatever its GTID set says. It stays so
-	// over restarts until another clone completes.
+	// Emptied is true if the old data is erased and the copy is incomplete, whatever the server's GTID set says. It stays true across
+	// restarts, until another clone completes.
 	Emptied bool `json:"emptied,omitempty"`
 }
 
@@ -262,13 +258,14 @@ type Link struct {
 	// Silence is the time since the later of the last heartbeat and the last
 	// queued transaction, by the replica's own clock.
 	Silence Duration `json:"silence"`
-	// Signs changes whenever anything came from the source. Two probes show the silence without the replica's clock.
+	// Signs is an opaque value that changes whenever anything arrives from the source. Comparing two probes shows silence without the
+	// replica's clock.
 	Signs string `json:"signs,omitempty"`
-	// Bytes is the receiver's count of bytes while it is in the middle of a large transaction, else 0. Inflow is how many of them
-	// arrive in a second, as several probes show it. Silence then counts from the last byte.
+	// Bytes is the IO thread's byte count while it receives a large transaction, else 0. Inflow is the bytes per second, measured over several
+	// probes. Silence then counts from the last byte.
 	Bytes  int64 `json:"bytes,omitempty"`
 	Inflow int64 `json:"inflow,omitempty"`
-	// Writing says that the receiver of a silent link is in a write to its relay log.
+	// Writing is true if the link is silent and its IO thread is in a write to the relay log.
 	Writing bool `json:"writing,omitempty"`
 	// Received is RECEIVED_TRANSACTION_SET: whole transactions that reached the relay log.
 	Received     GTIDSet  `json:"received"`
@@ -276,23 +273,23 @@ type Link struct {
 	Heartbeat    Duration `json:"heartbeat"`
 	IOError      string   `json:"ioError,omitempty"`
 	SQLError     string   `json:"sqlError,omitempty"`
-	// Torn says that the applier stopped because it cannot read the relay log.
+	// Torn is true if the applier stopped because it cannot read the relay log.
 	Torn bool `json:"torn,omitempty"`
-	// NoPlugin says that the applier stopped at a statement that needs a plugin which is not loaded.
+	// NoPlugin is true if the applier stopped at a statement that needs a plugin which is not loaded.
 	NoPlugin bool `json:"noPlugin,omitempty"`
 	// Delay is how long the applier holds each transaction back on purpose (SOURCE_DELAY).
 	Delay Duration `json:"delay,omitempty"`
 	// Behind is how much older the transaction that is being executed is than the newest
 	// that was received, both by the clock of the server that committed them.
 	Behind Duration `json:"behind,omitempty"`
-	// Drain is how long the applier would need for what was received: see Pace.
+	// Drain is the estimated time that the applier needs to execute the relay log: see Pace.
 	Drain Duration `json:"drain,omitempty"`
-	// Standstill says that the applier has had work for a while and finished no transaction: see Pace.
+	// Standstill is true if the applier has had work for a while and finished no transaction: see Pace.
 	Standstill bool    `json:"standstill,omitempty"`
 	TLS        LinkTLS `json:"tls,omitzero"`
-	// UntriedTLS says that the link runs in plain text and has never tried TLS. StartReceiver tries it.
+	// UntriedTLS is true if the link runs in plain text and has never tried TLS. StartReceiver tries it.
 	UntriedTLS bool `json:"untriedTLS,omitempty"`
-	// Idle says that the receiver is stopped and the applier works at no transaction.
+	// Idle is true if the IO thread is stopped and the applier is executing no transaction.
 	Idle bool `json:"idle,omitempty"`
 	// Drift says how the link differs from the configuration, such as "its password is refused"; empty when it does not.
 	// StartReceiver corrects it while the applier runs.
@@ -319,6 +316,6 @@ type View struct {
 	Watcher   string              `json:"watcher"`
 	Product   string              `json:"product"`
 	Sightings map[string]Sighting `json:"sightings"`
-	// Age is the time since the view was taken, as the reader of it reckons.
+	// Age is the time since the view was taken, as estimated by the watcher that reads it.
 	Age Duration `json:"age"`
 }

@@ -6,8 +6,8 @@ import "fmt"
 // read-only server leaves more.
 const maxErrantToRead = 1000
 
-// unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is
-// empty once some are known to. They were read as one set, so if the master has some of them by now, the rest may be harmless.
+// unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is empty
+// once a read found such a change. A read judges a whole set: if the master has part of that set by now, the rest may be harmless.
 func (p *Assessment) unreadErrant(s *serverState) GTIDSet {
 	errant, known := p.errantAt(s), s.server.Real
 	if errant.Count() > maxErrantToRead || !errant.Common(known).Empty() && known.Minus(errant).Empty() {
@@ -31,10 +31,11 @@ func serverStray(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// Harmless returns the GTIDs that the master has yet to burn for errant transactions that changed no rows or definitions.
+// Harmless returns the GTIDs of errant transactions that changed no rows or definitions. The master has yet to commit empty transactions
+// under them.
 func (c Chain) Harmless() GTIDSet { return c.Burning.Minus(c.Retired) }
 
-// gtidsHarmless matches if the master has yet to burn the GTIDs of errant transactions that changed nothing.
+// gtidsHarmless matches if the master has yet to commit empty transactions under the GTIDs of errant transactions that changed nothing.
 func gtidsHarmless(p *Assessment) (ruleMatch, bool) {
 	mf, set := p.masterFacts(), p.Chain.Harmless()
 	if mf == nil || !mf.Open() || set.Empty() {

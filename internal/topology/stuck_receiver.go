@@ -40,6 +40,7 @@ func (s *serverState) isReceiverStuck() bool { return s != nil && s.jam != "" }
 // ReceiverStuck reports whether the named server answers, and its receiver is stuck.
 func (p *Assessment) ReceiverStuck(name string) bool { return p.seen[name].isReceiverStuck() }
 
+// receiverStuck matches a replica whose IO thread is stuck, because its disk is full or hangs.
 func receiverStuck(p *Assessment) (ruleMatch, bool) {
 	for _, server := range p.Chain.Servers {
 		if s := p.seen[server.Name]; s.isReceiverStuck() {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// RevokeNeeded returns how many ackers a failover must stop: N−W+1 of N. Then the old master cannot commit, and every acknowledged write
-// is on a stopped acker. It is 0 without ackers.
+// RevokeNeeded returns how many of the N semi-sync replicas a failover must stop if the master waits for W of them: N−W+1. Then the old
+// master cannot commit, and every acknowledged write is on a stopped replica. It is 0 without semi-sync replicas.
 func (c Chain) RevokeNeeded() int {
 	if c.Policy.Durability != SemiSync || len(c.Ackers) == 0 {
 		return 0
@@ -30,6 +30,7 @@ func (c Chain) heirs() []Server {
 	return out
 }
 
+// promoteRank returns 1 if the inventory prefers the server for promotion, and 0 otherwise.
 func (s Server) promoteRank() int {
 	if s.Promote == PromotePrefer {
 		return 1
@@ -125,14 +126,14 @@ func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 	return set.Minus(p.Chain.Burning).Minus(p.Chain.Burned)
 }
 
-// hasReusedGTIDs reports whether the server holds GTIDs that were burned while it was away, and have not been read since. If they
-// have rows there, it would as master have data that no other server has.
+// hasReusedGTIDs reports whether the server holds unchecked GTIDs that the chain filled with empty transactions while it was unreachable.
+// If they have rows there, it would as master have data that no other server has.
 func (s *serverState) hasReusedGTIDs() bool {
 	return !s.facts.Held().Common(s.server.ReusedGTIDs).Empty()
 }
 
-// HasReusedGTIDs reports whether the named server holds GTIDs that were burned while it was away. They must be read before it becomes
-// writable.
+// HasReusedGTIDs reports whether the named server holds GTIDs that the chain filled with empty transactions while it was unreachable. They
+// must be checked for rows before it becomes writable.
 func (p *Assessment) HasReusedGTIDs(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.facts != nil && s.hasReusedGTIDs()
@@ -163,7 +164,7 @@ func (p *Assessment) missingAckers() string {
 		need, len(p.Chain.Ackers))
 }
 
-// whyAckerAbsent returns why a failover could not stop this acker and fetch from it now, or "".
+// whyAckerAbsent returns why a failover could not stop this semi-sync replica and fetch from it now, or "".
 func (p *Assessment) whyAckerAbsent(acker string) string {
 	s := p.seen[acker]
 	switch {
@@ -181,7 +182,7 @@ func (p *Assessment) whyAckerAbsent(acker string) string {
 	return ""
 }
 
-// whyCannotCatchUp returns why the server cannot get everything that the ackers hold, or "".
+// whyCannotCatchUp returns why the server cannot get everything that the semi-sync replicas hold, or "".
 func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 	for _, acker := range p.Chain.Ackers {
 		a := p.seen[acker]
@@ -205,11 +206,11 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 	return ""
 }
 
-// TakenBack returns the GTIDs that a rewind cut from the server's binary log although the server had committed them. No other server can
-// get them, and none needs to: they were never acknowledged.
+// TakenBack returns the GTIDs that the server has committed although a rewind (a truncation before a restart) removed them from its binary
+// log. No other server can get them, and none needs to: they were never acknowledged.
 func (c Chain) TakenBack(f Facts) GTIDSet { return f.Purged.Common(c.Retired).OfServer(f.UUID) }
 
-// feedableGTIDs returns what the survivors that can feed target have executed, leaving out the servers in but.
+// feedableGTIDs returns the transactions executed by the surviving replicas that target can fetch from, except the servers in but.
 func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) GTIDSet {
 	var set GTIDSet
 	for _, o := range p.feeders(target) {
@@ -224,7 +225,8 @@ func (p *Assessment) feedableGTIDs(target *serverState, but ...*serverState) GTI
 // be promoted yet.
 func (p *Assessment) WouldReuseGTIDs(name string) bool { return !p.reusableGTIDs(name).Empty() }
 
-// reusableGTIDs returns the retired GTIDs of the server's own UUID that it has not executed, and so would assign again as master.
+// reusableGTIDs returns the GTIDs of the server's errant transactions from before its rebuild that it has not executed, and so would assign
+// again as master.
 func (p *Assessment) reusableGTIDs(name string) GTIDSet {
 	if facts, _ := p.Facts(name); facts != nil { // the journal may not have heard yet that its UUID is a new one
 		return p.Chain.Retired.OfServer(facts.UUID).Minus(facts.Executed)
@@ -235,8 +237,8 @@ func (p *Assessment) reusableGTIDs(name string) GTIDSet {
 	return GTIDSet{}
 }
 
-// LacksBurned reports whether the server has not yet received the empty transactions that burned GTIDs of its own UUID. As master it would
-// reuse them.
+// LacksBurned reports whether the server has yet to receive the empty transactions with which the master blocked old GTIDs of the server's
+// UUID. As master it would reuse those GTIDs.
 func (p *Assessment) LacksBurned(name string) bool {
 	facts, _ := p.Facts(name)
 	return facts != nil && !p.Chain.Burned.OfServer(facts.UUID).Minus(facts.Held()).Empty()
@@ -265,7 +267,7 @@ func (p *Assessment) Stuck(name string) bool {
 	return s != nil && s.facts != nil && s.unappliable() > 0
 }
 
-// Target returns the server to promote now, or why there is none.
+// Target returns the name of the server to promote now. If there is none, the name is empty and the second result is the reason.
 func (p *Assessment) Target() (string, string) {
 	s, why := p.chooseTarget()
 	if s == nil {
@@ -274,8 +276,9 @@ func (p *Assessment) Target() (string, string) {
 	return s.server.Name, ""
 }
 
-// MostCompleteHeir chooses the target of a failover that accepts loss: the answering heir with the most transactions. It prefers one in
-// rotation that meets the requirements, then one that does not, then a quarantined one with sound data. It is "" if none answers.
+// MostCompleteHeir chooses the target of a failover that accepts loss: the reachable candidate or slave with the most transactions. It
+// prefers one in rotation that meets the requirements, then one that does not, then a quarantined one with sound data. It is "" if none
+// answers.
 func (p *Assessment) MostCompleteHeir() string {
 	best, most, bestRank := "", int64(0), -1
 	for _, heir := range p.Chain.heirs() {
@@ -302,8 +305,8 @@ func (c Chain) candidateFor(master Server) (Server, bool) {
 	})
 }
 
-// bestSlave returns the best slave in rotation that may accepts: one that the inventory prefers, else one outside the master's zone, else
-// the first.
+// bestSlave returns the best slave in rotation for which may returns true: one that the inventory prefers, else one outside the master's
+// zone, else the first.
 func (c Chain) bestSlave(master Server, may func(Server) bool) (best Server, found bool) {
 	for _, s := range c.Servers {
 		if s.Seat == Slave && s.Standing == In && s.Name != master.Name && (!found || s.candidateRank(master) > best.candidateRank(master)) &&
@@ -314,6 +317,8 @@ func (c Chain) bestSlave(master Server, may func(Server) bool) (best Server, fou
 	return best, found
 }
 
+// candidateRank ranks a slave as the next candidate; higher is better. The inventory's preference counts most, then being outside the
+// master's zone.
 func (s Server) candidateRank(master Server) int {
 	if s.Zone != master.Zone {
 		return 2*s.promoteRank() + 1

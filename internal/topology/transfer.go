@@ -14,9 +14,10 @@ const (
 	// TransferPause is how long a transfer still counts after its last byte. TCP pauses after losses, and the master needs a moment to
 	// finish the commit.
 	TransferPause = Duration(3 * time.Second)
-	// trialAfter is how long commits wait for a transfer before another replica's line is tried.
+	// trialAfter is how long commits wait for a large transaction to be transferred before another replica is tried as the acker.
 	trialAfter = Duration(2 * time.Second)
-	// fasterBy is how many times as fast as the acker a replica must receive to stay on trial. Two that share a line are equally fast.
+	// fasterBy is how many times faster than the acker that replica must receive for the trial to go on. Replicas on one network link are
+	// equally fast.
 	fasterBy = 2
 )
 
@@ -65,8 +66,8 @@ func (p *Assessment) overtook(s, acker *serverState) bool {
 	return p.isReceiving(s) && !s.facts.Held().Minus(acker.facts.Held()).OfServer(p.master.UUID).Empty()
 }
 
-// rescueFromTransfer returns the change that adds an acker which already has the large transaction that this acker is still receiving, and
-// the reason.
+// rescueFromTransfer returns the change that adds a semi-sync replica which already has the large transaction that acker is still
+// receiving. The string is the reason for the change.
 func (p *Assessment) rescueFromTransfer(acker *serverState) (AckerChange, string) {
 	stand := p.bestAcker(func(name string) bool {
 		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.inBackoff(RuleAckersLost, name)
@@ -78,6 +79,7 @@ func (p *Assessment) rescueFromTransfer(acker *serverState) (AckerChange, string
 		fmt.Sprintf("%s. %s has it already, and takes over acknowledging", p.describeTransfer(acker), stand)
 }
 
+// describeTransfer returns a sentence that says how long commits have waited for a large transaction, and how fast acker receives it.
 func (p *Assessment) describeTransfer(acker *serverState) string {
 	return fmt.Sprintf("commits at %s have waited for %s: acker %s receives a large transaction at %d kB/s", p.master.Name,
 		formatLong(p.Stalled()), acker.server.Name, acker.facts.Link.Inflow/1000)

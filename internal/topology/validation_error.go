@@ -8,23 +8,25 @@ import (
 	"time"
 )
 
-// ValidationError is the first thing wrong with the inventory of a chain, and its place there.
+// ValidationError describes the first mistake in the inventory of a chain, and where it is.
 type ValidationError struct {
-	// Server is which of Chain.Servers it is about, from 1 on; 0 when it is about none.
+	// Server is the position in Chain.Servers of the server at fault, counted from 1. It is 0 if no server is at fault.
 	Server int
-	// Field is the policy's field that it is about, as inventories name it; empty when it is about none.
+	// Field is the policy field at fault, as the inventory spells it, or "".
 	Field string
 	// Why is a sentence for people.
 	Why string
 }
 
-// Error implements error.
+// Error returns the description of the mistake.
 func (m *ValidationError) Error() string { return m.Why }
 
+// serverError returns a ValidationError for the server at index i of Chain.Servers.
 func serverError(i int, format string, values ...any) *ValidationError {
 	return &ValidationError{Server: i + 1, Why: fmt.Sprintf(format, values...)}
 }
 
+// fieldError returns a ValidationError for a field of the policy.
 func fieldError(field, format string, values ...any) *ValidationError {
 	return &ValidationError{Field: field, Why: field + " " + fmt.Sprintf(format, values...)}
 }
@@ -113,6 +115,7 @@ func CheckHost(name, host, zone string) error {
 	return nil
 }
 
+// isHost reports whether s is an IP address or a valid host name.
 func isHost(s string) bool {
 	if _, err := netip.ParseAddr(s); err == nil {
 		return true

@@ -19,7 +19,7 @@ func ParseVersion(text string) (v Version) {
 // VersionOfID reads a version as the binary log and version comments have it, such as 80406.
 func VersionOfID(id int) Version { return Version{id / 10000, id / 100 % 100, id % 100} }
 
-// ID returns the reverse of VersionOfID.
+// ID returns the version as one number, such as 80406 for 8.4.6.
 func (v Version) ID() int { return v.Major*10000 + v.Minor*100 + v.Patch }
 
 // IsMariaDB reports whether a result of VERSION() is MariaDB's, whose numbers do not compare with MySQL's.
@@ -28,6 +28,7 @@ func IsMariaDB(text string) bool { return strings.Contains(strings.ToLower(text)
 // SupportedVersion reports whether a result of VERSION() is of MySQL 8.0.26 or later.
 func SupportedVersion(text string) bool { return !IsMariaDB(text) && ParseVersion(text).supported() }
 
+// supported reports whether v is MySQL 8.0.26 or later.
 func (v Version) supported() bool { return v.AtLeast(8, 0, 26) }
 
 // Known reports whether the version could be read.
@@ -106,7 +107,7 @@ func (s Series) String() string { return fmt.Sprintf("%d.%d", s.Major, s.Minor) 
 // First returns the first version of the series.
 func (s Series) First() Version { return Version{Major: s.Major, Minor: s.Minor} }
 
-// LongTerm is a set of the series with long-term support.
+// LongTerm is a bit set of MySQL release series with long-term support.
 type LongTerm uint8
 
 // The series with long-term support, in the order of longTermSeries.

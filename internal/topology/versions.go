@@ -17,6 +17,7 @@ func (f *Fitness) version(name string) string {
 	return ""
 }
 
+// newestVersion returns a version of the newest MySQL series that any server of the chain runs.
 func (f *Fitness) newestVersion() (newest string) {
 	for i := range f.servers {
 		if version := f.servers[i].lasting.version; newest == "" || olderSeries(newest, version) {
@@ -26,7 +27,8 @@ func (f *Fitness) newestVersion() (newest string) {
 	return newest
 }
 
-// Older reports whether the named server runs an older series of MySQL than source: it may stop at what it does not know.
+// Older reports whether the named server runs an older series of MySQL than source: its applier may stop at a statement that it does not
+// know.
 func (f *Fitness) Older(name, source string) bool {
 	return olderSeries(f.version(name), f.version(source))
 }
@@ -78,7 +80,8 @@ func (f *Fitness) AwaitsUpgrade(name string) bool {
 	return olderSeries(f.version(name), f.newestVersion())
 }
 
-// NoDonorOfItsVersion says that the named server cannot be rebuilt before it runs another MySQL. It is empty if it could be.
+// NoDonorOfItsVersion returns a sentence if the named server cannot be rebuilt because no clone donor has a compatible MySQL version, and
+// "" otherwise.
 func (f *Fitness) NoDonorOfItsVersion(name string) string {
 	ours, master := f.version(name), f.master.version
 	if ours == "" || master == "" || ours == master || slices.ContainsFunc(f.chain.Servers, func(s Server) bool {

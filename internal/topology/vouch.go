@@ -15,8 +15,8 @@ func (f Facts) SyncsRelayLog() bool {
 	return !known || value == "1"
 }
 
-// Vouches reports whether the server still has everything that it acknowledged. Watchers of earlier releases name no process; the
-// steps of a failover ask again with facts of their own.
+// Vouches reports whether a semi-sync replica is sure to still have all that it acknowledged: it has not restarted, or its relay log was
+// synced. Watchers of earlier releases do not report the process; the steps of a failover check again with their own probes.
 func (s Server) Vouches(f Facts) bool {
 	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog()
 }
@@ -29,7 +29,7 @@ func (s Server) Unvouched() string {
 	return "restarted and may have lost the end of its relay log"
 }
 
-// Restarted returns the ackers that answer but may have lost acknowledged writes in a restart: see Server.Vouches.
+// Restarted returns the semi-sync replicas that answer but may have lost acknowledged writes in a restart: see Server.Vouches.
 func (p *Assessment) Restarted() []string {
 	var names []string
 	for _, name := range p.Chain.Ackers {
@@ -40,19 +40,20 @@ func (p *Assessment) Restarted() []string {
 	return names
 }
 
+// vouches is Server.Vouches for the named server. It is true if the server has no status probe.
 func (p *Assessment) vouches(name string) bool {
 	s := p.seen[name]
 	return s.facts == nil || s.server.Vouches(*s.facts)
 }
 
-// IsMastersLog reports whether a server with this UUID and these transactions is the master with all of its data.
+// IsMastersLog reports whether a binary log with this server UUID and these transactions is the master's, with all of its data.
 func (c Chain) IsMastersLog(uuid string, logged GTIDSet) bool {
 	master, _ := c.At(Master)
 	return uuid == master.UUID && logged.Contains(c.knownOnMaster())
 }
 
 // vouchingProcess returns the values that the journal should have for Server.Process and Server.Unsynced. A server outside the acker set
-// has no acknowledgements to vouch for, except during a promotion: the next acker acknowledges before the set names it.
+// has acknowledged nothing, except during a promotion: the next acker acknowledges before the set names it.
 func (p *Assessment) vouchingProcess(s Server, f Facts) (process string, unsynced bool) {
 	free := !p.Chain.IsAcker(s.Name) && !p.Promoting || s.Seat == Master
 	if f.Process != "" && f.Process != s.Process && (free || s.Vouches(f) || p.CaughtUp[s.Name] == f.Process) {
@@ -75,7 +76,7 @@ func (p *Assessment) restartedAckerGap() string {
 		p.seen[restarted[0]].server.Unvouched(), p.master.Name)
 }
 
-// Promise says where the second copy of an acknowledged write is.
+// Promise is the guarantee for the second copy of an acknowledged write: on a replica's disk, or only in its memory.
 type Promise string
 
 // The promises.

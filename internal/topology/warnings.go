@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Warning is something about a chain's shape that an operator should know, and may have chosen. It changes no verdict.
+// Warning is a weakness in a chain's layout that an operator should know of, and may have chosen. It triggers no action.
 type Warning struct {
 	Check  string `json:"check"`
 	Server string `json:"server,omitempty"`

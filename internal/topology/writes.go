@@ -16,7 +16,7 @@ const (
 	Unknown Answer = "unknown"
 )
 
-// Claim is an answer with its reason.
+// Claim is a yes, no or unknown answer to a status question, with its reason.
 type Claim struct {
 	Answer Answer `json:"answer"`
 	// Text is one or more whole sentences that begin with the answer. It may be printed alone.
@@ -56,7 +56,7 @@ func (p *Assessment) Writes() Claim {
 	return p.writesByFacts(m.facts)
 }
 
-// writesAtSilentMaster answers for a master that most watchers cannot query. Its clients may still reach it.
+// writesAtSilentMaster says whether writes work at a master that most watchers cannot query. Its clients may still reach it.
 func (p *Assessment) writesAtSilentMaster() Claim {
 	m := p.seen[p.master.Name]
 	_, _, dead := p.masterDeath()
@@ -110,7 +110,7 @@ func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	return able >= max(master.Source.Acks, 1)
 }
 
-// TroubleFor returns how long the master has been missed, read-only by hand, or without a commit. It is 0 when none of that is so.
+// TroubleFor returns how long the master has been unreachable, made read-only by an operator, or unable to commit. Otherwise it is 0.
 func (p *Assessment) TroubleFor() Duration {
 	m := p.seen[p.master.Name]
 	if m == nil {
