@@ -11,7 +11,7 @@ import (
 
 // Apply replicates a command, and returns the state machine's result once a majority has the command on disk.
 //
-// Errors: the machine's own, when it refused the command; ErrNotLeader, ErrNoQuorum and ErrClosed, when the
+// Errors: the state machine's error if it refused the command; ErrNotLeader, ErrNoQuorum and ErrClosed if the
 // command certainly took no effect; ErrUnknownOutcome, when that is not known. A context without deadline gets
 // one of Timing.RPC.
 func (n *Node) Apply(ctx context.Context, command []byte) (any, error) {
@@ -76,9 +76,9 @@ func (n *Node) notLeaderError() error {
 // errNoAnswer means that the caller stopped waiting while Raft was still processing the request.
 var errNoAnswer = errors.New("no answer in time")
 
-// awaitFuture starts a Raft request and waits for its future until ctx ends. start gets half of the time as its queue timeout, so that a
-// request that never left the queue fails for certain while the caller still waits. Raft never answers a command that awaits the state
-// machine at shutdown: its goroutine ends with the process.
+// awaitFuture calls start to begin a Raft request, and waits for the result until ctx ends. start gets half of the time as its queue
+// timeout, so that a request that stays queued fails definitely while the caller still waits. At shutdown, Raft never answers a command
+// that awaits the state machine; the goroutine that waits for it then lasts until the process ends.
 func awaitFuture[F raft.Future](ctx context.Context, n *Node, start func(queue time.Duration) F) (F, error) {
 	limit := n.timing.RPC
 	if deadline, ok := ctx.Deadline(); ok {
@@ -115,8 +115,8 @@ func awaitFuture[F raft.Future](ctx context.Context, n *Node, start func(queue t
 	}
 }
 
-// classifyWriteError converts Raft's error for a command by whether it can have taken effect: ErrUnknownOutcome if so, else ErrNotLeader
-// or ErrNoQuorum.
+// classifyWriteError converts Raft's error for a command. It returns ErrUnknownOutcome if the command may have taken effect, and otherwise
+// ErrNotLeader or ErrNoQuorum.
 func (n *Node) classifyWriteError(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader):

@@ -6,24 +6,23 @@ import (
 )
 
 var (
-	// ErrNotLeader says that another node must be asked; nothing was changed. It comes as a *NotLeaderError.
+	// ErrNotLeader means that another node must be asked; nothing was changed. It is returned as a *NotLeaderError.
 	ErrNotLeader = errors.New("this watcher is not the leader")
 
-	// ErrNoQuorum says that no node can accept the command now. Nothing was changed.
+	// ErrNoQuorum means that no node can accept the command now. Nothing was changed.
 	ErrNoQuorum = errors.New("no majority of the watchers can be reached")
 
 	// ErrUnknownOutcome means that the command reached the log, and may or may not be applied, now or later. Ask the current leader after
 	// a Barrier.
 	ErrUnknownOutcome = errors.New("it is not known whether the command took effect")
 
-	// ErrLostLeadership is the cause of a term context's end.
+	// ErrLostLeadership is the context.Cause of a context from Node.Term after this node has lost the leadership.
 	ErrLostLeadership = errors.New("leadership lost")
 
-	// ErrStuck is the cause of a term context's end when this node's disk or machine hangs. It is also an
-	// ErrLostLeadership.
+	// ErrStuck is that cause if this node's disk or state machine hangs. It wraps ErrLostLeadership.
 	ErrStuck = fmt.Errorf("%w: this watcher's disk or state machine hangs", ErrLostLeadership)
 
-	// ErrClosed says that the node is closed or being closed.
+	// ErrClosed means that the node is closed or being closed.
 	ErrClosed = errors.New("this watcher is stopping")
 )
 

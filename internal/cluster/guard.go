@@ -23,14 +23,14 @@ type guardedTransport struct {
 	closeOnce sync.Once
 	closed    chan struct{}
 	worker    sync.WaitGroup
-	// answered holds a heartbeat that has its answer and that raft has not seen yet.
+	// answered holds a heartbeat that was already answered, and that Raft's main loop has not seen yet.
 	answered chan raft.RPC
 	raft     atomic.Pointer[raft.Raft] // nil until raft runs
 	refusals rejectedAppends
 
 	mu     sync.Mutex
-	silent bool   // gives no votes
-	joined func() // called once, when the silence ends
+	silent bool   // true while the node must not vote
+	joined func() // called once, when voting is enabled
 	yields func(*raft.RequestPreVoteRequest) bool
 }
 
@@ -41,8 +41,8 @@ func newGuardedTransport(inner raft.Transport) *guardedTransport {
 	return g
 }
 
-// attachRaft connects the started Raft instance and enables voting, unless joining is set; then joined is called once the node has caught
-// up. yields, if not nil, decides which pre-votes are granted although Raft still knows a leader.
+// attachRaft connects the started Raft instance, and enables voting. If joining is true, voting waits until the node has caught up, and
+// joined is called then. yields, if not nil, decides which pre-votes are granted although Raft still knows a leader.
 func (g *guardedTransport) attachRaft(r *raft.Raft, joining bool, joined func(), yields func(*raft.RequestPreVoteRequest) bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,7 +50,7 @@ func (g *guardedTransport) attachRaft(r *raft.Raft, joining bool, joined func(),
 	g.silent, g.joined, g.yields = joining, joined, yields
 }
 
-// enableVoting lets a node vote that has bootstrapped the cluster while running.
+// enableVoting allows this node to vote, after it has bootstrapped the cluster while running.
 func (g *guardedTransport) enableVoting() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -63,7 +63,7 @@ func (g *guardedTransport) isVotingDisabled() bool {
 	return g.silent
 }
 
-// Consumer implements raft.Transport.
+// Consumer returns the channel on which Raft receives the incoming RPCs that this transport has not intercepted.
 func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.consumer }
 
 func (g *guardedTransport) forwardRPCs() {
@@ -101,6 +101,7 @@ func (g *guardedTransport) startElection() {
 	g.injectRPC(&raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}})
 }
 
+// injectRPC hands a locally made RPC to Raft's main loop, and waits until it is answered or the transport is closed.
 func (g *guardedTransport) injectRPC(command any) {
 	answer := make(chan raft.RPCResponse, 1) // so that raft never waits for us
 	select {
@@ -149,7 +150,7 @@ func (g *guardedTransport) grantEarlyPreVote(rpc raft.RPC) bool {
 	return true
 }
 
-// RequestPreVote implements raft.WithPreVote.
+// RequestPreVote sends a pre-vote request through the wrapped transport. It implements raft.WithPreVote.
 func (g *guardedTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
 	resp *raft.RequestPreVoteResponse) error {
 	inner, ok := g.Transport.(raft.WithPreVote)
@@ -159,7 +160,7 @@ func (g *guardedTransport) RequestPreVote(id raft.ServerID, target raft.ServerAd
 	return inner.RequestPreVote(id, target, args, resp)
 }
 
-// Close implements raft.WithClose.
+// Close stops forwarding RPCs, and closes the wrapped transport. It implements raft.WithClose.
 func (g *guardedTransport) Close() error {
 	var err error
 	g.closeOnce.Do(func() {

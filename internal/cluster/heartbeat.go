@@ -2,14 +2,15 @@ package cluster
 
 import "github.com/hashicorp/raft"
 
-// SetHeartbeatHandler implements raft.Transport. Raft's own handler is not used. It changes the term beside the main loop, so
-// that an old leader can log an entry in its successor's term (hashicorp/raft, issue 695).
+// SetHeartbeatHandler ignores Raft's fast-path heartbeat handler. That handler changes the term outside the main loop, so that an old
+// leader can log an entry in its successor's term (hashicorp/raft, issue 695).
 func (g *guardedTransport) SetHeartbeatHandler(func(raft.RPC)) {
 	g.Transport.SetHeartbeatHandler(g.handleHeartbeat)
 }
 
-// handleHeartbeat answers a heartbeat of the follower's own term at once, and leaves every state change to Raft's main loop. That loop may
-// wait for the disk, and a leader without answers steps down. The answer is true, because Raft raises its term before it votes.
+// handleHeartbeat answers a heartbeat of this follower's current term at once, and leaves all state changes to Raft's main loop. That loop
+// may be waiting for the disk, and a leader that gets no answers steps down. The early answer is safe, because Raft raises its term before
+// it votes.
 func (g *guardedTransport) handleHeartbeat(rpc raft.RPC) {
 	beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := g.raft.Load()

@@ -54,6 +54,7 @@ func (i fsmSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (i fsmSnapshot) Release() {}
 
+// cancelSink cancels a Raft snapshot that failed with err. It returns err, together with any error from cancelling.
 func cancelSink(err error, sink raft.SnapshotSink) error {
 	if cancelErr := sink.Cancel(); cancelErr != nil {
 		return fmt.Errorf("%w (and cancel: %w)", err, cancelErr)

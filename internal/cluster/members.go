@@ -119,6 +119,7 @@ func (n *Node) peer(id string) (Peer, bool) {
 	return Peer{}, false
 }
 
+// chooseSuccessor returns the voter to transfer the leadership to: the most recently heard of those that can store entries.
 func (n *Node) chooseSuccessor() (best Peer, ok bool) {
 	var heard time.Time
 	for _, p := range n.Peers() {

@@ -26,17 +26,16 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-// Machine is the replicated state. All its methods are called by one goroutine at a time.
+// Machine is the replicated state machine. Its methods are never called concurrently.
 type Machine interface {
-	// Apply changes the state by a committed command. It must be deterministic and quick: no clock, no
-	// chance, no I/O. What it returns is handed to the caller of Node.Apply on the leader; an error value
-	// means that the command was refused and changed nothing.
+	// Apply applies a committed command. It must be deterministic and quick: no clock, randomness or I/O. Its result goes to the caller of
+	// Node.Apply on the leader. A result of type error means that the command was refused and changed nothing.
 	Apply(index uint64, command []byte) any
 
 	// Snapshot returns the whole state, well below 1 MB. It is written to disk after the call.
 	Snapshot() ([]byte, error)
 
-	// Restore replaces the whole state by what Snapshot returned once.
+	// Restore replaces the whole state with an earlier result of Snapshot.
 	Restore(snapshot []byte) error
 }
 
@@ -44,7 +43,7 @@ type Machine interface {
 type Peer struct {
 	ID    string
 	Addr  string // host:port of its Raft listener, as the others reach it
-	Voter bool   // set in what is reported; a peer in Config.Peers is always a voter
+	Voter bool   // ignored in Config.Peers, where every peer is a voter
 }
 
 // Config has the settings of a Node.
@@ -56,11 +55,10 @@ type Config struct {
 
 	// ServerTLS and ClientTLS are what pki.LoadTLS returns. The node adds that the other end must be a watcher.
 	ServerTLS, ClientTLS *tls.Config
-	// Check, if set, refuses the certificate at the other end of a connection. It is asked again while the connection is open.
+	// Check, if set, returns an error to refuse a peer's certificate. It is called again periodically while the connection is open.
 	Check func(*tls.ConnectionState) error
 
-	// Bootstrap lets a node without state found the cluster of Peers. See bootstrap in bootstrap.go for what
-	// keeps it from founding a second one.
+	// Bootstrap lets a node without state create the cluster of Peers. See Node.bootstrap for what keeps it from creating a second cluster.
 	Bootstrap bool
 	Peers     []Peer // the founding members, the same list on each of them, this node included
 
@@ -96,7 +94,7 @@ type Node struct {
 	stream    *tlsStreamLayer // nil when a test brought its own transport
 	transport *guardedTransport
 	store     *store
-	notify    chan bool // raft tells gained and lost leadership here
+	notify    chan bool // Raft reports gained and lost leadership here
 	stalls    *stall.Detector
 
 	mu        sync.Mutex
@@ -104,10 +102,10 @@ type Node struct {
 	termMoved chan struct{}  // closed and replaced whenever term changes or becomes current
 	stuck     string         // what hangs; "" when nothing does
 	stuckCh   chan struct{}  // closed while stuck is not ""
-	diskErr   error          // what the last disk probe met
-	space     capacity.Space // what it found; zero before the first
+	diskErr   error          // the error of the last disk probe
+	space     capacity.Space // the disk space at the last probe; zero before the first
 	gone      string         // the leader whose process has certainly ended; "" when there is none
-	stands    string         // who stands for its place, this node or one that it yielded to
+	stands    string         // the candidate to replace that leader: this node, or one that it yielded to
 
 	closing   atomic.Bool
 	done      chan struct{} // closed when the node's goroutines shall end
@@ -248,7 +246,7 @@ func (n *Node) warnIfAddressChanged() {
 	}
 }
 
-// finishJoining removes the on-disk joining mark once the node has caught up, so that it also votes after a restart.
+// finishJoining removes the marker file "joining" once the node has caught up, so that the node also votes after a restart.
 func (n *Node) finishJoining() {
 	if err := n.store.setJoining(false); err != nil {
 		n.log.Error("mark of a joining watcher not removed", "dir", n.cfg.Dir, "error", err)

@@ -39,7 +39,8 @@ type rejectedAppends struct {
 // rejectedAppend names the first entry that a follower did not store, and the term of the leader that sent it.
 type rejectedAppend struct{ term, index uint64 }
 
-// AppendEntries implements raft.Transport. Raft leaves its pipeline at the first refusal, and repeats the append here.
+// AppendEntries sends log entries to a follower, and records whether the follower rejects them. Pipelined appends need no such check: after
+// the first rejection, Raft repeats the append through this method.
 func (g *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
 	err := g.Transport.AppendEntries(id, target, args, resp)

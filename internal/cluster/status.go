@@ -30,10 +30,10 @@ type PeerStatus struct {
 	Voter  bool   `json:"voter"`
 	Leader bool   `json:"leader"`
 
-	// LastContact is when this node last heard of the member, zero when it never did or is the member. A
-	// leader hears of everyone, from its election on; a follower of its leader only.
+	// LastContact is when this node last heard from the member. It is zero if it never did, or if the member is this node. A leader hears from
+	// all members since its election; a follower hears only from its leader.
 	LastContact time.Time `json:"last_contact"`
-	// Refuses says that the member does not store the entries that this node sends as the leader.
+	// Refuses is true if the member fails to store the log entries that this node sends as the leader.
 	Refuses bool `json:"refuses"`
 }
 

@@ -22,8 +22,8 @@ const (
 	joiningName   = "joining"
 	probeName     = "disk.probe"
 	keepSnapshots = 2
-	// logCacheSize is how many of the newest entries the leader also has in memory. It reads each several times to send it on,
-	// and one with the config of 1,000 products has 1.5 MB.
+	// logCacheSize is how many of the newest log entries are cached in memory. The leader reads each entry several times to replicate it, and
+	// an entry with the config of 1,000 products has 1.5 MB.
 	logCacheSize = 8
 
 	// damagedStateAdvice is the advice for an unusable data directory. The other watchers hold the same state, so starting empty is always
@@ -32,7 +32,8 @@ const (
 		"as long as two of them are up"
 )
 
-// store is a node's on-disk state: the Raft log and votes in a bbolt database that syncs every write, the snapshots, and the joining mark.
+// store is a node's on-disk state: the Raft log and votes in a bbolt database that syncs every write, the snapshots, and the marker file of
+// a node that is still catching up.
 type store struct {
 	dir, path string
 	bolt      *raftboltdb.BoltStore // nil when a test keeps all in memory

@@ -32,17 +32,17 @@ type tlsStreamLayer struct {
 	server, client *tls.Config
 	check          func(*tls.ConnectionState) error
 	log            hclog.Logger
-	ready          chan net.Conn // handshake done, caller is a watcher
+	ready          chan net.Conn // accepted connections whose peer has proved to be a watcher
 
-	parted chan struct{} // a watcher has ended its last connection to this one
+	parted chan struct{} // signals that a watcher has closed its last connection to this one
 
 	mu       sync.Mutex
-	conns    map[net.Conn]string // with the name of the watcher that called; "" when we did
-	callers  map[string]bool     // who has called since the start
+	conns    map[net.Conn]string // the value is the calling watcher's name; "" for outgoing connections
+	callers  map[string]bool     // the watchers that have connected since the start
 	isCut    bool
 	contact  map[string]time.Time              // peer address → when it last answered us
 	shown    map[string]pki.Identity           // peer address → the certificate that it showed last
-	accepted map[net.Conn]*tls.ConnectionState // those that recheckCertificates checks
+	accepted map[net.Conn]*tls.ConnectionState // the connections that recheckCertificates checks
 
 	closeOnce sync.Once
 	closed    chan struct{}
@@ -147,7 +147,7 @@ func (s *tlsStreamLayer) handshake(raw net.Conn) {
 	}
 }
 
-// Accept implements net.Listener.
+// Accept returns the next incoming connection that has passed the TLS handshake as a watcher.
 func (s *tlsStreamLayer) Accept() (net.Conn, error) {
 	select {
 	case conn := <-s.ready:
@@ -157,7 +157,7 @@ func (s *tlsStreamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial implements raft.StreamLayer. The certificate at the other end must be a watcher's and name the host.
+// Dial opens a TLS connection to a peer. The peer's certificate must be a watcher's, and must name the dialled host.
 func (s *tlsStreamLayer) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -184,7 +184,7 @@ func (s *tlsStreamLayer) dial(ctx context.Context, to string) (net.Conn, error) 
 	return &peerConn{Conn: conn, stream: s, dialled: to}, nil
 }
 
-// Close implements net.Listener. It ends every connection as well, which raft's own transport does not.
+// Close closes the listener and every connection. Raft's own transport would leave the connections open.
 func (s *tlsStreamLayer) Close() error {
 	var err error
 	s.closeOnce.Do(func() {
@@ -196,7 +196,7 @@ func (s *tlsStreamLayer) Close() error {
 	return err
 }
 
-// Addr implements net.Listener. It returns the address that is advertised to the peers.
+// Addr returns the address that is advertised to the peers.
 func (s *tlsStreamLayer) Addr() net.Addr { return s.advertise }
 
 // disconnectAll closes every connection, and refuses new ones until allowConnections.
@@ -259,8 +259,8 @@ func (s *tlsStreamLayer) closeConn(conn net.Conn) {
 	}
 }
 
-// hasDisconnected reports whether a watcher had connections to this one and has none left. It is never true if its certificate's name is
-// not its ID.
+// hasDisconnected reports whether watcher id had connections to this node and has none left. It is always false for a watcher whose
+// certificate's name differs from its ID.
 func (s *tlsStreamLayer) hasDisconnected(id string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -287,7 +287,7 @@ func closeNow(conn net.Conn) {
 type peerConn struct {
 	net.Conn
 	stream  *tlsStreamLayer
-	dialled string // "" when the peer called us
+	dialled string // the address that this node dialled; "" for an incoming connection
 }
 
 func (c *peerConn) Read(p []byte) (int, error) {

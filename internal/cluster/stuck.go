@@ -23,6 +23,7 @@ func (n *Node) Healthy() error {
 	return cmp.Or(n.diskErr, n.store.refused.last())
 }
 
+// stuckOperation returns the name of the operation that hangs, or "" if none does.
 func (n *Node) stuckOperation() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -56,8 +57,8 @@ const (
 	diskFull = "waiting for room on the full disk"
 )
 
-// oldestOperation returns the operation that has been running longest; "" when none is. A main loop that waits is named
-// by what it waits for, if that has been running for half as long.
+// oldestOperation returns the name and age of the longest-running operation, or "" if none runs. If that is Raft's main loop, and another
+// operation has run at least half as long, it names that operation as the likely cause.
 func oldestOperation(stalls *stall.Detector) (what string, age time.Duration) {
 	running := stalls.Running()
 	if len(running) == 0 {
@@ -73,11 +74,11 @@ func oldestOperation(stalls *stall.Detector) (what string, age time.Duration) {
 }
 
 // watchStuck gives up the leadership of a node whose disk, machine or raft loop hangs. Raft does not do that: its
-// main loop waits for the write, its other goroutines go on sending heartbeats, and the followers stay content.
+// main loop waits for the write, its other goroutines go on sending heartbeats, and the followers start no election.
 //
 // The way out is to cut every connection: the others then elect a leader after one heartbeat timeout, and this
-// node's lease is over when its main loop wakes. It is let back once nothing has hung for two leases, in which
-// it must have noticed. If that does not come, OnStuck is told that there is no hope.
+// node's lease is over when its main loop wakes. It may reconnect once nothing has hung for two leases, by when
+// it must have noticed. If the hang lasts longer than Timing.Hopeless, OnStuck is called.
 //
 // Nothing here may wait, not even for the log: it may be written to the disk that hangs.
 func (n *Node) watchStuck() {
@@ -117,6 +118,7 @@ func (n *Node) watchStuck() {
 	}
 }
 
+// isolate records that the operation what has hung for age, ends this node's leadership, and closes all Raft connections.
 func (n *Node) isolate(what string, age time.Duration) {
 	n.mu.Lock()
 	n.stuck = what
@@ -131,6 +133,7 @@ func (n *Node) isolate(what string, age time.Duration) {
 	})
 }
 
+// endIsolation allows Raft connections again, after the operation named from has stopped hanging.
 func (n *Node) endIsolation(from string) {
 	n.mu.Lock()
 	n.stuck = ""

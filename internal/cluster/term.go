@@ -10,7 +10,7 @@ import (
 type leaderTerm struct {
 	ctx     context.Context
 	end     context.CancelCauseFunc
-	current bool // a barrier has passed: the machine holds all that was committed before
+	current bool // true once the state machine has applied all that earlier leaders committed
 }
 
 // Term returns the context of the present leadership. ok is false while this node does not lead, or leads but has not
@@ -124,6 +124,7 @@ func (n *Node) catchUp(t *leaderTerm) {
 	}
 }
 
+// publishTerm makes t visible to Term and AwaitTerm. It returns false if t has ended meanwhile, or if the node hangs.
 func (n *Node) publishTerm(t *leaderTerm) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -135,6 +136,7 @@ func (n *Node) publishTerm(t *leaderTerm) bool {
 	return true
 }
 
+// dropTerm ends t with ErrLostLeadership, if t is still this node's term.
 func (n *Node) dropTerm(t *leaderTerm) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

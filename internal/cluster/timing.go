@@ -23,17 +23,17 @@ type Timing struct {
 	Lease     time.Duration // how long a leader that hears no majority goes on; at most Heartbeat (640 ms)
 	RPC       time.Duration // limit on one exchange between peers, and on dialling (2 s)
 
-	// Stuck is how long a write to disk, the machine's Apply or raft's main loop may take before the node lets go
-	// of its leadership (3 s). A journal flush of a busy file system can take a second or two.
+	// Stuck is how long a disk write, Machine.Apply or Raft's main loop may take before the node gives up its leadership (3 s). A journal
+	// flush of a busy file system can take a second or two.
 	Stuck time.Duration
-	// Hopeless is how long it may take before Config.OnStuck is told, for the process to end (10 s).
+	// Hopeless is how long such an operation may hang before Config.OnStuck is called to end the process (10 s).
 	Hopeless  time.Duration
-	DiskProbe time.Duration // how often disk and main loop are asked whether they still answer (2 s)
+	DiskProbe time.Duration // how often the disk and Raft's main loop are probed (2 s)
 
 	// The log is kept short, for its file is mapped into memory and each config of 1,000 products in it has 1.5 MB.
-	SnapshotEvery   time.Duration // how often it is looked whether a snapshot is due (1 min)
+	SnapshotEvery   time.Duration // how often to check whether a snapshot is due (1 min)
 	SnapshotAfter   uint64        // log entries since the last snapshot that make one due (256)
-	TrailingEntries uint64        // log entries kept behind a snapshot, to feed a slow follower from (256)
+	TrailingEntries uint64        // log entries kept after a snapshot, so that a slow follower can catch up (256)
 }
 
 // DefaultTiming returns the defaults.

@@ -161,8 +161,8 @@ func (n *Node) winsPreVote(ctx context.Context, leader string) bool {
 	return votes > voters/2
 }
 
-// yieldsTo reports whether to grant a pre-vote although Raft still knows a leader: this node has proof of its death too, and the requester
-// ranks ahead. This node then does not stand.
+// yieldsTo reports whether to grant a pre-vote although Raft still knows a leader. It does so if this node also has proof that the leader
+// is dead, and the requester outranks this node. This node then does not stand for election.
 func (n *Node) yieldsTo(to *raft.RequestPreVoteRequest) bool {
 	leader, _ := n.Leader()
 	other, known := n.peer(string(to.ID))

@@ -21,14 +21,14 @@ import (
 // Sources supplies the data for the metrics. It is read at each scrape.
 type Sources struct {
 	Status func(context.Context, api.Filter) api.Status
-	// Journal returns the state whose history is counted.
+	// Journal returns the journal's state, from whose history the counters are computed.
 	Journal func() *journal.State
 	// Certificates returns the certificates that are in use.
 	Certificates func(now time.Time) []api.Certificate
 	// Notifier is nil when no notifications are sent.
 	Notifier Notifier
 	Now      func() time.Time
-	// Products returns the only products that a scraper may see, or none if it may see all.
+	// Products returns the products that the sender of a request may see. An empty result means all products.
 	Products func(*http.Request) []string
 }
 
@@ -60,7 +60,7 @@ type collector struct {
 	mu sync.Mutex
 	// The history drops its oldest entries, so ended plans are counted as they end. Like every counter, these restart
 	// with the process.
-	counted             uint64 // the latest entry that was counted
+	counted             uint64 // the latest history entry that was counted
 	promotions, aborted map[[2]string]float64
 	skipped             map[string]float64 // by product
 }

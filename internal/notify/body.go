@@ -15,30 +15,30 @@ import (
 
 // Notice is one notification, as receivers get it. It is also the request body of the format json.
 type Notice struct {
-	// Key is the same in the trigger and in the resolve of an incident, and in no others.
+	// Key identifies the incident. Its trigger and its resolve have the same key.
 	Key string `json:"key"`
-	// Action is trigger when something begins, and resolve when it is over.
+	// Action is "trigger" when the incident begins, and "resolve" when it ends.
 	Action   string `json:"action"`
 	Kind     string `json:"kind"`
 	Severity string `json:"severity"` // critical, warning or info
-	// Planned says that a person asked for what happens.
+	// Planned is true if an operator requested the event, as with a switchover.
 	Planned bool   `json:"planned"`
 	Product string `json:"product,omitempty"`
-	// At is when it happened, and Began when the incident began.
+	// At is the time of the reported event, and Began is when the incident began.
 	At    time.Time `json:"at"`
 	Began time.Time `json:"began"`
-	// Subject is one line. Happened says more, Does what failoverd does, and Do what is left to the reader.
+	// Subject is a one-line summary. Happened has the details, Does is failoverd's reaction, and Do is what the reader should do.
 	Subject  string `json:"subject"`
 	Happened string `json:"happened,omitempty"`
 	Does     string `json:"does,omitempty"`
 	Do       string `json:"do,omitempty"`
-	// Writes says whether the product took writes then, and Lost whether it lost any. A message about no product has neither.
+	// Writes tells whether the product accepted writes at that time, and Lost whether it lost any. Both are nil if there is no product.
 	Writes *topology.Claim `json:"writes,omitempty"`
 	Lost   *topology.Claim `json:"lost,omitempty"`
-	// Link leads to the control panel.
+	// Link is a URL in the control panel.
 	Link string `json:"link,omitempty"`
 
-	// expires is when Alertmanager ends the alert of a trigger by itself.
+	// expires is when Alertmanager ends the alert by itself, if it gets no resolve.
 	expires time.Time
 }
 
@@ -47,7 +47,7 @@ const (
 	resolve = "resolve"
 )
 
-// The formats.
+// The formats of a notification's request body.
 const (
 	formatJSON         = "json"
 	formatSlack        = "slack"
@@ -84,7 +84,7 @@ var bodyBuilders = map[string]func(Notice, Target) any{
 	formatAlertmanager: alertmanagerAlert,
 }
 
-// body returns the body of a request. Only Alertmanager takes more than one notice, and it takes a list.
+// body returns the HTTP request body for the notices in the target's format. Only Alertmanager accepts more than one notice.
 func (t Target) body(n Notice, more ...Notice) []byte {
 	content := bodyBuilders[t.Format](n, t)
 	if t.Format == formatAlertmanager {

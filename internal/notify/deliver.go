@@ -86,8 +86,8 @@ func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i
 	q.forget(i.ID, nth)
 }
 
-// isTooOld reports whether an incident's trigger (nth is 0) or resolve is too old to be worth sending. That of an open incident never is,
-// and an alert needs its resolve for as long as it may fire.
+// isTooOld reports whether an incident's trigger (nth is 0) or resolve is too old to be worth sending. The trigger of an open incident is
+// never too old. Neither is a resolve whose alert may still be firing.
 func (t Target) isTooOld(i journal.Incident, nth int, now time.Time) bool {
 	switch {
 	case i.Ended == nil:

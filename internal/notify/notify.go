@@ -35,7 +35,7 @@ type Journal interface {
 type Config struct {
 	Targets []Target
 	Journal Journal
-	// Status is what this watcher knows, as it leads.
+	// Status returns the status of all products, as this watcher knows it while it leads.
 	Status func(ctx context.Context) (api.Status, error)
 	// Panel is the base URL of the control panel.
 	Panel  string
@@ -61,11 +61,11 @@ func New(c Config) *Notifier {
 }
 
 const (
-	// pollEvery is how often the leader looks at all chains.
+	// pollEvery is how often the notifier fetches the status of all products.
 	pollEvery = 5 * time.Second
-	// minPollGap is how often it looks at most, while news waits for a look.
+	// minPollGap is the shortest time between two fetches, while a notification waits for a newer status.
 	minPollGap = 200 * time.Millisecond
-	// minJournalGap bounds how often the journal is looked at.
+	// minJournalGap is the shortest time between two reads of the journal.
 	minJournalGap = 50 * time.Millisecond
 )
 

@@ -23,18 +23,18 @@ type alertScheduler struct {
 
 // firingAlert is the state of an incident's alert at the receiver.
 type firingAlert struct {
-	since time.Time // when it began to fire there
-	// hasOutcome says that it has the words of the incident's end.
+	since time.Time // when the alert began to fire at the receiver
+	// hasOutcome is true if the alert's text already describes how the incident ended.
 	hasOutcome bool
 }
 
 const (
 	// longFiringTime is more than Alertmanager's default group_interval of 5 minutes: an alert that joins a group waits that long.
 	longFiringTime = 10 * time.Minute
-	// shortFiringTime is more than its default group_wait of 30 seconds.
+	// shortFiringTime is more than Alertmanager's default group_wait of 30 seconds.
 	shortFiringTime = time.Minute
 	repeatEvery     = 30 * time.Second
-	// outcomeWait is how long the trigger of a promotion waits for its end. A PagerDuty incident keeps its first title.
+	// outcomeWait is how long a promotion's trigger is held back for the result, because a PagerDuty incident keeps its first title.
 	outcomeWait = 3 * time.Second
 )
 
@@ -48,7 +48,7 @@ type sendSchedule struct {
 	released []journal.Incident
 	// repeats are the firing alerts that are to be sent again, in one request.
 	repeats []journal.Incident
-	// wait is when to ask again, 0 for when the journal changes.
+	// wait is the time until the next check. 0 means to wait until the journal changes.
 	wait time.Duration
 }
 
@@ -59,6 +59,7 @@ func (a *sendSchedule) recheckWithin(d time.Duration) {
 	}
 }
 
+// schedule returns the incidents whose next notification may be sent now, the alerts to resend, and when to check again.
 func (p *alertScheduler) schedule(incidents []journal.Incident, now time.Time) (a sendSchedule) {
 	if !p.keepsAlerts() {
 		return sendSchedule{released: incidents}

@@ -13,7 +13,7 @@ import (
 type retryQueue struct {
 	name  string
 	tries map[messageKey]retryState
-	// until is the pause that the receiver asked for.
+	// until is the end of the pause that the receiver requested with Retry-After.
 	until time.Time
 }
 
@@ -26,15 +26,15 @@ type messageKey struct {
 // retryState is the number of failed attempts to send one notification, and the time of the next.
 type retryState struct {
 	times int
-	next  time.Time // not before
-	// sent says that the receiver has it, and only the journal does not know.
+	next  time.Time // the earliest time of the next attempt
+	// sent is true if the receiver has the notification, but the journal has not recorded that yet.
 	sent bool
 }
 
 const (
 	firstBackoff = time.Second
 	maxBackoff   = 5 * time.Minute
-	// maxMessageAge is when the message of an incident that is over is given up: it would confuse more than help.
+	// maxMessageAge is the age at which an undelivered message about an ended incident is dropped: it would confuse more than help.
 	maxMessageAge = 6 * time.Hour
 )
 

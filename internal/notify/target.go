@@ -27,11 +27,11 @@ type Target struct {
 	// URL is where messages are sent to. It is a secret.
 	URL    string
 	Format string // json, slack, pagerduty or alertmanager
-	// RoutingKey is PagerDuty's.
+	// RoutingKey is the integration key for the format pagerduty.
 	RoutingKey string
-	// News and Products are what it wants to hear of; no products are all.
+	// News lists the kinds of incident that the target subscribes to, and Products the products. Empty Products means all.
 	News, Products []string
-	// Secret signs the bodies, unless it is empty.
+	// Secret is the key that signs the request bodies. If it is empty, they are not signed.
 	Secret string
 }
 
@@ -54,9 +54,9 @@ func (t Target) deliveredCount(i journal.Incident) (messages int, ours bool) {
 }
 
 const (
-	// TimestampHeader says when a message was sent, in Unix seconds.
+	// TimestampHeader is the HTTP header with the time of sending, in Unix seconds.
 	TimestampHeader = "Failoverd-Timestamp"
-	// SignatureHeader shows who sent it, see Sign.
+	// SignatureHeader is the HTTP header with the body's signature; see Sign.
 	SignatureHeader = "Failoverd-Signature"
 )
 
@@ -73,7 +73,7 @@ const (
 	answerTimeout  = 10 * time.Second
 	// maxResponseBytes is how much of an answer is read, in bytes.
 	maxResponseBytes = 4 << 10
-	// maxShownBytes is how much of it is shown.
+	// maxShownBytes is how much of a receiver's response is shown, in bytes.
 	maxShownBytes = 300
 	maxRedirects  = 3
 )
@@ -108,8 +108,8 @@ func newClient() *http.Client {
 type responseError struct {
 	status string
 	answer string
-	after  time.Duration // which the receiver asks to wait, 0 when it does not say
-	// final says that the same message would be refused again.
+	after  time.Duration // the response's Retry-After, or 0 if it has none
+	// final is true if a retry of the same message would be refused again.
 	final bool
 }
 
@@ -155,7 +155,7 @@ func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, 
 	return strings.TrimSuffix(fmt.Sprintf("%s: %s", response.Status, answer), ": "), nil
 }
 
-// minSecretBytes is the shortest part of a URL that counts as a secret, in bytes.
+// minSecretBytes is the length from which a part of a target's URL is redacted as a secret.
 const minSecretBytes = 6
 
 // redact removes the target's secrets and all parts of its URL from text.

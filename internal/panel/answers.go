@@ -12,22 +12,22 @@ import (
 type summaryView struct {
 	Question string
 	Happened []summaryEvent
-	// Nothing stands in place of Happened when that is empty.
+	// Nothing is the text to show if Happened is empty.
 	Nothing string
-	// Rest are the other three questions.
+	// Rest holds the other three questions with their answers.
 	Rest []summaryAnswer
 }
 
 type summaryEvent struct {
 	summary.Happening
-	// Ago is how long ago it began. It changes once a minute at most, and is empty where a page would not keep it up.
+	// Ago is the event's age as text, which changes at most once a minute. It is empty on pages that would not update it.
 	Ago string
 }
 
 // summaryAnswer is one question of the summary with its answer. Class is the CSS class: good, bad, caution or empty.
 type summaryAnswer struct {
 	Question, Class, Text string
-	// ID is set where the answer is a part of its own.
+	// ID is the HTML ID of an answer that is updated live by itself, and otherwise empty.
 	ID string
 }
 

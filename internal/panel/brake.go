@@ -11,7 +11,7 @@ import (
 
 // brakeView is the data of the page for the brake, which stops automatic failovers of all products.
 type brakeView struct {
-	// Form says that the form is shown, and Given is what stands in it.
+	// Form is true if the user may change the brake, so that the form is shown. Given holds the form's values.
 	Form    bool
 	Given   api.BrakeRequest
 	Modes   []selectOption

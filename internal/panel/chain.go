@@ -16,7 +16,7 @@ type chainDiagram struct {
 	Width, Height int
 	Nodes         []diagramNode
 	Links         []diagramArrow
-	// Text says the same in words, for who does not see it.
+	// Text describes the diagram for screen readers.
 	Text string
 }
 
@@ -24,8 +24,8 @@ type chainDiagram struct {
 type diagramNode struct {
 	X, Y         int
 	Name, Detail string
-	Address      string // of its page
-	// Zone is the class of the band at its foot, which has ZoneName on it. State is the class of the box.
+	Address      string // the URL of the server's page
+	// Zone is the CSS class of the band at the bottom of the box, and ZoneName is the band's label. State is the CSS class of the box.
 	Zone, ZoneName, State string
 	Master                bool
 }
@@ -49,7 +49,7 @@ func (d chainDiagram) Legend() []legendItem {
 	})
 }
 
-// Sizes of the picture, in its own units. The texts in it are 12 and 10 units high.
+// The dimensions of the chain diagram, in SVG units. Its texts are 12 and 10 units high.
 const (
 	nodeWidth, nodeHeight = 108, 50
 	gapX, gapY            = 22, 10
@@ -110,7 +110,7 @@ func layoutChain(product string, servers []api.Server, zones []string) chainDiag
 	return d
 }
 
-// seatAndLagText returns the second line of a server's box in the diagram: its seat, and its lag if there is any.
+// seatAndLagText returns the second line of a server's box in the diagram: its seat (role in the chain), and its lag if there is any.
 func seatAndLagText(s api.Server) string {
 	if s.Behind == nil || s.Behind.Ms < 1000 {
 		return string(s.Seat)
@@ -136,6 +136,7 @@ func sortedBySeat(servers []api.Server) []api.Server {
 // shown.
 const zoneColours = 6
 
+// zoneClass returns the CSS classes that give a zone its colour. zones is the sorted list of all zones.
 func zoneClass(zone string, zones []string) string {
 	at, found := slices.BinarySearch(zones, zone)
 	if zone == "" || !found {
@@ -151,7 +152,7 @@ func zoneClass(zone string, zones []string) string {
 type serverState struct {
 	Class string // up, busy, away or down
 	Word  string
-	// Why has more of it, empty when there is nothing to say.
+	// Why is the reason for the state, or empty.
 	Why string
 }
 
@@ -189,6 +190,7 @@ func serverStateOf(s api.Server) serverState {
 	return serverState{"up", "replicates", ""}
 }
 
+// linkClass returns the CSS class of the diagram's arrow to a replica: broken, acks (semi-sync) or follows.
 func linkClass(replica api.Server) string {
 	switch {
 	case !replica.Up || replica.Facts == nil || replica.Facts.Link == nil || replica.Facts.Link.IO != topology.On:

@@ -11,25 +11,26 @@ import (
 // backupCard is the data of one product's card on the backups page.
 type backupCard struct {
 	ID, Name string
-	// Copies is nil when no dump service reports.
+	// Copies is the backup status, or nil if no dump service reports.
 	*api.Copies
 	Late bool
-	// Point is the recovery point in whole minutes. PointBehind is judged before it is rounded.
+	// Point is the recovery point, with its age in whole minutes. PointBehind is true if the exact age is over the limit.
 	Point       wire.RecoveryPoint
 	PointBehind bool
-	// Standstill says why the recovery point stands still. Encryption and Range are clauses, and Protected is true if all is encrypted.
+	// Standstill is the reason why the recovery point does not advance. Encryption and Range describe the backups' encryption and restorable
+	// time range. Protected is true if all backups are encrypted.
 	Standstill, Encryption, Range string
 	Protected                     bool
-	// Target is the age that a snapshot reaches at most when all is well, in milliseconds.
+	// Target is the maximum age of the newest snapshot while backups are on schedule, in milliseconds.
 	Target int64
 	Weeks  []calendarWeek
-	// Commands restore the product.
+	// Commands are example command lines that restore the product.
 	Commands []restoreCommand
 }
 
 type restoreCommand struct{ What, Line string }
 
-// calendarWeek is one row of the backup calendar. Month is that of its Monday, and empty when the row above has the same.
+// calendarWeek is one row of the backup calendar. Month is the month of its Monday, or empty if the row above has the same month.
 type calendarWeek struct {
 	Month string
 	Days  []calendarDay
@@ -39,7 +40,7 @@ type calendarWeek struct {
 type calendarDay struct {
 	wire.Day
 	Number int
-	// Text says in words what the colours say. Class is has, drilled, failed or empty.
+	// Text describes the day's backups in words. Class is the CSS class: has, drilled, failed or empty.
 	Text, Class string
 }
 

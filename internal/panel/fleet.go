@@ -14,7 +14,7 @@ type productTile struct {
 	judgement
 	Rank  int
 	Chain chainDiagram
-	// Wide gives the product a row of its own, and only then has it Answers.
+	// Wide is true if the tile takes a whole row. Answers, the product's summary, is set only then.
 	Answers *summaryView
 	Wide    bool
 }
@@ -22,14 +22,15 @@ type productTile struct {
 // fleetTotals holds the product counts at the top of the fleet page.
 type fleetTotals struct {
 	Counts []levelCount
-	// All is how many there are. Found is how many of them Query finds.
+	// All is the number of products, and Found the number that match the search text Query.
 	All, Found int
 	Query      string
-	// Brake is what the brake does, for people who see all products.
+	// Brake describes the state of the failover brake. It is set only for users who see all products.
 	Brake string
-	// Watchers says how many of them answer, empty while nothing is known.
+	// Watchers is a text on how many watchers answer. It is empty while that is unknown.
 	Watchers string
-	// Summed counts the products that have a summary. Writable of them take writes, and FailedOver failed over lately.
+	// Summed counts the products that have a summary. Of these, Writable counts those that accept writes, and FailedOver those with a recent
+	// failover.
 	Summed, Writable, FailedOver int
 }
 

@@ -18,10 +18,10 @@ type layoutData struct {
 	Nav    []navItem
 	Person login.Person
 	Parts  pageData
-	// Stream is where the changes come from. Updates says that the content changes too, and not the frame alone.
+	// Stream is the URL of the page's event stream. Updates is true if the content is updated live, and not only the layout.
 	Stream  string
 	Updates bool
-	// At is when the content was true, zero when no watcher has answered yet. Stale says that no leader vouches for it.
+	// At is when the shown status was fetched, or zero if no watcher has answered yet. Stale is true if it is not current from a leader.
 	At      time.Time
 	AgeMs   int64
 	Stale   bool
@@ -56,7 +56,8 @@ type leaderStatus struct {
 	State string
 	// Leader is the watcher that leads, and Watcher the one that answered.
 	Leader, Watcher string
-	// At is when a watcher (lost) or a leader (leaderless) answered last. Ago is the latter in seconds.
+	// At is the time of the last answer from any watcher (state lost) or from a leader (state leaderless). Ago is the leader's silence in
+	// seconds.
 	At  time.Time
 	Ago int64
 }
@@ -86,12 +87,12 @@ func (v *pageRequest) otherWatchers() any {
 
 // problemBanner is the data of the banner, on every page, that lists what needs an operator.
 type problemBanner struct {
-	// Needs counts the products. It is at least 1 while a watcher is missing.
+	// Needs counts the products that need an operator. It is at least 1 while a watcher is missing.
 	Needs int
-	// Products are the first few, and More is how many others there are.
+	// Products lists the first few of these products, and More counts the rest.
 	Products []bannerProduct
 	More     int
-	// Watchers is nil while all answer.
+	// Watchers tells which watchers answer. It is nil while all do.
 	Watchers *api.VoterPresence
 	Brake    bool
 }

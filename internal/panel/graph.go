@@ -16,11 +16,11 @@ import (
 // graphsView holds the lag and commit graphs of a server or a product, for up to the last hour.
 type graphsView struct {
 	Graphs []graph
-	// Minutes is the time that they cover, in steps of the length step.
+	// Minutes is the time range of the graphs, and step is the length of one time step.
 	Minutes    int
 	step       time.Duration
 	Promotions []promotionMark
-	// Problem says why they are missing or old, and is empty when they are current.
+	// Problem is the reason why the graphs are missing or old. It is empty if they are current.
 	Problem string
 }
 
@@ -33,7 +33,7 @@ type promotionMark struct {
 // graph is the SVG chart of one time series. It is one unit wide for each time step, and graphHeight high.
 type graph struct {
 	Title string
-	// Now, Highest and Top are the present value, the highest one and the top of the scale. Highest is empty where Now says it.
+	// Now is the current value, Highest the peak, and Top the top of the scale. Highest is empty if it equals Now.
 	Now, Highest, HighestAgo, Top string
 	Width                         int
 	// Line, Area and Gaps are SVG paths. Gaps covers the steps without a value.

@@ -12,12 +12,12 @@ import (
 
 // historyPage is the data of the history page: past and skipped actions, newest first, with the page's filters.
 type historyPage struct {
-	// Product, What and Actor are what is shown alone; empty for all.
+	// Product, What and Actor are the selected filters. An empty filter matches all entries.
 	Product, What, Actor string
-	// Products, Whats and Actors are the choices.
+	// Products, Whats and Actors are the values that the three filters offer.
 	Products, Whats, Actors []string
 	Rows                    []historyRow
-	// More says that older entries are left out.
+	// More is true if older entries are left out.
 	More bool
 }
 
@@ -26,11 +26,11 @@ type historyRow struct {
 	Product, What string
 	// Promotion is failover or switchover, and empty for every other entry.
 	Promotion promote.Kind
-	// Class and Result say how it ended, both empty for what has no end.
+	// Result is the action's outcome, and Class its CSS class. Both are empty for an entry without an outcome.
 	Class, Result string
 	By, Why       string
 	Ms            int64
-	// Plan leads to the recovery, 0 when there is none.
+	// Plan is the ID of the plan whose page the row links to, or 0.
 	Plan uint64
 }
 
@@ -112,7 +112,7 @@ func describeResult(e journal.Entry) (class, text string) {
 	return "", ""
 }
 
-// fetchHistory asks the watchers for all entries that they keep.
+// fetchHistory fetches the whole history from the watchers.
 func (v *pageRequest) fetchHistory() ([]journal.Entry, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()

@@ -14,19 +14,19 @@ import (
 
 // statusSnapshot is the immutable status of all products and watchers, as fetched from the API at one moment.
 type statusSnapshot struct {
-	// number counts the snapshots of this process.
+	// number is the snapshot's sequence number in this process.
 	number uint64
 	api.Status
 	at time.Time
-	// tried is when the watchers were asked last, or when they had not answered in time.
+	// tried is the time of the latest request to the watchers, or of its timeout.
 	tried time.Time
 	// led is when a leader answered last, zero when none did yet.
 	led time.Time
-	// lost says why nobody answered now; what the snapshot shows is then older.
+	// lost is the error if no watcher answered the latest request. The snapshot then holds an older status.
 	lost string
 	// zones are all zones, sorted.
 	zones []string
-	// products are all products, those that need a person first.
+	// products lists all products, those that need an operator first.
 	products []product
 }
 
@@ -51,9 +51,9 @@ func (s *statusSnapshot) ageMs(now time.Time) int64 {
 // polls only while a page is open.
 type statusPoller struct {
 	Config
-	// boot tells the numbers of this process from those of the one before it.
+	// boot identifies this process, so that its snapshot numbers are not confused with those from before a restart.
 	boot   string
-	asking sync.Mutex // one asks, and the others take its answer
+	asking sync.Mutex // held during a fetch, so that concurrent callers share its result
 
 	mu     sync.Mutex
 	latest *statusSnapshot
@@ -63,10 +63,10 @@ type statusPoller struct {
 }
 
 const (
-	// pollEvery is how often the watchers are asked while nothing happens, minPollGap how often at most.
+	// pollEvery is how often the status is fetched while nothing changes. minPollGap is the shortest time between two fetches.
 	pollEvery  = time.Second
 	minPollGap = 50 * time.Millisecond
-	// leaderTimeout is how long the leader may take. Then any watcher is asked what it knows itself.
+	// leaderTimeout is how long the leader may take to answer. After that, any watcher is asked for its local status.
 	leaderTimeout     = 1500 * time.Millisecond
 	anyWatcherTimeout = time.Second
 )

@@ -30,7 +30,7 @@ type judgement struct {
 	Level level
 	// Title is what happened in two or three words.
 	Title string
-	// What happened, what failoverd does about it, and what the person can do; empty where there is nothing to say.
+	// What is what happened, Does is failoverd's reaction, and Do is what the operator can do. Each may be empty.
 	What, Does, Do string
 }
 
@@ -104,7 +104,8 @@ func verdictTitle(v topology.Verdict) string {
 
 const repairingText = "failoverd repairs it now"
 
-// describeReaction says whether failoverd repairs the verdict's fault or waits, for a product that needs an operator for any reason.
+// describeReaction returns a text on whether failoverd is repairing the product's fault or waiting. It is for products that need an
+// operator.
 func describeReaction(p api.Product) string {
 	switch v := p.Verdict; {
 	case v.Action == topology.Failover && p.FailoverReadiness().Master().Obstacle == promote.ObstacleBrake:
@@ -117,7 +118,7 @@ func describeReaction(p api.Product) string {
 	return repairingText
 }
 
-// unhealthyReason says why a product is not healthy although its servers are.
+// unhealthyReason returns a title and an explanation for a product that is unhealthy although its servers are healthy.
 func unhealthyReason(p api.Product) (title, what string) {
 	answers := p.SummaryOrFallback()
 	switch {

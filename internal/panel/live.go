@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// heartbeatEvery is how often at least an open page hears how old its content is. static/live.js counts on it.
+	// heartbeatEvery is the longest time between two events that tell an open page the age of its content. static/live.js relies on it.
 	heartbeatEvery = 500 * time.Millisecond
 	// eventWriteTimeout is how long a browser may take to accept an event.
 	eventWriteTimeout = 10 * time.Second
@@ -35,6 +35,7 @@ func liveURL(r *http.Request, one page, now *statusSnapshot, pieces []renderedPa
 	return "/live" + r.URL.EscapedPath() + "?" + query.Encode()
 }
 
+// streamEventID returns the ID of a server-sent event: the ID of this process (boot) and the snapshot's number.
 func streamEventID(boot string, now *statusSnapshot) string {
 	return boot + "-" + strconv.FormatUint(now.number, 10)
 }

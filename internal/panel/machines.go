@@ -27,9 +27,9 @@ type machineServer struct {
 type zoneSummary struct {
 	Zone, Class                string
 	Machines, Masters, Servers int
-	// Share is how many percent of all servers that is.
+	// Share is the zone's percentage of all servers.
 	Share int
-	// Fatal are the chains that would not survive its loss.
+	// Fatal lists the products that would not survive the loss of the zone.
 	Fatal []zoneLossRisk
 }
 

@@ -31,11 +31,11 @@ type requestForm struct {
 	Reason, Length, Named bool
 	Later                 bool
 	Lengths               []selectOption
-	// Sent says that the form comes back filled in. It then shows every field, whether the order is possible or not.
+	// Sent is true if the form is shown again after a submission. It then shows every field, even if the request is impossible.
 	Sent bool
-	// Problem says why the order was refused that was just given, nil when none was.
+	// Problem is the reason why the request was refused or is impossible, or nil.
 	Problem *api.Error
-	// Given is what the person filled in, Epoch and Plan what the page shows.
+	// Given is the user's input. Epoch and Plan are the chain's epoch and the ID of its running plan when the page was rendered.
 	Given       requestInput
 	Epoch, Plan uint64
 }
@@ -46,7 +46,7 @@ type serverOption struct {
 	Chosen, Possible              bool
 	Reasons, Notes, Lost          []string
 	Help                          string
-	// Before is the address of the order that makes this one possible, empty when there is none.
+	// Before is the URL of the form for a request that must come first to make this one possible, or empty.
 	Before string
 	Steps  []stepView
 }

@@ -13,19 +13,19 @@ import (
 
 // requestKind defines one kind of operator request for a product, such as switchover or pause. Each has its own form page.
 type requestKind struct {
-	// name stands in the address, title on the button; about says what it does.
+	// name is used in the URL, title is the button's label, and about describes the request.
 	name, title, about string
 	role               journal.Role
-	// whyImpossible says why it is not possible now, as far as that can be seen without a dry run.
+	// whyImpossible returns the reason why the request is impossible now, or "". It checks only what needs no dry run.
 	whyImpossible func(product) string
-	// servers are those to choose from, nil when the order is about the product. question asks for one of them.
+	// servers lists the servers to choose from, and is nil for a request about the whole product. question is the label of that choice.
 	servers  func(product) []api.Server
 	question string
-	// What else the form asks for: a reason, for how long, when, and the product's name typed.
+	// These select the form's other fields: a reason, a duration, a start time, and the product's name as a confirmation.
 	reason, length, later, named bool
-	// loses says that the order can go on where data is lost by it, when an admin accepts that.
+	// loses is true if the request may lose data, provided that an admin accepts the loss.
 	loses bool
-	// plan has it planned, and done unless it is a dry run; do is for an order without a plan.
+	// plan sends a request that results in a plan, and also serves for dry runs. do sends a request that has no plan.
 	plan func(context.Context, *api.Client, requestInput) (api.PlanReply, error)
 	do   func(context.Context, *api.Client, requestInput) error
 }
@@ -33,12 +33,12 @@ type requestKind struct {
 // requestInput holds the values that the user entered in a request's form.
 type requestInput struct {
 	Product, Server, Reason, Length string
-	// Name is the product's name and Time the time, both as they were typed.
+	// Name is the product's name as the user typed it to confirm. Time is the start time as typed.
 	Name, Time     string
 	Accept, DryRun bool
-	// At is when it is to be done, zero for now.
+	// At is the parsed start time, or zero for now.
 	At time.Time
-	// Epoch and Plan are the chain's epoch and its open plan as the person saw them.
+	// Epoch and Plan are the chain's epoch and the ID of its running plan when the user loaded the form.
 	Epoch, Plan uint64
 }
 
@@ -130,7 +130,7 @@ var requestKinds = []requestKind{
 		}},
 }
 
-// precondition returns a check that gives the reason why if possible is false for a product, and "" otherwise.
+// precondition returns a check of a product. The check returns the message why if possible is false, and "" otherwise.
 func precondition(why string, possible func(product) bool) func(product) string {
 	return func(p product) string {
 		if possible(p) {
@@ -140,12 +140,12 @@ func precondition(why string, possible func(product) bool) func(product) string 
 	}
 }
 
-// needsServer returns a check that gives the reason why if no server of a product fits, and "" otherwise.
+// needsServer returns a check of a product. The check returns the message why if fits is false for all its servers, and "" otherwise.
 func needsServer(why string, fits func(api.Server) bool) func(product) string {
 	return precondition(why, func(p product) bool { return len(serversWhere(fits)(p)) > 0 })
 }
 
-// serversWhere returns a function that lists a product's servers that fit, sorted by seat.
+// serversWhere returns a function that lists those servers of a product for which fits is true, sorted by seat (role).
 func serversWhere(fits func(api.Server) bool) func(product) []api.Server {
 	return func(p product) []api.Server {
 		var out []api.Server
@@ -188,6 +188,7 @@ func masterOf(p product) api.Server {
 	return api.Server{}
 }
 
+// whyNoSwitchover returns the reason why a switchover is impossible now, or "".
 func whyNoSwitchover(p product) string {
 	master := masterOf(p)
 	switch {
@@ -203,6 +204,7 @@ func whyNoSwitchover(p product) string {
 	return ""
 }
 
+// whyNoCandidateChange returns the reason why no slave can be made the candidate (the next master) now, or "".
 func whyNoCandidateChange(p product) string {
 	if master := masterOf(p); !master.Up {
 		return fmt.Sprintf("Master %s does not answer.", master.Name)
@@ -210,6 +212,7 @@ func whyNoCandidateChange(p product) string {
 	return needsServer("No slave is in rotation.", slaveInRotation)(p)
 }
 
+// whyNoFailover returns the reason why a manual failover is impossible now, or "".
 func whyNoFailover(p product) string {
 	master := masterOf(p)
 	switch {
@@ -226,7 +229,7 @@ func whyNoFailover(p product) string {
 // requestButton is a button that leads to the form of an operator request.
 type requestButton struct {
 	Title, About, Address string
-	// Not says why the order is not possible, empty when it is.
+	// Not is the reason why the request is impossible, or empty if it is possible.
 	Not string
 }
 

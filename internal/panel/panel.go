@@ -21,15 +21,15 @@ import (
 
 // Config holds the panel's API client and settings.
 type Config struct {
-	// Client asks the watchers. Orders carry the name of the person who is logged in.
+	// Client calls the watchers' API. Operator requests carry the name of the logged-in user.
 	Client *api.Client
-	// ServedBy is the ID of the watcher that serves the panel, empty on a person's own machine.
+	// ServedBy is the ID of the watcher that serves the panel. It is empty if the panel runs on the user's own machine.
 	ServedBy string
 	Logger   hclog.Logger
-	// Now is time.Now unless a test says otherwise.
+	// Now is the clock. It defaults to time.Now.
 	Now func() time.Time
 
-	// leaderWithin, if set, takes the place of the constant.
+	// leaderWithin, if set, overrides leaderTimeout.
 	leaderWithin time.Duration
 }
 
@@ -45,13 +45,13 @@ type panel struct {
 type page struct {
 	// path is a pattern of http.ServeMux without method and host.
 	path string
-	// template is the name of its template; title stands in the browser's title, behind the product's name if it is about one.
+	// template names the page's template. title is the browser title, which follows the product's name on a page about a product.
 	template, title string
-	// nav is its word in the navigation, empty when it is not there.
+	// nav is the page's label in the navigation, or empty if it is not listed there.
 	nav string
-	// parts are what changes by itself, in their order on the page; nil when nothing does.
+	// parts returns the page's live-updated elements in order. It is nil for a page without any.
 	parts func(*pageRequest) []livePart
-	// view is what else the template shows, nil for nothing. It may take its time: the watchers are asked for it.
+	// view returns the template's other data, and may be nil. It may be slow, because it can call the watchers' API.
 	view func(*pageRequest) (any, error)
 }
 
@@ -167,7 +167,7 @@ func (p *panel) pageHandler(one page) http.Handler {
 
 // pageData is the data that a page's template receives.
 type pageData struct {
-	// View is what the page's own function returned, Person who looks at it.
+	// View is the result of the page's view function, and Person is the logged-in user.
 	View   any
 	Person login.Person
 	pieces []renderedPart

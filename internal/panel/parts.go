@@ -10,20 +10,20 @@ import (
 
 // livePart is an HTML element of a page that the server sends again whenever its data changes.
 type livePart struct {
-	// id is that of the element.
+	// id is the element's HTML ID.
 	id string
-	// template makes the element from the view. It begins with the element's tag, a blank and the id.
+	// template names the template that renders the element. Its output must begin with the element's tag, a space and the id.
 	template string
-	// audience tells apart what looks different to different people; empty when all see the same.
+	// audience separates the cached versions of an element that differs between users. It is empty if all users see the same.
 	audience string
-	// view is asked for at most once for each snapshot, whoever looks at the page.
+	// view returns the template's data. It is called at most once per status snapshot, however many users view the page.
 	view func() any
 }
 
 // renderedPart is the HTML of a live part, with the number of the snapshot at which it last changed.
 type renderedPart struct {
 	id, template, html string
-	// changed is the snapshot since which it looks like this.
+	// changed is the number of the status snapshot at which the HTML last changed.
 	changed uint64
 }
 
@@ -43,9 +43,9 @@ type cachedPart struct {
 }
 
 const (
-	// maxUnusedSnapshots is how many snapshots a part is kept that nobody looks at.
+	// maxUnusedSnapshots is the number of status snapshots after which an unused part is evicted from the cache.
 	maxUnusedSnapshots = 600
-	// maxCachedParts bounds them: each search makes one.
+	// maxCachedParts limits the size of the cache, because each search adds a part.
 	maxCachedParts = 20_000
 )
 

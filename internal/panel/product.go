@@ -29,11 +29,11 @@ type productView struct {
 type verdictView struct {
 	Name, Mode string
 	judgement
-	// Answers is nil from a watcher of an earlier release.
+	// Answers is the product's summary. It is nil if the watcher runs an earlier release.
 	Answers *summaryView
-	// Also are further sentences that a person should read.
+	// Also lists further problems, each with advice.
 	Also []advice
-	// Pause is nil unless it holds.
+	// Pause is nil unless the product's automatic actions are paused.
 	Pause     *topology.Pause
 	Scheduled *journal.Scheduled
 }
@@ -45,21 +45,21 @@ type advice struct{ What, Do string }
 type chainView struct {
 	Chain   chainDiagram
 	Servers []serverRow
-	// Protected says that each acknowledged write is on two servers, Why why not.
+	// Protected is true if each acknowledged write is on two servers. Otherwise ProtectedWhy gives the reason.
 	Protected    bool
 	ProtectedWhy string
 	Acks         int
 	Ackers       []string
-	// Readiness says what the loss of the master's host, and of each acker's, would do.
+	// Readiness describes the effect of losing the master's host, or the host of each semi-sync replica.
 	Readiness []summaryAnswer
-	// Promise and Throttle are words for people, each empty when there is nothing to say.
+	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.
 	Promise, Throttle string
 	Versions          string
-	// Last is the latest promotion, nil while the summary tells of it.
+	// Last is the latest promotion. It is nil if the summary already mentions it.
 	Last *topology.Promotion
 	// Cautions are the unmet requirements and the warnings, as sentences.
 	Cautions []string
-	// Product is its name, and Compared the latest comparison of its data, nil for none.
+	// Product is the product's name. Compared is the latest comparison of the replicas' data with the master's, or nil.
 	Product  string
 	Compared *api.Comparison
 }
@@ -188,9 +188,9 @@ const explainTimeout = 5 * time.Second
 // explanationPage is the data of the page that explains a product's verdict: matching rules, planned steps and probe results.
 type explanationPage struct {
 	api.Explanation
-	// Alone says that it is a page of its own, and not within that of its product.
+	// Alone is true if the explanation is a page of its own, instead of a section of the product's page.
 	Alone bool
-	// Examined is when the servers were examined for it.
+	// Examined is when the servers were probed for this explanation.
 	Examined time.Time
 	Fits     []topology.Fit
 	Steps    []stepView

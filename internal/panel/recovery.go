@@ -16,15 +16,15 @@ import (
 type recovery struct {
 	journal.Entry
 	Title, Class, Result, By string
-	// Running says that the plan is not at its end yet: its steps come as a part of the page.
+	// Running is true if the plan has not ended. Its steps are then updated live.
 	Running bool
 	Steps   []recoveryStep
-	// Outage is about how long nobody could write, in milliseconds, 0 when that is not known.
+	// Outage is the approximate time without writes in milliseconds, or 0 if unknown.
 	Outage int64
-	// Later is what followed it, until the page was Loaded.
+	// Later lists the history entries after the plan. Loaded is when the page was loaded.
 	Later  []historyRow
 	Loaded time.Time
-	// Summary is set once the plan has ended, and Answers is how the page prints it.
+	// Summary is set once the plan has ended, and Answers is its view for the template.
 	Summary summary.Summary
 	Answers *summaryView
 }
@@ -32,7 +32,7 @@ type recovery struct {
 // recoveryStep is a finished step in the timeline of a plan's page.
 type recoveryStep struct {
 	promote.Note
-	// After is when it ended, in milliseconds since the plan began.
+	// After is when the step ended, in milliseconds since the plan began.
 	After int64
 	// Meaning is what the step did.
 	Meaning string

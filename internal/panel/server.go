@@ -67,10 +67,10 @@ func serverParts(v *pageRequest) []livePart {
 type serverHeader struct {
 	Product, Name, Addr, Seat, Zone, ZoneClass string
 	State                                      serverState
-	// Lag is empty for the master. Missing is how many transactions it has not executed.
+	// Lag is empty for the master. Missing counts the transactions that the server has not executed.
 	Lag     string
 	Missing int64
-	// Class is that of the box. Level and Verdict are the product's.
+	// Class is the header's CSS class. Level and Verdict describe the health of the server's product.
 	Class, Verdict string
 	Level          level
 }
@@ -128,7 +128,8 @@ func trimUnmetErrors(s api.Server, unmet []api.UnmetRequirement) []api.UnmetRequ
 // replicationView is the data of the replication section of a server's page: source, replicas, threads and semi-sync.
 type replicationView struct {
 	Product string
-	// Source is the server that Link leads to, empty when that is outside the chain. Replicas are those that should follow this one.
+	// Source names the server that this one replicates from, and is empty for a source outside the chain. Replicas names the servers that
+	// should replicate from this one.
 	Source   string
 	Replicas []string
 	Link     *linkView
@@ -240,7 +241,7 @@ func newSettingsView(probe *api.Probe) *settingsView {
 // sessionsView is the data of the list of a server's long-running statements and transactions.
 type sessionsView struct {
 	api.ActivityReading
-	// Age is that of the reading, empty when it is current. Read is false when there is none.
+	// Age is the age of the list, or empty if the list is current. Read is false if the server's sessions were not read yet.
 	Age  string
 	Read bool
 }

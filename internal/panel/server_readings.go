@@ -17,7 +17,7 @@ import (
 type apiCaches struct {
 	details *memo.Cache[api.ServerDetails]
 	trends  *memo.Cache[api.Trends]
-	// promotions are read once for each epoch of a product.
+	// promotions caches a product's past promotions. They are fetched once per epoch.
 	promotions *memo.Cache[[]topology.Promotion]
 }
 

@@ -12,7 +12,7 @@ import (
 // membersView is the Raft cluster as the watcher that answered knows it.
 type membersView struct {
 	Answering api.VoterPresence
-	// Needed is how many watchers must agree.
+	// Needed is the number of watchers that make a majority.
 	Needed   int
 	Rows     []memberRow
 	Expiring []api.Certificate
@@ -58,12 +58,12 @@ type watchersPage struct {
 
 type watcherRow struct {
 	ID string
-	// Error says why it did not answer.
+	// Error is the reason why the watcher did not answer, or empty.
 	Error string
-	// Follows is the leader that it knows, and Version the newest config that it has.
+	// Follows is the leader that this watcher knows, and Version is its newest version of the published config.
 	Follows string
 	Version uint64
-	// Hears says when it heard each of the others.
+	// Hears has a text for each other watcher, on when this watcher last heard from it.
 	Hears []string
 }
 

@@ -7,7 +7,7 @@ import (
 
 // planView is the data of a running plan's progress display.
 type planView struct {
-	// Open is false when there is none.
+	// Open is false if no plan is running.
 	Open           bool
 	ID             uint64
 	Title, Why, By string
@@ -21,12 +21,12 @@ type planView struct {
 type stepView struct {
 	// State is done, skipped, now or later.
 	State string
-	// Meaning is what it does, and Name what logs call it.
+	// Meaning describes the step in plain words, and Name is its name in the logs.
 	Meaning, Name string
-	// Took is how long it took in milliseconds, -1 unless it is over. Note is what came of it.
+	// Took is the step's duration in milliseconds, or -1 if it has not ended. Note describes its result.
 	Took int64
 	Note string
-	// Final marks the step from which on the plan is not taken back.
+	// Final is true for the point of no return: from this step on, the plan is not rolled back.
 	Final bool
 }
 

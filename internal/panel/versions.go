@@ -22,10 +22,10 @@ type versionsPage struct {
 	SignedBy string
 	At       time.Time
 	Changes  []productChange
-	// Head is what the watchers serve, and Stored what the object store has.
+	// Head is the version that the watchers serve, and Stored is the version in the primary object store.
 	Head, Stored uint64
 	StoreError   string
-	// Further are the other stores, none when there is only the one.
+	// Further lists the secondary stores, if any.
 	Further []api.ConfigStore
 }
 

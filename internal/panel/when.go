@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// What the button of an order says when it has no time to name. static/order.js writes the same words as instruction.When.
+// The texts of a submit button that has no start time to show. static/order.js uses the same words as requestInput.When.
 const (
 	whenNow        = "now"
 	whenUnreadable = "at a time that cannot be read"
@@ -41,8 +41,8 @@ func (a requestInput) When() string {
 	}
 }
 
-// checkButtonTime returns an error if the pressed button showed another time than the time field. Without JavaScript the button lags behind
-// what is typed. The form is then shown again with the right button.
+// checkButtonTime returns an error if said, the time shown on the pressed button, differs from the time field. Without JavaScript the
+// button lags behind what is typed. The form is then shown again with the right button.
 func (a requestInput) checkButtonTime(said string) error {
 	if said == "" || said == a.When() {
 		return nil

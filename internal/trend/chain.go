@@ -25,7 +25,7 @@ type Trend struct{ Lag, Commits Series }
 type serverTrend struct {
 	Trend
 	meter rateMeter
-	lag   *Lag // of the latest record, nil when unknown
+	lag   *Lag // the lag at the latest call of Record; nil if unknown
 }
 
 // probe is the result of a status probe, and when it began.
@@ -97,8 +97,8 @@ func (c *Chain) syncServers(chain topology.Chain) {
 	}
 }
 
-// Product returns the commits of whichever server was the master, and the highest lag of the replicas in rotation. Replicas with
-// SOURCE_DELAY are left out, because their lag would hide that of the others.
+// Product returns the product's time series: the commit rate of whichever server was the master, and the highest lag of the replicas in
+// rotation. Replicas with SOURCE_DELAY are left out, because their lag would hide that of the others.
 func (c *Chain) Product() Trend { return c.whole }
 
 // Server returns the time series of the named server. They are empty for a server that was never recorded.

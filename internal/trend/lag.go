@@ -12,7 +12,7 @@ import (
 // a replication thread is stopped.
 type Lag struct {
 	Age time.Duration
-	// AtLeast says that the replica lacks transactions from before the records begin.
+	// AtLeast is true if Age is only a lower bound, because the replica lacks transactions from before the recording began.
 	AtLeast bool
 }
 
@@ -60,8 +60,8 @@ func (l gtidHistory) firstMissing(executed topology.GTIDSet) int {
 	return i
 }
 
-// sampleToEvict returns the index of the sample whose removal causes the smallest relative error: old samples may be further apart than new
-// ones. The needed ones stay, so that the lag of a stopped replica is exact.
+// sampleToEvict returns the index of the sample whose removal causes the smallest relative error in a lag. Old samples may thus be further
+// apart than new ones. The indexes in needed are never chosen, so that the lag of a stopped replica stays exact.
 func (l gtidHistory) sampleToEvict(needed []int) int {
 	found, least := 1, math.Inf(1)
 	newest := l[len(l)-1].at

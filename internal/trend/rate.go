@@ -28,15 +28,15 @@ func (m *rateMeter) measure(member topology.Server, p probe) reading {
 	return m.rate
 }
 
-// isComparableRole reports whether a commit rate between two probes is valid: the server was master both times or neither, and its data
-// counts. What a server executes while it is out of rotation may be the replay of a backup.
+// isComparableRole reports whether a commit rate between two probes is valid. The server must be master at both or at neither, and in
+// rotation or in maintenance at both. Otherwise its new transactions may come from the replay of a backup.
 func isComparableRole(was, is topology.Server) bool {
 	serves := func(s topology.Server) bool { return s.Standing == topology.In || s.Standing == topology.Maintenance }
 	return (was.Seat == topology.Master) == (is.Seat == topology.Master) && serves(was) && serves(is)
 }
 
-// grewOnlyByCommits reports whether all that the GTID set gained between two probes are ordinary commits. A restart, a clone or a
-// restore changes the set without any, and a promotion executes the whole relay log at once.
+// grewOnlyByCommits reports whether the GTID set grew only by ordinary commits between two probes. A restart, a clone or a restore changes
+// the set without commits, and a promotion executes the whole relay log at once.
 func grewOnlyByCommits(was, is *topology.Facts) bool {
 	return was.UUID == is.UUID && was.Process == is.Process && was.Open() == is.Open() && (was.Link == nil) == (is.Link == nil) &&
 		is.Executed.Contains(was.Executed) && was.Executed.Contains(is.Purged)

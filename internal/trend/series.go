@@ -18,7 +18,7 @@ type reading struct {
 type Series struct {
 	peaks [Steps]float32
 	known [Steps]bool
-	// start is when step 0 began, and step the number of the latest step that has a place in the ring.
+	// start is when time step 0 began. step is the number of the newest time step in the ring.
 	start time.Time
 	step  int
 

@@ -135,7 +135,7 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	return server, schema, nil
 }
 
-// checkFreeSpace returns an error if the disk of dataDir has fewer free bytes than that.
+// checkFreeSpace returns an error if the disk of dataDir has less than bytes of free space.
 func checkFreeSpace(dataDir string, bytes int64) error {
 	free, err := capacity.FreeDisk(dataDir)
 	if err == nil && free < bytes {
@@ -144,7 +144,7 @@ func checkFreeSpace(dataDir string, bytes int64) error {
 	return err
 }
 
-// stopRestored shuts down a server whose restore ended with err. If that is not nil, it returns a PartialRestoreError.
+// stopRestored shuts down the server after a restore. err is the restore's error; if it is not nil, the result is a PartialRestoreError.
 func stopRestored(ctx context.Context, server *scratch.Server, o restore.Options, err error) error {
 	o.ReportPhase(restore.PhaseStop)
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)

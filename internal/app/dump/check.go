@@ -16,7 +16,7 @@ import (
 
 // Findings holds the messages that Setup.Check produces, by severity.
 type Findings struct {
-	// Problems must be mended. Warnings do not stop the backups into the configured stores. Notes say what the service will do.
+	// Problems must be fixed. Warnings do not stop the backups to the configured stores. Notes describe what the service will do.
 	Problems, Warnings, Notes []string
 }
 
@@ -65,6 +65,7 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	return f
 }
 
+// testStore runs the self-test of the operations that backups need in a store.
 func (s *Setup) testStore(ctx context.Context, store snapshot.NamedStore) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*storeTimeout)
 	defer cancel()

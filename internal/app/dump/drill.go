@@ -19,8 +19,8 @@ import (
 
 // DrillOptions override the settings for drills (test restores) in a dump service's configuration. Zero values override nothing.
 type DrillOptions struct {
-	Dir           string // holds the temporary server's data
-	Mysqld        string // the program to start
+	Dir           string // the directory for the temporary server's data
+	Mysqld        string // the path of the mysqld program
 	NoReplication bool   // do not test that the restored server can replicate from the dump slave
 }
 

@@ -15,7 +15,7 @@ import (
 // Export writes a backup to a directory as SQL and binary log files, which mysql and mysqlbinlog can load.
 type Export struct {
 	Dir string
-	// Progress hears how many bytes are written. It is called often.
+	// Progress is called often, with the number of bytes written so far.
 	Progress func(bytes int64)
 }
 
@@ -25,13 +25,13 @@ type ExportResult struct {
 	Bytes  int64    `json:"bytes"`
 	Tables int      `json:"tables"`
 	Rows   int64    `json:"rows"`
-	// Commands load the files when they are run in their directory, one after the other.
+	// Commands are the shell commands that load the files. Run them in order, in the export's directory.
 	Commands []string `json:"commands"`
-	// Notes say what the load needs, and what it leaves other than it was.
+	// Notes list what loading the files requires, and how the result will differ from the original server.
 	Notes []snapshot.Note `json:"notes,omitempty"`
 }
 
-// The files of an export.
+// The names of an export's files. The numbers give the order in which they are loaded.
 const (
 	beginFile    = "1-begin.sql"
 	snapshotFile = "2-snapshot.sql"
@@ -43,11 +43,11 @@ const (
 // mysqlCommand is the command line that loads an export. It keeps definitions byte for byte, and accepts rows of any size.
 const mysqlCommand = "mysql --binary-mode --comments --max-allowed-packet=1G"
 
-// logFilter removes the comments of mysqlbinlog from each CREATE TABLE … SELECT, which the log has as CREATE TABLE … START
-// TRANSACTION, rows and COMMIT. The client would send them as statements, and the server refuses those there (error 3977).
+// logFilter is a shell command that removes mysqlbinlog's comments from inside each CREATE TABLE … SELECT (logged as CREATE TABLE … START
+// TRANSACTION, rows, COMMIT). The client would send them as statements, which the server refuses there (error 3977).
 const logFilter = `LC_ALL=C sed '/^) START TRANSACTION/,/^COMMIT.*;$/{/^#/d;}'`
 
-// logFileBytes is the default of max_binlog_size.
+// logFileBytes is the size limit of an exported binary log file. It equals MySQL's default max_binlog_size.
 const logFileBytes = 1 << 30
 
 const readmeFormat = `Snapshot %s of product %s, MySQL %s.

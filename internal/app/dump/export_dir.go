@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// ErrNotEmpty means that the directory of an export holds something already.
+// ErrNotEmpty means that the output directory of an export is not empty.
 var ErrNotEmpty = errors.New("it is not empty, and an export overwrites nothing")
 
 // unfinishedPrefix is the prefix of each file name until all files are written, so that no load command finds a partial export.
@@ -19,7 +19,7 @@ const unfinishedPrefix = "unfinished-"
 // exportDir is the output directory of an export. Its files have mode 0600, and get their final names only when all are synced.
 type exportDir struct {
 	path    string
-	made    bool // by this export
+	made    bool // true if this export created the directory
 	names   []string
 	current *os.File
 	bytes   int64
@@ -44,7 +44,8 @@ func (d *exportDir) unfinishedPath(name string) string {
 	return filepath.Join(d.path, unfinishedPrefix+name)
 }
 
-// nextFile syncs and closes the current file, and creates the next. Of two exports into one directory, only one gets its first file.
+// nextFile syncs and closes the current file, and creates the named one. If two exports share a directory, only one can create its first
+// file.
 func (d *exportDir) nextFile(name string) (io.Writer, error) {
 	if err := d.syncAndClose(); err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ type leaderClient struct {
 	client   *api.Client
 	product  string
 	schedule wire.Schedule
-	// encryption is that of the backups. The watchers encrypt errant transactions in the same way. It is nil while it is not known.
+	// encryption is the backups' encryption setting, or nil while it is unknown. The watchers use it for saved errant transactions too.
 	encryption *wire.Encryption
 	policy     *productPolicy
 	passwords  *passwordSaver
@@ -66,9 +66,9 @@ func (l leaderClient) Note(ctx context.Context, e wire.Event) error {
 	return wrapRefusal(l.client.RecordBackupEvent(ctx, l.product, e))
 }
 
-// wrapRefusal turns the leader's answers "refused", "bad request" and "revoked" into an error that wraps backup.ErrRefused, which stops
-// the backups: those of a replaced host would be the newest in the store, and stale. It returns other errors unchanged, so that an
-// expired certificate or an unknown product does not stop the backups.
+// wrapRefusal wraps backup.ErrRefused around the leader's answers "refused", "bad request" and "revoked". That stops the backups, because a
+// replaced host would write stale backups that look like the newest. Other errors are returned unchanged, so that an expired certificate or
+// an unknown product does not stop the backups.
 func wrapRefusal(err error) error {
 	if answer, ok := errors.AsType[*api.Error](err); ok && (answer.Code == api.Refused || answer.Code == api.BadRequest || answer.Revoked) {
 		return fmt.Errorf("%w: %s", backup.ErrRefused, strings.TrimSpace(answer.Message))

@@ -13,17 +13,17 @@ import (
 // CascadeMarker marks the transactions of a stored binary log that may have cascaded through foreign keys. It takes the foreign keys from
 // the snapshot before each transaction.
 type CascadeMarker struct {
-	// Err is why the keys were not known for some transaction.
+	// Err is set if the foreign keys could not be read for some transaction.
 	Err error
 
 	repository *snapshot.Repository
-	ahead      []snapshot.StoredSnapshot // those that the log has not passed yet
+	ahead      []snapshot.StoredSnapshot // the snapshots that are newer than the latest transaction seen
 	keys       search.ForeignKeys
-	// redefined is when a definition may last have changed. The first snapshot after that is the last that must be read.
+	// redefined is when the schema may last have changed, and read is the time of the snapshot from which keys was loaded.
 	redefined, read time.Time
 }
 
-// NewCascadeMarker returns a marker that uses the snapshots of a timeline; 0 is the current one. A failure is in the marker's Err.
+// NewCascadeMarker returns a marker that uses the snapshots of a backup timeline (0 for the current one). On failure, its Err is set.
 func NewCascadeMarker(ctx context.Context, repository *snapshot.Repository, timeline uint64) *CascadeMarker {
 	line, err := repository.Lineage(ctx, timeline)
 	if err != nil {

@@ -62,7 +62,7 @@ type passwordSaver struct {
 	file passwordFile
 	user string
 	log  hclog.Logger
-	// kept and failed are the IDs of the latest password that was stored, and of the latest that could not be.
+	// kept is the ID of the latest password that was saved, and failed the ID of the latest that could not be saved.
 	kept, failed atomic.Uint64
 }
 

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// policyReadTimeout is how long the other stores are waited for, once one has said what the policy is.
+	// policyReadTimeout is how long to wait for the other stores after one store has returned the backup policy.
 	policyReadTimeout = 3 * time.Second
 	// policyWriteTimeout bounds the writing of the policy, which delays the first backup.
 	policyWriteTimeout = 10 * time.Second
@@ -31,8 +31,8 @@ type policyStores struct {
 	cfg        config.Dump
 	configured snapshot.ConfiguredPolicy
 	open       map[string]object.Store         // by URL, without object lock
-	found      map[string]snapshot.FoundPolicy // by URL, at the latest look
-	// followed is the latest policy that was not provisional, nil before the first.
+	found      map[string]snapshot.FoundPolicy // by URL, the result of the latest read
+	// followed is the latest backup policy that was final rather than provisional, or nil if there was none yet.
 	followed *snapshot.Policy
 }
 

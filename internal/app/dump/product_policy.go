@@ -13,9 +13,9 @@ import (
 
 // productPolicy holds the product's failover policy as received from the leader, and tracks its writing to the backup stores.
 type productPolicy struct {
-	// received is what the leader said last, nil before.
+	// received is the latest policy from the leader, or nil if none has arrived.
 	received atomic.Pointer[topology.Policy]
-	// tried is what was last written, and retryAt when to write it again: zero if every store took it.
+	// tried is the policy of the latest write. retryAt is when to write it again, or zero if every store accepted it.
 	tried   *topology.Policy
 	retryAt time.Time
 }

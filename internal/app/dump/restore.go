@@ -17,9 +17,9 @@ import (
 
 // NewServer describes a MySQL server that does not exist yet. Its Restore method creates that server from a backup.
 type NewServer struct {
-	Dir    string              // holds its data and its my.cnf
-	Mysqld string              // the program to start, empty for the default
-	Warn   func(snapshot.Note) // is told early what cannot be restored; may be nil
+	Dir    string              // the directory for the server's data and my.cnf
+	Mysqld string              // the path of mysqld; empty for the default
+	Warn   func(snapshot.Note) // is called early with each thing that cannot be restored; may be nil
 }
 
 // PartialRestoreError is a failed restore whose directory was kept, so that the same restore can resume in it.

@@ -19,9 +19,9 @@ import (
 // PartRestore describes a restore of single tables and databases.
 type PartRestore struct {
 	Part    restore.Selection
-	TempDir string              // holds the temporary server of a replay; the system's temporary directory when empty
-	Mysqld  string              // the program to start, empty for the default
-	Warn    func(snapshot.Note) // is told what will not come back, before any change, and what the restore waits for; may be nil
+	TempDir string              // for the temporary server that replays the binary log; empty for the system's default
+	Mysqld  string              // the path of mysqld; empty for the default
+	Warn    func(snapshot.Note) // reports what cannot be restored (before any change) and what the restore waits for; may be nil
 }
 
 // Into restores the selected tables and databases into the running server at cfg.
@@ -31,6 +31,7 @@ func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.
 	return p.restore(ctx, cfg, dir, choice, o)
 }
 
+// restore restores the selected tables into the server at cfg. dir is for the temporary server that replays the binary log.
 func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
 	schema, err := choice.Schema(ctx)
@@ -51,11 +52,11 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, 
 	return choice.RestorePart(ctx, p.Part, target, tempServerFactory{dir: dir, mysqld: p.Mysqld, workers: o.Workers}, o)
 }
 
-// partRestoreID replaces the snapshot ID in the directory of a new server that receives only selected tables.
+// partRestoreID is recorded instead of a snapshot ID in the directory of a new server that receives only selected tables.
 const partRestoreID = "of single tables"
 
-// New creates a server in dir with the snapshot's accounts and the selected tables, and stops it. A failure removes the server, and so does
-// the next attempt after a kill.
+// New creates a server in dir with the snapshot's accounts and the selected tables, and stops it. On failure it removes the server. If the
+// process is killed, the next attempt removes it.
 func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	schema, err := choice.Schema(ctx)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// How often a running service reads the stored policy: while it writes no backups, while a store lacks the policy, and otherwise.
+// The intervals at which a running service reads the stored backup policy: while backups are halted, while a store lacks the policy, and
+// otherwise.
 const (
 	haltedPollEvery     = 5 * time.Second
 	incompletePollEvery = time.Minute
@@ -137,7 +138,8 @@ func (s *Setup) awaitPolicyChange(ctx context.Context) {
 	}
 }
 
-// haltedBackups replaces the operations of a service that must write no backups. They fail with why, which the watchers receive.
+// haltedBackups replaces the operations of a dump service that must write no backups. They fail with the error why, which is reported to
+// the watchers.
 type haltedBackups struct {
 	backup.Operations
 	why error

@@ -29,7 +29,7 @@ type Setup struct {
 	began  time.Time
 
 	policies *policyStores
-	// policy is in force, and policyIncomplete says that a store lacks it. stores are the policy's, as far as they can be opened.
+	// policy is the backup policy in force. policyIncomplete is true if a store lacks it. stores are those of its stores that could be opened.
 	policy           snapshot.Continuation
 	policyIncomplete bool
 	stores           []snapshot.NamedStore

@@ -21,7 +21,7 @@ type database struct {
 	unit  unit
 	facts local.Facts
 	start joinMode
-	// settings go into optionFile.
+	// settings are the MySQL settings to write to optionFile.
 	settings   local.Settings
 	optionFile string
 }
@@ -58,9 +58,9 @@ func (d *database) isUnused() bool {
 	return !d.grant.Known && !d.facts.InChain() && d.facts.Contents(accountNames(d.grant)) == ""
 }
 
-// planOriginMark adds the step that records that a first server has data from before its GTIDs, so that replicas must be cloned. It runs
-// before the first GTID is written, because a repeated enrollment could not tell afterwards. A server with GTIDs of its own gets no mark:
-// it may have a replica that is only disconnected.
+// planOriginMark adds the step that records that a product's first server has data older than its GTIDs, so that replicas must be cloned.
+// The step runs before the first GTID is written, because a repeated enrollment could not tell afterwards. It is skipped for a server with
+// GTIDs of its own, which may have a replica that is only disconnected.
 func (d *database) planOriginMark(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
 	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.isUnused() || withoutGTIDs) {
@@ -106,7 +106,8 @@ func toConnAccount(a api.Account) conn.Account {
 	return conn.Account{User: a.User, Password: a.Password}
 }
 
-// needsHeartbeatTable reports whether the server is the first of a product that gets a write probe: a new one, or one whose backup has it.
+// needsHeartbeatTable reports whether to create the table for the write probe. That is done on the first server of a new product, or of a
+// restored product whose backup has the write probe.
 func (d *database) needsHeartbeatTable() bool {
 	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
 }

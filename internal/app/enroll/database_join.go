@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// joinPollEvery is how often the leader is asked how far the server is.
+	// joinPollEvery is how often the leader is asked for the joining server's progress.
 	joinPollEvery = 300 * time.Millisecond
-	// refusalTimeout is how long a refusal is retried. Most reasons pass, such as a status probe that is not there yet.
+	// refusalTimeout is how long a refused join is retried. Most causes are temporary, such as a server that was not probed yet.
 	refusalTimeout = 20 * time.Second
 )
 

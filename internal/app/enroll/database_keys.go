@@ -18,7 +18,7 @@ import (
 const (
 	mysqlCA, mysqlCert, mysqlKey = "ca.pem", "server-cert.pem", "server-key.pem"
 	privateRSA, publicRSA        = "private_key.pem", "public_key.pem"
-	// formerSuffix is added to the name of a file that mysqld had made.
+	// formerSuffix is appended to the name of the saved copy of a key file that mysqld had generated.
 	formerSuffix = ".before-failoverd"
 )
 

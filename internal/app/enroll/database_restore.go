@@ -16,24 +16,24 @@ import (
 
 // Backup is the backup from which the first server of a product gets its data.
 type Backup interface {
-	// Describe says what would be restored. It fails if the backup cannot be read.
+	// Describe returns a description of what would be restored. It fails if the backup cannot be read.
 	Describe(ctx context.Context) (string, error)
-	// Policy returns the policy that the product had in the inventory. The error says why the backups have none.
+	// Policy returns the product's failover policy as saved with the backups, or an error that explains why they have none.
 	Policy(ctx context.Context) (topology.Policy, error)
 	// Restore fills the empty server at addr, and leaves it read-only. Another call continues an interrupted one.
 	Restore(ctx context.Context, addr, user, passwordFile string) error
 }
 
-// The files of a restore. Each says how far it is.
+// The state files of a restore. They record its progress, so that it can resume.
 const (
-	// restoreBegunMark says that the server was empty, so that all its data is of the restore.
+	// restoreBegunMark exists if the server was empty when the restore began, so that all its data comes from the restore.
 	restoreBegunMark = stateDir + "/init/restore-begun"
-	// loginsFile has the statements that give the host's accounts their logins back.
+	// loginsFile holds the SQL statements that restore the logins of this host's own MySQL accounts.
 	loginsFile = stateDir + "/init/logins.sql"
 	// restorerOptions is an option file with the restore's account. While it exists, root may be unable to log in.
 	restorerOptions  = stateDir + "/init/restorer.cnf"
 	restorerPassword = stateDir + "/init/restorer"
-	// restoredMark says that the server holds the whole backup, and adoptedMark that it was opened afterwards.
+	// restoredMark exists once the server holds the whole backup, and adoptedMark once it was then made writable.
 	restoredMark = stateDir + "/init/restored"
 	adoptedMark  = stateDir + "/init/adopted"
 )
@@ -155,7 +155,7 @@ func (d *database) createRestoreAccount(ctx context.Context) error {
 		{restorerPassword, password, private}, {restorerOptions, options, private}})
 }
 
-// finishRestore gives root this host's login back, drops the lost installation's accounts, and makes the server writable.
+// finishRestore restores this host's own root login, drops the lost installation's accounts, and makes the server writable.
 func (d *database) finishRestore(ctx context.Context) error {
 	if exists(restorerOptions) {
 		logins, err := os.ReadFile(loginsFile)

@@ -26,7 +26,7 @@ func (d *database) dropIns() []file {
 		d.unit.dropIn("failoverd-logins", deploy.LoginsDropIn)}
 }
 
-// planUnits adds the steps that write the guard's settings and the drop-ins of mysqld's unit.
+// planUnits adds the steps that write the settings of the guard (host agent) and the systemd drop-ins of mysqld's unit.
 func (d *database) planUnits(p *Plan) {
 	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
 	files := append(d.dropIns(), file{accountsFile, accounts, public})
@@ -124,6 +124,7 @@ func (d *database) planSettings(p *Plan) error {
 	return nil
 }
 
+// pluginSettings returns one setting named "plugin" for each plugin in changes, with the plugin's name as its value.
 func pluginSettings(changes local.Changes) (settings local.Settings) {
 	for _, plugin := range changes.Plugins {
 		name, _, _ := strings.Cut(plugin, "=")

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Encryption is the pair of age keys with which a dump server encrypts its backups. The zero value names none.
+// Encryption holds the keys (of the tool age) with which a dump server encrypts its backups. The zero value has no keys.
 type Encryption struct {
 	// Identity is the content of the file with the private keys, and Recipients are the public keys.
 	Identity   string

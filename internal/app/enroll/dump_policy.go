@@ -14,11 +14,11 @@ import (
 
 // backupStore is the location, the access keys and the encryption of the existing backups that a new dump server continues.
 type backupStore struct {
-	// store is their URL, and keys open it. hasKeys is false where the host needs none; a preview may not know them.
+	// store is the store's URL, and keys are its access keys. hasKeys is false if the host needs no keys. In a preview, keys may be empty.
 	store   string
 	keys    api.StoreKeys
 	hasKeys bool
-	// encryption is that of the person's identity and of the stored policy.
+	// encryption combines the operator's private key with the public keys in the stored backup policy.
 	encryption Encryption
 }
 

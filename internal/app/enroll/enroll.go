@@ -61,7 +61,7 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 type enrollment struct {
 	*host
 	token api.Token
-	// ca is the file that the token pins. watchers trusts it, and shows no certificate.
+	// ca is the CA file that matches the token's pin. watchers is an API client that trusts this CA, and has no client certificate.
 	ca       string
 	watchers *api.Client
 }
@@ -215,7 +215,8 @@ func (e *enrollment) loadKeyAndCSR(role string, create bool) (pem string, reques
 	return string(content), request, err
 }
 
-// checkSameIdentity refuses to replace a certificate by one with another name or product, which the host's configuration would not fit.
+// checkSameIdentity returns an error if the role's new certificate would have another name or product than its existing one. The host's
+// configuration would then no longer fit.
 func (e *enrollment) checkSameIdentity(role string) error {
 	path, wanted := etcPath(role+".crt"), api.CertificateFor(role, e.product, e.Name, e.Address)
 	present, err := pki.Inspect(path)

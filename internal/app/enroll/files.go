@@ -15,7 +15,7 @@ import (
 	"github.com/google/renameio/v2"
 )
 
-// The places on a host.
+// The directories, files and system user that failoverd uses on a host.
 const (
 	etcDir   = "/etc/failoverd"
 	unitsDir = "/etc/systemd/system"
@@ -24,9 +24,9 @@ const (
 
 	caFile       = etcDir + "/ca.crt"
 	watchersFile = etcDir + "/watchers"
-	// enrolledFile lists the roles that the host has finished, one a line.
+	// enrolledFile lists the roles whose enrollment is complete, one per line.
 	enrolledFile = etcDir + "/enrolled"
-	// accountsFile lists the MySQL accounts that go when the host leaves, the control account first.
+	// accountsFile lists the MySQL accounts that "failoverd leave" drops, the control account first.
 	accountsFile = etcDir + "/accounts"
 
 	// serviceUser runs the watcher and the dump service.
@@ -35,7 +35,7 @@ const (
 
 func etcPath(name ...string) string { return filepath.Join(etcDir, filepath.Join(name...)) }
 
-// The modes of files. One with the mode forService belongs to the group of serviceUser.
+// The permissions of the written files. A file with the mode forService belongs to the group of serviceUser.
 const (
 	public     fs.FileMode = 0o644
 	forService fs.FileMode = 0o640

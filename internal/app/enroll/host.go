@@ -23,9 +23,9 @@ import (
 
 // Options are the operator's settings for this host in "failoverd init" and "failoverd enroll". All are optional.
 type Options struct {
-	// Name defaults to the short host name, and Address to the one by which the host reaches the watchers.
+	// Name defaults to the short host name. Address defaults to the local address from which the host reaches the watchers.
 	Name, Address, Zone string
-	// Roles are some of the token's. The default is all of them.
+	// Roles selects which of the token's roles the host takes. The default is all of them.
 	Roles []journal.HostRole
 	// StoreKeys are this host's own keys for the object store.
 	StoreKeys api.StoreKeys
@@ -33,12 +33,12 @@ type Options struct {
 	BackupStore string
 	// Encryption has the keys of a dump server's backups.
 	Encryption Encryption
-	// Proxies and Targets are what a web server offers to its applications. The default is a proxy at DefaultProxy.
+	// Proxies and Targets (config files) tell a web server's applications where the master is. The default is a proxy at DefaultProxy.
 	Proxies []proxy.Config
 	Targets []Target
-	// Wait is how long a MySQL server may take to come into its product, its clone included.
+	// Wait is how long a MySQL server may take to join its product, including the clone.
 	Wait time.Duration
-	// Version is this program's, for the host's record.
+	// Version is failoverd's version, which the watchers record for this host.
 	Version string
 }
 
@@ -47,19 +47,19 @@ type host struct {
 	Options
 	product string
 	console Console
-	// named says that Name is a person's, or that of an earlier enrollment. replaces says that the token is for a replacement.
+	// named is true if Name comes from the operator or an earlier enrollment. replaces is true if the token replaces an existing host.
 	named, replaces bool
-	// goneAddress is the address of an earlier enrollment, if no interface has it and the person gave none.
+	// goneAddress is the address from an earlier enrollment, if no interface has it now and the operator gave no address.
 	goneAddress string
-	// finished are the roles that it has from earlier enrollments.
+	// finished lists the roles that the host has from earlier enrollments.
 	finished []journal.HostRole
 	mysql    local.Server
-	// backup, if not nil, is what the server gets its data from, and backupText describes it.
+	// backup, if not nil, is the backup to restore into the MySQL server. backupText describes it.
 	backup     Backup
 	backupText string
-	// policy is the one that the product had when the backup was made, or nil.
+	// policy is the product's failover policy at the time of the backup, or nil.
 	policy *topology.Policy
-	// outcome has the last words of the steps, for the person.
+	// outcome collects the steps' closing messages for the operator.
 	outcome []string
 }
 

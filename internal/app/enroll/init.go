@@ -32,14 +32,15 @@ type Installation struct {
 }
 
 const (
-	// begunMark says that init has made this host's CA, and foundedMark that its watcher has led a cluster. It must never found another.
+	// The file begunMark exists once init has created this host's CA. foundedMark exists once the host's watcher has led a cluster; it must
+	// then never bootstrap another.
 	begunMark   = stateDir + "/init/begun"
 	foundedMark = stateDir + "/init/founded"
-	// operator is the name of the files of the first operator's certificate.
+	// operator is the base name of the first operator's certificate and key files.
 	operator = "operator"
 )
 
-// Init makes this host the first watcher of a new installation. Its results are those of Enroll.
+// Init makes this host the first watcher of a new installation. Like Enroll, it returns closing messages for the operator.
 func Init(ctx context.Context, in Installation, o Options, console Console) (outcome []string, err error) {
 	o.Roles = []journal.HostRole{journal.WatcherHost}
 	if in.Product != "" {
@@ -217,7 +218,8 @@ func (h *host) createKeys(operatorName string) error {
 	return file{etcPath("publish.key"), string(pem), forService}.write()
 }
 
-// createWatcherPair makes the first watcher's key and certificate. The issuer signs it, so that it is renewed as the others are.
+// createWatcherPair creates the first watcher's key and certificate. The issuing CA signs it, so that it renews like other hosts'
+// certificates.
 func (h *host) createWatcherPair(certPath, keyPath string) error {
 	issuer, err := pki.LoadIssuer(caFile, etcPath("issuer.crt"), etcPath("issuer.key"))
 	if err != nil {
@@ -258,8 +260,8 @@ func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	return e.run(ctx, approved)
 }
 
-// MissingHostTokens returns a token request for each host that an installation still lacks: three watchers, and with a product a candidate,
-// a slave and a dump server. tokens are the watchers' records.
+// MissingHostTokens returns a token request for each host that an installation still lacks. It should have three watchers and, if product
+// is set, a candidate, a slave and a dump server. tokens lists the tokens that the watchers have issued.
 func MissingHostTokens(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
 	for ; watchers < 3; watchers++ {
 		request := api.TokenRequest{Roles: []journal.HostRole{journal.WatcherHost}}

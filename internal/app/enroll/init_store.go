@@ -23,7 +23,8 @@ func readSigningKey() (publish.PrivateKey, error) {
 	return publish.ParsePrivateKey(pem)
 }
 
-// foreignConfig returns what another installation has published in the store, or nil. A store that cannot be read is left to its test.
+// foreignConfig returns the config that another installation has published in the store, or nil. It ignores read errors, which testStore
+// reports.
 func (h *host) foreignConfig(ctx context.Context, url string) *publish.Document {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
 	defer cancel()

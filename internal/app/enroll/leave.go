@@ -15,7 +15,7 @@ import (
 
 // LeaveOptions are the operator's flags for "failoverd leave".
 type LeaveOptions struct {
-	// Master is the person's word that this host's MySQL server is the master, and that no other is writable.
+	// Master is true if the operator asserts that this host's MySQL server is the master, and that no other is writable.
 	Master bool
 	// CutClients stops the proxy although applications are connected.
 	CutClients bool
@@ -25,11 +25,11 @@ type LeaveOptions struct {
 type leavingHost struct {
 	*host
 	LeaveOptions
-	// inUse are the files that MySQL needs.
+	// inUse lists the files that MySQL still needs, and that must not be removed.
 	inUse []string
 }
 
-// Leave undoes Enroll and Init on this host. MySQL goes on running and replicating. Its results are those of Enroll.
+// Leave undoes Enroll and Init on this host. MySQL keeps running and replicating. It returns closing messages for the operator.
 func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []string, err error) {
 	unlock, err := lockHost()
 	if err != nil {
@@ -88,8 +88,8 @@ func (l *leavingHost) checkEnrolled() error {
 	return nil
 }
 
-// planWatcherLeave adds the step that tells the leader that this watcher leaves. If the others are no majority, the leader releases all
-// products (mode observe, semi-sync off), because nobody could replace an acker afterwards.
+// planWatcherLeave adds the step that tells the leader that this watcher leaves. If the remaining watchers are no majority, the leader sets
+// all products to observe mode with semi-sync off, because nobody could replace a failed semi-sync replica afterwards.
 func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
 	word, err := l.sendLeaveRequest(ctx, pki.RoleWatcher, api.LeaveRequest{DryRun: true})
 	if err != nil || word == nil {
@@ -107,6 +107,7 @@ func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
 	return nil
 }
 
+// describeRelease returns the text which says that the leader stops managing these products: observe mode, and semi-sync off.
 func describeRelease(products []string) string {
 	return "it sets " + strings.Join(products, ", ") + " to mode observe, and switches semi-sync off"
 }

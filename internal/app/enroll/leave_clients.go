@@ -13,7 +13,7 @@ import (
 // socket is one line of the output of "ss". local and peer are HOST:PORT, or the inode for a Unix socket.
 type socket struct {
 	state, path, local, peer string
-	// program and pid are empty if no process of this host has it.
+	// program and pid identify the local process that owns the socket. They are empty if there is none.
 	program, pid string
 }
 
@@ -50,8 +50,8 @@ func splitHostPort(end string) (host, port string) {
 	return end[:max(at, 0)], end[at+1:]
 }
 
-// proxyClients parses the output of "ss", and describes the clients connected to the process pid. lately lists its ports whose connections
-// closed within the last minute, as those of PHP do after each request.
+// proxyClients parses the output of "ss", and describes the clients connected to the process pid. lately lists the process's ports on which
+// a connection closed within the last minute, as PHP's connections do after each request.
 func proxyClients(listing, pid string) (connected, lately []string) {
 	all, count := parseSockets(listing), map[string]int{}
 	programAt := map[string]string{}

@@ -18,7 +18,7 @@ const leftHeader = "# \"failoverd leave\" has kept these settings, which replica
 // leavingServer is the MySQL server of a host that runs "failoverd leave".
 type leavingServer struct {
 	database
-	// insists is LeaveOptions.Master.
+	// insists is true if the operator passed --master (LeaveOptions.Master).
 	insists bool
 	// word is the leader's latest reply, or nil.
 	word *api.LeaveReply
@@ -130,6 +130,7 @@ func (s *leavingServer) checkRoleUnchanged(ctx context.Context, master bool) (er
 	return err
 }
 
+// planMaster adds the steps for a leaving master: switch semi-sync off, drop failoverd's accounts, and let MySQL start writable.
 func (s *leavingServer) planMaster(p *Plan) {
 	text := "switch semi-sync off, and drop on all servers failoverd.heartbeat and the accounts " + strings.Join(s.users, ", ")
 	if !s.facts.Writable() {
@@ -147,8 +148,9 @@ func (s *leavingServer) planMaster(p *Plan) {
 }
 
 // releaseMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
-// failover left waiting. So unless the leader or the operator has confirmed this master, its ackers must acknowledge a commit first. They
-// then also receive the dropping of the accounts before it starts writable, and no failover can do without them.
+// failover left waiting. So unless the leader or the operator has confirmed this master, its semi-sync replicas must first acknowledge a
+// commit. They then also receive the dropping of the accounts before the server starts writable, and no failover can do without these
+// replicas.
 func (s *leavingServer) releaseMaster(ctx context.Context) error {
 	if s.insists || isConfirmedMaster(s.word) {
 		if err := s.mysql.StopWaiting(ctx); err != nil {
@@ -174,6 +176,7 @@ func (s *leavingServer) releaseMaster(ctx context.Context) error {
 	return s.mysql.StopWaiting(ctx)
 }
 
+// planReplica adds the steps for a leaving replica, which keeps replicating and starts read-only.
 func (s *leavingServer) planReplica(p *Plan) {
 	if s.facts.Source == "" {
 		p.warn("%s has no source, and stays read-only. If it is the master, give --master.", s.Name)

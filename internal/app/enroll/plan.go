@@ -12,20 +12,20 @@ import (
 
 // Plan is what a command will change on this host.
 type Plan struct {
-	// Title says what the host becomes.
+	// Title is the plan's heading, which names the host's new roles.
 	Title string
-	// Warnings say whom the steps disturb. They are shown first.
+	// Warnings describe the disruption that the steps cause. They are shown first.
 	Warnings []string
 	Steps    []Step
 	// Restarts is true if a step restarts MySQL.
 	Restarts bool
-	// Notes are for the person: what is left as it is, and what is left to do.
+	// Notes tell the operator what stays unchanged, and what is left to do.
 	Notes []string
 }
 
 // Step is one change to the host, with its description. It is safe to repeat.
 type Step struct {
-	// Text says what the step does, as an order: "start failoverd-guard".
+	// Text describes the step in the imperative, such as "start failoverd-guard".
 	Text string
 	do   func(context.Context) error
 }
@@ -34,9 +34,9 @@ type Step struct {
 type Console interface {
 	// Propose shows the plan. It returns true if the plan is to run.
 	Propose(ctx context.Context, plan Plan) (bool, error)
-	// Waits says what a step waits for.
+	// Waits shows what the running step is waiting for.
 	Waits(text string)
-	// Done says that a step is finished.
+	// Done shows that a step is finished.
 	Done(text string)
 }
 
@@ -52,7 +52,7 @@ func (p *Plan) note(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
-// StepError says at which step a command stopped. The steps before it are done.
+// StepError is the failure of one step of a plan. The steps before it are done.
 type StepError struct {
 	Step string
 	Err  error

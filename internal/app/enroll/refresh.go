@@ -31,7 +31,7 @@ func Refresh(ctx context.Context, version string) (changed []string, err error) 
 	return changed, errors.Join(failures...)
 }
 
-// hostReport returns the facts about this host that its certificate lacks: the version, and which keys from Init are still here.
+// hostReport returns what this host reports to the watchers: failoverd's version, and which private keys from Init are still on the host.
 func hostReport(version string) api.HostReport {
 	report := api.HostReport{Version: version, HasCAKey: exists(etcPath("ca.key"))}
 	if c, err := pki.Inspect(etcPath(operator + ".crt")); err == nil && exists(etcPath(operator+".key")) {

@@ -21,7 +21,8 @@ func isAddressGone(address string, interfaces []net.Addr) bool {
 	})
 }
 
-// applyReplacement gives this host the name of the host that the token replaces, if any. Only such a token may change its address.
+// applyReplacement gives this host the name of the host that the token replaces, if any. A host's address may change only with such a
+// token.
 func (e *enrollment) applyReplacement(grant api.Grant) error {
 	switch e.replaces = grant.Replaces != ""; {
 	case e.replaces && e.named && e.Name != grant.Replaces:

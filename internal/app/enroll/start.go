@@ -16,7 +16,7 @@ const (
 	firstServer joinMode = iota
 	// emptyServer gets the product's data by a clone.
 	emptyServer
-	// chainMember has the product's data: it replicates from one of its servers, or is in the inventory already.
+	// chainMember already has the product's data: it replicates from one of the product's servers, or is in the inventory.
 	chainMember
 )
 
@@ -61,7 +61,7 @@ func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode,
 		"(\"failoverd token ls\") and take a new token", product, g.Master)
 }
 
-// describe describes the step that brings the server into the product.
+// describe returns the text of the plan step in which the server joins the product.
 func (s joinMode) describe(product, master string) string {
 	switch {
 	case s == firstServer:

@@ -13,7 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// storeMarkerPath returns the marker file that identifies dir as the store of the installation with this CA pin. It is no object key.
+// storeMarkerPath returns the path of the marker file that identifies dir as the store of the installation with this CA pin. The file's
+// name is not a valid object key.
 func storeMarkerPath(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
 
 // planStoreMarker adds the step that writes the marker file into a directory store, which is empty until the first product exists.
@@ -41,7 +42,7 @@ func (p *Plan) planStoreMarker(store string) {
 	})
 }
 
-// sharesStore reports whether dir is the watchers' directory: it has the installation's mark, or a config that they have signed.
+// sharesStore reports whether dir is the watchers' store: it holds the installation's marker file, or a config that they have signed.
 func sharesStore(dir, pin, publicKeys string) bool {
 	if _, err := os.Stat(storeMarkerPath(dir, pin)); err == nil {
 		return true

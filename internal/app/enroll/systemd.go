@@ -51,6 +51,7 @@ const (
 	refreshTimer unit = "failoverd-refresh.timer"
 )
 
+// property returns the value of a systemd property of the unit.
 func (u unit) property(ctx context.Context, name string) string {
 	value, _ := runCommand(ctx, "systemctl", "show", "--value", "--property", name, string(u)) // without systemd no unit has any
 	return value
@@ -120,7 +121,7 @@ func (u unit) errorWithLog(ctx context.Context, err error) error {
 	return fmt.Errorf("%w\n%s", err, log)
 }
 
-// settleTime is how long a service must keep running to count as started. systemd only knows that its program was found.
+// settleTime is how long a service must keep running to count as started. systemd reports success as soon as the program is executed.
 const settleTime = time.Second
 
 // addStartStep adds a step that enables and starts the unit, and verifies that it stays up. With anew it restarts a running unit.

@@ -57,8 +57,8 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) {
 	}
 }
 
-// configureWatcher adds the steps that write and check a watcher's files. It reports whether they change.
-// Commands on this host use the certificate with the name cli.
+// configureWatcher adds the steps that write and check a watcher's files, and reports whether the files change. cli names the certificate
+// that the command line uses on this host.
 func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher, cli string, keys ...file) (changed bool) {
 	storeKeys := cmp.Or(h.StoreKeys, s.StoreKeys)
 	hasKeys := isBucket(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})

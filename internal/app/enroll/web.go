@@ -44,7 +44,7 @@ func (t Target) template(product string) (file, error) {
 		strings.ReplaceAll(string(text), `product "shop"`, "product "+quoteYAML(product)), public}, err
 }
 
-// planWeb adds the steps that start the follower.
+// planWeb adds the steps that start the follower, the service that keeps a web server pointed at the master.
 func (h *host) planWeb(ctx context.Context, p *Plan, grant api.Grant) error {
 	proxies := slices.Clone(h.Proxies)
 	if len(proxies)+len(h.Targets) == 0 {
@@ -112,7 +112,8 @@ func (h *host) checkProxy(ctx context.Context, one proxy.Config) error {
 	return listener.Close()
 }
 
-// planTargets adds the steps that make the targets' directories. It returns their templates, and the drop-in that opens the directories.
+// planTargets adds the steps that create the directories of the applications' config files. It returns the files' templates, and the
+// systemd drop-in that makes the directories writable.
 func (h *host) planTargets(p *Plan) (files []file, err error) {
 	var dirs []string
 	for _, target := range h.Targets {

@@ -67,7 +67,8 @@ func (b *backend) Watchers() []api.Watcher {
 	return out
 }
 
-// Live returns a product's current server facts and verdict. A non-leader's verdict is "not-leading". If look is true, Live probes first.
+// Live returns a product's current server facts and health verdict, which is "not-leading" on a non-leader. If look is true, it probes
+// first.
 func (b *backend) Live(ctx context.Context, product string, look bool) (control.Live, error) {
 	c, err := b.Case(ctx, product, look)
 	if err != nil {
@@ -162,7 +163,8 @@ func (b *backend) Ready() error {
 	return nil
 }
 
-// Adopt discovers the replica set of the server at addr. It returns a chain named product and the doctor's findings, and saves nothing.
+// Adopt discovers the replication chain of the server at addr. It returns the chain, named product, and the problems found. It saves
+// nothing.
 func (b *backend) Adopt(ctx context.Context, product, addr string) (topology.Chain, []api.Finding, error) {
 	chain, found, err := doctor.Discover(ctx, addr, b.service.credentialsFor(product))
 	if err != nil {

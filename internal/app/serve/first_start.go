@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// bootstrapFile is the file in the data directory that lets a watcher without state found the cluster.
+	// bootstrapFile is the marker file in the data directory that lets a watcher without state bootstrap the Raft cluster.
 	bootstrapFile = "bootstrap"
-	// bootstrapPollEvery is how often a watcher without state looks for the mark, and remindEvery how often it logs that it waits.
+	// bootstrapPollEvery is how often a watcher without state checks for bootstrapFile, and remindEvery how often it logs that it waits.
 	bootstrapPollEvery = 200 * time.Millisecond
 	remindEvery        = time.Minute
 )

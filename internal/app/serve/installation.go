@@ -26,7 +26,7 @@ func (i installation) CA() []byte { return i.ca }
 // VerifiesWithOtherCA reports whether mysql.ca names another file than tls.ca.
 func (i installation) VerifiesWithOtherCA() bool { return i.otherCA }
 
-// Settings returns all settings, with their secrets.
+// Settings returns the settings for enrolling hosts, including the secrets.
 func (i installation) Settings() api.Settings { return i.settings }
 
 // readInstallation reads the issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none enroll.

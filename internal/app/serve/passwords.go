@@ -41,7 +41,7 @@ type accountManager struct {
 	peers *peerClient
 }
 
-// UnawareWatchers returns the other watchers that do not use the journal's passwords, and those that have not answered yet.
+// UnawareWatchers returns the other watchers that cannot use passwords from the journal (outdated), and those that have not answered yet.
 func (a accountManager) UnawareWatchers() (outdated, unheard []string) {
 	for _, id := range a.peers.Others() {
 		if keeps, answered := a.peers.passwords.Load(id); !answered {

@@ -31,7 +31,7 @@ type peerClient struct {
 	check  func(*tls.ConnectionState) error             // refuses a revoked certificate
 
 	mu          sync.Mutex
-	answers     map[string]views.Baseline // the latest with all views, by watcher
+	answers     map[string]views.Baseline // by watcher: its latest response that covered all products
 	moreMarks   sync.Map                  // by watcher: whether it supports batched high-water marks
 	revocations sync.Map                  // by watcher: whether it obeys revocations
 	passwords   sync.Map                  // by watcher: whether it uses the passwords in the journal

@@ -30,7 +30,7 @@ type Service struct {
 	key                  publish.PrivateKey
 	trust                publish.Trust
 	stores               configStores
-	credentials          mysql.Credentials     // those of the files
+	credentials          mysql.Credentials     // the MySQL accounts, with the passwords from the files
 	state                func() *journal.State // set by Run
 	targets              []notify.Target
 	installation         control.Installation

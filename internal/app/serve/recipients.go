@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// recipients returns the age public keys of a product's backups, or none if they are unencrypted or do not exist. It uses noted, the
-// journal's record, or else the backups in the watchers' stores. It fails if neither gives the answer.
+// recipients returns the public encryption keys (age recipients) of a product's backups, or none if the backups are unencrypted or do not
+// exist. It reads them from noted, the journal's record, or else from the backups in these stores. It fails if neither has the answer.
 func (all configStores) recipients(ctx context.Context, product string, noted *journal.Encryption) ([]string, error) {
 	if noted != nil && !noted.Unknown {
 		return noted.Recipients, nil

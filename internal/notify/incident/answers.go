@@ -10,16 +10,16 @@ import (
 )
 
 const (
-	// probeWaitTimeout is how long news waits for a look at the servers that is newer than the news. After that it says that it does not know.
+	// probeWaitTimeout is how long a notification waits for a status that is newer than its event. It then reports the state as unknown.
 	probeWaitTimeout = 3 * time.Second
-	// maxSummaryAge is how old a look may be whose answers go into a message.
+	// maxSummaryAge is the maximum age of a product's summary that is included in a message.
 	maxSummaryAge = 10 * time.Second
 )
 
 // AwaitsLook reports whether the latest call of Next held a notification back until the leader has a newer status.
 func (f *Tracker) AwaitsLook() bool { return f.awaitsProbe }
 
-// summarySince returns the product's summary if the leader made it lately and not before since, and nil otherwise.
+// summarySince returns the product's summary if it is recent and was not made before since, and nil otherwise.
 func (seen Observation) summarySince(product string, since, now time.Time) *summary.Summary {
 	if seen.At.Before(since) || now.Sub(seen.At) > maxSummaryAge {
 		return nil
@@ -41,8 +41,8 @@ func (f *Tracker) shouldAwaitProbe(seen Observation, product string, since, now 
 	return wait
 }
 
-// withSummary adds the time to a message, and the summary's answers on whether writes work and whether any were lost. present may be nil.
-// With withTask the summary's advice replaces the message's own.
+// withSummary returns m with its time, and with the answers of the summary present (may be nil) on whether writes work and whether any were
+// lost. If withTask is true, the summary's advice replaces that of m.
 func withSummary(m journal.Message, at time.Time, present *summary.Summary, withTask bool) journal.Message {
 	m.Happened = summary.Happening{At: at, Text: m.Happened}.Dated(time.Time{})
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined just now.")

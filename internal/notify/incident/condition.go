@@ -17,21 +17,21 @@ type condition struct {
 	kind    Kind
 	product string
 	epoch   uint64
-	// minor says that writes go on as they should, whatever the kind.
+	// minor is true if writes are not affected. The incident's severity is then warning, whatever its kind.
 	minor bool
-	// covered says that another condition tells of it. It then begins no incident, and keeps one open that has begun.
+	// covered is true if another condition reports the same fault. This condition then opens no incident, but keeps an existing one open.
 	covered bool
-	// ownTask says that the product's task does not take the place of the message's.
+	// ownTask is true if the message keeps its own advice, instead of the advice in the product's summary.
 	ownTask bool
-	// lasts is how long it must have been so. What passes by itself wakes nobody.
+	// lasts is how long the condition must hold before it opens an incident, so that a brief fault pages nobody.
 	lasts   time.Duration
 	message journal.Message
 }
 
 const (
-	// attentionDelay is how long a chain may need a person before that person is told.
+	// attentionDelay is how long a chain must need an operator before a notification is sent.
 	attentionDelay = time.Minute
-	// lateBackupDelay is how long the copies may be late. A report may be missing for a moment.
+	// lateBackupDelay is how long backups must be late before a notification is sent, because a report may be missing briefly.
 	lateBackupDelay = 2 * time.Minute
 	// watcherMissingAfter is the silence after which a watcher is missing.
 	watcherMissingAfter = 30 * time.Second
@@ -79,7 +79,7 @@ func currentConditions(s *journal.State, seen Observation) []condition {
 	return out
 }
 
-// unjudgedProducts returns the products that too few watchers can probe for a verdict.
+// unjudgedProducts returns the products whose health is unknown, because too few watchers can probe them.
 func unjudgedProducts(seen Observation) []string {
 	var out []string
 	for name, chain := range seen.Chains {
@@ -91,6 +91,7 @@ func unjudgedProducts(seen Observation) []string {
 	return out
 }
 
+// promotionKey returns the key that identifies the incident of one failover or switchover.
 func promotionKey(product string, kind Kind, epoch uint64) string {
 	return fmt.Sprintf("%s/%s/%d", product, kind, epoch)
 }

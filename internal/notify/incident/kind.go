@@ -14,21 +14,21 @@ import (
 // Kind is the category of an incident. Append, never rename: configurations and receivers name them.
 type Kind string
 
-// The kinds.
+// The kinds of incident.
 const (
 	// Failover: a master failed and another server is promoted.
 	Failover Kind = "failover"
 	// Skipped: a failover is due and is not done.
 	Skipped Kind = "skipped"
-	// Attention: a chain needs a person for longer than a moment.
+	// Attention: a chain needs an operator for longer than a moment.
 	Attention Kind = "attention"
-	// Quarantine: a server holds what its chain does not.
+	// Quarantine: a server has errant transactions, which the rest of its chain lacks.
 	Quarantine Kind = "quarantine"
-	// Copies: the copies in the object stores are late, or a drill failed.
+	// Copies: the backups are late, or a drill (test restore) failed.
 	Copies Kind = "copies"
 	// Watcher: a watcher does not answer.
 	Watcher Kind = "watcher"
-	// Switchover and Maintenance are planned: a person asked for them.
+	// Switchover and Maintenance are planned: an operator requested them.
 	Switchover  Kind = "switchover"
 	Maintenance Kind = "maintenance"
 )
@@ -39,7 +39,7 @@ var Kinds = []Kind{Failover, Skipped, Attention, Quarantine, Copies, Watcher, Sw
 // Planned reports whether incidents of this kind result from an operator's request.
 func (k Kind) Planned() bool { return k == Switchover || k == Maintenance }
 
-// The severities.
+// The severities of an incident.
 const (
 	critical = "critical"
 	warning  = "warning"
@@ -58,15 +58,15 @@ func (k Kind) severity() string {
 
 // Observation is the leader's live status of products, watchers and disks: the input of incident detection beside the journal.
 type Observation struct {
-	// At is when it began to look.
+	// At is when the status was requested.
 	At time.Time
-	// Leader is the watcher that looked.
+	// Leader is the ID of the watcher that supplied the status.
 	Leader string
-	// Chains has the products that it can judge.
+	// Chains holds the status of each product that the leader can judge, by name.
 	Chains map[string]Chain
-	// Silent are the other watchers, and how long it has heard nothing from each.
+	// Silent holds, for each other watcher, the time since the leader last heard from it.
 	Silent map[string]time.Duration
-	// LowDisks are the status's warnings of disks with little room.
+	// LowDisks are the warnings of low disk space.
 	LowDisks []LowDisk
 }
 
@@ -75,14 +75,14 @@ type LowDisk struct{ Product, Name, Text string }
 
 // Chain is the leader's live status of one product.
 type Chain struct {
-	// Verdict is the present one, and Also are alerts that it hides.
+	// Verdict is the product's current health verdict. Also lists further alerts that rank below it.
 	Verdict topology.Verdict
 	Also    []topology.Verdict
-	// Waiting says why the open plan does not get on, empty when it does.
+	// Waiting is the reason why the running plan (such as a failover) makes no progress, or empty.
 	Waiting string
 	// Summary has the answers that every message about the product begins with. It may be nil.
 	Summary *summary.Summary
-	// Level says whether the product needs a person.
+	// Level is the product's health level, which shows whether it needs an operator.
 	Level summary.Level
 	// Dump is what the dump service reports, nil without one.
 	Dump *Dump
@@ -92,5 +92,5 @@ type Chain struct {
 type Dump struct {
 	wire.Report
 	SilentMs int64 // since its last report, in milliseconds
-	Away     bool  // that is too long
+	Away     bool  // true if the service has been silent for too long
 }

@@ -11,19 +11,19 @@ import (
 
 // Tracker detects when incidents begin and end. It keeps in memory since when each condition holds, so a new leader starts afresh.
 type Tracker struct {
-	// Targets are the names of those that want to hear of a kind of news about a product.
+	// Targets returns the names of the receivers that subscribe to this kind of incident for the product.
 	Targets func(kind Kind, product string) []string
 
 	since map[string]time.Time // when a condition was first seen
-	gone  map[string]time.Time // when that of an incident was first missed
+	gone  map[string]time.Time // when an open incident's condition was first seen to be gone
 
 	awaitsProbe bool
 }
 
 const (
-	// maxEntryAge is how old an entry of the history may be that becomes news.
+	// maxEntryAge is the maximum age of a history entry that still causes a notification.
 	maxEntryAge = time.Hour
-	// resolveDelay is how long a condition must be gone. It may come and go.
+	// resolveDelay is how long a condition must be gone before its incident is resolved, because conditions can flap.
 	resolveDelay = 15 * time.Second
 )
 
@@ -176,8 +176,8 @@ func (f *Tracker) updatesForEntry(s *journal.State, e journal.Entry, present *su
 	return out
 }
 
-// isResolved reports whether an incident whose condition no longer holds has ended. A status from before its start is no evidence, and
-// neither is a leader without a verdict.
+// isResolved reports whether an incident whose condition no longer holds has ended. It is false if the status is older than the incident,
+// or if the leader has no verdict.
 func (f *Tracker) isResolved(s *journal.State, i journal.Incident, seen Observation, now time.Time) bool {
 	p := s.Products[i.Product]
 	if p == nil && i.Product != "" {

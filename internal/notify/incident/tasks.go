@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	// taskDelay is how long a product may need a person, without a more specific message, before that person is told.
+	// taskDelay is how long a product must need an operator before a general notification is sent, if no more specific one covers it.
 	taskDelay = 5 * time.Minute
-	// maxSeparateTasks is up to how many products each get a message of their own. More are likely to have one cause.
+	// maxSeparateTasks is the most products that get separate notifications. More than that probably share a cause, and get one together.
 	maxSeparateTasks = 5
 )
 

@@ -87,10 +87,11 @@ func maintenanceMessage(product string, s topology.Server) journal.Message {
 	return m
 }
 
-// levelPhrases follow the product's name in a subject.
+// levelPhrases maps a health level to the phrase that follows the product's name in a message's subject.
 var levelPhrases = map[summary.Level]string{summary.NeedsYou: "needs you", summary.InProgress: "is being repaired",
 	summary.AtRisk: "is at risk"}
 
+// attentionMessage returns the message for a product whose verdict needs an operator's attention.
 func attentionMessage(product string, level summary.Level, v topology.Verdict) journal.Message {
 	subject := fmt.Sprintf("%s %s: %s", product, cmp.Or(levelPhrases[level], "has an alert"), v.Rule)
 	if v.Server != "" {
@@ -106,6 +107,7 @@ func stuckPlanMessage(plan promote.Plan, waiting string) journal.Message {
 		Do: fmt.Sprintf("`failoverd explain %s` shows what it waits for.", plan.Product)}
 }
 
+// tooFewViewsMessage returns the message for the products that too few watchers can probe.
 func tooFewViewsMessage(products []string) journal.Message {
 	rule := topology.Verdict{Rule: topology.RuleTooFewViews}.Row()
 	return journal.Message{Subject: "the watchers need you: " + string(topology.RuleTooFewViews),
@@ -113,6 +115,7 @@ func tooFewViewsMessage(products []string) journal.Message {
 		Does:     "failoverd promotes nothing there until that is over.", Do: rule.Do}
 }
 
+// shortList formats product names for a message, and names at most ten.
 func shortList(products []string) string { return printable.List(products, 10) }
 
 func missingWatcherMessage(leader, id string) journal.Message {

@@ -33,13 +33,13 @@ type Watchers interface {
 
 // Options configures the login handler that New returns.
 type Options struct {
-	// Sessions are those of the journal, as this watcher has it.
+	// Sessions returns the login sessions in this watcher's copy of the journal.
 	Sessions func() []journal.Session
 	Watchers Watchers
-	// Provider is nil where people cannot log in with an account of their company.
+	// Provider is the OpenID Connect provider, or nil if none is configured.
 	Provider *Provider
 	Logger   hclog.Logger
-	// Now is time.Now unless a test says otherwise.
+	// Now is the clock. It defaults to time.Now.
 	Now func() time.Time
 }
 
@@ -275,7 +275,7 @@ var pageTemplate = template.Must(template.New("login").Parse(loginPageHTML))
 // loginPageData is the data of the login page's template.
 type loginPageData struct {
 	Problem, Link, Next string
-	// Provider is the word on the button of the company's login, empty for none.
+	// Provider is the label of the OpenID Connect login button, or empty if there is no provider.
 	Provider string
 	Kept     *savedForm
 }

@@ -19,12 +19,12 @@ import (
 
 // Provider is an OpenID Connect provider, through which users log in with their company account.
 type Provider struct {
-	// Issuer is the provider's address, and Label the word on the button.
+	// Issuer is the provider's URL, and Label is the text of its login button.
 	Issuer, Label          string
 	ClientID, ClientSecret string
 	// Scopes are asked for in addition to openid, profile and email.
 	Scopes []string
-	// Claim is the member of the token that Grants are about, such as groups or realm_access.roles.
+	// Claim names the token's claim that Grants are matched against, such as groups or realm_access.roles.
 	Claim  string
 	Grants []Grant
 	// For is how long a session lasts.
@@ -44,7 +44,7 @@ type Grant struct {
 const (
 	providerPath = "/login/provider"
 	returnPath   = "/login/provider/return"
-	// oidcLoginTimeout is how long a person may take at the provider.
+	// oidcLoginTimeout is how long a user may take to log in at the provider.
 	oidcLoginTimeout = 10 * time.Minute
 	// providerTimeout is how long the provider may take to answer.
 	providerTimeout = 10 * time.Second
@@ -122,6 +122,7 @@ func (h *handler) handleOIDCCallback(w http.ResponseWriter, r *http.Request) {
 	h.openSession(w, r, api.SessionRequest{Session: session}, "/")
 }
 
+// verifyOIDCCallback checks the callback's state, redeems its code, verifies the ID token, and returns the session to open.
 func (h *handler) verifyOIDCCallback(ctx context.Context, r *http.Request) (journal.Session, error) {
 	cookie, err := r.Cookie(oidcCookieName(r))
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 type Person struct {
 	Name string
 	Role journal.Role
-	// Products are those that the person may see; empty for all.
+	// Products lists the products that the user may see. Empty means all.
 	Products []string
-	// Way is how the person was recognized, and Session the ID of the session; empty with a certificate.
+	// Way is the login method. Session is the session's ID, or empty for a login by client certificate.
 	Way, Session string
-	// IssuedBy is who issued the session, if that is somebody else.
+	// IssuedBy names the issuer of the session, if that is not the user.
 	IssuedBy string
 }
 
