@@ -15,7 +15,7 @@ type Observed struct {
 	failed atomic.Bool
 
 	mu      sync.Mutex
-	pending int       // writes
+	pending int       // number of writes in progress
 	since   time.Time // when the last write began or ended
 	bytes   int64
 	busy    time.Duration
@@ -34,6 +34,7 @@ func (o *Observed) startWrite(bytes int) (done func()) {
 	return func() { o.updateStats(-1, bytes) }
 }
 
+// updateStats adds to the number of writes in progress and to the bytes written, and updates the time spent writing.
 func (o *Observed) updateStats(pending, bytes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -44,9 +45,10 @@ func (o *Observed) updateStats(pending, bytes int) {
 	o.pending, o.bytes, o.since = o.pending+pending, o.bytes+int64(bytes), now
 }
 
-// WriteFailed reports whether a write failed for another reason than its condition or the end of its context.
+// WriteFailed reports whether any write has failed. An unmet condition or a cancelled context does not count.
 func (o *Observed) WriteFailed() bool { return o.failed.Load() }
 
+// recordError records err for WriteFailed if it is the store's failure, and returns it unchanged.
 func (o *Observed) recordError(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil && !errors.Is(err, ErrConflict) {
 		o.failed.Store(true)
@@ -54,14 +56,14 @@ func (o *Observed) recordError(ctx context.Context, err error) error {
 	return err
 }
 
-// Put implements Store.
+// Put writes an object to the wrapped store, and records the size, duration and any failure.
 func (o *Observed) Put(ctx context.Context, key string, body []byte, cond Condition) (string, error) {
 	defer o.startWrite(len(body))()
 	etag, err := o.Store.Put(ctx, key, body, cond)
 	return etag, o.recordError(ctx, err)
 }
 
-// Upload implements Store.
+// Upload begins an upload to the wrapped store, whose writes are recorded like those of Put.
 func (o *Observed) Upload(ctx context.Context, key string) (Upload, error) {
 	upload, err := o.Store.Upload(ctx, key)
 	if err != nil {
@@ -70,18 +72,19 @@ func (o *Observed) Upload(ctx context.Context, key string) (Upload, error) {
 	return observedUpload{upload, o}, nil
 }
 
+// observedUpload is an Upload that records its writes in an Observed store.
 type observedUpload struct {
 	Upload
 	store *Observed
 }
 
-// Write implements Upload.
+// Write appends p to the upload, and records the size, duration and any failure.
 func (u observedUpload) Write(ctx context.Context, p []byte) error {
 	defer u.store.startWrite(len(p))()
 	return u.store.recordError(ctx, u.Upload.Write(ctx, p))
 }
 
-// Commit implements Upload.
+// Commit completes the upload, and records any failure.
 func (u observedUpload) Commit(ctx context.Context, cond Condition) error {
 	defer u.store.startWrite(0)()
 	return u.store.recordError(ctx, u.Upload.Commit(ctx, cond))

@@ -2,40 +2,40 @@ package object
 
 import "context"
 
-// Refusing is a Store and a Keeper that fails every call with Err. It replaces a store that must not be contacted.
+// Refusing is a Store and an Undeleter that fails every call with Err. It replaces a store that must not be contacted.
 type Refusing struct{ Err error }
 
-// Get implements Store.
+// Get always fails with r.Err.
 func (r Refusing) Get(context.Context, string) (Object, error) { return Object{}, r.Err }
 
-// GetIfChanged implements Store.
+// GetIfChanged always fails with r.Err.
 func (r Refusing) GetIfChanged(context.Context, string, string) (Object, error) {
 	return Object{}, r.Err
 }
 
-// GetRange implements Store.
+// GetRange always fails with r.Err.
 func (r Refusing) GetRange(context.Context, string, int64, int64) ([]byte, error) { return nil, r.Err }
 
-// Put implements Store.
+// Put always fails with r.Err.
 func (r Refusing) Put(context.Context, string, []byte, Condition) (string, error) { return "", r.Err }
 
-// Upload implements Store.
+// Upload always fails with r.Err.
 func (r Refusing) Upload(context.Context, string) (Upload, error) { return nil, r.Err }
 
-// List implements Store.
+// List always fails with r.Err.
 func (r Refusing) List(context.Context, string) ([]Entry, error) { return nil, r.Err }
 
-// Delete implements Store.
+// Delete always fails with r.Err.
 func (r Refusing) Delete(context.Context, string) error { return r.Err }
 
-// Unfinished implements Store.
+// Unfinished always fails with r.Err.
 func (r Refusing) Unfinished(context.Context, string) ([]Unfinished, error) { return nil, r.Err }
 
-// Discard implements Store.
+// Discard always fails with r.Err.
 func (r Refusing) Discard(context.Context, Unfinished) error { return r.Err }
 
-// Deleted implements Keeper.
+// Deleted always fails with r.Err.
 func (r Refusing) Deleted(context.Context, string) ([]Deleted, error) { return nil, r.Err }
 
-// Undelete implements Keeper.
+// Undelete always fails with r.Err.
 func (r Refusing) Undelete(context.Context, Deleted) error { return r.Err }

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// The errors a caller branches on. Any other error means that the store refused for a reason that does not pass by
-// itself (denied, no such bucket, bad key).
+// The errors a caller branches on. Any other error is a permanent refusal by the store (denied, no such bucket, bad key).
 var (
 	// ErrNotFound says that no object has this key.
 	ErrNotFound = errors.New("object not found")
@@ -55,14 +54,13 @@ type Store interface {
 	// GetIfChanged reads an object unless its ETag is still etag.
 	// ErrNotModified when it is, ErrNotFound when there is no object.
 	GetIfChanged(ctx context.Context, key, etag string) (Object, error)
-	// GetRange reads size bytes of an object from offset on, fewer where it ends
-	// before. ErrNotFound when there is no object, or none of it from offset on.
+	// GetRange reads size bytes of an object from offset on, or fewer if the object ends first. It returns ErrNotFound if there is no object,
+	// or offset is at or past its end.
 	GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error)
 	// Put writes the object as a whole if cond holds, and returns its ETag.
 	// ErrConflict when cond does not hold.
 	Put(ctx context.Context, key string, body []byte, cond Condition) (etag string, err error)
-	// Upload begins an object that is written in pieces. Nothing need reach the
-	// store before its Commit, and nothing is seen there.
+	// Upload begins an object that is written in pieces. The object is not visible until Commit, and its data may not be sent before then.
 	Upload(ctx context.Context, key string) (Upload, error)
 	// List returns the entries whose keys start with prefix (any string, not
 	// only whole path segments), sorted by key. No entries is not an error.
@@ -170,43 +168,43 @@ func ETagOf(body []byte) string {
 // Upload writes an object in pieces, for objects that are too large for memory. One goroutine at a time uses it, and it ends with Commit or
 // Abort. An abandoned upload leaves data in the store that costs money until it is discarded (see Store.Unfinished).
 type Upload interface {
-	// Write appends p, which the caller may use again. It may return the error of an
-	// earlier piece that was still under way. After an error only Abort is of use.
+	// Write appends p, which the caller may reuse. It may return the error of an earlier piece that was still being sent. After an error only
+	// Abort is of use.
 	Write(ctx context.Context, p []byte) error
 	// Commit makes the whole object visible, if cond holds. It returns ErrConflict when cond does not hold, or when the
 	// upload no longer exists: it was discarded, or an earlier Commit succeeded and its reply was lost. Read and compare
 	// then. After any error the upload may still be aborted.
 	Commit(ctx context.Context, cond Condition) error
-	// Abort removes what was written. After a Commit that took, or an Abort, it does
-	// nothing; after a Commit of unknown outcome it never removes the object.
+	// Abort removes what was written. It does nothing after a successful Commit or an Abort. After a Commit of unknown outcome it never
+	// removes the object.
 	Abort(ctx context.Context) error
 }
 
 // Unfinished is an upload that was neither committed nor aborted.
 type Unfinished struct {
 	Key string
-	// Begun is when, by the store's own clock.
+	// Begun is when the upload began, by the store's own clock.
 	Begun time.Time
-	// ID is the store's name for it.
+	// ID is the store's identifier of the upload.
 	ID string
 }
 
-// Deleted is an object that was deleted or overwritten, and that a store with versions still has as it was first written.
+// Deleted is an object that was deleted or overwritten, and whose first version a versioned store still has.
 type Deleted struct {
 	Key string
-	// First is the version that was written first, as the store calls it, and Size its size.
+	// First is the ID of the version that was written first, and Size is its size.
 	First string
 	Size  int64
-	// Markers hide it, and Over are versions that were written over it, the newest first.
+	// Markers are the IDs of the delete markers, and Over those of the later versions, newest first.
 	Markers, Over []string
-	// At is when that was done last, by the store's clock.
+	// At is when the object was last deleted or overwritten, by the store's clock.
 	At time.Time
 }
 
 // Undeleter is a Store that can recover deleted or overwritten objects, as a versioned bucket can.
 type Undeleter interface {
-	// Deleted returns what can be brought back of the keys that start with prefix, sorted by key.
+	// Deleted returns the recoverable objects whose keys start with prefix, sorted by key.
 	Deleted(ctx context.Context, prefix string) ([]Deleted, error)
-	// Undelete brings an object back as it was first written, so it is for those that are written once.
+	// Undelete restores an object's first version, so it is meant for objects that are written only once.
 	Undelete(ctx context.Context, d Deleted) error
 }

@@ -33,7 +33,7 @@ func (r *Replica) sharesDifferences(all []*Replica) bool {
 	return true
 }
 
-// isFullyCompared says that the replica's findings about the table are complete.
+// isFullyCompared reports whether the whole table was compared at this replica, so that its findings are complete.
 func (r *Replica) isFullyCompared(name Name) bool {
 	skipped := func(f journal.TableFinding) bool { return f.Kind == journal.NotCompared }
 	return r.failed == nil && !slices.ContainsFunc(r.findings[name], skipped)

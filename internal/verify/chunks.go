@@ -11,21 +11,21 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// A chunk has as many rows as the master reads in chunkTime.
+// A chunk is sized so that the master reads it in chunkTime. firstChunk and largestChunk are row counts.
 const (
 	chunkTime    = 100 * time.Millisecond
 	firstChunk   = 500
 	largestChunk = 20000
 )
 
-// chunk is a range of rows and what the servers have in it.
+// chunk is a key range of a table, with the result of comparing its checksums.
 type chunk struct {
 	Range
-	// limit is more rows than any server has in it.
+	// limit is a row count above what any server has in the range.
 	limit  int
 	master Sum
-	took   time.Duration // at the master
-	// unequal are the replicas with another checksum.
+	took   time.Duration // how long the master took to read it
+	// unequal are the replicas whose checksum differs from the master's.
 	unequal []*Replica
 }
 

@@ -18,7 +18,7 @@ import (
 type Comparison struct {
 	Master   Server
 	Replicas []*Replica
-	// Timeout is how long a replica may take to catch up, and how long a busy table is tried.
+	// Timeout is how long a replica may take to catch up, and how long a busy table is retried.
 	Timeout time.Duration
 	// Load is the percentage of the time in which chunks are read, 1 to 100.
 	Load int
@@ -30,19 +30,19 @@ type Comparison struct {
 	progress Progress
 }
 
-// Progress is how far a comparison is.
+// Progress reports how far a comparison is: Tables of OfTables and Rows of OfRows are done, and Table is being compared.
 type Progress struct {
 	Table    string `json:"table,omitempty"`
 	Tables   int    `json:"tables"`
 	OfTables int    `json:"ofTables"`
 	Rows     int64  `json:"rows"`
-	// OfRows is the master's estimate.
+	// OfRows is the total number of rows, as the master estimates it.
 	OfRows int64 `json:"ofRows"`
-	// WaitsFor is a replica that has to catch up first.
+	// WaitsFor names the replica that the comparison is waiting for to catch up, if any.
 	WaitsFor string `json:"waitsFor,omitempty"`
 }
 
-// maxPasses bounds how often tables are compared that were created, replaced or altered meanwhile.
+// maxPasses limits how often a table is compared again because it was created, replaced or altered during the comparison.
 const maxPasses = 4
 
 var errAltered = errors.New("the table was created, replaced or altered again and again")
@@ -93,7 +93,7 @@ func (c *Comparison) Run(ctx context.Context) error {
 	}
 }
 
-// Progress may be called while Run runs.
+// Progress returns how far the comparison is. It may be called concurrently with Run.
 func (c *Comparison) Progress() Progress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,7 +124,7 @@ func (c *Comparison) checkServers(ctx context.Context) error {
 	return nil
 }
 
-// listTables returns the master's tables, and with an empty listing those that only a replica has.
+// listTables returns the master's tables. It adds the tables that only a replica has, with an empty Listing.
 func (c *Comparison) listTables(ctx context.Context) (map[Name]Listing, error) {
 	all, err := withRetries(ctx, c.Timeout, func() (map[Name]Listing, error) { return c.Master.Tables(ctx) })
 	if err != nil {
@@ -148,7 +148,7 @@ func (c *Comparison) listTables(ctx context.Context) (map[Name]Listing, error) {
 	return all, nil
 }
 
-// compareTable compares the definition and the rows of one table. Any error but errAltered ends the run.
+// compareTable compares the definition and rows of one table, and returns the master's definition. Any error but errAltered ends the run.
 func (c *Comparison) compareTable(ctx context.Context, name Name) (Table, error) {
 	t, err := c.describe(ctx, c.Master, name)
 	if err != nil {
@@ -184,7 +184,7 @@ func (c *Comparison) describe(ctx context.Context, s Server, name Name) (Table, 
 	return withRetries(ctx, c.Timeout, func() (Table, error) { return s.Describe(ctx, name) })
 }
 
-// catchUp waits until the replica has applied what the master has now. A replica that fails at it is not compared any further.
+// catchUp waits until the replica has applied what the master has now. A replica that cannot catch up is not compared any further.
 func (c *Comparison) catchUp(ctx context.Context, r *Replica) error {
 	if r.failed != nil {
 		return r.failed

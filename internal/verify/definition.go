@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// A table that does not exist cannot be locked. So a difference of definitions counts when the master committed nothing
-// meanwhile, or when neither side changes for longer than the second in which MySQL gives the time of a table's creation.
+// These set how long differing table definitions are probed, since a missing table cannot be locked. A difference counts if the master
+// committed nothing meanwhile, or if neither side changes for over a second, the resolution of MySQL's table creation time.
 const (
 	definitionProbes = 15
 	probeInterval    = 100 * time.Millisecond

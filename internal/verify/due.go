@@ -12,11 +12,11 @@ import (
 
 const (
 	scheduleEvery = 2 * time.Second
-	// afterPromotion is how long a new master is left alone, unless the schedule is shorter: its caches are cold.
+	// afterPromotion delays the first comparison of a new master, whose caches are cold, unless the schedule's interval is shorter.
 	afterPromotion = 10 * time.Minute
 )
 
-// nextDueProduct is the product whose scheduled comparison has been due for longest, nil for none.
+// nextDueProduct returns the product whose scheduled comparison is most overdue, or nil if none is due.
 func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {

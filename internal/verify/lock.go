@@ -15,7 +15,7 @@ const lockBackoffFactor = 4
 var errReplicaLags = fmt.Errorf("%w, or the replica lags by more than %s", ErrBusy, MaxLockTime/2)
 
 // readUnderLock locks a row at the master (the table if key is nil), waits for the replica to catch up, and calls read. Both servers must
-// then have the same data. What read saw is valid only if the result is nil.
+// then have the same data. The data that read got is valid only if the returned error is nil.
 func (c *Comparison) readUnderLock(ctx context.Context, r *Replica, t Table, key Key, read func(context.Context) error) error {
 	retry.Sleep(ctx, time.Until(c.nextLock))
 	began := time.Now()

@@ -10,20 +10,20 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// observations are what the watchers saw of the servers during a run, by name.
+// observations maps each server's name to what the watchers saw of it during a comparison.
 type observations map[string]observation
 
 // observation is what the watchers saw of one server during a run that may invalidate its result.
 type observation struct {
-	// data changes when the server's data is replaced. It is empty until the server was seen.
+	// data identifies the server's data by UUID and clone time, so it changes when the data is replaced. It is empty until the first probe.
 	data string
-	// void says why nothing counts that is read there.
+	// void, if not nil, is why everything read from the server is invalid.
 	void error
-	// skips says why it may have missed rows in tables that were compared already.
+	// skips, if not nil, is why the server may have missed rows in tables that were already compared.
 	skips error
 }
 
-// whyIncomplete says why the server cannot count as equal, nil when it can.
+// whyIncomplete returns why the server cannot be reported as equal to the master, or nil if it can.
 func (o observation) whyIncomplete() error {
 	if o.data == "" {
 		return errors.New("the watchers cannot examine it")
@@ -31,7 +31,8 @@ func (o observation) whyIncomplete() error {
 	return o.skips
 }
 
-// add records one probe of the chain. A reason to distrust a server stays for the rest of the run.
+// add records what one probe (c) shows of the servers; start is the chain when the comparison began. A reason to distrust a server stays
+// for the rest of the run.
 func (all observations) add(start topology.Chain, c topology.Case) {
 	assessment := c.Digest()
 	facts := map[string]topology.Facts{}

@@ -13,12 +13,12 @@ type Replica struct {
 	failed   error // why it is not compared any further
 	findings map[Name][]journal.TableFinding
 
-	// These are about the present table.
-	skips bool                // its rows are not compared any further
+	// These fields are about the table being compared.
+	skips bool                // the table's remaining rows are not compared
 	edge  journal.FindingKind // how the last row of the previous chunk differs, empty when it does not
 }
 
-// The result is kept in the journal, so its size is bounded.
+// Limits on the findings of a comparison, because its result is kept in the journal.
 const (
 	findingsPerTable  = 20
 	findingsPerServer = 100
@@ -29,7 +29,7 @@ func NewReplica(name string, server Server) *Replica {
 	return &Replica{name: name, server: server, findings: map[Name][]journal.TableFinding{}}
 }
 
-// Result returns the comparison's result for this replica. A non-nil incomplete is a reason why it cannot count as equal.
+// Result returns the comparison's result for this replica. If incomplete is not nil, it is why the replica cannot be reported as equal.
 func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 	out := journal.ComparedReplica{Server: r.name, Result: journal.DataEqual}
 	for _, err := range []error{incomplete, r.failed} {
@@ -51,6 +51,7 @@ func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 	return out
 }
 
+// beginTable forgets the earlier findings for a table, before it is compared.
 func (r *Replica) beginTable(name Name) {
 	delete(r.findings, name)
 	r.skips, r.edge = false, ""

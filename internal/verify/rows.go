@@ -14,9 +14,9 @@ import (
 type mismatch struct {
 	key  Key
 	kind journal.FindingKind
-	// place is its place among the rows of the chunk at the master; at the replica for an extra row.
+	// place is the row's index in the chunk at the master, or at the replica for an extra row.
 	place int
-	last  bool
+	last  bool // it is the chunk's last row at that server
 }
 
 // fewRows is the number of mismatches up to which reading them one by one is cheaper than reading their chunk again.
@@ -152,8 +152,8 @@ func intersect(first, second []mismatch) []mismatch {
 	return slices.DeleteFunc(second, func(m mismatch) bool { return !in[m.key.id()] })
 }
 
-// groupAdjacent groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the last of a kind takes
-// the rest.
+// groupAdjacent groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the remaining mismatches
+// join the last group of their kind.
 func groupAdjacent(all []mismatch) (out [][]mismatch) {
 	latest := map[journal.FindingKind]int{}
 	for _, m := range all {

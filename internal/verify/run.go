@@ -63,7 +63,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server) jo
 	return r.result(cmp.Or(context.Cause(ctx), err))
 }
 
-// observe stops the run when the master changes, and notes what happens to the servers.
+// observe records the servers' state, and stops the run if the master changes. If look is true, the watchers probe the servers first.
 func (r *run) observe(ctx context.Context, look bool) {
 	p := r.watcher.State().Products[r.chain.Product]
 	err := checkComparable(p)
@@ -85,6 +85,7 @@ func (r *run) observe(ctx context.Context, look bool) {
 	}
 }
 
+// result builds the journal's record of the comparison. stopped is why it ended early, or nil.
 func (r *run) result(stopped error) journal.Verification {
 	progress := r.Progress()
 	v := journal.Verification{Epoch: r.chain.Epoch, Master: r.chain.Master(), Began: r.began, Ended: time.Now().UTC(),

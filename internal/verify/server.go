@@ -21,19 +21,19 @@ type Server interface {
 	Tables(ctx context.Context) (map[Name]Listing, error)
 	// Describe returns a table's definition; it is empty when there is no such table.
 	Describe(ctx context.Context, name Name) (Table, error)
-	// Position has every transaction whose rows can be seen or locked, and may have some that are about to commit.
+	// Position returns a GTID set with every transaction whose rows can be seen or locked. It may include some that are about to commit.
 	Position(ctx context.Context) (topology.GTIDSet, error)
-	// Await waits up to MaxLockTime until the set is applied, and says whether it is. It fails when it is not and replication is stopped.
+	// Await waits up to MaxLockTime, and reports whether the set is applied. It fails if the set is not applied and replication is stopped.
 	Await(ctx context.Context, set topology.GTIDSet) (bool, error)
-	// Bound is the key of the nth row after a key, nil when there are fewer.
+	// Bound returns the key of the nth row after the given key, or nil if there are fewer rows.
 	Bound(ctx context.Context, t Table, after Key, n int) (Key, error)
-	// Sum is the checksum of the first rows of a range.
+	// Sum returns the checksum of the first limit rows of a range.
 	Sum(ctx context.Context, t Table, r Range, limit int) (Sum, error)
-	// Rows are the first rows of a range, in the order of the key.
+	// Rows returns the keys and checksums of the first limit rows of a range, in key order.
 	Rows(ctx context.Context, t Table, r Range, limit int) ([]Row, error)
-	// Row is the checksum of one row, which need not exist.
+	// Row returns the checksum of one row, which need not exist.
 	Row(ctx context.Context, t Table, key Key) (Sum, error)
-	// Snapshot keeps a whole table as it is now, to be read later.
+	// Snapshot opens a consistent read view of a table, to be read later.
 	Snapshot(ctx context.Context, t Table) (Snapshot, error)
 	// Lock keeps the row of a key from being written, or the whole table when key is nil. The server ends the lock by itself
 	// after a second. unlock fails unless the lock was held all the time.
@@ -51,12 +51,12 @@ type Snapshot interface {
 // MaxLockTime is the longest that a lock at the master is held.
 const MaxLockTime = 500 * time.Millisecond
 
-// ErrBusy is wrapped when the work of others was in the way. Another try may succeed.
+// ErrBusy is wrapped by errors that other sessions' work on a table caused. Another try may succeed.
 var ErrBusy = errors.New("the table is too busy")
 
 // DeniedError says that the account lacks privileges.
 type DeniedError struct {
-	// Grants are the statements that give them.
+	// Grants are the GRANT statements for the missing privileges.
 	Grants string
 }
 

@@ -18,31 +18,32 @@ import (
 // Service runs comparisons on the leading watcher, at most one for each product.
 type Service struct {
 	Watcher Watcher
-	// Open does not connect yet.
+	// Open returns a client for a server, without connecting yet.
 	Open   func(topology.Server) Server
 	Logger hclog.Logger
 
 	mu   sync.Mutex
-	runs map[string]*run // nil while this watcher does not lead
+	runs map[string]*run // by product; nil while this watcher does not lead
 	wg   sync.WaitGroup
 }
 
 // Watcher gives a Service the leader's state, its view of the servers, and its journal.
 type Watcher interface {
 	State() *journal.State
-	// Case is what the watchers see of a chain. With look they examine the servers first.
+	// Case returns what the watchers see of a product's servers. If look is true, they probe the servers first.
 	Case(ctx context.Context, product string, look bool) (topology.Case, error)
+	// Propose commits a command to the journal.
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
-// Request asks for a comparison. Load and Timeout are those of Comparison, the defaults when zero.
+// Request asks for a comparison. Load and Timeout are as in Comparison; zero means the default.
 type Request struct {
-	Actor, Via string
+	Actor, Via string // who asked, and through which interface
 	Load       int
 	Timeout    time.Duration
 }
 
-// The defaults of an Order.
+// The defaults for Request.Load and Request.Timeout.
 const (
 	DefaultLoad    = 50
 	DefaultTimeout = time.Minute
@@ -55,7 +56,7 @@ type Running struct {
 	Progress
 }
 
-// ErrNotLeading is returned while Run does not run.
+// ErrNotLeading is returned unless Service.Run is running, which it does only on the leading watcher.
 var ErrNotLeading = errors.New("this watcher does not lead")
 
 // Run starts the comparisons that are due, and ends all when ctx ends.
@@ -81,7 +82,8 @@ func (s *Service) Run(ctx context.Context) {
 	s.wg.Wait()
 }
 
-// Start begins a comparison that outlasts ctx. When one is under way, it returns that one, and started is false.
+// Start begins a comparison of the product, which continues after ctx ends. If one is already running, Start returns its status, and
+// started is false.
 func (s *Service) Start(ctx context.Context, p *journal.Product, o Request) (_ *Running, started bool, err error) {
 	s.mu.Lock()
 	leads := s.runs != nil
@@ -131,7 +133,7 @@ func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
 	})
 }
 
-// Running returns the product's comparison until its result is in the journal, else nil.
+// Running returns the status of the product's comparison, or nil if none is running. A comparison runs until its result is in the journal.
 func (s *Service) Running(product string) *Running {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,7 +143,7 @@ func (s *Service) Running(product string) *Running {
 	return nil
 }
 
-// Cancel ends the product's comparison, and says whether there is one.
+// Cancel stops the product's comparison on behalf of actor, and reports whether one was running.
 func (s *Service) Cancel(product, actor string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

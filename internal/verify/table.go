@@ -16,9 +16,9 @@ func (n Name) String() string { return sqltext.Identifier(n.Database, n.Table) }
 
 // Listing is a table's entry in the result of Server.Tables.
 type Listing struct {
-	// Created changes when another table takes the name. It is not the same at two servers.
+	// Created is the table's creation time. It changes when another table takes the name, and differs between servers.
 	Created string
-	// Rows is the server's estimate.
+	// Rows is the server's estimate of the row count.
 	Rows int64
 }
 
@@ -27,21 +27,21 @@ type Table struct {
 	Name    Name
 	Created string
 	Engine  string
-	// Columns are those that are stored.
+	// Columns are the columns whose values are stored.
 	Columns []Column
 	// Key is the primary key, or else a unique key without NULL; Index is its name. Both are empty when there is neither.
 	Key   []Column
 	Index string
 	// Definition has a line for the engine, each column and each unique key; Indexes has one for each other index.
 	Definition, Indexes []string
-	// NoRows says that the engine stores nothing at this server.
+	// NoRows is true if the table's engine stores no rows at this server.
 	NoRows bool
 }
 
 // Column is one column of a table or of its key.
 type Column struct {
 	Name, Type, Charset, Collation string
-	// Members is at least the number of values of an ENUM.
+	// Members is an upper bound on the number of values of an ENUM column.
 	Members    int
 	Descending bool
 }

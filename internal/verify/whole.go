@@ -31,6 +31,7 @@ func (c *Comparison) compareKeyless(ctx context.Context, t Table) {
 	c.updateProgress(func(p *Progress) { p.Rows += int64(rows) })
 }
 
+// sums holds one table's checksums at the master and at a replica.
 type sums struct{ master, replica Sum }
 
 // checksumSnapshots opens a snapshot of a table on master and replica under one lock, and returns both checksums.

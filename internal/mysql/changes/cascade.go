@@ -10,19 +10,19 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// cascades finds the tables in which foreign keys may have changed rows. Servers before 9.6 do not log such changes. All names
-// here are in lower case: that may join two tables, and never misses one.
+// cascades finds the tables in which ON DELETE or ON UPDATE actions of foreign keys may have changed rows. Servers before 9.6 do not log
+// such changes. All names here are in lower case, which may confuse two tables but never misses one.
 type cascades struct {
 	// tables are those of the schema, by their names in lower case.
 	tables map[snapshot.TableID][]snapshot.Table
 	graph  cascade.Graph
-	// causes are what the log did to tables that the graph's keys refer to.
+	// causes are the logged deletes and updates in tables that cascading foreign keys refer to.
 	causes map[cascade.Cause]bool
-	// redefined are the tables that DDL named. Their foreign keys, or their names, may have been others for a time.
+	// redefined are the tables that DDL named. They may have had other foreign keys, or other names, for a time.
 	redefined map[snapshot.TableID]bool
 	// unclear are the tables whose foreign keys could not be read for certain.
 	unclear []snapshot.TableID
-	// possible says that some row was deleted or updated, in whatever table.
+	// possible is true if a row of any table was deleted or updated.
 	possible bool
 }
 
@@ -77,7 +77,7 @@ func (c *cascades) cascadesUpdates(id snapshot.TableID) bool {
 	return slices.ContainsFunc(c.graph[id.Lower()], func(k cascade.Key) bool { return k.OnUpdate.ChangesRows() })
 }
 
-// noteUpdate notes the columns in which two canonical rows of a watched table differ.
+// noteUpdate records the columns that an update changed, given the row before and after, in a table whose updates may cascade.
 func (c *cascades) noteUpdate(t *snapshot.Table, before, after []byte) error {
 	wires := t.Wires()
 	was, err := snapshot.SplitRow(before, wires, nil)

@@ -2,7 +2,7 @@ package changes
 
 import "strconv"
 
-// digitBytes are the bytes of up to nine decimal digits in a packed DECIMAL.
+// digitBytes[n] is the number of bytes that n decimal digits take in a packed DECIMAL.
 var digitBytes = [10]int{0, 1, 1, 2, 2, 3, 3, 4, 4, 4}
 
 // decimalSize returns the bytes of a packed DECIMAL, or -1 if scale exceeds precision.
@@ -14,9 +14,9 @@ func decimalSize(precision, scale int) int {
 	return whole/9*4 + digitBytes[whole%9] + scale/9*4 + digitBytes[scale%9]
 }
 
-// appendDecimal appends the text of a packed DECIMAL (MySQL source, "decimal2bin"):
-// groups of nine digits, the first and the last shorter, the sign in the first
-// bit, all bits inverted when it is negative. It has at least zeros digits before its point.
+// appendDecimal appends the text of a packed DECIMAL, zero-padded to at least zeros digits before the point. The packed form (MySQL source,
+// "decimal2bin") has groups of nine digits, of which the first and last may be shorter. The first bit is the sign, and all bits of a
+// negative number are inverted.
 func appendDecimal(dst, packed []byte, precision, scale, zeros int) []byte {
 	negative := packed[0]&0x80 == 0
 	raw := make([]byte, len(packed))

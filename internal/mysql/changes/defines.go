@@ -36,7 +36,7 @@ func HasDDL(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, e
 	return false, err
 }
 
-// ViewDefiners returns the definers of the views that a history makes, as user@host.
+// ViewDefiners returns the definers of the views that the binary log history creates, as user@host.
 func ViewDefiners(ctx context.Context, h *binlog.History) (names []string, err error) {
 	err = h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {
 		if q, ok := event.ParseQuery(e.Raw); ok && startsWith(q, "CREATE ALGORITHM", "CREATE OR REPLACE ALGORITHM", "ALTER ALGORITHM") {

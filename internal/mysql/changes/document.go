@@ -37,8 +37,8 @@ const (
 // maxJSONDepth is deeper than the 100 levels that MySQL allows.
 const maxJSONDepth = 200
 
-// appendDocument appends the text of a binary JSON document, exactly as the server
-// prints the column. That it does is tested against the server. If typed is true, the marks of package jsondoc follow.
+// appendDocument appends the text of a binary JSON document, exactly as the server prints the column. If typed is true, it also appends the
+// value types that the text does not show (see package jsondoc).
 func appendDocument(dst, document []byte, typed bool) ([]byte, error) {
 	if len(document) == 0 {
 		return append(dst, "null"...), nil // what a column without a value means
@@ -83,6 +83,7 @@ func (p *jsonPrinter) appendValue(dst []byte, kind byte, data []byte, depth int)
 	return dst, nil
 }
 
+// appendJSON appends the text of one binary JSON value of the given kind.
 func (p *jsonPrinter) appendJSON(dst []byte, kind byte, data []byte, depth int) ([]byte, error) {
 	if depth == 0 {
 		return nil, errTruncatedJSON
@@ -137,9 +138,8 @@ func (p *jsonPrinter) appendJSON(dst []byte, kind byte, data []byte, depth int) 
 	return nil, fmt.Errorf("JSON type %d is not known", kind)
 }
 
-// appendContainer prints an object or an array: the count of its elements, its
-// size, an entry for each key and each value, then keys and values; word is how
-// large counts and offsets are.
+// appendContainer appends the text of a binary JSON object or array. data holds the element count, the size, an entry for each key and
+// value, then the keys and values. word is the size of a count or offset in bytes.
 func (p *jsonPrinter) appendContainer(dst, data []byte, word int, isObject bool, depth int) ([]byte, error) {
 	if len(data) < 2*word {
 		return nil, errTruncatedJSON
@@ -236,10 +236,9 @@ func appendOpaque(dst []byte, kind byte, data []byte) ([]byte, error) {
 	return append(base64.StdEncoding.AppendEncode(dst, data), '"'), nil
 }
 
-// appendDouble prints a double as the server's my_gcvt does: with the fewest digits
-// that give it again, and with an exponent only for more than 15 digits before the
-// point and none behind it, or more than 14 zeros behind it. JSON tells it from a
-// whole number by a point or an exponent.
+// appendDouble appends a double as the server's my_gcvt prints it, with the fewest digits that identify it. It uses an exponent only for
+// more than 15 digits before the point and none after it, or more than 14 zeros after it. The text always has a point or an exponent, so
+// that it is not read as an integer.
 func appendDouble(dst []byte, v float64) []byte {
 	var buffer [32]byte
 	text := strconv.AppendFloat(buffer[:0], v, 'e', -1, 64)
@@ -262,7 +261,7 @@ func appendDouble(dst []byte, v float64) []byte {
 
 const hexDigits = "0123456789abcdef"
 
-// appendQuoted prints a string: only what JSON forbids is escaped.
+// appendQuoted appends text as a JSON string, and escapes only what JSON requires.
 func appendQuoted(dst, text []byte) []byte {
 	dst = append(dst, '"')
 	for _, c := range text {

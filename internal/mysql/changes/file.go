@@ -14,15 +14,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// FileWriter writes events as binary log files that mysqlbinlog reads. A file begins with the first transaction of another
-// format description, and with the first after MaxBytes, as with max_binlog_size.
+// FileWriter writes events as binary log files that mysqlbinlog reads. It begins a new file at the first transaction after the format
+// description changes, or after the file reaches MaxBytes, as with max_binlog_size.
 type FileWriter struct {
-	// Next returns the next file. The one before it is complete by then.
+	// Next opens the next file. The previous file is complete by then.
 	Next     func() (io.Writer, error)
 	MaxBytes int64
 
 	out             *bufio.Writer
-	format, written []byte // the format description of the events that come, and that of the file
+	format, written []byte // the format description of incoming events, and of the current file
 	size            int64
 	event           []byte
 	payloads        event.PayloadCodec
@@ -75,7 +75,7 @@ func (w *FileWriter) nextFile() error {
 	return w.write(w.written, true) // this one has a checksum even if the others have none
 }
 
-// write gives an event its position in this file, and the checksum that follows from it.
+// write writes an event with its position in this file, and recomputes its checksum if it has one.
 func (w *FileWriter) write(raw []byte, checksum bool) error {
 	w.size += int64(len(raw))
 	w.event = append(w.event[:0], raw...)
@@ -87,7 +87,7 @@ func (w *FileWriter) write(raw []byte, checksum bool) error {
 	return err
 }
 
-// Flush completes the present file.
+// Flush writes the buffered events to the current file.
 func (w *FileWriter) Flush() error {
 	if w.out == nil {
 		return nil

@@ -32,7 +32,7 @@ type index struct {
 	name  string
 	// columns are quoted, each with a comma after it.
 	columns string
-	// plain says that it is not unique, and foreign that its columns are exactly those of a foreign key.
+	// plain is true if the index is not unique. foreign is true if its columns are exactly those of a foreign key.
 	plain, foreign bool
 }
 
@@ -114,8 +114,8 @@ func hadSoleKeyIndex(before, after map[snapshot.TableID][]index, name string) bo
 // duplicateIndexName matches the index name in the message of error 1061, in any language.
 var duplicateIndexName = regexp.MustCompile(`^[^']*'[^']*'([^']+)'`)
 
-// freeIndexName handles a duplicate index name: it drops or replaces the old index and restarts the applier. It returns stopped
-// unless MySQL may have generated that index for a foreign key.
+// freeIndexName recovers from a "duplicate key name" error of the applier: it drops or replaces the old index and restarts the applier. It
+// does so only if MySQL may have generated that index for a foreign key, and otherwise returns the error stopped.
 func (r *replay) freeIndexName(ctx context.Context, t transaction, stopped *StoppedError) error {
 	all, err := r.readIndexes(ctx)
 	if err != nil {

@@ -20,7 +20,7 @@ var errRowImage = errors.New("row image in the binary log does not fit its table
 type rowDecoder struct {
 	table snapshot.Table
 	wires []snapshot.Wire
-	// Of the log's columns, which are the table's and the generated ones.
+	// columns are the columns in the binary log: those of table, and the generated ones.
 	columns []logColumn
 	fields  [][]byte // one per column of table, reused
 	scratch []byte
@@ -28,11 +28,11 @@ type rowDecoder struct {
 
 // logColumn is a column as the binary log has it.
 type logColumn struct {
-	storage byte // "enum_field_types", the real one for what is logged as STRING
-	meta    int  // see size
-	place   int  // in the table's columns, -1 when it is not stored
+	storage byte // enum_field_types; the real type if it is logged as STRING
+	meta    int  // the table map's type metadata; see valueSize
+	place   int  // index in the table's columns, -1 if it is not stored
 	column  snapshot.Column
-	zeros   int // digits of a DECIMAL ZEROFILL before its point, 0 without
+	zeros   int // digits before the point of a DECIMAL ZEROFILL, else 0
 }
 
 // newRowDecoder matches the log's columns with the table's, by name where the log has
@@ -128,9 +128,8 @@ func (c *logColumn) matchesWireType() bool {
 	return w.IsString()
 }
 
-// next appends the canonical row of the first image to dst and returns what
-// follows it. present is the event's bitmap of the columns that it logs: an image
-// without some column of the table is an error.
+// next decodes the first row image, appends it to dst as a canonical row, and returns the remaining images in rest. present is the event's
+// bitmap of logged columns. An image that lacks a column of the table is an error.
 func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err error) {
 	logged := 0
 	for i := range l.columns {

@@ -12,7 +12,8 @@ import (
 
 var _ binlog.Inspector = (*Reader)(nil)
 
-// Change implements binlog.Inspector. It classifies transactions as the watchers classify errant ones.
+// Change describes the first transaction in set that may have changed rows or definitions, or returns "" if there is none. It classifies
+// transactions as the watchers classify errant ones.
 func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, error) {
 	return errant.FindDataChange(ctx, errantSource{r}, set)
 }
@@ -20,23 +21,23 @@ func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, erro
 // errantSource adapts a Reader to errant.Engines. It needs only the dump service's account.
 type errantSource struct{ reader *Reader }
 
-// Look implements errant.Source.
+// Look returns the server's UUID and its executed and purged GTIDs.
 func (i errantSource) Look(ctx context.Context) (topology.Facts, error) {
 	s, err := i.reader.State(ctx)
 	return topology.Facts{UUID: s.UUID, Executed: s.Executed, Purged: s.Purged}, err
 }
 
-// ReadBinlog implements errant.Source.
+// ReadBinlog passes the raw events of the binary log to yield, except for the transactions in without, until yield returns false.
 func (i errantSource) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func([]byte) (bool, error)) error {
 	return i.reader.config.ReadBinlog(ctx, without, yield, func() (bool, error) { return false, nil })
 }
 
-// Columns implements errant.Source. errant.Change decodes no rows.
+// Columns returns no columns, because errant.FindDataChange decodes no rows.
 func (errantSource) Columns(context.Context, string, string) ([]errant.Column, error) {
 	return nil, nil
 }
 
-// Engine implements errant.Engines.
+// Engine returns a table's storage engine.
 func (i errantSource) Engine(ctx context.Context, schema, table string) (engine string, err error) {
 	db := open(i.reader.config)
 	defer db.Close()

@@ -25,17 +25,17 @@ import (
 
 // leftOutState is a replay's state for handling the tables that the restore left out.
 type leftOutState struct {
-	pausing  bool             // the applier was told where to stop
-	standIns bool             // there may be some
+	pausing  bool             // the applier runs with an UNTIL condition
+	standIns bool             // placeholder tables may exist
 	tried    topology.GTIDSet // the latest transaction that was tried again
-	skipped  int              // statements
+	skipped  int              // number of skipped statements
 }
 
 var (
 	// noTableErrors are the server's errors for a table that is not there.
 	noTableErrors = []int{1017, 1051, 1146}
-	// noObjectErrors are its errors for a missing table or column, account, grant or role, plugin or library, routine, trigger,
-	// event or server, and keyring.
+	// noObjectErrors are the server's errors for a missing table or column, account, grant or role, plugin or library, routine, trigger, event
+	// or server, and keyring.
 	noObjectErrors = []int{1051, 1054, 1143, 1146, 1356, 1133, 1396, 1410, 3162, 1141, 1147, 1149, 1403, 3523, 3530, 3619, 1126, 1127,
 		1128, 1524, 1305, 1360, 1539, 1477, 3185}
 )
@@ -133,7 +133,8 @@ func (r *replay) skipTransaction(ctx context.Context, e *StoppedError) error {
 	return r.restartApplier(ctx)
 }
 
-// ignoreRows has the applier ignore the missing tables, up to the next statement that names one of them.
+// ignoreRows restarts the applier with a filter that ignores the missing tables, until the next DDL statement that names one of them. at is
+// the transaction that failed.
 func (r *replay) ignoreRows(ctx context.Context, executed topology.GTIDSet, missing []snapshot.TableID, at transaction) error {
 	next, err := r.findTransaction(ctx, executed, func(t transaction) bool { return len(tablesNamedIn(t, missing)) > 0 })
 	if err != nil {

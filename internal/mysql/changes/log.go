@@ -17,7 +17,8 @@ import (
 
 var _ binlog.Log = (*Reader)(nil)
 
-// Follow implements binlog.Log.
+// Follow passes the events of all transactions not in without to yield, and keeps following the binary log as it grows. It calls idle
+// whenever it has caught up.
 func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield func(binlog.Event) error, idle func() error) error {
 	var stream event.BoundaryTracker
 	err := r.config.ReadBinlog(ctx, without, func(raw []byte) (bool, error) {
@@ -37,8 +38,8 @@ func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield fun
 	return err
 }
 
-// State implements binlog.Log. A replica's state is as fresh as its source's last heartbeat, because the source sends
-// one only when it has nothing else to send. Without a running link the state is not known.
+// State returns which transactions the server has, and how current they are. A replica is known to be current as of its source's last
+// heartbeat, because the source sends one only when it has nothing else to send. Without a running link that is not known.
 func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	db := open(r.config)
 	defer db.Close()
@@ -82,7 +83,7 @@ func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	return s, nil
 }
 
-// hasReplica reports whether the server with a UUID is connected as a replica. A refusal to tell counts as no.
+// hasReplica reports whether the server with this UUID is connected as a replica. It returns false if the server refuses the query.
 func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err error) {
 	var unused, replica sql.NullString
 	err = conn.EachRow(ctx, cn, replicasSQL, []any{&unused, &unused, &unused, &unused, &replica}, func() {
@@ -96,7 +97,7 @@ func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err e
 
 // replicationLink is the state of a replica's connection to its source.
 type replicationLink struct {
-	source                     string // its UUID
+	source                     string // the source's UUID
 	receives, applies, delayed bool
 	received                   topology.GTIDSet
 	// queued is the GTID that was received last; empty before the first since the server started.
@@ -104,7 +105,8 @@ type replicationLink struct {
 	heartbeatAge sql.NullInt64 // microseconds
 }
 
-// sourceRelays reports whether the source passes on the transactions of another server, as far as a replica with executed can tell.
+// sourceRelays reports whether the replica's source seems to be a replica itself, passing on another server's transactions. executed is the
+// replica's gtid_executed.
 func (l *replicationLink) sourceRelays(executed topology.GTIDSet) bool {
 	if origin, _, is := strings.Cut(l.queued, ":"); is {
 		return origin != l.source

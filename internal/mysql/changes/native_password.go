@@ -34,8 +34,8 @@ func (p *Player) CheckReplay(ctx context.Context, r binlog.Replay) error {
 		support.Remedy())
 }
 
-// NativeAccounts returns the accounts to which a history gives mysql_native_password. It reads the history only if the settings of its
-// snapshot allow any.
+// NativeAccounts returns the accounts that the binary log history creates or alters with mysql_native_password. It reads the history only
+// if settings, the source's variables at the snapshot, allow that plugin.
 func NativeAccounts(ctx context.Context, h *binlog.History, settings map[string]string) (accounts []string, err error) {
 	if !variables.HadNativePassword(settings) {
 		return nil, nil

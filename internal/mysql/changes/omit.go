@@ -16,9 +16,9 @@ import (
 // omitter filters the statements and rows that binlog.Omit excludes out of a replay.
 type omitter struct {
 	omit binlog.Omit
-	// second says that the next event is the second of its transaction.
+	// second is true if the next event is the second of its transaction.
 	second bool
-	// grantTables are the numbers under which this transaction has mapped tables of accounts.
+	// grantTables are the table IDs under which this transaction has mapped grant tables, such as mysql.user.
 	grantTables []string
 }
 
@@ -60,6 +60,7 @@ func isEventDDL(q event.Query) bool {
 	return false
 }
 
+// grantTable matches the database and table name of a grant table in a table map event.
 var grantTable = regexp.MustCompile(`^\x05mysql\x00(?s:.)(?:user|db|global_grants|tables_priv|columns_priv|procs_priv|proxies_priv|` +
 	`default_roles|role_edges|password_history)\x00`)
 

@@ -30,14 +30,14 @@ var _ binlog.Player = (*Player)(nil)
 // server must be able to reach this machine, where a port and an account exist only during the replay. The link uses TLS if the
 // session with the server does.
 type Player struct {
-	// Synced has the server sync each commit as it is set to. A replay is then slower, and can be resumed after a power cut.
+	// Synced keeps the server's own durability settings during the replay. It is then slower, but can be resumed after a power cut.
 	Synced bool
 
 	config      mysql.Config
-	idleTimeout time.Duration // see watch
+	idleTimeout time.Duration // see awaitEnd
 }
 
-// NewPlayer returns a Player into the server that config names. Its Account needs all privileges.
+// NewPlayer returns a Player that replays into the server that config names. config.Account needs all privileges.
 func NewPlayer(config mysql.Config) *Player {
 	return &Player{config: config, idleTimeout: 10 * time.Minute}
 }
@@ -45,9 +45,9 @@ func NewPlayer(config mysql.Config) *Player {
 // ErrServerChanged says that a server is not in the state that a restore or an interrupted replay left. Nothing was done to it.
 var ErrServerChanged = errors.New("the server is not as the restore left it")
 
-// Play implements binlog.Player. The server may have super_read_only on. It must not be a replica, except after a killed Play. Transactions
-// that it has executed are skipped. Even after a failure, the server ends up as no replica, with its own settings, and with all that it
-// executed on disk.
+// Play replays binary log history into the server, skips transactions that it has executed, and returns notes on what was left out. The
+// server may have super_read_only on. It must not be a replica, except after a killed Play. Even after a failure, the server ends up with
+// no replication source, with its own settings, and with all executed transactions on disk.
 func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Note, error) {
 	db := open(p.config)
 	defer db.Close()
@@ -65,12 +65,13 @@ type replay struct {
 	binlog.Replay
 	player *Player
 	db     *sql.DB
-	all    topology.GTIDSet // what the server has in the end
+	all    topology.GTIDSet // the server's GTIDs after a complete replay
 	source *source
 	notes  []snapshot.Note
 	leftOutState
 }
 
+// run performs the replay: it makes the server a replica of this process, waits until the history is applied, and cleans up.
 func (r *replay) run(ctx context.Context) (err error) {
 	version, err := r.checkServer(ctx)
 	if err != nil || r.History.GTIDs.Empty() {
@@ -138,7 +139,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	return r.noteKeptIndexes(ctx, indexes)
 }
 
-// checkServer refuses a server that holds or receives other transactions, and returns its version.
+// checkServer refuses a server that has unexpected transactions or another replication source, and returns its MySQL version.
 func (r *replay) checkServer(ctx context.Context) (version string, err error) {
 	var executed, other string
 	if err := r.db.QueryRowContext(ctx, serverSQL).Scan(&version, &executed); err != nil {

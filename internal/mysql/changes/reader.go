@@ -25,10 +25,11 @@ type Reader struct {
 	config mysql.Config
 }
 
-// NewReader returns a Reader of the server that config names, with its Account.
+// NewReader returns a Reader for the server that config names. It logs in with config.Account.
 func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 
-// Since implements snapshot.Changes.
+// Since reads from the binary log the transactions that upto has and from lacks, and returns what they changed in each table of schema.
+// Changes that exceed the memory limit are handed to memory on the way.
 func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
 	memory snapshot.MemoryLimit) (snapshot.ChangeSet, error) {
 	wanted := upto.Minus(from)
@@ -66,11 +67,11 @@ type collector struct {
 	parser        *replication.BinlogParser
 
 	stream   event.BoundaryTracker
-	keep     bool // the present transaction is wanted
+	keep     bool // the current transaction is wanted
 	layouts  map[uint64]*rowDecoder
-	unlogged bool     // some server enforces foreign keys without logging what that changes
-	pending  [][]byte // the images of rows events that are not yet taken
-	unshed   int64    // bytes of rows since memory was looked at
+	unlogged bool     // some server did not log the changes of foreign key cascades
+	pending  [][]byte // row images of the rows events that are not yet processed
+	unshed   int64    // bytes of rows since the memory limit was last checked
 }
 
 func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
@@ -231,8 +232,8 @@ func (g *collector) addRows(e *replication.RowsEvent, images []byte) error {
 	return g.changed.LimitMemory(g.memory)
 }
 
-// decodeRows records each row of an event. watched says that cascades depend on which columns were updated. After an error, the table's
-// changes cannot be taken from the log.
+// decodeRows records each row of an event. watched is true if foreign key cascades depend on which columns were updated. After an error,
+// the table's changes cannot be taken from the log.
 func (g *collector) decodeRows(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
 	l, err := g.decoderFor(table, e)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // replaceDetector detects, in a replica's binary log, a REPLACE that cascaded there but not at its source (see withoutSecondCascade).
 // The pattern within one statement is a cascade, the parent's delete, and an insert with the same referenced values.
 type replaceDetector struct {
-	cascaded bool     // the event before was of a cascade
+	cascaded bool     // the previous event came from a foreign key cascade
 	deleted  [][]byte // the canonical rows whose deletion cascaded, since the last insertion
 }
 
@@ -52,6 +52,7 @@ func (g *collector) firstRow(table *snapshot.Table, e *replication.RowsEvent, im
 	return row
 }
 
+// warnOfCascadedReplace warns of each child table that may differ from the master's, because a REPLACE of the inserted row cascaded to it.
 func (g *collector) warnOfCascadedReplace(parent *snapshot.Table, inserted []byte) {
 	for _, key := range g.cascades.graph[parent.ID().Lower()] {
 		isAgain := func(deleted []byte) bool { return equalInColumns(key.ParentColumns, parent, deleted, inserted) }

@@ -17,9 +17,8 @@ func open(c mysql.Config) *sql.DB {
 	return sql.OpenDB(c.Account.Connector(c.Login().UnlimitedConfig(connectTimeout)))
 }
 
-// nativeForeignKeys says whether the storage engine itself enforces foreign keys at this server, so that their changes
-// are not logged. Since 9.6 the SQL layer enforces them, unless this is ON. For an older server its transactions show
-// it.
+// nativeForeignKeys reports whether innodb_native_foreign_keys is ON: InnoDB then enforces foreign keys, and cascaded changes are not
+// logged. Servers before 9.6 always work that way, but are recognized by the version in their transactions.
 func (r *Reader) nativeForeignKeys(ctx context.Context) (bool, error) {
 	db := open(r.config)
 	defer db.Close()

@@ -36,12 +36,12 @@ type source struct {
 
 	mu    sync.Mutex
 	conns map[net.Conn]bool
-	// endFeed ends the feed of the replica's latest connection.
+	// endFeed cancels the event stream to the replica's latest connection.
 	endFeed context.CancelFunc
 
 	sent        atomic.Int64 // bytes of events
-	complete    atomic.Bool  // the latest feed has sent all
-	unencrypted atomic.Bool  // a statement was sent without its encryption
+	complete    atomic.Bool  // the latest event stream has sent the whole history
+	unencrypted atomic.Bool  // encryption was turned off in a statement that was sent
 }
 
 func (s *source) port() int { return s.listener.Addr().(*net.TCPAddr).Port }
@@ -105,10 +105,10 @@ type session struct {
 	out    io.Writer // conn, or the TLS on it
 }
 
-// UseDB implements server.Handler.
+// UseDB accepts any default database.
 func (s *session) UseDB(string) error { return nil }
 
-// HandleQuery implements server.Handler.
+// HandleQuery answers the queries that a replica sends before it asks for the binary log. It accepts and ignores SET statements.
 func (s *session) HandleQuery(query string) (*gomysql.Result, error) {
 	upper := strings.ToUpper(query)
 	if !strings.HasPrefix(upper, "SELECT ") {
@@ -136,21 +136,21 @@ func (s *session) HandleQuery(query string) (*gomysql.Result, error) {
 	}), nil
 }
 
-// HandleOtherCommand implements server.Handler.
+// HandleOtherCommand refuses any command that a replay does not need.
 func (s *session) HandleOtherCommand(cmd byte, _ []byte) error {
 	return gomysql.NewError(gomysql.ER_UNKNOWN_ERROR, fmt.Sprintf("command %d is not known in a replay", cmd))
 }
 
-// HandleRegisterSlave implements server.ReplicationHandler.
+// HandleRegisterSlave accepts the replica's registration and ignores it.
 func (s *session) HandleRegisterSlave([]byte) error { return nil }
 
-// HandleBinlogDump implements server.ReplicationHandler.
+// HandleBinlogDump refuses a request by file position: a replay is read by GTID.
 func (s *session) HandleBinlogDump(gomysql.Position) (*replication.BinlogStreamer, error) {
 	return nil, gomysql.NewError(gomysql.ER_UNKNOWN_ERROR, "a replay is read by GTID")
 }
 
-// HandleBinlogDumpGTID implements server.ReplicationHandler. It writes to the connection itself, for the library would
-// make a system call for each event, and returns when the connection is of no more use.
+// HandleBinlogDumpGTID sends the replica the transactions that are not in has, and returns when the connection is of no more use. It writes
+// to the connection itself, because the library would make a system call for each event.
 func (s *session) HandleBinlogDumpGTID(has *gomysql.MysqlGTIDSet) (*replication.BinlogStreamer, error) {
 	set, err := topology.ParseGTIDSet(has.String())
 	if err != nil {
@@ -186,7 +186,7 @@ func (s *source) beginFeed() (context.Context, context.CancelFunc) {
 	return ctx, cancel
 }
 
-// The source names itself, and a log file that does not exist.
+// The server ID and the binary log file name that the replay's source reports. The file does not exist.
 const sourceID, sourceFile = 0xfffffffe, "replay.000001"
 
 // sendHistory sends the history to a replica, except for the transactions in has.

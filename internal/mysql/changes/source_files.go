@@ -14,7 +14,7 @@ import (
 type fileRotations struct {
 	parser       *replication.BinlogParser
 	format, told []byte // the latest format description, and the latest that was sent
-	sequence     int64  // of the latest transaction
+	sequence     int64  // sequence_number of the latest transaction
 }
 
 // setFormat records a format description event.
@@ -26,7 +26,7 @@ func (f *fileRotations) setFormat(format []byte) error {
 	return nil
 }
 
-// eventsBefore returns the events to send before the transaction that has this first event.
+// eventsBefore returns the rotate and format description events, if any, to send before the transaction that begins with first.
 func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) {
 	e, err := f.parser.Parse(first)
 	if err != nil {
@@ -43,7 +43,8 @@ func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) 
 	return [][]byte{event.ArtificialRotate(sourceID, sourceFile, hasChecksums(told)), f.format}, nil
 }
 
-// hasChecksums says whether the events after a format description have checksums. It ends with their algorithm, and a checksum.
+// hasChecksums reports whether the events after a format description event have checksums. That event ends with the checksum algorithm and
+// its own checksum.
 func hasChecksums(format []byte) bool {
 	return replication.BinlogChecksum(format[len(format)-checksumBytes-1]) == replication.BINLOG_CHECKSUM_ALG_CRC32
 }

@@ -26,7 +26,7 @@ func selfSignedTLS(key *rsa.PrivateKey) (*tls.Config, error) {
 	return &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}, MinVersion: tls.VersionTLS12}, nil
 }
 
-// linkStatement points a replica to the source. Its arguments are the host, the user and the password.
+// linkStatement returns the CHANGE REPLICATION SOURCE that points a replica to s. Its placeholders are the host, user and password.
 func (s *source) linkStatement() string {
 	ssl := 0
 	if s.useTLS {

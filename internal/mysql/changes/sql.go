@@ -2,11 +2,11 @@ package changes
 
 import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 
-// Every statement that this package sends, with what it needs. All run since 8.0.22.
+// The statements that this package sends, with the privileges that they need. All work since MySQL 8.0.22.
 const (
 	setsSQL = `SELECT @@GLOBAL.server_uuid, @@GLOBAL.gtid_executed, @@GLOBAL.gtid_purged, NOT @@GLOBAL.read_only, @@GLOBAL.super_read_only`
-	// SELECT on performance_schema. The time of the last heartbeat is zero before the first: then its age is NULL. The named
-	// channels of a server that takes writes import into a master.
+	// linkSQL reads the replication link's state. The heartbeat's age is NULL before the first heartbeat. Named channels of a writable server
+	// are ignored: they import into a master. Privilege: SELECT on performance_schema.
 	linkSQL = `SELECT s.SOURCE_UUID, s.SERVICE_STATE = 'ON', s.RECEIVED_TRANSACTION_SET, s.LAST_QUEUED_TRANSACTION,
  IF(s.LAST_HEARTBEAT_TIMESTAMP > '2000-01-01', TIMESTAMPDIFF(MICROSECOND, s.LAST_HEARTBEAT_TIMESTAMP, NOW(6)), NULL),
  a.SERVICE_STATE = 'ON', d.DESIRED_DELAY > 0
@@ -15,19 +15,18 @@ JOIN performance_schema.replication_connection_status s USING (CHANNEL_NAME)
 JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
 JOIN performance_schema.replication_applier_configuration d USING (CHANNEL_NAME)
 WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CHANNEL_NAME LIMIT 1`
-	// REPLICATION SLAVE.
+	// Privilege: REPLICATION SLAVE.
 	replicasSQL = `SHOW REPLICAS`
 	engineSQL   = `SELECT COALESCE(ENGINE, '') FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 
-	// For a replay, whose account has all privileges.
-	// otherSourcesSQL names the sources that the server has, but for a replay's.
+	// The rest is for a replay, whose account has all privileges. otherSourcesSQL names a replication source other than a replay's.
 	otherSourcesSQL = `SELECT CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE HOST <> '' AND ` +
 		`USER <> '` + binlog.ReplayUser + `' LIMIT 1`
 	serverSQL       = `SELECT @@GLOBAL.version, @@GLOBAL.gtid_executed`
 	changeSourceSQL = `CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?, SOURCE_PORT = %d, SOURCE_USER = ?, SOURCE_PASSWORD = ?, ` +
 		`SOURCE_AUTO_POSITION = 1, SOURCE_SSL = %d, GET_SOURCE_PUBLIC_KEY = 1, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 3, ` +
 		`SOURCE_HEARTBEAT_PERIOD = 0, SOURCE_DELAY = 0`
-	// noFiltersSQL takes the server's own filters from the link, for they would leave transactions out without a word.
+	// noFiltersSQL removes the server's own replication filters from the link, because they would silently skip transactions.
 	noFiltersSQL = `CHANGE REPLICATION FILTER REPLICATE_DO_DB = (), REPLICATE_IGNORE_DB = (), REPLICATE_DO_TABLE = (),
  REPLICATE_IGNORE_TABLE = (), REPLICATE_WILD_DO_TABLE = (), REPLICATE_WILD_IGNORE_TABLE = (), REPLICATE_REWRITE_DB = () FOR CHANNEL ''`
 	onlyTablesSQL   = `CHANGE REPLICATION FILTER REPLICATE_DO_TABLE = (%s) FOR CHANNEL ''`
@@ -42,7 +41,7 @@ WHERE c.HOST <> '' AND (c.CHANNEL_NAME = '' OR @@GLOBAL.read_only) ORDER BY c.CH
 	syncBinlogSQL   = `FLUSH NO_WRITE_TO_BINLOG BINARY LOGS`
 	syncEnginesSQL  = `FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS`
 	waitExecutedSQL = `SELECT WAIT_FOR_EXECUTED_GTID_SET(?, ?)`
-	// threadsSQL reads how the link is. The last two are a transaction that a worker executes, and what that worker does.
+	// threadsSQL reads the state of receiver and applier. The last two columns are a transaction being applied, and its worker's state.
 	threadsSQL = `SELECT c.SERVICE_STATE <> 'OFF', c.LAST_ERROR_MESSAGE, a.SERVICE_STATE <> 'OFF', COALESCE(w.gtid, ''), COALESCE(w.state, '')
 FROM performance_schema.replication_connection_status c JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
 LEFT JOIN (SELECT APPLYING_TRANSACTION AS gtid, PROCESSLIST_STATE AS state

@@ -69,8 +69,8 @@ func reachOf(q event.Query) reach {
 	return reachUnknown
 }
 
-// tablesReachedBy are the tables of the schema that the statement may reach. It errs on the side of too many, by looking for their
-// names anywhere in it.
+// tablesReachedBy returns the tables of the schema whose rows the statement may have changed. It errs on the side of too many, by looking
+// for their names anywhere in the statement.
 func tablesReachedBy(q event.Query, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
 	names := namesIn(q)
 	for i := range schema.Tables {
@@ -84,9 +84,9 @@ func tablesReachedBy(q event.Query, r reach, schema *snapshot.Schema) (ids []sna
 // mentionedNames holds the identifiers that a statement may contain.
 type mentionedNames struct {
 	names    map[string]bool // in lower case
-	database string          // the statement's default one
+	database string          // the statement's default database
 	foreign  bool            // some name is not ASCII
-	certain  bool
+	certain  bool            // the statement could be tokenized reliably
 }
 
 func namesIn(q event.Query) mentionedNames {

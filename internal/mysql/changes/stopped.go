@@ -20,10 +20,10 @@ import (
 // StoppedError says that the server refused a transaction of the binary log.
 type StoppedError struct {
 	GTID string
-	// Statement is the beginning of its statement, without passwords. Tables are those whose rows it changes.
+	// Statement is the beginning of the transaction's statement, without passwords. Tables are the tables whose rows it changes.
 	Statement string
 	Tables    []snapshot.TableID
-	// Number and Message are the server's.
+	// Number and Message are the MySQL error.
 	Number  int
 	Message string
 }
@@ -54,13 +54,14 @@ func (e *StoppedError) IsTransient() bool {
 // transaction is the GTID, statement and changed tables of one transaction in the binary log.
 type transaction struct {
 	gtid      topology.GTIDSet
-	statement event.Query // empty for one of rows alone
+	statement event.Query // empty if the transaction has only row events
 	tables    []snapshot.TableID
 }
 
 var errFound = errors.New("the transaction is found")
 
-// findTransaction returns the first transaction of the history that is not in has and satisfies such. Its gtid is empty if there is none.
+// findTransaction returns the first transaction of the history that is not in has and satisfies the predicate. The result's gtid is empty
+// if there is none.
 func (r *replay) findTransaction(ctx context.Context, has topology.GTIDSet, such func(transaction) bool) (transaction, error) {
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(*replication.RowsEvent, []byte) error { return nil })
@@ -105,7 +106,7 @@ func (t *transaction) addEvent(e *replication.BinlogEvent) {
 	}
 }
 
-// redactedStatement is the beginning of a statement on one line, without passwords and row values.
+// redactedStatement returns the beginning of a statement on one line, without passwords and row values.
 func redactedStatement(statement string) string {
 	words := strings.Fields(strings.ToValidUTF8(sqltext.WithoutValues(sqltext.WithoutSecrets(statement)), "?"))
 	if line := []rune(strings.Join(words, " ")); len(line) > 300 {

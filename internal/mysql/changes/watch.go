@@ -26,7 +26,7 @@ type replayStatus struct {
 	executed            topology.GTIDSet
 	receiving, applying bool
 	receiverError       string
-	// gtid is the transaction that has been executing longest, and state what its worker does. Both may be empty.
+	// gtid is the transaction that has been executing longest, and state is its worker's processlist state. Both may be empty.
 	gtid, state string
 }
 

@@ -55,6 +55,7 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 // quoteAccount returns 'user'@'host' for use in a statement.
 func quoteAccount(user, host string) string { return sqltext.String(user) + "@" + sqltext.String(host) }
 
+// defaultRole matches a CREATE USER with a DEFAULT ROLE clause, and captures the text before and after that clause.
 var defaultRole = regexp.MustCompile("^(CREATE USER `(?:[^`]|``)*`@`(?:[^`]|``)*` .*?) DEFAULT ROLE " +
 	"(?:`(?:[^`]|``)*`@`(?:[^`]|``)*`,?)+( REQUIRE )")
 

@@ -17,8 +17,8 @@ import (
 const (
 	// applierStopTimeout bounds the wait for the transaction that is being applied.
 	applierStopTimeout = 10 * time.Second
-	// longTransaction is the age from which a transaction is waited for before the applier is told to stop. STOP REPLICA may
-	// roll it back, and the applier would then begin it anew for each try.
+	// longTransaction is the age from which the snapshot waits for a transaction to end before it stops the applier. STOP REPLICA may roll the
+	// transaction back, and the applier would then restart it after each attempt.
 	longTransaction = time.Second
 	// maxApplierPause is how long the server keeps an applier stopped if this client hangs.
 	maxApplierPause = 10 * time.Second
@@ -26,8 +26,8 @@ const (
 	applierStartTimeout = time.Minute
 )
 
-// awaitLongTransaction waits until the appliers are in no long transaction. If one long transaction follows the other, it
-// returns after the given time. It fails if a single one lasts that long.
+// awaitLongTransaction waits until no applier is in a long transaction, for at most within. It then fails if a single transaction has
+// lasted all that time, and returns nil if there were several in a row.
 func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, within time.Duration) error {
 	for began := time.Now(); ; {
 		rows, err := s.rows(ctx, applyingSQL)
@@ -67,7 +67,7 @@ type pausedChannel struct {
 	err     error
 }
 
-// begin stops every applier that runs. The caller calls end, whatever begin returns.
+// begin stops every running applier. The caller must call end, even if begin fails.
 func (p *applierPause) begin(ctx context.Context, s *session) error {
 	running, err := s.rows(ctx, appliersSQL)
 	if err != nil {

@@ -28,14 +28,13 @@ func Grants(a mysql.Account) []string {
 	}
 }
 
-// grantTemporary returns the GRANT that reading snapshot.Members needs. Accounts of earlier releases lack it, and only snapshots that need
-// it warn.
+// grantTemporary returns the GRANT CREATE TEMPORARY TABLES that is needed to read exact ENUM and SET members. An account from an earlier
+// release lacks it; a snapshot warns of that only if it has such members to read.
 func grantTemporary(a mysql.Account) string {
 	return "GRANT CREATE TEMPORARY TABLES ON *.* TO " + quoteAccount(a.User, "%")
 }
 
-// MissingGrants logs in with the configured account and returns the statements that
-// give it what it lacks, none when it lacks nothing.
+// MissingGrants logs in with the backup account, and returns GRANT statements for the privileges that it lacks, if any.
 func MissingGrants(ctx context.Context, cfg mysql.Config) ([]string, error) {
 	return conn.MissingGrants(ctx, cfg.Login(), slices.Concat(strings.Split(privileges, ", "), strings.Split(dynamicPrivileges, ", ")))
 }

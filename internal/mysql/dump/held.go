@@ -8,12 +8,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// heldTables tracks which tables a snapshot must still keep locked, which scans read them, and which tables are in the spool.
+// heldTables tracks which tables a snapshot must still keep locked, which scans read them, and which tables were spooled to disk.
 type heldTables struct {
 	mu     sync.Mutex
 	held   map[snapshot.TableID]snapshot.Table
-	unread map[snapshot.TableID]bool // the snapshot is not done with them
-	aside  map[snapshot.TableID][]batch
+	unread map[snapshot.TableID]bool    // the tables that the snapshot has not finished
+	aside  map[snapshot.TableID][]batch // the rows of the spooled tables
 	scans  map[*scan]bool
 }
 
@@ -29,6 +29,7 @@ func newHeldTables(tables []snapshot.Table) *heldTables {
 	return h
 }
 
+// table returns a table's definition, and whether the snapshot must still keep it locked.
 func (h *heldTables) table(id snapshot.TableID) (t snapshot.Table, held bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -49,7 +50,7 @@ func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 	return batches, is
 }
 
-// spoolTable notes that the spool has all rows of a table, so that no further scan of it begins.
+// markSpooled records that the spool file has all rows of a table, so that no further scan of it begins.
 func (h *heldTables) markSpooled(id snapshot.TableID, batches []batch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -74,7 +75,7 @@ func (h *heldTables) markDone(id snapshot.TableID) (last bool) {
 	return last
 }
 
-// beginScan registers a scan. It returns false if the table is no longer held.
+// beginScan registers a scan. It returns false if the table's lock is no longer held.
 func (h *heldTables) beginScan(c *scan) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -8,11 +8,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// histogramsSQL lists how histograms were asked for, without their values. They update themselves since 8.4. Privilege: SELECT.
+// histogramsSQL lists each histogram's bucket count and auto-update option (since 8.4), without its values. Privilege: SELECT.
 const histogramsSQL = `SELECT SCHEMA_NAME, TABLE_NAME, COLUMN_NAME, HISTOGRAM->>'$."number-of-buckets-specified"',
  HISTOGRAM->>'$."auto-update"' FROM information_schema.COLUMN_STATISTICS ORDER BY 1, 2, 3`
 
-// readHistograms adds their histograms to the tables. place has the index of each table.
+// readHistograms adds each table's histograms to tables. place maps a table to its index in tables.
 func readHistograms(ctx context.Context, s *session, tables []snapshot.Table, place map[snapshot.TableID]int) error {
 	rows, err := s.rows(ctx, histogramsSQL)
 	if err != nil {

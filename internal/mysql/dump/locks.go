@@ -22,8 +22,8 @@ func needsReadLock(t snapshot.Table) bool {
 	return !slices.Contains(mvccEngines, t.Engine) && !slices.Contains(rowlessEngines, t.Engine)
 }
 
-// tableLocks are locks of one kind on many tables. A session cannot release one of its locks and keep the others. So there
-// are two sessions: the spare one takes the locks that are to stay, and then the holder releases all of its own.
+// tableLocks are locks of one kind on many tables. A session cannot release only some of its locks, so there are two sessions: spare takes
+// the locks that must stay, and then holder releases all of its own.
 type tableLocks struct {
 	holder, spare *session // nil if no table needs such a lock
 	take          func(context.Context, *session, []snapshot.Table) error
@@ -44,8 +44,8 @@ func (l *tableLocks) has(id snapshot.TableID) bool {
 	return has
 }
 
-// keepOnly releases the locks of all other tables. Its success also proves that the holder was not killed since it took its
-// locks. After errBlocked the locks are as they were.
+// keepOnly releases the locks of the tables for which keep is false. Success also proves that the locking session was not killed since it
+// took its locks. After errBlocked the locks are unchanged.
 func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) bool) error {
 	if len(l.tables) == 0 {
 		return nil
@@ -137,7 +137,7 @@ func lockRows(ctx context.Context, s *session, tables []snapshot.Table) error {
 // tablesPerLock is how many tables one statement locks. A join can have at most 61.
 const tablesPerLock = 50
 
-// lockDefinitions keeps DDL out of tables until the session returns to its savepoint.
+// lockDefinitions blocks DDL on the tables until the session rolls back to its savepoint.
 func lockDefinitions(ctx context.Context, s *session, tables []snapshot.Table) error {
 	for some := range slices.Chunk(tables, tablesPerLock) {
 		err := lockMetadata(ctx, s, some...)

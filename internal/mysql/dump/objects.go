@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// readObjects reads views, routines, triggers and events. Their text comes in the
-// character set of the client that made them, since nothing is converted here.
+// readObjects reads views, routines, triggers and events. Their text is not converted: it is in the character set of the client that
+// created them.
 func readObjects(ctx context.Context, s *session) (out []snapshot.Object, err error) {
 	for _, list := range []struct {
 		what, query string
@@ -36,7 +36,7 @@ func readObjects(ctx context.Context, s *session) (out []snapshot.Object, err er
 	return out, nil
 }
 
-// readDefinition fills in what SHOW CREATE says of an object. Its first column is the name.
+// readDefinition fills in o from the result of SHOW CREATE, whose first column is the name.
 func readDefinition(ctx context.Context, s *session, o *snapshot.Object) error {
 	row, err := s.row(ctx, fmt.Sprintf(createObjectSQL, strings.ToUpper(o.Kind), sqltext.Identifier(o.Database, o.Name)))
 	if err != nil {

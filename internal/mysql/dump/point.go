@@ -23,33 +23,33 @@ import (
 type point struct {
 	server *Server
 	cfg    mysql.Config
-	closed bool // the server takes no writes but its applier's
+	closed bool // the server has super_read_only on
 	schema snapshot.Schema
 	sizes  map[snapshot.TableID]int64
 
-	mu    sync.Mutex // for about, once the point is open
+	mu    sync.Mutex // guards about, once the point is open
 	about snapshot.PointInfo
 
-	// control stops, locks and asks. It has no view and holds no definition: after UNLOCK
-	// INSTANCE a session held none any more (seen with MySQL 9.7.4).
+	// control is the session that stops appliers, locks the instance and reads status. It has no read view and holds no metadata locks,
+	// because UNLOCK INSTANCE releases them (seen with MySQL 9.7.4).
 	control *session
 	seeker  *session // for Ranges, one caller at a time
 	seeking sync.Mutex
 	workers []*session
-	// definitionLocks keep DDL out, and their sessions have views. rowLocks keep writers out of tables without views.
+	// definitionLocks block DDL, and their sessions have read views. rowLocks block writes to tables without MVCC.
 	definitionLocks, rowLocks tableLocks
 
 	tables *heldTables
 	spool  spool
-	// allDone is closed when the snapshot needs no table any more, released when the yielder has ended.
+	// allDone is closed when the snapshot needs no more tables. released is closed when the yielder has ended.
 	allDone, released chan struct{}
 	unwatch           context.CancelFunc // ends the yielder; nil before it runs
-	// gaveWay is why the point was given up.
+	// gaveWay is why the snapshot was aborted, or nil.
 	gaveWay atomic.Pointer[error]
 }
 
 const (
-	// maxAttempts limits the tries to open a point when transactions commit meanwhile or a lock times out.
+	// maxAttempts limits the tries to open a consistent view when transactions commit meanwhile or a lock times out.
 	maxAttempts = 5
 	// locklessAttempts is how many of the first tries do not lock a writable server.
 	locklessAttempts = 2
@@ -81,7 +81,8 @@ func openPoint(ctx context.Context, server *Server, workers int) (*point, error)
 // errNotConsistent says that transactions committed, or were prepared, while the read views were being opened.
 var errNotConsistent = fmt.Errorf("transactions came in between: %w", ErrBusy)
 
-// tryOpenPoint makes one attempt to open a point. The last attempt accepts prepared XA transactions, and leaves them out with a warning.
+// tryOpenPoint makes one attempt to open a consistent view of the server. The last attempt accepts prepared XA transactions, and leaves
+// them out with a warning.
 func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
 	cfg := server.cfg
 	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
@@ -149,8 +150,8 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 	return p, nil
 }
 
-// freeze opens the read views of all sessions at one GTID set. It leaves DDL blocked and the applier as it was. A writable server is locked
-// briefly; with quietly, it waits for a moment without commits instead.
+// freeze opens the read views of all sessions at one GTID set, and returns the prepared XA transactions. It leaves DDL blocked and the
+// applier as it was. A writable server is locked briefly; if quietly is true, freeze waits for a moment without commits instead.
 func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, err error) {
 	appliers := &applierPause{cfg: p.cfg}
 	defer func() {
@@ -253,20 +254,20 @@ func (p *point) sessions() []*session {
 		func(s *session) bool { return s == nil })
 }
 
-// About implements snapshot.Point.
+// About returns the snapshot's GTID set, warnings and other details. Stall and Warnings may grow while tables are read.
 func (p *point) About() snapshot.PointInfo {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.about
 }
 
-// Schema implements snapshot.Point.
+// Schema returns everything except the rows, as of the snapshot's GTID set.
 func (p *point) Schema(context.Context) (snapshot.Schema, error) { return p.schema, nil }
 
-// Estimate implements snapshot.Point.
+// Estimate returns a table's approximate size in bytes.
 func (p *point) Estimate(t snapshot.Table) int64 { return p.sizes[t.ID()] }
 
-// Close implements snapshot.Point: the sessions end, and with them views and locks.
+// Close ends the sessions, which releases their read views and locks.
 func (p *point) Close() error {
 	if p.unwatch != nil {
 		p.unwatch()

@@ -10,8 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Ranges implements snapshot.Point. It halves a table's key range repeatedly, at two index seeks for each split. Each part begins and ends
-// at an existing key, so gaps drop out and the parts soon have similar row counts, however the keys are distributed.
+// Ranges splits a table into at most n key ranges that can be read in parallel. It halves the range repeatedly, at two index seeks for each
+// split. Each part begins and ends at an existing key, so gaps drop out and the parts soon have similar row counts, however the keys are
+// distributed.
 func (p *point) Ranges(ctx context.Context, t snapshot.Table, n int) ([]snapshot.Range, error) {
 	if slices.Contains(rowlessEngines, t.Engine) {
 		return nil, nil
@@ -92,9 +93,8 @@ func selectKey(t snapshot.Table, where, order string) string {
 // span is a range between two existing keys, both included.
 type span struct{ first, last snapshot.RowKey }
 
-// bisect cuts a span into at most n that leave out no key. seek returns the last key
-// below and the first key from a value on, of the keys that begin with a prefix; there
-// is one of each.
+// bisect splits whole into at most n spans that together hold all of its keys. Among the keys that begin with prefix, seek returns the last
+// key whose next column is below at, and the first key that is not. Both must exist.
 func bisect(whole span, n int, seek func(prefix snapshot.RowKey, at string) (below, from snapshot.RowKey, err error)) ([]span, error) {
 	spans := []span{whole}
 	for cut := true; cut && len(spans) < n; { // each round halves all of them

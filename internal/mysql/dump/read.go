@@ -9,8 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// selectRows is the statement that reads a range. The key's own index is forced, for
-// reading rows in its order needs no sorting.
+// selectRows returns the SELECT that reads a key range. It forces the key's index, so that the server need not sort.
 func selectRows(t snapshot.Table, r snapshot.Range) string {
 	var b strings.Builder
 	b.WriteString("SELECT ")
@@ -52,6 +51,7 @@ func keyColumns(t snapshot.Table, order string) string {
 	return strings.Join(names, ", ")
 }
 
+// rangeCondition returns the SQL condition for the rows in a key range.
 func rangeCondition(t snapshot.Table, r snapshot.Range) string {
 	var parts []string
 	if r.After != nil {
@@ -80,8 +80,8 @@ func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) st
 	return strings.Join(alternatives, " OR ")
 }
 
-// checkColumns compares what the server is about to send with the schema. A row would
-// otherwise be cut at the wrong places, or be of other columns.
+// checkColumns checks the columns of a result against the table's schema. After a mismatch, rows would be split at the wrong places or hold
+// the wrong columns.
 func checkColumns(t snapshot.Table, columns []column) error {
 	if len(columns) != max(len(t.Columns), 1)+len(jsonTypeExprs(t)) {
 		return fmt.Errorf("the server sent %d columns, and the table had %d when this snapshot began", len(columns), len(t.Columns))

@@ -12,19 +12,19 @@ import (
 )
 
 // scan is a worker's running SELECT. It is paced by the store and the rate limit until hurry is called. Its remaining rows then go to the
-// spool, so that it ends and releases its table.
+// spool file, so that it ends and releases its table.
 type scan struct {
 	table   snapshot.TableID
 	whole   bool // it reads all of the table
 	began   time.Time
 	hurry   func()
 	hurried chan struct{}
-	ended   chan struct{} // closed when the table is released, with rest and err
+	ended   chan struct{} // closed when the table is released, and rest and err are set
 	rest    []batch
 	err     error
 }
 
-// Read implements snapshot.Point.
+// Read passes the rows of a key range to yield, using the given worker's session. A row is valid only during the call.
 func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	if err := p.read(ctx, p.workers[worker], t, r, yield); err != nil {
 		return fmt.Errorf("read %s: %w", t.ID(), p.abortCause(err))
@@ -32,8 +32,8 @@ func (p *point) Read(ctx context.Context, worker int, t snapshot.Table, r snapsh
 	return nil
 }
 
-// read passes a range's rows to yield, from the server or the spool. It locks the table before it checks that the point still holds it,
-// which proves that no DDL came between.
+// read passes a range's rows to yield, from the server or the spool file. It locks the table before it checks that the snapshot's own lock
+// is still held, which proves that no DDL came between.
 func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapshot.Range, yield func(row []byte) error) error {
 	for {
 		if !p.tables.isHeld(t.ID()) {
@@ -63,7 +63,8 @@ func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapsh
 	}
 }
 
-// runScan gives the rows to yield. again says that the SELECT timed out behind a FLUSH TABLES, before its first row.
+// runScan passes a range's rows to yield. again is true if the SELECT timed out behind a FLUSH TABLES before its first row, and must be
+// repeated.
 func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Table, r snapshot.Range,
 	yield func(row []byte) error) (again bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -143,10 +144,10 @@ func streamBatches(ctx context.Context, s *session, t snapshot.Table, r snapshot
 	return err
 }
 
-// errPastRange ends the search in rows that are in the order of their key.
+// errPastRange stops a pass over rows in key order at the first row after the wanted range.
 var errPastRange = errors.New("the row is past the range")
 
-// readSpooled gives those of the batches' rows to yield that are in the range.
+// readSpooled passes to yield those rows of the spooled batches that are in the key range.
 func (p *point) readSpooled(ctx context.Context, t snapshot.Table, r snapshot.Range, batches []batch, yield func(row []byte) error) error {
 	inRange := func(row []byte) error {
 		key, err := t.KeyOf(row)

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// readSchema reads everything except rows. It first reads what is in no table's definition, while DDL is blocked. A writable server is then
-// unlocked, because its clients wait. A replica stays locked: a DROP DATABASE would deadlock with the rest.
+// readSchema reads everything except rows. While DDL is blocked, it first reads the objects that are not part of a table. A writable server
+// is then unlocked, because its clients wait. A replica stays locked: a DROP DATABASE would deadlock with the remaining reads.
 func (p *point) readSchema(ctx context.Context) error {
 	s := p.control
 	tables, err := listTables(ctx, s)
@@ -59,7 +59,7 @@ func (p *point) readSchema(ctx context.Context) error {
 	return p.describeTables(ctx, whole)
 }
 
-// missingTables names the tables of all that are not in some, which has the same order.
+// missingTables returns the tables that are in all and not in some. Both lists must be in the same order.
 func missingTables(all, some []snapshot.Table) (ids []snapshot.TableID) {
 	for _, t := range all {
 		if len(some) > 0 && some[0].ID() == t.ID() {
@@ -210,14 +210,14 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 }
 
 var (
-	// Names and comments have no line breaks in SHOW CREATE TABLE that begin like these:
-	// it writes those of comments as \n, and a name's would be within backquotes.
+	// These patterns match lines of SHOW CREATE TABLE. Names and comments cannot fake such a line: a line break in a comment is printed as \n,
+	// and one in a name is within backquotes.
 	uniqueLine    = regexp.MustCompile("(?m)^  UNIQUE KEY `((?:[^`]|``)*)` ")
 	autoIncrement = regexp.MustCompile(`(?m)^\)(?: /\*!50100 TABLESPACE .*? \*/)? ENGINE=\S+ AUTO_INCREMENT=(\d+)`)
 )
 
-// chooseKey returns the primary key, or else the first usable unique key, which is InnoDB's clustered index ("Clustered and Secondary
-// Indexes").
+// chooseKey returns the name and column positions of the primary key, or else of the first usable unique key, which is InnoDB's clustered
+// index (MySQL manual, "Clustered and Secondary Indexes").
 func chooseKey(create string, keys map[string][]int) (string, []int) {
 	if places := keys["PRIMARY"]; places != nil {
 		return "PRIMARY", places
@@ -256,6 +256,7 @@ var wireTypes = map[string]snapshot.Wire{
 	"geomcollection": 255, "geometrycollection": 255,
 }
 
+// columnOf builds a column from its description in information_schema.COLUMNS. It fails for an unknown type.
 func columnOf(name, dataType, columnType, charset string) (snapshot.Column, error) {
 	wire, known := wireTypes[dataType]
 	if !known {
@@ -278,7 +279,7 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 	return c, nil
 }
 
-// maxWarningNames bounds how many names a warning has.
+// maxWarningNames is the most names that one warning lists.
 const maxWarningNames = 10
 
 // systemSchemaWarnings warns of objects that users created in the databases mysql and sys, and returns the tables among them. These

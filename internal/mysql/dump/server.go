@@ -13,11 +13,11 @@ import (
 // Server is a MySQL server to take snapshots of. It implements snapshot.Source, and keeps no connection open.
 type Server struct {
 	cfg mysql.Config
-	// applierWaits and stopWithin are the constants of these names, but in tests.
+	// applierWaits is maxApplierWait and stopWithin is applierStopTimeout, except in tests.
 	applierWaits, stopWithin time.Duration
 
 	mu sync.Mutex
-	// yielded counts for each table the snapshots that gave way over it since the last complete one.
+	// yielded counts, for each table, the snapshots that were aborted to release it since the last complete snapshot.
 	yielded map[snapshot.TableID]int
 }
 
@@ -31,7 +31,8 @@ func New(cfg mysql.Config) *Server {
 // ErrBusy says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
 var ErrBusy = errors.New("the server cannot be backed up now")
 
-// Open implements snapshot.Source.
+// Open opens a consistent view of the server, with workers sessions to read it. A replica's applier is paused meanwhile, and runs again
+// before Open returns.
 func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) {
 	p, err := openPoint(ctx, s, max(workers, 1))
 	if err != nil {

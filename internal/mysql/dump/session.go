@@ -16,12 +16,11 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// session is one connection to a server. It is used by one goroutine at a time. When
-// a call's context ends the connection is closed, and with it the session is over.
+// session is one connection to a server, used by one goroutine at a time. If the context of a call ends, the connection is closed.
 type session struct {
 	conn *client.Conn
 	wire *wire
-	// link is the connection below all protocols.
+	// link is the underlying network connection.
 	link net.Conn
 }
 
@@ -80,7 +79,7 @@ func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*se
 	return s, nil
 }
 
-// connectAll connects sessions side by side. After an error some of them may be connected.
+// connectAll connects the sessions concurrently. After an error some of them may be connected.
 func connectAll(ctx context.Context, cfg mysql.Config, sessions ...**session) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for _, s := range sessions {
@@ -98,7 +97,7 @@ func (s *session) exec(ctx context.Context, statement string) error {
 	return err
 }
 
-// rows runs a statement and returns its rows as text; what is NULL is empty.
+// rows runs a statement and returns its rows as text, with "" for NULL.
 func (s *session) rows(ctx context.Context, statement string) ([][]string, error) {
 	var out [][]string
 	err := s.runCancelable(ctx, func() error {

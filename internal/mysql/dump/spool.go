@@ -18,7 +18,7 @@ const batchBytes = 256 << 10
 type spool struct {
 	mu         sync.Mutex
 	file       *os.File // nil until the first rows come
-	size, most int64
+	size, most int64    // bytes written, and their limit
 }
 
 // batch is a group of rows in chunk format. It is in memory if plain is set, and otherwise in the spool.

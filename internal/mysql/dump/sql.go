@@ -1,23 +1,21 @@
 package dump
 
-// Every statement of this package is here, but for those that are put together of
-// names and columns (read.go, locks.go, ranges.go). "Privilege" is the least one that
-// suffices, as given by Grants.
+// The statements of this package, except those built from table and column names (read.go, locks.go, ranges.go). A comment gives the oldest
+// MySQL version for its statement, and after "Privilege" the least privilege that it needs (see Grants).
 const (
-	// initSessionSQL settles everything on which the answers could depend. Nothing is
-	// converted on the way, times are UTC, no statement is ended for its length, and the
-	// server waits while the store is slow. Definitions come whole, passwords in
-	// hexadecimal. 8.0.17; generated invisible primary keys exist since 8.0.30.
+	// initSessionSQL sets every variable that could affect a result. Text is not converted, times are UTC, statements have no time limit, and
+	// the server waits while the store is slow. Definitions are printed in full, and passwords in hexadecimal. Needs 8.0.17; generated
+	// invisible primary keys exist since 8.0.30.
 	initSessionSQL = `SET SESSION sql_mode = '', time_zone = '+00:00', character_set_results = NULL,
  transaction_isolation = 'REPEATABLE-READ', transaction_read_only = 0, autocommit = 1, completion_type = 'NO_CHAIN', lock_wait_timeout = 1, max_execution_time = 0,
  wait_timeout = 604800, net_write_timeout = 86400, net_read_timeout = 600, group_concat_max_len = 4294967295,
  sql_select_limit = 18446744073709551615, sql_safe_updates = 0, sql_big_selects = 1, sql_quote_show_create = 1, information_schema_stats_expiry = 0,
  print_identified_with_as_hex = ON /*!80030 , show_gipk_in_create_table_and_information_schema = ON */`
 
-	// aboutSQL. Any version.
+	// aboutSQL reads the server's identity and mode. Any version.
 	aboutSQL = `SELECT @@GLOBAL.server_uuid, VERSION(), @@GLOBAL.gtid_mode, @@GLOBAL.super_read_only`
 
-	// executedSQL. Any version.
+	// executedSQL reads the executed GTIDs. Any version.
 	executedSQL = `SELECT @@GLOBAL.gtid_executed`
 
 	// ownedSQL lists the transactions that are being committed. Any version.
@@ -28,7 +26,7 @@ const (
 	appliersSQL = `SELECT CHANNEL_NAME FROM performance_schema.replication_applier_status
 WHERE SERVICE_STATE = 'ON' ORDER BY CHANNEL_NAME`
 
-	// applyingSQL names the oldest transaction that is being applied, and its age in microseconds. The same.
+	// applyingSQL names the oldest transaction that is being applied, and its age in microseconds. Needs the same as appliersSQL.
 	applyingSQL = `SELECT APPLYING_TRANSACTION, TIMESTAMPDIFF(MICROSECOND, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP, NOW(6))
 FROM performance_schema.replication_applier_status_by_worker WHERE SERVICE_STATE = 'ON' AND APPLYING_TRANSACTION <> ''
 ORDER BY 2 DESC LIMIT 1`
@@ -46,7 +44,7 @@ WHERE c.HOST <> '' ORDER BY c.CHANNEL_NAME LIMIT 1`
 	// pauseSQL stops an applier after its present transaction, and starts it when a named lock is free or after some seconds.
 	// The server runs all statements of a request, even if the client is gone. Privilege: REPLICATION_SLAVE_ADMIN.
 	pauseSQL = `STOP REPLICA SQL_THREAD FOR CHANNEL %[1]s; DO GET_LOCK(%[2]s, %[3]d); START REPLICA SQL_THREAD FOR CHANNEL %[1]s`
-	// startApplierSQL. The same.
+	// startApplierSQL starts one channel's applier. Privilege: REPLICATION_SLAVE_ADMIN.
 	startApplierSQL = `START REPLICA SQL_THREAD FOR CHANNEL %s`
 
 	// lockInstanceSQL lets rows be written and no definition or account be changed. It
@@ -55,7 +53,7 @@ WHERE c.HOST <> '' ORDER BY c.CHANNEL_NAME LIMIT 1`
 	lockInstanceSQL   = `LOCK INSTANCE FOR BACKUP`
 	unlockInstanceSQL = `UNLOCK INSTANCE`
 
-	// lockReadSQL makes a server that takes writes stand still. Privilege: RELOAD, LOCK TABLES.
+	// lockReadSQL blocks all writes on a writable server. Privilege: RELOAD, LOCK TABLES.
 	lockReadSQL   = `FLUSH TABLES WITH READ LOCK`
 	unlockReadSQL = `UNLOCK TABLES`
 
@@ -101,15 +99,14 @@ WHERE w.OBJECT_TYPE = 'TABLE' AND w.LOCK_STATUS = 'PENDING'
 	// Privilege: XA_RECOVER_ADMIN.
 	preparedSQL = `XA RECOVER CONVERT XID`
 
-	// databasesSQL, and the conditions of the others: all but those that every server
-	// makes by itself. 8.0. Privilege: SELECT.
+	// databasesSQL lists all databases except the system databases, which the queries below exclude too. 8.0. Privilege: SELECT.
 	databasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA
 WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 
 	createDatabaseSQL = `SHOW CREATE DATABASE %s`
 
-	// tablesSQL lists tables, and with what they take up if statistics may be read:
-	// that is slower and is not asked for while anything is locked.
+	// tablesSQL lists the tables, and sizesSQL their sizes. sizesSQL reads statistics, which is slower, so it is not run while anything is
+	// locked.
 	tablesSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM information_schema.TABLES
 WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 	sizesSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, DATA_LENGTH FROM information_schema.TABLES

@@ -13,12 +13,12 @@ import (
 // maxLag is the replication lag up to which a replica's data counts as current.
 const maxLag = 10 * time.Second
 
-// replicaState is the state of a replica's link at a point. Times are zero where the server does not know them.
+// replicaState is a replica's replication state when a snapshot is opened. Times are zero where the server does not know them.
 type replicaState struct {
 	applies, receives bool
-	// backlog says that it has received transactions that the point lacks.
+	// backlog is true if the replica has received transactions that the snapshot lacks.
 	backlog bool
-	// committed is when the last applied transaction was committed at the master, applied when it was here.
+	// committed is when the last applied transaction was committed at the master, and applied is when the replica applied it.
 	committed, applied time.Time
 	heartbeat          time.Time
 }
@@ -44,8 +44,8 @@ func (r replicaState) staleness() *snapshot.Staleness {
 	return s
 }
 
-// readStaleness records whether the server is a replica that is behind. The appliers must be stopped; paused says that the snapshot stopped
-// them.
+// readStaleness records whether the server is a replica that is behind. The appliers must be stopped; paused is true if the snapshot
+// stopped them.
 func (p *point) readStaleness(ctx context.Context, paused bool) error {
 	rows, err := p.control.rows(ctx, replicationSQL)
 	if err != nil {

@@ -21,12 +21,12 @@ type wire struct {
 	at, end int
 	// sequence is the number that the next packet must have.
 	sequence byte
-	joined   []byte // a row of several packets
+	joined   []byte // buffer for a row that spans several packets
 }
 
 const (
 	receiveBytes = 256 << 10
-	// maxPacketBytes is the length of a packet that goes on in the next one.
+	// maxPacketBytes is the length of a packet whose payload continues in the next packet.
 	maxPacketBytes = 1<<24 - 1
 )
 
@@ -54,10 +54,9 @@ func newWire(conn io.ReadWriter) *wire {
 	return &wire{conn: conn, buffer: make([]byte, receiveBytes)}
 }
 
-// query runs a statement without parameters as a prepared one, since only those are
-// answered in the binary protocol, and gives each row's payload, less its first byte,
-// to yield. check sees the columns before. A row is good until yield returns. After an
-// error that is not the server's own (*gomysql.MyError) the connection is of no use.
+// query runs a statement without parameters as a prepared statement, because only those are answered in the binary protocol. It passes the
+// columns to check, then each row's payload without its first byte to yield. A row is valid until yield returns. After any error but the
+// server's own (*gomysql.MyError), the connection is unusable.
 func (w *wire) query(statement string, check func([]column) error, yield func(row []byte) error) error {
 	id, err := w.prepare(statement)
 	if err != nil {
@@ -168,7 +167,7 @@ func parseColumn(packet []byte) (column, error) {
 	return c, nil
 }
 
-// send begins a new command.
+// send writes the payload to the server as a new command.
 func (w *wire) send(payload []byte) error {
 	if w.at != w.end {
 		return fmt.Errorf("%w: %d bytes are left of the last answer", errProtocol, w.end-w.at)

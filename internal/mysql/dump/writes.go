@@ -19,8 +19,9 @@ var errBlocked = fmt.Errorf("a session holds a lock: %w", ErrBusy)
 // maxWriteStall is the longest that writes on a writable server are blocked, including the wait for the lock.
 const maxWriteStall = time.Second
 
-// openViewsUnderLock opens the read views under FLUSH TABLES WITH READ LOCK. That makes every later use of a table wait for the statements
-// that have it open, even after the lock is given up. So it is not tried while a long statement runs.
+// openViewsUnderLock opens the read views under FLUSH TABLES WITH READ LOCK, and returns the prepared XA transactions. unversioned are the
+// tables without MVCC. The flush makes every later use of a table wait for the statements that have it open, even after the lock is given
+// up, so it is not tried while a long statement runs.
 func (p *point) openViewsUnderLock(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
 	if who, err := describeBlockers(ctx, p.seeker); err != nil {
 		return nil, err
@@ -99,7 +100,7 @@ func withBlockers(ctx context.Context, cfg mysql.Config, err error) error {
 	return fmt.Errorf("%w: %s", err, strings.Join(who, ", "))
 }
 
-// describePrepared names a row of XA RECOVER, with the statements that end it.
+// describePrepared describes a prepared XA transaction (a row of XA RECOVER), with the statements that would end it.
 func describePrepared(row []string) string {
 	data := strings.TrimPrefix(row[3], "0x")
 	length, _ := strconv.Atoi(row[1]) // the server's number

@@ -23,11 +23,11 @@ const (
 	maxAborts = 2
 )
 
-// waiter is a session that waits for a lock of the point, or for a table that the point has open.
+// waiter is a session that waits for a lock of the snapshot, or for a table that the snapshot has open.
 type waiter struct {
 	who   string
 	table snapshot.TableID
-	// exclusive says that it waits for readers too, as DDL does.
+	// exclusive is true if the session also waits for the table's readers, as DDL does.
 	exclusive bool
 }
 
@@ -35,18 +35,18 @@ type waiter struct {
 // that takes too long, it aborts the snapshot.
 type yielder struct {
 	*point
-	limit time.Duration
-	// byName has the tables by their names in lower case: that is how a server may name its locks (lower_case_table_names).
+	limit time.Duration // how long another session may be kept waiting
+	// byName indexes the tables by lower-case name, because a server may name its locks that way (lower_case_table_names).
 	byName map[string][]snapshot.TableID
 	// flushes has the time at which each session was first seen to wait in FLUSH TABLES.
 	flushes map[string]time.Time
-	// since is when the present wait began, and executed what the server had then: one statement may want many tables.
+	// since is when the current wait began, and executed is gtid_executed at that time: one statement may wait for many tables in turn.
 	since    time.Time
 	last     time.Time // when something was last released
 	executed string
 }
 
-// yieldToWaiters runs the yielder until the snapshot has read all tables, the snapshot is aborted, or ctx ends.
+// yieldToWaiters releases table locks that other sessions wait for, until the snapshot has read all tables, is aborted, or ctx ends.
 func (p *point) yieldToWaiters(ctx context.Context) {
 	defer close(p.released)
 	y := &yielder{point: p, limit: p.server.applierWaits, byName: map[string][]snapshot.TableID{}}
@@ -206,7 +206,7 @@ func (y *yielder) finishTable(ctx context.Context, w waiter) error {
 	return err
 }
 
-// finishScans hurries the scans of a table and waits for them. whole says that one of them has read all of it.
+// finishScans runs the scans of a table at full speed and waits for them. whole is true if one of them has read the entire table.
 func (y *yielder) finishScans(ctx context.Context, id snapshot.TableID) (whole bool, err error) {
 	scans := slices.DeleteFunc(y.tables.runningScans(), func(c *scan) bool { return c.table != id })
 	for _, c := range scans {
@@ -223,8 +223,8 @@ func (y *yielder) finishScans(ctx context.Context, id snapshot.TableID) (whole b
 	return whole, nil
 }
 
-// spoolTable reads a table into the spool. The session that has its lock does that, for any other would queue behind the waiter.
-// It stops when the snapshot turns out not to need the table.
+// spoolTable reads a table into the spool file. It uses the session that holds the table's lock, because any other would queue behind the
+// waiting client. It stops early if the snapshot turns out not to need the table.
 func (y *yielder) spoolTable(ctx context.Context, t snapshot.Table) error {
 	s := y.definitionLocks.holder
 	if needsReadLock(t) {
@@ -258,7 +258,7 @@ func (y *yielder) spoolTable(ctx context.Context, t snapshot.Table) error {
 	return nil
 }
 
-// recordStall records in About how long other sessions were blocked, and the warning unless it is empty.
+// recordStall records, for the result of About, how long other sessions were blocked, and the warning unless it is empty.
 func (p *point) recordStall(took time.Duration, warning string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -268,7 +268,8 @@ func (p *point) recordStall(took time.Duration, warning string) {
 	}
 }
 
-// Done implements snapshot.Point. After the last table it waits for the release of all locks, which proves that they were held.
+// Done records that a table needs no more reads. After the last table it waits for the release of all locks, which proves that they were
+// held throughout.
 func (p *point) Done(ctx context.Context, t snapshot.Table) error {
 	if !p.tables.markDone(t.ID()) {
 		return nil

@@ -47,8 +47,8 @@ func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// createAccount creates an account. If the server refuses its definition, it creates a locked account of that name, so that the account's
-// objects and privileges can still be restored.
+// createAccount creates an account from the three parts that cutPassword returns. If the server refuses the definition, it creates a locked
+// account of that name, so that the account's objects and privileges can still be restored.
 func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Account, name, how, rest string) error {
 	who := quoteAccount(a.User, a.Host)
 	if err := execf(ctx, cn, dropUserSQL, who); err != nil {
@@ -178,8 +178,8 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferred
 	return s.noteExtraAccounts(ctx, cn)
 }
 
-// grant grants one privilege. If that fails, it tries a stub for a dropped table, then the privilege's newer names. A grant that still
-// fails gets a note.
+// grant grants one privilege. If that fails, it tries again with a stub for a dropped table, then with the privilege's newer names. A grant
+// that still fails is reported in a note for the operator.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error {
 	err := exec(ctx, cn, w.statement)
 	table, _, isOnTable := tableOfGrant(w.statement)
@@ -201,6 +201,7 @@ func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error
 	return s.noteFailureOrStale("account "+accountName(w.account), w.statement, err, stale)
 }
 
+// revokeAll revokes all privileges and roles of an account.
 func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {
 	if err := execf(ctx, cn, revokeSQL, quoteAccount(a.User, a.Host)); err != nil {
 		return err
@@ -264,8 +265,8 @@ func (s *Server) grantOnDroppedTable(ctx context.Context, cn *sql.Conn, statemen
 	return conn.Exec(ctx, cn, append(do, undo)...)
 }
 
-// noteExtraAccounts notes the accounts that the server has and the snapshot does not. On a server that was made for the restore,
-// the caller removes its own account.
+// noteExtraAccounts tells the operator of the accounts that the server has and the snapshot does not. If the server was started for the
+// restore, the caller removes the temporary login account.
 func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 	if s.job.WithoutAccounts {
 		return nil
@@ -291,6 +292,7 @@ func (s *Server) hasAccount(name string) bool {
 	return slices.ContainsFunc(s.job.Schema.Accounts, func(a snapshot.Account) bool { return a.User+"@"+a.Host == name })
 }
 
+// accountName returns user@host, without quotes.
 func accountName(a snapshot.Account) string { return a.User + "@" + a.Host }
 
 // quoteUserHost quotes an account given as user@host, the form of CURRENT_USER(). A host contains no @.

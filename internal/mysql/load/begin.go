@@ -15,7 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Begin implements restore.Target. During the load no events run, and only accounts that may write under read_only can write.
+// Begin checks that the server can take the restore, prepares it, and returns the progress of an earlier attempt. During the load no
+// scheduled events run, and only accounts that may write under read_only can write.
 func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
 	s.job = job
 	if err := s.connect(ctx); err != nil {
@@ -144,7 +145,7 @@ func (s *Server) checkEmpty(ctx context.Context, cn *sql.Conn, resumed bool) err
 	return nil
 }
 
-// isResumed reports whether the server holds an unfinished restore of this job. One of another job is an error.
+// isResumed reports whether the server holds an unfinished restore of this job. An unfinished restore of another job is an error.
 func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	id, err := s.readSavedJob(ctx, cn)
 	if err != nil || id == "" {
@@ -157,7 +158,7 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	return true, nil
 }
 
-// readSavedJob returns the job ID of an unfinished restore, or "". It also sets s.sealed.
+// readSavedJob returns the job ID of an unfinished restore, or "". It sets s.sealed if that restore has loaded the whole snapshot.
 func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
 	there, err := one[int](ctx, cn, stateExistsSQL)
 	if err != nil || there == 0 {
@@ -167,7 +168,7 @@ func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err
 	return id, err
 }
 
-// Unfinished returns the snapshot of an earlier restore into the server that did not finish, empty when there is none.
+// Unfinished returns the job ID (which names the snapshot) of an unfinished restore into the server, or "" if there is none.
 func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
 	err = plainSession(ctx, cfg, Options{}, func(s *Server, cn *sql.Conn) (err error) {
 		id, err = s.readSavedJob(ctx, cn)
@@ -209,8 +210,8 @@ func (s *Server) blockWrites(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// readCheckpoint reads the progress of an earlier attempt. A non-transactional table may hold half a piece, so it is restored from the
-// start.
+// readCheckpoint reads the progress of an earlier attempt. A non-transactional table may hold half a batch of rows, so it is restored from
+// the start.
 func (s *Server) readCheckpoint(ctx context.Context, cn *sql.Conn) (restore.Checkpoint, error) {
 	done := restore.Checkpoint{}
 	var id snapshot.TableID

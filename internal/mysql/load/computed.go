@@ -68,6 +68,7 @@ func (s *Server) zoneNotes() []snapshot.Note {
 	return []snapshot.Note{{Text: zoneMismatchText(s.job.Schema.Settings)}}
 }
 
+// zoneMismatchText returns the warning that stored generated columns were computed in UTC instead of the source's time zone.
 func zoneMismatchText(settings map[string]string) string {
 	return fmt.Sprintf("stored generated columns were computed in UTC, for the source's time zone is not known here "+
 		"(%s, %s): days and hours in them may be others", settings["time_zone"], settings["system_time_zone"])

@@ -14,8 +14,8 @@ import (
 // more than they save.
 const deferKeysBytes = 1 << 20
 
-// Create implements restore.Target. Foreign keys are always added later, when their parents exist. Secondary indexes are deferred if a
-// trial on the empty table shows that the definition comes out the same.
+// Create creates an empty table and its database. Foreign keys are always added later, when their parents exist. Secondary indexes of a
+// large table (bytes is its size) are deferred if a trial on the empty table shows that the definition comes out the same.
 func (s *Server) Create(ctx context.Context, t snapshot.Table, bytes int64) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		if err := s.createDatabase(ctx, cn, t.Database); err != nil {
@@ -41,8 +41,8 @@ func (s *Server) createDatabase(ctx context.Context, cn *sql.Conn, name string) 
 	return fmt.Errorf("database %s is not in the schema: %w", name, snapshot.ErrDamaged)
 }
 
-// createTable creates t without its foreign keys, and with deferKeys also without the indexes that can be added later. Unless single
-// is set, it first drops what an earlier attempt has left.
+// createTable creates t without its foreign keys, and with deferKeys also without the indexes that can be added later. It first drops what
+// an earlier attempt has left, unless single is true (a partial restore).
 func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys, single bool) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err
@@ -74,8 +74,8 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 	return exec(ctx, cn, whole.createStatement(t))
 }
 
-// tryDeferredKeys creates the table without keys (lean), and tests whether adding them gives exactly the definition whole. If so, it drops
-// the keys again and leaves the lean table.
+// tryDeferredKeys creates the table from the definition lean, which lacks keys, and reports whether adding them gives exactly the full
+// definition, whole. If so, it drops the keys again and leaves the lean table.
 func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
 	if err := exec(ctx, cn, lean.createStatement(t)); err != nil {
 		return false, err
@@ -97,7 +97,7 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 	return true, execf(ctx, cn, alterSQL, quoteID(t.ID()), strings.Join(drops, ", "))
 }
 
-// Index implements restore.Target.
+// Index builds the secondary indexes that Create left out, and records that in the saved progress.
 func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		if want, err := parseDefinition(t.Create); err == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// feedBytes is the approximate size of a feed's buffer. One buffer is filled while the driver sends the other.
+// feedBytes is the approximate size of a rowFeed's buffer. One buffer is filled while the driver sends the other.
 const feedBytes = 256 << 10
 
 // rowFeed is an io.Reader of rows as LOAD DATA text. It encodes in its own goroutine, because rows are pushed and the driver pulls.
@@ -20,12 +20,12 @@ type rowFeed struct {
 	full chan []byte // text to be read; closed at the end
 	free chan []byte // buffers to be filled
 	quit chan struct{}
-	err  error // what ended it; good once full is closed
+	err  error // why encoding ended; valid once full is closed
 
 	begun  sync.Once
 	ended  sync.Once
 	worker sync.WaitGroup
-	given  int64
+	given  int64 // number of rows encoded
 
 	current, rest []byte
 }

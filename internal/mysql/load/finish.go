@@ -13,7 +13,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Finish implements restore.Target. It drops the saved progress last, so that another attempt can finish after any error.
+// Finish creates all remaining objects and the accounts, sets the executed GTIDs, and leaves the server read-only. The notes tell the
+// operator what differs from the backup. It drops the saved progress last, so that another attempt can finish after any error.
 func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) {
 	if s.sealed {
 		return s.notes, s.finishSealed(ctx)
@@ -136,7 +137,7 @@ func (s *Server) finishSealed(ctx context.Context) error {
 	return s.Forget(ctx)
 }
 
-// Executed implements restore.ResumableTarget.
+// Executed returns the server's gtid_executed.
 func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 	executed, err := conn.Column[string](ctx, s.db, executedSQL)
 	if err != nil {

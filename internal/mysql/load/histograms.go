@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// createHistograms computes a table's histograms from its restored rows. One that cannot be made is noted.
+// createHistograms computes a table's histograms from its restored rows. A histogram that fails is reported in a note.
 func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.Table) (err error) {
 	if len(t.Histograms) > 0 && s.opts.Settle {
 		// MySQL makes none under read_only, whoever asks. Only a server that nobody else uses is opened for that.

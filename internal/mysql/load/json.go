@@ -25,13 +25,13 @@ import (
 // typedValue is a value in a JSON document that the server would change when it parses the text. It is loaded with an explicit cast.
 type typedValue struct {
 	column int
-	path   string // of MySQL's JSON paths, keys quoted
-	cast   string // the expression that makes it, with %s for token
+	path   string // the value's JSON path, with quoted keys
+	cast   string // the SQL expression for the value, with %s for token
 	token  []byte
 }
 
-// typedValuesInRow returns the JSON values of a row that need a cast; most rows have none. misreads says that the server misreads some
-// doubles.
+// typedValuesInRow returns the JSON values of a row that need a cast; most rows have none. misreads is true if the server loses digits of
+// some doubles when it parses JSON text.
 func typedValuesInRow(columns []snapshot.Column, fields [][]byte, misreads bool) (all []typedValue, err error) {
 	for i, c := range columns {
 		if c.Kind != "json" || fields[i] == nil {
@@ -84,7 +84,7 @@ func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	return types
 }
 
-// hasToken reports whether any token of a JSON document satisfies such.
+// hasToken reports whether the predicate is true for any token of a JSON document.
 func hasToken(doc []byte, such func(token []byte) bool) bool {
 	found := false
 	jsondoc.EachToken(doc, func(_ int, token []byte) {
@@ -148,8 +148,8 @@ func isLongDouble(token []byte) bool {
 type jsonLevel struct {
 	array bool
 	index int
-	key   string // the last one, quoted
-	value bool   // a value comes next, in an object
+	key   string // the current key of an object, quoted
+	value bool   // in an object: the next token is a value, not a key
 }
 
 // findTypedValues returns the JSON paths and casts of the values in types, which is keyed by offset. With doubles, it includes every
@@ -205,8 +205,8 @@ func jsonPath(levels []jsonLevel) string {
 // castPlan holds the JSON_REPLACE arguments, by column, that cast a row's typed values from the variables @odd0, @odd1 and so on. Rows with
 // the same plan are loaded by one statement.
 type castPlan struct {
-	sets    map[int]string
-	numbers int
+	sets    map[int]string // JSON_REPLACE arguments, by column index
+	numbers int            // how many @odd variables the casts use
 }
 
 func castPlanOf(all []typedValue) castPlan {

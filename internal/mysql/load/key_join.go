@@ -8,10 +8,10 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// keyJoin describes the temporary table k through which a delta finds the rows to delete in table t.
+// keyJoin holds the SQL that deletes an incremental snapshot's rows from a table, by a join with a temporary table of their keys.
 type keyJoin struct {
-	keys snapshot.Table // its columns
-	// create makes it, and delete deletes the rows of t whose keys it has.
+	keys snapshot.Table // the columns of the temporary table
+	// create is the statement that creates the temporary table. delete deletes the rows whose keys are in it.
 	create, delete string
 }
 

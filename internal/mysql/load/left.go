@@ -23,8 +23,8 @@ func (s *Server) noteFailure(of, statement string, err error) error {
 	return s.noteFailureOrStale(of, statement, err, false)
 }
 
-// noteFailureOrStale is noteFailure for an object that may have been broken at the source (stale). The lack of a stale object is not
-// a difference.
+// noteFailureOrStale is like noteFailure. stale is true if the object was already broken at the source: its absence then does not count as
+// a difference from the backup.
 func (s *Server) noteFailureOrStale(of, statement string, err error, stale bool) error {
 	number := conn.ErrorNumber(err)
 	if err == nil || number == 0 || slices.Contains(serverWideErrors, number) {

@@ -25,19 +25,20 @@ type Live struct {
 	server  *Server
 	part    restore.Selection
 	release func()
-	// began is in the names of the tables that are kept.
+	// began is when the restore started. It becomes part of the new names under which replaced tables are kept.
 	began time.Time
-	// work has each table of the job as it is created in its work database.
+	// work has each table of the job as it is defined in its temporary work database.
 	work map[snapshot.TableID]snapshot.Table
-	// placing says that the tables may be in place and the rest is not done: the plan must stay for the next attempt.
+	// placing is true if the tables may have been renamed into place while later steps remain. The stored plan must then stay for the next
+	// attempt.
 	placing bool
 }
 
 var _ restore.Target = (*Live)(nil)
 
-// OpenLive locks other restores out of the server, and refuses one that is not a master or has a selected table. It completes an
-// earlier restore that was killed while it put its tables in place. If that was of the same part, finished is true and nothing
-// is left to do. Options.Tell hears each note once, and before the server is changed if it can be known then.
+// OpenLive locks other restores out of the server. It refuses a server that is not a master, or already has a selected table. It completes
+// an earlier restore that was killed while it put its tables in place; if that had the same selection, finished is true and nothing is left
+// to do. Options.Tell gets each note once, before the server is changed if possible.
 func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
 	opts.Tell = dedupeNotes(opts.Tell)
 	server, err := New(cfg, opts)
@@ -82,6 +83,7 @@ func dedupeNotes(tell func(snapshot.Note)) func(snapshot.Note) {
 	}
 }
 
+// notify passes the notes to Options.Tell.
 func (l *Live) notify(notes ...snapshot.Note) {
 	for _, n := range notes {
 		l.server.opts.Tell(n)
@@ -106,7 +108,8 @@ func checkMaster(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// Begin implements restore.Target. It returns an empty checkpoint.
+// Begin checks that the server is a compatible master, reports what the restore will change, and creates the temporary work databases. It
+// returns an empty checkpoint, because a partial restore starts its rows afresh.
 func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
 	s := l.server
 	s.job = job
@@ -164,25 +167,25 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	return planPlacement(l.server.job, l.part, found, l.began)
 }
 
-// workDatabase names the database in which the tables of the job's nth database are filled. Number 0 holds the plan.
+// workDatabase names the temporary database into which the tables of the job's nth database are loaded. Number 0 holds the stored plan.
 func workDatabase(n int) string { return fmt.Sprintf("%s%d", workPrefix, n) }
 
-// createDatabaseAs is the statement that creates a database under another name.
+// createDatabaseAs returns the statement that creates a database under another name.
 func createDatabaseAs(d snapshot.Database, name string) string {
 	return strings.Replace(d.Create, sqltext.Identifier(d.Name), sqltext.Identifier(name), 1)
 }
 
-// Create implements restore.Target. All keys are made at once: to add them to a full table would hold up every replica.
+// Create creates an empty table in its work database, with all indexes: adding them to a full table would hold up every replica.
 func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
 }
 
-// Load implements restore.Target, in many small transactions.
+// Load inserts rows into the table's work copy, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], rows) })
 }
 
-// Apply implements restore.Target, in many small transactions.
+// Apply deletes and replaces rows in the table's work copy, in many small transactions.
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		if deletes != nil {
@@ -197,15 +200,16 @@ func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, u
 	})
 }
 
-// Count implements restore.Target.
+// Count returns the number of rows in the table's work copy.
 func (l *Live) Count(ctx context.Context, id snapshot.TableID) (int64, error) {
 	return l.server.Count(ctx, l.work[id].ID())
 }
 
-// Index implements restore.Target. Create has left out no index, and Finish makes the histograms.
+// Index does nothing: Create has built all indexes, and Finish computes the histograms.
 func (l *Live) Index(context.Context, snapshot.Table) error { return nil }
 
-// Finish implements restore.Target. It puts the tables in place, and makes their keys and triggers, and the other objects.
+// Finish renames the loaded tables into place, and creates their foreign keys, triggers and the other objects. It returns notes for the
+// operator.
 func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	s := l.server
 	err := l.server.namedSession(ctx, func(cn *sql.Conn) error {
@@ -236,7 +240,7 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 // cleanupTimeout bounds how long the work databases may take to be dropped after a failure.
 const cleanupTimeout = time.Minute
 
-// Close implements restore.Target. It drops what an unfinished restore has filled.
+// Close releases the server, and drops the work databases of an unfinished restore.
 func (l *Live) Close() (err error) {
 	defer l.release()
 	if l.work != nil && !l.placing {
@@ -249,7 +253,8 @@ func (l *Live) Close() (err error) {
 	return errors.Join(err, l.server.Close())
 }
 
-// dropWorkDatabases drops the work databases. It drops the plan's first, because a plan without work tables counts as begun.
+// dropWorkDatabases drops the temporary databases of a restore. The database with the stored plan goes first, because a plan without work
+// tables would look as if they had been renamed into place.
 func dropWorkDatabases(ctx context.Context, cn *sql.Conn) error {
 	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
 	if err != nil {

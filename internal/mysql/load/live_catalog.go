@@ -17,24 +17,24 @@ import (
 // catalog is the existing schema of a server in use, as far as it matters to a partial restore.
 type catalog struct {
 	databases []string
-	// isView has all tables and views.
+	// isView has an entry for every table (false) and view (true).
 	isView map[snapshot.TableID]bool
-	// owners has the table of each foreign key, check and trigger in the databases that the part goes to.
+	// owners maps each foreign key, check and trigger in the destination databases to its table.
 	owners map[ownedName]nameOwner
-	// definitions has the tables of those databases that own something or are replaced, and their children and parents anywhere.
+	// definitions has the destination tables that own such a name or are replaced, and their children and parents in any database.
 	definitions map[snapshot.TableID]definition
-	// triggers has the statements of those databases' triggers.
+	// triggers has the CREATE statements of the triggers in the destination databases.
 	triggers map[ownedName]string
-	// references are all foreign keys, each with one unnamed column that stands for any.
+	// references are all foreign keys of the server. Their real columns are not read: one unnamed column stands for them.
 	references []cascade.Key
 	histograms map[snapshot.TableID][]snapshot.Histogram
-	// objects has the statements of the views, routines and events that the part has too, by nameOf.
+	// objects has the CREATE statements of the existing views, routines and events that are also being restored, keyed by nameOf.
 	objects map[string]string
-	// bodies are all views, routines, triggers and events, without their heads. They are read only if a table loses a column.
+	// bodies are the bodies of all views, routines, triggers and events. They are read only if a table loses a column.
 	bodies []snapshot.Object
 	// grants has the statements that grant the privileges on routines, by grantTarget in lower case.
 	grants map[string][]string
-	// distrustsFunctions says that the server refuses a function which may change data.
+	// distrustsFunctions is true if the server has a binary log and log_bin_trust_function_creators is off.
 	distrustsFunctions bool
 }
 
@@ -121,8 +121,8 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 	return c, c.readObjects(ctx, cn, job, part)
 }
 
-// readReplaced adds the tables that may be replaced, the parents of restored ones, and what depends on their columns. A table that
-// the server cannot open is passed over: that may be why it is restored.
+// readReplaced reads the definitions of the tables that may be replaced, of the parents of restored tables, and of what depends on their
+// columns. It skips a table that the server cannot open: that may be why it is restored.
 func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) error {
 	c.histograms = map[snapshot.TableID][]snapshot.Histogram{}
 	if part.Renames() {
@@ -195,7 +195,7 @@ func (c *catalog) readObjects(ctx context.Context, cn *sql.Conn, job restore.Job
 // statementColumn is the column of SHOW CREATE that has the statement, for each kind of object.
 var statementColumn = map[string]int{"view": 1, "function": 2, "procedure": 2, "trigger": 2, "event": 3}
 
-// showObject returns the statement of the server's object of that kind and name, as a snapshot would have it, or "" without one.
+// showObject returns the CREATE statement of the server's object with o's kind and name, in a snapshot's form, or "" if there is none.
 func showObject(ctx context.Context, cn *sql.Conn, o snapshot.Object) (string, error) {
 	if err := execf(ctx, cn, useSQL, "mysql"); err != nil { // a view's names are qualified unless they are of the default database
 		return "", err

@@ -11,7 +11,8 @@ import (
 
 // This file keeps a copy under another name from writing to the original, or to anything else that is in use.
 
-// checkCopy refuses to copy a table whose rows are those of other tables. A MERGE table within a copied database follows the copy.
+// checkCopy refuses to copy a FEDERATED or MERGE table, because the copy would write to the original's rows. A MERGE table is allowed if
+// its whole database is copied and holds all its underlying tables.
 func (p *planner) checkCopy() error {
 	for _, t := range p.job.Schema.Tables {
 		merges := strings.EqualFold(t.Engine, "MRG_MyISAM")
@@ -30,7 +31,7 @@ type databaseCopy struct {
 	// members are the names of the database's tables and objects, and columns those of its columns, in lower case.
 	members, columns map[string]bool
 	live             catalog
-	// folds says that the server compares the names of databases in any case.
+	// folds is true if the server compares database names case-insensitively.
 	folds bool
 }
 
@@ -77,7 +78,8 @@ func (p *planner) copyObjects() {
 	}
 }
 
-// tokensOf tokenizes an object's CREATE statement under the sql_mode and character set that it was created with.
+// tokensOf tokenizes an object's CREATE statement under the sql_mode and character set that it was created with. certain is false if the
+// tokens may be wrong.
 func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 	modes := strings.Split(o.SQLMode, ",")
 	return sqltext.Tokens(o.Create, sqltext.Mode{ANSIQuotes: slices.Contains(modes, "ANSI_QUOTES"),
@@ -89,13 +91,13 @@ func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 type dottedName struct {
 	id    snapshot.TableID
 	first sqltext.Token
-	// called says that CALL is before it, and bracket that one follows it.
+	// called is true if CALL precedes the name, and bracket if "(" follows it.
 	called, bracket bool
-	// member says that its place shows the first name to be a database's.
+	// member is true if the context proves that the first name is a database.
 	member bool
 }
 
-// dottedNames returns a statement's dotted names. Of three names it returns the first two.
+// dottedNames returns the names of the form a.b in a statement. For a.b.c it returns a.b.
 func (c databaseCopy) dottedNames(tokens []sqltext.Token) (all []dottedName) {
 	// In these functions a value follows FROM.
 	fromValue := slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return t.Is("EXTRACT", "TRIM", "SUBSTRING", "SUBSTR", "MID") })

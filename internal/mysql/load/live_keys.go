@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// foreignKey is a foreign key that a placement inspects or creates.
+// foreignKey is a foreign key that a partial restore inspects or creates.
 type foreignKey cascade.Key
 
 // foreignKeys returns the foreign keys in the definition of a table.
@@ -85,7 +85,7 @@ func (k foreignKey) whyIncompatible(child, parent definition) string {
 	return fmt.Sprintf("%s has no index on %s", k.Parent, strings.Join(k.ParentColumns, ", "))
 }
 
-// indexColumns returns the columns of an index's item.
+// indexColumns returns the columns of an index, given its line in SHOW CREATE TABLE.
 func indexColumns(item string) (columns []string) {
 	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
 	for i := 1; i < len(tokens); i++ {
@@ -102,6 +102,7 @@ type keyType struct{ base, collation string }
 
 func (t keyType) String() string { return cmp.Or(t.collation, t.base) }
 
+// conflictsWith reports whether the two types are known to differ in base type or collation.
 func (t keyType) conflictsWith(other keyType) bool {
 	differ := func(a, b string) bool { return a != "" && b != "" && a != b }
 	return differ(t.base, other.base) || differ(t.collation, other.collation)

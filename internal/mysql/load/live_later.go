@@ -14,8 +14,8 @@ import (
 
 // tableElement is a column, an index or a check of a table.
 type tableElement struct {
-	kind, name string // the kind as ALTER TABLE … DROP has it
-	item       string
+	kind, name string // kind is the keyword in ALTER TABLE … DROP
+	item       string // the element's line in SHOW CREATE TABLE
 }
 
 const kindColumn = "COLUMN"
@@ -165,7 +165,7 @@ func (p *planner) noteColumnUsers(table snapshot.TableID, column string) {
 	}
 }
 
-// mentions reports whether an object's statement has a name, in whatever role.
+// mentions reports whether name occurs as an identifier anywhere in an object's statement.
 func mentions(o snapshot.Object, name string) bool {
 	tokens, _ := tokensOf(o)
 	return slices.ContainsFunc(tokens, func(t sqltext.Token) bool { return strings.EqualFold(t.Name(), name) })

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// columnOf returns the name of the column that an item of a definition defines, or "" for other items.
+// columnOf returns the name of the column that a line of SHOW CREATE TABLE defines, or "" for other lines.
 func columnOf(item string) string {
 	if !strings.HasPrefix(item, "`") {
 		return ""
@@ -17,7 +17,7 @@ func columnOf(item string) string {
 	return sqltext.Unquote(firstToken(item))
 }
 
-// cutCheck returns the name of the check that an item defines, and the item from CHECK on. Both are empty for other items.
+// cutCheck splits a CHECK constraint's line of SHOW CREATE TABLE into its name and the text from CHECK on. Both are empty for other lines.
 func cutCheck(item string) (name, rest string) {
 	if head := sqltext.Head(item, sqltext.Mode{}, 3); len(head) == 3 && head[0].Is("CONSTRAINT") && head[2].Is("CHECK") {
 		return head[1].Name(), item[head[2].At:]
@@ -36,7 +36,7 @@ func wordAfter(text, clause string) string {
 // tableCollation returns the COLLATE option of a table, or "" if it has none.
 func tableCollation(d definition) string { return wordAfter(d.tail, " COLLATE=") }
 
-// triggerNames finds a trigger's name and its table in its head, which the server writes in one form however it was created.
+// triggerNames finds the trigger's name and table in its CREATE TRIGGER, whose beginning the server always prints in the same form.
 func triggerNames(o snapshot.Object) (name, table sqltext.Token, found bool) {
 	tokens, _ := tokensOf(o)
 	head := tokens[1+slices.IndexFunc(tokens, func(t sqltext.Token) bool { return t.Is("TRIGGER") }):]
@@ -63,7 +63,7 @@ func triggerAs(o snapshot.Object, name string, table snapshot.TableID) snapshot.
 	return o
 }
 
-// truncate returns the first characters of name, no more than most.
+// truncate shortens name to at most the given number of characters.
 func truncate(name string, most int) string {
 	runes := []rune(name)
 	return string(runes[:min(len(runes), most)])

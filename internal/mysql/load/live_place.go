@@ -26,7 +26,7 @@ const (
 	switchTimeout = 10 * time.Minute
 )
 
-// savePlan stores the plan on the server.
+// savePlan stores the placement plan in a table on the server, so that the next restore can complete it after a crash.
 func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	text, err := json.Marshal(p)
 	if err != nil {
@@ -38,8 +38,8 @@ func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	return exec(ctx, cn, addPlanSQL, string(text))
 }
 
-// finishInterrupted completes a stored plan whose tables are in place, and drops whatever else an earlier restore has left.
-// It reports whether it completed one for the same part.
+// finishInterrupted completes the stored plan of an earlier restore if its tables are in place, and drops whatever else that restore has
+// left. same is true if it completed a plan for the same selection of tables.
 func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, err error) {
 	texts, err := conn.Column[string](ctx, cn, readPlanSQL)
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errUnknownDB || err == nil && len(texts) == 0 {

@@ -17,30 +17,30 @@ import (
 // and each later step can be repeated. The plan is stored on the server, so that the next restore can complete it.
 type placement struct {
 	Part      restore.Selection `json:"part"`
-	Databases []string          `json:"databases"` // statements that create those that are missing
+	Databases []string          `json:"databases"` // CREATE statements for the missing databases
 	Moves     []tableMove       `json:"moves"`
-	// Neighbours are the other tables that are locked meanwhile: parents, children, and tables that were renamed by hand.
+	// Neighbours are the other tables that are locked during the move: parents, children, and tables that were renamed by hand.
 	Neighbours []snapshot.TableID `json:"neighbours"`
 	Before     []step             `json:"before"`
 	After      []step             `json:"after"`
 	Triggers   []snapshot.Object  `json:"triggers"`
-	// Objects are views, routines and events. They are made when the tables are unlocked.
+	// Objects are views, routines and events. They are created after the tables are unlocked.
 	Objects []snapshot.Object `json:"objects"`
 	// Grants give the replaced routines their privileges again.
 	Grants []string `json:"grants,omitempty"`
-	// Notes say what does not come back, or is lost. They are told before the server is changed.
+	// Notes tell the operator what is not restored or is lost. They are reported before the server is changed.
 	Notes []snapshot.Note `json:"notes"`
 
-	work map[snapshot.TableID]snapshot.Table // by their names in the backup
-	keys []foreignKey                        // all that have a restored table at one end and another table at the other
+	work map[snapshot.TableID]snapshot.Table // the work tables, by their names in the backup
+	keys []foreignKey                        // the keys between a restored table and another table
 }
 
-// tableMove takes a table from its work database to its place. Kept is the new name of the table that is there, if one is.
+// tableMove renames a table from Work to To. Kept is the new name of the table that is at To now, if there is one.
 type tableMove struct {
 	Work snapshot.TableID `json:"work"`
 	To   snapshot.TableID `json:"to"`
 	Kept snapshot.TableID `json:"kept,omitzero"`
-	// Former is the table that it takes over from, by its name before the plan, if there is one.
+	// Former is the existing table that the restored table replaces, if any, by its name before the move.
 	Former snapshot.TableID `json:"former,omitzero"`
 }
 
@@ -71,13 +71,13 @@ type planner struct {
 	// restored has the definitions of the job's tables, and triggers their triggers, by the tables' names in the backup.
 	restored map[snapshot.TableID]definition
 	triggers map[snapshot.TableID][]snapshot.Object
-	objects  []snapshot.Object // the job's, as they are in a database's copy
-	// successor has the restored table that takes over from a live one. keptAs has the live one's name afterwards.
+	objects  []snapshot.Object // the job's objects, rewritten if a database is copied
+	// successor maps an existing table to the restored table that replaces it, and keptAs maps it to its name afterwards.
 	successor, keptAs map[snapshot.TableID]snapshot.TableID
 	given             map[ownedName]bool // names that the plan uses
 }
 
-// planPlacement plans how the job's tables are moved into a server whose schema is live. It fails if they cannot be.
+// planPlacement plans how the job's tables are moved into a server in use, whose existing schema is in live. It fails if they cannot be.
 func planPlacement(job restore.Job, part restore.Selection, live catalog, now time.Time) (*placement, error) {
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
 		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
@@ -313,7 +313,8 @@ func nameAfterRename(name, mark string, from, to snapshot.TableID) string {
 	return name
 }
 
-// repointChildren makes the children of replaced tables refer to the restored ones. RENAME TABLE has them follow the old table.
+// repointChildren plans to point the foreign keys of child tables at the restored tables. After RENAME TABLE they would refer to the
+// replaced ones.
 func (p *planner) repointChildren() error {
 	for _, child := range sortedIDs(p.live.definitions) {
 		if hasKey(p.keptAs, child) {
@@ -380,8 +381,8 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 	return free
 }
 
-// planWorkTable defines a table in its work database, with checks whose names are free where it goes. A check cannot be added or
-// renamed later without copying the table, so a replaced table gives up one whose name is needed.
+// planWorkTable defines a table in its work database, and gives its CHECK constraints names that are free in the destination database. A
+// check cannot be added or renamed later without copying the table, so a replaced table loses a check whose name is needed.
 func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
 	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
@@ -402,8 +403,8 @@ func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	p.work[id] = t
 }
 
-// planForeignKeys plans a restored table's own foreign keys. A copy under another name gets none to tables in use: they would block deletes
-// there, or cascade into the copy.
+// planForeignKeys plans a restored table's own foreign keys. A copy under another name gets no keys to tables in use: they would block
+// deletes there, or cascade into the copy.
 func (p *planner) planForeignKeys(id snapshot.TableID) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
 		k.Child = p.Part.Destination(id)

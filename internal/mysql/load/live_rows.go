@@ -186,8 +186,8 @@ var fieldUnescaper = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`
 
 func unescapeField(field []byte) []byte { return []byte(fieldUnescaper.Replace(string(field))) }
 
-// appendLiteral writes a field of LOAD DATA as a binary string, which the server converts as it would the field. Both have the
-// same escapes. Bytes that are not UTF-8 go in hexadecimal, for the server warns of them in a statement.
+// appendLiteral appends a LOAD DATA field as a binary string literal, which has the same escapes and is converted in the same way. Bytes
+// that are not UTF-8 are written in hexadecimal, because the server warns of them in a statement.
 func appendLiteral(dst, field []byte) []byte {
 	switch {
 	case string(field) == `\N`:

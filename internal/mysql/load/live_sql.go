@@ -5,7 +5,7 @@ package load
 // workPrefix begins the names of the databases in which tables are filled before they are put in place.
 const workPrefix = "failoverd_undo_"
 
-// What is asked of the server.
+// Queries that read the state of a server in use.
 const (
 	// liveSourcesSQL names the sources of a server that replicates, or is read-only and may do so again.
 	liveSourcesSQL = `SELECT CONCAT(IF(c.HOST LIKE '%:%', CONCAT('[', c.HOST, ']'), c.HOST), ':', c.PORT)
@@ -16,7 +16,7 @@ const (
 	workDatabasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME REGEXP '^` + workPrefix + `[0-9]+$'`
 	allDatabasesSQL  = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA`
 	allTablesSQL     = `SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE = 'VIEW' FROM information_schema.TABLES`
-	// ownersSQL lists the things of tables whose names are unique in a database.
+	// ownersSQL lists the foreign keys and checks of a database, with their tables. Their names are unique in the database.
 	ownersSQL = `SELECT CONSTRAINT_TYPE, CONSTRAINT_NAME, TABLE_NAME FROM information_schema.TABLE_CONSTRAINTS
  WHERE TABLE_SCHEMA = ? AND CONSTRAINT_TYPE IN ('FOREIGN KEY', 'CHECK')`
 	triggerOwnersSQL = `SELECT 'TRIGGER', TRIGGER_NAME, EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ?`
@@ -29,7 +29,7 @@ const (
 	distrustsFunctionsSQL = `SELECT @@GLOBAL.log_bin AND NOT @@GLOBAL.log_bin_trust_function_creators`
 	counterSQL            = `SELECT COALESCE(MAX(AUTO_INCREMENT), 0) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	showObjectSQL         = "SHOW CREATE %s %s"
-	// holdersSQL lists the locks that other sessions have on tables. The event tells a lock from a later one of the same session.
+	// holdersSQL lists the table locks of other sessions. The event ID distinguishes successive locks of one session.
 	holdersSQL = `SELECT l.OBJECT_SCHEMA, l.OBJECT_NAME, t.PROCESSLIST_ID, l.OWNER_EVENT_ID,
  CONCAT_WS('@', t.PROCESSLIST_USER, t.PROCESSLIST_HOST)
  FROM performance_schema.metadata_locks l JOIN performance_schema.threads t ON t.THREAD_ID = l.OWNER_THREAD_ID
@@ -38,7 +38,7 @@ const (
 	orphansSQL = "SELECT /*+ MAX_EXECUTION_TIME(10000) */ COUNT(*) FROM %s c WHERE %s AND NOT EXISTS (SELECT 1 FROM %s p WHERE %s)"
 )
 
-// bodiesSQL list the kind, the database, the name and the body of all objects.
+// bodiesSQL are the queries for the kind, database, name and body of all views and stored programs.
 var bodiesSQL = []string{
 	`SELECT 'view', TABLE_SCHEMA, TABLE_NAME, COALESCE(VIEW_DEFINITION, '') FROM information_schema.VIEWS ORDER BY 2, 3`,
 	`SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, COALESCE(ROUTINE_DEFINITION, '')
@@ -47,25 +47,26 @@ var bodiesSQL = []string{
 	`SELECT 'event', EVENT_SCHEMA, EVENT_NAME, EVENT_DEFINITION FROM information_schema.EVENTS ORDER BY 2, 3`,
 }
 
-// The plan is kept on the server, and so on its replicas, for as long as it is carried out.
+// Statements for the placement plan, which is stored on the server (and so on its replicas) while it is carried out.
 const (
 	planTable   = workPrefix + "0.plan"
 	readPlanSQL = `SELECT plan FROM ` + planTable
 	addPlanSQL  = `INSERT INTO ` + planTable + ` VALUES (1, ?)`
 )
 
+// makePlanSQL creates the table that stores the placement plan.
 var makePlanSQL = []string{
 	`CREATE DATABASE ` + workPrefix + `0`,
 	`CREATE TABLE ` + planTable + ` (id INT NOT NULL PRIMARY KEY, plan LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE = InnoDB`,
 }
 
-// Rows, and how tables get into place.
+// Statements that insert rows, and lock and rename tables.
 const (
 	insertSQL      = "%s INTO %s (%s) VALUES "
 	parameterSQL   = "CAST(? AS BINARY)"
 	packetLimitSQL = "SELECT @@SESSION.max_allowed_packet"
 	emptyKeysSQL   = `DELETE FROM %s`
-	// shortLockWaitSQL is the least that the server takes. Others queue behind a session that waits for a table.
+	// shortLockWaitSQL sets the shortest possible timeout, because other sessions queue behind one that waits for a table.
 	shortLockWaitSQL  = "SET lock_wait_timeout = 1"
 	normalLockWaitSQL = "SET lock_wait_timeout = 60"
 	lockTablesSQL     = "LOCK TABLES %s WRITE"
@@ -74,7 +75,7 @@ const (
 	alterInPlace      = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
 )
 
-// The server's errors that a restore into a server in use does something about.
+// The MySQL error numbers that a restore into a server in use handles.
 const (
 	errNothingToDrop = 1091
 	errLockWait      = 1205

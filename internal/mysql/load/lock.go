@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql"
 )
 
-// Lock keeps other restores out of a server until release: two at once would each take the other's progress for its own.
-// It waits some seconds for the end of one that was killed.
+// Lock keeps other restores out of a server until release is called: concurrent restores would mix up their saved progress. It waits some
+// seconds for the session of a killed restore to end.
 func Lock(ctx context.Context, cfg mysql.Config) (release func(), err error) {
 	s, err := New(cfg, Options{})
 	if err != nil {

@@ -34,8 +34,8 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 	return err
 }
 
-// checkNativePassword writes the warning of Server.checkNativePassword, and a check that stops the load if the binary log would fail.
-// logged are the accounts to which the binary log gives that plugin.
+// checkNativePassword writes SQL that warns of accounts with mysql_native_password, and that stops the load if the binary log replay would
+// fail for lack of that plugin. logged are the accounts to which the binary log gives it.
 func (w *scriptWriter) checkNativePassword(logged []string) {
 	accounts := nativeAccounts(w.job.Schema)
 	for _, support := range []variables.NativeSupport{variables.NativeDisabled, variables.NativeRemoved} {

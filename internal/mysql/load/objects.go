@@ -17,8 +17,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// createObjects creates routines first, because views use functions, then views, triggers and events. One that fails only gets a note: it
-// may have been broken at the source, and must not stop the restore.
+// createObjects creates routines first, because views use functions, then views, triggers and events. An object that fails is only reported
+// in a note: it may have been broken at the source, and must not stop the restore.
 func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 	former, err := s.missingDefiners(ctx, cn)
 	if err != nil {
@@ -208,6 +208,7 @@ func DisabledEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Not
 	return notes, err
 }
 
+// disabledEvents is DisabledEvents on an open connection.
 func disabledEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error) {
 	wake, err := conn.Column[string](ctx, q, enableEventsSQL)
 	if err != nil || len(wake) == 0 {

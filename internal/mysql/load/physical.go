@@ -19,7 +19,7 @@ func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Sche
 	return reconcileWith(ctx, cfg, schema, Options{})
 }
 
-// reconcileWith runs Server.settle on a new session with these options.
+// reconcileWith runs Server.reconcileSettings on a new session with these options, and returns its notes.
 func reconcileWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
 		s.job.Schema = schema

@@ -17,8 +17,8 @@ var (
 	fileName   = regexp.MustCompile("^`[A-Za-z0-9_-]+`$")
 )
 
-// createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable notes
-// the latter.
+// createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable reports a
+// changed location to the operator.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
 	t.Create = s.fitEncryption(t.Create)
 	err := createTable(ctx, cn, t, deferKeys, s.job.Single)

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Load implements restore.Target.
+// Load inserts rows with LOAD DATA, and records the piece (this batch of rows) as loaded in the same transaction.
 func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows restore.Rows) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		return s.inSourceZone(ctx, cn, t, func() error {
@@ -29,8 +29,8 @@ func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows 
 	})
 }
 
-// Apply implements restore.Target. It loads the keys to delete into a temporary table with the same column types, so that the join compares
-// them exactly.
+// Apply deletes the rows whose keys are in deletes, inserts or replaces upserts, and records the piece as loaded. The keys go into a
+// temporary table with the same column types, so that the join compares them exactly.
 func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, deletes, upserts restore.Rows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
@@ -71,7 +71,7 @@ func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, dele
 	})
 }
 
-// commitPiece runs do and records the piece as loaded, in one transaction.
+// commitPiece runs do and records the piece (a batch of a table's rows) as loaded, in one transaction.
 func (s *Server) commitPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table, piece string, do func() error) error {
 	if err := exec(ctx, cn, "START TRANSACTION"); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (s *Server) commitPiece(ctx context.Context, cn *sql.Conn, t snapshot.Table
 	return nil
 }
 
-// Count implements restore.Target.
+// Count returns the number of rows in a table.
 func (s *Server) Count(ctx context.Context, id snapshot.TableID) (rows int64, err error) {
 	err = s.withSession(ctx, func(cn *sql.Conn) error {
 		rows, err = one[int64](ctx, cn, fmt.Sprintf(countSQL, quoteID(id)))
@@ -185,7 +185,7 @@ func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table 
 	return nil
 }
 
-// loadLines sends the text of a feed with LOAD DATA, and returns how many rows it had.
+// loadLines sends the text of f with LOAD DATA, and returns the server's result and the number of rows sent.
 func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *rowFeed) (sql.Result, int64, error) {
 	name := fmt.Sprintf("failoverd-%d", readerCount.Add(1))
 	driver.RegisterReaderHandler(name, f.reader)
@@ -257,8 +257,8 @@ const (
 // warnedColumn finds the column in the server's message, which ends with "at row N".
 var warnedColumn = regexp.MustCompile(`(?s)column '(.*)' at row \d+$`)
 
-// rowWarnings say that a row was left out or cut, without naming a column: a forbidden NULL, a duplicate key, too few or
-// too many fields, a missing parent, no partition, a failed check.
+// rowWarnings are the codes of the warnings that a row was skipped or truncated, which name no column: a forbidden NULL, a duplicate key,
+// too few or too many fields, a missing parent, no partition, a failed check.
 var rowWarnings = []int{1048, 1062, 1261, 1262, 1452, 1526, 3819}
 
 // hasExpressions says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.

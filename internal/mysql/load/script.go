@@ -16,15 +16,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Script writes a snapshot as SQL for the mysql client. It has three parts, each for a session of its own, because a
-// session takes max_allowed_packet at its start and the binary log goes in before the last.
+// Script writes a snapshot as SQL for the mysql client, in three parts that each run in their own session. A session reads
+// max_allowed_packet only at its start, and the binary log is applied before the last part.
 type Script struct {
-	// Job is what to write. With Job.Single it is a part of a server: the script then leaves accounts and GTIDs alone, and
-	// its statements are logged like any client's.
+	// Job is what to write. With Job.Single the restore is partial: the script leaves accounts and GTIDs alone, and its statements are logged
+	// like any client's.
 	Job restore.Job
 	// Replayed are the transactions that are applied between the snapshot and the end.
 	Replayed topology.GTIDSet
-	// NativeAccounts are the accounts to which they give mysql_native_password.
+	// NativeAccounts are the accounts to which the replayed transactions give mysql_native_password.
 	NativeAccounts []string
 }
 
@@ -143,13 +143,14 @@ func (s Script) WriteEnd(to io.Writer) error {
 type scriptWriter struct {
 	*bufio.Writer
 	job restore.Job
-	// tablespaces are the quoted names of those that were created.
+	// tablespaces are the quoted names of the tablespaces that the script has created.
 	tablespaces []string
-	// stopgaps counts the things that were made for a while, and undo takes them away again, the last first.
+	// stopgaps counts the temporary stub objects. undo has the statements that remove them, and is run in reverse.
 	stopgaps int
 	undo     []string
 }
 
+// newWriter begins one part of the script: it writes a comment with purpose, and the session settings.
 func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
 	w := &scriptWriter{Writer: bufio.NewWriterSize(to, 256<<10), job: s.Job}
 	w.comment(fmt.Sprintf("%s. Snapshot %q of MySQL %q.", purpose, s.Job.ID, s.Job.Version))
@@ -187,11 +188,11 @@ func (w *scriptWriter) noteIf(condition, text string) {
 	w.statement("SELECT " + sqltext.OneLineString(text) + " AS note WHERE " + condition)
 }
 
-// attempt writes a statement that is allowed to fail. The mysql client then prints a note that names what, unless that is empty, and
-// continues.
+// attempt writes a statement that is allowed to fail. The mysql client then continues, and prints a note about the object named by what,
+// unless what is empty.
 func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptCall(what, textLiteral(sql))) }
 
-// attemptIf is attempt under a condition.
+// attemptIf writes a statement that is allowed to fail, and that runs only if the SQL condition holds.
 func (w *scriptWriter) attemptIf(condition, what, sql string) {
 	w.statement(attemptCall(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
 }
@@ -201,12 +202,13 @@ func attemptCall(what, expression string) string {
 	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.OneLineString(what), expression)
 }
 
+// writeAttemptProc writes the stored procedure that runs a statement and turns its failure into a note.
 func (w *scriptWriter) writeAttemptProc(procedure string) {
 	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWideErrors), "[]"), " ", ", ")))
 }
 
-// stub writes SQL that creates a missing object until removeStubs. If the condition there holds, the existing object is neither
-// changed nor removed.
+// stub writes SQL that creates a missing object until removeStubs. there is an SQL condition for whether the object exists: an existing
+// object is neither changed nor removed.
 func (w *scriptWriter) stub(there, remove string, create ...string) {
 	w.stopgaps++
 	missing := fmt.Sprintf("@missing%d", w.stopgaps)

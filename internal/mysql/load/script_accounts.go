@@ -50,8 +50,8 @@ func (w *scriptWriter) noteExtraAccounts() {
 	w.statement(fmt.Sprintf(otherAccountsSQL, strings.Join(names, ", ")))
 }
 
-// writeGrants writes the privileges one by one, because another version may not know some. Those on tables and databases come
-// before the views, whose definers need them. The late ones are those on routines, on views, and on tables that are gone.
+// writeGrants writes the privileges one by one, because another version may not know some. With late false it writes those on tables and
+// databases, which the definers of views need. With late true it writes those on routines, views and dropped tables.
 func (w *scriptWriter) writeGrants(late bool) {
 	tables := map[snapshot.TableID]bool{}
 	for _, t := range w.job.Schema.Tables {

@@ -47,7 +47,7 @@ func (s Script) losesLocation(t snapshot.Table) bool {
 		func(m []string) bool { return !keepsTablespace(m[1], s.Job.Single) }))
 }
 
-// checkEngines stops the load at a server that lacks the engine of a table, as Server.checkStartupOptions does.
+// checkEngines writes a check that stops the load if the server lacks a table's storage engine.
 func (w *scriptWriter) checkEngines() {
 	var engines []string
 	for _, t := range w.job.Schema.Tables {
@@ -58,7 +58,7 @@ func (w *scriptWriter) checkEngines() {
 	}
 }
 
-// checkKeyring stops the load at a server that cannot create what is encrypted at the source.
+// checkKeyring writes a check that stops the load if the server cannot create the source's encrypted tables and databases.
 func (w *scriptWriter) checkKeyring() {
 	for _, t := range w.job.Schema.Tables {
 		if withoutEncryption(t.Create) != t.Create {

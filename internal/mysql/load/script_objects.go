@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// writeParts writes the plugins and other server-wide objects that createParts would create, and a note for each other one that the
-// server lacks.
+// writeParts writes the plugins and other server-wide objects that a restore creates (see createdPartKinds). For other kinds, the script
+// prints a note if the server lacks the object.
 func (w *scriptWriter) writeParts() {
 	for _, p := range w.job.Schema.Parts {
 		missing := "NOT (" + fmt.Sprintf(partExistsSQL, sqltext.OneLineString(p.Name)) + ")"
@@ -25,7 +25,7 @@ func (w *scriptWriter) writeParts() {
 	}
 }
 
-// writeTimeZones writes the time zones that the source and its events are in, for a server that does not know them by name.
+// writeTimeZones writes the time zones that the source and its events use, for a server that does not know them by name.
 func (w *scriptWriter) writeTimeZones() {
 	names := []string{w.job.Schema.Settings["time_zone"]}
 	for _, o := range w.job.Schema.Objects {
@@ -96,10 +96,11 @@ func (w *scriptWriter) writeObject(o snapshot.Object) {
 	}
 }
 
+// databaseDefaults matches the default character set and collation in SHOW CREATE DATABASE.
 var databaseDefaults = regexp.MustCompile(`/\*!40100 DEFAULT( CHARACTER SET \w+(?: COLLATE (\w+))?) \*/`)
 
-// defaultsToRestore returns the character set and collation of an object's database, if the object may have been made under others.
-// The database of a part may be in use, and is left as it is.
+// defaultsToRestore returns the CHARACTER SET and COLLATE clauses of an object's database, if the object may have been created under other
+// defaults, or else "". In a partial restore it returns "", because the database may be in use.
 func (w *scriptWriter) defaultsToRestore(o snapshot.Object) string {
 	for _, d := range w.job.Schema.Databases {
 		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Single {

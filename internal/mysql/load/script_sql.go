@@ -5,15 +5,15 @@ package load
 // scriptDatabase is the database for the state that the parts of a Script share. It exists until the load is finished.
 const scriptDatabase = "failoverd_export"
 
-// scriptGlobals are set for every load, and replayGlobals for the session that applies the binary log: they would refuse or
-// change definitions that the source let in.
+// scriptGlobals are set for every load, and replayGlobals while the binary log is applied. With other values, the server would refuse or
+// change definitions that the source accepted.
 var (
 	scriptGlobals = map[string]string{"max_allowed_packet": "1073741824", "log_bin_trust_function_creators": "ON"}
 	replayGlobals = map[string]string{"innodb_strict_mode": "OFF", "restrict_fk_on_non_standard_key": "OFF",
 		"sql_require_primary_key": "OFF", "sql_generate_invisible_primary_key": "OFF"}
 )
 
-// Conditions.
+// SQL conditions that the script tests.
 const (
 	databaseExistsSQL = `EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = %s)`
 	noExportSQL       = `NOT EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = '` + scriptDatabase + `')`
@@ -27,7 +27,8 @@ const (
 		`EXISTS (SELECT 1 FROM mysql.servers WHERE Server_name = %[1]s)`
 )
 
-// The procedure attempt does what Server.leave does. A syntax error is hushed, because it may quote a password's hash.
+// The stored procedure "attempt" runs a statement and prints a note if it fails, like Server.noteFailure. It hides the text of a syntax
+// error, which may quote a password hash.
 const (
 	attemptSQL       = `CALL %s(%s, %s)`
 	attemptProcedure = scriptDatabase + ".attempt"
@@ -55,8 +56,8 @@ BEGIN
 END`
 )
 
-// The table later has the statements that the last part runs. That which gives the loading account the source's password
-// has the present one with it, and is dropped if the binary log has changed that.
+// The table "later" holds the statements that the script's last part runs. The statement that gives the loading account the source's
+// password is stored with the current password, and is skipped if the binary log has changed that.
 const (
 	makeLaterSQL = `CREATE TABLE ` + scriptDatabase +
 		`.later (n INT AUTO_INCREMENT PRIMARY KEY, what TEXT NOT NULL, statement LONGBLOB, password BLOB) ENGINE = InnoDB`
@@ -92,10 +93,11 @@ const (
 		`'If it must run: ', wake) AS note FROM (` + enableEventsSQL + `) AS asleep (wake)`
 )
 
+// compareGlobalSQL prints a note if a global variable differs from its value at the source.
 const compareGlobalSQL = `SELECT CONCAT(VARIABLE_NAME, ' is ', QUOTE(%[3]s), ' here and ', QUOTE(%[2]s), ' at the source') ` +
 	`AS note FROM performance_schema.global_variables WHERE VARIABLE_NAME = %[1]s AND %[3]s <> %[2]s`
 
-// A time zone gets the next number, or NULL if the server knows it. Its rows are those of zoneRows.
+// Statements that add a time zone. @zone is its new ID, or NULL if the server has the zone already. The rows come from zoneRows.
 const (
 	nextZoneSQL = `SET @zone = IF(EXISTS (SELECT 1 FROM mysql.time_zone_name WHERE Name = %s), NULL, (` + lastZoneSQL + `) + 1)`
 	zoneRowsSQL = `%sSELECT @zone, %s FROM (VALUES ROW%s) AS v WHERE @zone IS NOT NULL`

@@ -63,7 +63,7 @@ func (w *scriptWriter) writeTablespace(clause string) string {
 	return clause
 }
 
-// keepsTablespace reports whether an exported table can stay in this tablespace. single says that the export is partial.
+// keepsTablespace reports whether an exported table can stay in this tablespace. single is true for a partial export.
 func keepsTablespace(name string, single bool) bool {
 	return builtInTablespace(name) || !single && fileName.MatchString(name)
 }

@@ -24,20 +24,20 @@ import (
 
 // Options configure how a snapshot is loaded into a server.
 type Options struct {
-	// Workers is how many sessions put rows in at once.
+	// Workers is the number of sessions that load rows concurrently.
 	Workers int
-	// Passing says that the account that loads is there for the restore alone: at the
-	// end it is dropped, with Keep by Forget. Otherwise it stays, and takes the snapshot's form if that has it.
+	// Passing is true if the login account exists only for the restore. It is dropped at the end (with Keep, by Forget). Otherwise the account
+	// stays, and gets its definition from the snapshot if it is in there.
 	Passing bool
-	// Keep says that the binary log is played on top of the snapshot: until Forget the
-	// server remembers which snapshot it holds, so that another try goes on from there.
+	// Keep is true if the binary log is replayed after the snapshot. The server then records which snapshot it holds until Forget, so that
+	// another attempt can resume.
 	Keep bool
-	// Settle says that the server is there for this restore: it gets the source's settings
-	// for good. Of another's, those that differ are noted.
+	// Settle is true if the server was set up for this restore: the source's settings are then persisted on it. Otherwise settings that differ
+	// are only reported.
 	Settle bool
 	// UUID is the server_uuid that the server must have, empty for any.
 	UUID string
-	// Tell hears what cannot be made before the first row goes in. May be nil.
+	// Tell is called with each problem that is known before the first row is loaded. It may be nil.
 	Tell func(snapshot.Note)
 }
 
@@ -45,18 +45,18 @@ type Options struct {
 type Server struct {
 	cfg  mysql.Config
 	opts Options
-	db   *sql.DB // as the server has it; Begin opens it
+	db   *sql.DB // opened by Begin
 	job  restore.Job
 	self string // CURRENT_USER()
-	// before are the global variables that were changed, as they were.
+	// before has the original values of the global variables that the restore changed.
 	before []variables.Setting
-	closed bool // it is ours to close again
-	sealed bool // an earlier try put all of the job in
-	// misreads is whether the server does not read every DOUBLE in a document as it is.
+	closed bool // the restore must turn super_read_only on again
+	sealed bool // an earlier attempt has loaded the whole snapshot
+	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
-	// noKeyring is whether the server cannot encrypt tables.
+	// noKeyring is true if the server cannot encrypt tables.
 	noKeyring bool
-	// otherZone says that stored columns were not computed in the source's time zone.
+	// otherZone is true if stored generated columns were not computed in the source's time zone.
 	otherZone atomic.Bool
 	notes     []snapshot.Note
 }
@@ -88,8 +88,8 @@ func (s *Server) open(settings map[string]string) (*sql.DB, error) {
 	return db, nil
 }
 
-// packetLimitFrom gives a new session the server's max_allowed_packet, which it reads in a session of its own. The driver would read
-// it before it sets anything, and so under the server's max_execution_time and sql_select_limit.
+// packetLimitFrom returns a connect hook that gives the driver the server's max_allowed_packet, read in a separate session. The driver's
+// own query would run before any SET, and so under the server's max_execution_time and sql_select_limit.
 func packetLimitFrom(plain *driver.Config) func(context.Context, *driver.Config) error {
 	return func(ctx context.Context, next *driver.Config) error {
 		db := sql.OpenDB(conn.NewConnector(plain))
@@ -128,7 +128,7 @@ func (s *Server) connect(ctx context.Context) error {
 	return err
 }
 
-// Close implements restore.Target. After an unfinished restore, it restores the global variables and turns super_read_only on.
+// Close ends the sessions. After an unfinished restore, it first restores the global variables and turns super_read_only on.
 func (s *Server) Close() error {
 	if s.db == nil {
 		return nil
@@ -167,7 +167,7 @@ func (s *Server) namedSession(ctx context.Context, do func(cn *sql.Conn) error) 
 	return nil
 }
 
-// plainSession runs do on a session without the settings of a job.
+// plainSession connects to the server and runs do, without the session settings of a restore job.
 func plainSession(ctx context.Context, cfg mysql.Config, opts Options, do func(*Server, *sql.Conn) error) error {
 	s, err := New(cfg, opts)
 	if err != nil {
@@ -190,7 +190,7 @@ func execf(ctx context.Context, cn *sql.Conn, format string, args ...any) error 
 	return exec(ctx, cn, fmt.Sprintf(format, args...))
 }
 
-// The server's errors that something is done about (MySQL Server Error Reference).
+// The MySQL error numbers that a restore handles (MySQL Server Error Reference).
 const (
 	errSyntax       = 1064
 	errNoSuchTable  = 1146

@@ -35,19 +35,20 @@ var sessionSettings = map[string]string{
 	"require_row_format":                               "0",
 }
 
+// sqlMode is the sql_mode of the sessions that load a snapshot.
 const sqlMode = "ALLOW_INVALID_DATES,NO_AUTO_VALUE_ON_ZERO,NO_ENGINE_SUBSTITUTION"
 
-// What Begin asks. 8.0.
+// The queries with which Begin checks the server. They need MySQL 8.0.
 const (
 	sessionVariablesSQL = `SELECT LOWER(VARIABLE_NAME) FROM performance_schema.session_variables`
 	versionSQL          = `SELECT VERSION()`
 	uuidSQL             = `SELECT @@GLOBAL.server_uuid`
 	lockSQL             = `SELECT GET_LOCK('failoverd_restore', 10)`
 	selfSQL             = `SELECT CURRENT_USER()`
-	// databasesSQL leaves out the server's own and this restore's.
+	// databasesSQL lists the databases, except the system databases and stateDatabase.
 	databasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA
  WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema', '` + stateDatabase + `') ORDER BY SCHEMA_NAME`
-	// linksSQL names the sources that the server has, connected or not, but for that of a replay that was killed.
+	// linksSQL lists the configured replication sources, connected or not, except one that a killed replay has left.
 	linksSQL = `SELECT CONCAT(HOST, ':', PORT) FROM performance_schema.replication_connection_configuration WHERE USER <> '` +
 		binlog.ReplayUser + `'`
 	// replayLinksSQL counts the links of a replay that was killed.
@@ -69,8 +70,7 @@ const setZoneSQL = "SET time_zone = '%s'"
 // setGlobalSQL sets a variable until the server restarts.
 const setGlobalSQL = "SET GLOBAL %s = %s"
 
-// What is remembered of an unfinished restore is in a database of its own, which goes
-// when it ends.
+// Statements for the saved progress of an unfinished restore. It is in its own database, which is dropped at the end.
 const (
 	stateDatabase  = "failoverd_restore"
 	stateJobSQL    = `SELECT id, sealed FROM ` + stateDatabase + `.job`
@@ -101,7 +101,7 @@ var makeStateSQL = []string{
 	`CREATE TABLE ` + stateDatabase + `.job (id TEXT NOT NULL, sealed TINYINT NOT NULL DEFAULT 0) ENGINE = InnoDB`,
 }
 
-// Tables. The names are quoted before they are filled in.
+// Statements for tables and databases. Names are quoted before they are filled in.
 const (
 	useSQL         = "USE %s"
 	dropTableSQL   = "DROP TABLE IF EXISTS %s"
@@ -120,20 +120,19 @@ const (
 // misreadsSQL tells whether the server loses digits of a DOUBLE in the text of a JSON document.
 const misreadsSQL = `SELECT CAST(CAST('123456789.12345679' AS JSON) AS CHAR) <> '123456789.12345679'`
 
-// Rows. CHARACTER SET binary has the server take bytes as they are.
+// Statements that load and delete rows. With CHARACTER SET binary, the server does not convert the bytes.
 const (
 	loadSQL = `LOAD DATA LOCAL INFILE 'Reader::%s' %sINTO TABLE %s CHARACTER SET binary
  FIELDS TERMINATED BY '\t' ENCLOSED BY '' ESCAPED BY '\\' LINES TERMINATED BY '\n' STARTING BY '' (%s)%s`
 	warningsSQL = "SHOW WARNINGS"
-	// keysSQL makes an empty table with the key's columns, so that rows are compared
-	// with values of their own type and collation.
+	// keysTable is a temporary table with the key's columns, so that rows are compared with values of their own type and collation.
 	keysTable     = stateDatabase + ".doomed_keys"
 	makeKeysSQL   = `CREATE TEMPORARY TABLE %s ENGINE = InnoDB AS SELECT %s FROM %s LIMIT 0`
 	dropKeysSQL   = `DROP TEMPORARY TABLE IF EXISTS %s`
 	deleteKeysSQL = `DELETE t FROM %s k STRAIGHT_JOIN %s t FORCE INDEX (%s) ON %s`
 )
 
-// Objects. The text of one is bytes of the character set that its maker's session had.
+// Statements for views and stored programs. An object's text is in the character set of the session that created it.
 const (
 	creatorSettingsSQL = "SET sql_mode = '%s', character_set_client = %s, collation_connection = %s, time_zone = '%s', timestamp = %s"
 	resetSessionSQL    = "SET sql_mode = '" + sqlMode + "', character_set_client = utf8mb4, collation_connection = utf8mb4_0900_ai_ci, " +
@@ -148,7 +147,7 @@ const enableEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLA
 	" '` EVENT `', REPLACE(EVENT_SCHEMA, '`', '``'), '`.`', REPLACE(EVENT_NAME, '`', '``'), '` ENABLE')" +
 	" FROM information_schema.EVENTS WHERE STATUS LIKE '%SIDE\\_DISABLED' ORDER BY EVENT_SCHEMA, EVENT_NAME"
 
-// Accounts.
+// Statements for accounts.
 const (
 	dropUserSQL   = "DROP USER IF EXISTS %s"
 	revokeSQL     = "REVOKE ALL PRIVILEGES, GRANT OPTION FROM %s"
@@ -161,20 +160,20 @@ const (
 	// lockedSQL creates an account whose plugin is missing. If a person unlocks it and forgets to set a password, it
 	// still accepts no login.
 	lockedSQL = "CREATE USER %s IDENTIFIED WITH 'caching_sha2_password' BY RANDOM PASSWORD%s"
-	// makeFormerSQL and allToFormerSQL make a definer for as long as objects are made.
+	// makeFormerSQL and allToFormerSQL create a missing definer temporarily, while objects are created.
 	makeFormerSQL = "CREATE USER IF NOT EXISTS %s IDENTIFIED WITH 'caching_sha2_password'" + noPassword +
 		` ACCOUNT LOCK ATTRIBUTE '{"failoverd": "definer"}'`
 	allToFormerSQL = "GRANT ALL ON *.* TO %s"
-	// ownAccountSQL tells whether an account is there that no killed restore left.
+	// ownAccountSQL tests whether an account exists, other than as a temporary definer that a killed restore has left.
 	ownAccountSQL = `SELECT COUNT(*) FROM mysql.user WHERE User = ? AND Host = ? AND COALESCE(User_attributes->>'$.metadata.failoverd', ` +
 		`'') <> 'definer'`
-	// secondPasswordSQL: no statement takes the hash of one. 8.0.14.
+	// secondPasswordSQL updates mysql.user directly, because no statement takes the hash of a secondary password. Needs 8.0.14.
 	secondPasswordSQL = `UPDATE mysql.user SET User_attributes = JSON_SET(COALESCE(User_attributes, JSON_OBJECT()), '$.additional_password', CONVERT(UNHEX(?) USING utf8mb4))
  WHERE User = ? AND Host = ?`
 	flushPrivilegesSQL = "FLUSH PRIVILEGES"
 )
 
-// Objects of a server other than databases and accounts.
+// Statements for plugins, tablespaces, persisted settings and time zones.
 const (
 	partsSQL = `SELECT PLUGIN_NAME FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
  UNION ALL SELECT component_urn FROM mysql.component UNION ALL SELECT name FROM mysql.func UNION ALL SELECT Server_name FROM mysql.servers`
@@ -189,7 +188,7 @@ const (
 	addZoneNamesSQL   = `INSERT INTO mysql.time_zone_name (Name, Time_zone_id) VALUES `
 )
 
-// The end. resetOldSQL is for servers before 8.2.
+// Statements that set the GTIDs at the end of a restore. resetOldSQL is for servers before 8.2.
 const (
 	resetSQL    = "RESET BINARY LOGS AND GTIDS"
 	resetOldSQL = "RESET MASTER"

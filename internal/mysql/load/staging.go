@@ -13,6 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
+// Statements for the placeholder definers and the root account of a server that is restored without accounts.
 const (
 	// missingDefinersSQL lists the accounts that objects belong to and that do not exist.
 	missingDefinersSQL = `SELECT d.DEFINER FROM (SELECT DEFINER FROM information_schema.VIEWS
@@ -70,8 +71,8 @@ func createDefiners(ctx context.Context, cn *sql.Conn, coming []string) (all []s
 	return all, err
 }
 
-// MakeRoot gives a server without accounts the administrator root, for its socket and for 127.0.0.1: under
-// skip_name_resolve, localhost is the socket alone.
+// MakeRoot creates the root account on a server that was restored without accounts. It creates it for both localhost and 127.0.0.1, because
+// under skip_name_resolve localhost matches only the socket.
 func MakeRoot(ctx context.Context, cfg mysql.Config, password string) error {
 	return withoutBinlog(ctx, cfg, func(cn *sql.Conn) error {
 		for _, root := range []string{"root@localhost", "root@'127.0.0.1'"} {

@@ -37,7 +37,8 @@ func isStale(job restore.Job, o snapshot.Object, err error) bool {
 	return strings.Contains(o.Create, sqltext.Identifier(m[2])) && !snapshotHas(job, snapshot.TableID{Database: m[1], Name: m[2]})
 }
 
-// snapshotHas reports whether the snapshot has a table, view or function of that name. A part may be restored into another database.
+// snapshotHas reports whether the snapshot has a table, view or function of that name. It allows for a partial restore into another
+// database.
 func snapshotHas(job restore.Job, id snapshot.TableID) bool {
 	is := func(database, name string) bool {
 		return (job.Single || strings.EqualFold(database, id.Database)) && strings.EqualFold(name, id.Name)

@@ -16,11 +16,11 @@ type rowEncoder struct {
 	columns []snapshot.Column
 	wires   []snapshot.Wire
 	fields  [][]byte
-	// zoned has times of type TIMESTAMP say that they are in UTC: the session may not be.
+	// zoned appends +00:00 to TIMESTAMP values, for a session whose time zone may not be UTC.
 	zoned bool
-	// withOdds has a line end with the odd numbers of its documents; see odd.
+	// withOdds appends to each line the JSON values that need a cast, as extra fields; see typedValue.
 	withOdds bool
-	// misreads is whether the server does not read every DOUBLE in a document as it is.
+	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
 }
 
@@ -106,6 +106,7 @@ func appendField(dst []byte, c snapshot.Column, v []byte) ([]byte, error) {
 	return appendEscaped(dst, v), nil
 }
 
+// appendInteger appends plain in decimal if the column is unsigned, and otherwise signed.
 func appendInteger(dst []byte, unsigned bool, signed int64, plain uint64) []byte {
 	if unsigned {
 		return strconv.AppendUint(dst, plain, 10)
@@ -113,7 +114,7 @@ func appendInteger(dst []byte, unsigned bool, signed int64, plain uint64) []byte
 	return strconv.AppendInt(dst, signed, 10)
 }
 
-// appendPadded writes n with at least so many digits.
+// appendPadded appends n, padded with leading zeros to the given number of digits.
 func appendPadded(dst []byte, n, digits int) []byte {
 	for limit, k := 10, 1; k < digits; limit, k = limit*10, k+1 {
 		if n < limit {

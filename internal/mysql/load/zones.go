@@ -47,8 +47,8 @@ func (s *Server) createTimeZones(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// insertZones writes what mysql_tzinfo_to_sql would, up to the end of TIMESTAMP. A server
-// that has them knows about 600, so they go in together.
+// insertZones fills the time zone tables as mysql_tzinfo_to_sql would, up to the end of the TIMESTAMP range. It inserts in bulk, because
+// there are usually about 600 zones.
 func insertZones(ctx context.Context, cn *sql.Conn, zones []*time.Location) error {
 	if len(zones) == 0 {
 		return nil

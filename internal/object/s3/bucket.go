@@ -85,12 +85,12 @@ func openBucket(ctx context.Context, l location, options Options) (*bucket, erro
 		persist: options.Persist, lock: options.Lock, dialect: &dialect{}}, nil
 }
 
-// Get implements object.Store.
+// Get reads a whole object. It returns object.ErrNotFound if there is none.
 func (b *bucket) Get(ctx context.Context, key string) (object.Object, error) {
 	return b.get(ctx, key, nil)
 }
 
-// GetIfChanged implements object.Store.
+// GetIfChanged reads an object, or returns object.ErrNotModified if its ETag is still etag.
 func (b *bucket) GetIfChanged(ctx context.Context, key, etag string) (object.Object, error) {
 	if etag == "" {
 		return b.get(ctx, key, nil)
@@ -105,7 +105,7 @@ func (b *bucket) get(ctx context.Context, key string, ifNoneMatch *string) (obje
 	return b.getWithRetries(ctx, &s3.GetObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + key), IfNoneMatch: ifNoneMatch}, "get "+key)
 }
 
-// GetRange implements object.Store.
+// GetRange reads up to size bytes of an object, starting at offset.
 func (b *bucket) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
 	if err := errors.Join(object.CheckKey(key), object.CheckRange(offset, size)); err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (b *bucket) getOnce(ctx context.Context, in *s3.GetObjectInput, what string
 	return object.Object{Body: body.Bytes(), ETag: aws.ToString(out.ETag)}, false, nil
 }
 
-// head reads the headers of an object. The error is the SDK's.
+// head sends a HeadObject. It returns the SDK's error untranslated.
 func (b *bucket) head(ctx context.Context, key string) (*s3.HeadObjectOutput, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
@@ -164,7 +164,7 @@ func (b *bucket) timeoutFor(size int64) time.Duration {
 	return b.timeout + time.Duration(max(size, 0))*(time.Second/minBytesPerSecond)
 }
 
-// Put implements object.Store.
+// Put writes a whole object if cond holds, and returns its ETag. Otherwise it returns object.ErrConflict.
 func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.Condition) (etag string, err error) {
 	if err := object.CheckKey(key); err != nil {
 		return "", err
@@ -179,7 +179,7 @@ func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.C
 	return etag, err
 }
 
-// put sends one PutObject with cond unchanged, whatever the store's dialect.
+// put sends one PutObject with cond unchanged, without the workarounds for stores that differ from Amazon S3 (see dialect).
 func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.Condition) (*s3.PutObjectOutput, error) {
 	in := &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key),
@@ -220,7 +220,7 @@ func setConditionHeaders(cond object.Condition, ifMatch, ifNoneMatch **string) e
 	return nil
 }
 
-// List implements object.Store.
+// List returns the objects whose keys start with prefix, sorted by key.
 func (b *bucket) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 	pages := s3.NewListObjectsV2Paginator(b.client, &s3.ListObjectsV2Input{
 		Bucket: &b.name, Prefix: aws.String(b.prefix + prefix),
@@ -247,7 +247,7 @@ func (b *bucket) nextListPage(ctx context.Context, pages *s3.ListObjectsV2Pagina
 	return pages.NextPage(ctx)
 }
 
-// Delete implements object.Store.
+// Delete removes an object. A missing object is not an error.
 func (b *bucket) Delete(ctx context.Context, key string) error {
 	if err := object.CheckKey(key); err != nil {
 		return err

@@ -24,8 +24,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// partBytes is the size of all parts but the last. S3 takes 5 MiB and more, and at
-// most 10,000 of them (user guide, "Amazon S3 multipart upload limits").
+// partBytes is the size of each part of a multipart upload but the last. S3 requires at least 5 MiB, and allows 10,000 parts (user guide,
+// "Amazon S3 multipart upload limits").
 const partBytes = 8 << 20
 
 // partBuffers is a pool of part buffers. An upload holds two, and fills one while the other is sent.
@@ -37,18 +37,18 @@ type bucketUpload struct {
 	b     *bucket
 	key   string
 	size  int64
-	part  *[partBytes]byte // being filled; nil when there is nothing in it
-	used  int              // of part
-	id    string           // of the multipart upload, once there is one
+	part  *[partBytes]byte // the buffer being filled; nil when it is empty
+	used  int              // bytes used in part
+	id    string           // the multipart upload's ID, once it has begun
 	parts []types.CompletedPart
 	md5   bool // the parts have Content-MD5 in place of SHA-256
 
-	sent   chan error // of the part under way; nil when there is none
-	broken error      // of the part that failed
+	sent   chan error // gets the result of the part being sent; nil if there is none
+	broken error      // the error of a part that failed
 	cancel context.CancelFunc
 }
 
-// Upload implements object.Store.
+// Upload begins an object that is written in pieces. It becomes visible at Commit.
 func (b *bucket) Upload(ctx context.Context, key string) (object.Upload, error) {
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return nil, err
@@ -56,7 +56,7 @@ func (b *bucket) Upload(ctx context.Context, key string) (object.Upload, error) 
 	return &bucketUpload{b: b, key: key, md5: b.dialect.md5Parts.Load()}, nil
 }
 
-// Write implements object.Upload.
+// Write buffers p, and uploads each full part in the background.
 func (u *bucketUpload) Write(ctx context.Context, p []byte) error {
 	u.size += int64(len(p))
 	for len(p) > 0 {
@@ -108,7 +108,7 @@ func (u *bucketUpload) startPart(ctx context.Context) error {
 	return nil
 }
 
-// refusesSHA256 says whether the error may be that of a store which does not know the checksum of the parts.
+// refusesSHA256 reports whether err may mean that the store does not support SHA-256 checksums on parts.
 func (u *bucketUpload) refusesSHA256(err error) bool {
 	return !u.md5 && hasStatus(err, http.StatusNotImplemented)
 }
@@ -194,7 +194,7 @@ func (b *bucket) withRetries(ctx context.Context, do func() error) error {
 	}
 }
 
-// Commit implements object.Upload.
+// Commit sends the remaining data and makes the object visible, if cond holds.
 func (u *bucketUpload) Commit(ctx context.Context, cond object.Condition) error {
 	if u.size <= partBytes {
 		var body []byte
@@ -251,7 +251,7 @@ func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) erro
 	return nil
 }
 
-// Abort implements object.Upload.
+// Abort ends the upload and removes the parts that were sent.
 func (u *bucketUpload) Abort(ctx context.Context) error {
 	if u.sent != nil {
 		u.cancel()
@@ -275,7 +275,7 @@ func (u *bucketUpload) releaseBuffer() {
 	u.part, u.used = nil, 0
 }
 
-// Unfinished implements object.Store.
+// Unfinished lists the multipart uploads below prefix that were neither completed nor aborted.
 func (b *bucket) Unfinished(ctx context.Context, prefix string) ([]object.Unfinished, error) {
 	var all []object.Unfinished
 	in := &s3.ListMultipartUploadsInput{Bucket: &b.name, Prefix: aws.String(b.prefix + prefix)}
@@ -310,7 +310,7 @@ func (b *bucket) unfinishedPage(ctx context.Context, in *s3.ListMultipartUploads
 	return page, nil
 }
 
-// Discard implements object.Store.
+// Discard aborts an unfinished multipart upload. An upload that no longer exists is not an error.
 func (b *bucket) Discard(ctx context.Context, u object.Unfinished) error {
 	if err := object.CheckKey(u.Key); err != nil {
 		return err

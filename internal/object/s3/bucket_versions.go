@@ -15,9 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// Deleted implements object.Keeper. A plain DELETE in a bucket with versions removes nothing: it puts
-// a marker in front of the object (Amazon S3 user guide, "Working with delete markers"). A PUT does the
-// same with its content.
+// Deleted lists the deleted or overwritten objects below prefix that can be recovered. In a versioned bucket, a plain DELETE only hides the
+// object behind a marker (Amazon S3 user guide, "Working with delete markers"), and a PUT hides it behind a new version.
 func (b *bucket) Deleted(ctx context.Context, prefix string) ([]object.Deleted, error) {
 	found := map[string]*keyVersions{}
 	of := func(key *string) *keyVersions {
@@ -85,8 +84,8 @@ func (b *bucket) versionsPage(ctx context.Context, pages *s3.ListObjectVersionsP
 	return pages.NextPage(ctx)
 }
 
-// Undelete implements object.Keeper. It removes the delete markers and later versions. If a later version is locked, it copies the first
-// version on top instead.
+// Undelete makes an object's first version current again, by removing the delete markers and later versions. If a later version is locked,
+// it copies the first version on top instead.
 func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 	for _, marker := range d.Markers {
 		if err := b.removeVersion(ctx, d.Key, marker); err != nil {

@@ -16,14 +16,15 @@ import (
 
 // dialect records how a store was found to differ from Amazon S3.
 type dialect struct {
-	// bareETags says that If-Match of a write must have no quotation marks, as at Ceph's gateway and DigitalOcean Spaces.
+	// bareETags is true if the ETag in a write's If-Match must be unquoted, as at Ceph's gateway and DigitalOcean Spaces.
 	bareETags atomic.Bool
-	// md5Parts says that parts must have Content-MD5 in place of x-amz-checksum-sha256, as at Cloudflare R2.
+	// md5Parts is true if parts need Content-MD5 in place of x-amz-checksum-sha256, as at Cloudflare R2.
 	md5Parts atomic.Bool
 }
 
-// writeConditionally writes with cond in the store's dialect. A refused write is repeated with a bare ETag only if the object still has
-// that ETag, and the store has proved on another object that it compares bare ones: a store may ignore a header that it cannot parse.
+// writeConditionally calls write with cond, with the ETag quoted or not as the store needs. A refused write is repeated with an unquoted
+// ETag only if the object still has that ETag, and a test on another object has proved that the store compares unquoted ETags. A store may
+// ignore a header that it cannot parse.
 func (b *bucket) writeConditionally(ctx context.Context, key string, cond object.Condition, write func(object.Condition) error) error {
 	etag, _ := cond.Match()
 	if unquoteETag(etag) == etag || unquoteETag(etag) == "" {

@@ -36,7 +36,7 @@ func openDir(root string, timeout time.Duration) (*dirStore, error) {
 	return &dirStore{root: root, timeout: timeout}, nil
 }
 
-// Get implements object.Store.
+// Get reads an object's file. It returns object.ErrNotFound if there is none.
 func (d *dirStore) Get(ctx context.Context, key string) (object.Object, error) {
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return object.Object{}, err
@@ -51,7 +51,7 @@ func (d *dirStore) Get(ctx context.Context, key string) (object.Object, error) {
 	return object.Object{Body: body, ETag: object.ETagOf(body)}, nil
 }
 
-// GetIfChanged implements object.Store.
+// GetIfChanged reads an object, or returns object.ErrNotModified if its ETag is still etag.
 func (d *dirStore) GetIfChanged(ctx context.Context, key, etag string) (object.Object, error) {
 	o, err := d.Get(ctx, key)
 	if err == nil && o.ETag == etag {
@@ -60,7 +60,7 @@ func (d *dirStore) GetIfChanged(ctx context.Context, key, etag string) (object.O
 	return o, err
 }
 
-// GetRange implements object.Store.
+// GetRange reads up to size bytes of an object's file, starting at offset.
 func (d *dirStore) GetRange(ctx context.Context, key string, offset, size int64) ([]byte, error) {
 	if err := errors.Join(object.CheckKey(key), object.CheckRange(offset, size), ctx.Err()); err != nil {
 		return nil, err
@@ -83,7 +83,7 @@ func (d *dirStore) GetRange(ctx context.Context, key string, offset, size int64)
 	return body, nil
 }
 
-// Put implements object.Store.
+// Put replaces an object's file atomically if cond holds, and returns the new ETag.
 func (d *dirStore) Put(ctx context.Context, key string, body []byte, cond object.Condition) (string, error) {
 	u, err := d.upload(ctx, key)
 	if err != nil {
@@ -99,7 +99,7 @@ func (d *dirStore) Put(ctx context.Context, key string, body []byte, cond object
 	return object.ETagOf(body), nil
 }
 
-// List implements object.Store.
+// List returns the objects whose keys start with prefix, sorted by key.
 func (d *dirStore) List(ctx context.Context, prefix string) ([]object.Entry, error) {
 	var entries []object.Entry
 	err := d.walk(ctx, prefix, func(key string, file fs.DirEntry) error {
@@ -159,7 +159,7 @@ func (d *dirStore) walk(ctx context.Context, prefix string, visit func(key strin
 	})
 }
 
-// Delete implements object.Store. It also removes directories that become empty, or one would remain for every past snapshot.
+// Delete removes an object's file. It also removes directories that become empty, or one would remain for every past snapshot.
 func (d *dirStore) Delete(ctx context.Context, key string) error {
 	if err := object.CheckKey(key); err != nil {
 		return err
@@ -183,8 +183,8 @@ func (d *dirStore) Delete(ctx context.Context, key string) error {
 
 func (d *dirStore) path(key string) string { return filepath.Join(d.root, filepath.FromSlash(key)) }
 
-// lock takes the store's lock. It asks again instead of blocking in the kernel,
-// because a frozen process may hold it longer than our deadline.
+// lock takes the store's file lock. It polls instead of blocking in the kernel, because a frozen process may hold the lock past our
+// deadline.
 func (d *dirStore) lock(ctx context.Context) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()

@@ -26,7 +26,7 @@ type dirUpload struct {
 // unfinishedName matches an upload's temporary file name, without its leading dot: the key's last segment, a random ID and ".part".
 var unfinishedName = regexp.MustCompile(`^(.+)\.([0-9a-f]{16})\.part$`)
 
-// Upload implements object.Store.
+// Upload begins an object that is written in pieces to a temporary file.
 func (d *dirStore) Upload(ctx context.Context, key string) (object.Upload, error) {
 	u, err := d.upload(ctx, key)
 	if err != nil {
@@ -57,7 +57,7 @@ func (d *dirStore) upload(ctx context.Context, key string) (*dirUpload, error) {
 	}
 }
 
-// Write implements object.Upload.
+// Write appends p to the temporary file.
 func (u *dirUpload) Write(ctx context.Context, p []byte) error {
 	err := ctx.Err()
 	if err == nil {
@@ -69,7 +69,7 @@ func (u *dirUpload) Write(ctx context.Context, p []byte) error {
 	return nil
 }
 
-// Commit implements object.Upload.
+// Commit renames the temporary file to the object's name, if cond holds.
 func (u *dirUpload) Commit(ctx context.Context, cond object.Condition) error {
 	if err := u.commit(ctx, cond); err != nil {
 		return fmt.Errorf("upload %s (%s): %w", u.key, cond, err)
@@ -77,7 +77,7 @@ func (u *dirUpload) Commit(ctx context.Context, cond object.Condition) error {
 	return nil
 }
 
-// commit holds the lock only to check the condition and to rename: others write
+// commit checks cond and renames the temporary file. It holds the store's lock only for those two steps, so that other uploads can write
 // their files meanwhile.
 func (u *dirUpload) commit(ctx context.Context, cond object.Condition) error {
 	if err := u.file.Sync(); err != nil {
@@ -121,7 +121,7 @@ func (d *dirStore) meetsCondition(ctx context.Context, key string, cond object.C
 	return cond.Holds(err == nil && !info.IsDir(), ""), nil
 }
 
-// Abort implements object.Upload.
+// Abort removes the temporary file.
 func (u *dirUpload) Abort(context.Context) error {
 	if err := u.remove(); err != nil {
 		return fmt.Errorf("abort the upload %s: %w", u.key, err)
@@ -138,7 +138,7 @@ func (u *dirUpload) remove() error {
 	return nil
 }
 
-// Unfinished implements object.Store.
+// Unfinished lists the uploads below prefix whose temporary files still exist.
 func (d *dirStore) Unfinished(ctx context.Context, prefix string) ([]object.Unfinished, error) {
 	var all []object.Unfinished
 	err := d.walk(ctx, prefix, func(path string, file fs.DirEntry) error {
@@ -162,7 +162,7 @@ func (d *dirStore) Unfinished(ctx context.Context, prefix string) ([]object.Unfi
 
 var unfinishedID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
-// Discard implements object.Store.
+// Discard removes the temporary file of an unfinished upload.
 func (d *dirStore) Discard(ctx context.Context, u object.Unfinished) error {
 	if err := errors.Join(object.CheckKey(u.Key), ctx.Err()); err != nil {
 		return err

@@ -17,38 +17,38 @@ import (
 
 // Examination is the result of Examine: the features that a store supports, and the permissions that the credentials have.
 type Examination struct {
-	// Unusable is why nothing else was tried, nil when the store answers.
+	// Unusable is the error that prevented all tests, or nil if the store answers.
 	Unusable error
 	// Conditions, List, Delete, Ranges and Parts say whether these work. Versions, Lock and Lifecycle say whether the bucket keeps
 	// versions, can lock objects, and has the lifecycle rules that it needs.
 	Conditions, List, Delete, Ranges, Parts, Versions, Lock, Lifecycle Finding
-	// LifecycleRules are those that the bucket lacks or may lack, as JSON; empty when there are none.
+	// LifecycleRules are the lifecycle rules that the bucket lacks or may lack, as JSON; empty if there are none.
 	LifecycleRules string
-	// lacks has what is missing for each action that the store refused: that permission, or one for the bucket's key.
+	// lacks maps each S3 action that was denied to the missing permission: the action itself, or a KMS action.
 	lacks map[string]string
 	// broken are the actions that failed for another reason.
 	broken map[string]bool
-	// head is what is missing to read the published config, if anything is.
+	// head is the permission that is missing to read the published config, or "".
 	head string
 }
 
 // Finding says whether a store supports one feature, and if not, why.
 type Finding struct {
 	Answer Answer `json:"answer"`
-	Why    string `json:"why,omitempty"` // of another answer than Yes
+	Why    string `json:"why,omitempty"` // set unless Answer is Yes
 }
 
 // Answer is Yes, No or Unknown.
 type Answer string
 
-// The answers. Unknown is what these credentials cannot find out.
+// The values of Answer. Unknown means that these credentials cannot find out.
 const (
 	Yes     Answer = "yes"
 	No      Answer = "no"
 	Unknown Answer = "unknown"
 )
 
-// examinedPrefix is where Examine writes: the watchers' policy lets them remove objects there alone.
+// examinedPrefix is the key prefix of Examine's test objects. The watchers' IAM policy lets them delete only below selftest/.
 const examinedPrefix = "selftest/check-"
 
 // Examine tests the features and permissions that each Role needs from a store. It writes only below selftest/, and removes what it wrote,
@@ -95,7 +95,7 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	return e
 }
 
-// Missing returns the permissions and store features that a role needs and lacks. locks says that objectLock is configured.
+// Missing returns the permissions and store features that a role needs and lacks. locks is true if objectLock is configured.
 func (e Examination) Missing(role Role, locks bool) []string {
 	if e.Unusable != nil {
 		return []string{"the store cannot be used"}
@@ -164,7 +164,7 @@ func (e *Examination) probeWrites(ctx context.Context, store object.Store, key s
 
 const conditionsSuffix = "-conditions"
 
-// testConditions tries the writes that publishing relies on.
+// testConditions tests the conditional writes that publishing the config relies on.
 func testConditions(ctx context.Context, store object.Store, key string) error {
 	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
 		if err := test(ctx, store, key); err != nil {
@@ -248,7 +248,7 @@ func (b *bucket) listVersionIDs(ctx context.Context, key string) ([]string, erro
 	return ids, nil
 }
 
-// removeVersions removes what a bucket with versions keeps of the test objects.
+// removeVersions removes the old versions of the test objects from a versioned bucket.
 func (e *Examination) removeVersions(ctx context.Context, b *bucket, key string) {
 	for _, key := range []string{key, key + conditionsSuffix, key + partsSuffix} {
 		ids, err := b.listVersionIDs(ctx, key)
@@ -284,8 +284,8 @@ func (e *Examination) recordResult(permission string, err error) Finding {
 	return Finding{No, err.Error()}
 }
 
-// kmsAction finds an action of the Key Management Service in a refusal. S3 passes on a refusal of the bucket's key as its own
-// AccessDenied, and only the message tells them apart.
+// kmsAction matches a KMS action in an error message. S3 reports a denial for the bucket's encryption key as its own AccessDenied, and only
+// the message tells them apart.
 var kmsAction = regexp.MustCompile(`\bkms:[A-Z][A-Za-z]+`)
 
 // missingPermission returns the permission that an access denial asks for: the KMS action in its message, or else action.

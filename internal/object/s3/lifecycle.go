@@ -17,15 +17,15 @@ const noncurrentDays = 7
 // backupsPrefix is where the backups of all products are.
 const backupsPrefix = "copies/"
 
-// lifecycleRules is what a bucket with versions needs, as the JSON of PutBucketLifecycleConfiguration. Without it, all that is
-// overwritten or pruned stays for ever, and S3 throttles a key with millions of versions (Amazon S3 user guide, "Troubleshoot versioning").
+// lifecycleRules returns the rules that a versioned bucket needs, as JSON for PutBucketLifecycleConfiguration. Without them, overwritten
+// and pruned objects stay for ever, and S3 throttles a key with millions of versions (Amazon S3 user guide, "Troubleshoot versioning").
 func (b *bucket) lifecycleRules() string {
 	return fmt.Sprintf(`{"Rules": [{"ID": %q, "Status": "Enabled", "Filter": {"Prefix": %q},
   "NoncurrentVersionExpiration": {"NoncurrentDays": %d}, "Expiration": {"ExpiredObjectDeleteMarker": true}}]}`,
 		strings.TrimSuffix("failoverd-"+b.prefix, "/"), b.prefix, max(noncurrentDays, b.lock.Days))
 }
 
-// probeLifecycle finds out whether the bucket has the rules that it needs, and sets LifecycleRules unless it is known to lack none.
+// probeLifecycle tests whether the bucket has the lifecycle rules that it needs. Unless it certainly does, it sets e.LifecycleRules.
 func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
@@ -59,7 +59,7 @@ func (e *Examination) probeLifecycle(ctx context.Context, b *bucket) Finding {
 
 // lifecycleCoverage says what a bucket's lifecycle rules expire below a prefix.
 type lifecycleCoverage struct {
-	// versions and markers say that noncurrent versions and delete markers of all objects expire.
+	// versions and markers are true if the rules expire all noncurrent versions and all delete markers, respectively.
 	versions, markers bool
 	// harmful names a rule that expires current objects of the backups.
 	harmful string

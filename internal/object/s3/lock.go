@@ -41,10 +41,10 @@ func (b *bucket) tryLock(ctx context.Context, key string) (Finding, error) {
 	return Finding{No, "the store takes an object with a lock, and does not lock it"}, nil
 }
 
-// isVersion says whether an ID is one of a bucket with versions. S3 calls the only version of an object "null".
+// isVersion reports whether a version ID comes from a versioned bucket. Without versioning, S3 uses the ID "null".
 func isVersion(id string) bool { return id != "" && id != "null" }
 
-// testLock fails if the store is to lock objects, and is known not to.
+// testLock fails if Object Lock is configured and the store is known not to support it.
 func testLock(ctx context.Context, store object.Store, key string) error {
 	b, ok := store.(*bucket)
 	if !ok || b.lock.Mode == "" {

@@ -24,17 +24,16 @@ type Options struct {
 	AccessKeyID     string
 	SecretAccessKey string
 	SessionToken    string
-	// Timeout bounds one call, all its attempts included. Default 10 s. A call that
-	// carries much data has two seconds more for each MiB of it.
+	// Timeout bounds one call, all its attempts included. Default 10 s. A large call gets two more seconds for each MiB.
 	Timeout time.Duration
-	// Attempts bounds how often one call asks. Default 3.
+	// Attempts is the most requests that one call sends. Default 3.
 	Attempts int
-	// Persist is for how long a part of an upload is sent again while the store gives
-	// no usable answer, since much work may hang on it. Default 2 min; negative: not at all.
+	// Persist is how long a part of an upload is retried while the store is unavailable, since a failure may waste much work. Default 2 min;
+	// negative means no retries.
 	Persist time.Duration
-	// Lock protects what is written; without a mode nothing is.
+	// Lock is the Object Lock retention of new objects. With an empty Mode nothing is locked.
 	Lock Lock
-	// HTTPClient replaces the SDK's, for a private CA or a test.
+	// HTTPClient replaces the SDK's client, for a private CA or a test.
 	HTTPClient *http.Client
 }
 
@@ -45,10 +44,10 @@ type Lock struct {
 	// Mode is "governance", "compliance" or empty.
 	Mode string
 	Days int
-	// Of says which keys; nil is all of them.
+	// Of selects the keys to lock; nil means all keys.
 	Of func(key string) bool
 
-	briefly bool // for a minute instead, to try it
+	briefly bool // lock for one minute instead of Days, as a test
 }
 
 func (l Lock) check() error {
@@ -129,7 +128,7 @@ func CheckURL(rawURL string) error {
 
 // location is a parsed store URL.
 type location struct {
-	dir string // of a file URL; empty for S3
+	dir string // the path of a file URL; empty for S3
 
 	bucket    string
 	prefix    string // empty or ending in a slash

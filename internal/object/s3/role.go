@@ -9,7 +9,7 @@ import (
 
 // Role is a kind of user of a store, such as a watcher or a dump service, with the least permissions that it needs.
 type Role struct {
-	// Name is the role's in commands, Who in the manual.
+	// Name is the role's name in commands, and Who is its description in the manual.
 	Name, Who string
 	Needs     []Permission
 }
@@ -17,13 +17,13 @@ type Role struct {
 // Permission is an S3 action and the objects that it applies to.
 type Permission struct {
 	Action string
-	// Below says on which objects: a path below the store's prefix. Empty: on the bucket.
+	// Below is the path pattern of the objects, relative to the store's prefix. It is empty for an action on the bucket.
 	Below string
-	// Locks says that only a store with objectLock needs it.
+	// Locks is true if the permission is needed only when objectLock is configured.
 	Locks bool
 }
 
-// A web server reads the published config, or its product's part of that.
+// The keys that a web server reads: the published config, or its own product's part of it.
 const (
 	publishedConfig   = "config.json"
 	publishedProducts = "products/*"
@@ -64,9 +64,9 @@ func FindRole(name string) (Role, error) {
 	return Role{}, fmt.Errorf("there is no role %q: choose one of %s", name, strings.Join(names, ", "))
 }
 
-// ForProduct limits a role that works with backups to those of one product. backups is their prefix, config that product's part of
-// the published config, which a web server on the same host reads. The names of all objects can still be listed: under a condition
-// on the prefix, S3 would answer 403 for an object that does not exist.
+// ForProduct limits a backup role to one product. backups is the prefix of that product's backups. config is the key of its part of the
+// published config, which a web server on the same host reads. All object names can still be listed: with a condition on the prefix, S3
+// would answer 403 for an object that does not exist.
 func (r Role) ForProduct(backups, config string) (Role, error) {
 	if r.Name == "watcher" || r.Name == "follower" {
 		return Role{}, fmt.Errorf("the role %s cannot be limited to a product: dump, restore and undelete can", r.Name)
@@ -95,7 +95,7 @@ type policyStatement struct {
 	Resource string
 }
 
-// Policy is the least IAM policy for a role at the store that the URL names. locks says that the store has objectLock.
+// Policy returns the minimal IAM policy, as JSON, for a role at the store that the URL names. locks is true if objectLock is configured.
 func Policy(role Role, rawURL string, locks bool) (string, error) {
 	l, err := parseURL(rawURL)
 	if err != nil {

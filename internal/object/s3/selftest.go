@@ -21,10 +21,9 @@ var ErrUnsafe = errors.New("object store is not safe to publish to")
 // raceWriters is how many writers the self test lets race for one object.
 const raceWriters = 4
 
-// SelfTest tries what publishing asks of a store under keys that start with
-// prefix (empty or ending in a slash), and removes what it wrote. The error
-// wraps ErrUnsafe and says what the store does wrong and what that would risk,
-// or it is the error of the call that failed, with the permission that is missing.
+// SelfTest tests the operations that publishing the config needs. It uses keys that start with prefix (empty or ending in a slash), and
+// removes what it wrote. If the store misbehaves, the error wraps ErrUnsafe and explains the fault and its risk. If a call fails, its error
+// is returned, with any missing permission.
 func SelfTest(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete)
 }
@@ -93,7 +92,7 @@ func testDelete(ctx context.Context, store object.Store, key string) error {
 
 const partsSuffix = "-parts"
 
-// testAbort begins an upload in parts, lists it and gives it up.
+// testAbort begins a multipart upload, lists it and aborts it.
 func testAbort(ctx context.Context, store object.Store, key string) error {
 	u, err := store.Upload(ctx, key+partsSuffix)
 	if err != nil {
