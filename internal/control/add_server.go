@@ -69,7 +69,8 @@ func inInventory(chain topology.Chain, server topology.Server) (bool, error) {
 	return false, nil
 }
 
-// staleIfPlanOpen returns err, unless it is a refusal without reasons while a plan is open. Then it returns a retryable Stale error.
+// staleIfPlanOpen converts err to a retryable Stale error if err is a refusal without reasons and the product has a plan in progress. Any
+// other err is returned unchanged.
 func (s *Service) staleIfPlanOpen(product string, err error) error {
 	p, e := s.watcher.State().Products[product], AsError(err)
 	if p != nil && p.Open != nil && e.Code == api.Refused && len(e.Reasons) == 0 {
@@ -83,8 +84,8 @@ func isOwnDataError(f api.Finding) bool {
 	return f.Level == api.LevelError && (f.Check == topology.ReqForeignData || f.Check == topology.ReqErrant)
 }
 
-// blockingFindings returns the error findings about server ask.Name, which prevent adding it.
-// ask.ReplaceData omits those about data that only it has. ask.FromBackup omits the one that no server can be cloned for it.
+// blockingFindings returns Doctor's errors that prevent adding the server ask.Name. With ask.ReplaceData it ignores errors about data that
+// only this server has. With ask.FromBackup it ignores the error that there is no clone donor.
 func blockingFindings(findings []api.Finding, ask api.AddServerRequest) []api.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(f api.Finding) bool {
 		return f.Server != ask.Name || f.Level != api.LevelError ||

@@ -38,8 +38,8 @@ func (s *Service) admission(ctx context.Context, product, name string, replaceDa
 	return decideAdmission(products[0], name, replaceData), products[0], nil
 }
 
-// decideAdmission decides whether new server name is in service, waits, is blocked or needs a clone. replaceData allows overwriting its
-// data.
+// decideAdmission decides whether a newly added server is in service, is waiting, is blocked or needs a clone. If replaceData is true, the
+// server's existing data may be overwritten.
 func decideAdmission(p api.Product, name string, replaceData bool) admission {
 	waiting := func(text string) admission {
 		return admission{Admission: api.Admission{State: api.AdmissionWaiting, Text: text}}

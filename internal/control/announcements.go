@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// PollAnnouncements answers a web server's long poll for switchover announcements. A certificate that is bound to products gets only
-// theirs.
+// PollAnnouncements answers a web server's long poll for switchover announcements. If the caller's certificate is limited to some products,
+// the reply covers only those products.
 func (s *Service) PollAnnouncements(ctx context.Context, by Caller, ask wire.AnnouncementsRequest) (wire.AnnouncementsReply, error) {
 	if ask.ID == "" {
 		return wire.AnnouncementsReply{}, api.BadRequestf("id is missing")
@@ -31,26 +31,26 @@ type Announcements struct {
 	clock Clock
 
 	mu        sync.Mutex
-	number    uint64                          // of the latest announcement
+	number    uint64                          // the number of the latest announcement
 	latest    map[string]*pendingAnnouncement // by product
 	listeners map[FollowerID]*announcementPoller
 	announced chan struct{} // closed at the next announcement
 }
 
-// pendingAnnouncement is a wire.Announcement, with the followers that the switchover still waits for.
+// pendingAnnouncement is a switchover announcement, with the web servers that have not yet drained their connections.
 type pendingAnnouncement struct {
 	wire.Announcement
 	at       time.Time
-	awaited  map[FollowerID]string // the names for people
+	awaited  map[FollowerID]string // the display names of the web servers that have not answered
 	answered chan struct{}         // closed when awaited has become empty
 }
 
-// announcementPoller is a follower that polls for announcements.
+// announcementPoller is a web server that polls for switchover announcements.
 type announcementPoller struct {
 	name  string
 	wants func(product string) bool
 	polls int       // the number of open polls
-	seen  time.Time // when one was open last
+	seen  time.Time // when a poll was last open
 }
 
 func newAnnouncements(clock Clock) *Announcements {
@@ -58,8 +58,8 @@ func newAnnouncements(clock Clock) *Announcements {
 		announced: make(chan struct{})}
 }
 
-// AnnounceSwitchover tells the followers that the master of this epoch is about to become read-only. It returns when all of them are
-// ready, or after wire.DrainLimit, with a sentence for the history. Without followers it returns "" at once.
+// AnnounceSwitchover tells the web servers that the master of this epoch is about to become read-only. It returns when all of them are
+// ready, or after wire.DrainLimit, with a sentence for the history. Without web servers it returns "" at once.
 func (a *Announcements) AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string {
 	a.mu.Lock()
 	made := a.add(wire.Announcement{Product: product, Epoch: epoch})

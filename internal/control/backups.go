@@ -74,8 +74,8 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 	return m
 }
 
-// backupDoubt returns why backups of the server may lack rows, and for how many milliseconds that has been known. why is "" if they do
-// not.
+// backupDoubt returns why backups of the server may lack rows, or "" if there is no such reason. ms is for how many milliseconds the reason
+// has been known.
 func (s *Service) backupDoubt(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
 	switch doubt := server.Doubt; {
 	case doubt != nil && !doubt.Since.IsZero():

@@ -14,7 +14,7 @@ type Doctor interface {
 	// Adopt finds the chain that the server at addr (host:port) belongs to, and the requirements that its servers fail.
 	Adopt(ctx context.Context, product, addr string) (topology.Chain, []api.Finding, error)
 	// Examine checks the servers of a chain, which need not be in the inventory. An unreachable server is a finding.
-	// The facts are those of the reachable servers, by name.
+	// The map has the probe results of the reachable servers, by name.
 	Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts)
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// maxDrillAge is how old the last test restore may be, if the dump service does not report its schedule, before Doctor warns.
+// maxDrillAge is the age of the last test restore at which Doctor warns. It applies if the dump service reports no schedule.
 const maxDrillAge = 10 * 24 * time.Hour
 
 // drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled.

@@ -18,7 +18,7 @@ const (
 	guardDiscoveryTimeout = GuardPoll + guardSilentAfter
 )
 
-// guardFindings returns a finding for each reachable server: whether its guard is connected. Only the leader knows; others return nil.
+// guardFindings reports for each reachable server whether its guard (host agent) is connected. It returns nil except on the leader.
 func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reachable map[string]topology.Facts) (found []api.Finding) {
 	if len(reachable) == 0 || chain.Policy.Durability != topology.SemiSync || s.watcher.Confirm(ctx) != nil {
 		return nil
@@ -52,7 +52,7 @@ func (s *Service) guardFindings(ctx context.Context, chain topology.Chain, reach
 	return found
 }
 
-// timeSincePoll returns how long ago the server's guard polled last, and false if it never did.
+// timeSincePoll returns how long ago the server's guard (host agent) last polled, and false if it never did.
 func (g *Guards) timeSincePoll(server topology.Server) (time.Duration, bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

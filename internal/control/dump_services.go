@@ -25,8 +25,8 @@ type DumpServices struct {
 // dumpService is what the leader knows of one product's dump service.
 type dumpService struct {
 	report          wire.Report
-	at              time.Time // of the report
-	pendingSnapshot uint64
+	at              time.Time // when the report arrived
+	pendingSnapshot uint64    // the number of the pending backup request, or 0
 	restore         restoreState
 }
 
@@ -35,6 +35,7 @@ func (s *dumpService) isDown(now time.Time) bool {
 	return s.report.Leaving || now.Sub(s.at) > dumpSilenceTimeout
 }
 
+// newDumpServices returns an empty registry of the dump services' reports.
 func newDumpServices() *DumpServices { return &DumpServices{products: map[string]*dumpService{}} }
 
 // record stores a dump service's report and returns the number of the pending snapshot request, or 0.
@@ -99,7 +100,7 @@ func (d *DumpServices) BackupStatus(product string, now time.Time) *api.Copies {
 	return &api.Copies{Report: report, SilentMs: silent, Away: s.isDown(now), Ordered: s.pendingSnapshot, Recovery: &point}
 }
 
-// addAge returns a copy of r in which the ages (of the newest snapshot, the drill, a failure and the stores) are ms milliseconds higher.
+// addAge returns a copy of the backup report r with ms milliseconds added to every age in it, such as that of the newest backup.
 func addAge(r wire.Report, ms int64) wire.Report {
 	grow := func(age *int64) {
 		if *age >= 0 {

@@ -17,7 +17,8 @@ func (s *Service) recordEncryption(ctx context.Context, p *journal.Product, repo
 	}
 }
 
-// mergeEncryption returns the encryption setting to store after a dump service's report. A report without one never removes recipients.
+// mergeEncryption returns the backup encryption setting to store after a dump service's report, and whether it differs from was. A report
+// that does not mention encryption never removes the stored recipients.
 func mergeEncryption(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
 	switch {
 	case report.Encryption != nil:

@@ -24,10 +24,11 @@ type Installation interface {
 	CA() []byte
 	// Sign returns a machine's certificate for a public key, as a chain in PEM.
 	Sign(public crypto.PublicKey, request pki.Request) ([]byte, error)
-	// Signed reports whether the present issuer has signed a certificate.
+	// Signed reports whether the current issuer has signed the certificate.
 	Signed(cert *x509.Certificate) bool
-	// SignMySQL and LoginKeys are those of pki.Issuer.
+	// SignMySQL returns the TLS certificate for the MySQL server at address, as a chain in PEM.
 	SignMySQL(public crypto.PublicKey, name, address string) ([]byte, error)
+	// LoginKeys returns the RSA key pair for caching_sha2_password that the product's servers share, in PEM.
 	LoginKeys(product string) (private, public []byte, err error)
 	// VerifiesWithOtherCA reports whether the watchers would refuse a MySQL server with a certificate of this CA.
 	VerifiesWithOtherCA() bool
@@ -40,7 +41,7 @@ var errNoIssuer = api.Errorf(api.Refused, "the leading watcher has no issuer, so
 
 const helpNewToken = "\"failoverd token create\" on a watcher makes a new one"
 
-// CA returns the CA file if it is the one that the caller's token pins.
+// CA returns the CA certificate to a host that enrolls. It refuses if the host's token has the fingerprint of another CA.
 func (s *Service) CA(ctx context.Context, by Caller, ask api.CARequest) (api.CAReply, error) {
 	if s.installation == nil {
 		return api.CAReply{}, errNoIssuer
@@ -182,8 +183,8 @@ func isHostRevoked(state *journal.State, product string, host journal.EnrolledHo
 	return false
 }
 
-// findNameConflict finds a watcher or server that has the host's name at another address, or its address under another name. It returns
-// that one's name and a description, or "". The same name at the same address is no conflict: it is a replacement.
+// findNameConflict finds a watcher or server that has the host's name at another address, or its address under another name. other is its
+// name and text describes the conflict; both are "" if there is none. The same name and address is a replacement, not a conflict.
 func findNameConflict(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.EnrolledHost) (other, text string) {
 	product := token.Product
 	if slices.Contains(host.Roles, journal.WatcherHost) {
@@ -218,8 +219,8 @@ func matchesHost(host journal.EnrolledHost) func(topology.Server) bool {
 	return func(s topology.Server) bool { return s.Name == host.Name && s.Host == host.Address }
 }
 
-// newGrant starts the reply to an enrollment: the product's master, and whether the host's MySQL server is known, the first or a
-// replacement.
+// newGrant builds the first part of the reply to an enrollment. It names the product's master, and says whether the host's MySQL server is
+// already in the inventory, is the product's first, or replaces another.
 func newGrant(state *journal.State, token journal.Token, host journal.EnrolledHost) (grant api.Grant) {
 	if token.Replaces != nil {
 		grant.Replaces, grant.FormerUUID = token.Replaces.Name, token.Replaces.UUID
@@ -298,7 +299,7 @@ func (l *refusalLimiter) allow(reason string, now time.Time) bool {
 	return true
 }
 
-// renewWithin is the remaining life below which a machine's certificate is renewed: half of its year.
+// renewWithin is the remaining lifetime below which a host's one-year certificate is renewed.
 const renewWithin = 183 * 24 * time.Hour
 
 // Refresh returns the current list of watchers, and renews the caller's certificate (shown) once half of its lifetime is over. It renews

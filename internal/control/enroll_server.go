@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard. Name,
-// address, zone and seat come from its enrollment, so it can add no other server.
+// EnrollServer runs the next step of adding an enrolled host's MySQL server to its product. The caller is that host's guard (agent). The
+// server's name, address, zone and role come from the enrollment, so the guard cannot add any other server.
 func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollServerRequest) (api.Admission, error) {
 	state := s.watcher.State()
 	token, err := tokenOfGuard(state, by)
@@ -56,7 +56,8 @@ func (s *Service) addToInventory(ctx context.Context, by Caller, state *journal.
 	return err
 }
 
-// enrollStepReply converts the result of one step of EnrollServer to a reply: "waiting" after success or a stale error, otherwise err.
+// enrollStepReply builds the reply to one step of EnrollServer. After success the reply is "waiting" with the text done, and after a
+// retryable error it is "waiting" with that error's text. Other errors are returned.
 func (s *Service) enrollStepReply(product, done string, err error) (api.Admission, error) {
 	if err == nil {
 		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
@@ -67,7 +68,7 @@ func (s *Service) enrollStepReply(product, done string, err error) (api.Admissio
 	return api.Admission{}, err
 }
 
-// tokenOfGuard returns the token with which the calling guard has enrolled.
+// tokenOfGuard returns the enrollment token that the calling guard (host agent) used.
 func tokenOfGuard(state *journal.State, by Caller) (journal.Token, error) {
 	at := slices.IndexFunc(state.Tokens, func(t journal.Token) bool {
 		return !t.Revoked && t.Host != nil && by.Identity.Key != "" && t.Host.Keys[pki.RoleGuard] == by.Identity.Key
@@ -107,8 +108,8 @@ func (s *Service) recordFirstServer(ctx context.Context, by Caller, token journa
 	return done, s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: token.Hash, Port: ask.Port, Policy: ask.Policy}})
 }
 
-// chainWithServer returns the product's chain with the server added. The second server creates the product, as its candidate. If another
-// server must enroll first, waits says which.
+// chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
+// failover candidate. If another server must enroll first, waits is a message that says so.
 func chainWithServer(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
 	if p := state.Products[product]; p != nil {
 		chain = p.Chain

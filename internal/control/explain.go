@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Explain probes the servers of a product and returns the verdict, the reasons for it and the plan that would run.
+// Explain probes a product's servers, and returns the failover rules' verdict, the reasons for it and the plan that would run.
 func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, error) {
 	p, err := s.Product(name)
 	if err != nil {

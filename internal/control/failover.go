@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Failover promotes a server at a person's request.
+// Failover starts a manual failover, which an operator has requested, and returns its plan.
 func (s *Service) Failover(ctx context.Context, by Caller, product string, ask api.FailoverRequest) (api.PlanReply, error) {
 	if !ask.DryRun && strings.TrimSpace(ask.Reason) == "" {
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why a server was promoted by hand")
@@ -24,8 +24,8 @@ func (s *Service) Failover(ctx context.Context, by Caller, product string, ask a
 		}})
 }
 
-// checkOverride returns an error if a request may not abort the open plan. No plan may be aborted once its new master may be writable.
-// To abort an operator's plan, the caller must also have seen it: seen must be that plan's ID. A dry run skips this second check.
+// checkOverride returns an error if a request may not abort the plan in progress. No plan may be aborted once its new master may be
+// writable. An operator's plan may be aborted only if the caller names its ID in seen, except in a dry run.
 func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 	plan := open.Plan
 	switch {
@@ -68,7 +68,8 @@ func failoverNotes(live topology.Case, plan promote.Plan) []string {
 	return notes
 }
 
-// Dead starts a plan that stops waiting for a replica, which an operator declares to be down. It may abort an open plan; see checkOverride.
+// Dead handles an operator's declaration that a replica is down: it starts a plan that stops waiting for that replica. It may abort a plan
+// in progress; see checkOverride.
 func (s *Service) Dead(ctx context.Context, by Caller, product string, ask api.DeadRequest) (api.PlanReply, error) {
 	switch {
 	case ask.Server == "":

@@ -34,7 +34,8 @@ func (w *WebServers) followers(now time.Time) api.Followers {
 	return out
 }
 
-// followerStatus builds a web server's API status from r, its polls and latest report. The published versions show since when it is behind.
+// followerStatus builds a web server's API status from its polls and latest report (r). versions, the published config versions, is used to
+// compute how long the web server has been out of date.
 func followerStatus(who FollowerID, r followerState, versions []configVersion, now time.Time) api.Follower {
 	f := api.Follower{Name: who.Name, Host: who.Host, ID: who.ID, Targets: []string{}, Epochs: map[string]uint64{},
 		Refusing: r.unconfirmed.isRejected(now)}
@@ -122,8 +123,8 @@ func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) e
 	return nil
 }
 
-// List returns the status of all web servers or, if product is set, of those that use it, with only its epoch. Call it only on the leader.
-// brief omits the up-to-date epochs of each web server that has more than maxBriefEpochs products.
+// List returns the status of all web servers. If product is set, it returns only the web servers and epochs of that product. brief omits
+// the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
 func (w *WebServers) List(product string, brief bool, now time.Time) api.Followers {
 	out := w.followers(now)
 	out.Complete = w.setLeading(true, now) >= allReportedAfter

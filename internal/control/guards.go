@@ -18,7 +18,7 @@ const (
 	maxPollGap = 200 * time.Millisecond
 	// killTimeout is how long a guard may take to kill mysqld.
 	killTimeout = time.Second
-	// reconnectTimeout is how long to wait for a guard to reconnect, as after a partition, if it polled within
+	// reconnectTimeout is how long to wait for a guard to reconnect, as after a partition. It applies only if the guard has polled within
 	// guardRemembered.
 	reconnectTimeout = 3 * time.Second
 	guardRemembered  = 10 * time.Minute
@@ -57,14 +57,14 @@ type Guards struct {
 	restarts map[string]restartReport
 }
 
-// guardState is what the leader knows of one guard.
+// guardState is what the leader knows of one guard, the agent that can kill a frozen mysqld.
 type guardState struct {
 	polls int       // the number of open polls
-	seen  time.Time // when one was open last
-	// semiSync says that the server's commits wait for acknowledgements, so that it can stay writable for a moment.
+	seen  time.Time // when a poll was last open
+	// semiSync is true if the server's commits wait for semi-sync acknowledgements, so it is safe if it stays writable for a moment.
 	semiSync bool
-	disks    api.Disks     // as of the latest poll
-	pending  *killRequest  // nil when there is none
+	disks    api.Disks     // the free disk space at the latest poll
+	pending  *killRequest  // nil if no kill is requested
 	changed  chan struct{} // closed when pending changes
 }
 
@@ -75,11 +75,12 @@ type killRequest struct {
 	failed                  string
 }
 
+// newGuards returns an empty registry of guards (host agents).
 func newGuards(clock Clock) *Guards {
 	return &Guards{clock: clock, byAddr: map[string]*guardState{}, restarts: map[string]restartReport{}}
 }
 
-// Guarded returns the names of the chain's servers whose guards Kill would ask now. The other servers have no reachable guard.
+// Guarded returns the names of the chain's servers that have a reachable guard (host agent), so that Kill can be used on them.
 func (g *Guards) Guarded(chain topology.Chain) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// completeMasterReply adds the commit delay to the reply if the guard is the master's, and cancels a kill if the master answers again.
-// That check is needed at confirmation: the request may have waited out the network fault that caused it.
+// completeMasterReply completes the reply to a poll from the master's guard (host agent), and ignores other guards. It adds the commit
+// delay, and cancels a pending kill if the master answers again: the network fault that caused the kill request may be over.
 func (s *Service) completeMasterReply(ctx context.Context, chain topology.Chain, name string, ask api.GuardRequest, reply *api.GuardReply) {
 	master, _ := chain.At(topology.Master)
 	if master.Name != name {

@@ -77,7 +77,7 @@ func (g *Guards) recordRestartReport(server topology.Server, unable string) {
 	g.restarts[server.Addr()] = restartReport{at: g.clock.Now(), unable: unable}
 }
 
-// GuardFaults returns, for each server whose guard cannot restart mysqld now, the reason and the fix.
+// GuardFaults returns the servers whose guards (host agents) cannot restart mysqld now, each with the reason and the fix.
 func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -17,11 +17,11 @@ import (
 const (
 	// HandOverTimeout is the longest time that the shutdown of mysqld is delayed to move its roles to other servers.
 	HandOverTimeout = 20 * time.Second
-	// maxHandOverPlans limits the plans run before a server stops, to end loops. It allows a new candidate, a switchover and a new acker.
+	// maxHandOverPlans ends loops of plans before a shutdown. It allows for a new candidate, a switchover and a new semi-sync replica.
 	maxHandOverPlans = 5
 	// maxHandOverRetries limits retries of a failed plan. It outlasts a replica's attempt to connect to a host that is gone.
 	maxHandOverRetries = 2
-	// handOverRetryPause lets the controller begin to repair what a failed plan has left, such as a stopped receiver.
+	// handOverRetryPause lets the controller begin to repair what a failed plan has left, such as a stopped I/O thread.
 	handOverRetryPause = 500 * time.Millisecond
 )
 
@@ -97,7 +97,8 @@ func (h *handOver) run(ctx context.Context) error {
 	}
 }
 
-// runNextPlan starts the next plan of the hand-over and waits for it. nil may also mean that the caller must probe and try again.
+// runNextPlan runs the next plan that moves a role away from the stopping server, and waits for it. A nil result does not mean that all
+// roles have moved: the caller must probe again.
 func (h *handOver) runNextPlan(ctx context.Context) error {
 	live, err := h.probe(ctx)
 	if err != nil {
@@ -133,8 +134,8 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 	return nil
 }
 
-// makePlan returns the next plan that moves a role away from the stopping server. A global brake set by an operator blocks a switchover.
-// An automatic one does not: it distrusts the watchers' failure detection, and here the server itself reports its stop.
+// makePlan returns the next plan that moves a role away from the stopping server. The global failover brake blocks a switchover only if an
+// operator set it. The automatic brake guards against false failure detection, and here the server itself reports its shutdown.
 func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
@@ -157,6 +158,7 @@ func (h *handOver) probe(ctx context.Context) (*topology.Assessment, error) {
 	return live.Case.Digest(), nil
 }
 
+// timeoutError returns the refusal for a plan that did not end within HandOverTimeout.
 func (h *handOver) timeoutError(plan promote.Plan) error {
 	return refusef("plan %d (%s) did not end within %s: \"failoverd explain %s\" says what it waits for", plan.ID, describePlan(plan),
 		HandOverTimeout, h.product)
@@ -173,6 +175,7 @@ func mayMakeMasterOrAcker(plan promote.Plan, server string) bool {
 		slices.ContainsFunc(plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Armed && s.Server == server })
 }
 
+// refusef returns a promote.Refusal with one formatted reason.
 func refusef(format string, args ...any) error {
 	return promote.Refusal{Reasons: []string{fmt.Sprintf(format, args...)}}
 }

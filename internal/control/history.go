@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// History returns the latest n entries of a product, or of all products if product is empty. The newest is last.
+// History returns the latest n history entries of a product, or of all products if product is empty. The newest is last.
 func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, error) {
 	state := s.stateFor(by)
 	entries, own := []journal.Entry{}, 0

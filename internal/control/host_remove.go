@@ -14,7 +14,7 @@ import (
 
 // Voters changes the members of the Raft cluster.
 type Voters interface {
-	// Remove takes out a watcher that does not lead.
+	// Remove removes a watcher from the cluster. That watcher must not be the leader.
 	Remove(ctx context.Context, id string) error
 	// Transfer hands the leadership to a watcher, or to any other if to is empty.
 	Transfer(ctx context.Context, to string) error
@@ -33,10 +33,12 @@ type hostRemoval struct {
 // request.
 type removalStep func(context.Context) (waits string, err error)
 
+// addStep appends a step to the removal. text describes the step to the operator.
 func (r *hostRemoval) addStep(text string, do removalStep) {
 	r.steps, r.reply.Steps = append(r.steps, do), append(r.reply.Steps, text)
 }
 
+// addNote adds a formatted note for the operator to the reply.
 func (r *hostRemoval) addNote(format string, args ...any) {
 	r.reply.Notes = append(r.reply.Notes, fmt.Sprintf(format, args...))
 }

@@ -49,8 +49,8 @@ func tokenReplaces(token journal.Token, server topology.Server) bool {
 	return token.Replaces != nil && token.Replaces.Name == server.Name && server.Standing != topology.In && server.Seat != topology.Master
 }
 
-// replaceEntry runs the next step of giving a replaced server's inventory entry to the newly enrolled one: update the address, then end
-// the maintenance. It returns what it did, or "" if nothing is left.
+// replaceEntry runs the next step of giving a replaced server's inventory entry to its newly enrolled replacement: it updates the address,
+// or else ends the maintenance. done is a message that describes the step, or "" if no step is left.
 func (s *Service) replaceEntry(ctx context.Context, by Caller, token journal.Token, server topology.Server) (done string, err error) {
 	state := s.watcher.State()
 	p := state.Products[token.Product]

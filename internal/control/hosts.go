@@ -90,6 +90,7 @@ func hostOfToken(token journal.Token) journal.HostRecord {
 	return host
 }
 
+// hostOfServer returns a host record for the machine that runs a MySQL server of the inventory.
 func hostOfServer(product string, server topology.Server) journal.HostRecord {
 	role := journal.DatabaseHost
 	if server.Seat == topology.Dump {
@@ -98,7 +99,7 @@ func hostOfServer(product string, server topology.Server) journal.HostRecord {
 	return journal.HostRecord{Name: server.Name, Address: server.Host, Roles: []journal.HostRole{role}, Products: []string{product}}
 }
 
-// hostOfCertificate describes the machine that has a certificate, without its address.
+// hostOfCertificate returns a host record, without an address, for the machine that owns the certificate.
 func hostOfCertificate(id pki.Identity) journal.HostRecord {
 	roles := map[string][]journal.HostRole{pki.RoleWatcher: {journal.WatcherHost}, pki.RoleGuard: {journal.DatabaseHost},
 		pki.RoleDump: {journal.DumpHost}, pki.RoleFollower: {journal.WebHost}}
@@ -155,7 +156,8 @@ type CertificateUse struct {
 	At time.Time
 }
 
-// Hosts lists the hosts by name, with the certificates that are not revoked. A removed one is listed while it waits for its replacement.
+// Hosts lists the hosts by name, with their unrevoked certificates. A removed host is listed while it waits for its replacement. contacts
+// tells when each certificate was last presented to this watcher.
 func (s *Service) Hosts(contacts []CertificateUse) []api.HostInfo {
 	state, watchers, now := s.watcher.State(), s.cluster.Watchers(), s.clock.Now()
 	out := []api.HostInfo{}

@@ -15,11 +15,11 @@ import (
 // inventoryEdit is a requested change of the inventory, with all the facts needed to check it.
 type inventoryEdit struct {
 	Before *journal.State
-	// After are all chains as they would be, by product.
+	// After has all chains as they would be after the change, by product.
 	After map[string]topology.Chain
-	// Facts has the facts of the reachable servers, by address.
+	// Facts has the probe results of the reachable servers, by address.
 	Facts map[string]topology.Facts
-	// ForeignData is what doctor found at servers that hold tables and nothing of their chain, by address.
+	// ForeignData has Doctor's finding for each server that has tables but no transaction of its chain, by address.
 	ForeignData map[string]string
 	// ReplaceData lists the servers, as PRODUCT/SERVER, whose data may be overwritten.
 	ReplaceData []string
@@ -165,7 +165,7 @@ func (o serverOwner) String() string { return o.server + " of " + o.product }
 // serverOwners maps canonical addresses and server UUIDs to the entries that use them.
 type serverOwners map[string][]serverOwner
 
-// owners indexes the servers of the changed inventory by address and by UUID. wanted is a filter: it returns true for a server to include.
+// owners indexes the servers of the changed inventory by address and by UUID. It includes only those for which wanted returns true.
 func (c inventoryEdit) owners(wanted func(product string, s topology.Server) bool) serverOwners {
 	out := serverOwners{}
 	for _, product := range slices.Sorted(maps.Keys(c.After)) {

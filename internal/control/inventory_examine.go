@@ -54,8 +54,8 @@ func (e *dryRunCache) take(inventory string, now time.Time) (found examination, 
 
 // examination holds the problems and server facts that Doctor found while checking a change of the inventory.
 type examination struct {
-	// problems are doctor's findings for the products that change. Only foreign data stops the change: the rules keep
-	// a server with any other fault out of the roles that it is unfit for.
+	// problems are Doctor's findings for the products that change. Only data unrelated to the chain stops the change. With any other fault,
+	// the failover rules keep the server out of the roles that it is unfit for.
 	problems []api.Finding
 	// facts and foreignData are by address.
 	facts       map[string]topology.Facts

@@ -18,7 +18,7 @@ import (
 // serverRemoval lists the servers that an inventory change removes from one product.
 type serverRemoval struct {
 	product string
-	whole   bool // the product itself leaves
+	whole   bool // true if the whole product is removed
 	servers []string
 }
 

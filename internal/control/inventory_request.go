@@ -41,7 +41,7 @@ func checkInventoryUnchanged(r api.InventoryRequest, state *journal.State) error
 	return api.Errorf(api.Stale, "the inventory was changed meanwhile").WithHelp("read it again, and make the change in that")
 }
 
-// ChangeInventory examines the servers of the products that change and then applies the request, unless it is a dry run.
+// ChangeInventory applies an operator's change of the inventory, after checking the affected servers. A dry run only checks.
 func (s *Service) ChangeInventory(ctx context.Context, by Caller, ask api.InventoryRequest) (api.InventoryChange, error) {
 	return s.changeInventoryWithVeto(ctx, by, ask, func([]api.Finding) error { return nil })
 }

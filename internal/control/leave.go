@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Leave prepares a host's departure: it sets mode observe and switches semi-sync off for the product of the host's MySQL server, or for
-// all products if the majority needs its watcher. They stay in the inventory, so web servers keep their master. After a reply none of them
-// has an open plan.
+// Leave prepares for a host to leave the installation. It sets mode observe and switches semi-sync off for the product of the host's MySQL
+// server. If the Raft majority depends on the host's watcher, it does so for all products. The products stay in the inventory, so web
+// servers keep their master. When Leave succeeds, none of them has a plan in progress.
 func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
 		return api.LeaveReply{}, InternalError(err)
@@ -68,7 +68,8 @@ func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string)
 	return reply, products, nil
 }
 
-// needsRelease reports whether failoverd acts on the product, or has left its master waiting for acknowledgements.
+// needsRelease reports whether failoverd must let go of the product before a host leaves: failoverd still manages the product, or has left
+// its master waiting for semi-sync acknowledgements.
 func needsRelease(state *journal.State, p *journal.Product) bool {
 	waits := p.Chain.Policy.Durability == topology.SemiSync && !p.Chain.Alone() && (p.Chain.Epoch > 1 || state.HasRunPlan(p.Chain.Product))
 	return waits || p.Chain.Mode == topology.Auto || p.Open != nil

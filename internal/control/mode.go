@@ -43,7 +43,7 @@ func (s *Service) checkManageable(ctx context.Context, product string) error {
 	return nil
 }
 
-// Pause suspends automatic failovers and repairs of a product until Resume, or for ask.For. Repairs that keep commits from waiting go on.
+// Pause suspends a product's automatic failovers and repairs until Resume, or for ask.For. Repairs that unblock commits still run.
 func (s *Service) Pause(ctx context.Context, by Caller, product string, ask api.PauseRequest) error {
 	p, err := s.Product(product)
 	if err != nil {
@@ -62,7 +62,7 @@ func (s *Service) Pause(ctx context.Context, by Caller, product string, ask api.
 	return s.commit(ctx, by, journal.Command{Pause: &journal.SetPause{Product: product, Pause: &pause}})
 }
 
-// Resume ends a pause.
+// Resume ends a product's pause, so that automatic failovers and repairs run again.
 func (s *Service) Resume(ctx context.Context, by Caller, product string) error {
 	p, err := s.Product(product)
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
-// MySQLKeys returns the certificate and the RSA pair for the MySQL server of an enrolled host. The caller is that host's guard.
-// Name, address and product are those of its enrollment.
+// MySQLKeys returns the TLS certificate and the RSA login key pair for an enrolled host's MySQL server. The caller is that host's guard
+// (agent). The server's name, address and product come from the enrollment.
 func (s *Service) MySQLKeys(_ context.Context, by Caller, ask api.MySQLKeysRequest) (api.MySQLKeys, error) {
 	if s.installation == nil {
 		return api.MySQLKeys{}, errNoIssuer

@@ -21,6 +21,7 @@ func (s *Service) Passwords(ctx context.Context, product string) (api.PasswordsR
 	return api.PasswordsReply{}, err
 }
 
+// newPasswordSet generates a random password for each of failoverd's MySQL accounts.
 func newPasswordSet() journal.PasswordSet {
 	set := journal.PasswordSet{}
 	for _, account := range journal.Accounts {
@@ -44,8 +45,8 @@ func (s *Service) createPasswords(ctx context.Context, by Caller, product string
 	return s.commit(ctx, by, journal.Command{Passwords: &journal.PasswordChange{Product: product, New: newPasswordSet()}})
 }
 
-// withPasswords puts the product's own passwords into a grant, if it has any. A host gets the dump account's only if it takes the backups,
-// or may have to create that account.
+// withPasswords adds the product's own MySQL passwords, if any, to an enrollment reply. The dump account's password is included only if the
+// host takes the backups, or may have to create that account.
 func withPasswords(grant api.Grant, own journal.Passwords, roles []journal.HostRole) api.Grant {
 	if !hasMySQL(roles) {
 		return grant
@@ -66,7 +67,8 @@ func withPasswords(grant api.Grant, own journal.Passwords, roles []journal.HostR
 	return grant.ForProduct()
 }
 
-// MayHaveDumpPassword reports whether the caller's certificate is bound to the product, and names one of its servers.
+// MayHaveDumpPassword reports whether the caller may get the password of the product's backup account. Its certificate must be bound to the
+// product, and must name one of the product's servers.
 func (s *Service) MayHaveDumpPassword(by Caller, product string) bool {
 	p, err := s.Product(product)
 	if err != nil || !slices.Contains(by.Identity.Products, product) {

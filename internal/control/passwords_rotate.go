@@ -18,26 +18,27 @@ import (
 
 // Accounts checks and changes the passwords of failoverd's MySQL accounts on a server, and ends their sessions.
 type Accounts interface {
-	// UnawareWatchers returns the watchers that would not use a product's own passwords, and those that have not said.
+	// UnawareWatchers returns the watchers that are too old to use per-product passwords, and those whose version is not known.
 	UnawareWatchers() (outdated, unheard []string)
 	// Count returns how many accounts of the server have the user name.
 	Count(ctx context.Context, at topology.Server, user string) (int, error)
-	// LogsIn reports whether the server accepts the password. An error means that it did not judge it.
+	// LogsIn reports whether the server accepts the password. An error means that the server did not check the password.
 	LogsIn(ctx context.Context, at topology.Server, as api.Account) (bool, error)
-	// Change has the account change its password at a master. After promote.ErrNotYet and promote.ErrUnreachable it may be tried again.
+	// Change logs in to a master as the account and changes its password. promote.ErrNotYet and promote.ErrUnreachable are retryable.
 	Change(ctx context.Context, at topology.Server, as api.Account, password string) error
-	// NewConnectionID returns a number above the IDs of all present sessions, and EndSessions ends the users' sessions below it.
+	// NewConnectionID returns a number above the IDs of all current sessions on the server.
 	NewConnectionID(ctx context.Context, at topology.Server) (uint64, error)
+	// EndSessions kills the users' sessions whose connection ID is below before.
 	EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error
 }
 
 // replicaLoginTimeout is how long one step waits for the replicas of a server to reconnect.
 const replicaLoginTimeout = 15 * time.Second
 
-// RotatePasswords takes the next step of a rotation of the product's passwords. Each step first asks the servers what holds already.
+// RotatePasswords runs the next step of changing a product's MySQL passwords. sofar is the previous reply. Each step checks what is done.
 //
-// The new passwords go into the journal first, so every leader can log in with either. Then each account changes its own at the master.
-// A server that has executed that is cleared: its replicas reconnect, and the sessions from before are ended.
+// The new passwords go into the journal first, so every leader can use old or new. Then each account changes its password at the master.
+// Once a server has applied that change, its replicas reconnect and its older sessions are killed.
 func (s *Service) RotatePasswords(ctx context.Context, by Caller, product string, sofar api.Rotation) (api.Rotation, error) {
 	if _, err := s.Product(product); err != nil {
 		return api.Rotation{}, err
@@ -67,6 +68,7 @@ type waitError string
 
 func (w waitError) Error() string { return string(w) }
 
+// waitf returns a waitError with a formatted text.
 func waitf(format string, args ...any) error { return waitError(fmt.Sprintf(format, args...)) }
 
 // passwordRotation is the state of one call of RotatePasswords.
@@ -83,6 +85,7 @@ type passwordRotation struct {
 	present []journal.Account
 }
 
+// runNextStep advances the rotation by one step: it stores and sets the new passwords, ends one server's old sessions, or finishes.
 func (r *passwordRotation) runNextStep(ctx context.Context) error {
 	state := r.watcher.State()
 	if r.own = state.Passwords[r.product]; r.ID > r.own.ID {
@@ -305,7 +308,7 @@ func (r *passwordRotation) reconnectReplicas(ctx context.Context, source topolog
 		WithHelp("\"failoverd topology %s\" shows their links. Remove the cause, and give the same command again", r.product)
 }
 
-// finish checks the logins at all servers again and ends the rotation. A session that was killed may have set another password.
+// finish ends the password rotation. It first checks the logins at all servers again, because a killed session may have changed a password.
 func (r *passwordRotation) finish(ctx context.Context) error {
 	servers := r.seen.Chain.Servers
 	failures := make([]error, len(servers))

@@ -78,7 +78,8 @@ func whyNotConnected(seen *topology.Assessment, server topology.Server) string {
 	return why
 }
 
-// whyNotCaughtUp says, after a colon, why a replica has not executed what the master has. It is empty if the replica only lags.
+// whyNotCaughtUp returns why a replica has not applied the master's transactions, as a suffix for a message that starts with a colon. It
+// returns "" if the replica only lags.
 func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 	switch facts, _ := seen.Facts(server.Name); {
 	case facts == nil || server.Seat == topology.Master:

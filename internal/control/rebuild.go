@@ -34,7 +34,8 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 	return s.clone(ctx, by, product, ask, examined)
 }
 
-// clone plans a rebuild by CLONE and starts it, except in a dry run. examined, Doctor's facts by server, names the tables that CLONE skips.
+// clone plans a rebuild by CLONE and starts it, except in a dry run. examined has Doctor's probe results by server name, and is used to
+// find the tables that CLONE would not copy.
 func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.RebuildRequest,
 	examined map[string]topology.Facts) (api.PlanReply, error) {
 	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: rebuildNotes, mayOverride: planOpenError,

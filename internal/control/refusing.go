@@ -9,17 +9,17 @@ import (
 	"github.com/failoverd/failoverd/internal/host/printable"
 )
 
-// unconfirmedVersion is a config version that was sent to a web server, whose polls do not yet show that it uses that version.
+// unconfirmedVersion is a config version that was sent to a web server, which has not yet confirmed that it uses the version.
 type unconfirmedVersion struct {
 	version   uint64
-	since, at time.Time // when the version was first sent, and the latest poll
+	since, at time.Time // when the version was first sent, and when the web server last polled
 }
 
 // rejectingAfter is how long a web server may keep polling with an old config, after it was sent a newer one, until it counts as
 // rejecting the newer one. The delay is needed because a single repeated poll may only mean that a response was lost.
 const rejectingAfter = time.Minute
 
-// isRejected reports whether the web server still polls with an older config, rejectingAfter or more after it was sent this version.
+// isRejected reports whether the web server rejects this config version: rejectingAfter has passed, and it still polls with an older one.
 func (o unconfirmedVersion) isRejected(now time.Time) bool {
 	return o.version > 0 && o.at.Sub(o.since) >= rejectingAfter && now.Sub(o.at) <= rejectingAfter
 }

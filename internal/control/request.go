@@ -15,14 +15,14 @@ import (
 
 // planRequest says how to make the plan that a caller asks for, and whether it may replace an open plan.
 type planRequest struct {
-	// asks is the request, for the help beside a refusal.
+	// asks is the operator's request. It is used for the help text of a refusal.
 	asks   promote.Request
-	epoch  uint64 // of the chain as the person saw it, 0 when that is not said
+	epoch  uint64 // the chain's epoch that the operator saw, or 0 if not given
 	dryRun bool
 	plan   func(topology.Case) (*promote.Plan, error)
 	// mayOverride returns nil if the new plan may replace the open one, and the reason otherwise.
 	mayOverride func(promote.Progress) error
-	// because is the outcome recorded for a replaced plan. givesWay says that the replaced plan has not failed.
+	// because is the outcome to record for a replaced plan. givesWay is true if that plan is recorded as displaced, not as failed.
 	because  string
 	givesWay bool
 	// notes returns warnings for the person who confirms the plan.
@@ -125,8 +125,8 @@ func checkEpoch(epoch uint64, chain topology.Chain) error {
 		Help: api.HelpStale}
 }
 
-// commitPlan commits made, the new plan, to the journal and returns its ID. If over is not nil, it first aborts that open plan.
-// planned is the chain that the plan was made for. If the chain has changed since, commitPlan returns a stale error.
+// commitPlan commits the new plan (made) to the journal and returns its ID. If over is not nil, it first aborts that running plan. planned
+// is the chain that the plan was made for. If the chain has changed since, commitPlan returns a stale error.
 func (s *Service) commitPlan(ctx context.Context, by Caller, o planRequest, planned topology.Chain, over *promote.Progress,
 	made *promote.Plan) (id uint64, err error) {
 	if err := s.checkChainUnchanged(planned, over); err != nil {
@@ -162,8 +162,8 @@ func (s *Service) checkChainUnchanged(planned topology.Chain, open *promote.Prog
 	return nil
 }
 
-// normalizeChain returns c without the differences that do not affect a plan: empty acker lists become nil, and the last promotion is
-// dropped.
+// normalizeChain prepares a chain for comparison by removing what does not affect a plan. Empty lists of semi-sync replicas become nil, and
+// the last promotion is dropped.
 func normalizeChain(c topology.Chain) topology.Chain {
 	if len(c.Ackers) == 0 {
 		c.Ackers = nil

@@ -15,7 +15,8 @@ import (
 
 // restoreState records when a dump service was asked for an automatic restore, and the progress that it last reported.
 type restoreState struct {
-	// requestedSince is when the service first got the current request, zero without one. requestedAt is when it last got any.
+	// requestedSince is when the current restore request was first sent to the service, or zero if there is no request. requestedAt is when
+	// any restore request was last sent.
 	requestedSince, requestedAt time.Time
 	progress                    wire.Refilling
 	progressAt                  time.Time
@@ -33,7 +34,8 @@ func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.
 	return order
 }
 
-// dueRestore returns the automatic restore that the journal has ordered. It returns nil if none is, or a rebuild or promotion goes first.
+// dueRestore returns the automatic restore that the journal has ordered. It returns nil if no restore is ordered, or if a rebuild or
+// promotion must finish first.
 func dueRestore(live Live, open *promote.Progress) *wire.Refill {
 	if open != nil && (open.Plan.Kind == promote.Rebuild || open.Plan.Kind.Promotes() && live.Waiting == "") {
 		return nil // a clone goes first, and so does a promotion that advances

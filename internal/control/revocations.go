@@ -14,7 +14,7 @@ import (
 
 // Members reports the certificates and releases of the watchers in the Raft cluster, as seen on this watcher's connections.
 type Members interface {
-	// Certificates returns the certificate that each member showed last, by its ID. A member that never answered is missing.
+	// Certificates returns the certificate that each watcher last presented, by watcher ID. A watcher that never answered is missing.
 	Certificates() map[string]pki.Identity
 	// Outdated returns the IDs of the members that are known to be older than 0.3.0.
 	Outdated() []string
@@ -120,6 +120,7 @@ func knownCredentials(state *journal.State, seen []CertificateUse) []journal.Cre
 	return known
 }
 
+// revokeReply builds the reply to a revocation: the panel sessions that it ends, and whether it matches a known certificate.
 func revokeReply(r journal.Revocation, known []journal.Credential, sessions []journal.Session) api.RevokeReply {
 	reply := api.RevokeReply{Sessions: []api.PanelSession{}, Seen: slices.ContainsFunc(known, r.Covers)}
 	for _, session := range sessions {
@@ -157,7 +158,7 @@ func (s *Service) checkRevocationSafe(r journal.Revocation) error {
 	return nil
 }
 
-// RecordRefusal records in the history that a watcher refused a revoked certificate, unless that was done lately.
+// RecordRefusal records in the history that a watcher refused a revoked certificate, unless such a refusal was recorded recently.
 func (s *Service) RecordRefusal(ctx context.Context, refusal journal.Refusal) error {
 	due := func(r journal.Revocation) bool { return r.ID == refusal.Revocation && r.RefusalIsDue(s.clock.Now()) }
 	if !slices.ContainsFunc(s.watcher.State().Revocations, due) {

@@ -12,16 +12,16 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// SaveBinlogFunc saves log, a binary log file with the transactions (set) that the stopped server s will discard, and returns its location.
-// version is the MySQL version of s. The function must time out early, so that s still has time to save the file itself.
+// SaveBinlogFunc saves the transactions (set) that the stopped server s will discard, and returns their location. log is a binary log file
+// with them, and version is the MySQL version of s. The function must time out early, so that s still has time to save the file itself.
 type SaveBinlogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
 	version string, log []byte) (where string, err error)
 
 // rewindTimeout is how long Rewind waits for the journal to record the GTIDs that a server will remove from its binary log.
 const rewindTimeout = 10 * time.Second
 
-// Rewind answers the two calls of a stopped server. The first reply names the unacknowledged transactions to cut from its binary log.
-// The second call brings their contents: Rewind saves them, records their GTIDs in the journal, and then allows the cut.
+// Rewind lets a stopped server remove unacknowledged transactions from its binary log, in two calls. The first reply names the
+// transactions. The second call uploads them: Rewind saves them, records their GTIDs in the journal, and then allows the removal.
 func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) (api.RewindReply, error) {
 	p, server, err := s.callingServer(by, ask.UUID)
 	if err != nil {
@@ -82,7 +82,8 @@ func (s *Service) saveRewound(ctx context.Context, chain topology.Chain, server 
 	return s.keepLog(ctx, chain.Product, chain.Epoch, server, ask.Cut, ask.Version, ask.Log)
 }
 
-// awaitRewindRecorded waits up to rewindTimeout for a rewind plan. It returns a Stale error unless the GTIDs in cut are then recorded.
+// awaitRewindRecorded waits up to rewindTimeout for the plan that records cut, the GTIDs that a server will remove from its binary log. It
+// returns a Stale error if they are not in the journal by then.
 func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan uint64, cut topology.GTIDSet) error {
 	ended := s.awaitPlan(ctx, product, plan, rewindTimeout)
 	switch p := s.watcher.State().Products[product]; {

@@ -17,7 +17,7 @@ import (
 const (
 	// defaultRollingTimeout lets a large server stop, start and catch up.
 	defaultRollingTimeout = topology.Duration(10 * time.Minute)
-	// minRollingTimeout is more than the waits take when nothing is wrong and the servers are small.
+	// minRollingTimeout is the lowest timeout that an operator may set. Small, healthy servers need less.
 	minRollingTimeout = topology.Duration(5 * time.Second)
 )
 
@@ -64,7 +64,8 @@ func (s *Service) RollingRestart(ctx context.Context, by Caller, product string,
 	return api.RollingReply{Rolling: api.Rolling{Rolling: *cmp.Or(p.Rolling, &next)}, Notes: notes}, nil
 }
 
-// planRolling probes the servers and returns the order of the restarts, or every reason against them.
+// planRolling probes the servers, and returns the planned rolling restart and notes for the operator. If the restart is not possible, the
+// error lists every reason.
 func (s *Service) planRolling(ctx context.Context, p *journal.Product, ask api.RollingRequest) (promote.Rolling, []string, error) {
 	product := p.Chain.Product
 	if ask.Version != nil && p.Rolling != nil && p.Rolling.Version != *ask.Version {

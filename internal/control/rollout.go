@@ -31,7 +31,7 @@ const (
 type webServerSwitch struct {
 	label string
 	moved bool
-	after time.Duration // from the promotion until it ran on the new epoch
+	after time.Duration // the time from the promotion until the web server used the new master
 }
 
 // rollout summarizes how fast the web servers switched to the new master. final is true once all did, or after rolloutTimeout.
@@ -78,7 +78,8 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 	return out
 }
 
-// finishedRollouts returns how fast the web servers switched, for each promotion that all have followed or that is rolloutTimeout old.
+// finishedRollouts returns how fast the web servers switched to each new master. It covers a promotion once all web servers have switched,
+// or rolloutTimeout has passed.
 func (w *WebServers) finishedRollouts(now time.Time) []journal.Moved {
 	w.mu.Lock()
 	defer w.mu.Unlock()

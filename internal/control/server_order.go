@@ -8,7 +8,7 @@ import (
 )
 
 // keepServerOrder returns the wanted chains with known servers in their current order. A promotion moves the old master to the end, and an
-// inventory file from before must not move it back. A file with the current seats may still reorder the slaves.
+// older inventory file must not move it back. A file that has the servers' current roles may still reorder the slaves.
 func keepServerOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
 	wanted = slices.Clone(wanted)
 	for i, want := range wanted {
@@ -19,7 +19,7 @@ func keepServerOrder(state *journal.State, wanted []topology.Chain) []topology.C
 	return wanted
 }
 
-// reordersSlaves reports whether want has the seats of known, and lists its slaves in another order.
+// reordersSlaves reports whether want gives each server the same role as known does, but lists the slaves in another order.
 func reordersSlaves(known, want topology.Chain) bool {
 	var places []int
 	for _, s := range want.Servers {

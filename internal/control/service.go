@@ -51,16 +51,16 @@ type Service struct {
 	voters  Voters
 
 	accounts Accounts
-	// rotating has the products for which a step of a rotation of passwords runs.
+	// rotating has the products for which a step of a password rotation is running.
 	rotating sync.Map
 }
 
 // Config has the dependencies of a Service.
 type Config struct {
 	Clock Clock
-	// Feed has the published config; nil when none is served.
+	// Feed provides the published config. It is nil if no config is served.
 	Feed Feed
-	// KeepLog saves transactions that a server cuts off its binary log. Without it the server keeps them itself.
+	// KeepLog saves transactions that a server removes from its binary log. If it is nil, the server saves them itself.
 	KeepLog SaveBinlogFunc
 	// Cluster is needed for the status, explanations, health checks and panel links.
 	Cluster Cluster
@@ -76,13 +76,13 @@ type Config struct {
 	Installation Installation
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
-	// Accounts is needed for passwords of a product's own.
+	// Accounts is needed for per-product MySQL passwords.
 	Accounts Accounts
 	// Publishable, if set, returns an error when a config with these chains would be too large for web servers.
 	Publishable func([]topology.Chain) error
-	// Members, if set, keeps a revocation from cutting a watcher off.
+	// Members, if set, is used to refuse a revocation that would lock a watcher out of the cluster.
 	Members Members
-	// Authorities, if set, are the key IDs of the CAs that this watcher trusts. What others' certificates issued does not count.
+	// Authorities, if set, are the key IDs of the trusted CAs. What a certificate of another CA issued, such as a session, is invalid.
 	Authorities []string
 }
 
@@ -113,16 +113,16 @@ type Watcher interface {
 
 // Live is the current state of a product: the results of the status probes and the controller's latest verdict.
 type Live struct {
-	// Case is everything that the verdict depends on.
+	// Case has all inputs of the failover rules.
 	Case topology.Case
-	// Verdict is the latest tick's. Waiting names the server that the open plan waits for, or the repair that failed and
-	// is paused.
+	// Verdict is the result of the controller's latest tick.
 	Verdict topology.Verdict
-	// Would is what failoverd would do if it were allowed to.
+	// Would is what failoverd would do if it were allowed to act. Waiting names the server that the running plan waits for, or the failed
+	// repair that waits for its retry.
 	Would, Waiting string
-	// Underway is true when nothing is wrong and the awaited step only takes time.
+	// Underway is true if nothing is wrong, and the plan's current step only takes time.
 	Underway bool
-	// At is when the tick was; zero on a watcher that does not lead.
+	// At is the time of the latest tick. It is zero on a watcher that is not the leader.
 	At time.Time
 }
 
@@ -134,7 +134,7 @@ type Caller struct {
 	IssuedBy string
 	// From is the caller's IP address.
 	From string
-	// Guard is true for the guard of a database server, which may ask only about that server.
+	// Guard is true if the caller is a database server's guard (host agent), which may ask only about that server.
 	Guard bool
 	// Identity is what the caller's certificate says. It is zero without TLS and for the users of this watcher's panel.
 	Identity pki.Identity

@@ -91,7 +91,8 @@ func (s *Service) Sessions(by Caller) []api.PanelSession {
 	return out
 }
 
-// canManageSession reports whether the caller may list and end a session. Viewers and bound operators manage only those that they issued.
+// canManageSession reports whether the caller may list and end a panel session. Viewers, and operators who are limited to some products,
+// manage only the sessions that they issued.
 func (c Caller) canManageSession(session journal.Session) bool {
 	return c.Identity.Role != pki.RoleViewer && !c.isProductScoped() || session.Issuer != nil && session.Issuer.Key == c.Identity.Key
 }

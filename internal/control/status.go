@@ -154,7 +154,8 @@ func isExcluded(a *topology.Assessment, name string) bool {
 	})
 }
 
-// otherAlerts returns the alerts to list beside the verdict shown. It omits those with the same rule, and most about the same server.
+// otherAlerts returns the alerts to list in addition to the main verdict (shown). It omits alerts from the same rule as shown, and most
+// alerts about the same server.
 func otherAlerts(a *topology.Assessment, shown topology.Verdict) []topology.Verdict {
 	return slices.DeleteFunc(a.Alerts(), func(v topology.Verdict) bool {
 		row := v.Row()

@@ -15,8 +15,8 @@ import (
 // maxProbeAge is the age at which a status probe's result is out of date. Servers are probed every second.
 const maxProbeAge = 5 * time.Second
 
-// ServerDetails returns a server's replication state, settings, long statements and last hour. Only the statements are read from
-// the server for it.
+// ServerDetails returns a server's replication state, settings, long-running statements and the last hour's trends. Only the statements
+// need a query to the server.
 func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.ServerDetails, error) {
 	p, err := s.Product(product)
 	if err != nil {
@@ -53,7 +53,7 @@ func noServerError(chain topology.Chain, name string) error {
 }
 
 // lastFacts returns the newest probe result that any watcher has of a server, and its age. Unlike the failover rules, it also accepts
-// results from before the last plan: nothing else is known of a master that died.
+// results from before the last plan, because a dead master has no newer ones.
 func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Duration) {
 	for _, view := range c.Views {
 		seen := view.Sightings[name]

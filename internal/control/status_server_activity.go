@@ -10,14 +10,14 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ActivityFunc reads the statements and transactions that have lasted for at least long at a server.
+// ActivityFunc reads a server's statements and transactions that have been running for at least the duration long.
 type ActivityFunc func(ctx context.Context, server topology.Server, long time.Duration) (topology.Activity, error)
 
 // longSessionThreshold is how long a statement or transaction must have run to be listed in a server's details.
 const longSessionThreshold = 2 * time.Second
 
-// newActivityCache returns the cache of servers' long-running sessions, shared by all viewers. It waits long after a timeout, because that
-// read may have left its connection open at the server.
+// newActivityCache returns the cache of servers' long-running sessions, shared by all viewers. After a read times out, the cache retries
+// only much later, because that read may have left its connection open at the server.
 func newActivityCache() *memo.Cache[topology.Activity] {
 	return &memo.Cache[topology.Activity]{Every: 2 * time.Second, Retry: 30 * time.Second, Timeout: 3 * time.Second, Wait: time.Second}
 }

@@ -64,7 +64,7 @@ func (s *Service) Trends(product string) (out api.Trends, err error) {
 	return out, nil
 }
 
-// addLags sets Behind for the servers of a product. The lag of a server is unknown as soon as it or the master does not answer.
+// addLags sets each server's replication lag (Behind). The lag is unknown as soon as the server or the master does not answer.
 func (t *trendStore) addLags(product string, chain topology.Chain, servers []api.Server, now time.Time) {
 	for _, s := range servers {
 		if s.Name == chain.Master() && !s.Up {

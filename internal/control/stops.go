@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// stopNoticeTTL is how long a server that was allowed to stop gets no new role, in case it keeps running.
+	// stopNoticeTTL is how long a server gets no new role after it was allowed to shut down. The limit matters if it keeps running.
 	stopNoticeTTL = 10 * time.Second
 	// stopGracePeriod is how long such a server may take to stop answering.
 	stopGracePeriod = 2 * time.Second
@@ -21,11 +21,12 @@ type Stops struct {
 
 	mu        sync.Mutex
 	byProduct map[string]*productStops
-	changed   chan struct{} // closed when a hand-over ends
+	changed   chan struct{} // closed when a server has finished handing over its roles
 }
 
+// productStops tracks the announced mysqld shutdowns of one product.
 type productStops struct {
-	busy     bool // a hand-over is under way
+	busy     bool // true while a server is handing over its roles
 	byServer map[string]stopNotice
 }
 
@@ -35,6 +36,7 @@ type stopNotice struct {
 	answered time.Time // zero while the server waits for the answer
 }
 
+// newStops returns an empty registry of announced mysqld shutdowns.
 func newStops(clock Clock) *Stops {
 	return &Stops{clock: clock, byProduct: map[string]*productStops{}, changed: make(chan struct{})}
 }
@@ -59,8 +61,8 @@ func (s *Stops) Stopping(product string) map[string]string {
 	return processes
 }
 
-// announce records that a mysqld is about to stop, and waits up to timeout until no other server of the product is handing over. alone is
-// false after a timeout. The caller must call answered in either case.
+// announce records that a mysqld is about to stop, and waits up to timeout until no other server of the product is handing over its roles.
+// alone is false after a timeout. In either case, the caller must call answered when it has answered the server.
 func (s *Stops) announce(ctx context.Context, product, server, process string, timeout time.Duration) (alone bool, answered func()) {
 	s.mu.Lock()
 	of := s.byProduct[product]

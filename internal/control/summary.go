@@ -21,11 +21,11 @@ type summarizer struct {
 	braked         func(product string) bool
 	brakedBy       string
 	leads          bool
-	// heardDumps says that this watcher has led for so long that every running dump service has reported to it.
+	// heardDumps is true if this watcher has been the leader long enough for every running dump service to have reported to it.
 	heardDumps bool
 }
 
-// newSummarizer returns a summarizer for the journal's state. It uses only the watchers of status, not its products.
+// newSummarizer returns a summarizer for the journal's state. From status it reads only the watchers, so its products may be unset.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, pasts: state.HistoryByProduct(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
@@ -50,7 +50,7 @@ func (s summarizer) setReadiness(p *api.Product, seen *topology.Assessment) {
 	}
 }
 
-// summarize returns the summary of a product whose status is otherwise complete. It is nil for one that the journal does not have.
+// summarize returns the plain-language summary of p, whose other fields must be set. It returns nil if the journal lacks the product.
 func (s summarizer) summarize(p api.Product, seen *topology.Assessment) *api.Summary {
 	product := s.state.Products[p.Name]
 	if product == nil {

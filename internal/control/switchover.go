@@ -24,6 +24,7 @@ func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask
 	return reply, err
 }
 
+// switchoverRequest converts an API request for a switchover to a planRequest.
 func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) planRequest {
 	r := promote.Request{Verb: promote.VerbSwitchover, Server: ask.To}
 	return planRequest{asks: r, epoch: ask.Epoch, dryRun: ask.DryRun,

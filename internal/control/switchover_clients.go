@@ -19,7 +19,7 @@ type ClientsFunc func(ctx context.Context, server topology.Server) ([]topology.C
 const (
 	// clientsTimeout keeps a master that is slow to answer from holding up its switchover.
 	clientsTimeout = 2 * time.Second
-	// maxNamedClients is how many pairs of user and host a note names.
+	// maxNamedClients limits how many clients (user and host) one warning lists.
 	maxNamedClients = 10
 )
 
@@ -39,8 +39,8 @@ func (s *Service) clientNotes(ctx context.Context, product string) []string {
 	return classifyClients(master.Name, clients, s.WebServers.List(product, true, s.clock.Now()))
 }
 
-// classifyClients returns notes that group the master's clients by whether their host runs a follower, which would move them at a
-// switchover. MySQL cannot tell a follower's proxy from an application on the same host.
+// classifyClients returns notes that group the master's clients by whether their host runs a follower, the agent that redirects clients at
+// a switchover. It goes by host because MySQL cannot tell a follower's proxy from an application on the same host.
 func classifyClients(master string, clients []topology.Clients, followers api.Followers) (notes []string) {
 	var behind, unknown, beside []string
 	for _, c := range clients {

@@ -73,7 +73,7 @@ func (s *Service) createToken(ctx context.Context, by Caller, ask api.TokenReque
 	return info, nil
 }
 
-// Tokens lists the tokens without their secrets.
+// Tokens lists the enrollment tokens without their secrets.
 func (s *Service) Tokens() []api.TokenInfo {
 	out := []api.TokenInfo{}
 	for _, token := range s.watcher.State().Tokens {

@@ -17,10 +17,10 @@ type WebServers struct {
 
 	mu       sync.Mutex
 	states   map[FollowerID]*followerState
-	versions []configVersion // the latest ones, oldest first
-	// promotions are those whose rollout to the web servers is not in the history yet.
+	versions []configVersion // the latest config versions, oldest first
+	// promotions lists the promotions whose rollout to the web servers is not in the history yet.
 	promotions []promotion
-	leader     time.Time // since when this watcher leads, zero while it does not
+	leader     time.Time // when this watcher became the leader; zero if it is not
 }
 
 // Feed gives the newest published config (Head), and the last version that changed any of the products (Since). See publish.Feed.
@@ -35,9 +35,9 @@ type FollowerID struct{ Name, Host, ID string }
 // followerState is what the leader knows of one web server.
 type followerState struct {
 	unconfirmed unconfirmedVersion
-	report      *wire.Report        // nil for followers of the first release
-	reportedAt  time.Time           // when it reported
-	certificate *journal.Credential // with which it reports, nil without TLS
+	report      *wire.Report        // nil for a web server that runs the first release
+	reportedAt  time.Time           // when the report arrived
+	certificate *journal.Credential // the certificate that the web server reports with; nil without TLS
 }
 
 // configVersion describes one version of the published config, and when this watcher first saw it.
@@ -177,8 +177,8 @@ func (w *WebServers) record(who FollowerID, report wire.Report, now time.Time) {
 	r.report, r.reportedAt = &report, now
 }
 
-// recordCertificate records the certificate of a web server that has reported. At its first report it forgets those of the same name
-// whose certificate is no longer valid: the host has enrolled anew, with another address or on another machine.
+// recordCertificate records the certificate of a web server that has reported. At its first report, web servers with the same name and a
+// certificate that is no longer valid are dropped: the host has enrolled again, at another address or on another machine.
 func (w *WebServers) recordCertificate(who FollowerID, certificate *journal.Credential, isValid func(*journal.Credential) bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

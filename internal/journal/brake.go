@@ -29,7 +29,7 @@ type Brake struct {
 	Mode   BrakeMode `json:"mode"`
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason"`
-	Until  time.Time `json:"until,omitzero"` // zero: until a person changes it
+	Until  time.Time `json:"until,omitzero"` // zero if the setting does not expire
 }
 
 // brakeWindow is how long a failover counts toward the global brake's limit.
@@ -43,7 +43,8 @@ func (s *State) BrakeAt(now time.Time) BrakeMode {
 	return s.Brake.Mode
 }
 
-// maxRecentFailovers caps how many products may fail over within brakeWindow, in any fleet. So many masters do not fail independently.
+// maxRecentFailovers caps how many products may fail over within brakeWindow, however large the fleet is. That many masters are unlikely to
+// fail independently.
 const maxRecentFailovers = 50
 
 // failoverLimit returns how many of the products may fail over within brakeWindow: a fifth, but at least two (docs/design.md, rule 11).
@@ -79,8 +80,8 @@ func (s *State) BrakedProducts(now time.Time) func(product string) bool {
 	}
 }
 
-// checkBrakeWithLimit returns ErrBraked if the global brake blocks the plan, given a limit of most recent failovers. Applying the log must
-// not use maxRecentFailovers: the first releases lack it, and all watchers must reach the same state.
+// checkBrakeWithLimit returns ErrBraked if the global brake blocks the plan. most is the limit of recent failovers. When the Raft log is
+// applied, most must not depend on maxRecentFailovers: early releases lack that cap, and all watchers must reach the same state.
 func (s *State) checkBrakeWithLimit(plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover {
 		return nil
@@ -89,6 +90,7 @@ func (s *State) checkBrakeWithLimit(plan promote.Plan, now time.Time, most int) 
 	return s.checkBrakeGivenFailed(failed, plan, now, most)
 }
 
+// checkBrakeGivenFailed is checkBrakeWithLimit with the list of products that failed over recently already computed.
 func (s *State) checkBrakeGivenFailed(failed []string, plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover || plan.Rule == topology.RuleOperator {
 		return nil
@@ -136,7 +138,7 @@ func (s *State) applySkipped(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// ActionHandOver is the Skipped.Action for a master or semi-sync replica that stopped before its role could be moved to another server.
+// ActionHandOver is the SkippedRecovery.Action for a master or semi-sync replica that stopped before its role could be moved.
 const ActionHandOver topology.Action = "hand-over"
 
 // SkippedRecovery is the command that records a recovery, such as a failover, that was due but not run.
@@ -144,6 +146,6 @@ type SkippedRecovery struct {
 	Product string            `json:"product"`
 	Action  topology.Action   `json:"action"`
 	Rule    topology.RuleName `json:"rule"`
-	Why     string            `json:"why"`     // why it was due
-	Because string            `json:"because"` // why it was not done
+	Why     string            `json:"why"`     // why the recovery was due
+	Because string            `json:"because"` // why the recovery was not run
 }

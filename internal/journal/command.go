@@ -15,12 +15,12 @@ import (
 // Command is one entry of the Raft log: one change of State. Exactly one pointer is set. The fields are a wire format: append, never
 // rename.
 type Command struct {
-	// At is the proposing leader's clock; it decides nothing but pauses' ends and the hold-down.
+	// At is the time by the proposing leader's clock. Only the end of a pause and the hold-down time between failovers depend on it.
 	At    time.Time `json:"at"`
 	Actor string    `json:"actor"`
-	// Via is the way by which a person asked, empty when failoverd acts by itself.
+	// Via is the tool that an operator used: panel, cli or api. It is empty when failoverd acts by itself.
 	Via string `json:"via,omitempty"`
-	// IssuedBy is as in Entry.
+	// IssuedBy names who issued the actor's panel session, if that is somebody else.
 	IssuedBy string `json:"issuedBy,omitempty"`
 
 	Inventory     *SetInventory      `json:"inventory,omitempty"`
@@ -86,11 +86,10 @@ type EndPlan struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
 	Why     string `json:"why"`
-	// Outright gives a plan up without its undo steps, or in the midst of them:
-	// the rules judge what it leaves behind.
+	// Outright is true if the plan ends at once, skipping any remaining undo steps. The failover rules then repair what it left behind.
 	Outright bool `json:"outright,omitempty"`
-	// GivesWay says that the plan makes room for something else, and nothing failed. Leaders
-	// of the first release say so in Why alone, which begins with promote.GivesWay.
+	// GivesWay is true if the plan did not fail, but is displaced by other work. Leaders of the first release do not set it; they begin Why
+	// with promote.GivesWay.
 	GivesWay bool `json:"givesWay,omitempty"`
 }
 
@@ -99,7 +98,7 @@ type RaiseHighWater struct {
 	Product string           `json:"product"`
 	Epoch   uint64           `json:"epoch"`
 	Set     topology.GTIDSet `json:"set"`
-	// More are the marks of other chains. Watchers of earlier releases pass over them.
+	// More has the high-water marks of other chains, batched into this command. Watchers of earlier releases ignore it.
 	More []RaiseHighWater `json:"more,omitempty"`
 }
 
@@ -126,7 +125,7 @@ type SetStaleReplicas struct {
 // ErrStale means that a command refers to a plan or epoch that is no longer current, because another command came first. Nothing changed.
 var ErrStale = errors.New("out of date")
 
-// Encode writes the command for the raft log.
+// Encode serializes the command for the Raft log.
 func (c Command) Encode() []byte {
 	data, err := json.Marshal(c)
 	if err != nil {
@@ -145,7 +144,7 @@ func (s *State) Apply(index uint64, data []byte) error {
 	return s.ApplyCommand(index, c)
 }
 
-// Parse reads a command from the log at the given index.
+// Parse decodes the data of the Raft log entry with the given index.
 func Parse(index uint64, data []byte) (Command, error) {
 	// No other entry is applied while a config of a megabyte is read. This decoder is faster, and takes nothing else.
 	var config struct {
@@ -226,6 +225,7 @@ func (s *State) ApplyCommand(index uint64, c Command) error {
 	return nil
 }
 
+// dispatch calls the apply method for the kind of command that c is.
 func (s *State) dispatch(index uint64, c Command) error {
 	switch {
 	case c.Inventory != nil:
@@ -330,7 +330,8 @@ func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// applyHighWater raises the high-water mark of each chain in h whose epoch is current. It fails only if it raises none.
+// applyHighWater raises the high-water mark (the known committed GTIDs) of each chain in h whose epoch is current. It fails only if it
+// raises none.
 func (s *State) applyHighWater(h RaiseHighWater) error {
 	err := s.raiseHighWater(h)
 	for _, more := range h.More {
@@ -341,6 +342,7 @@ func (s *State) applyHighWater(h RaiseHighWater) error {
 	return err
 }
 
+// raiseHighWater adds h.Set to the GTIDs that one chain's master is known to have committed.
 func (s *State) raiseHighWater(h RaiseHighWater) error {
 	p, err := s.product(h.Product)
 	if err != nil {
@@ -353,6 +355,7 @@ func (s *State) raiseHighWater(h RaiseHighWater) error {
 	return nil
 }
 
+// applyPublish stores h as the newest signed config for web servers.
 func (s *State) applyPublish(h Head) error {
 	if h.Version <= s.Head.Version {
 		return fmt.Errorf("document version %d is not above %d: %w", h.Version, s.Head.Version, ErrStale)

@@ -5,12 +5,12 @@ import "fmt"
 // Copies is the command that records a backup event in the history: a backup that failed or works again, a test restore, or a restore.
 type Copies struct {
 	Product string `json:"product"`
-	Server  string `json:"server"` // the one that is backed up, or restored
-	// What is "snapshot", "ship", "drill" or "restore"; append, never rename.
+	Server  string `json:"server"` // the server that is backed up or restored
+	// What is "snapshot" (full backup), "ship" (binlog upload), "drill" (test restore) or "restore". Never rename these stored values.
 	What    string `json:"what"`
-	Outcome string `json:"outcome"` // done, or why it failed
+	Outcome string `json:"outcome"` // "done", or why the operation failed
 	Why     string `json:"why,omitempty"`
-	Ms      int64  `json:"ms,omitempty"` // how long it took, milliseconds
+	Ms      int64  `json:"ms,omitempty"` // the duration in milliseconds
 }
 
 // duplicateWindow is how many history entries are searched for a duplicate backup event. A dump service repeats an event after a lost

@@ -5,7 +5,7 @@ package journal
 type Encryption struct {
 	// Recipients are age public keys. Without any the backups are not encrypted, unless Unknown is set.
 	Recipients []string `json:"recipients,omitempty"`
-	// Unknown says that there are backups, and that their dump service does not say whether it encrypts them.
+	// Unknown is true if there are backups, but their dump service does not report whether it encrypts them.
 	Unknown bool `json:"unknown,omitempty"`
 }
 

@@ -15,7 +15,8 @@ type SetFindings struct {
 	topology.Findings
 }
 
-// applyFindings stores the leader's findings about a chain's servers. It may mark a server's data as doubted, but never clears that mark.
+// applyFindings stores what the leader's probes found at a chain's servers. It may flag a server's data as possibly wrong, but never clears
+// that flag.
 func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	f := c.Found
 	if p.Chain.Epoch != f.Epoch {
@@ -46,7 +47,8 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// recordClone records that server name was cloned: it inherits any doubt about the data of the donor (an address), and loses its own.
+// recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong
+// only if the donor's data is.
 func (p *Product) recordClone(name, donor string, at time.Time) {
 	var doubt *topology.Suspicion
 	for _, s := range p.Chain.Servers {
@@ -62,8 +64,8 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	})
 }
 
-// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a restart since
-// then makes the data doubtful.
+// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a server that
+// has restarted since then may have lost data.
 func (p *Product) recordRelaxedSync(plan promote.Plan) {
 	for _, step := range plan.Steps {
 		if step.Goal != promote.Relaxed {
@@ -77,8 +79,8 @@ func (p *Product) recordRelaxedSync(plan promote.Plan) {
 	}
 }
 
-// recordDurableSync records that a server syncs each commit again. If mysqld (process) has restarted meanwhile, its data is marked as
-// doubted.
+// recordDurableSync records that a server syncs each commit again. process identifies its current mysqld. If mysqld has restarted while it
+// did not sync, the server's data is flagged as possibly wrong.
 func (p *Product) recordDurableSync(name, process string, at time.Time) {
 	p.updateServers(func(s *topology.Server) {
 		if s.Name != name {
@@ -91,8 +93,8 @@ func (p *Product) recordDurableSync(name, process string, at time.Time) {
 	})
 }
 
-// moveDoubtToReplicas runs after a promotion. If an operator has promoted a server with doubted data, that data is now the reference: the
-// doubt moves from the new master to all other servers.
+// moveDoubtToReplicas runs after a promotion. If an operator has promoted a server whose data was flagged as possibly wrong, that data is
+// now the reference. So the flag moves from the new master to all other servers.
 func (p *Product) moveDoubtToReplicas(at time.Time) {
 	master, _ := p.Chain.At(topology.Master)
 	if master.Doubt == nil {

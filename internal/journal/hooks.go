@@ -13,11 +13,11 @@ type HookPoint string
 
 // The points in a promotion at which hooks run.
 const (
-	// Before: the plan is accepted, and nothing changed yet.
+	// Before means that the promotion is accepted, but has changed nothing yet.
 	Before HookPoint = "before"
-	// After: the new master is open and published.
+	// After means that the new master is writable and in the published config.
 	After HookPoint = "after"
-	// Failed: the plan was given up or taken back.
+	// Failed means that the promotion was aborted or rolled back.
 	Failed HookPoint = "failed"
 )
 
@@ -39,9 +39,9 @@ type Hooks struct {
 type HookRun struct {
 	Name string `json:"name"`
 	Ms   int64  `json:"ms"` // how long it took, in milliseconds
-	// Failed says what went wrong, with the end of the output; empty when nothing did.
+	// Failed is the error, with the end of the hook's output. It is empty if the hook succeeded.
 	Failed string `json:"failed,omitempty"`
-	// Stops says that the promotion must not go on for it.
+	// Stops is true if this hook's failure aborts the promotion.
 	Stops bool `json:"stops,omitempty"`
 }
 

@@ -13,13 +13,13 @@ type HostRecord struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"`
 	Roles   []HostRole `json:"roles"`
-	// Products are those of its MySQL server and of its certificates.
+	// Products lists the products that the host's MySQL server and certificates belong to.
 	Products     []string     `json:"products,omitempty"`
 	Certificates []Credential `json:"certificates,omitempty"`
-	// Version is that of its failoverd, empty up to 0.3.0. HasCAKey says that ca.key lies there.
+	// Version is the host's failoverd version, empty up to 0.3.0. HasCAKey is true if the file ca.key is on the host.
 	Version  string `json:"version,omitempty"`
 	HasCAKey bool   `json:"hasCAKey,omitempty"`
-	// Removed is when the host was taken out. The record then stays for TokenRetention, so that another host can get its roles.
+	// Removed is when the host was removed. The record then stays for TokenRetention, so that another host can get its roles.
 	Removed time.Time `json:"removed,omitzero"`
 }
 

@@ -20,7 +20,8 @@ func (s *State) HasRunPlan(product string) bool {
 	return false
 }
 
-// applyInventory adds, updates and removes products. Known servers keep what failoverd manages itself: seats, standing, epoch and ackers.
+// applyInventory adds, updates and removes products. It keeps what failoverd itself manages: the existing servers' roles and rotation
+// state, the epoch and the semi-sync replicas.
 func (s *State) applyInventory(index uint64, c Command) error {
 	merged := map[string]topology.Chain{}
 	for _, wanted := range c.Inventory.Chains {
@@ -59,10 +60,9 @@ func (s *State) applyInventory(index uint64, c Command) error {
 	return nil
 }
 
-// Merge returns the chain as it would be after an inventory was applied: for
-// known servers the address and zone are taken from it and the seat stays,
-// except that dump slaves become what it says. A new product starts in observe
-// mode at epoch 1, with its candidate as the only acker. Its replicas are in rotation, except one that wanted marks as out.
+// Merge returns the chain that would result from applying wanted, an inventory entry, and changes nothing. An existing server takes its
+// address and zone from wanted but keeps its role, unless it becomes or stops being a dump slave. A new product starts in observe mode at
+// epoch 1, with its candidate as the only semi-sync replica. Its replicas are in rotation unless wanted marks them as out.
 func (s *State) Merge(wanted topology.Chain) (topology.Chain, error) {
 	if err := wanted.Validate(); err != nil {
 		return topology.Chain{}, err
@@ -100,6 +100,7 @@ func (e InUseError) Error() string {
 	return fmt.Sprintf("product %s: %s cannot be removed, it is the %s and writes depend on it", e.Product, e.Server.Name, e.Server.Seat)
 }
 
+// mergeChain does the work of State.Merge for an existing product. It refuses to remove the master or a semi-sync replica.
 func mergeChain(chain, wanted topology.Chain) (topology.Chain, error) {
 	out := chain
 	out.Policy = wanted.Policy

@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Moved records how fast the web servers switched to a new master. Times are milliseconds since the config was published, or 0 if that
-// share did not switch in time.
+// Moved records how fast the web servers switched to a new master.
 type Moved struct {
 	Product string `json:"product"`
 	Epoch   uint64 `json:"epoch"`
-	// Known is the number of web servers that reported before the promotion, Moved how many of them run on the epoch.
+	// Known is the number of web servers that reported before the promotion. Moved is how many of them use the new master.
 	Known int `json:"known"`
 	Moved int `json:"moved"`
-	// HalfMs, MostMs and AllMs are when half of them, 95 % and all had moved.
+	// HalfMs, MostMs and AllMs are the milliseconds from publishing the config until 50 %, 95 % and all of the web servers had switched. Each
+	// is 0 if that share was not reached in time.
 	HalfMs int64 `json:"halfMs,omitempty"`
 	MostMs int64 `json:"mostMs,omitempty"`
 	AllMs  int64 `json:"allMs,omitempty"`
-	// Missing names up to MaxMissingNames of those that did not move.
+	// Missing names up to MaxMissingNames of the web servers that did not switch.
 	Missing []string `json:"missing,omitempty"`
 }
 

@@ -11,20 +11,20 @@ import (
 // Incident is a problem that operators are notified of twice: when it begins and when it ends. It stays in the journal until every target
 // has received both messages.
 type Incident struct {
-	// ID is the journal index that began it. No other incident has it.
+	// ID is the index of the journal entry that opened the incident. It is unique.
 	ID uint64 `json:"id"`
-	// About says what it is about. There is one incident about a thing at a time.
+	// About identifies the subject of the incident. Each subject has at most one open incident.
 	About string `json:"about"`
-	// Kind is one of those that internal/notify/incident has.
+	// Kind is one of the incident kinds that internal/notify/incident defines.
 	Kind string `json:"kind"`
 	// Severity is critical, warning or info.
 	Severity string `json:"severity"`
 	Product  string `json:"product,omitempty"`
-	// Epoch is the one that a promotion leads to.
+	// Epoch is the chain's new epoch, if the incident is about a promotion.
 	Epoch uint64   `json:"epoch,omitempty"`
 	Began Message  `json:"began"`
 	Ended *Message `json:"ended,omitempty"`
-	// Targets are those that are to hear of it.
+	// Targets are the receivers to notify.
 	Targets []NotifyTarget `json:"targets"`
 }
 
@@ -34,14 +34,14 @@ func (i Incident) Key() string { return fmt.Sprintf("failoverd-%d-%d", i.Began.A
 // Message is the text of one notification about an incident.
 type Message struct {
 	At time.Time `json:"at"`
-	// Subject is one line, Happened the whole story, Does what failoverd does about it, and Do what
-	// is left to the reader. The last three may be empty.
+	// Subject is a one-line summary. Happened describes the event, Does is what failoverd does about it, and Do is what the operator must do.
+	// The last three may be empty.
 	Subject  string `json:"subject"`
 	Happened string `json:"happened,omitempty"`
 	Does     string `json:"does,omitempty"`
 	Do       string `json:"do,omitempty"`
-	// Writes says whether the product took writes then, and Lost whether it lost any. They are nil in a message about no product, and
-	// in one that an earlier release made.
+	// Writes tells whether the product accepted writes at that time, and Lost whether any writes were lost. Both are nil if the message is not
+	// about a product, or comes from an earlier release.
 	Writes *topology.Claim `json:"writes,omitempty"`
 	Lost   *topology.Claim `json:"lost,omitempty"`
 }
@@ -73,11 +73,11 @@ type NotifyTarget struct {
 
 // IncidentChange is the command that opens or closes an incident, or records a delivery. At most one of Begin, End and Got is set.
 type IncidentChange struct {
-	// Begin is a new incident without an ID. It may be over already.
+	// Begin is a new incident, without an ID yet. The incident may have ended already.
 	Begin *Incident         `json:"begin,omitempty"`
 	End   *IncidentEnd      `json:"end,omitempty"`
 	Got   *IncidentDelivery `json:"got,omitempty"`
-	// Told is the ID of the latest entry of the history that needs no incident any more.
+	// Told is the ID of the latest history entry that has been checked for incidents.
 	Told uint64 `json:"told,omitempty"`
 }
 

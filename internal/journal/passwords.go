@@ -9,7 +9,7 @@ import (
 // Account is one of failoverd's MySQL accounts, whatever its user name is.
 type Account string
 
-// The accounts. They are a wire format.
+// failoverd's MySQL accounts. The values are stored: never rename them.
 const (
 	ProbeAccount       Account = "probe"
 	ControlAccount     Account = "control"
@@ -29,11 +29,11 @@ func (PasswordSet) String() string { return "(passwords)" }
 // Passwords holds one product's own MySQL passwords. They outlive its inventory, because its servers keep them. Watchers up to 0.3.0
 // ignore them.
 type Passwords struct {
-	// ID is the journal index that made the newest set. It is 0 for a product that has the passwords of the watchers' files.
+	// ID is the index of the journal entry that made the newest set. It is 0 if the product uses the passwords in the watchers' files.
 	ID uint64 `json:"id"`
-	// Sets has the newest first. A server that lags, or was restored from an old backup, has a former one.
+	// Sets has the newest passwords first. A server that lags, or was restored from an old backup, still needs an older set.
 	Sets []PasswordSet `json:"sets"`
-	// Rotating says that a former set may still log in somewhere.
+	// Rotating is true while some server may still accept an older set.
 	Rotating bool `json:"rotating,omitempty"`
 }
 
@@ -48,13 +48,13 @@ func (p Passwords) Of(account Account) (all []string) {
 	return all
 }
 
-// PasswordChange gives a product new passwords. Without New it ends the rotation.
+// PasswordChange is the command that gives a product new MySQL passwords. If New is nil, it ends the password rotation.
 type PasswordChange struct {
 	Product string `json:"product"`
-	// After is the Passwords.ID that the leader saw.
+	// After is the Passwords.ID that the leader saw. The command is refused if that ID has changed.
 	After uint64      `json:"after,omitempty"`
 	New   PasswordSet `json:"new,omitempty"`
-	// Files are the passwords of the watchers' files. They go with the first rotation of a product whose servers have them.
+	// Files has the shared passwords from the watchers' files. It is set in the first rotation of a product whose servers still use them.
 	Files PasswordSet `json:"files,omitempty"`
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// HistoryByProduct returns each product's history entries since it was added, oldest first, from Earlier and History. They are read-only.
+// HistoryByProduct returns each product's history entries since the product was added, oldest first. It includes the archived entries in
+// State.Earlier. The caller must not change them.
 func (s *State) HistoryByProduct() map[string][]*Entry {
 	out := make(map[string][]*Entry, len(s.Products))
 	for _, entries := range [][]Entry{s.Earlier, s.History} {
@@ -104,7 +105,7 @@ func (s *State) archiveEntry(e Entry, now time.Time) {
 	s.Earlier = earlier[max(0, len(earlier)-MaxHistory):]
 }
 
-// endsEarlierFailover reports whether e records the first return of the failed master of a failover in State.Earlier.
+// endsEarlierFailover reports whether e records that a failed master is back for the first time since a failover in State.Earlier.
 func (s *State) endsEarlierFailover(e Entry) bool {
 	if e.Returned == "" {
 		return false

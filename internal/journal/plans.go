@@ -10,7 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// applyAccept opens a plan. It fails if another is open or the epoch is wrong. No server is changed before this commit.
+// applyAccept records that a plan starts. It fails if another plan is in progress or the epoch is wrong. No server is changed before this
+// command is committed.
 func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	plan := *c.Accept
 	if p.Open != nil {
@@ -47,6 +48,7 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	return nil
 }
 
+// productWithOpenPlan returns the product if the plan with this ID is in progress for it. For any other plan it returns ErrStale.
 func (s *State) productWithOpenPlan(product string, id uint64) (*Product, error) {
 	p, err := s.product(product)
 	if err != nil {
@@ -87,7 +89,7 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 	return nil
 }
 
-// applyStepEffect updates the stored chain for a finished plan step, such as a new master, seat or set of semi-sync replicas.
+// applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of semi-sync replicas.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	switch step.Goal {
@@ -166,8 +168,8 @@ func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.
 	}
 }
 
-// recordCut records the GTID set at which the new master took over, where earlier epochs end. An older leader sends an empty set: no
-// record.
+// recordCut records the GTID set at which a new master took over, which is where the previous master's history ends. It records nothing for
+// an empty set, which a leader of an older release sends.
 func (p *Product) recordCut(set topology.GTIDSet, at time.Time) {
 	if set.Empty() {
 		return
@@ -203,7 +205,7 @@ func (p *Product) updateServers(change func(*topology.Server)) {
 	}
 }
 
-// assignSeats replaces the chain's servers with a plan's list and its seats, but keeps the newer findings about each server.
+// assignSeats replaces the chain's servers and their roles with the list from a plan. It keeps the newer findings about each server.
 func (p *Product) assignSeats(servers []topology.Server) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
@@ -215,7 +217,8 @@ func (p *Product) assignSeats(servers []topology.Server) {
 	p.Chain.Servers = servers
 }
 
-// recordPromotion updates the chain to the new master, seats, ackers and epoch in after. It keeps what operators have changed meanwhile.
+// recordPromotion copies the new master, roles, semi-sync replicas and epoch from after to the chain. It keeps what operators have changed
+// meanwhile.
 func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)

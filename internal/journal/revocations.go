@@ -15,28 +15,29 @@ type Credential struct {
 	Key      string    `json:"key"`
 	Since    time.Time `json:"since,omitzero"`
 	Expires  time.Time `json:"expires,omitzero"`
-	// Authority is the key of the root that vouches for it.
+	// Authority is the key ID of the root CA that the certificate chains to.
 	Authority string `json:"authority,omitempty"`
 }
 
-// Revocation permanently revokes certificates. It matches by what a renewal keeps: the key, and the time since when the key is in use.
+// Revocation permanently revokes certificates. It matches them by key and by when the key was first certified. A renewal changes neither,
+// so renewed certificates stay revoked.
 type Revocation struct {
-	// ID is the journal index that made it.
+	// ID is the index of the journal entry that made the revocation.
 	ID uint64 `json:"id"`
-	// Role and Name are the owner's.
+	// Role and Name identify the owner of the certificates.
 	Role string `json:"role"`
 	Name string `json:"name"`
-	// Keys are refused, whatever their certificates say.
+	// Keys lists the revoked keys. Any certificate for one of them is refused.
 	Keys []string `json:"keys,omitempty"`
-	// Before, unless it is zero, also refuses every key that the owner got until then. With Product, that holds only for
-	// certificates that are bound to it.
+	// Before, unless it is zero, also revokes every key that the owner got until that time. If Product is set, Before applies only to
+	// certificates that are bound to that product.
 	Before  time.Time `json:"before,omitzero"`
 	Product string    `json:"product,omitempty"`
 
 	At     time.Time `json:"at"`
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason,omitempty"`
-	// RefusedAt is when the history last recorded a caller with such a certificate, zero when none came.
+	// RefusedAt is when the history last recorded a refused use of a revoked certificate, or zero if it never did.
 	RefusedAt time.Time `json:"refusedAt,omitzero"`
 }
 
@@ -75,7 +76,7 @@ func (r Revocation) IsOwner(c Credential) bool {
 	return c.Role == r.Role && c.Name == r.Name && (r.Product == "" || slices.Contains(c.Products, r.Product))
 }
 
-// Owner returns the role and the name, and the product if there is one.
+// Owner describes whose certificates are revoked: the role, the name and, if set, the product.
 func (r Revocation) Owner() string {
 	if r.Product != "" {
 		return r.Role + " " + r.Name + " of " + r.Product
@@ -96,7 +97,7 @@ func (r Revocation) Ends(s Session) bool {
 	return s.Way == WayLink && r.Role == string(Operator) && s.Name == r.Name
 }
 
-// RevocationOf returns the first revocation that holds for a certificate.
+// RevocationOf returns the first revocation that applies to a certificate, and false if there is none.
 func (s *State) RevocationOf(c Credential) (Revocation, bool) {
 	for _, r := range s.Revocations {
 		if r.Covers(c) {
@@ -106,7 +107,7 @@ func (s *State) RevocationOf(c Credential) (Revocation, bool) {
 	return Revocation{}, false
 }
 
-// IsRevoked reports whether a revocation holds for a certificate.
+// IsRevoked reports whether any revocation applies to a certificate.
 func (s *State) IsRevoked(c Credential) bool {
 	_, revoked := s.RevocationOf(c)
 	return revoked

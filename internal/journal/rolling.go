@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// SetRollingRestart is the command that updates a product's rolling restart. Next.Version is the version it was based on; Next.ID is 0 if
-// new.
+// SetRollingRestart is the command that replaces the state of a product's rolling restart with Next. Next.Version must be the stored
+// version that the change is based on. Next.ID is 0 for a new rolling restart.
 type SetRollingRestart struct {
 	Product string          `json:"product"`
 	Next    promote.Rolling `json:"next"`
@@ -35,7 +35,7 @@ func (s *State) applyRollingRestart(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// setRolling replaces the rolling restart, and records what is new in it. by has the time and the author of the change.
+// setRolling stores next as the product's rolling restart, and adds its progress to the history. by supplies the time and the actor.
 func (s *State) setRolling(index uint64, p *Product, next promote.Rolling, by Entry) {
 	was := promote.Rolling{}
 	if p.Rolling != nil && p.Rolling.ID == next.ID {
@@ -79,8 +79,8 @@ func (s *State) setRolling(index uint64, p *Product, next promote.Rolling, by En
 	s.appendHistory(by)
 }
 
-// trackRollingStep records which server a rolling restart has put into maintenance. Any other change of that server's standing clears the
-// record.
+// trackRollingStep records which server a rolling restart has put into maintenance. If anything else moves that server into or out of
+// rotation or maintenance, the record is cleared.
 func (s *State) trackRollingStep(index uint64, p *Product, step promote.Step) {
 	if p.Rolling == nil || step.Goal != promote.Standing {
 		return
@@ -97,7 +97,8 @@ func (s *State) trackRollingStep(index uint64, p *Product, step promote.Step) {
 	s.setRolling(index, p, next, Entry{})
 }
 
-// rollingPlanEnded stops the rolling restart when one of its plans was not finished, and notes the epoch of its switchover.
+// rollingPlanEnded updates a rolling restart when one of its plans ends. If the plan did not succeed, the rolling restart stops. After a
+// successful switchover it records the new epoch.
 func (s *State) rollingPlanEnded(index uint64, p *Product, at time.Time, end Entry) {
 	plan := p.Open.Plan
 	if plan.Rolling == 0 || p.Rolling == nil || p.Rolling.State != promote.RollingRunning {

@@ -10,11 +10,11 @@ import (
 // Scheduled is a switchover that an operator has requested for a later time.
 type Scheduled struct {
 	At time.Time `json:"at"`
-	// To is the next master, the candidate at that time when empty.
+	// To names the new master. If it is empty, the server that is the candidate at that time is promoted.
 	To string `json:"to,omitempty"`
-	// Epoch is the chain's as the person saw it.
+	// Epoch is the chain's epoch (promotion count) that the operator saw.
 	Epoch uint64 `json:"epoch"`
-	// Actor, Via and Why are those of the request, Ordered is its time.
+	// Actor, Via and Why record who requested the switchover, with which tool and why. Ordered is the time of the request.
 	Actor   string    `json:"actor"`
 	Via     string    `json:"via,omitempty"`
 	Why     string    `json:"why"`
@@ -42,9 +42,9 @@ func (s Scheduled) Due(epoch uint64, now time.Time) (due bool, missed string) {
 type Schedule struct {
 	Product    string     `json:"product"`
 	Switchover *Scheduled `json:"switchover,omitempty"`
-	// Missed says why the switchover is not done, empty when a person cancels it.
+	// Missed is the reason why the switchover could not run. It is empty if an operator cancels it.
 	Missed string `json:"missed,omitempty"`
-	// Ordered is that of the switchover to remove: another may have been ordered since.
+	// Ordered is the request time of the switchover to cancel. It keeps a newer request from being cancelled by mistake.
 	Ordered time.Time `json:"ordered,omitzero"`
 }
 

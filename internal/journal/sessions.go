@@ -11,9 +11,9 @@ import (
 // Role is what a person may do in the panel. Each role includes the one before it.
 type Role string
 
-// The roles.
+// The panel roles.
 const (
-	// Viewer reads.
+	// Viewer may only read.
 	Viewer Role = "viewer"
 	// Operator may make requests that lose no data, such as switchover, maintenance and pause.
 	Operator Role = "operator"
@@ -21,7 +21,7 @@ const (
 	Admin Role = "admin"
 )
 
-// Roles are all roles, the least first.
+// Roles lists all panel roles, the least privileged first.
 var Roles = []Role{Viewer, Operator, Admin}
 
 // Includes reports whether the role has all permissions of the other role.
@@ -34,21 +34,21 @@ type Session struct {
 	Hash string `json:"hash"`
 	Name string `json:"name"`
 	Role Role   `json:"role"`
-	// Products are those that the session is about; empty for all.
+	// Products lists the products that the session may access. Empty means all.
 	Products []string `json:"products,omitempty"`
-	// Way is how the person was recognized: link, certificate or the name of a provider.
+	// Way is how the user logged in: link, certificate or the name of a single sign-on provider.
 	Way   string    `json:"way"`
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Issuer is the certificate that asked for the link, and the session ends with it. It is nil for single sign-on, without TLS,
-	// and before 0.3.0.
+	// Issuer is the certificate that requested the login link. The session ends if that certificate does. Issuer is nil for single sign-on,
+	// without TLS, and before 0.3.0.
 	Issuer *Credential `json:"issuer,omitempty"`
 }
 
 // WayLink is the Session.Way of a session that was opened with a login link.
 const WayLink = "link"
 
-// IssuedBy returns the name of the issuer, or "".
+// IssuedBy returns the name in the certificate that requested the session's login link, or "".
 func (s Session) IssuedBy() string {
 	if s.Issuer == nil {
 		return ""
@@ -56,7 +56,7 @@ func (s Session) IssuedBy() string {
 	return s.Issuer.Name
 }
 
-// ID names the session without its secret.
+// ID returns an identifier of the session that does not reveal its secret.
 func (s Session) ID() string { return s.Hash[:min(12, len(s.Hash))] }
 
 // Link is a one-time login link that opens a panel session.
@@ -73,7 +73,7 @@ type Link struct {
 type SessionChange struct {
 	Link    *Link    `json:"link,omitempty"`
 	Session *Session `json:"session,omitempty"`
-	// Used is the hash of the link that opens the session; empty when the person was recognized otherwise.
+	// Used is the hash of the login link that opens the session. It is empty if the user logged in another way.
 	Used string `json:"used,omitempty"`
 	// End is the ID of the session that ends.
 	End string `json:"end,omitempty"`
@@ -127,8 +127,8 @@ func (s *State) applySessionChange(index uint64, c Command) error {
 	return nil
 }
 
-// setIssuedBy records, in the history entries that c has just made, who issued the actor's panel session. A plan's entry gets it when the
-// plan ends.
+// setIssuedBy copies c.IssuedBy, the issuer of the actor's panel session, to the history entries that c has just made. The entry of a plan
+// gets it when the plan ends.
 func (s *State) setIssuedBy(index uint64, c Command) {
 	if c.Accept != nil {
 		s.Products[c.Accept.Product].IssuedBy = c.IssuedBy

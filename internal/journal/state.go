@@ -17,53 +17,53 @@ import (
 // State is everything the watchers have agreed on. It is changed by Apply alone.
 type State struct {
 	Products map[string]*Product `json:"products"`
-	// Plans counts the plans ever accepted; the latest plan's ID.
+	// Plans is the number of plans ever accepted, and so the ID of the latest plan.
 	Plans uint64 `json:"plans"`
-	// Head is the newest signed document for the web servers.
+	// Head is the newest signed config for the web servers.
 	Head Head `json:"head"`
-	// Brake is what a person decided about the global brake, nil for the rule.
+	// Brake is an operator's setting of the global failover brake, or nil for the default.
 	Brake *Brake `json:"brake,omitempty"`
 	// History has the latest entries of all products, oldest first.
 	History []Entry `json:"history"`
 	// Earlier has entries that have left History and that a summary may still need, oldest first.
 	Earlier []Entry `json:"earlier,omitempty"`
-	// Links and Sessions are those of people who use the panel.
+	// Links and Sessions are the panel's login links and logged-in sessions.
 	Links    []Link    `json:"links,omitempty"`
 	Sessions []Session `json:"sessions,omitempty"`
-	// Revocations are those of certificates, oldest first.
+	// Revocations lists the certificate revocations, oldest first.
 	Revocations []Revocation `json:"revocations,omitempty"`
-	// Tokens are those with which hosts enroll, oldest first.
+	// Tokens lists the hosts' enrollment tokens, oldest first.
 	Tokens []Token `json:"tokens,omitempty"`
 	// Hosts are the machines that have enrolled.
 	Hosts []HostRecord `json:"hosts,omitempty"`
 	// Passwords has the MySQL passwords of each product that has its own.
 	Passwords map[string]Passwords `json:"passwords,omitempty"`
-	// Incidents are those that are not over, or not delivered to all their targets, oldest first.
+	// Incidents lists the incidents that have not ended, or whose notifications are not all delivered, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
-	// Told is the latest entry of the history that incidents were made of, 0 before the first time.
+	// Told is the ID of the latest history entry that has been checked for incidents, or 0 before the first check.
 	Told uint64 `json:"told,omitempty"`
 }
 
-// Product is one product's chain and its open plan.
+// Product is one product's replication chain, with the plan in progress (Open) and other stored state.
 type Product struct {
 	Chain topology.Chain    `json:"chain"`
 	Open  *promote.Progress `json:"open,omitempty"`
 	// OpenedAt is when the open plan was accepted, by the leader's clock.
 	OpenedAt time.Time `json:"openedAt,omitzero"`
-	// IssuedBy is Entry.IssuedBy for the latest plan.
+	// IssuedBy names who issued the panel session in which the latest plan was requested. See Entry.IssuedBy.
 	IssuedBy string `json:"issuedBy,omitempty"`
-	// Cuts say where each epoch's history ends, oldest first: the latest maxCuts promotions. One
-	// that was overtaken before it said so has none.
+	// Cuts has the GTID sets at which the latest maxCuts new masters took over, oldest first. A promotion that was superseded before it
+	// recorded its set is missing.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
-	// Hooks are those of the open plan that are over.
+	// Hooks has the results of the hooks that have finished for the open plan.
 	Hooks []Hooks `json:"hooks,omitempty"`
 	// Scheduled is the switchover that an operator requested for a later time, nil when there is none.
 	Scheduled *Scheduled `json:"scheduled,omitempty"`
 	// Rolling is the latest rolling restart, nil before the first.
 	Rolling *promote.Rolling `json:"rolling,omitempty"`
-	// Verification is the latest comparison of the data, nil before the first.
+	// Verification is the latest comparison of the replicas' data with the master's, or nil.
 	Verification *Verification `json:"verification,omitempty"`
-	// Encryption is that of the backups, nil until a dump service has reported.
+	// Encryption tells how the backups are encrypted. It is nil until a dump service has reported.
 	Encryption *Encryption `json:"encryption,omitempty"`
 }
 
@@ -77,19 +77,19 @@ type Head struct {
 
 // Entry is one event in the history, such as a finished plan or an operator's request.
 type Entry struct {
-	ID      uint64    `json:"id"` // the journal index that made it
+	ID      uint64    `json:"id"` // the index of the journal entry that made this entry
 	At      time.Time `json:"at"`
 	Product string    `json:"product"`
 	What    string    `json:"what"`
-	// Result is how it ended, empty for what has no end, such as a pause; Outcome says so to people.
+	// Result is how the event ended, and Outcome is the same as text for people. Result is empty for events such as a pause.
 	Result  Result `json:"result,omitempty"`
 	Outcome string `json:"outcome,omitempty"`
-	// Rule is the verdict that asked for a recovery which was not done.
+	// Rule names the failover rule that called for a recovery, if that recovery was skipped.
 	Rule topology.RuleName `json:"rule,omitempty"`
-	// GaveWay says that the plan was given up for something else, though nothing had failed.
+	// GaveWay is true if the plan did not fail, but was displaced by other work.
 	GaveWay bool   `json:"gaveWay,omitempty"`
 	Actor   string `json:"actor"`
-	// Via is the way by which the actor asked: panel, cli or api; empty for failoverd itself.
+	// Via is the tool that the actor used: panel, cli or api. It is empty when failoverd acts by itself.
 	Via string `json:"via,omitempty"`
 	// IssuedBy is who issued the panel session in which the actor asked, if that is somebody else.
 	IssuedBy string `json:"issuedBy,omitempty"`
@@ -100,26 +100,26 @@ type Entry struct {
 	To       string `json:"to,omitempty"`
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []promote.Witness `json:"seen,omitempty"`
-	// Until is when what was decided ends by itself, zero when it does not.
+	// Until is when the recorded setting, such as a pause, expires. It is zero if the setting does not expire.
 	Until time.Time `json:"until,omitzero"`
-	// Due is for when a switchover was scheduled.
+	// Due is the time for which a switchover was scheduled.
 	Due time.Time `json:"due,omitzero"`
-	// Moved is when the web servers took over a promotion, nil in any other entry.
+	// Moved tells how fast the web servers switched to a new master. It is nil in other entries.
 	Moved *Moved `json:"moved,omitempty"`
-	// Loss is what a person accepted to lose, nil when it was nothing.
+	// Loss is the data loss that an operator accepted, or nil.
 	Loss *promote.Loss `json:"loss,omitempty"`
-	// Purpose tells the plan from others of its kind.
+	// Purpose distinguishes plans of the same kind.
 	Purpose promote.Purpose `json:"purpose,omitempty"`
-	// Protection says whether the chain was protected when the master of a failover failed, nil when that was not recorded. Missing is
-	// what that master was seen to have committed and the next one lacks.
+	// Protection tells whether semi-sync protected the writes when the master failed, or is nil if that was not recorded. Missing has the
+	// transactions that the failed master was seen to have committed and the new master lacks.
 	Protection *topology.LastProtection `json:"protection,omitempty"`
 	Missing    topology.GTIDSet         `json:"missing,omitzero"`
 	// Returned is the server that the plan took back into rotation.
 	Returned string `json:"returned,omitempty"`
-	// Ms is how long it took, in milliseconds; Phases are its steps.
+	// Ms is the plan's duration in milliseconds, and Phases lists its steps.
 	Ms     int64          `json:"ms,omitempty"`
 	Phases []promote.Note `json:"phases,omitempty"`
-	// Hooks are the commands that people have run at moments of a promotion.
+	// Hooks has the results of the hooks (operators' commands) that ran for a promotion.
 	Hooks []Hooks `json:"hooks,omitempty"`
 }
 
@@ -132,15 +132,15 @@ const maxCuts = 50
 // New returns an empty state.
 func New() *State { return &State{Products: map[string]*Product{}} }
 
-// Names are the products' names, sorted.
+// Names returns the products' names, sorted.
 func (s *State) Names() []string {
 	return slices.Sorted(maps.Keys(s.Products))
 }
 
-// Encode writes the state for a snapshot.
+// Encode serializes the state for a Raft snapshot.
 func (s *State) Encode() ([]byte, error) { return json.Marshal(s) }
 
-// Decode reads what Encode wrote.
+// Decode restores a State from the output of State.Encode.
 func Decode(data []byte) (*State, error) {
 	s := New()
 	if err := json.Unmarshal(data, s); err != nil {
@@ -152,7 +152,7 @@ func Decode(data []byte) (*State, error) {
 	return s, nil
 }
 
-// Clone is a deep copy.
+// Clone returns a deep copy of the state.
 func (s *State) Clone() *State {
 	data, err := s.Encode()
 	if err != nil {

@@ -22,10 +22,10 @@ const (
 	WebHost      HostRole = "web"
 )
 
-// HostRoles lists every role of a host, in the order in which a host takes them.
+// HostRoles lists all host roles, in the order in which enrollment sets them up.
 var HostRoles = []HostRole{WatcherHost, DatabaseHost, DumpHost, WebHost}
 
-// JoinRoles writes roles as one text.
+// JoinRoles joins the names of the roles with separator.
 func JoinRoles(roles []HostRole, separator string) string {
 	names := make([]string, len(roles))
 	for i, role := range roles {
@@ -39,26 +39,26 @@ type Token struct {
 	Hash    string     `json:"hash"`
 	Roles   []HostRole `json:"roles"`
 	Product string     `json:"product,omitempty"`
-	// By names who created the token, and Creator is that person's certificate. An unused token ends when that is revoked.
+	// By names who created the token, and Creator is that person's certificate. Revoking the certificate invalidates an unused token.
 	By      string      `json:"by"`
 	Creator *Credential `json:"creator,omitempty"`
 	Until   time.Time   `json:"until"`
-	// Revoked says that a person took the token back.
+	// Revoked is true if an operator has revoked the token.
 	Revoked bool `json:"revoked,omitempty"`
-	// Host is the host that used the token, nil before.
+	// Host is the host that used the token, or nil if the token is unused.
 	Host *EnrolledHost `json:"host,omitempty"`
-	// Replaces is the removed host whose place the token gives, nil for a new host.
+	// Replaces is the removed host that the enrolling host replaces, or nil for a new host.
 	Replaces *ReplacedHost `json:"replaces,omitempty"`
 }
 
 // ReplacedHost identifies the removed host that an enrollment token replaces. It may be the same machine at a new address.
 type ReplacedHost struct {
 	Name string `json:"name"`
-	// UUID is that of its MySQL server, if it had one.
+	// UUID is the server_uuid of the host's MySQL server, if it had one.
 	UUID string `json:"uuid,omitempty"`
 }
 
-// ID names the token without its secret.
+// ID returns an identifier of the token that does not reveal its secret.
 func (t Token) ID() string { return t.Hash[:min(12, len(t.Hash))] }
 
 // EnrolledHost is the machine that has enrolled with a token.
@@ -67,14 +67,14 @@ type EnrolledHost struct {
 	Address string     `json:"address"`
 	Zone    string     `json:"zone,omitempty"`
 	Roles   []HostRole `json:"roles"`
-	// Keys has the ID of its key for each role of a certificate. Only the owner of these keys may repeat the enrollment.
+	// Keys has the host's key ID for each certificate role. Only the owner of these keys may repeat the enrollment.
 	Keys map[string]string `json:"keys"`
 	At   time.Time         `json:"at,omitzero"`
-	// First says that its MySQL server is the first of a new product. A product needs two servers, so the first one waits here.
-	// Port is that server's port once it is prepared, and 0 before.
+	// First is true if the host has a new product's first MySQL server. That server joins the inventory only when a second one enrolls. Port
+	// is the first server's MySQL port once it is prepared, and 0 before.
 	First bool `json:"first,omitempty"`
 	Port  int  `json:"port,omitempty"`
-	// Policy is the product's, which that server has brought from a backup.
+	// Policy is the product's policy from the backup that the first server was restored from, or nil.
 	Policy *topology.Policy `json:"policy,omitempty"`
 }
 
@@ -86,10 +86,10 @@ func (h EnrolledHost) Same(other EnrolledHost) bool {
 // TokenChange is the command that changes an enrollment token. Exactly one of Create, Use, Port, Revoke and Refusal is set.
 type TokenChange struct {
 	Create *Token `json:"create,omitempty"`
-	// Hash is the token that the other changes are about.
+	// Hash identifies the token for all changes other than Create.
 	Hash string        `json:"hash,omitempty"`
 	Use  *EnrolledHost `json:"use,omitempty"`
-	// Port says that the first server of a new product is prepared. Policy may go with it.
+	// Port is the MySQL port of a new product's first server, sent once that server is prepared. Policy is its restored policy, if any.
 	Port   int              `json:"port,omitempty"`
 	Policy *topology.Policy `json:"policy,omitempty"`
 	Revoke bool             `json:"revoke,omitempty"`
@@ -113,7 +113,7 @@ func (s *State) Token(hash string) (Token, bool) {
 	return s.Tokens[at], true
 }
 
-// FirstServer returns the token of the server that waits to become the master of a product that does not exist yet.
+// FirstServer returns the enrollment token of a new product's first MySQL server, which waits for a second server to enroll.
 func (s *State) FirstServer(product string) (Token, bool) {
 	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Product == product && t.awaitsSecondServer() })
 	if at < 0 {
@@ -193,8 +193,8 @@ func (s *State) WouldBeFirst(product string, host EnrolledHost) bool {
 	return !taken || first.Host.Name == host.Name && first.Host.Address == host.Address
 }
 
-// claimFirstServer reports whether the host has a new product's first MySQL server. If so, it clears that mark on the host's earlier
-// token.
+// claimFirstServer reports whether the host has a new product's first MySQL server. If so, it clears EnrolledHost.First in any token that
+// the host used earlier.
 func (s *State) claimFirstServer(product string, host EnrolledHost) bool {
 	first := s.WouldBeFirst(product, host)
 	if first {
@@ -203,7 +203,7 @@ func (s *State) claimFirstServer(product string, host EnrolledHost) bool {
 	return first
 }
 
-// clearFirstServer clears the mark of the enrolled server that waits to become a new product's master.
+// clearFirstServer clears EnrolledHost.First for the product, so that no enrolled server waits to become its first master.
 func (s *State) clearFirstServer(product string) {
 	if token, waits := s.FirstServer(product); waits {
 		host := *token.Host
@@ -213,7 +213,7 @@ func (s *State) clearFirstServer(product string) {
 	}
 }
 
-// replaceToken puts the token in the place of the one with its hash. Readers of the state keep their own slice.
+// replaceToken replaces the stored token that has the same hash. It copies the slice first, so concurrent readers are not affected.
 func (s *State) replaceToken(token Token) {
 	s.Tokens = slices.Clone(s.Tokens)
 	s.Tokens[slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Hash == token.Hash })] = token

@@ -13,13 +13,13 @@ import (
 type Verification struct {
 	Epoch  uint64 `json:"epoch"`
 	Master string `json:"master"`
-	// Began tells this comparison from any other of the product. Both times are by the leader's clock.
+	// Began also identifies this comparison within the product. Began and Ended are by the leader's clock.
 	Began time.Time `json:"began"`
 	Ended time.Time `json:"ended"`
 	// Tables and Rows count what was read at the master.
 	Tables int   `json:"tables"`
 	Rows   int64 `json:"rows"`
-	// Stopped says why it ended early, empty when it did not.
+	// Stopped is the reason why the comparison ended early, or empty if it finished.
 	Stopped  string            `json:"stopped,omitempty"`
 	Replicas []ComparedReplica `json:"replicas"`
 }
@@ -27,13 +27,13 @@ type Verification struct {
 // Equality is the result of comparing a replica's data with the master's. Its values are stored: append, never rename.
 type Equality string
 
-// A difference counts even where other data could not be compared. Equal data was compared in full.
+// The results of a comparison. DataEqual requires that all data was compared. DataDiffers applies even if some data was not.
 const (
 	DataEqual   Equality = "equal"
 	DataDiffers Equality = "differs"
 	DataUnknown Equality = "unknown"
-	// DataDiffersAlike is DataDiffers at a replica that differs as all others do. It changes no server, in any release.
-	// Only the journal has it: see Verification.Reported.
+	// DataDiffersAlike means that all replicas differ from the master in the same way. No release changes a server because of it. The API
+	// shows it as DataDiffers: see Verification.Reported.
 	DataDiffersAlike Equality = "differs-alike"
 )
 
@@ -41,10 +41,10 @@ const (
 type ComparedReplica struct {
 	Server string   `json:"server"`
 	Result Equality `json:"result"`
-	// Why says what kept the server as a whole from being compared in full.
+	// Why is the reason why the server could not be compared in full, if that reason is not about one table.
 	Why      string         `json:"why,omitempty"`
 	Findings []TableFinding `json:"findings,omitempty"`
-	// Omitted is how many more findings there were.
+	// Omitted is the number of further findings that were left out.
 	Omitted int `json:"omitted,omitempty"`
 }
 
@@ -53,8 +53,8 @@ type TableFinding struct {
 	// Table is quoted as in SQL.
 	Table string      `json:"table"`
 	Kind  FindingKind `json:"kind"`
-	// Key names the columns of the key. First and Last are their values in the first and the last row of a range: these two
-	// differ, and those between them may. All are empty when the finding is about the whole table.
+	// Key names the key columns. First and Last are the key values at the two ends of a range of rows. Those two rows differ, and rows between
+	// them may differ. All three are empty if the finding is about the whole table.
 	Key    string `json:"key,omitempty"`
 	First  string `json:"first,omitempty"`
 	Last   string `json:"last,omitempty"`
@@ -136,8 +136,8 @@ func (v *Verification) Reported() *Verification {
 	return &out
 }
 
-// Difference returns the difference from the master that all replicas share, or nil. After a promotion it names the former master as the
-// one that differs, for as long as that is in the chain.
+// Difference returns how the master's data differs if all replicas differ from it in the same way, or nil. After a promotion, the result
+// names the former master as the server that differs, as long as that server is in the chain.
 func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference) {
 	if v == nil {
 		return nil

@@ -6,12 +6,12 @@ import "github.com/failoverd/failoverd/internal/topology"
 type SetVerification struct {
 	Product      string       `json:"product"`
 	Verification Verification `json:"verification"`
-	// Doubts are those that the servers had before it began, by name. No other doubt is settled by it.
+	// Doubts has each server's "data may be wrong" flag from before the comparison, by name. The comparison can clear only these flags.
 	Doubts map[string]topology.Suspicion `json:"doubts,omitempty"`
 }
 
-// applyVerification stores a data comparison, and sets or clears the doubt about each server's data. One from an earlier epoch changes no
-// server.
+// applyVerification stores a data comparison, and sets or clears each server's "data may be wrong" flag. A comparison from before the
+// latest promotion changes no flag.
 func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	v := c.Verified.Verification
 	if p.Verification != nil && p.Verification.Began.Equal(v.Began) { // proposed again after a lost answer
@@ -45,6 +45,7 @@ func (s *State) applyVerification(p *Product, index uint64, c Command) error {
 	return nil
 }
 
+// sameDoubt reports whether a server's "data may be wrong" flag (now) is still the same as before.
 func sameDoubt(now *topology.Suspicion, before topology.Suspicion) bool {
 	return now != nil && now.Since.Equal(before.Since) && now.Why == before.Why
 }

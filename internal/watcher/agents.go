@@ -17,7 +17,7 @@ type Guards interface {
 	Guarded(chain topology.Chain) []string
 	// RelayLogFull names the servers that have no disk space for their relay log.
 	RelayLogFull(chain topology.Chain) []string
-	// GuardFaults says which servers their guards cannot restart, and why.
+	// GuardFaults returns the servers whose guards cannot restart mysqld, with the reasons.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
 	// Kill asks the server's guard to kill mysqld.
 	Kill(ctx context.Context, s topology.Server, why string) error
@@ -25,7 +25,7 @@ type Guards interface {
 
 // DumpServices gives access to what the dump services (backup daemons) have reported to this watcher.
 type DumpServices interface {
-	// Backups is what is known of a product's dump service at this time.
+	// Backups returns whether the product can be restored from a backup now, and the progress of a restore.
 	Backups(product string, now time.Time) topology.Backups
 }
 
@@ -37,6 +37,7 @@ type Stops interface {
 
 // Followers warns web servers of a switchover, or withdraws the warning. See promote.World.
 type Followers interface {
+	// AnnounceSwitchover waits briefly for the web servers to drain their connections, and returns a sentence for the history.
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
 	WithdrawSwitchover(product string, epoch uint64)
 }
@@ -65,27 +66,32 @@ func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, foll
 	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
 
+// Stopping returns the product's mysqld processes that have announced a shutdown, by server name.
 func (a *leaderEnv) Stopping(product string) map[string]string { return a.w.stops.Stopping(product) }
 
+// Guarded returns the names of the chain's servers that have a reachable guard (host agent).
 func (a *leaderEnv) Guarded(chain topology.Chain) []string { return a.w.guards.Guarded(chain) }
 
+// RelayLogFull returns the names of the chain's servers that have no disk space for their relay log.
 func (a *leaderEnv) RelayLogFull(chain topology.Chain) []string {
 	return a.w.guards.RelayLogFull(chain)
 }
 
+// GuardFaults returns the servers whose guards (host agents) cannot restart mysqld, with the reasons.
 func (a *leaderEnv) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return a.w.guards.GuardFaults(chain)
 }
 
+// Backups returns whether the product can be restored from a backup now, and the progress of a restore.
 func (a *leaderEnv) Backups(product string) topology.Backups {
 	return a.w.dumps.Backups(product, a.Now())
 }
 
-// frozenCheckInterval is the controller's tick interval while a master that has a guard is silent, and may be frozen.
+// frozenCheckInterval is the controller's tick interval while a master may be frozen: it does not answer, and has a guard (host agent).
 const frozenCheckInterval = 50 * time.Millisecond
 
-// trackMasterSilence speeds up probes and ticks when a master that has a guard stops answering, until the policy's DeadAfter. The rule
-// master-frozen needs current facts from the replicas.
+// trackMasterSilence speeds up probes and ticks when a master with a guard (host agent) stops answering, until the policy's DeadAfter. The
+// rule master-frozen needs current probe results from the replicas.
 func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
@@ -96,8 +102,8 @@ func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdi
 	m.hurries = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
 }
 
-// NextTick returns the time until the next tick: usual, or less while the master is silent or throttled. Only Tick's goroutine may call
-// it.
+// NextTick returns the time until the next tick. That is the usual interval, or less while the master does not answer or is throttled. Only
+// Tick's goroutine may call it.
 func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	if m.hurries {
 		return min(usual, frozenCheckInterval)

@@ -17,7 +17,7 @@ var (
 const (
 	// manualFixBackoff is the retry delay for a failure that only an operator can fix. Each try costs journal entries.
 	manualFixBackoff = time.Hour
-	// reconnectBackoff is how long ackers are not reconnected again: a large transaction would never get through.
+	// reconnectBackoff is the minimum time between forced reconnects of semi-sync replicas, so that a large transaction can get through.
 	reconnectBackoff = 10 * time.Minute
 	// ackerSwapBackoff is how long no other semi-sync replica is tried after a swap for a faster one did not help.
 	ackerSwapBackoff = time.Minute
@@ -27,13 +27,13 @@ const (
 type backoff struct {
 	until time.Time
 	pause time.Duration
-	why   string // what failed
+	why   string // the error of the failed action
 }
 
-// backoffs holds a controller's retry delays for repairs, failover targets and ackers. See topology.Backoffs.
+// backoffs holds a controller's retry delays for repairs, failover targets and semi-sync replicas. See topology.Backoffs.
 type backoffs struct {
 	repairs map[topology.Backoff]backoff
-	// These are by server.
+	// These maps are keyed by server name.
 	failedTargets, acksLowered, failingAppliers, ackersReconnected, ackerTried map[string]backoff
 }
 
@@ -50,8 +50,8 @@ func (b backoffs) activeAt(now time.Time) topology.Backoffs {
 	return all
 }
 
-// findingsAt returns only the active backoffs that describe a server's state. A verdict made with these still names a fault whose repair
-// is delayed.
+// findingsAt is like activeAt, but returns only the backoffs that describe a server's state, not those that delay a repair. With these, the
+// failover rules still report a fault whose repair is waiting for its retry.
 func (b backoffs) findingsAt(now time.Time) topology.Backoffs {
 	return topology.Backoffs{FailingAppliers: activeKeys(b.failingAppliers, now), AckersReconnected: activeKeys(b.ackersReconnected, now),
 		AckerTried: activeKeys(b.ackerTried, now)}

@@ -7,8 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// catchUpTarget is the GTID set that a restarted semi-sync replica must receive before it is trusted again: all that the master had logged
-// after the new process was seen. That includes commits which the old process acknowledged and the master has not finished.
+// catchUpTarget is the GTID set (owed) that a restarted semi-sync replica must receive before it is trusted again. It is the master's
+// binary log, read after the restart was seen. That includes commits that the replica acknowledged earlier and the master has not finished.
 type catchUpTarget struct {
 	process string
 	epoch   uint64
@@ -21,7 +21,8 @@ type catchUpTarget struct {
 // crash.
 const catchUpQueryInterval = 2 * time.Second
 
-// caughtUpAckers returns the restarted semi-sync replicas that have received their catch-up target: the mysqld process, by server name.
+// caughtUpAckers returns the restarted semi-sync replicas that again have every transaction that they may have acknowledged. The map has
+// each replica's mysqld process ID, by server name.
 func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment) map[string]string {
 	var paid map[string]string
 	for _, name := range c.Restarted() {
@@ -43,6 +44,7 @@ func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment)
 	return paid
 }
 
+// readCatchUpTarget returns d updated with the GTIDs in the master's binary log. A target that is already known can only shrink.
 func (m *Controller) readCatchUpTarget(ctx context.Context, c *topology.Assessment, d catchUpTarget) catchUpTarget {
 	master, _ := c.Chain.At(topology.Master)
 	if master.UUID == "" { // the journal hears of it in this tick

@@ -9,9 +9,9 @@ import (
 // hangingAfter is how long a session must have been committing to count in Facts.HangingCommits.
 const hangingAfter = 5 * time.Second
 
-// ignoreFalseHangs returns the facts (is) without hanging commits if the server has committed since the previous probe (was). MySQL
-// shows only the age of a statement, or of an applier's transaction, so an old one can be caught in an instant commit. Commits that wait
-// for an acknowledgement stay counted: on a slow network, some end while others wait.
+// ignoreFalseHangs clears the hanging commits in the latest probe (is) if the server has committed since the previous probe (was). MySQL
+// shows only the age of the whole statement or transaction, so a long one looks like a hang even if its commit is instant. Commits that
+// wait for a semi-sync acknowledgement stay counted: on a slow network, some end while others wait.
 func ignoreFalseHangs(was, is *topology.Facts) *topology.Facts {
 	if was == nil || is.HangingCommits == 0 || is.Source.Waiting > 0 || was.Executed.Equal(is.Executed) {
 		return is
@@ -21,10 +21,10 @@ func ignoreFalseHangs(was, is *topology.Facts) *topology.Facts {
 	return &moved
 }
 
-// commitHangTracker tracks since when commits hang at a master. It uses status probes alone, so it needs no write probe.
+// commitHangTracker measures how long commits have been hanging at a master. It uses only status probes, and needs no heartbeat writes.
 type commitHangTracker struct {
 	since time.Time // zero while no commit hangs
-	// movedAt is when the latest probe began that saw a new commit.
+	// movedAt is the start time of the latest probe that saw a new commit.
 	movedAt time.Time
 }
 

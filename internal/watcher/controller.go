@@ -15,34 +15,34 @@ import (
 // Environment gives a Controller its clock, the journal, probe results and access to the servers. The watcher and the simulator implement
 // it.
 type Environment interface {
-	// Now is the local clock.
+	// Now returns the local time.
 	Now() time.Time
 	// Product returns a copy of the journal's product, false when there is none.
 	Product(name string) (journal.Product, bool)
-	// Watchers is how many watchers vote.
+	// Watchers returns the number of voting watchers.
 	Watchers() int
 	// Views returns the latest view of each watcher that can be asked. With look, all of them probe the servers again
 	// first, at the same time.
 	Views(ctx context.Context, product string, look bool) []topology.View
-	// Published says whether the newest published document shows the chain as it is.
+	// Published reports whether the newest published config shows the chain's current state.
 	Published(chain topology.Chain) bool
-	// Guarded names the servers whose guards are reachable and can kill mysqld.
+	// Guarded names the servers whose guards (host agents) are reachable and can kill mysqld.
 	Guarded(chain topology.Chain) []string
 	// RelayLogFull names the servers that have no disk space for their relay log.
 	RelayLogFull(chain topology.Chain) []string
-	// GuardFaults says which servers their guards cannot restart.
+	// GuardFaults returns the servers whose guards cannot restart mysqld, with the reasons.
 	GuardFaults(chain topology.Chain) promote.GuardFaults
-	// Backups is what the product's dump service reported.
+	// Backups returns what the product's dump service (backup daemon) has reported.
 	Backups(product string) topology.Backups
 	// Stopping returns the mysqld processes that are about to stop, by server.
 	Stopping(product string) map[string]string
 	// Propose commits a command. Errors: journal.ErrStale when the state changed in the meantime
 	// and nothing changed; others mean that the outcome is unknown.
 	Propose(ctx context.Context, c journal.Command) error
-	// World is the chain's servers.
+	// World returns the access to the chain's servers that a plan's steps need.
 	World(chain topology.Chain) promote.World
-	// Before is asked when a promotion was accepted and nothing changed yet. It takes a
-	// few seconds at most, and its error gives the promotion up.
+	// Before is called after a promotion is accepted and before it changes anything. It takes a few seconds at most. An error aborts the
+	// promotion.
 	Before(ctx context.Context, p journal.Product) error
 }
 
@@ -51,23 +51,23 @@ type Environment interface {
 type Controller struct {
 	product string
 	env     Environment
-	// say is called when the controller's sentence changes, and at each plan and step.
+	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
-	highWater   topology.GTIDSet // fresher than the journal's
-	highWaterAt time.Time        // of the last proposal
-	failed      string           // the last try of the open plan's next step
-	failedAt    string           // which plan and step that was
-	failedSince time.Time        // its first try that failed
-	asks        bool             // it failed for what only a person can resolve
-	underway    string           // the step that takes its time, once that was said
-	skipped     string           // the recovery that was recorded as not done
-	braked      string           // what the global brake said of the failover that is due
-	brakedAt    time.Time        // and when
-	backoffs    backoffs         // what is not tried again yet
+	highWater   topology.GTIDSet // the GTIDs known to be committed; newer than the journal's copy
+	highWaterAt time.Time        // when highWater was last proposed to the journal
+	failed      string           // the error of the last try of the open plan's next step
+	failedAt    string           // the stepKey of the step that failed
+	failedSince time.Time        // when that step first failed
+	asks        bool             // true if only an operator can fix that failure
+	underway    string           // the long-running step that has already been logged
+	skipped     string           // the recovery that was last recorded as skipped
+	braked      string           // the global brake's reason for blocking the due failover
+	brakedAt    time.Time        // when the brake blocked that failover
+	backoffs    backoffs         // the retry delays of failed actions
 	settledAt   time.Time        // when a plan last ended or promoted a server, or this controller began
 	settled     map[string]bool  // servers where earlier leaders' sessions are ended
-	quietUntil  time.Time        // until then that waits where nothing is to be done
+	quietUntil  time.Time        // routine work on a healthy chain waits until then
 	status      atomic.Pointer[Status]
 	mark        atomic.Pointer[highWaterMark] // highWater, for other goroutines
 	guarded     atomic.Pointer[planBaseline]
@@ -75,17 +75,18 @@ type Controller struct {
 	began         time.Time
 	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
 	donorSoughtAt time.Time
-	silentSince   time.Time // of a master with a guard, zero while it answers
+	silentSince   time.Time // when a master with a guard stopped answering; zero while it answers
 	hurries       bool      // see trackMasterSilence
-	gaveUp        bool      // a plan was just given up: what is more urgent must not wait for the next status probes
+	gaveUp        bool      // true just after an abort, so that more urgent work need not wait for the next status probes
 
-	debts   map[string]catchUpTarget // of ackers that restarted
+	debts   map[string]catchUpTarget // what each restarted semi-sync replica must still receive
 	flow    flowControl
-	drained map[string]topology.GTIDSet // what the servers that a failover waits for had executed when they last advanced
+	drained map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling rollingWait
 }
 
-// planBaseline holds the backoffs and the settle time with which the running tick judged the open plan, so that Urgent can use the same.
+// planBaseline holds the backoffs and the time of the chain's last change, as the running tick used them to evaluate the open plan.
+// Controller.Urgent uses the same values.
 type planBaseline struct {
 	backoffs  topology.Backoffs
 	settledAt time.Time
@@ -107,12 +108,11 @@ type Event struct {
 // Status is a controller's latest verdict, and what it waits for, for display.
 type Status struct {
 	Verdict topology.Verdict `json:"verdict"`
-	// Would is what failoverd would do if it were allowed to, empty when it is.
+	// Would is what failoverd would do if it were allowed to act. It is empty if failoverd is allowed to act.
 	Would string `json:"would,omitempty"`
-	// Waiting names the server that an open plan waits for, or the repair that failed and pauses; empty when there is
-	// neither.
+	// Waiting names the server that the open plan waits for, or the failed repair that waits for its retry. Otherwise it is empty.
 	Waiting string `json:"waiting,omitempty"`
-	// Underway says that nothing is wrong with what is waited for: it takes its time.
+	// Underway is true if nothing is wrong, and the plan's current step only takes time.
 	Underway bool      `json:"underway,omitempty"`
 	At       time.Time `json:"at"`
 }
@@ -265,8 +265,8 @@ func (m *Controller) commitPlan(ctx context.Context, plan promote.Plan) error {
 	return nil
 }
 
-// statusVerdict returns the verdict to display. While v's repair is in backoff, that is the next matching rule, which may be why the
-// repair failed; the string then describes the failure.
+// statusVerdict returns c unchanged, the verdict to display, and a message. Usually those are v and "". While v's repair waits for a retry,
+// the verdict is the next matching rule, which may explain the failure, and the message describes the failure.
 func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (*topology.Assessment, topology.Verdict, string) {
 	r, ok := m.backoffs.repairs[topology.Backoff{Rule: v.Rule, Server: v.Server}]
 	if !ok || !c.Now.Before(r.until) {
@@ -319,9 +319,9 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 	return c
 }
 
-// Urgent reports whether a problem has come up that outranks the open plan which the tick is running. It judges exactly as a tick does, or
-// the interrupted tick would never abort the plan. Any goroutine may call it. Pass an Environment other than the controller's own, which
-// counts each call as the controller's progress.
+// Urgent reports whether a new problem outranks the plan that the current tick is running. It must decide exactly as a tick does, or the
+// interrupted tick would never abort the plan. Any goroutine may call it. Do not pass the controller's own Environment: it reports each
+// call to the stall detector as progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	with := m.guarded.Load()
 	p, ok := around.Product(m.product)
@@ -359,13 +359,15 @@ func (m *Controller) AddOwnState(c *topology.Case) {
 	m.addRestoreState(c)
 }
 
+// addTo adds these committed GTIDs to the chain's high-water mark in c, and sets the mark's age.
 func (known *highWaterMark) addTo(c *topology.Case) {
 	c.Chain.HighWater, c.MarkAge = c.Chain.HighWater.Union(known.set), topology.Duration(max(c.Now.Sub(known.since), 1))
 }
 
-// highWaterEvery is how often the high-water mark is stored in the journal, where it protects a new leader that has seen nothing yet.
+// highWaterEvery is how often the GTIDs known to be committed are stored in the journal, so that a new leader knows them at once.
 const highWaterEvery = 5 * time.Second
 
+// storeHighWater stores the GTIDs known to be committed in the journal if they have grown, at most once in highWaterEvery.
 func (m *Controller) storeHighWater(ctx context.Context, c *topology.Assessment) error {
 	p, ok := m.env.Product(m.product)
 	if !ok || p.Chain.HighWater.Contains(m.highWater) || c.Now.Sub(m.highWaterAt).Abs() < highWaterEvery {

@@ -12,10 +12,10 @@ import (
 
 // Peers fetches the other watchers' views (probe results).
 type Peers interface {
-	// Others are the names of the other watchers.
+	// Others returns the names of the other watchers.
 	Others() []string
-	// Views returns what a watcher sees of the products, of all when none is named. With look, it examines the servers
-	// again first. Ages are by that watcher's clock.
+	// Views returns a watcher's probe results for the products, or for all if none is named. With look, that watcher probes the servers first.
+	// Ages are by that watcher's clock.
 	Views(ctx context.Context, watcher string, products []string, look bool) ([]topology.View, error)
 }
 
@@ -53,8 +53,8 @@ func newExchange(id string, peers Peers) *viewExchange {
 	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{}, looks: map[string]*probeQueue{}}
 }
 
-// awaitViews polls all other watchers once, and waits until enough have a view, this one included, or no more will. No chain can be judged
-// before that.
+// awaitViews polls all other watchers once for their probe results. It returns when the number of watchers with results, including this
+// one, reaches enough, or when no more can answer. No chain can be judged before that.
 func (e *viewExchange) awaitViews(ctx context.Context, enough int) {
 	others := e.peers.Others()
 	answers := make(chan bool, len(others))
@@ -117,6 +117,7 @@ func (e *viewExchange) pollInterval() time.Duration {
 	return ExchangeEvery
 }
 
+// fetchViews gets and stores another watcher's probe results for the products. With look, that watcher probes the servers first.
 func (e *viewExchange) fetchViews(ctx context.Context, other string, products []string, look bool) (answered bool) {
 	timeout := viewReadTimeout
 	if look {

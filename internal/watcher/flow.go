@@ -13,12 +13,12 @@ import (
 type flowControl struct {
 	topology.Flow
 	epoch  uint64
-	server string // where this controller has set a throttle, empty for nowhere
+	server string // the server that this controller has throttled, or ""
 	set    topology.CommitDelay
 }
 
-// applyFlowControl throttles the master's commits so that the candidate keeps up, and removes throttles that are not needed, in any mode.
-// It leaves the throttle to a switchover until that has made the master read-only.
+// applyFlowControl throttles the master's commits so that the candidate keeps up. In any mode, it removes throttles that are not needed.
+// During a switchover it does not touch the throttle until the master is read-only, because the switchover controls it.
 func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
 	if open != nil && open.Plan.Kind.Promotes() && !open.Opened() && !open.Undoing {
 		m.flow.Flow = topology.Flow{}
@@ -49,6 +49,7 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 	}
 }
 
+// throttle sets the master's commit delay, unless this controller has already set the same one. After an error the next tick retries.
 func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master topology.Server, setting topology.CommitDelay) {
 	if m.flow.server == "" {
 		m.logEvent("commits delayed", false, "server", master.Name, "maxApplyLag", chain.Policy.MaxApplyLag)
@@ -61,6 +62,7 @@ func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master 
 	}
 }
 
+// unthrottle restores the operator's own commit delay on a server.
 func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s topology.Server) {
 	if m.env.World(chain).Server(s).SetCommitDelay(ctx, s.CommitDelay) == nil && m.flow.server == s.Name {
 		m.flow.server = ""

@@ -22,6 +22,7 @@ func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() 
 	}
 }
 
+// endAbandonedOnce checks each master once, and removes a commit throttle that a lost leader has left. watches is keyed by address.
 func (w *Watcher) endAbandonedOnce(ctx context.Context, watches map[string]*topology.ThrottleWatch) {
 	for product, p := range w.State().Products {
 		master, _ := p.Chain.At(topology.Master)

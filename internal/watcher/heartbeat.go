@@ -7,11 +7,11 @@ import (
 
 // heartbeat is the state of one watcher's heartbeat writes to its row at the master, one at a time. The prober's lock guards it.
 type heartbeat struct {
-	over  bool          // there will be none any more
-	every time.Duration // 0 while there are none
+	over  bool          // true once heartbeats have stopped for good
+	every time.Duration // the interval; 0 while heartbeats are off
 	stop  context.CancelFunc
-	// again cancels the present write and sends it again. What the network held back says nothing about the server, and
-	// after a cut TCP waits as long as the cut took before it uses an old connection again.
+	// again cancels the current write and resends it. A write that the network delayed tells nothing about the server. After a partition, TCP
+	// may wait as long as the partition lasted before it uses an old connection again.
 	again context.CancelFunc
 }
 

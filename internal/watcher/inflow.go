@@ -10,9 +10,9 @@ import (
 // in between, so the replica itself reports a silent source.
 type receiveRateMeter struct {
 	source   string
-	bytes    int64 // Link.Bytes at the latest look, 0 between large transactions
+	bytes    int64 // Link.Bytes at the latest probe, 0 between large transactions
 	movedAt  time.Time
-	from     int64 // Link.Bytes at the look that the next rate is measured from
+	from     int64 // Link.Bytes at the probe that the next rate is measured from
 	fromTime time.Time
 	rate     int64
 }

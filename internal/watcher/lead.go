@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// lead runs a controller for every product until the term ends.
+// lead does the leader's work: it runs a controller for every product until the leadership term ends.
 func (w *Watcher) lead(term context.Context) {
 	open := func(s topology.Server) promote.Server { return w.cfg.Open(s, w.leadershipCheck(term)) }
 	world := newServerPool(open, w.announceChain, newErrantSaver(term, w.cfg.Save))
@@ -190,12 +190,15 @@ func (a *leaderEnv) Now() time.Time { return time.Now() }
 
 func (a *leaderEnv) Product(name string) (journal.Product, bool) { return a.w.machine.product(name) }
 
+// Watchers returns the number of voting watchers.
 func (a *leaderEnv) Watchers() int { return a.w.node.Voters() }
 
+// Published reports whether the newest published config shows the chain's current state.
 func (a *leaderEnv) Published(chain topology.Chain) bool {
 	return configMatches(a.w.feed.Head(), chain)
 }
 
+// Propose commits a command to the journal. A high-water mark is only queued for a batch. A failover must pass the global brake.
 func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
 	if a.w.marks.enqueue(c) {
 		return nil
@@ -211,6 +214,7 @@ func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
 	return err
 }
 
+// Before runs Config.Before, if set, before a promotion changes anything. An error aborts the promotion.
 func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 	if a.w.cfg.Before == nil {
 		return nil
@@ -218,6 +222,7 @@ func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 	return a.w.cfg.Before(ctx, p)
 }
 
+// World returns the access to the chain's servers that a plan's steps need.
 func (a *leaderEnv) World(chain topology.Chain) promote.World {
 	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }

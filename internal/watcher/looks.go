@@ -9,7 +9,7 @@ import (
 // rack is lost, hundreds of chains want a probe at once.
 type probeQueue struct {
 	turns chan struct{} // holds a token for each request that may be under way
-	next  *probeRequest // waits for its turn, nil when none does
+	next  *probeRequest // the request that waits for a free slot, or nil
 }
 
 // probeRequest is one request to another watcher for fresh probes of a batch of chains.
@@ -17,8 +17,8 @@ type probeRequest struct {
 	of       *probeQueue
 	products []string
 	done     chan struct{}
-	waiting  int                // callers; it ends with the last of them
-	cancel   context.CancelFunc // when no caller waits any more
+	waiting  int                // the number of callers that wait for the request
+	cancel   context.CancelFunc // called when no caller waits any more
 }
 
 const (
@@ -41,6 +41,7 @@ func (e *viewExchange) requestProbes(ctx context.Context, product string, silent
 	}
 }
 
+// stopWaiting records that one caller no longer waits for the probe request, and cancels the request if that was the last caller.
 func (e *viewExchange) stopWaiting(errand *probeRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -12,22 +12,21 @@ import (
 
 // Machine is the Raft state machine: a thin, locked wrapper around journal.State.
 type Machine struct {
-	// published is called with every new head, in order.
+	// published is called with every new signed config, in order.
 	published func(journal.Head)
-	// moved is called after every command, and with none when the whole state is another.
+	// moved is called after every command, and with an empty command after a snapshot is restored.
 	moved func(journal.Command)
 
 	mu     sync.RWMutex
 	state  *journal.State
-	copied *journal.State // since the latest command, nil while nobody asked; see stateCopy
+	copied *journal.State // the cached result of stateCopy; nil after each command
 }
 
 func newMachine(published func(journal.Head), moved func(journal.Command)) *Machine {
 	return &Machine{state: journal.New(), published: published, moved: moved}
 }
 
-// Apply implements cluster.Machine. It returns the journal's error, or the number of the
-// plan that was accepted.
+// Apply applies one Raft log entry to the journal. It returns the journal's error, the ID of the plan that the entry starts, or nil.
 func (m *Machine) Apply(index uint64, command []byte) any {
 	c, err := journal.Parse(index, command)
 	if err != nil {
@@ -52,14 +51,14 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 	return nil
 }
 
-// Snapshot implements cluster.Machine.
+// Snapshot serializes the journal's state for a Raft snapshot.
 func (m *Machine) Snapshot() ([]byte, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.state.Encode()
 }
 
-// Restore implements cluster.Machine.
+// Restore replaces the journal's state with a Raft snapshot, and notifies the watcher of the change.
 func (m *Machine) Restore(snapshot []byte) error {
 	state, err := journal.Decode(snapshot)
 	if err != nil {

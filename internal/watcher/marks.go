@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// highWaterBatcher batches the chains' high-water marks into shared journal entries. Hundreds of chains raise one every few seconds, and
-// nothing waits for the commit.
+// highWaterBatcher batches the chains' high-water marks (GTIDs known to be committed) into shared journal entries. Hundreds of chains raise
+// their mark every few seconds, and nothing waits for the commit.
 type highWaterBatcher struct {
-	// together says whether all watchers read an entry with several marks. While one does not, each has its own.
+	// together reports whether all watchers can read an entry with several marks. If not, each mark gets its own entry.
 	together func() bool
 	machine  *Machine
 	propose  func(context.Context, journal.Command) (plan uint64, err error)
@@ -25,7 +25,7 @@ type highWaterBatcher struct {
 const (
 	// highWaterFlushInterval is how long high-water marks are collected before they are committed together.
 	highWaterFlushInterval = 250 * time.Millisecond
-	// maxResentMarks limits the high-water marks that are sent again in one flush, for a downgraded watcher. 1,000 chains make as many.
+	// maxResentMarks limits how many marks one flush resends for a downgraded watcher. It matches the normal load of 1,000 chains.
 	maxResentMarks = 50
 )
 
@@ -45,8 +45,8 @@ func (m *highWaterBatcher) enqueue(c journal.Command) bool {
 
 // run commits the queued high-water marks until ctx ends. If that fails, the controllers queue them again within seconds.
 //
-// A watcher that was downgraded has skipped batched entries, also an earlier leader's. So all marks are then sent again: a chain without
-// writes would get no new one.
+// A downgraded watcher has skipped batched entries, including an earlier leader's. So all marks are then sent again, because a chain
+// without writes would never send a new mark.
 func (m *highWaterBatcher) run(ctx context.Context) {
 	ticker := time.NewTicker(highWaterFlushInterval)
 	defer ticker.Stop()
@@ -75,6 +75,7 @@ func (m *highWaterBatcher) run(ctx context.Context) {
 	}
 }
 
+// takeQueued returns the queued high-water marks and empties the queue.
 func (m *highWaterBatcher) takeQueued() []journal.RaiseHighWater {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 type sharedTimers struct {
 	mu     sync.Mutex
 	first  time.Time
-	coming map[time.Duration]context.Context // by their time since the first
+	coming map[time.Duration]context.Context // the pending timers, by deadline as an offset from first
 }
 
 // after returns a shared context that ends d from now, or up to timerGranularity later.

@@ -29,8 +29,8 @@ func (m *Controller) recordFindings(ctx context.Context, c *topology.Assessment,
 	return err == nil, nil
 }
 
-// recordUUIDs stores the servers' UUIDs in the journal, for the published config. It keeps the old UUID of a server that lost its data:
-// that identifies a master's commits, and the mismatch shows a new data directory until the server is rebuilt.
+// recordUUIDs stores the servers' UUIDs in the journal, for the published config. A server that lost its data keeps its old UUID until it
+// is rebuilt. The old UUID identifies its commits as master, and the mismatch reveals the new data directory.
 func (m *Controller) recordUUIDs(ctx context.Context, c *topology.Assessment) error {
 	var changed map[string]string
 	for _, s := range c.Chain.Servers {
@@ -60,8 +60,8 @@ func (m *Controller) recordUUIDs(ctx context.Context, c *topology.Assessment) er
 	return nil
 }
 
-// recordDisabledEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while some are
-// still disabled as on a replica, because the two cannot be told apart.
+// recordDisabledEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while any event
+// is still disabled from the server's time as a replica, because the two kinds cannot be told apart.
 func (m *Controller) recordDisabledEvents(ctx context.Context, c *topology.Assessment) error {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || facts.DisabledEvents == nil || facts.AsleepEvents > 0 ||

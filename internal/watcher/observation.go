@@ -12,24 +12,24 @@ import (
 type Observation struct {
 	contact     topology.Contact
 	err         string
-	pinged      bool      // the latest round had a ping of its own
-	missedSince time.Time // when the first unanswered ping was sent, zero while it answers
+	pinged      bool      // false if a status probe replaced the latest ping
+	missedSince time.Time // when the first unanswered ping was sent; zero while the server answers
 	facts       *topology.Facts
 	factsAt     time.Time
-	lookless    int       // looks in a row that ended without facts
-	lookedAt    time.Time // when the latest look began, or ended without any facts
-	waitedSince time.Time // the first of the looks in a row that saw the same commits wait, zero when the latest did not
-	handSince   time.Time // the last look before a person closed or stopped it, zero when none did
-	movedAt     time.Time // of the latest look that saw commits get on, or wait for an acknowledgement
+	lookless    int       // the number of consecutive status probes that failed
+	lookedAt    time.Time // when the latest status probe began or, if it failed, ended
+	waitedSince time.Time // when probes first saw the same commits wait for an acknowledgement; zero if none waits
+	handSince   time.Time // the last probe before an operator made the server read-only or stopped it; else zero
+	movedAt     time.Time // the latest probe that saw commits advance or wait for an acknowledgement
 	hang        commitHangTracker
 	hearing     sourceSilenceMeter
 	inflow      receiveRateMeter
 	answeredAt  time.Time // when the latest ping ended
-	timeouts    int       // looks in a row that ran out of time
+	timeouts    int       // the number of consecutive status probes that timed out
 	pace        topology.Pace
-	beatEvery   time.Duration // 0 while there are no heartbeats
-	beatSince   time.Time     // when the oldest heartbeat that is not committed was sent, zero when there is none
-	beatRefused string        // see topology.Sighting
+	beatEvery   time.Duration // the heartbeat interval; 0 while heartbeats are off
+	beatSince   time.Time     // when the oldest uncommitted heartbeat was sent; zero if there is none
+	beatRefused string        // the error text if the server cannot take heartbeat writes
 }
 
 // Contact returns how the server answered the latest ping, or "" before the first one has ended.
@@ -109,8 +109,8 @@ func (o *Observation) withRates(facts *topology.Facts, at time.Time) *topology.F
 	return &paced
 }
 
-// RecordProbeFailure records that a status probe failed although the ping was answered. A hanging probe delays the pings, so the next
-// probe does not come with the next ping.
+// RecordProbeFailure records that a status probe failed although the ping was answered. The next ping is then not followed by a probe,
+// because a hanging probe delays the pings.
 func (o *Observation) RecordProbeFailure(err string, now time.Time) {
 	o.lookedAt, o.err = now, err
 	o.lookless++

@@ -16,9 +16,9 @@ import (
 // probes, and the leader would repeatedly lose its leadership. Probes on demand, as of a suspect chain, are never delayed.
 type pacer struct {
 	tempo  atomic.Pointer[scaledClock]
-	many   atomic.Bool  // there are more than a few servers
-	rushed atomic.Int64 // when something last went first, by the clock's nanoseconds
-	// told is called when it has become slow, and when it is not any more.
+	many   atomic.Bool  // true if there are more than smallFleetSize servers
+	rushed atomic.Int64 // when routine work was last paused for a possible failover, in nanoseconds
+	// told is called when the slowdown begins and when it ends.
 	told func(slow bool)
 	slow bool
 	sharedTimers
@@ -27,9 +27,9 @@ type pacer struct {
 // scaledClock is the clock for routine work, which runs slower than real time under overload. Only lengthening the intervals would shift
 // every phase at each change, and make most tasks due at once.
 type scaledClock struct {
-	percent int64 // of the usual time that a round takes
+	percent int64 // the length of an interval, in percent of its normal length
 	since   time.Time
-	began   time.Duration // what the clock showed then
+	began   time.Duration // this clock's reading at the time since
 }
 
 func (t *scaledClock) read(now time.Time) time.Duration {
@@ -46,12 +46,12 @@ func (p *pacer) clock() *scaledClock {
 
 const (
 	sampleEvery        = 25 * time.Millisecond
-	delaySamples       = 16 // for one judgement
+	delaySamples       = 16 // samples in one measurement of the scheduling delay
 	slowDownDelay      = 10 * time.Millisecond
 	speedUpDelay       = 4 * time.Millisecond
 	maxSlowdownPercent = 800
-	// smallFleetSize is the number up to which slower probing would not help, however busy the machine is. Twice as many may
-	// be probed half as often, and so on.
+	// smallFleetSize is the number of servers up to which slower probing would not help, however busy the machine is. Twice as many servers
+	// may be probed half as often, and so on.
 	smallFleetSize = 50
 )
 
@@ -83,8 +83,8 @@ func measureSchedulingDelay(ctx context.Context) time.Duration {
 	return late[delaySamples*3/4]
 }
 
-// adjust updates the slowdown from the measured scheduling delay. It lengthens intervals by half at a time, and takes most of a minute
-// back to the full rate, which may overload again.
+// adjust updates the slowdown from the measured scheduling delay (late). Each step up lengthens the intervals by 50 %. The return to the
+// full rate takes most of a minute, because that rate may cause the overload again.
 func (p *pacer) adjust(late time.Duration, servers int) {
 	now := time.Now()
 	was := p.clock()

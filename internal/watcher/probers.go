@@ -18,7 +18,7 @@ type proberSet struct {
 	// changed is called with the product when the contact with one of its servers changed.
 	changed func(product string)
 	pace    *pacer
-	// firsts are the first looks that are asked for.
+	// firsts limits how many new chains are probed on demand at the same time.
 	firsts *semaphore.Weighted
 
 	mu     sync.Mutex
@@ -72,8 +72,8 @@ func (s *proberSet) syncChain(ctx context.Context, chain topology.Chain) {
 	s.syncChainLocked(ctx, chain, 0)
 }
 
-// syncChainLocked starts and stops one chain's probers. started counts the new ones, to stagger them; it returns the new count. The caller
-// holds mu.
+// syncChainLocked starts and stops one chain's probers. started is how many probers were started so far, and staggers the new ones. It
+// returns started plus the new probers. The caller holds mu.
 func (s *proberSet) syncChainLocked(ctx context.Context, chain topology.Chain, started int) int {
 	for name, prober := range s.chains[chain.Product] {
 		server, ok := chain.Server(name)
@@ -114,6 +114,7 @@ const proberStagger = 8 * time.Millisecond
 // maxFirstProbes limits how many new chains are probed on demand at the same time. The leader asks for all new chains at once.
 const maxFirstProbes = 8
 
+// start runs a new prober for the server in the background. Its first ping is delayed by after. The caller holds mu.
 func (s *proberSet) start(ctx context.Context, chain topology.Chain, server topology.Server, after time.Duration) {
 	product := chain.Product
 	ctx, stop := context.WithCancel(ctx)

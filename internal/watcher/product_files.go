@@ -9,7 +9,7 @@ import (
 
 // ProductFiles writes the per-product config files to one object store.
 type ProductFiles struct {
-	// Of names the store, empty for the first one.
+	// Of is the name of the store. It is empty for the primary store.
 	Of string
 	*publish.ProductFiles
 }
@@ -17,8 +17,8 @@ type ProductFiles struct {
 // productFileSync is the state of the loop that keeps one store's per-product config files up to date.
 type productFileSync struct {
 	ProductFiles
-	soon chan struct{} // there is another document
-	err  error         // of the latest try, with the watcher's lock
+	soon chan struct{} // signals that there is a new config
+	err  error         // the latest attempt's error; guarded by Watcher.mu
 }
 
 // productFileRecheck is how often all per-product config files are read again from a store. Each costs one request.

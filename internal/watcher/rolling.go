@@ -10,7 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// rollingWait records since when this leader has seen one version of a rolling restart, for its timeout. A new leader restarts the wait.
+// rollingWait records when this leader first saw a rolling restart's current state (version), in order to time it out. A new leader starts
+// the wait again.
 type rollingWait struct {
 	version uint64
 	since   time.Time

@@ -86,8 +86,8 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 	return true, nil
 }
 
-// runStep runs the open plan's next step and commits its result. done is false if the plan must wait or, with an error, this leader cannot
-// go on.
+// runStep runs the open plan's next step and commits its result. done is false if the step must be tried again later. An error means that
+// this leader cannot go on.
 func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool, err error) {
 	open := *p.Open
 	step := open.Steps()[open.Next]
@@ -117,7 +117,7 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 	return m.commitStepDone(ctx, open, note)
 }
 
-// commitStepDone records in the journal that the plan's next step has finished.
+// commitStepDone records in the journal that the plan's next step has finished. The bool is true unless there is an error.
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedAt = "", ""
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{
@@ -131,8 +131,8 @@ func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, 
 	return true, nil
 }
 
-// explainBlockedLogins adds a hint to a step's error if logins at one of its servers are blocked. A leader elected after the lock was
-// taken has no session there, and cannot release it.
+// explainBlockedLogins adds a hint to a step's error if a lock blocks logins at one of the step's servers. A leader that was elected after
+// the lock was taken has no session there, and cannot release it.
 func (m *Controller) explainBlockedLogins(ctx context.Context, p journal.Product, step promote.Step, err error) error {
 	if !errors.Is(err, promote.ErrUnreachable) && (step.Goal != promote.Freed || errors.Is(err, promote.ErrNotYet)) {
 		return err
@@ -213,7 +213,7 @@ func (m *Controller) endPlanEarly(ctx context.Context, open promote.Progress, co
 const failoverTargetTimeout = 10 * time.Second
 
 // backOffStuckTarget makes a failover prefer other servers once its target has failed for failoverTargetTimeout. The time restarts whenever
-// the target, or an acker that feeds it, applies more of its relay log: another server would have to wait at least as long.
+// the target, or a semi-sync replica that it must catch up from, applies more relay log: another server would wait at least as long.
 func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return
@@ -260,6 +260,7 @@ func (m *Controller) killOldLeaderSessions(ctx context.Context, c *topology.Asse
 	return nil
 }
 
+// stepKey returns a string that identifies the plan's next step, so that repeated failures of one step can be recognized.
 func stepKey(open promote.Progress) string {
 	return fmt.Sprintf("%d/%v/%d", open.Plan.ID, open.Undoing, open.Next)
 }

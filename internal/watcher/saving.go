@@ -32,6 +32,7 @@ type errantSaver struct {
 	work    sync.WaitGroup
 }
 
+// saveJob is one background save of a server's errant transactions.
 type saveJob struct {
 	set    topology.GTIDSet
 	since  time.Time

@@ -11,20 +11,18 @@ import (
 
 // Probe is one watcher's connection to one MySQL server, for pings, status probes and heartbeat writes.
 type Probe interface {
-	// Ping completes handshake and query, and says how the server answered. The
-	// error is nil only with topology.Answered, and holds no secret.
+	// Ping connects if needed, runs a query, and returns how the server answered. The error is nil only with topology.Answered, and contains
+	// no secret.
 	Ping(ctx context.Context) (topology.Contact, error)
-	// Lost tells when the server ended the connection of the pings while none was under way.
+	// Lost returns a channel that signals when the server closes the ping connection between two pings.
 	Lost() <-chan struct{}
 	// Look runs a status probe. With an error there are no facts. Each call returns a new pointer, which is how a new
 	// result is told from the previous one.
 	Look(ctx context.Context) (*topology.Facts, error)
-	// Beat commits this watcher's row of the heartbeat table, on a connection of its
-	// own. answered says that the server said anything: it is false when ctx ended or
-	// the connection was lost first, and true with an error when it refused.
+	// Beat writes this watcher's row of the heartbeat table, on a separate connection. answered is true if the server replied, even with an
+	// error. It is false if ctx ended or the connection was lost first.
 	Beat(ctx context.Context, watcher string) (answered bool, err error)
-	// Lag is how old the newest row of the heartbeat table is there; any error means
-	// that it is not known.
+	// Lag returns the age of the newest row in the server's heartbeat table. Any error means that the lag is unknown.
 	Lag(ctx context.Context) (time.Duration, error)
 	// Close ends the connection.
 	Close() error
@@ -48,25 +46,25 @@ const (
 
 // serverProber monitors one server: a cheap ping at the policy's probe rate, and a full status probe every second or on demand.
 type serverProber struct {
-	watcher string // this one's name
+	watcher string // this watcher's name
 	server  topology.Server
 	probe   Probe
 	every   time.Duration
-	after   time.Duration // waits so long before the first ping
+	after   time.Duration // the delay before the first ping
 	pace    *pacer
 	pings   phase
 	looks   probeSchedule
-	// changed is called when the contact changes or a look shows that the server turned, so that the leader need not wait for its tick.
+	// changed is called when the server's reachability or state changes, so that the leader need not wait for its next tick.
 	changed func()
-	wanted  chan chan struct{} // asks for a full look at once
-	writers sync.WaitGroup     // of heartbeats
-	// quick says that the latest look took less than half of QuickProbeTimeout.
+	wanted  chan chan struct{} // requests an immediate status probe
+	writers sync.WaitGroup     // the goroutines that write heartbeats
+	// quick is true if the latest status probe took less than half of QuickProbeTimeout.
 	quick bool
 
 	mu       sync.Mutex
 	seen     Observation
 	pinging  time.Time // when the ping under way was sent, zero between pings
-	showsLag bool      // there are heartbeats in the chain, which a replica shows its lag by
+	showsLag bool      // true if this replica's lag is read from the heartbeat table
 	beats    heartbeat
 }
 
@@ -227,8 +225,8 @@ func (s *serverProber) measuresLag() bool {
 	return s.showsLag
 }
 
-// probeNow requests an immediate status probe and waits for it. It skips a silent server, but not one that refused the connection, which
-// answers at once and may be back.
+// probeNow requests an immediate status probe and waits for it. It skips a server that does not answer. It does probe a server that refused
+// the connection, because that fails fast and the server may be back.
 func (s *serverProber) probeNow(ctx context.Context) {
 	s.mu.Lock()
 	hopeless := s.seen.Unresponsive() || (!s.pinging.IsZero() && time.Since(s.pinging) > SlowPingThreshold)

@@ -7,7 +7,7 @@ import (
 )
 
 // sourceSilenceMeter measures, by the watcher's monotonic clock, how long a replica has heard nothing from its source. The replica's own
-// figure uses its wall clock: after that is set back, it would seem to hear a frozen source for as long.
+// figure uses its wall clock. If that clock is set back, the figure hides a frozen source until the clock has caught up.
 type sourceSilenceMeter struct {
 	source, signs string
 	since         time.Time
@@ -20,7 +20,8 @@ const (
 	clockSlackLess = 300 * time.Millisecond
 )
 
-// corrected returns the link with the measured Silence if the replica's own figure is implausible, and otherwise unchanged.
+// corrected returns the replication link with Silence (the time since the source last sent anything) replaced by the measured value, if the
+// replica's own figure is implausible. Otherwise it returns the link unchanged.
 func (h *sourceSilenceMeter) corrected(link *topology.Link, at time.Time) *topology.Link {
 	if link == nil || link.Signs == "" {
 		*h = sourceSilenceMeter{}

@@ -21,8 +21,8 @@ const (
 	leaderLoopTimeout = time.Minute
 )
 
-// Stalled returns which loop is stuck and for how long, or "": a controller, a prober, or the loop that starts controllers. None of them
-// waits for an object store or another watcher. ran is how long the process has run since the last call.
+// Stalled returns which loop is stuck and for how long, or "" if none is. It checks the controllers, the probers, and the loop that starts
+// controllers. None of them waits for an object store or another watcher. ran is how long the process has run since the last call.
 func (w *Watcher) Stalled(ran time.Duration) (what string, age time.Duration) {
 	w.stalls.Advance(ran)
 	return w.stalls.Stalled()
@@ -34,26 +34,31 @@ type monitoredEnv struct {
 	loop *stall.Loop
 }
 
+// Product reports progress to the stall detector, and returns the product from the wrapped Environment.
 func (b *monitoredEnv) Product(name string) (journal.Product, bool) {
 	b.loop.Beat()
 	return b.Environment.Product(name)
 }
 
+// Views reports progress to the stall detector, and returns the probe results from the wrapped Environment.
 func (b *monitoredEnv) Views(ctx context.Context, product string, look bool) []topology.View {
 	b.loop.Beat()
 	return b.Environment.Views(ctx, product, look)
 }
 
+// Propose reports progress to the stall detector, and commits the command through the wrapped Environment.
 func (b *monitoredEnv) Propose(ctx context.Context, c journal.Command) error {
 	b.loop.Beat()
 	return b.Environment.Propose(ctx, c)
 }
 
+// Before reports progress to the stall detector, and runs the wrapped Environment's hook before a promotion.
 func (b *monitoredEnv) Before(ctx context.Context, p journal.Product) error {
 	b.loop.Beat()
 	return b.Environment.Before(ctx, p)
 }
 
+// World reports progress to the stall detector, and returns the wrapped Environment's access to the chain's servers.
 func (b *monitoredEnv) World(chain topology.Chain) promote.World {
 	b.loop.Beat()
 	return b.Environment.World(chain)
@@ -66,6 +71,7 @@ func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) Probe) f
 	}
 }
 
+// monitoredProbe wraps a Probe, so that the stall detector sees a ping or status probe that hangs.
 type monitoredProbe struct {
 	Probe
 	loop *stall.Loop
@@ -77,6 +83,7 @@ func (b *monitoredProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	return b.Probe.Ping(ctx)
 }
 
+// Look runs a status probe while the stall detector times it.
 func (b *monitoredProbe) Look(ctx context.Context) (*topology.Facts, error) {
 	b.loop.Beat()
 	defer b.loop.Idle()

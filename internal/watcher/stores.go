@@ -13,17 +13,17 @@ import (
 type MirrorStore struct {
 	Name   string
 	Mirror *publish.Mirror
-	// Refused is why the store must not be used; nil when it may be.
+	// Refused is the reason why the store must not be used, or nil if it may be used.
 	Refused error
 }
 
 // StoreStatus says which version of the published config an object store holds, and the result of the latest write.
 type StoreStatus struct {
-	Name    string // empty for the first one
+	Name    string // empty for the primary store
 	Version uint64
-	Err     error // of the latest try, nil when it succeeded
+	Err     error // the error of the latest attempt, or nil
 	At      time.Time
-	// Behind is since when the leader knows that the store lacks the newest document, zero when it has it.
+	// Behind is when the leader learned that the store lacks the newest config. It is zero if the store is up to date.
 	Behind time.Time
 }
 
@@ -39,7 +39,8 @@ func (s StoreStatus) afterWrite(version, newest uint64, err error, now time.Time
 	return s
 }
 
-// newestSince returns the newest config version: read, which was fetched before w.mu was taken, or a later one from the journal.
+// newestSince returns the newest config version. read is the version that the caller fetched before it took w.mu; the journal may have a
+// later one by now.
 func (w *Watcher) newestSince(read uint64) uint64 { return max(read, w.refused.version) }
 
 // Stores returns the status of each object store of the published config, the primary first.
@@ -59,12 +60,12 @@ func (w *Watcher) Stores() []StoreStatus {
 // mirrorSync is the state of the loop that keeps one mirror store of the published config up to date.
 type mirrorSync struct {
 	MirrorStore
-	soon   chan struct{} // it should be brought up to date
-	stored StoreStatus   // with the watcher's lock
+	soon   chan struct{} // signals that the store should be updated
+	stored StoreStatus   // guarded by Watcher.mu
 }
 
-// markStoresBehind marks all stores as lacking the newest config, after a new version or an election. Off the leader it clears the mark.
-// The caller holds w.mu.
+// markStoresBehind marks all object stores as lacking the newest config, after a new version or an election. If this watcher is not the
+// leader, it clears those marks instead. The caller holds w.mu.
 func (w *Watcher) markStoresBehind(now time.Time) {
 	all := []*StoreStatus{&w.stored}
 	for _, s := range w.further {

@@ -37,7 +37,7 @@ func (t phase) untilNext(at, every time.Duration) time.Duration {
 type probeSchedule struct {
 	turn  phase
 	every time.Duration
-	last  int64 // round
+	last  int64 // the number of the last period that had a probe
 }
 
 func newProbeSchedule(pings phase, every time.Duration) probeSchedule {
@@ -54,4 +54,5 @@ func (l *probeSchedule) maxProbeAge(p *pacer) time.Duration {
 	return StatusProbeInterval * 3 / 4 // after one that hung, pings have to go on
 }
 
+// markProbed records that the current period has had its status probe.
 func (l *probeSchedule) markProbed(p *pacer) { l.last = p.roundNumber(l.turn, l.every) }

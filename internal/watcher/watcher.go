@@ -23,17 +23,17 @@ import (
 
 // Node is the raft node as the watcher uses it.
 type Node interface {
-	// Apply commits a command and returns what the state machine made of it.
+	// Apply commits a command and returns the state machine's result.
 	Apply(ctx context.Context, command []byte) (any, error)
 	// AwaitTerm waits until this node leads; the context ends with that leadership.
 	AwaitTerm(ctx context.Context) (context.Context, error)
 	// Barrier returns nil once a majority has confirmed, after the call, that this node leads.
 	Barrier(ctx context.Context) error
-	// Voters is the number of watchers that vote.
+	// Voters returns the number of voting watchers.
 	Voters() int
 }
 
-// Publisher is publish.Publisher as the watcher uses it.
+// Publisher signs the config for web servers, announces it to the watchers and writes it to the object store. See publish.Publisher.
 type Publisher interface {
 	Announce(ctx context.Context, in publish.Input) (publish.Result, error)
 	Publish(ctx context.Context, in publish.Input) (publish.Result, error)
@@ -48,25 +48,26 @@ type Config struct {
 	Logger hclog.Logger
 	// Dial connects a prober to a server.
 	Dial func(topology.Server) Probe
-	// Open connects a worker. It asks admit for each session before it uses it.
+	// Open returns the connection that plans use to change a server. It calls admit before it uses each new MySQL session.
 	Open func(s topology.Server, admit func(context.Context) error) promote.Server
 	// Peers asks the other watchers for their views.
 	Peers Peers
-	// MarksTogether says whether these watchers are known to read journal.HighWater.More. With nil none is.
+	// MarksTogether reports whether the named watchers can all read batched high-water marks (journal.RaiseHighWater.More). If it is nil,
+	// marks are not batched.
 	MarksTogether func(others []string) bool
-	// NewPublisher makes the publisher; announce commits and serves a document.
+	// NewPublisher creates the publisher. announce commits a config to the journal and serves it.
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher
-	// Further are stores that get a copy of each published document.
+	// Further lists the mirror stores, which get a copy of each published config.
 	Further []MirrorStore
-	// Shelves get a document for each product, one for each store.
+	// Shelves has one writer of per-product config files for each object store.
 	Shelves []ProductFiles
-	// Save keeps errant transactions before their server is rebuilt. Without it no server that holds any is.
+	// Save saves errant transactions before their server is rebuilt. If it is nil, a server with errant transactions is not rebuilt.
 	Save SaveFunc
-	// Trust verifies documents that come back from the journal.
+	// Trust verifies the signatures of configs that are read from the journal.
 	Trust publish.Trust
-	// Before is asked before a promotion changes anything, see Environment. Nil lets all begin.
+	// Before, if set, is called before a promotion changes anything. An error aborts the promotion.
 	Before func(ctx context.Context, p journal.Product) error
-	// Beside run while this watcher leads, until their context ends. No chain waits for them.
+	// Beside lists background tasks that run while this watcher leads, until their context ends. No chain waits for them.
 	Beside []func(ctx context.Context)
 }
 
@@ -87,9 +88,9 @@ type Watcher struct {
 	dumps     DumpServices
 	stops     Stops
 
-	failovers  sync.Mutex // held while one is proposed
+	failovers  sync.Mutex // held while a failover is proposed
 	announcing *semaphore.Weighted
-	announced  atomic.Pointer[publish.Head] // by this watcher, last: it need not be verified when the journal brings it back
+	announced  atomic.Pointer[publish.Head] // this watcher's latest config, which needs no verifying when the journal applies it
 
 	moved     chan struct{} // the journal changed
 	storeSoon chan struct{} // the store should be brought up to date
@@ -101,7 +102,7 @@ type Watcher struct {
 	marks        highWaterBatcher
 	controllers  map[string]*Controller
 	wakes        map[string]chan struct{}
-	settled      map[string]time.Time // when the journal last told of a change of the chain; "" stands for all
+	settled      map[string]time.Time // when the journal last recorded a change of each chain; "" stands for all
 	stored       StoreStatus
 	further      []*mirrorSync
 	productSyncs []*productFileSync
@@ -141,7 +142,7 @@ func New(cfg Config) *Watcher {
 	return w
 }
 
-// Machine is the raft state machine of this watcher.
+// Machine returns the Raft state machine of this watcher.
 func (w *Watcher) Machine() *Machine { return w.machine }
 
 // Feed returns the feed that serves the newest published config to web servers.
@@ -241,9 +242,8 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	return c, nil
 }
 
-// Propose commits a command, and returns the number of the plan that was accepted by it, 0
-// when it accepts none. Errors: journal.ErrStale and other refusals when nothing changed;
-// the node's own otherwise.
+// Propose commits a command to the journal, and returns the ID of the plan that it starts, or 0. If the journal refuses the command, as
+// with journal.ErrStale, nothing has changed. Other errors come from the Raft node.
 func (w *Watcher) Propose(ctx context.Context, c journal.Command) (plan uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
@@ -373,9 +373,9 @@ func (w *Watcher) logRejectedConfig() {
 }
 
 const (
-	rejectedConfigGrace = 5 * time.Second // how long a refused document may be the newest, unsaid
-	storeSyncInterval   = 2 * time.Second // how often the leader looks whether the store is up to date
-	// how often each watcher reads it: the others to be able to publish at once, the leader to notice what became of it
+	rejectedConfigGrace = 5 * time.Second // how long the newest config may be unverifiable before that is logged
+	storeSyncInterval   = 2 * time.Second // how often the leader checks whether the store is up to date
+	// storeReadInterval is how often each watcher reads the store: the leader to detect outside changes, the others to be ready to lead.
 	storeReadInterval = 10 * time.Second
 	storeTimeout      = 10 * time.Second // how long one try may take
 )
@@ -466,6 +466,7 @@ func mergeCancel(ctx, term context.Context) (context.Context, context.CancelFunc
 	return out, func() { stop(); cancel(errors.New("term over")) }
 }
 
+// notify signals on c without blocking.
 func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

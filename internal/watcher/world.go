@@ -32,12 +32,12 @@ type chainWorld struct {
 	epoch uint64
 }
 
-// Save implements promote.World.
+// Save copies a server's errant transactions (set) to the object store, and returns their location. See errantSaver.await.
 func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (string, error) {
 	return w.savings.await(ctx, product, w.epoch, s, set)
 }
 
-// Server implements promote.World.
+// Server returns the pooled connection to the server, and creates it on first use.
 func (w *serverPool) Server(s topology.Server) promote.Server {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -49,7 +49,7 @@ func (w *serverPool) Server(s topology.Server) promote.Server {
 	return server
 }
 
-// Each implements promote.World.
+// Each calls f for all servers in parallel, waits for all calls, and returns each call's error by server name.
 func (w *serverPool) Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -66,12 +66,12 @@ func (w *serverPool) Each(ctx context.Context, servers []topology.Server, f func
 	return out
 }
 
-// Publish implements promote.World.
+// Publish makes the config for web servers show the product's current chain.
 func (w *serverPool) Publish(ctx context.Context, product string) error {
 	return w.publish(ctx, product)
 }
 
-// Pause implements promote.World.
+// Pause sleeps for d. It returns early with an error if ctx ends.
 func (w *serverPool) Pause(ctx context.Context, d time.Duration) error {
 	retry.Sleep(ctx, d)
 	return ctx.Err()

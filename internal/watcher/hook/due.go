@@ -16,8 +16,8 @@ type promotion struct {
 	kind          promote.Kind
 	plan, epoch   uint64
 	reason, actor string
-	from, to      string // names
-	fromAt, toAt  string // host:port
+	from, to      string // the names of the old and the new master
+	fromAt, toAt  string // their addresses, as host:port
 }
 
 func promotionOfPlan(p journal.Product) promotion {
@@ -26,8 +26,8 @@ func promotionOfPlan(p journal.Product) promotion {
 		from: plan.From, to: plan.Target}.withAddresses(p.Chain)
 }
 
-// promotionOfEntry returns the promotion that a history entry records. A failed one left the epoch unchanged, so its intended epoch is
-// used.
+// promotionOfEntry returns the promotion that a history entry records. For a failed promotion, the epoch is the one that it would have
+// started.
 func promotionOfEntry(e journal.Entry, chain topology.Chain) promotion {
 	out := promotion{product: e.Product, kind: promote.Kind(e.What), plan: e.Plan, epoch: e.Epoch, reason: e.Why, actor: e.Actor,
 		from: e.From, to: e.To}.withAddresses(chain)
@@ -77,8 +77,8 @@ type dueHooks struct {
 	about  promotion
 }
 
-// findDueHooks returns the after and failed hooks that are not recorded as finished. It skips promotions without recorded before hooks,
-// which predate the hook configuration.
+// findDueHooks returns the "after" and "failed" hooks that are not recorded as finished. It skips a promotion that has no record of its
+// "before" hooks, because that promotion happened before hooks were configured.
 func findDueHooks(s *journal.State) []dueHooks {
 	var out []dueHooks
 	for _, name := range s.Names() {

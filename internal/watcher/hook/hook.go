@@ -23,11 +23,11 @@ import (
 type Hook struct {
 	Name   string
 	Moment journal.HookPoint
-	// Kinds are the promotions that it is for.
+	// Kinds lists the kinds of promotion that the hook runs for.
 	Kinds []promote.Kind
 	// Command is the program and its arguments; no shell reads them.
 	Command []string
-	// Timeout is how long it may take. It and all it started are killed then.
+	// Timeout is how long the command may run. After that, it and its child processes are killed.
 	Timeout time.Duration
 	// Required stops a switchover before it begins when the hook fails. Nothing stops a failover.
 	Required bool
@@ -48,10 +48,11 @@ type Runner struct {
 	Logger  hclog.Logger
 
 	mu sync.Mutex
-	// before are those that ran before the latest promotion of each product. The journal may not know it.
+	// before has the results of the "before" hooks of each product's latest promotion. They may not be in the journal yet.
 	before map[string]beforeHookResult
 }
 
+// beforeHookResult holds the results of the hooks that ran before one promotion.
 type beforeHookResult struct {
 	plan  uint64
 	hooks journal.Hooks
@@ -76,7 +77,8 @@ func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	return nil
 }
 
-// runBeforeOnce runs a plan's before hooks unless this process already has. In that case it only retries recording their results.
+// runBeforeOnce runs a promotion's "before" hooks and returns their results. If this process has already run them, it only retries
+// recording the results in the journal.
 func (r *Runner) runBeforeOnce(ctx context.Context, about promotion) journal.Hooks {
 	r.mu.Lock()
 	last := r.before[about.product]
@@ -97,8 +99,8 @@ func (r *Runner) runBeforeOnce(ctx context.Context, about promotion) journal.Hoo
 	return ran
 }
 
-// hasHooksFor reports whether any hook is configured for this kind of plan. If so, the before point is always recorded, because that marks
-// the later hooks as due.
+// hasHooksFor reports whether any hook is configured for this kind of plan. If so, the "before" point is recorded even if it has no hooks,
+// because that record makes the later hooks due.
 func (r *Runner) hasHooksFor(kind promote.Kind) bool {
 	return slices.ContainsFunc(r.Hooks, func(h Hook) bool { return slices.Contains(h.Kinds, kind) })
 }

@@ -12,11 +12,11 @@ import (
 // Baseline is the leader's copy of another watcher's latest views, to which the next delta reply is applied.
 type Baseline struct {
 	ID        string
-	sightings map[string]map[string]topology.Sighting // by product and server; nobody changes them
+	sightings map[string]map[string]topology.Sighting // by product and server; read-only
 }
 
-// Read decodes a reply that is relative to a, and returns the full views and the next baseline. After an error that is empty, so that
-// everything is requested again. own returns this watcher's own facts of a server, or nil.
+// Read decodes a reply that is relative to the baseline a, and returns the full views and the next baseline. After an error the next
+// baseline is empty, so that everything is requested again. own returns this watcher's own probe result for a server, or nil.
 func (a Baseline) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Baseline, error) {
 	if reply.Passed != "" {
 		all := make([]serverDelta, 0, 2*len(a.sightings))

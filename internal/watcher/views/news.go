@@ -13,16 +13,16 @@ import (
 type serverDelta struct {
 	Product  string             `json:"product"`
 	Server   string             `json:"server"`
-	Sighting *topology.Sighting `json:"sighting,omitempty"` // without its facts; nil when the server is well
-	FactsAge topology.Duration  `json:"factsAge,omitempty"` // of facts that are new
+	Sighting *topology.Sighting `json:"sighting,omitempty"` // without its Facts; nil if the server is healthy
+	FactsAge topology.Duration  `json:"factsAge,omitempty"` // the age of the new probe result, if there is one
 	Advance  *factsDelta        `json:"advance,omitempty"`
-	Facts    *topology.Facts    `json:"facts,omitempty"` // where more is new than that
+	Facts    *topology.Facts    `json:"facts,omitempty"` // the full probe result, if Advance cannot express the change
 }
 
 // factsDelta holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
 type factsDelta struct {
-	Executed     topology.GTIDSet  `json:"executed,omitzero"` // what the facts before lack
-	Received     topology.GTIDSet  `json:"received,omitzero"` // also
+	Executed     topology.GTIDSet  `json:"executed,omitzero"` // the GTIDs executed since the previous probe
+	Received     topology.GTIDSet  `json:"received,omitzero"` // the GTIDs received since the previous probe
 	Silence      topology.Duration `json:"silence,omitempty"`
 	Signs        string            `json:"signs,omitempty"`
 	Behind       topology.Duration `json:"behind,omitempty"`
@@ -110,7 +110,8 @@ func (p *factsDelta) applyTo(was *topology.Facts) *topology.Facts {
 	return &now
 }
 
-// applyDeltas applies the deltas to the views in a, which are older by passed. It returns the new views and the next baseline.
+// applyDeltas applies the deltas to the baseline's views, and returns the new views and the next baseline. passed is the time since the
+// baseline's reply was made.
 func (a Baseline) applyDeltas(id string, all []serverDelta, passed time.Duration,
 	own func(product, server string) *topology.Facts) ([]topology.View,
 	Baseline, error) {

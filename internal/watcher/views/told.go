@@ -14,24 +14,23 @@ import (
 
 // Request is the leader's request for another watcher's views (probe results) of all products.
 type Request struct {
-	By    string // which watcher
-	After string // the ID of the reply that it has, empty when it has none
-	Brief bool   // it can do without settings that are as they were
-	News  bool   // it can read a reply of news alone
+	By    string // the name of the requesting watcher
+	After string // the ID of the last reply that the requester has, or ""
+	Brief bool   // true if unchanged server settings may be omitted
+	News  bool   // true if the requester can read a delta reply
 }
 
 // Reply is a watcher's encoded views of all products: in full, or as a delta.
 type Reply struct {
-	// ID names a reply with the views of all products. The reply to a question with that name leaves out what has not
-	// changed since.
+	// ID identifies this reply. If a later request passes it as After, the reply to that request omits what has not changed.
 	ID string
-	// Passed is the time since the reply that the question named, when Body has only news; else it is empty.
+	// Passed is the time since the reply that Request.After named. It is set only if Body is a delta.
 	Passed string
 	Body   []byte // JSON
 }
 
-// Encoder builds replies to requests for views. It remembers the last few replies to each watcher, newest last, because a busy one drops
-// some.
+// Encoder builds replies to requests for views (probe results). It remembers the last few replies to each watcher, newest last, because a
+// busy watcher may drop a reply.
 type Encoder struct {
 	mu     sync.Mutex
 	latest map[string][]sentReply // by the asking watcher
@@ -53,11 +52,11 @@ func (t *Encoder) Reply(q Request, views []topology.View, id string, now time.Ti
 	return reply, err
 }
 
-// sentReply records the facts that one reply contained. Facts are never changed, only replaced.
+// sentReply records the probe results that one reply contained. It can keep pointers, because a result is never changed in place.
 type sentReply struct {
 	id    string
 	at    time.Time
-	facts map[serverKey]*topology.Facts // nil for a server without any, and for each product
+	facts map[serverKey]*topology.Facts // nil for a server without a probe result, and for each product's own key
 }
 
 type serverKey struct{ product, server string }
