@@ -92,8 +92,8 @@ func TestAlertRulesUseOnlyExistingMetrics(t *testing.T) {
 	}
 }
 
-// TestAlertRulesLinkToHeadingsOfTheManual follows the annotation of each to its heading.
-func TestAlertRulesLinkToHeadingsOfTheManual(t *testing.T) {
+// TestAlertRulesLinkToExistingManualHeadings follows the annotation of each to its heading.
+func TestAlertRulesLinkToExistingManualHeadings(t *testing.T) {
 	for _, rule := range alerts(t) {
 		page, anchor, _ := strings.Cut(rule.Annotations["manual"], "#")
 		require.True(t, strings.HasPrefix(page, "docs/"), "%s has no page of the manual", rule.Alert)

@@ -11,7 +11,7 @@ import (
 )
 
 // The client is a stand-in here. testenv/e2e/follow runs the check with keepalived and real servers.
-func TestKeepalivedCheckRemembersStalledCommitsAtMaxConnections(t *testing.T) {
+func TestKeepalivedCheckStillSeesStalledCommitsAtMaxConnections(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "mysql"), []byte("#!/bin/sh\nprintf %s \"$ANSWER\"\n"), 0o700))
 	passes := func(answer string) bool {

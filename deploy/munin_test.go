@@ -17,8 +17,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestMuninRunsThePlugin has munin-run call it by its links, with the settings that the plugin's comment shows.
-func TestMuninRunsThePlugin(t *testing.T) {
+// TestMuninPluginRunsUnderMunin has munin-run call it by its links, with the settings that the plugin's comment shows.
+func TestMuninPluginRunsUnderMunin(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs munin-run, and builds the program")
 	}

@@ -44,7 +44,7 @@ products:
       - {name: db2, host: 10.0.1.2, seat: candidate}
 `
 
-func TestReleasedConfigKeysAreStillAccepted(t *testing.T) {
+func TestConfigKeysOfEarlierReleasesAreStillAccepted(t *testing.T) {
 	_, err := inventory.Parse("products.yaml", []byte(everyInventoryKey))
 	require.NoError(t, err)
 	known := map[string]bool{}

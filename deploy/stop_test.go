@@ -100,7 +100,7 @@ func (d dropIn) run(setting string, pid int) error {
 	return nil
 }
 
-func TestMySQLStopHookHandsOverThenAlwaysSetsReadOnly(t *testing.T) {
+func TestMySQLStopHookTriesSwitchoverThenAlwaysSetsReadOnly(t *testing.T) {
 	const handsOver, pid = `echo "$2" >>"$CALLS"`, 1 << 30 // no process has that number
 	for name, c := range map[string]struct {
 		program, env string
@@ -151,8 +151,8 @@ func TestMySQLStopHookKillsAServerThatStaysWritable(t *testing.T) {
 	}
 }
 
-// TestMySQLStopConfirmsNoCommitThatAwaitsAnAck cuts a master off from its only acker and stops it as systemd does.
-func TestMySQLStopConfirmsNoCommitThatAwaitsAnAck(t *testing.T) {
+// TestStoppingMySQLDoesNotConfirmUnacknowledgedCommits cuts a master off from its only acker and stops it as systemd does.
+func TestStoppingMySQLDoesNotConfirmUnacknowledgedCommits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}

@@ -105,7 +105,7 @@ func TestReplicationResumesAfterAServerRestart(t *testing.T) {
 	assert.NotZero(t, slave.PID())
 }
 
-func TestBareServersAreStandalone(t *testing.T) {
+func TestUnconfiguredTestServersDoNotReplicate(t *testing.T) {
 	c, ctx := newChain(t, Options{Relaxed: true, Bare: true,
 		Servers: []ServerSpec{{Name: "only", Zone: "a", Seat: Master}}}), testContext(t)
 	var channels int

@@ -100,7 +100,7 @@ func TestStalledConnectionResumesAfterThePartitionHeals(t *testing.T) {
 	require.NoError(t, <-answered)
 }
 
-func TestCutBetweenServersStallsReplicationAndItsCommits(t *testing.T) {
+func TestNetworkPartitionStallsReplicationAndCommits(t *testing.T) {
 	for _, network := range []Network{Proxied, Netns} {
 		t.Run(string(network), func(t *testing.T) {
 			if network == Netns {

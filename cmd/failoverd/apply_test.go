@@ -39,7 +39,7 @@ func TestApplySuggestsSwitchoverOnlyWhenItIsPossible(t *testing.T) {
 	assert.NotContains(t, out, "failoverd switchover")
 }
 
-func TestApplyWithCurrentSeatsReordersSlaves(t *testing.T) {
+func TestApplyWithCurrentServerRolesReordersSlaves(t *testing.T) {
 	s := newShell(t)
 	_, present, _ := s.run("inventory")
 	const db5 = "      - {name: db5, host: 10.0.0.5, port: 3306, seat: slave}\n"

@@ -39,7 +39,7 @@ func TestBackupLogAndExportRefuseBadInput(t *testing.T) {
 	assert.Contains(t, errs, "the stores hold no binary log of shop")
 }
 
-func TestBackupLogListsEarlierReleasesBinlogInEveryFormat(t *testing.T) {
+func TestBackupLogListsBinlogOfOlderReleaseInEveryOutputFormat(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Second.Unpack(dir))
 	s, command := newShell(t), "backup log shop --store file://"+filepath.Join(dir, "copies", "store")

@@ -119,7 +119,7 @@ func (f *fleet) skips() map[string][]string {
 	return out
 }
 
-func TestBrakeAllowsTenFailoversWhenThirtyOfFiftyProductsFail(t *testing.T) {
+func TestMassFailureBrakeAllowsTenFailoversWhenThirtyOfFiftyProductsFail(t *testing.T) {
 	s := newShell(t)
 	f := newFleet(s, t, 50)
 	var dead []string

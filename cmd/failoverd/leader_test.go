@@ -96,7 +96,7 @@ func TestReadCommandsTryWatchersUntilLeaderIsFound(t *testing.T) {
 	all.Wait()
 }
 
-func TestStatusAndCheckWaitForAnElection(t *testing.T) {
+func TestStatusAndNagiosCheckWaitForLeaderElection(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{"status": "w1 leads, 3 of 3 watchers answer", "check quorum -t 1m": "QUORUM OK"} {
 		s := newShell(t)

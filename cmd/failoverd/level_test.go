@@ -49,7 +49,7 @@ func (w caseWatcher) Live(context.Context, string, bool) (control.Live, error) {
 	return control.Live{Case: w.seen, Verdict: topology.Judge(w.seen), At: w.seen.Now}, nil
 }
 
-func TestAllOutputsAgreeOnHealthLevelInEveryRuleCase(t *testing.T) {
+func TestAllOutputsShowSameHealthLevelForEveryDiagnosis(t *testing.T) {
 	levels := map[summary.Level]int{}
 	for _, name := range rulecase.Names(t) {
 		t.Run(name, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestHealthLevelCountsNonServerRisksSuchAsPause(t *testing.T) {
 	}
 }
 
-func TestStatusWithoutALeaderPromisesNoFailover(t *testing.T) {
+func TestStatusWithoutLeaderDoesNotClaimFailoverIsPossible(t *testing.T) {
 	s := newShell(t)
 	s.backend.Lose()
 	p := s.product(t)

@@ -443,7 +443,7 @@ func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 }
 
 // What is asked must be seen, on the terminal too when the output is for a program.
-func TestFailoverShowsLossBeforePromptInEveryFormat(t *testing.T) {
+func TestFailoverShowsDataLossBeforePromptInEveryOutputFormat(t *testing.T) {
 	s := newShell(t)
 	bothLost(s)
 	s.terminal, s.in, s.backend.Runs = true, "shop\n", true
@@ -500,7 +500,7 @@ func TestInterruptLeavesPlanRunningAndPrintsHowToFollowIt(t *testing.T) {
 	assert.NotNil(t, s.backend.State().Products["shop"].Open)
 }
 
-func TestGrantsHavePlaceholdersForPasswords(t *testing.T) {
+func TestGrantsCommandPrintsPlaceholdersInsteadOfPasswords(t *testing.T) {
 	s := newShell(t)
 	code, out, _ := s.run("grants --probe-user eyes")
 	assert.Equal(t, exitDone, code)
@@ -563,7 +563,7 @@ func TestApplyPreviewsAndChangesInventory(t *testing.T) {
 	assert.Contains(t, errs, path+":3: unknown field \"servres\"")
 }
 
-func TestPauseResumeAndModeReachTheJournal(t *testing.T) {
+func TestPauseResumeAndModeCommandsAreRecordedInJournal(t *testing.T) {
 	s := newShell(t)
 	s.env["USER"] = "carol"
 	code, _, errs := s.run("pause shop --reason move --for 2h")

@@ -56,8 +56,8 @@ func linesOfTheManual(t *testing.T) []manualLine {
 	return lines
 }
 
-// TestCommandsInTheManualAreAccepted parses each command without running it.
-func TestCommandsInTheManualAreAccepted(t *testing.T) {
+// TestCommandLinesInDocumentationParse parses each command without running it.
+func TestCommandLinesInDocumentationParse(t *testing.T) {
 	found := 0
 	for _, line := range linesOfTheManual(t) {
 		if !strings.HasPrefix(line.text, "failoverd ") || strings.Contains(line.text, "  ") { // columns are output, not a command
@@ -69,7 +69,7 @@ func TestCommandsInTheManualAreAccepted(t *testing.T) {
 	assert.Greater(t, found, 80, "the manual's commands are found")
 }
 
-func TestManualCheckDetectsInvalidCommands(t *testing.T) {
+func TestCheckOfDocumentedCommandsDetectsInvalidOnes(t *testing.T) {
 	for _, text := range []string{"failoverd statsu", "failoverd status --jsno", "failoverd mode shop", "failoverd pause shop --for soon",
 		"failoverd pause shop"} {
 		assert.Error(t, accepted(manualLine{text: text, block: true}), text)
@@ -115,9 +115,9 @@ func accepted(line manualLine) error {
 	return cmd.ValidateRequiredFlags()
 }
 
-// TestCommandsInTheManualRun runs, one after the other in one directory, the lines that need neither a server
+// TestCommandLinesInDocumentationRun runs, one after the other in one directory, the lines that need neither a server
 // nor a watcher, and then checks the example of a watcher's configuration with the files that they made.
-func TestCommandsInTheManualRun(t *testing.T) {
+func TestCommandLinesInDocumentationRun(t *testing.T) {
 	dir := t.TempDir()
 	self, err := os.Executable()
 	require.NoError(t, err)

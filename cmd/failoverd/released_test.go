@@ -28,7 +28,7 @@ func alone(t *testing.T, args ...string) (code int, out, errs string) {
 	return code, stdout.String(), stderr.String()
 }
 
-func TestReleasedCommandsStillAcceptTheirFlags(t *testing.T) {
+func TestCommandsStillAcceptFlagsOfEarlierReleases(t *testing.T) {
 	offered := map[string][]string{}
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
@@ -48,7 +48,7 @@ func TestReleasedCommandsStillAcceptTheirFlags(t *testing.T) {
 	}
 }
 
-func TestFollowerStartsFromCacheOfEarlierRelease(t *testing.T) {
+func TestConfigFollowerStartsFromCacheOfEarlierRelease(t *testing.T) {
 	for _, c := range []releasedCache{
 		{release: released.First, dir: "follower", version: "64", writer: "127.30.0.1:25306"},
 		{release: released.Second, dir: "follower", version: "5", writer: "127.30.0.3:25306"},
@@ -108,7 +108,7 @@ func verifyReleasedSnapshots(t *testing.T, release released.Release) {
 	}
 }
 
-func TestSnapshotsThatLostDeltaPiecesAreShownAsDamaged(t *testing.T) {
+func TestSnapshotsWithMissingIncrementalDataAreShownAsDamaged(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
 	store := "--store=file://" + filepath.Join(dir, "copies", "damaged")

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestRollingRestartStartsFollowsResumesAndCancels(t *testing.T) {
+func TestRollingRestartCanBeStartedWatchedResumedAndCancelled(t *testing.T) {
 	s := newShell(t)
 	product := func() journal.Product { p, _ := s.backend.Product("shop"); return p }
 	views, uuids := apitest.SettledViews(product().Chain), map[string]string{}

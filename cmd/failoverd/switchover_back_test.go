@@ -25,7 +25,7 @@ func seats(s *shell) map[string]topology.Seat {
 	return out
 }
 
-func TestSwitchoverAndBackReturnsToOldMaster(t *testing.T) {
+func TestRoundTripSwitchoverReturnsToOldMaster(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs, s.backend.Settles = true, true
 	before := seats(s)
@@ -51,7 +51,7 @@ func TestSwitchoverAndBackReturnsToOldMaster(t *testing.T) {
 	assert.EqualValues(t, 3, p.Chain.Epoch)
 }
 
-func TestSwitchoverAndBackIsRefusedOnUnsafeChain(t *testing.T) {
+func TestRoundTripSwitchoverIsRefusedOnUnsafeChain(t *testing.T) {
 	s := newShell(t)
 	s.backend.See("shop", apitest.LostViews("shop", "db3")...)
 	s.run("pause shop --reason rack")
@@ -61,7 +61,7 @@ func TestSwitchoverAndBackIsRefusedOnUnsafeChain(t *testing.T) {
 	assert.Contains(t, errs, "paused by")
 }
 
-func TestSwitchoverAndBackRetriesRefusedReturn(t *testing.T) {
+func TestRoundTripSwitchoverRetriesRefusedSwitchBack(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs, s.backend.Settles = true, true
 	var refused atomic.Bool
@@ -85,7 +85,7 @@ func TestSwitchoverAndBackRetriesRefusedReturn(t *testing.T) {
 	assert.Equal(t, topology.Master, seats(s)["db1"])
 }
 
-func TestSwitchoverAndBackStopsWhenReturnIsImpossible(t *testing.T) {
+func TestRoundTripSwitchoverStopsWhenSwitchBackIsImpossible(t *testing.T) {
 	s := newShell(t)
 	s.backend.Runs = true // the servers stay as they were: the chain is not healthy after the first half
 	code, _, errs := s.run("switchover shop --and-back --yes --reason sale --wait 300ms")

@@ -16,7 +16,7 @@ import (
 )
 
 // An authority ends, too, and a certificate that outlives it is worth nothing.
-func TestExpiringCAIsReplacedByThePrintedSteps(t *testing.T) {
+func TestPrintedInstructionsReplaceExpiringCA(t *testing.T) {
 	t.Chdir(t.TempDir())
 	now := time.Now()
 	do := func(line string) string {

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestTokenCreateListsSecretsTheHostReceives(t *testing.T) {
+func TestEnrollmentTokenCreationListsSecretsTheHostWillReceive(t *testing.T) {
 	both := strings.Join(describeAccess([]journal.HostRole{journal.DumpHost, journal.WebHost}, "shop"), "\n")
 	assert.Contains(t, both, "store policy dump URL --product shop")
 	assert.Contains(t, both, "not for your other web servers")

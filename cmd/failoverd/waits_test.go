@@ -276,7 +276,7 @@ func TestCommandThatLosesLeaderReportsThatWorkContinues(t *testing.T) {
 	all.Wait()
 }
 
-func TestAwaitExitsWithCode4UnlessWorkFinishes(t *testing.T) {
+func TestWaitingCommandExitsWithCode4UnlessWorkFinishes(t *testing.T) {
 	lost, refused := fmt.Errorf("%w: w1", api.ErrUnreachable), api.Errorf(api.Refused, "no")
 	for name, c := range map[string]struct {
 		// poll gets the time since the wait began. The limit is a minute.

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestWatcherThatCannotStoreIsNamedAndExcludedFromQuorum(t *testing.T) {
+func TestWatcherThatCannotWriteJournalIsReportedAndExcludedFromQuorum(t *testing.T) {
 	full := Storage{Disk: &Space{SizeBytes: 100}, CannotStore: "no space left on device"}
 	s := Status{Watcher: "w1", Leads: true, Watchers: []Watcher{{ID: "w1", Voter: true},
 		{ID: "w2", Voter: true, Storage: ParseStorage("")}, {ID: "w3", Voter: true, Storage: ParseStorage(full.Encode())}}}
@@ -25,7 +25,7 @@ func TestWatcherThatCannotStoreIsNamedAndExcludedFromQuorum(t *testing.T) {
 	assert.Equal(t, topology.No, s.Voters()[2].Stores)
 }
 
-func TestGuardSendsDiskSpaceInQueryNotBody(t *testing.T) {
+func TestGuardSendsDiskSpaceInURLQueryNotBody(t *testing.T) {
 	disks := Disks{{DataFiles, Space{10, 100}}, {RelayLog, Space{9, 100}}}
 	body, err := json.Marshal(GuardRequest{UUID: "u", Disks: disks})
 	require.NoError(t, err)

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestTokenIsOneShellSafeWord(t *testing.T) {
+func TestEnrollmentTokenIsOneShellSafeWord(t *testing.T) {
 	for _, token := range []api.Token{
 		{Roles: []journal.HostRole{journal.WatcherHost}, Endpoints: []string{"[fe80::1%eth0]:7480", "w2.example.net:7480"}},
 		{Roles: []journal.HostRole{journal.DumpHost, journal.WebHost}, Product: "shop-2.eu_1", Endpoints: []string{"10.0.0.1:7480"}},
@@ -25,7 +25,7 @@ func TestTokenIsOneShellSafeWord(t *testing.T) {
 	}
 }
 
-func TestDamagedTokenErrorOmitsTheSecret(t *testing.T) {
+func TestErrorForMalformedEnrollmentTokenOmitsItsSecret(t *testing.T) {
 	token := api.Token{Roles: []journal.HostRole{journal.WebHost}, Endpoints: []string{"w1:7480"}, Pin: api.Pin(nil), Secret: rand.Text()}
 	text := token.Text()
 	for name, damaged := range map[string]string{

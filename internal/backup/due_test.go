@@ -29,7 +29,7 @@ func TestJitterSpreadsSnapshotStartsOfProducts(t *testing.T) {
 	assert.Greater(t, len(seen), 4)
 }
 
-func TestDueDecidesWhenSnapshotStarts(t *testing.T) {
+func TestSnapshotStartsOnlyWhenDueAndNotHeldBack(t *testing.T) {
 	const every = 15 * time.Minute
 	slot := LastDueTime("shop", every, time.Date(2026, 11, 28, 19, 20, 0, 0, time.UTC))
 	for _, c := range []struct {

@@ -61,7 +61,7 @@ func TestRestoreWindowEndsAtBinlogGapOrMissingSegment(t *testing.T) {
 	assert.Equal(t, 1, r.Snapshots)
 }
 
-func TestRestoreWindowExcludesDoubtedAndDamagedBackups(t *testing.T) {
+func TestRestoreWindowExcludesSuspectAndDamagedBackups(t *testing.T) {
 	l := lived(t)
 	l.snapshot()
 	l.write(2)
@@ -112,7 +112,7 @@ func TestShippedBinlogExtendsRestoreWindow(t *testing.T) {
 	assert.Equal(t, before, survey.Holdings.Restorable().Windows)
 }
 
-func TestSurveyCountsSnapshotDamagedInOnlyOneStore(t *testing.T) {
+func TestSnapshotDamagedInOnlyOneStoreStillCountsAsRestorable(t *testing.T) {
 	l := lived(t)
 	held, _ := l.reader.List(t.Context())
 	near, far := l.writer.Stores[0].Store, l.writer.Stores[1].Store

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-func TestRestoreDueDecidesWhenAutomaticRestoreStarts(t *testing.T) {
+func TestAutomaticRestoreStartsOnlyOnLeaderRequestAndAfterBackoff(t *testing.T) {
 	now := time.Date(2026, 11, 28, 19, 20, 0, 0, time.UTC)
 	order := &wire.Refill{Server: "db3", UUID: "new"}
 	for fact, c := range map[string]struct {

@@ -58,7 +58,7 @@ func TestErrantWriteOnSlaveMarksNextSnapshotDiverged(t *testing.T) {
 	}
 }
 
-func TestSnapshotOfFormerMasterDivergesOnlyByWritesAsSlave(t *testing.T) {
+func TestOnlyWritesAfterDemotionMarkSnapshotOfFormerMasterDiverged(t *testing.T) {
 	for _, shipped := range []string{"never", "as slave", "as master"} {
 		s := slaveWithOwnGTID(plainLife(t, 1))
 		s.takeOnce()
@@ -79,7 +79,7 @@ func TestSnapshotOfFormerMasterDivergesOnlyByWritesAsSlave(t *testing.T) {
 	}
 }
 
-func TestErrantCheckAllowsForSlavePromotedSinceLastSnapshot(t *testing.T) {
+func TestWritesOfSlavePromotedSinceLastSnapshotAreNotErrant(t *testing.T) {
 	s := slaveWithOwnGTID(plainLife(t, 1))
 	s.takeOnce()
 	s.writeAtSlave()

@@ -45,7 +45,7 @@ func storeEmpty(t *testing.T, d *snapshot.Repository, store object.Store, at tim
 	return m
 }
 
-func TestSurveyCountsSnapshotsMissingFromEachStore(t *testing.T) {
+func TestBackupListingCountsSnapshotsMissingFromEachStore(t *testing.T) {
 	d, near, far := twoStores(t)
 	now := time.Now().UTC().Truncate(time.Second)
 	old := storeEmpty(t, d, near, now.Add(-2*time.Hour))
@@ -59,7 +59,7 @@ func TestSurveyCountsSnapshotsMissingFromEachStore(t *testing.T) {
 	assert.InDelta(t, time.Hour.Milliseconds(), survey.Stores[1].AgeMs, 60_000)
 }
 
-func TestSurveyFindsSnapshotsWithoutPrivateKey(t *testing.T) {
+func TestBackupListingFindsSnapshotsWithoutPrivateKey(t *testing.T) {
 	d, near, _ := twoStores(t)
 	identity, err := age.GenerateX25519Identity()
 	require.NoError(t, err)

@@ -113,7 +113,7 @@ func TestSnapshotThatFailedVerificationIsNeverUsedAsParent(t *testing.T) {
 	assert.NotNil(t, chooseParent(list()), "it was repaired")
 }
 
-func TestScrubFindsLostDeltaPieces(t *testing.T) {
+func TestScrubFindsMissingDataOfIncrementalSnapshot(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, released.Third.Unpack(dir))
 	store, files := objecttest.NewMemory(), os.DirFS(filepath.Join(dir, "copies", "damaged"))

@@ -334,7 +334,7 @@ func TestServiceCancelsSnapshotAfterMissedFailover(t *testing.T) {
 	})
 }
 
-func TestServiceWritesPromotionsToStores(t *testing.T) {
+func TestServiceRecordsMasterPromotionsInBackupStores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, nil)
 		time.Sleep(30 * time.Second)
@@ -531,7 +531,7 @@ func TestBinlogGapStopsRecoveryPointAndTriggersSnapshot(t *testing.T) {
 	})
 }
 
-func TestDrillWaitsForSnapshotAfterBinlogGap(t *testing.T) {
+func TestRestoreDrillWaitsForNewSnapshotAfterBinlogGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, _ := running(t, func(c *ServiceConfig) {
 			c.DrillEvery = time.Hour
@@ -545,7 +545,7 @@ func TestDrillWaitsForSnapshotAfterBinlogGap(t *testing.T) {
 	})
 }
 
-func TestNewWatchersTriggerSnapshotAndReplacePromotionList(t *testing.T) {
+func TestReinstalledWatchersTriggerSnapshotAndResetKnownPromotions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work, leader := running(t, func(c *ServiceConfig) { c.Every = 24 * time.Hour })
 		leader.order(func(o *wire.Orders) { o.Cuts = []snapshot.Cut{{Epoch: 3}} })
@@ -557,7 +557,7 @@ func TestNewWatchersTriggerSnapshotAndReplacePromotionList(t *testing.T) {
 	})
 }
 
-func TestOnceTakesOneSnapshotOrReturnsReason(t *testing.T) {
+func TestOneShotRunTakesOneSnapshotOrReturnsWhyNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		work := &fakeWork{worked: worked{lasts: time.Second}}
 		leader := &fakeLeader{orders: wire.Orders{Epoch: 5}}

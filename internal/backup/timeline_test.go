@@ -84,7 +84,7 @@ func TestBackupsContinueAfterLossOfAllServers(t *testing.T) {
 	assert.Equal(t, uint64(2), l.requireRestored(restore.Wanted{}, l.history).Timeline.Number)
 }
 
-func TestMasterThatReusesGTIDsStartsNewTimeline(t *testing.T) {
+func TestMasterThatReusesGTIDsStartsNewBackupTimeline(t *testing.T) {
 	for _, writes := range []int{3, 30} {
 		l := lived(t)
 		l.history = slices.Clone(l.history[:10]) // the same server is emptied and restored
@@ -95,7 +95,7 @@ func TestMasterThatReusesGTIDsStartsNewTimeline(t *testing.T) {
 	}
 }
 
-func TestEmptyOrQuarantinedServerStartsNoTimeline(t *testing.T) {
+func TestEmptyOrQuarantinedServerStartsNoBackupTimeline(t *testing.T) {
 	l := lived(t)
 	l.held, l.chain.Wait = l.held[:5], "it is quarantined"
 	_, _, err := l.place()
@@ -120,7 +120,7 @@ func TestRestoreOmitsWritesLostBeforeFirstBackupOfNewChain(t *testing.T) {
 	assert.ErrorContains(t, l.refusal(restore.Wanted{ToGTIDs: setOf(l.history).Union(lost.gtid)}), "does not hold")
 }
 
-func TestBinlogOfDoubtedServerIsRestoredOnlyOnRequest(t *testing.T) {
+func TestBinlogOfServerThatMayLackRowsIsRestoredOnlyOnRequest(t *testing.T) {
 	for _, rebuilt := range []bool{true, false} {
 		l := lived(t)
 		good := slices.Clone(l.history)
@@ -262,14 +262,14 @@ func TestRestoreOmitsTransactionsRetractedByOldRelease(t *testing.T) {
 	l.requireRestored(restore.Wanted{}, l.history[:10])
 }
 
-func TestSecondShipperOnSameTimelineIsDetected(t *testing.T) {
+func TestSecondBinlogShipperOnSameBackupTimelineIsDetected(t *testing.T) {
 	l := lived(t)
 	_, err := binlog.PutSegment(t.Context(), l.writer.Stores[0].Store, l.writer.Codec,
 		binlog.Segment{Product: "shop", SegmentID: binlog.SegmentID{Epoch: 1, Seq: 1}, Events: []byte("other")})
 	assert.ErrorContains(t, err, "another process")
 }
 
-func TestBinlogScanFollowsTimeline(t *testing.T) {
+func TestBinlogScanFollowsBackupTimeline(t *testing.T) {
 	l := lived(t)
 	l.restored(10, false)
 	l.write(3)

@@ -71,7 +71,7 @@ func TestRecoveryPointStopsWhileDumpSlaveIsDisconnected(t *testing.T) {
 	}
 }
 
-func TestRecoveryPointFollowsMasterThroughRelay(t *testing.T) {
+func TestRecoveryPointAdvancesWhenReplicatingThroughIntermediateSource(t *testing.T) {
 	s := slave{lived(t), func(s *binlog.State) { s.Relayed = true }}
 	s.chain.Master, s.chain.Asked = &binlog.Master{UUID: s.other, Executed: setOf(s.history), At: s.tick()}, time.Now().Add(time.Hour)
 	_, shipped := s.serve()
@@ -114,7 +114,7 @@ func TestWritesOfPromotedSlaveAreRestored(t *testing.T) {
 	}
 }
 
-func TestWatchersDecideWhetherWritableServerIsMaster(t *testing.T) {
+func TestWritesAtWritableSlaveAreNotRestoredIfWatchersNameOtherMaster(t *testing.T) {
 	s := slave{lived(t), func(s *binlog.State) { s.Master, s.Writable, s.SuperReadOnly = s.UUID, true, false }}
 	s.chain.Master, s.chain.Asked = &binlog.Master{UUID: s.master, Executed: setOf(s.history)}, time.Now().Add(time.Hour)
 	s.writeAtSlave()

@@ -49,7 +49,7 @@ func TestHeartbeatChangesTermOnlyInRaftMainLoop(t *testing.T) {
 	require.Eventually(t, func() bool { return old.raft.CurrentTerm() > term }, timeout, 5*time.Millisecond)
 }
 
-func TestLeaderStaysWhileItsOnlyFollowerWritesSlowly(t *testing.T) {
+func TestLeaderKeepsLeadershipWhileItsOnlyFollowerWritesSlowly(t *testing.T) {
 	c, disks := trioWithSlowDisks(t)
 	leader, followers := c.leader(), c.followers()
 	c.apply(leader, "first")

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/stall"
 )
 
-func TestStalledMainLoopIsReportedByOperationItWaitsFor(t *testing.T) {
+func TestStalledRaftLoopIsBlamedOnTheOperationItWaitsFor(t *testing.T) {
 	s := stall.New()
 	defer s.Start(mainLoop)()
 	s.Advance(time.Second)
@@ -32,9 +32,9 @@ func TestStalledMainLoopIsReportedByOperationItWaitsFor(t *testing.T) {
 	assert.Equal(t, 3*time.Second, age)
 }
 
-// TestLeaderWithHungStateMachineStepsDownThenCallsOnStuck has the process of a leader end: that it lets go comes first, that there is
+// TestLeaderWithHungStateMachineStepsDownThenIsReportedAsStuck has the process of a leader end: that it lets go comes first, that there is
 // no hope later, and once.
-func TestLeaderWithHungStateMachineStepsDownThenCallsOnStuck(t *testing.T) {
+func TestLeaderWithHungStateMachineStepsDownThenIsReportedAsStuck(t *testing.T) {
 	c := prepareTrio(t, "a", "b", "c")
 	type call struct {
 		id, what string
@@ -73,7 +73,7 @@ func TestLeaderWithHungStateMachineStepsDownThenCallsOnStuck(t *testing.T) {
 	assert.Empty(t, told)
 }
 
-func TestShortHangDoesNotCallOnStuck(t *testing.T) {
+func TestShortHangIsNotReportedAsStuck(t *testing.T) {
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	disk := &slowDisk{}
@@ -151,7 +151,7 @@ func TestPingingRaftMainLoopHasNoSideEffects(t *testing.T) {
 	assert.Equal(t, before.LastIndex, leader.Status().LastIndex)
 }
 
-func TestFullDiskDoesNotEndProcess(t *testing.T) {
+func TestFullDiskDoesNotTerminateTheProcess(t *testing.T) {
 	c := prepareTrio(t, "a")
 	var told atomic.Int32
 	c.timing.Stuck, c.timing.Hopeless, c.timing.DiskProbe = time.Second, 2*time.Second, 100*time.Millisecond
@@ -187,7 +187,7 @@ func (d waitingDisk) SetUint64(key []byte, value uint64) error {
 	}
 }
 
-func TestWithdrawingHealthyLeaderTransfersLeadership(t *testing.T) {
+func TestHealthyLeaderTransfersLeadershipWhenTakenOutOfService(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, _ := old.Term()

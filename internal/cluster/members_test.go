@@ -22,7 +22,7 @@ func ids(peers []Peer) (all []string) {
 	return all
 }
 
-func TestFourthWatcherJoinsAndOneLeaves(t *testing.T) {
+func TestWatchersCanBeAddedToAndRemovedFromTheCluster(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader := c.leader()
 	c.apply(leader, "one")

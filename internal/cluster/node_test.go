@@ -75,7 +75,7 @@ func TestClusterElectsNewLeaderWhenOldOneDies(t *testing.T) {
 	c.hold(back, "before", "after")
 }
 
-func TestLeaderReportsNoContactFromAnEarlierTerm(t *testing.T) {
+func TestLeaderStatusIgnoresPeerContactFromEarlierTerms(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	c.apply(old, "one")
@@ -111,7 +111,7 @@ func TestClusterKeepsStateAfterAllNodesRestart(t *testing.T) {
 	}
 }
 
-func TestSnapshotsBoundTheLogAndRestore(t *testing.T) {
+func TestRaftSnapshotsLimitLogSizeAndCanBeRestored(t *testing.T) {
 	c := prepareTrio(t, "a")
 	c.timing = Timing{SnapshotEvery: 20 * time.Millisecond, SnapshotAfter: 10, TrailingEntries: 5}
 	m := c.open("a")
@@ -130,7 +130,7 @@ func TestSnapshotsBoundTheLogAndRestore(t *testing.T) {
 	c.hold(c.leader(), want...)
 }
 
-func TestClosingLeaderTransfersLeadership(t *testing.T) {
+func TestLeaderTransfersLeadershipOnShutdown(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	old := c.leader()
 	term, ok := old.Term()

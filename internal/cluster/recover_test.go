@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRecoverMakesSingleNodeClusterFromLocalState(t *testing.T) {
+func TestQuorumRecoveryMakesSingleNodeClusterFromLocalState(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	c.apply(c.leader(), "one")
 	last := c.members["a"]
@@ -35,7 +35,7 @@ func TestRecoverMakesSingleNodeClusterFromLocalState(t *testing.T) {
 	c.hold(other, "one", "two")
 }
 
-func TestRecoverFailsWithoutLocalState(t *testing.T) {
+func TestQuorumRecoveryFailsWithoutLocalState(t *testing.T) {
 	c := prepareTrio(t, "a")
 	assert.ErrorContains(t, Recover(c.members["a"].cfg, &ledger{}), "has no data of a watcher")
 }

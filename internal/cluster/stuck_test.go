@@ -138,7 +138,7 @@ func TestLeaderWithUnwritableDiskTransfersLeadership(t *testing.T) {
 	require.Eventually(t, func() bool { return old.Healthy() == nil }, timeout, time.Millisecond)
 }
 
-func TestCloseTimesOutOnHangingDisk(t *testing.T) {
+func TestClosingANodeTimesOutIfItsDiskHangs(t *testing.T) {
 	c := prepareTrio(t, "a")
 	disk := &slowDisk{}
 	c.tune = func(cfg *Config) {

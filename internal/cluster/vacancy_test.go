@@ -51,7 +51,7 @@ func TestDisconnectedButRunningLeaderCausesNoEarlyElection(t *testing.T) {
 	assert.Equal(t, term, leader.Status().Term)
 }
 
-func TestEarlyElectionNeedsMajorityToSeeDeadLeader(t *testing.T) {
+func TestEarlyElectionStartsOnlyIfAMajoritySeesTheLeaderDead(t *testing.T) {
 	c := newTrio(t, "a", "b", "c")
 	leader, followers := c.led()
 	first, second := followers[0], followers[1]

@@ -65,7 +65,7 @@ func TestNewServerIsRefusedOnlyForBlockingFindings(t *testing.T) {
 	}
 }
 
-func TestAdmitClonesEmptyServerOnce(t *testing.T) {
+func TestNewEmptyServerIsClonedOnlyOnce(t *testing.T) {
 	b, service := shopWithDB5(nil)
 	_, err := service.AddServer(t.Context(), alice, "shop", db5)
 	require.NoError(t, err)
@@ -82,7 +82,7 @@ func TestAdmitClonesEmptyServerOnce(t *testing.T) {
 	assert.ErrorIs(t, err, journal.ErrStale, "the next server waits for the open plan")
 }
 
-func TestAdmitOverwritesForeignDataOnlyWithReplaceData(t *testing.T) {
+func TestUnrelatedDataOnNewServerIsOverwrittenOnlyOnRequest(t *testing.T) {
 	b, service := shopWithDB5([]string{"crm"}, topology.ReqForeignData)
 	ask := db5
 	_, err := service.AddServer(t.Context(), alice, "shop", ask)

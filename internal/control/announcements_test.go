@@ -57,7 +57,7 @@ func TestSwitchoverWaitsOnlyForWebServersOfItsProduct(t *testing.T) {
 	})
 }
 
-func TestSilentWebServerDelaysSwitchoverByDrainLimit(t *testing.T) {
+func TestSilentWebServerDelaysSwitchoverOnlyUntilDrainTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(nil, Config{Clock: WallClock(time.Now)})
 		pollFor(t, s, Caller{}, wire.AnnouncementsRequest{Machine: "web1"}, 0)
@@ -73,7 +73,7 @@ func TestSilentWebServerDelaysSwitchoverByDrainLimit(t *testing.T) {
 	})
 }
 
-func TestSwitchoverWithdrawalReplacesAnnouncementAndBothExpire(t *testing.T) {
+func TestSwitchoverCancellationReplacesItsAnnouncementThenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := New(nil, Config{Clock: WallClock(time.Now)})
 		s.Announcements.AnnounceSwitchover(t.Context(), "shop", 1)
@@ -93,7 +93,7 @@ func TestSwitchoverWithdrawalReplacesAnnouncementAndBothExpire(t *testing.T) {
 	})
 }
 
-func TestWebServerWithManyProductsLagsWhenItsLastProductChanges(t *testing.T) {
+func TestWebServerWithManyProductsIsReportedOutdatedIfOneChanges(t *testing.T) {
 	products := make([]string, 200)
 	for i := range products {
 		products[i] = "product-" + strconv.Itoa(i)

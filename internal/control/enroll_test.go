@@ -259,7 +259,7 @@ func TestSecondEnrolledServerCreatesProduct(t *testing.T) {
 	assert.False(t, waits)
 }
 
-func TestFirstEnrolledServerStaysFirstUntilItsTokenIsRevoked(t *testing.T) {
+func TestFirstEnrolledServerStaysFutureMasterUntilTokenIsRevoked(t *testing.T) {
 	e := newEnrolling(t)
 	assert.True(t, e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).First)
 	again := e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost))

@@ -63,7 +63,7 @@ func (g *guarded) kill() <-chan error {
 	return result
 }
 
-func TestKillFailsAtOnceWhenGuardReportsFailure(t *testing.T) {
+func TestMysqldKillFailsAtOnceWhenGuardReportsFailure(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		began, result := time.Now(), g.kill()
 		require.True(t, g.poll(api.GuardRequest{}))
@@ -74,7 +74,7 @@ func TestKillFailsAtOnceWhenGuardReportsFailure(t *testing.T) {
 	})
 }
 
-func TestKillIgnoresGuardReportOfEarlierKill(t *testing.T) {
+func TestMysqldKillIgnoresGuardReportOfEarlierKill(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		result := g.kill()
 		assert.True(t, g.poll(api.GuardRequest{Ended: true}), "the order stands")
@@ -83,7 +83,7 @@ func TestKillIgnoresGuardReportOfEarlierKill(t *testing.T) {
 	})
 }
 
-func TestDeposedLeaderDoesNotConfirmKill(t *testing.T) {
+func TestDeposedLeaderDoesNotConfirmMysqldKill(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		result := g.kill()
 		require.True(t, g.poll(api.GuardRequest{}))
@@ -93,7 +93,7 @@ func TestDeposedLeaderDoesNotConfirmKill(t *testing.T) {
 	})
 }
 
-func TestKillWaitsForDisconnectedGuardOnlyToFenceReplica(t *testing.T) {
+func TestMysqldKillWaitsForDisconnectedGuardOnlyOnReplica(t *testing.T) {
 	withGuard(t, func(t *testing.T, g *guarded) {
 		chain := g.State().Products["shop"].Chain
 		assert.Equal(t, []string{"db1"}, g.service.Guards.Guarded(chain))

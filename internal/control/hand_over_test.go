@@ -62,7 +62,7 @@ func (s *stopping) handOver(server string) api.HandOverReply {
 	return reply
 }
 
-func TestStoppingMasterTriggersSwitchover(t *testing.T) {
+func TestMasterShutdownTriggersSwitchover(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		require.True(t, s.handOver("db1").Free)
 		assert.Equal(t, "db2", s.chain().Master())
@@ -72,7 +72,7 @@ func TestStoppingMasterTriggersSwitchover(t *testing.T) {
 	})
 }
 
-func TestStoppingMasterSwitchesToSlaveIfCandidateIsDown(t *testing.T) {
+func TestMasterShutdownPromotesOtherReplicaIfCandidateIsDown(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.down = []string{"db2"}
 		reply := s.handOver("db1")
@@ -81,7 +81,7 @@ func TestStoppingMasterSwitchesToSlaveIfCandidateIsDown(t *testing.T) {
 	})
 }
 
-func TestStoppingSemiSyncReplicaIsReplacedAndNotReenabled(t *testing.T) {
+func TestSemiSyncReplicaThatShutsDownIsReplacedAndNotReenabled(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		require.True(t, s.handOver("db2").Free)
 		assert.Len(t, s.chain().Ackers, 1)
@@ -98,7 +98,7 @@ func TestStoppingSemiSyncReplicaIsReplacedAndNotReenabled(t *testing.T) {
 	})
 }
 
-func TestHandOverReturnsAtOnceIfNoWritesDependOnServer(t *testing.T) {
+func TestShutdownIsNotDelayedIfNoWritesDependOnServer(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		before, began := s.latest(), time.Now()
 		assert.Equal(t, api.HandOverReply{Product: "shop", Server: "db4", Free: true}, s.handOver("db4"))
@@ -107,7 +107,7 @@ func TestHandOverReturnsAtOnceIfNoWritesDependOnServer(t *testing.T) {
 	})
 }
 
-func TestFailedHandOverRecordsReasonInHistory(t *testing.T) {
+func TestFailedShutdownHandOverRecordsReasonInHistory(t *testing.T) {
 	observe := func(s *stopping) {
 		s.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
 	}
@@ -149,7 +149,7 @@ func TestFailedHandOverRecordsReasonInHistory(t *testing.T) {
 	}
 }
 
-func TestHandOverFailsIfSwitchoverIsRolledBack(t *testing.T) {
+func TestShutdownHandOverFailsIfSwitchoverIsRolledBack(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.Runs = false
 		replied := make(chan api.HandOverReply)
@@ -164,8 +164,8 @@ func TestHandOverFailsIfSwitchoverIsRolledBack(t *testing.T) {
 	})
 }
 
-// TestHandOverDoesNotPromoteServerThatIsAlsoStopping: the candidate announces its stop while the master waits for an open plan.
-func TestHandOverDoesNotPromoteServerThatIsAlsoStopping(t *testing.T) {
+// TestMasterShutdownDoesNotPromoteServerThatIsAlsoShuttingDown: the candidate announces its stop while the master waits for an open plan.
+func TestMasterShutdownDoesNotPromoteServerThatIsAlsoShuttingDown(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.Must(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Publish, Epoch: s.chain().Epoch,
 			Steps: []promote.Step{{Goal: promote.Published}}, Commit: 1}})
@@ -184,7 +184,7 @@ func TestHandOverDoesNotPromoteServerThatIsAlsoStopping(t *testing.T) {
 	})
 }
 
-func TestGuardMayRequestHandOverOnlyForItsOwnServer(t *testing.T) {
+func TestGuardMayAnnounceShutdownOnlyOfItsOwnServer(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		_, err := s.service.HandOver(t.Context(), control.Caller{Actor: "db3", Guard: true},
 			api.HandOverRequest{UUID: apitest.Facts()["db1"].UUID})
@@ -193,7 +193,7 @@ func TestGuardMayRequestHandOverOnlyForItsOwnServer(t *testing.T) {
 	})
 }
 
-func TestDoctorNamesGuardsThatAreMissingOrSilent(t *testing.T) {
+func TestDoctorReportsMissingOrSilentGuards(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		s.FactsAt = map[string]topology.Facts{"10.0.0.1:3306": {}, "10.0.0.2:3306": {}, "10.0.0.3:3306": {}}
 		poll := func(server string) {
@@ -215,7 +215,7 @@ func TestDoctorNamesGuardsThatAreMissingOrSilent(t *testing.T) {
 	})
 }
 
-func TestBackupRequestWaitsForStartingDumpService(t *testing.T) {
+func TestBackupRequestWaitsForDumpServiceToStart(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		go func() {
 			time.Sleep(2 * time.Second)

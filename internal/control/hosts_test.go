@@ -77,7 +77,7 @@ func (e enrolling) chain() topology.Chain { return e.State().Products["shop"].Ch
 
 func (e enrolling) revoked(by control.Caller) bool { return e.State().IsRevoked(*by.Credential()) }
 
-func TestHostListAddsUnrecordedHostsFromInventoryClusterAndCalls(t *testing.T) {
+func TestHostListIncludesHostsThatNeverEnrolled(t *testing.T) {
 	e := newUpgraded(t)
 	e.calls(pki.RoleFollower, "db4", "192.0.2.1", api.HostReport{}, "shop")
 	e.calls(pki.RoleFollower, "web1", "10.0.0.9", api.HostReport{Version: "0.4.0"})
@@ -90,7 +90,7 @@ func TestHostListAddsUnrecordedHostsFromInventoryClusterAndCalls(t *testing.T) {
 	assert.Equal(t, changed, e.Changed(), "the same report again is no entry")
 }
 
-func TestRemoveHostRemovesRunningLeaderAndRevokesItsCertificates(t *testing.T) {
+func TestLeaderHostCanBeRemovedAndItsCertificatesAreRevoked(t *testing.T) {
 	e := newUpgraded(t)
 	operator := control.Caller{Identity: pki.Identity{Role: pki.RoleOperator, Name: "ada", Key: "at db2"}}
 	own := e.calls(pki.RoleWatcher, "db2", "10.0.0.2", api.HostReport{Operator: operator.Credential()})

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestLeaveReleasesProductOfLeavingServerOnce(t *testing.T) {
+func TestProductIsNoLongerManagedAfterItsServerLeaves(t *testing.T) {
 	withStops(t, func(t *testing.T, s *stopping) {
 		guard, ask := control.Caller{Actor: "db3", Guard: true}, api.LeaveRequest{UUID: apitest.Facts()["db3"].UUID, DryRun: true}
 		want := api.LeaveReply{Released: []string{"shop"}, Server: "db3", Master: "db1"}

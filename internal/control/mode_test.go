@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestModeAutoIsRefusedForAChainThatCannotBeManaged(t *testing.T) {
+func TestAutoModeIsRefusedForChainThatCannotBeManaged(t *testing.T) {
 	l := newLeader()
 	set := func(mode topology.Mode) error {
 		return l.service.SetMode(t.Context(), control.Caller{Actor: "ann"}, "shop", api.ModeRequest{Mode: mode})

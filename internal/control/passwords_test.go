@@ -61,7 +61,7 @@ func TestHostOfNewProductGetsOnlyThatProductsPasswords(t *testing.T) {
 	}
 }
 
-func TestProductGetsNoOwnPasswordsWhileWatcherIsOutdated(t *testing.T) {
+func TestPerProductPasswordsAreNotCreatedWhileAWatcherIsOutdated(t *testing.T) {
 	e := withAccounts(t, unchanging{outdated: []string{"w2"}})
 	assert.Equal(t, "secret-mysql", e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).Control.Password)
 	_, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})

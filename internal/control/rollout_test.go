@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-func TestRolloutSummarizesHowFastWebServersSwitched(t *testing.T) {
+func TestRolloutSummaryShowsHowFastWebServersSwitchedToNewMaster(t *testing.T) {
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	p := promotion{"shop", 2, at}
 	var switches []webServerSwitch

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestSwitchoverNamesClientsThatWouldNotFollow(t *testing.T) {
+func TestSwitchoverWarnsOfClientsThatWouldStayOnOldMaster(t *testing.T) {
 	followers := api.Followers{Followers: []api.Follower{{Host: "10.0.0.4"}, {Host: "10.0.0.5", Away: true}}}
 	const behind, unknown, moves = "left behind", "unknown", "move if"
 	for name, c := range map[string]struct {

@@ -58,7 +58,7 @@ func TestLoadReadsValidConfigFile(t *testing.T) {
 	}, cfg)
 }
 
-func TestLoadErrorNamesTheLine(t *testing.T) {
+func TestConfigFileErrorIncludesLineNumber(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, want string }{
 		"an unknown field":    {"cacheDir:", "cachedir:", `follow.yaml:9: unknown field "cachedir"`},
 		"an unknown subfield": {"    check:", "    chekc:", `follow.yaml:15: unknown field "chekc"`},

@@ -163,7 +163,7 @@ func TestStuckTargetDoesNotDelayOtherTargets(t *testing.T) {
 	w.eventuallyReads("slow.conf", "writer=db2:3306\n")
 }
 
-func TestReloadMissedInCrashRunsAtNextStart(t *testing.T) {
+func TestReloadSkippedByCrashRunsAtNextStart(t *testing.T) {
 	w := newWorld(t)
 	target := w.target()
 	w.put(w.render(1, "db1"))

@@ -54,7 +54,7 @@ func holdsOf(f *fakeHolder) (*holdSet, func(epoch uint64)) {
 
 var announced = wire.Announcement{Number: 5, Product: "shop", Epoch: 1, DrainMs: 1000, HoldMs: 3_600_000}
 
-func TestHoldEndsOnNewEpochWithdrawalOrTimeout(t *testing.T) {
+func TestClientHoldEndsOnNewEpochCanceledSwitchoverOrTimeout(t *testing.T) {
 	for name, end := range map[string]func(h *holdSet, runOn func(uint64), stop func()){
 		"the new master": func(_ *holdSet, runOn func(uint64), _ func()) { runOn(2) },
 		"a withdrawal": func(h *holdSet, _ func(uint64), _ func()) {
@@ -96,7 +96,7 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (f roundTrip) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
-func TestFollowerReportsReadyAsSoonAsItHasDrained(t *testing.T) {
+func TestFollowerReportsReadyForSwitchoverOnceClientsHaveDrained(t *testing.T) {
 	for busy, want := range map[time.Duration]time.Duration{0: 0, 300 * time.Millisecond: 300 * time.Millisecond, time.Hour: time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			h, _ := holdsOf(&fakeHolder{busy: busy})
@@ -123,7 +123,7 @@ func TestFollowerReportsReadyAsSoonAsItHasDrained(t *testing.T) {
 	}
 }
 
-func TestFollowerBacksOffFromWatcherWithoutAnnouncements(t *testing.T) {
+func TestFollowerBacksOffIfWatcherCannotAnnounceSwitchovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h, _ := holdsOf(&fakeHolder{})
 		asked := 0

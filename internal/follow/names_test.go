@@ -11,7 +11,7 @@ import (
 )
 
 // A sink that is no Mover still works, but a moved writer waits for its whole comparison.
-func TestDNSAndConsulSinksImplementMover(t *testing.T) {
+func TestDNSAndConsulTargetsSupportUpdatingSingleProducts(t *testing.T) {
 	for _, sink := range []Sink{&route53.Config{}, &rfc2136.Config{}, &consul.Config{}} {
 		assert.Implements(t, (*Mover)(nil), sink)
 	}

@@ -39,7 +39,7 @@ func next(t *testing.T, watcher *source.Source, after *publish.Head) *publish.He
 	return head
 }
 
-func TestFollowerNeedsOnlyStoreOrWatcher(t *testing.T) {
+func TestFollowerGetsConfigFromEitherStoreOrWatcherAlone(t *testing.T) {
 	w := newWorld(t)
 	first, second, third := w.render(1, "db1"), w.render(2, "db2"), w.render(3, "db3")
 	w.put(first)

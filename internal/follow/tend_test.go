@@ -80,7 +80,7 @@ func (s *slowSink) tend(t *testing.T) (name string, stop func()) {
 	return one.name(), func() { cancel(); tending.Wait() }
 }
 
-func TestOnlyWriterChangeInterruptsSinkSync(t *testing.T) {
+func TestOnlyWriterChangeInterruptsRunningTargetSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowSink{takes: 5 * time.Second}
 		name, stop := s.tend(t)
@@ -96,7 +96,7 @@ func TestOnlyWriterChangeInterruptsSinkSync(t *testing.T) {
 	})
 }
 
-func TestFailingProductDoesNotDelayOthersInSink(t *testing.T) {
+func TestFailingProductDoesNotDelayOtherProductsOfSameTarget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowSink{failure: errors.New("blog has no backend")}
 		name, stop := s.tend(t)

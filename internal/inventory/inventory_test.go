@@ -165,7 +165,7 @@ func TestExplicitZeroIsNotReplacedByTheDefault(t *testing.T) {
 	assert.Empty(t, chain.Policy.Ackers)
 }
 
-func TestEmptyInventory(t *testing.T) {
+func TestEmptyInventoryParsesToNoProducts(t *testing.T) {
 	for _, text := range []string{"", "products:\n", "products: {}\n", "# nothing\n"} {
 		chains, err := Parse("x", []byte(text))
 		require.NoError(t, err, "%q", text)
@@ -213,7 +213,7 @@ func TestExplicitDeadAfterOverridesTheDefaultKillAfter(t *testing.T) {
 	}
 }
 
-func TestPromoteAcceptsOnlyPreferNeutralOrNever(t *testing.T) {
+func TestPromoteSettingAcceptsOnlyPreferNeutralOrNever(t *testing.T) {
 	chains, err := Parse("x", []byte(strings.Replace(shop, "slave}", "slave, promote: neutral}", 1)))
 	require.NoError(t, err)
 	assert.Equal(t, shop, Print(chains))
@@ -262,7 +262,7 @@ products:
 	assert.ErrorContains(t, err, "x:5: products.shop.servers[1].port: YAML reads a number with a leading zero as octal")
 }
 
-func TestDelayImpliesPromoteNever(t *testing.T) {
+func TestDelayedReplicaIsMarkedAsNeverToBePromoted(t *testing.T) {
 	with := func(keys string) string { return strings.Replace(shop, "slave}", "slave, "+keys+"}", 1) }
 	for _, keys := range []string{"delay: 1d", "delay: 24h, promote: never"} {
 		chains, err := Parse("x", []byte(with(keys)))

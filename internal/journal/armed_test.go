@@ -43,8 +43,8 @@ func TestJournalTracksServersThatMayStillSendSemiSyncAcks(t *testing.T) {
 	assert.Empty(t, l.chain().Armed, "it was disarmed first")
 }
 
-// TestPromotionMarksDroppedAckerAsPossiblyStillAcking: silent at that moment, it follows the old master still.
-func TestPromotionMarksDroppedAckerAsPossiblyStillAcking(t *testing.T) {
+// TestPromotionRecordsThatFormerSemiSyncReplicaMayStillSendAcks: silent at that moment, it follows the old master still.
+func TestPromotionRecordsThatFormerSemiSyncReplicaMayStillSendAcks(t *testing.T) {
 	l := newLog(t)
 	id := l.repair(promote.Reform, promote.Step{Goal: promote.Ackers, Others: []string{"b", "d"}, Need: 1})
 	l.do(l.done(id, 0, noteless))

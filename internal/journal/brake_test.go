@@ -55,7 +55,7 @@ func (f *fleet) finish(i int) {
 	}
 }
 
-func TestBrakeLimitsFailoversToFifthOfProductsButAllowsTwo(t *testing.T) {
+func TestFailoverBrakeAllowsOneFifthOfProductsButAtLeastTwo(t *testing.T) {
 	for products, most := range map[int]int{1: 1, 2: 2, 3: 2, 9: 2, 14: 2, 15: 3, 50: 10} {
 		t.Run(fmt.Sprintf("%d of %d", most, products), func(t *testing.T) {
 			f := newFleet(t, products)
@@ -78,8 +78,8 @@ func TestBrakeLimitsFailoversToFifthOfProductsButAllowsTwo(t *testing.T) {
 	}
 }
 
-// TestBrakeCapsFailoversBelowOneFifthInLargeFleet: a fifth of so many would be two hundred.
-func TestBrakeCapsFailoversBelowOneFifthInLargeFleet(t *testing.T) {
+// TestFailoverBrakeAllowsAtMostFiftyFailoversInLargeFleet: a fifth of so many would be two hundred.
+func TestFailoverBrakeAllowsAtMostFiftyFailoversInLargeFleet(t *testing.T) {
 	s := New()
 	for i := range 1000 {
 		c := inventory()
@@ -99,7 +99,7 @@ func TestBrakeCapsFailoversBelowOneFifthInLargeFleet(t *testing.T) {
 	}
 }
 
-func TestBrakeCountsFailoverForTenMinutes(t *testing.T) {
+func TestFailoverCountsTowardRateLimitForTenMinutes(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
@@ -116,7 +116,7 @@ func TestBrakeCountsFailoverForTenMinutes(t *testing.T) {
 	assert.NoError(t, f.fail(2, "master-dead"))
 }
 
-func TestBrakeStaysEngagedWhenClockGoesBack(t *testing.T) {
+func TestFailoverBrakeStaysEngagedWhenClockGoesBack(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
@@ -126,7 +126,7 @@ func TestBrakeStaysEngagedWhenClockGoesBack(t *testing.T) {
 	assert.ErrorIs(t, f.fail(2, "master-dead"), ErrBraked)
 }
 
-func TestBrakeIgnoresProductsOwnEarlierFailover(t *testing.T) {
+func TestFailoverBrakeIgnoresEarlierFailoverOfSameProduct(t *testing.T) {
 	f := newFleet(t, 3)
 	for i := range 2 {
 		require.NoError(t, f.fail(i, "master-dead"))
@@ -153,7 +153,7 @@ func TestBrakeBlocksOnlyAutomaticFailovers(t *testing.T) {
 	assert.NoError(t, f.command(Command{Accept: repair}), "nor is a repair")
 }
 
-func TestBrakeDoesNotCountSwitchovers(t *testing.T) {
+func TestSwitchoversDoNotCountTowardFailoverRateLimit(t *testing.T) {
 	f := newFleet(t, 4)
 	for i := range 3 {
 		plan := switchover(f.Products[fleetName(i)].Chain)
@@ -167,7 +167,7 @@ func TestBrakeDoesNotCountSwitchovers(t *testing.T) {
 	assert.NoError(t, f.fail(3, "master-dead"))
 }
 
-func TestBrakeOffAllowsAllFailoversUntilItExpires(t *testing.T) {
+func TestDisabledBrakeAllowsAllFailoversUntilSettingExpires(t *testing.T) {
 	f := newFleet(t, 6)
 	until := noon.Add(10 * time.Minute)
 	require.NoError(t, f.command(Command{Actor: "ann", Brake: &Brake{Mode: BrakeOff, Reason: "power is back", Until: until}}))
@@ -188,7 +188,7 @@ func TestBrakeOffAllowsAllFailoversUntilItExpires(t *testing.T) {
 	assert.Empty(t, last.Product)
 }
 
-func TestBrakeAcceptsOnlyOnOffAndWatch(t *testing.T) {
+func TestUnknownFailoverBrakeModeIsRefused(t *testing.T) {
 	f := newFleet(t, 1)
 	entries := len(f.History)
 	require.Error(t, f.command(Command{Brake: &Brake{Mode: "maybe"}}))
@@ -215,7 +215,7 @@ func TestHistoryRecordsSkippedFailover(t *testing.T) {
 	require.Error(t, f.command(Command{Skipped: &skip}))
 }
 
-func TestBrakeSettingSurvivesRaftSnapshot(t *testing.T) {
+func TestFailoverBrakeSettingSurvivesRaftSnapshot(t *testing.T) {
 	f := newFleet(t, 1)
 	require.NoError(t, f.command(Command{Actor: "ann", Brake: &Brake{Mode: BrakeOn, Reason: "x"}}))
 	data, err := f.Encode()

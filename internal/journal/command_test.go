@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestNewProductStartsAtEpochOneWithCandidateAsAcker(t *testing.T) {
+func TestNewProductStartsAtEpochOneWithCandidateAsSemiSyncReplica(t *testing.T) {
 	l := newLog(t)
 	assert.Equal(t, uint64(1), l.chain().Epoch)
 	assert.Equal(t, []string{"b"}, l.chain().Ackers)
@@ -25,7 +25,7 @@ func TestNewProductStartsInObserveMode(t *testing.T) {
 	assert.Equal(t, topology.Observe, s.Products["shop"].Chain.Mode)
 }
 
-func TestInventoryUpdateKeepsSeatsChangedByPromotion(t *testing.T) {
+func TestInventoryUpdateKeepsServerRolesChangedByPromotion(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	require.Error(t, l.try(Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}}), "a plan is open")
@@ -54,14 +54,14 @@ func TestInventoryUpdateKeepsSeatsChangedByPromotion(t *testing.T) {
 	require.Error(t, l.try(Command{Inventory: &SetInventory{Chains: []topology.Chain{acker}}}), "c acknowledges")
 }
 
-func TestInventoryRemovesKnownProductAndRejectsUnknownOne(t *testing.T) {
+func TestRemovingProductSucceedsOnlyIfItIsInInventory(t *testing.T) {
 	l := newLog(t)
 	require.Error(t, l.try(Command{Inventory: &SetInventory{Remove: []string{"x"}}}))
 	l.do(Command{Inventory: &SetInventory{Remove: []string{"shop"}}})
 	assert.Empty(t, l.Names())
 }
 
-func TestHighWaterMarkOnlyGrows(t *testing.T) {
+func TestGTIDHighWaterMarkOnlyGrows(t *testing.T) {
 	l := newLog(t)
 	raise := func(epoch uint64, set string) Command {
 		return Command{HighWater: &RaiseHighWater{Product: "shop", Epoch: epoch, Set: topology.MustGTIDSet(uuidA + ":" + set)}}

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestServerDataStaysDoubtedUntilReplaced(t *testing.T) {
+func TestServerDataStaysFlaggedAsSuspectUntilReplaced(t *testing.T) {
 	l := newLog(t)
 	servers := l.chain().Servers
 	clean, doubted, other := servers[0], servers[1], servers[2]
@@ -34,7 +34,7 @@ func TestServerDataStaysDoubtedUntilReplaced(t *testing.T) {
 	l.stale(Command{Found: &SetFindings{Product: "shop", Epoch: 2}})
 }
 
-func TestJournalTracksRelaxedSyncUntilDurabilityIsRestored(t *testing.T) {
+func TestJournalTracksServersWithoutFsyncUntilDurabilityIsRestored(t *testing.T) {
 	for found, doubted := range map[string]bool{"first": false, "second": true} {
 		l := newLog(t)
 		name := l.chain().Servers[1].Name

@@ -163,9 +163,9 @@ func TestAbortRollsBackSwitchover(t *testing.T) {
 	assert.True(t, l.chain().HighWater.Empty())
 }
 
-// TestOutrightAbortEndsSwitchoverWithoutUndo: a person's failover, or the old master's death, ends a
+// TestForcedAbortEndsSwitchoverWithoutRollback: a person's failover, or the old master's death, ends a
 // switchover wherever it is before its point of no return.
-func TestOutrightAbortEndsSwitchoverWithoutUndo(t *testing.T) {
+func TestForcedAbortEndsSwitchoverWithoutRollback(t *testing.T) {
 	for _, undoing := range []bool{false, true} {
 		l := newLog(t)
 		l.do(Command{Accept: switchover(l.chain())})
@@ -203,7 +203,7 @@ func TestHistoryRecordsDataLossThatOperatorAccepted(t *testing.T) {
 	assert.Equal(t, plan.Loss, last.Loss)
 }
 
-func TestAbortWithoutUndoEndsThePlan(t *testing.T) {
+func TestAbortEndsPlanThatHasNoRollbackSteps(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	l.do(Command{Abort: &EndPlan{Product: "shop", Plan: 1, Why: "a is back"}})
@@ -226,7 +226,7 @@ func TestAbortRemembersUnfinishedFencingOfMaster(t *testing.T) {
 	assert.Empty(t, l.chain().Fencing)
 }
 
-func TestSupersedeTreatsUnfinishedPromotionAsDone(t *testing.T) {
+func TestSupersededPromotionStillMakesItsTargetTheMaster(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	l.stale(Command{Supersede: &EndPlan{Product: "shop", Plan: 1}})
@@ -240,8 +240,8 @@ func TestSupersedeTreatsUnfinishedPromotionAsDone(t *testing.T) {
 	assert.Nil(t, l.Products["shop"].Open)
 }
 
-// TestSupersedeKeepsHighWaterMarkOfPlan: the new master had it, and may have died before any step noted it.
-func TestSupersedeKeepsHighWaterMarkOfPlan(t *testing.T) {
+// TestSupersededPromotionKeepsItsGTIDHighWaterMark: the new master had it, and may have died before any step noted it.
+func TestSupersededPromotionKeepsItsGTIDHighWaterMark(t *testing.T) {
 	l := newLog(t)
 	plan := failover(l.chain())
 	plan.After.HighWater = topology.MustGTIDSet(uuidA + ":1-40")
@@ -252,7 +252,7 @@ func TestSupersedeKeepsHighWaterMarkOfPlan(t *testing.T) {
 	assert.Equal(t, uuidA+":1-40", l.chain().HighWater.String())
 }
 
-func TestJournalOnlyStepsUpdateChain(t *testing.T) {
+func TestPlanStepsRecordSemiSyncReplicasAndQuarantineInChain(t *testing.T) {
 	l := newLog(t)
 	plan := &promote.Plan{Product: "shop", Kind: promote.Quarantine, Epoch: 1, Commit: 3, Steps: []promote.Step{
 		{Goal: promote.Ackers, Others: []string{"b", "d"}},

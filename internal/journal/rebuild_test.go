@@ -53,9 +53,9 @@ func TestRebuildRemembersGTIDsThatMustNotBeReused(t *testing.T) {
 	assert.True(t, l.server("c").ReusedGTIDs.Empty(), "it was proved")
 }
 
-// TestEarlierCloneDoesNotClearLaterDoubt: after its copy the server may have received
+// TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData: after its copy the server may have received
 // what is doubted, so it is to be copied again.
-func TestEarlierCloneDoesNotClearLaterDoubt(t *testing.T) {
+func TestEarlierCloneDoesNotClearLaterSuspicionOfErrantData(t *testing.T) {
 	errant := topology.MustGTIDSet(uuidA + ":7-9")
 	l := newLog(t)
 	plan := l.repair(promote.Rebuild, promote.Step{Goal: promote.Saved, Server: "d"}, promote.Step{Goal: promote.Cloned, Server: "d"})
@@ -70,9 +70,9 @@ func TestEarlierCloneDoesNotClearLaterDoubt(t *testing.T) {
 	assert.Equal(t, errant.String(), l.chain().Errant(l.server("d"), copied, topology.Facts{Executed: errant}).String())
 }
 
-// TestPromotionKeepsDoubtsRaisedByItsOwnSteps: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
+// TestPromotionKeepsSuspectDataFlagsSetByItsOwnSteps: a failover to a rebuilt server takes GTIDs out of use before it opens that one, and
 // its plan was made before any server could be asked.
-func TestPromotionKeepsDoubtsRaisedByItsOwnSteps(t *testing.T) {
+func TestPromotionKeepsSuspectDataFlagsSetByItsOwnSteps(t *testing.T) {
 	errant := topology.MustGTIDSet(uuidA + ":7-9")
 	l := newLog(t)
 	plan := failover(l.chain())
@@ -87,7 +87,7 @@ func TestPromotionKeepsDoubtsRaisedByItsOwnSteps(t *testing.T) {
 	assert.Equal(t, errant.String(), l.server("c").ReusedGTIDs.String())
 }
 
-func TestAckersStepSetsSemiSyncReplicasAndAckCount(t *testing.T) {
+func TestPlanStepSetsSemiSyncReplicasAndAckCount(t *testing.T) {
 	l := newLog(t)
 	plan := l.repair(promote.Reform, promote.Step{Goal: promote.Ackers, Others: []string{"b", "d"}, Need: 2},
 		promote.Step{Goal: promote.Ackers, Others: []string{"d"}})
@@ -99,7 +99,7 @@ func TestAckersStepSetsSemiSyncReplicasAndAckCount(t *testing.T) {
 	assert.Equal(t, 2, l.chain().AcksNeeded(), "a step of an older plan says nothing of W")
 }
 
-func TestNewMasterCountsAsAttachedUntilDetachStep(t *testing.T) {
+func TestNewMasterIsRecordedAsHavingSourceUntilItIsDetached(t *testing.T) {
 	l := newLog(t)
 	l.do(Command{Accept: failover(l.chain())})
 	for i := range 4 {
@@ -136,7 +136,7 @@ func TestDisabledEventsAreStoredOnlyForCurrentMaster(t *testing.T) {
 	l.stale(Command{Events: &SetDisabledEvents{Product: "shop", Epoch: 1}})
 }
 
-func TestHarmlessErrantGTIDsAreBurnedEvenIfServerIsRebuilt(t *testing.T) {
+func TestHarmlessErrantGTIDsStayRecordedWhenServerIsRebuilt(t *testing.T) {
 	flushed, written := topology.MustGTIDSet(uuidA+":7"), topology.MustGTIDSet(uuidA+":8")
 	l := newLog(t)
 	plan := l.repair(promote.Mend, promote.Step{Goal: promote.Harmless, Server: "c"})

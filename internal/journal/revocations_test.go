@@ -33,7 +33,7 @@ func TestRevocationMatchesByKeyOrByOwnerAndTime(t *testing.T) {
 	}
 }
 
-func TestRevocationEndsSessionsAndLinksOfIssuer(t *testing.T) {
+func TestRevokingCertificateEndsSessionsAndLoginLinksItIssued(t *testing.T) {
 	s := journal.New()
 	bob := &journal.Credential{Role: "operator", Name: "bob", Key: "b", Expires: revokedAt.Add(time.Hour)}
 	ada := &journal.Credential{Role: "operator", Name: "ada", Key: "a", Expires: revokedAt.Add(100 * time.Hour)}

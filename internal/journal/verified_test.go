@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDataComparisonClearsOnlyDoubtsFromBeforeItBegan(t *testing.T) {
+func TestDataComparisonClearsOnlySuspectFlagsSetBeforeItBegan(t *testing.T) {
 	old := &topology.Suspicion{Why: "a filter", Since: time.Unix(1, 0).UTC()}
 	newer := &topology.Suspicion{Why: "a filter", Since: time.Unix(2, 0).UTC()}
 	for name, c := range map[string]struct {

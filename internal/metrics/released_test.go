@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/released"
 )
 
-func TestReleasedMetricsStillExist(t *testing.T) {
+func TestMetricsOfEarlierReleasesStillExist(t *testing.T) {
 	var source string
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)

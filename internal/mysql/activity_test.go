@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestLongSessionsAreReadWithoutTheirLiterals(t *testing.T) {
+func TestLongRunningStatementsAreReportedWithoutLiterals(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}

@@ -96,7 +96,7 @@ var errantWork = []string{
 	"CREATE USER IF NOT EXISTS errant@localhost IDENTIFIED BY 'top secret'",
 }
 
-func TestErrantTransactionsAreSavedAndReplay(t *testing.T) {
+func TestErrantTransactionsAreSavedAndCanBeReplayed(t *testing.T) {
 	for _, setting := range []string{"binlog_row_metadata = MINIMAL", "binlog_row_metadata = FULL", "binlog_transaction_compression = ON"} {
 		t.Run(setting, func(t *testing.T) { saveAndReplay(t, setting) })
 	}
@@ -260,7 +260,7 @@ func TestReadBinlogReturnsAtEndOfLogInBoundedTime(t *testing.T) {
 	assert.NotContains(t, err.Error(), "secret")
 }
 
-func TestIsPurgedIgnoresOtherBinlogReadErrors(t *testing.T) {
+func TestOtherBinlogReadErrorsAreNotReportedAsPurged(t *testing.T) {
 	says := func(message string) error {
 		refusal := &gomysql.MyError{Code: gomysql.ER_MASTER_FATAL_ERROR_READING_BINLOG, Message: message}
 		return conn.WrapError("read", translateBinlogError(t.Context(), refusal), "d") // a password that is part of "purged"

@@ -17,7 +17,7 @@ import (
 // foreign are GTIDs of a server that is none of the chain's.
 var foreign = topology.MustGTIDSet("00000000-0000-0000-0000-0000000000aa:3-5:9, 00000000-0000-0000-0000-0000000000bb:1")
 
-func TestBurnGTIDsTimesOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
+func TestEmptyGTIDCommitsTimeOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	a.server.cfg.Timeout = 500 * time.Millisecond // the bound is five times that
@@ -60,7 +60,7 @@ func TestBurnGTIDsTimesOutCleanlyWithoutSemiSyncReplica(t *testing.T) {
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, foreign, time.Minute))
 }
 
-func TestBurnGTIDsCanBeRetriedAfterInterruption(t *testing.T) {
+func TestEmptyGTIDCommitsCanBeRetriedAfterInterruption(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	require.NoError(t, w.B.Server().StopReceiver(ctx))
@@ -79,7 +79,7 @@ func TestBurnGTIDsCanBeRetriedAfterInterruption(t *testing.T) {
 	require.NoError(t, w.B.Server().WaitExecuted(ctx, foreign, time.Minute))
 }
 
-func TestBurnCommitsEmptyTransactionsForTaggedGTIDs(t *testing.T) {
+func TestEmptyTransactionsAreCommittedForTaggedGTIDs(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	if !mysqltest.Servers.Started().Install.AtLeast(8, 3) {
 		t.Skip("this MySQL knows no tags")

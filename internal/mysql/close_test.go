@@ -60,9 +60,9 @@ func contend(t *testing.T, n *realNode) contended {
 	return contended{tx, waiter}
 }
 
-// TestSetReadOnlyKillsRowLockWaits: the holder of a row lock waits for the closing, the closing for the session that waits
+// TestSetReadOnlyKillsStatementsWaitingForRowLocks: the holder of a row lock waits for the closing, the closing for the session that waits
 // for the row, and that session for the holder.
-func TestSetReadOnlyKillsRowLockWaits(t *testing.T) {
+func TestSetReadOnlyKillsStatementsWaitingForRowLocks(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	c := contend(t, a)

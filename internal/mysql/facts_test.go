@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-// TestStatusQueryVariantsReturnTheSameFacts: the variables' values are shown in two ways.
-func TestStatusQueryVariantsReturnTheSameFacts(t *testing.T) {
+// TestStatusQueryVariantsReturnTheSameResult: the variables' values are shown in two ways.
+func TestStatusQueryVariantsReturnTheSameResult(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	for _, node := range []*realNode{w.A.(*realNode), w.B.(*realNode)} {
 		conn, err := node.server.sessions.Connect(ctx)
@@ -81,7 +81,7 @@ func TestStatusQueryIsPreparedOnce(t *testing.T) {
 	assert.Equal(t, second.Settings, look(p).Settings)
 }
 
-func TestDisabledEventsAreClassifiedByStatusAndOrigin(t *testing.T) {
+func TestDisabledScheduledEventsAreClassifiedByStatusAndOrigin(t *testing.T) {
 	const three = `[["shop.a", "DISABLED", 1], ["shop.b", "REPLICA_SIDE_DISABLED", 0], ["shop.c", "SLAVESIDE_DISABLED", 1]]`
 	for _, c := range []struct {
 		name, text string

@@ -34,7 +34,7 @@ func backup(t *testing.T, n *realNode, statements ...string) *sql.Conn {
 	return session
 }
 
-func TestReplicaChangesSourceDuringBackup(t *testing.T) {
+func TestReplicaCanChangeSourceWhileBackupHoldsLocks(t *testing.T) {
 	for name, c := range map[string]struct {
 		locks   []string
 		stopped bool

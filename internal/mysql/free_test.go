@@ -14,7 +14,7 @@ import (
 )
 
 // Looks go on while nobody can log in, and have the sessions that FreeLogins needs.
-func TestFreeLoginsWaitsForSessionsInUse(t *testing.T) {
+func TestBlockedLoginRescueWaitsForSessionsInUse(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a := w.A.(*realNode)
 	require.NoError(t, a.server.KillOlderSessions(ctx))

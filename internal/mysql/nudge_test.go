@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/servertest"
 )
 
-func TestNudgeReleasesCommitsReceivedBeforeSemiSyncWasOn(t *testing.T) {
+func TestNoOpCommitReleasesCommitsReplicatedBeforeSemiSyncWasOn(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	require.NoError(t, w.B.Server().SetReplicaSemiSync(ctx, false))
 	require.NoError(t, w.B.Server().StopReceiver(ctx))

@@ -47,7 +47,7 @@ func pingedWithin(t *testing.T, p *Probe, atMost time.Duration) (topology.Contac
 	return contact, err
 }
 
-func TestProbeClassifiesStatesOfRealServer(t *testing.T) {
+func TestProbeReportsEachStateOfRealServerCorrectly(t *testing.T) {
 	c := mysqltest.Chain(t)
 	s, ctx := c.Server("a"), t.Context()
 	p := newProbe(t, s.Addr(), credentials.Probe)

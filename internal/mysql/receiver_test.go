@@ -16,7 +16,7 @@ import (
 
 func receiving(f topology.Facts) bool { return f.Link.IO == topology.On && f.Link.SQL == topology.On }
 
-func TestReplicaWithoutSourcePublicKeyGetsConfiguredLogin(t *testing.T) {
+func TestStartReceiverRepairsLoginThatLacksSourcePublicKey(t *testing.T) {
 	w := world(t)
 	a, b := w.A.(*realNode), w.B.(*realNode)
 	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO GET_SOURCE_PUBLIC_KEY = 0, SOURCE_SSL = 0")
@@ -51,7 +51,7 @@ func TestReplicaPasswordIsReplacedWithoutLosingRelayLog(t *testing.T) {
 }
 
 // CHANGE REPLICATION SOURCE discards the relay log while both threads are stopped.
-func TestStartReceiverChangesNoLinkWhileTheApplierIsStopped(t *testing.T) {
+func TestStartReceiverKeepsChannelSettingsWhileApplierIsStopped(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)
 	mysqltest.AsRoot(t, b.mysqld, StopReceiverSQL, "CHANGE REPLICATION SOURCE TO SOURCE_HEARTBEAT_PERIOD = 30", stopReplicaSQL)

@@ -42,7 +42,7 @@ func commitUntilFull(t *testing.T, s *testenv.Server) (commits []chan error) {
 	}
 }
 
-func TestFreeLoginsWorksWhenWaitingCommitsUseAllConnections(t *testing.T) {
+func TestBlockedLoginRescueWorksWhenWaitingCommitsUseAllConnections(t *testing.T) {
 	for name, early := range map[string]bool{"by the leader that was there": true, "by a leader elected meanwhile": false} {
 		t.Run(name, func(t *testing.T) {
 			a, ctx := mysqltest.Chain(t).Server("a"), t.Context()

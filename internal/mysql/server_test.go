@@ -49,7 +49,7 @@ func TestReceiverOfAFrozenSourceStopsInBoundedTime(t *testing.T) {
 	}, time.Minute, 50*time.Millisecond)
 }
 
-func TestDelayedSetWritableStatementHasNoEffect(t *testing.T) {
+func TestExpiredStatementCannotMakeServerWritable(t *testing.T) {
 	s := control(t, mysqltest.Chain(t).Server("a"))
 	ctx := t.Context()
 	cn, err := s.sessions.db.Conn(ctx)
@@ -167,7 +167,7 @@ func TestFormerLeaderCannotOpenNewSessions(t *testing.T) {
 	assert.Greater(t, arrived(), before, "and that would have been seen")
 }
 
-func TestWaitEndsWithTheAppliersError(t *testing.T) {
+func TestWaitForGTIDsFailsWithApplierError(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode).mysqld
 	require.NoError(t, b.Exec(ctx, "SET GLOBAL read_only = OFF"))
@@ -187,7 +187,7 @@ func TestWaitEndsWithTheAppliersError(t *testing.T) {
 	assert.Less(t, time.Since(began), 10*time.Second)
 }
 
-func TestRedactionKeepsKindOfError(t *testing.T) {
+func TestRedactedErrorKeepsErrorNumberAndCause(t *testing.T) {
 	for _, number := range []uint16{conn.CodeAccessDenied, conn.CodeSyntax} {
 		assert.Equal(t, number, conn.ErrorNumber(conn.WrapError("clone", &mysqldriver.MySQLError{Number: number, Message: "denied"}, "d")))
 	}

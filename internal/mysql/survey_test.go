@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestStatusReportsFiltersThatLeaveDataOut(t *testing.T) {
+func TestStatusReportsReplicationFiltersThatOmitData(t *testing.T) {
 	a, ctx := mysqltest.Filtering(t), t.Context()
 	partial := []string{"binlog_error_action = IGNORE_ERROR", "binlog_ignore_db = logs", "replica_exec_mode = IDEMPOTENT",
 		"replica_skip_errors = 1062", "replicate_ignore_db = logs"}
@@ -61,7 +61,7 @@ func BenchmarkLook(b *testing.B) {
 	}
 }
 
-func TestBackgroundSurveyReportsExpiredPassword(t *testing.T) {
+func TestBackgroundCheckReportsExpiredPassword(t *testing.T) {
 	a := mysqltest.Chain(t).Server("a")
 	t.Cleanup(func() {
 		password := sqltext.String(credentials.Probe.Password)

@@ -118,7 +118,7 @@ func TestLoginCheckRecordsOnlyAccessDenials(t *testing.T) {
 	assert.Zero(t, resurvey(t, probe).Denied)
 }
 
-func TestNewLeaderDoesNotKillSurveySessions(t *testing.T) {
+func TestNewLeaderDoesNotKillSessionsOfBackgroundChecks(t *testing.T) {
 	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	for why, spared := range map[conn.Purpose]bool{conn.ForReading: true, conn.ForAnything: false} {
 		g := conn.Open(ctx, conn.Login{Addr: a.Addr(), Account: credentials.Control}, why)
@@ -129,7 +129,7 @@ func TestNewLeaderDoesNotKillSurveySessions(t *testing.T) {
 	}
 }
 
-func TestProbeReadsBootValuesAndBinlogFiltersAfterRestart(t *testing.T) {
+func TestProbeRereadsStartupSettingsAndBinlogFiltersAfterRestart(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}
@@ -160,7 +160,7 @@ func TestProbeReadsBootValuesAndBinlogFiltersAfterRestart(t *testing.T) {
 	assert.Equal(t, []string{"binlog_ignore_db = logs"}, facts.Unlogged, "in the first look that claims to know")
 }
 
-func TestSurveysOfManyServersAreStaggered(t *testing.T) {
+func TestBackgroundChecksOfManyServersAreStaggered(t *testing.T) {
 	var s surveySchedule
 	now := time.Now()
 	assert.Equal(t, now, s.reserve(now))

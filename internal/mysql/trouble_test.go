@@ -237,7 +237,7 @@ func (r *refusedOnce) Connect(ctx context.Context) (driver.Conn, error) {
 	return r.Connector.Connect(ctx)
 }
 
-func TestOpenProbesAndControlLoginWorkAtMaxConnections(t *testing.T) {
+func TestConnectedProbesAndControlLoginWorkAtMaxConnections(t *testing.T) {
 	world(t)
 	s, ctx := mysqltest.Servers.Started().Server("a"), t.Context()
 	standing := newProbe(t, s.Addr(), credentials.Probe)

@@ -113,7 +113,7 @@ func TestUnblockRemovesSourceDelayAndKeepsRelayLog(t *testing.T) {
 	require.Eventually(t, func() bool { return b.Visible("too late") }, 10*time.Second, 10*time.Millisecond)
 }
 
-func TestSourceDelayStaysOnReplicaButNotOnItsClone(t *testing.T) {
+func TestSourceDelaySurvivesSourceChangeButNotReplicaReset(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	a, b, c := w.A.(*realNode), w.B.(*realNode), w.C.(*realNode)
 	for _, statement := range []string{"STOP REPLICA SQL_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 2 FOR CHANNEL ''",

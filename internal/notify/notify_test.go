@@ -193,7 +193,7 @@ func eventually(t *testing.T, fact func() bool) {
 	require.Eventually(t, fact, 20*time.Second, 5*time.Millisecond)
 }
 
-func TestEachTargetGetsOneTriggerAndOneResolve(t *testing.T) {
+func TestEachReceiverGetsOneTriggerAndOneResolvePerIncident(t *testing.T) {
 	b, all, some, none := newBook(t), newReceiver(t, nil), newReceiver(t, nil), newReceiver(t, nil)
 	planned, other := some.target("planned"), none.target("other")
 	planned.News, other.Products = []string{"switchover"}, []string{"blog"}
@@ -394,7 +394,7 @@ func TestNotifierLeaksNoSecretInLogsOrErrors(t *testing.T) {
 	}
 }
 
-func TestNotifyTestReportsTheReceiversResponse(t *testing.T) {
+func TestSendingATestNotificationReturnsTheReceiversResponse(t *testing.T) {
 	takes := newReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ []byte) bool { fmt.Fprint(w, "ok"); return true })
 	refuses := newReceiver(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ []byte) bool {
 		http.Error(w, "invalid_payload", http.StatusBadRequest)

@@ -63,7 +63,7 @@ func withPagerDuty(t *testing.T, play func(t *testing.T, b *book, e *events)) {
 	})
 }
 
-func TestPagerDutyResolveOfAFailoverIsDelayed(t *testing.T) {
+func TestPagerDutyAlertForAFailoverIsResolvedAfterADelay(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		_, dies := leads(t, b, io.Discard, onCall)
 		b.accept(t)
@@ -79,7 +79,7 @@ func TestPagerDutyResolveOfAFailoverIsDelayed(t *testing.T) {
 	})
 }
 
-func TestSlowFailoverPagesBeforeItEnds(t *testing.T) {
+func TestSlowFailoverTriggersAnAlertBeforeItEnds(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		leads(t, b, io.Discard, onCall)
 		b.accept(t)
@@ -90,7 +90,7 @@ func TestSlowFailoverPagesBeforeItEnds(t *testing.T) {
 	})
 }
 
-func TestPagerDutyResolveOfAnEndedFaultIsImmediate(t *testing.T) {
+func TestPagerDutyAlertForAnEndedFaultIsResolvedAtOnce(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		leads(t, b, io.Discard, onCall)
 		b.do(t, lasting(onCall.Name, time.Now()))
@@ -112,7 +112,7 @@ func TestPagerDutyEventRejectedAsInvalidIsNotRetried(t *testing.T) {
 	})
 }
 
-func TestTriggerOfAnOpenIncidentNeverExpires(t *testing.T) {
+func TestUndeliveredAlertForAnOpenIncidentIsNeverDropped(t *testing.T) {
 	withPagerDuty(t, func(t *testing.T, b *book, e *events) {
 		b.do(t, lasting(onCall.Name, time.Now().Add(-2*maxMessageAge)))
 		leads(t, b, io.Discard, onCall)

@@ -32,7 +32,7 @@ func TestAdminCanSetTheFailoverBrake(t *testing.T) {
 	assert.Contains(t, words(w.page("/")), "The brake holds")
 }
 
-func TestBrakePageExplainsTheLimitForAnyProductCount(t *testing.T) {
+func TestFailoverBrakePageExplainsItsThresholdForAnyProductCount(t *testing.T) {
 	assert.Contains(t, words(newWorld(t, "shop").page("/brake")), "Limit With 1 product, mode watch holds nothing")
 	assert.Contains(t, words(newWorld(t, "blog", "shop", "wiki").page("/brake")), "Limit Once 2 of the 3 products have failed over")
 }

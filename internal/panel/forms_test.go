@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/apitest"
 )
 
-func TestRefusedFormKeepsEveryField(t *testing.T) {
+func TestRefusedFormIsShownAgainWithAllInputKept(t *testing.T) {
 	refusals := map[string]func(*world, url.Values){
 		"a typo": func(_ *world, form url.Values) { form.Set("name", "Shop"); form.Set("for", "soon") },
 		"an old epoch": func(_ *world, form url.Values) {

@@ -12,7 +12,7 @@ import (
 )
 
 // All but the last product are from a watcher that sends no summary.
-func TestProductLevelShowsWhenAnOperatorIsNeeded(t *testing.T) {
+func TestProductHealthLevelShowsThatAnOperatorIsNeeded(t *testing.T) {
 	well := func(change func(*api.Product)) api.Product {
 		p := api.Product{Name: "shop", Mode: topology.Auto, Policy: topology.DefaultPolicy(), Protected: true,
 			Verdict: topology.Verdict{Rule: "healthy", Action: topology.None}, Readiness: promote.Readiness{{Answer: topology.Yes}},

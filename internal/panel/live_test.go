@@ -46,7 +46,7 @@ func TestLiveStreamSendsOnlyChangedParts(t *testing.T) {
 	assert.Contains(t, until(t, all, "blog At risk").html, elementID("p", "shop"))
 }
 
-func TestLiveStreamReloadsThePageWhenItsElementsChange(t *testing.T) {
+func TestLiveStreamReloadsThePageWhenElementsAreAddedOrRemoved(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "shop")
 	heard := w.open("/", "")

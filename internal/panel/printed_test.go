@@ -53,7 +53,7 @@ func TestDeduplicationKeepsTheSameErrorOfAnotherServer(t *testing.T) {
 	assert.Equal(t, "error 1032", above.dedupeForServer("db3", "error 1032"))
 }
 
-func TestProductPageNamesTheLastPromotionWhenTheSummaryDoesNot(t *testing.T) {
+func TestProductPageShowsLastPromotionUnlessTheSummaryMentionsIt(t *testing.T) {
 	t.Parallel()
 	for ago, named := range map[time.Duration]bool{time.Hour: false, 25 * time.Hour: true} {
 		w := newWorld(t, "shop")

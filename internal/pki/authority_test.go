@@ -62,7 +62,7 @@ func TestCreateCANeverReplacesAFile(t *testing.T) {
 	assert.NoFileExists(t, filepath.Join(a.dir, "other.crt"))
 }
 
-func TestIssueWritesRoleHostsAndValidity(t *testing.T) {
+func TestIssuedCertificateHasRequestedRoleHostsAndValidity(t *testing.T) {
 	a := newAuthority(t)
 	cert, key := a.issue(t, "w1", Request{Role: RoleWatcher, Hosts: []string{"w1.example", "10.0.0.1", "::1"}})
 

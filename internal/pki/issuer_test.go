@@ -58,7 +58,7 @@ func identify(t *testing.T, ca string, watcher, pair Pair) Identity {
 	return Identify(&seen)
 }
 
-func TestIssuerSignsMachineRolesButNotPersonRoles(t *testing.T) {
+func TestIntermediateCASignsMachineRolesButNotPersonRoles(t *testing.T) {
 	a := newAuthority(t)
 	issuer := a.issuer(t)
 	watcher := a.enroll(t, issuer, Request{Role: RoleWatcher, Name: "w1", Hosts: []string{"127.0.0.1"}})
@@ -80,7 +80,7 @@ func TestIssuerSignsMachineRolesButNotPersonRoles(t *testing.T) {
 	}
 }
 
-func TestIssuerNeedsMatchingRootThatAllowsIntermediates(t *testing.T) {
+func TestIntermediateCANeedsMatchingRootThatAllowsIntermediates(t *testing.T) {
 	a, stranger := newAuthority(t), newAuthority(t)
 	a.issuer(t)
 	_, err := LoadIssuer(stranger.cert, a.path("issuer.crt"), a.path("issuer.key"))
@@ -100,7 +100,7 @@ func TestIssuerNeedsMatchingRootThatAllowsIntermediates(t *testing.T) {
 	assert.ErrorContains(t, err, "replace the CA")
 }
 
-func TestOldWatchersAcceptProductBoundMachinesButNotPeople(t *testing.T) {
+func TestOldWatchersAcceptProductLimitedCertificatesOnlyForMachines(t *testing.T) {
 	a := newAuthority(t)
 	released := []string{"watcher", "operator", "follower", "dump", "guard"} // they go by the organizational unit alone
 	for _, role := range Roles[1:] {
@@ -117,7 +117,7 @@ func TestOldWatchersAcceptProductBoundMachinesButNotPeople(t *testing.T) {
 	}
 }
 
-func TestRenewalKeepsFieldsThatRevocationMatches(t *testing.T) {
+func TestRevocationStillMatchesRenewedCertificate(t *testing.T) {
 	a := newAuthority(t)
 	cert, key := a.issue(t, "ada", Request{Role: RoleOperator, Products: []string{"shop"}})
 	for _, pair := range []Pair{{cert, key}, a.enroll(t, a.issuer(t), Request{Role: RoleDump, Name: "d", Products: []string{"shop"}})} {

@@ -47,14 +47,14 @@ func TestRollingRestartIsRefusedWhenItsSwitchoverWouldLoseData(t *testing.T) {
 	assert.ErrorContains(t, err, "binlog_ignore_db = log")
 }
 
-func TestReplicaThatLacksUnloggedDataIsRebuilt(t *testing.T) {
+func TestReplicaIsRebuiltIfItLacksDataThatIsInNoBinlog(t *testing.T) {
 	for _, name := range []string{"master-unlogged/a-dump-was-loaded", "master-differs/a-table-outside-the-binary-log"} {
 		_, err := ForRebuild(cases(t)[name], "c", "a", "op", "", false)
 		assert.NoError(t, err, name)
 	}
 }
 
-func TestOnlyAckerIsRebuiltOnceAnotherCanTakeOver(t *testing.T) {
+func TestSoleSemiSyncReplicaIsRebuiltOnceAnotherCanTakeOver(t *testing.T) {
 	c := cases(t)["master-unlogged/a-dump-was-loaded"]
 	seen := c.Views[0].Sightings
 	seen["c"].Facts.Executed = seen["c"].Facts.Executed.Union(seen["a"].Facts.Purged)
@@ -64,7 +64,7 @@ func TestOnlyAckerIsRebuiltOnceAnotherCanTakeOver(t *testing.T) {
 }
 
 // The other acker lacks a commit, so a third server takes over. It must not leave the acker set while it acknowledges.
-func TestRebuildOfAnAckerKeepsItsSubstituteInTheAckerSet(t *testing.T) {
+func TestRebuildOfASemiSyncReplicaKeepsItsSubstituteAcknowledging(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.Chain.Ackers = []string{"b", "d"}
 	s.facts("b", func(f *topology.Facts) { f.Link.SQL, f.Link.SQLError = topology.Off, "1062" })

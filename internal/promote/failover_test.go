@@ -63,8 +63,8 @@ func TestFailoverBeyondMaxLossNeedsOperatorConsent(t *testing.T) {
 	assert.NotNil(t, For(c, topology.Judge(c)), "the policy allows it")
 }
 
-// TestPromotionIsRefusedAfterTheMasterCommittedAlone: the other server may lack it.
-func TestPromotionIsRefusedAfterTheMasterCommittedAlone(t *testing.T) {
+// TestPromotionIsRefusedAfterTheMasterCommittedWithoutSemiSync: the other server may lack it.
+func TestPromotionIsRefusedAfterTheMasterCommittedWithoutSemiSync(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	_, err := ForSwitchover(c, "", "alice", "new kernel")
 	require.NoError(t, err)
@@ -80,9 +80,9 @@ func TestPromotionIsRefusedAfterTheMasterCommittedAlone(t *testing.T) {
 	assert.EqualValues(t, 4000, plan.Loss.Known.Count(), "as the master was seen last")
 }
 
-// TestLostMasterWithItsOldLinkStaysInTheAckerSet: it was opened while it still had the link of the replica that it was, and
+// TestLostMasterWithItsOldLinkStillCountsAsASemiSyncReplica: it was opened while it still had the link of the replica that it was, and
 // was cut off before that was taken away.
-func TestLostMasterWithItsOldLinkStaysInTheAckerSet(t *testing.T) {
+func TestLostMasterWithItsOldLinkStillCountsAsASemiSyncReplica(t *testing.T) {
 	chain := topology.Chain{Ackers: []string{"b", "d"}, Servers: []topology.Server{
 		{Name: "a", Seat: topology.Candidate, Standing: topology.In}, {Name: "b", Seat: topology.Slave, Standing: topology.Out},
 		{Name: "c", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}

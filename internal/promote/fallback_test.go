@@ -33,7 +33,7 @@ func candidateOf(plan *Plan) string {
 	return s.Name
 }
 
-func TestSwitchoverGivesAnOlderSeriesReplicaNoRole(t *testing.T) {
+func TestSwitchoverGivesAReplicaWithOlderMySQLNoRole(t *testing.T) {
 	plan, err := ForSwitchover(withFallbacks(t, "healthy/all-well", "c"), "", "ann", "")
 	require.NoError(t, err)
 	assert.Equal(t, "a", candidateOf(plan))
@@ -44,7 +44,7 @@ func TestSwitchoverGivesAnOlderSeriesReplicaNoRole(t *testing.T) {
 	assert.True(t, plan.arms("d"), "c is judged against the next master")
 }
 
-func TestOlderSeriesReplicaAcksAfterFailoverIfNoOtherCan(t *testing.T) {
+func TestReplicaWithOlderMySQLAcknowledgesAfterFailoverIfNoOtherCan(t *testing.T) {
 	c := withFallbacks(t, "master-dead/refused-and-lost-by-its-replicas", "c", "d")
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)
@@ -71,7 +71,7 @@ func TestUpgradeIsRolledBackByOneSwitchover(t *testing.T) {
 	assert.ErrorContains(t, err, "the way back ended at c")
 }
 
-func TestOlderSeriesReplicaCanReplaceTheLastUpgradedAcker(t *testing.T) {
+func TestOlderMySQLReplicaCanReplaceTheLastUpgradedSemiSyncReplica(t *testing.T) {
 	plan, err := ForStop(withFallbacks(t, "healthy/all-well", "c", "d"), "b", "ann")
 	require.NoError(t, err)
 	assert.True(t, plan.arms("d"))

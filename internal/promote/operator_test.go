@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestOperatorFailoverIsPlannedOrRefused(t *testing.T) {
+func TestOperatorFailoverIsPlannedOnlyIfSafeOrLossIsAccepted(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct {
 		name, inputs, to string
@@ -50,8 +50,8 @@ func TestOperatorFailoverIsPlannedOrRefused(t *testing.T) {
 	}
 }
 
-// TestSwitchoverInAChainOfTwo: the old master is attached before anything that commits.
-func TestSwitchoverInAChainOfTwo(t *testing.T) {
+// TestSwitchoverOfTwoServersMakesTheOldMasterTheSemiSyncReplica: the old master is attached before anything that commits.
+func TestSwitchoverOfTwoServersMakesTheOldMasterTheSemiSyncReplica(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Servers = slices.Clone(c.Chain.Servers[:2])
 	plan, err := ForSwitchover(c, "", "ann", "new kernel")
@@ -60,7 +60,7 @@ func TestSwitchoverInAChainOfTwo(t *testing.T) {
 	assert.Equal(t, []string{"a"}, plan.After.Ackers)
 }
 
-func TestMaintenanceIsPlannedOrRefused(t *testing.T) {
+func TestMaintenanceTurnsSemiSyncOffFirstAndIsRefusedWhenUnsafe(t *testing.T) {
 	all := cases(t)
 	until := time.Date(2026, 11, 22, 14, 0, 0, 0, time.UTC)
 	for _, server := range []string{"b", "c", "d"} {
@@ -83,7 +83,7 @@ func TestMaintenanceIsPlannedOrRefused(t *testing.T) {
 	assert.ErrorContains(t, err, "quarantined")
 }
 
-func TestEndOfMaintenanceAndRebuildArePlannedOrRefused(t *testing.T) {
+func TestEndOfMaintenanceAndRebuildArePlannedOnlyForEligibleServers(t *testing.T) {
 	all := cases(t)
 	plan, err := ForEndMaintenance(all["healthy/dump-slave-in-maintenance"], "d", "ann", "done")
 	require.NoError(t, err)
@@ -99,8 +99,8 @@ func TestEndOfMaintenanceAndRebuildArePlannedOrRefused(t *testing.T) {
 	assert.ErrorContains(t, err, "only what is quarantined")
 }
 
-// TestLastAckerIsNotRebuilt: the order would stop all writes, and wait for them.
-func TestLastAckerIsNotRebuilt(t *testing.T) {
+// TestLastSemiSyncReplicaIsNotRebuilt: the order would stop all writes, and wait for them.
+func TestLastSemiSyncReplicaIsNotRebuilt(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	c.Chain.Ackers = []string{"d"}
 	master, _ := c.Chain.At(topology.Master)
@@ -113,8 +113,8 @@ func TestLastAckerIsNotRebuilt(t *testing.T) {
 	assert.ErrorContains(t, err, "no other server can")
 }
 
-// TestRebuildFirstRemovesTheServerFromTheAckerSet: a failover during the copy would wait for what it held.
-func TestRebuildFirstRemovesTheServerFromTheAckerSet(t *testing.T) {
+// TestRebuildFirstRemovesTheServerFromTheSemiSyncSet: a failover during the copy would wait for what it held.
+func TestRebuildFirstRemovesTheServerFromTheSemiSyncSet(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	c.Chain.Ackers = []string{"b", "d"}
 	plan, err := ForRebuild(c, "d", "", "ann", "now", false)
@@ -124,7 +124,7 @@ func TestRebuildFirstRemovesTheServerFromTheAckerSet(t *testing.T) {
 	assert.True(t, 0 <= left && left < emptied, asText(plan))
 }
 
-func TestReturnOfARestoredServerIsPlannedOrRefused(t *testing.T) {
+func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
 	c := cases(t)["server-quarantined/rebuild-asks"]
 	change := func(change func(*topology.Facts)) topology.Case {
 		out := c

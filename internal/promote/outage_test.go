@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestOutageLastsUntilAnAckerIsAttached(t *testing.T) {
+func TestOutageLastsUntilASemiSyncReplicaIsAttached(t *testing.T) {
 	step := func(name string) Note { return Note{Step: name, Ms: 1} }
 	failed := func(name string) Note { return Note{Step: name, Ms: 1, Failed: true} }
 	closed, open, awake, following := step("closed a with b"), step("writable b"), step("awake b"), step("following a ← b")

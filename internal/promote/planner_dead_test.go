@@ -19,7 +19,7 @@ func missed(c topology.Case, name string, since time.Duration) {
 	}
 }
 
-func TestMarkDeadUnblocksTheFailover(t *testing.T) {
+func TestMarkingAServerDeadUnblocksTheFailover(t *testing.T) {
 	c := cases(t)["master-dead-no-target/an-acker-is-silent"]
 	require.EqualValues(t, "master-dead-no-target", topology.Judge(c).Rule)
 	_, err := ForMarkDead(c, "d", "ann", "board burnt")
@@ -33,7 +33,7 @@ func TestMarkDeadUnblocksTheFailover(t *testing.T) {
 	assert.EqualValues(t, "master-dead", topology.Judge(c).Rule)
 }
 
-func TestMarkDeadConfirmsACommitBeforeRemovingTheAcker(t *testing.T) {
+func TestReplicaMarkedDeadLeavesSemiSyncSetOnlyAfterAnAcknowledgedCommit(t *testing.T) {
 	c := cases(t)["ackers-astray/silent-acker-is-back"]
 	require.Equal(t, 2, c.Chain.AcksNeeded())
 	dead := c.Chain.Ackers[len(c.Chain.Ackers)-1]
@@ -43,7 +43,7 @@ func TestMarkDeadConfirmsACommitBeforeRemovingTheAcker(t *testing.T) {
 	assert.Contains(t, plan.Steps, Step{Goal: Confirmed, Server: c.Chain.Master()})
 }
 
-func TestMarkDeadIsRefusedWhenUnsafe(t *testing.T) {
+func TestMarkingAServerDeadIsRefusedWhenUnsafe(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct{ name, inputs, server, want string }{
 		{"an unknown server", "healthy/all-well", "x", "has no server x"},

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
+func TestBinlogRewindCutsOnlyUnacknowledgedTransactions(t *testing.T) {
 	all := cases(t)
 	healthy := all["healthy/all-well"] // a is the master
 	master, _ := healthy.Digest().Facts("a")

@@ -143,7 +143,7 @@ func TestSwitchoverPlanHasTheExpectedSteps(t *testing.T) {
 	wellFormed(t, c, plan)
 }
 
-func TestSwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
+func TestSwitchoverEnablesSemiSyncAtTargetBeforeMovingTheOnlyAcker(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Ackers = []string{"c"}
 	candidate, _ := c.Digest().Facts("b")
@@ -155,8 +155,8 @@ func TestSwitchoverArmsTheTargetBeforeItMovesTheOnlyAcker(t *testing.T) {
 	wellFormed(t, c, plan)
 }
 
-// TestFailoverTargetBurnsItsOwnRetiredGTIDs when it has not received that the dead master did.
-func TestFailoverTargetBurnsItsOwnRetiredGTIDs(t *testing.T) {
+// TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions when it has not received that the dead master did.
+func TestFailoverTargetFillsItsOldErrantGTIDsWithEmptyTransactions(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
 	facts, _ := c.Digest().Facts("b")
 	goals := func() (out []Goal) {
@@ -170,7 +170,7 @@ func TestFailoverTargetBurnsItsOwnRetiredGTIDs(t *testing.T) {
 	assert.Contains(t, goals(), Burned)
 }
 
-func TestMakeCandidateSwapsSlaveAndCandidate(t *testing.T) {
+func TestMakeCandidateCommandSwapsSlaveAndCandidate(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	plan, err := ForMakeCandidate(c, "c", "ann", "b is to be replaced")
 	require.NoError(t, err)
@@ -201,7 +201,7 @@ func TestSwitchoverIsRefusedWhenUnsafe(t *testing.T) {
 	}
 }
 
-func TestMakeCandidateRefusesUnsuitableServers(t *testing.T) {
+func TestMakeCandidateCommandRefusesUnsuitableServers(t *testing.T) {
 	all := cases(t)
 	for _, c := range []struct{ name, inputs, to, want string }{
 		{"an unknown server", "healthy/all-well", "x", "has no server x"},

@@ -99,7 +99,7 @@ func (c *crawling) WaitExecuted(_ context.Context, set topology.GTIDSet, _ time.
 	return nil
 }
 
-func TestFeedingTheTargetContinuesWhileItMakesProgress(t *testing.T) {
+func TestFailoverTargetKeepsFetchingWhileItMakesProgress(t *testing.T) {
 	feed := func(limit, wanted int64) error {
 		return awaitFetched(t.Context(), &crawling{limit: limit}, topology.GTIDSpan(fillingUUID, 1, wanted), blockedTimeout)
 	}

@@ -24,9 +24,9 @@ func (h *held) Follow(_ context.Context, source topology.Server, _ topology.Link
 
 func (c *copied) SetSuperReadOnly(context.Context, bool) error { return nil }
 
-// TestQuarantinedServerCanBeAttachedAsAcker: its old link ended with a cancelled rebuild, and no other server can
+// TestQuarantinedServerCanBeAttachedAsSemiSyncReplica: its old link ended with a cancelled rebuild, and no other server can
 // acknowledge. A server in rotation moves only after its GTIDs were checked.
-func TestQuarantinedServerCanBeAttachedAsAcker(t *testing.T) {
+func TestQuarantinedServerCanBeAttachedAsSemiSyncReplica(t *testing.T) {
 	for standing, follows := range map[topology.Standing]string{topology.Quarantined: "a:0", topology.In: "old:0"} {
 		chain := topology.Chain{Ackers: []string{"b"}, Servers: []topology.Server{{Name: "a", Host: "a", Seat: topology.Master,
 			Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: standing}}}

@@ -148,7 +148,7 @@ func (u unsaved) Save(context.Context, string, topology.Server, topology.GTIDSet
 
 func (c *copied) AwaitStatements(context.Context) error { return nil }
 
-func TestRebuildDoesNotSaveRewoundTransactionsAgain(t *testing.T) {
+func TestRebuildDoesNotSaveTransactionsCutFromTheBinlogAgain(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"
 	cut := topology.GTIDSpan(uuid, 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Seat: topology.Master}, {Name: "a", Standing: topology.Quarantined}}}

@@ -77,7 +77,7 @@ func TestReplicaKeepsItsRelayLogWhenItsSourceChanges(t *testing.T) {
 	}
 }
 
-func TestAckerWithoutAutoPositionGetsItsDelayBack(t *testing.T) {
+func TestSemiSyncReplicaWithoutAutoPositionGetsItsSourceDelayBack(t *testing.T) {
 	const hour = topology.Duration(time.Hour)
 	s := siteOf(t, "healthy/all-well")
 	s.facts("b", func(f *topology.Facts) { f.Link.Delay, f.Link.AutoPosition = hour, false })
@@ -99,7 +99,7 @@ type pausing struct{ holding }
 
 func (pausing) Pause(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 
-func TestSurvivorWithoutAcknowledgedWritesStaysStopped(t *testing.T) {
+func TestFailoverLeavesApplierStoppedAtReplicaWithoutAcknowledgedWrites(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Dump}}}

@@ -52,9 +52,9 @@ func TestFailoverDoesNotWaitForARebuild(t *testing.T) {
 	assert.ErrorContains(t, err, "it is to be rebuilt first")
 }
 
-// TestRebuildStillSavesIfAnEarlierCloneErasedNothing: a clone whose process died early shows as under way indefinitely,
+// TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing: a clone whose process died early shows as under way indefinitely,
 // and the server's old data is still there.
-func TestRebuildStillSavesIfAnEarlierCloneErasedNothing(t *testing.T) {
+func TestRebuildSavesErrantTransactionsIfAnEarlierCloneErasedNothing(t *testing.T) {
 	errant := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 2)
 	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
 		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined,
@@ -73,9 +73,9 @@ func TestRebuildStillSavesIfAnEarlierCloneErasedNothing(t *testing.T) {
 	assert.True(t, w.saved.Empty(), "nothing is left to save")
 }
 
-// TestRebuildAlsoBurnsTheGTIDsOfHarmlessTransactions: b has flushed its logs, c copied that
+// TestRebuildAlsoBlocksReuseOfHarmlessErrantGTIDs: b has flushed its logs, c copied that
 // and wrote a row, and either is rebuilt.
-func TestRebuildAlsoBurnsTheGTIDsOfHarmlessTransactions(t *testing.T) {
+func TestRebuildAlsoBlocksReuseOfHarmlessErrantGTIDs(t *testing.T) {
 	const bs, cs = "0b000000-0000-4000-8000-00000000000b", "0c000000-0000-4000-8000-00000000000c"
 	flush, row := topology.GTIDSpan(bs, 1, 1), topology.GTIDSpan(cs, 1, 1)
 	chain := topology.Chain{Product: "shop", Burning: flush,

@@ -89,7 +89,7 @@ func TestTargetWithReusedGTIDsIsCheckedForRows(t *testing.T) {
 	}
 }
 
-func TestFailoverChecksReusedGTIDsBeforeOpeningTheTarget(t *testing.T) {
+func TestFailoverChecksReusedGTIDsBeforeMakingTheTargetWritable(t *testing.T) {
 	c := cases(t)["master-dead/refused-and-lost-by-its-replicas"]
 	facts, _ := c.Digest().Facts("b")
 	for i := range c.Chain.Servers {

@@ -74,7 +74,7 @@ func (w holding) Server(s topology.Server) Server {
 	return w.server
 }
 
-func TestDrainRemovesWhatBlocksTheApplier(t *testing.T) {
+func TestRelayLogDrainRemovesWhatBlocksTheApplier(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
 	server := &held{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Received: set}}}
@@ -107,8 +107,8 @@ func TestNewMasterExecutesItsDelayedRelayLog(t *testing.T) {
 	assert.True(t, server.facts.Executed.Contains(set))
 }
 
-// TestTargetIsNotFedFromAFilteredServer: its GTIDs would come without their rows.
-func TestTargetIsNotFedFromAFilteredServer(t *testing.T) {
+// TestFailoverTargetDoesNotFetchFromAServerWithReplicationFilter: its GTIDs would come without their rows.
+func TestFailoverTargetDoesNotFetchFromAServerWithReplicationFilter(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
@@ -123,8 +123,8 @@ func TestTargetIsNotFedFromAFilteredServer(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestTargetIsFedFromAServerThatCameBack: the plan could not name a server that was away when it was made.
-func TestTargetIsFedFromAServerThatCameBack(t *testing.T) {
+// TestFailoverTargetFetchesFromAServerThatCameBack: the plan could not name a server that was away when it was made.
+func TestFailoverTargetFetchesFromAServerThatCameBack(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "c", Seat: topology.Slave, Standing: topology.Quarantined}}}
@@ -137,8 +137,8 @@ func TestTargetIsFedFromAServerThatCameBack(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// TestServerIsNotMadeAckerDuringItsClone: the copy takes the place of what it received.
-func TestServerIsNotMadeAckerDuringItsClone(t *testing.T) {
+// TestServerIsNotMadeSemiSyncReplicaDuringItsClone: the copy takes the place of what it received.
+func TestServerIsNotMadeSemiSyncReplicaDuringItsClone(t *testing.T) {
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master},
 		{Name: "b", Seat: topology.Candidate, Standing: topology.Quarantined}}}
 	server := &held{facts: topology.Facts{SuperReadOnly: true, Clone: &topology.Clone{State: topology.CloneInProgress, Emptied: true}}}
@@ -162,7 +162,7 @@ func TestClonedServerDropsItsDonorsReplicationLink(t *testing.T) {
 	assert.Nil(t, server.facts.Link)
 }
 
-func TestFeedingTheTargetIgnoresItsSourceDelay(t *testing.T) {
+func TestFailoverTargetFetchesMissingTransactionsDespiteItsSourceDelay(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Slave}}}
@@ -181,7 +181,7 @@ func TestFeedingTheTargetIgnoresItsSourceDelay(t *testing.T) {
 }
 
 // A dump slave with a delay may be the only one that has the master's last writes.
-func TestOnlyHolderOfAcknowledgedWritesHasItsDelayLifted(t *testing.T) {
+func TestSourceDelayIsLiftedAtTheSoleHolderOfAcknowledgedWrites(t *testing.T) {
 	set := topology.GTIDSpan("0b000000-0000-4000-8000-00000000000b", 1, 2)
 	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate},
 		{Name: "c", Seat: topology.Dump}}}

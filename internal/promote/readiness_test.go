@@ -144,7 +144,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 	}
 }
 
-func TestReadinessTimeCountsDrainElectionAndAloneAfter(t *testing.T) {
+func TestRecoveryEstimateIncludesRelayLogElectionAndAloneAfterSetting(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	usual := s.rehearse().Master()
 	assert.Equal(t, s.Chain.Policy.DeadAfter+2*s.Chain.Policy.ProbeEvery, usual.Detection)
@@ -158,14 +158,14 @@ func TestReadinessTimeCountsDrainElectionAndAloneAfter(t *testing.T) {
 	assert.Equal(t, time.Hour, (r[1].Detection - 2*s.Chain.Policy.ProbeEvery).Std())
 }
 
-func TestReadinessOfAnAckerIsUnknownWhileTheMasterCommitsNothing(t *testing.T) {
+func TestRecoveryFromReplicaLossIsUnknownWhileTheMasterCommitsNothing(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("a", func(f *topology.Facts) { f.WritesHeldBy = "session 9" })
 	r := s.rehearse()
 	assert.Equal(t, []topology.Answer{topology.Yes, topology.Unknown}, []topology.Answer{r[0].Answer, r[1].Answer})
 }
 
-func TestReadinessOfAnAckerIsUnknownWhileAcksChange(t *testing.T) {
+func TestRecoveryFromReplicaLossIsUnknownWhileTheAckCountChanges(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.Open = &Progress{Plan: Plan{Kind: Reform, Steps: []Step{{Goal: Acks, Server: "a", Need: 2}}}}
 	assert.Equal(t, topology.Unknown, s.rehearse()[1].Answer)
@@ -181,7 +181,7 @@ func TestReadinessIsUnknownDuringALongTransaction(t *testing.T) {
 	assert.Equal(t, topology.Yes, s.rehearse().Master().Answer, "a failover ends the lock")
 }
 
-func TestReadinessTimeCountsAReconnectingIOThread(t *testing.T) {
+func TestRecoveryEstimateIncludesAReconnectingIOThread(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	usual := s.rehearse().Master().Detection
 	s.facts("b", func(f *topology.Facts) { f.Settings = map[string]string{"replica_net_timeout": "4"} })
@@ -190,7 +190,7 @@ func TestReadinessTimeCountsAReconnectingIOThread(t *testing.T) {
 	assert.Equal(t, usual+silentWatcherTime+electionTime+topology.Duration(4*time.Second), s.rehearse().Master().Detection)
 }
 
-func TestReadinessTimeCountsCommitsQueuedOnASlowNetwork(t *testing.T) {
+func TestRecoveryEstimateIncludesCommitsQueuedOnASlowNetwork(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.Chain.Ackers = []string{"b", "d"}
 	s.facts("a", func(f *topology.Facts) { f.Source.Waiting = 9 })
@@ -199,7 +199,7 @@ func TestReadinessTimeCountsCommitsQueuedOnASlowNetwork(t *testing.T) {
 }
 
 // The master lives in a rehearsal, so its reason must not advise what only helps once the master is dead.
-func TestReadinessOfEveryRuleCaseHasAReasonAndNoFailoverCommand(t *testing.T) {
+func TestReadinessOtherThanYesGivesAReasonButNoFailoverCommand(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		s := siteOf(t, name)
 		for _, r := range s.rehearse() {
@@ -209,14 +209,14 @@ func TestReadinessOfEveryRuleCaseHasAReasonAndNoFailoverCommand(t *testing.T) {
 	}
 }
 
-func TestReadinessAllowsForReplacingASilentAcker(t *testing.T) {
+func TestReadinessWithASilentSemiSyncReplicaNeedsASecondAck(t *testing.T) {
 	s := siteOf(t, "ackers-astray/one-of-three-silent")
 	assert.Contains(t, s.rehearse().Master().Against(), "acknowledged writes may be at b")
 	s.Chain.Acks = 2
 	assert.Equal(t, topology.Yes, s.rehearse().Master().Answer)
 }
 
-func TestFailoverIsRefusedWhileTheOnlyAckersDiskIsFull(t *testing.T) {
+func TestFailoverIsRefusedWhileTheOnlySemiSyncReplicaHasAFullDisk(t *testing.T) {
 	s := siteOf(t, "healthy/all-well")
 	s.facts("a", func(f *topology.Facts) { f.HangingCommits = 3 })
 	require.NotNil(t, FirstAccepted(s.Case, nil, Request{Verb: VerbFailover}))

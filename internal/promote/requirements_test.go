@@ -25,7 +25,7 @@ func seenWith(t *testing.T, name, server string, change func(*topology.Facts)) t
 
 func filtered(f *topology.Facts) { f.Partial = []string{"replicate_ignore_db = log"} }
 
-func TestSwitchoverPointsNoReplicaAtAFilteredServer(t *testing.T) {
+func TestSwitchoverPointsNoReplicaAtAServerWithReplicationFilter(t *testing.T) {
 	plan, err := ForSwitchover(seenWith(t, "healthy/all-well", "c", filtered), "", "op", "")
 	require.NoError(t, err)
 	assert.Contains(t, asText(plan), "following a ← b")

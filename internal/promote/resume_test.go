@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestResumeDecidesWhetherAnOpenPlanGoesOn(t *testing.T) {
+func TestRunningPlanContinuesUnlessAFailureOrUrgentRepairEndsIt(t *testing.T) {
 	all := cases(t)
 	well, dead := all["healthy/all-well"], all["master-dead/refused-and-lost-by-its-replicas"]
 	failover := For(dead, topology.Judge(dead))
@@ -74,8 +74,8 @@ func TestResumeDecidesWhetherAnOpenPlanGoesOn(t *testing.T) {
 	}
 }
 
-// TestResumeSupersedesAPromotionWhoseTargetDied: the target may have been opened and died in its turn.
-func TestResumeSupersedesAPromotionWhoseTargetDied(t *testing.T) {
+// TestRunningPromotionIsSupersededIfItsTargetDied: the target may have been opened and died in its turn.
+func TestRunningPromotionIsSupersededIfItsTargetDied(t *testing.T) {
 	all := cases(t)
 	dead := all["master-dead/refused-and-lost-by-its-replicas"]
 	plan := For(dead, topology.Judge(dead))
@@ -136,7 +136,7 @@ func TestOperatorRebuildYieldsOnlyToUrgentRepairsBeforeItsClone(t *testing.T) {
 	assert.Equal(t, GiveWay, course, "the clone goes on by itself")
 }
 
-func TestRepairWithALostSourceYieldsToAnAckerReplacement(t *testing.T) {
+func TestRepairWithALostSourceYieldsToReplacingASemiSyncReplica(t *testing.T) {
 	open := Progress{Plan: Plan{Kind: Mend, Steps: []Step{{Goal: Following, Server: "c", Source: "b"}}, Commit: 1}}
 	course, _ := Resume(cases(t)["ackers-lost/candidate-refused"], open, "")
 	assert.Equal(t, Abort, course)

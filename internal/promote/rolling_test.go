@@ -82,7 +82,7 @@ func TestRollingRestartIsRefusedInAnUnhealthyChain(t *testing.T) {
 	}
 }
 
-func TestRollingRestartChoosesItsNextMove(t *testing.T) {
+func TestRollingRestartAdvancesWaitsOrStopsAsTheServersRequire(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*restarting)
 		want   string
@@ -185,7 +185,7 @@ func TestResumedRollingRestartSkipsRestartedServers(t *testing.T) {
 	assert.Equal(t, w.r.ID, r.ID)
 }
 
-func TestRollingRestartNeverRestartsAnActiveAckerOrMaster(t *testing.T) {
+func TestRollingRestartNeverRestartsAnActiveSemiSyncReplicaOrMaster(t *testing.T) {
 	w := newRestarting(t)
 	w.out(RestartOrdered)
 	assert.EqualValues(t, 8, w.r.OrderFor(w.Chain, "c"))

@@ -106,7 +106,7 @@ type Server interface {
 // ErrNotYet says that a wait ended before its condition held.
 var ErrNotYet = errors.New("not yet")
 
-// World is what steps need from outside: the chain's servers, the publisher, proxies, host agents, the object store and a way to wait.
+// World is what steps need from outside: the chain's servers, the publisher, proxies, guards, the object store and a way to wait.
 type World interface {
 	// Server returns the server by its name in the inventory.
 	Server(s topology.Server) Server

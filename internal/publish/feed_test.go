@@ -24,7 +24,7 @@ func ask(ctx context.Context, feed *publish.Feed, method, query string) *http.Re
 	return w.Result()
 }
 
-func TestFeedReturnsStatusAndBodyForEachQuery(t *testing.T) {
+func TestConfigFeedAnswersWithConfigNoContentOrBadRequest(t *testing.T) {
 	key := newKey(t)
 	feed := publish.NewFeed()
 	assert.Equal(t, http.StatusNoContent, ask(t.Context(), feed, "GET", "").StatusCode, "nothing yet")

@@ -115,7 +115,7 @@ func TestMirrorRepairsDamagedCopyOfOwnConfig(t *testing.T) {
 	}
 }
 
-func TestMirrorDoesNotOverwriteForeignConfig(t *testing.T) {
+func TestMirrorDoesNotOverwriteConfigOfAnotherInstallation(t *testing.T) {
 	_, store, m, heads := mirrored(t)
 	m.Add(heads[0])
 	_, err := m.Store(t.Context())

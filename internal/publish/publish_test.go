@@ -203,7 +203,7 @@ func TestDecodeErrorNamesLineOrField(t *testing.T) {
 	assert.NoError(t, err, "members may be added within v1")
 }
 
-func TestSupersedesComparesVersionsAndEpochs(t *testing.T) {
+func TestConfigSupersedesAnotherOnlyIfNewerAndNoEpochIsLower(t *testing.T) {
 	doc := func(version uint64, epochs map[string]uint64) *publish.Document {
 		d := &publish.Document{Version: version, Products: map[string]publish.Product{}}
 		for name, epoch := range epochs {

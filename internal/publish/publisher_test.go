@@ -227,7 +227,7 @@ func TestConcurrentPublishersLoseNoUpdate(t *testing.T) {
 	assert.GreaterOrEqual(t, requireChain(t, store, key), publishers*each)
 }
 
-func TestPublisherHandlesConcurrentUpdatesOfManyProducts(t *testing.T) {
+func TestConcurrentProductUpdatesGetConsecutiveConfigVersions(t *testing.T) {
 	const chains, each = 8, 5
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	a := &announced{}
@@ -309,7 +309,7 @@ func TestNewLeaderContinuesVersionsDuringStoreOutage(t *testing.T) {
 }
 
 // A new leader has to announce a failover whatever the store answers.
-func TestAnnounceSucceedsWhateverTheStoreReturns(t *testing.T) {
+func TestConfigIsAnnouncedDespiteAnyStoreFailure(t *testing.T) {
 	refused := errors.New("AccessDenied")
 	for name, wrong := range map[string]struct {
 		fault objecttest.Fault
@@ -374,7 +374,7 @@ func TestAnnounceSucceedsWhateverTheStoreReturns(t *testing.T) {
 }
 
 // Another installation with the same key may publish into the same place, or an older one have left its config there.
-func TestHigherEpochInStoreDoesNotBlockAnnounce(t *testing.T) {
+func TestHigherEpochInStoreDoesNotBlockAnnouncingConfig(t *testing.T) {
 	for _, known := range []bool{true, false} {
 		ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 		_, err := newPublisher(store, key, nil).Publish(ctx, shop(9, "other"))
@@ -400,7 +400,7 @@ func TestHigherEpochInStoreDoesNotBlockAnnounce(t *testing.T) {
 }
 
 // Nothing is to be published, so nothing else would meet it.
-func TestPublisherReadDetectsThatStoreRefusesAccess(t *testing.T) {
+func TestPublisherDetectsDeniedAccessWhenReadingStore(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	_, err := p.Publish(ctx, shop(1, "db1"))
@@ -432,7 +432,7 @@ func TestConfigIsDiscardedWhenAnnounceFails(t *testing.T) {
 	assert.EqualValues(t, 1, p.Head().Document.Version)
 }
 
-func TestHangingStoreDoesNotBlockAnnounce(t *testing.T) {
+func TestHangingStoreDoesNotBlockAnnouncingConfig(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key, store := newKey(t), objecttest.NewMemory()
 		a := &announced{}
@@ -509,7 +509,7 @@ func TestPublisherDropsOnlyExplicitlyRemovedProducts(t *testing.T) {
 	assert.NotContains(t, storedHead(t, store, key).Document.Products, "blog")
 }
 
-func TestResignDropsUnstoredConfigs(t *testing.T) {
+func TestLosingLeadershipDropsUnstoredConfigs(t *testing.T) {
 	ctx, key, store := t.Context(), newKey(t), objecttest.NewMemory()
 	p := newPublisher(store, key, nil)
 	_, err := p.Publish(ctx, shop(1, "db1"))

@@ -28,7 +28,7 @@ func (unreachable) Rewind(context.Context, api.RewindRequest) (api.RewindReply, 
 	return api.RewindReply{}, api.ErrUnreachable
 }
 
-func TestRewindCountsAsRunOnlyIfLogWasReadAndWatchersAnswered(t *testing.T) {
+func TestRewindIsMarkedDoneOnlyIfBinlogWasReadAndWatchersAnswered(t *testing.T) {
 	there := answers(func(api.RewindRequest) api.RewindReply { return api.RewindReply{Why: "it is the master"} })
 	for name, c := range map[string]struct {
 		logBin   string

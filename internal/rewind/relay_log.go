@@ -21,7 +21,7 @@ import (
 )
 
 // RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss loses only the most recently acknowledged transactions.
-// No commit waits for it. It wraps the host agent's Leader to learn whether the server is an acker (semi-sync replica).
+// No commit waits for it. It wraps the guard's Leader to learn whether the server is an acker (semi-sync replica).
 type RelayLogSyncer struct {
 	Leader
 	// Every is the sync interval at a semi-sync replica, and at any server while no leader answers.

@@ -43,7 +43,7 @@ func TestRelayLogIsFoundAmongOpenFilesOfMysqld(t *testing.T) {
 	assert.Equal(t, "in.000002", filepath.Base(name))
 }
 
-func TestRelayLogSyncSlowsOnlyWhenLeaderReportsNonAcker(t *testing.T) {
+func TestRelayLogIsSyncedLessOftenOnlyIfLeaderReportsAsyncReplica(t *testing.T) {
 	var failure error
 	r := &RelayLogSyncer{Every: time.Millisecond, Leader: orders(func(api.GuardRequest) (api.GuardReply, error) {
 		return api.GuardReply{NoAcker: true}, failure

@@ -31,7 +31,7 @@ func killed(t *testing.T) (dir string, log *Log, chain topology.GTIDSet) {
 	return dir, log, topology.GTIDSpan(log.UUID, 1, acknowledged)
 }
 
-func TestRewindCutsExactlyTheTransactionsTheChainLacks(t *testing.T) {
+func TestRewindRemovesExactlyTheTransactionsTheChainLacks(t *testing.T) {
 	dir, log, chain := killed(t)
 	end, err := log.End(log.Held.Minus(chain))
 	require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestRewindCutsExactlyTheTransactionsTheChainLacks(t *testing.T) {
 	assert.Equal(t, chain.String(), after.Held.String())
 }
 
-func TestRewindNeverCutsTransactionsTheChainHas(t *testing.T) {
+func TestRewindNeverRemovesTransactionsTheChainHas(t *testing.T) {
 	_, log, _ := killed(t)
 	_, err := log.End(topology.GTIDSpan(log.UUID, acknowledged+1, acknowledged+2))
 	require.ErrorIs(t, err, ErrCannotRewind)
@@ -110,7 +110,7 @@ func TestRewindSavesTransactionsBeforeTruncatingBinlog(t *testing.T) {
 	}
 }
 
-func TestRewindCutsNothingIfNonInnoDBTableExists(t *testing.T) {
+func TestRewindRemovesNothingIfNonInnoDBTableExists(t *testing.T) {
 	for sdi, why := range map[string]string{
 		`{"dd_object": {"name": "m", "engine": "MyISAM"}}`:     `"shop.m" (MyISAM) is not InnoDB`,
 		`{"dd_object": {"name": "slow_log", "engine": "CSV"}}`: "is not InnoDB",

@@ -18,7 +18,7 @@ type LocalRoot interface {
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
 }
 
-// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps the host agent's
+// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps the guard's
 // Leader to learn whether a leader answers, and which delay the operator had set.
 type ThrottleRemover struct {
 	Leader

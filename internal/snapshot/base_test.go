@@ -125,7 +125,7 @@ func TestIncrementalSnapshotReadsOnlyChangedData(t *testing.T) {
 	assert.True(t, m.Full, "a damaged snapshot is none to build on")
 }
 
-func TestManyChangesToTextKeyTableAreStoredAsDeltas(t *testing.T) {
+func TestManyChangesToTableWithTextKeyAreStoredIncrementally(t *testing.T) {
 	table := accountTable
 	table.Key = []int{1}
 	parent := &ParentTable{Table: table, Summary: TableSummary{Rows: 1e6, Bytes: 1 << 30}, Data: TableData{Chunks: []Chunk{{Raw: 1 << 30}}}}
@@ -144,7 +144,7 @@ func TestManyChangesToTextKeyTableAreStoredAsDeltas(t *testing.T) {
 	assert.EqualValues(t, 1e6+2*maxDeltas, parent.Summary.Rows)
 }
 
-func TestSnapshotOfLaggingReplicaIsBackdated(t *testing.T) {
+func TestSnapshotOfLaggingReplicaIsDatedByAgeOfItsData(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0).UTC() }
 	parent := Manifest{Point: at(50), GTIDs: gtids(t)}
 	for fact, c := range map[string]struct {
@@ -186,7 +186,7 @@ func (s *yieldingSource) Done(_ context.Context, t Table) error {
 	return ErrBlocksServer
 }
 
-func TestSnapshotRestartsAfterBlockingServer(t *testing.T) {
+func TestSnapshotIsRetriedAfterAbortingToUnblockServer(t *testing.T) {
 	m, err := Take(t.Context(), request(t, &yieldingSource{times: 1}, objecttest.NewMemory()))
 	require.NoError(t, err)
 	assert.Contains(t, m.Warnings, "it was begun again: the snapshot gave way")
@@ -204,7 +204,7 @@ func TestCodecCompressesRandomHexText(t *testing.T) {
 	assert.Less(t, len(sealed), len(random)*11/10)
 }
 
-func TestFullDueDecidesWhenFullSnapshotIsNeeded(t *testing.T) {
+func TestFullSnapshotIsDueIfLastOneIsMissingOldOrDiverged(t *testing.T) {
 	now := time.Date(2026, 11, 28, 20, 0, 0, 0, time.UTC)
 	due := func(m *Manifest) bool { is, _ := FullDue(m, 24*time.Hour, now); return is }
 	assert.True(t, due(nil))

@@ -151,7 +151,7 @@ func TestCodecIsSafeForConcurrentUse(t *testing.T) {
 }
 
 // The rows of a whole server go through it.
-func TestCodecSealDoesNotAllocate(t *testing.T) {
+func TestCodecCompressesWithoutAllocating(t *testing.T) {
 	codec := plainCodec(t)
 	plain := bytes.Repeat([]byte("a row of a table, "), 50_000)
 	sealed, err := codec.Seal(nil, plain)

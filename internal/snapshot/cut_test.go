@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDivergedReturnsOnlyGTIDsThatNewMasterLacked(t *testing.T) {
+func TestOnlyGTIDsThatNewMasterLackedCountAsDiverged(t *testing.T) {
 	const a, b = "aaaaaaaa-0000-0000-0000-000000000001", "bbbbbbbb-0000-0000-0000-000000000002"
 	const dump, outside = "dddddddd-0000-0000-0000-000000000004", "eeeeeeee-0000-0000-0000-000000000005"
 	noon := time.Date(2026, 11, 28, 12, 0, 0, 0, time.UTC)

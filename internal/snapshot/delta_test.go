@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestDeltaOfSeveralPiecesKeepsEveryRow(t *testing.T) {
+func TestChangedRowsSplitIntoSeveralPiecesAreAllStored(t *testing.T) {
 	for name, rowBytes := range map[string]int{"the last piece is short": 1000, "the last piece is full": deltaBytes / 2} {
 		t.Run(name, func(t *testing.T) {
 			store, codec := objecttest.NewMemory(), plainCodec(t)

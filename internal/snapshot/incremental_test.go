@@ -240,7 +240,7 @@ func TestEveryIncrementalMethodYieldsCurrentRows(t *testing.T) {
 	}
 }
 
-func TestTableMethodChoiceGivesItsReason(t *testing.T) {
+func TestCheapestBackupMethodIsChosenForTableWithReason(t *testing.T) {
 	chunk := func(raw int64, upto string) Chunk {
 		c := Chunk{Raw: raw}
 		if upto != "" {

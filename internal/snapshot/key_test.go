@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeyOfExtractsIntegerKeyFromRow(t *testing.T) {
+func TestIntegerKeyIsExtractedFromEncodedRow(t *testing.T) {
 	table := Table{Database: "shop", Name: "t", Key: []int{3, 1, 2, 0}, Columns: []Column{
 		{Name: "tiny", Wire: WireTiny}, {Name: "long", Wire: WireLong},
 		{Name: "big", Wire: WireLongLong, Unsigned: true}, {Name: "year", Wire: WireYear, Unsigned: true}, {Name: "name", Wire: 253},

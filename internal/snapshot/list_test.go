@@ -94,7 +94,7 @@ func TestListReturnsOtherSnapshotsDespiteBadManifest(t *testing.T) {
 	}
 }
 
-func TestListReturnsErrorOfStore(t *testing.T) {
+func TestListingSnapshotsReturnsStoreError(t *testing.T) {
 	store := objecttest.NewMemory()
 	store.Inject(func(context.Context, objecttest.Call) objecttest.Fault {
 		return objecttest.Fault{Err: object.ErrUnavailable}
@@ -149,7 +149,7 @@ func TestManifestCannotBeOverwritten(t *testing.T) {
 	require.ErrorIs(t, PutManifest(ctx, store, codec, m.Manifest), ErrDamaged)
 }
 
-func TestCatalogMustMatchManifest(t *testing.T) {
+func TestCatalogThatContradictsManifestIsRejected(t *testing.T) {
 	ctx, store, codec := t.Context(), objecttest.NewMemory(), plainCodec(t)
 	m := makeCopy{store: store, codec: codec, at: noon, chunks: twoChunks("n")}.make(t)
 	_, err := LoadCatalog(ctx, store, codec, m.Manifest)

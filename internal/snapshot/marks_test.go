@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestCatalogKeysListsObjectsOfAllChunks(t *testing.T) {
+func TestCatalogScanFindsObjectKeyOfEveryChunk(t *testing.T) {
 	piece := func(key string) Chunk { return Chunk{Ref: Ref{Key: key, Bytes: 1}} }
 	deletes, upserts := piece("d/<deletes>"), piece("d/upserts")
 	plain, err := json.Marshal(Catalog{Tables: []TableData{

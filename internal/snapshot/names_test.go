@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestLeasesAreExemptFromObjectLock(t *testing.T) {
+func TestLeaseObjectsAreExemptFromS3ObjectLock(t *testing.T) {
 	for key, lasts := range map[string]bool{
 		ManifestKey("shop", "x"):              true,
 		DataPrefix("shop", "x") + "w0-000001": true,

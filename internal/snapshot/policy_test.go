@@ -32,7 +32,7 @@ func TestPolicyChecksumDetectsChangedDigit(t *testing.T) {
 	}
 }
 
-func TestResolvePolicyMergesConfiguredAndStoredPolicy(t *testing.T) {
+func TestConfiguredBackupPolicyIsMergedWithStoredPolicy(t *testing.T) {
 	near, far := PolicyStore{Name: "near", URL: "s3://near"}, PolicyStore{Name: "far", URL: "s3://far"}
 	locked := func(s PolicyStore, mode string, days int) PolicyStore { s.Lock = ObjectLock{mode, days}; return s }
 	stored := Policy{Retention: &aYear, Recipients: []string{"host", "safe"}, Stores: []PolicyStore{locked(near, "compliance", 30), far},

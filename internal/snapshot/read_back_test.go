@@ -27,7 +27,7 @@ func (s rottingStore) GetRange(ctx context.Context, key string, offset, bytes in
 	return body, err
 }
 
-func TestSnapshotIsNotListedUnlessItsObjectsReadBack(t *testing.T) {
+func TestSnapshotIsNotListedIfItsDataCannotBeReadBack(t *testing.T) {
 	for _, name := range []string{"p", "schema", "catalog"} {
 		r := request(t, &fakeSource{rows: 30_000, size: 100}, rottingStore{objecttest.NewMemory(), name})
 		_, err := Take(t.Context(), r)
@@ -61,7 +61,7 @@ func withDeltas(t *testing.T, codec *Codec) TakeRequest {
 	return r
 }
 
-func TestSnapshotIsNotListedUnlessItsPiecesAddUp(t *testing.T) {
+func TestNewSnapshotWithMissingChangedRowsFailsVerification(t *testing.T) {
 	r := withDeltas(t, plainCodec(t))
 	catalog := catalogOf(t, r, *r.Parent)
 	require.NoError(t, verifyWritten(t.Context(), r.Store, *r.Parent, catalog))

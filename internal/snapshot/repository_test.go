@@ -52,7 +52,7 @@ func TestRepositoryFindsSnapshotInAnyStore(t *testing.T) {
 	assert.ErrorIs(t, err, ErrNoSnapshot)
 }
 
-func TestSnapshotWithGTIDsLostInLaterPromotionIsDiverged(t *testing.T) {
+func TestSnapshotIsMarkedDivergedIfLaterPromotionLostItsGTIDs(t *testing.T) {
 	d, near, _ := twoPlaces(t)
 	made := makeCopy{store: near, codec: d.Codec, at: time.Now().UTC().Add(-time.Hour), chunks: twoChunks("a"),
 		unlike: func(m *Manifest) {

@@ -12,7 +12,7 @@ import (
 // aged is a manifest of that age at noon, named so.
 func aged(name string, age time.Duration) Manifest { return Manifest{ID: name, Point: noon.Add(-age)} }
 
-func TestRetentionDecidesWhichSnapshotsExpire(t *testing.T) {
+func TestRetentionThinsOldSnapshotsToHourlyThenDaily(t *testing.T) {
 	const day = 24 * time.Hour
 	diverged := func(m Manifest) Manifest { m.Diverged = gtids(t); return m }
 	for name, c := range map[string]struct {

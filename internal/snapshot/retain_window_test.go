@@ -19,7 +19,7 @@ func upTo(t *testing.T, n string) topology.GTIDSet {
 	return set
 }
 
-func TestRetentionKeepsWhatRestoresNeed(t *testing.T) {
+func TestRetentionKeepsSnapshotsNeededForPointInTimeRestore(t *testing.T) {
 	at := func(name string, age time.Duration, timeline uint64, executed string) Manifest {
 		return Manifest{ID: name, Point: noon.Add(-age), Timeline: timeline, GTIDs: upTo(t, executed), Format: Format}
 	}

@@ -56,7 +56,7 @@ func TestSnapshotIsCopiedToAnotherStore(t *testing.T) {
 }
 
 // Packs that are larger than what is read at once, with pieces that nothing refers to.
-func TestLargePacksAreCopiedWhole(t *testing.T) {
+func TestLargeDataObjectsAreCopiedCompletelyBetweenStores(t *testing.T) {
 	ctx, from, to, codec := t.Context(), objecttest.NewMemory(), objecttest.NewMemory(), plainCodec(t)
 	p := NewPacker(from, codec, DataPrefix(madeProduct, "x")+"w0-")
 	var refs []Ref

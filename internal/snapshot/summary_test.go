@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSummaryEqualsManifestWithoutTables(t *testing.T) {
+func TestManifestSummaryHasEveryFieldExceptTables(t *testing.T) {
 	d, near, _ := twoPlaces(t)
 	made := makeCopy{store: near, codec: d.Codec, at: noon, chunks: twoChunks("a"), unlike: func(m *Manifest) {
 		m.Tables[0].Why, m.Warnings, m.Diverged = "\n ]", []string{"\n \"tables\": [\n"}, gtids(t)

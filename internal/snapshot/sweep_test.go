@@ -336,7 +336,7 @@ func TestLeaseOfDeadReaderExpires(t *testing.T) {
 	})
 }
 
-func TestWriterAndSweepExcludeEachOther(t *testing.T) {
+func TestSnapshotWriterAndGarbageSweepExcludeEachOther(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		b.put("data/20000101T000000Z-e1-aaaaaa/w0-000001")
 		b.full()
@@ -541,7 +541,7 @@ func TestSweepCachesCatalogReferences(t *testing.T) {
 	})
 }
 
-func TestSweepKeepsLastTrustedSnapshotAndItsLog(t *testing.T) {
+func TestSweepKeepsLastSnapshotAndBinlogBeforeServerBecameSuspect(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		on := func(timeline uint64, executed string) madeCopy {
 			return b.take(makeCopy{chunks: twoChunks("n"), unlike: func(m *Manifest) { m.Timeline, m.GTIDs = timeline, upTo(t, executed) }})
@@ -561,7 +561,7 @@ func TestSweepKeepsLastTrustedSnapshotAndItsLog(t *testing.T) {
 	})
 }
 
-func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
+func TestSweepHonorsLongerRetentionOfStoredPolicy(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		old := b.full()
 		time.Sleep(40 * aDay)
@@ -584,7 +584,7 @@ func TestSweepKeepsWhatTheStoredPolicyKeeps(t *testing.T) {
 	})
 }
 
-func TestSweepWorksInFullStore(t *testing.T) {
+func TestSweepFreesSpaceInFullStore(t *testing.T) {
 	for name, writer := range map[string]bool{"alone": false, "until a writer comes": true} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, func(t *testing.T, b sweepBench) {
@@ -611,7 +611,7 @@ func TestSweepWorksInFullStore(t *testing.T) {
 	}
 }
 
-func TestSweepKeepsTheSoundSnapshotBeforeOneMarkedAsDamaged(t *testing.T) {
+func TestSweepKeepsIntactSnapshotThatPrecedesDamagedOne(t *testing.T) {
 	inBubble(t, func(t *testing.T, b sweepBench) {
 		expired := b.full()
 		time.Sleep(time.Hour)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTableCheckGivesTheSameSumInAnyNumberOfPasses(t *testing.T) {
+func TestTableChecksumIsSameForAnyNumberOfPasses(t *testing.T) {
 	table := Table{Key: []int{0}, Columns: []Column{{Wire: WireLong}, {Wire: 253}}}
 	var plains [][]byte
 	piece := func(from, to int, values ...[]byte) *Chunk {

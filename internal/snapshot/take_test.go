@@ -132,7 +132,7 @@ func catalogOf(t *testing.T, r TakeRequest, m Manifest) Catalog {
 	return c
 }
 
-func TestTakeStoresAllRowsAndManifest(t *testing.T) {
+func TestSnapshotStoresAllRowsAndManifest(t *testing.T) {
 	source := &fakeSource{rows: 90_000, size: 100}
 	store := objecttest.NewMemory()
 	r := request(t, source, store)
@@ -198,7 +198,7 @@ func TestTakeStoresAllRowsAndManifest(t *testing.T) {
 	assert.Equal(t, map[string]int{"empty": 1, "numbered": 1, "plain": 1}, source.reads)
 }
 
-func TestTakeReadsKeyRangesInParallel(t *testing.T) {
+func TestSnapshotReadsKeyRangesInParallel(t *testing.T) {
 	source := &fakeSource{rows: 60_000, size: 500} // about 30 MB: it is cut
 	r := request(t, source, objecttest.NewMemory())
 	m, err := Take(t.Context(), r)
@@ -275,7 +275,7 @@ func TestSnapshotSucceedsDespiteLostReplyToManifestWrite(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestCancelledSnapshotReturnsCause(t *testing.T) {
+func TestCancelledSnapshotReturnsCauseOfCancellation(t *testing.T) {
 	cause := errors.New("a failover begins")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	r := request(t, &fakeSource{rows: 1_000_000, size: 1000}, objecttest.NewMemory())
@@ -307,7 +307,7 @@ func TestSnapshotRecordsDivergedGTIDs(t *testing.T) {
 	assert.Equal(t, m.GTIDs, m.Diverged)
 }
 
-func TestAssembleChunksLeavesNoKeyGap(t *testing.T) {
+func TestAssembledChunksCoverKeyRangeWithoutGap(t *testing.T) {
 	table := Table{Key: []int{0}, Columns: []Column{{Wire: WireLong}}}
 	chunk := func(rows int64, after, upto string) Chunk {
 		c := Chunk{Rows: rows}

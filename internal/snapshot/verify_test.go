@@ -149,7 +149,7 @@ func TestVerifyDoesNotReportStoreOutageAsDamage(t *testing.T) {
 	assert.Empty(t, report.Damages)
 }
 
-func TestMergedReadRangesCoverEveryPieceOnce(t *testing.T) {
+func TestMergedByteRangesReadEveryStoredPieceExactlyOnce(t *testing.T) {
 	var refs []Ref
 	for _, key := range []string{"b", "a"} {
 		for i := range int64(20) {

@@ -308,7 +308,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 	}
 }
 
-func TestSummaryIsConsistentForEveryRuleCase(t *testing.T) {
+func TestSummaryIsConsistentForEveryRuleFixture(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		s := newShop(t, name)
 		got, seen := s.summary(), s.now().Digest()
@@ -374,7 +374,7 @@ func TestAbortedFailoverLeavesLossUnknownWhileTheMasterIsDead(t *testing.T) {
 	assert.Equal(t, no, summary.OfPlan(past[0], past, new(s.summary())).Lost.Answer)
 }
 
-func TestReaddedProductHasNoHistory(t *testing.T) {
+func TestProductThatIsRemovedAndAddedAgainHasNoHistory(t *testing.T) {
 	s := newShop(t, masterDead)
 	first := *s.chain()
 	s.failOver()

@@ -177,7 +177,7 @@ func TestTaskNamesTheCommandThatFixesTheProblem(t *testing.T) {
 	}
 }
 
-func TestRefusedMarkDeadInChainOfTwoNamesAloneAfter(t *testing.T) {
+func TestRefusalToMarkTheOnlyReplicaDeadSuggestsTheAloneAfterSetting(t *testing.T) {
 	s := newShop(t, "")
 	s.keep("a", "b")
 	s.seeAllWell("b")
@@ -186,7 +186,7 @@ func TestRefusedMarkDeadInChainOfTwoNamesAloneAfter(t *testing.T) {
 	assert.Contains(t, r.Alternative(s.now(), nil), "aloneAfter")
 }
 
-func TestAdviceNamesNoRequestThatAnOpenPlanBlocks(t *testing.T) {
+func TestAdviceSuggestsNoCommandThatARunningPlanBlocks(t *testing.T) {
 	s := newShop(t, "")
 	s.loseMasterWith(topology.Quarantined)
 	s.accept(&promote.Plan{Product: "shop", Kind: promote.Publish, Epoch: s.chain().Epoch,

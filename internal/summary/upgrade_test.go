@@ -46,7 +46,7 @@ func TestStatusNamesTheNextStepOfAnUpgrade(t *testing.T) {
 	assert.Contains(t, s.versions(), "Which accounts can log in is unknown at b")
 }
 
-func TestStoppedOlderSeriesReplicaIsUpgradedAndNotRebuilt(t *testing.T) {
+func TestAdviceForFailedReplicaWithOlderMySQLIsUpgradeNotRebuild(t *testing.T) {
 	s := upgrading(t, "d")
 	link := s.facts("d").Link
 	link.SQL, link.SQLError, link.SourceAddr = topology.Off, "syntax error", s.chain().Servers[1].Addr()
@@ -68,7 +68,7 @@ func TestLockedOutAccountsNeedAnOperator(t *testing.T) {
 	assert.Contains(t, s.summary().Do.Text, "app@% cannot log in at master a")
 }
 
-func TestDryRunWarnsIfAnOlderSeriesReplicaMustAcknowledge(t *testing.T) {
+func TestDryRunWarnsIfAReplicaWithOlderMySQLMustAcknowledge(t *testing.T) {
 	for older, unprotected := range map[string]bool{"a": false, "acd": true} {
 		c := upgrading(t, older).now()
 		plan, err := promote.ForSwitchover(c, "", "ann", "")

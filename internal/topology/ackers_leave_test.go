@@ -7,7 +7,7 @@ import (
 )
 
 // A complete server replaces an acker that leaves. A server that does not keep up is not counted.
-func TestLeavingAckerIsReplacedByAReplicaThatKeepsUp(t *testing.T) {
+func TestLeavingSemiSyncReplicaIsReplacedByOneThatKeepsUp(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	c.Chain.Ackers, c.Chain.Acks = []string{"b", "c"}, 2
 	for _, v := range c.Views {

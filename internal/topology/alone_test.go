@@ -22,7 +22,7 @@ func twoOf(t *testing.T, name string) Case {
 	return c
 }
 
-func TestMasterOfTwoServersCommitsAloneWithAloneAfter(t *testing.T) {
+func TestMasterDropsSemiSyncWhenItsOnlyReplicaIsGoneIfPolicyAllows(t *testing.T) {
 	judge := func(change func(*Case), gone time.Duration, clients int) Verdict {
 		c := twoOf(t, "healthy/all-well")
 		for _, v := range c.Views {
@@ -51,7 +51,7 @@ func TestMasterOfTwoServersCommitsAloneWithAloneAfter(t *testing.T) {
 	assert.Contains(t, Judge(c).Why, "a goes on alone", "else it could not be rebuilt")
 }
 
-func TestFailoverIsRefusedAfterTheMasterCommittedAlone(t *testing.T) {
+func TestFailoverIsRefusedAfterTheMasterCommittedWithoutSemiSync(t *testing.T) {
 	for name, without := range map[string]string{
 		"master-dead/refused-and-lost-by-its-replicas": "master-dead",
 		"master-lost-data/disk-lost-and-boots-open":    "master-lost-data",
@@ -69,7 +69,7 @@ func TestFailoverIsRefusedAfterTheMasterCommittedAlone(t *testing.T) {
 	}
 }
 
-func TestAloneAfterIsValidOnlyWithTwoServers(t *testing.T) {
+func TestAloneAfterSettingIsValidOnlyWithTwoServers(t *testing.T) {
 	c := caseOf(t, "healthy/all-well").Chain
 	c.Policy.AloneAfter = Duration(10 * time.Second)
 	assert.ErrorContains(t, c.Validate(), "aloneAfter 10s is for chains of two servers")
@@ -80,7 +80,7 @@ func TestAloneAfterIsValidOnlyWithTwoServers(t *testing.T) {
 }
 
 // Nobody waits for the other server yet, so under load it lacks a commit at every look.
-func TestOnlyReplicaBecomesAckerAgainUnderLoad(t *testing.T) {
+func TestSoleReplicaReturnsToSemiSyncUnderLoad(t *testing.T) {
 	c := twoOf(t, "healthy/all-well")
 	c.Chain.Ackers = []string{"b", "a"}
 	for _, v := range c.Views {

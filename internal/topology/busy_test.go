@@ -21,7 +21,7 @@ func drains(name string, d time.Duration) change {
 	return at(name, func(f *Facts) { f.Link.Drain = Duration(d) })
 }
 
-func TestAckerIsTrustedWithItsRelayLogUntilItRestarts(t *testing.T) {
+func TestSemiSyncReplicasRelayLogIsTrustedUntilItRestarts(t *testing.T) {
 	synced := set("b", "sync_relay_log", "1")
 	alwaysSynced := together(synced, listed("b", func(s *Server) { s.Unsynced = false }))
 	for name, c := range map[string]struct {
@@ -42,7 +42,7 @@ func TestAckerIsTrustedWithItsRelayLogUntilItRestarts(t *testing.T) {
 	}
 }
 
-func TestRestartedAckerCountsAsLost(t *testing.T) {
+func TestRestartedSemiSyncReplicaCountsAsLost(t *testing.T) {
 	twoOfThree := together(unsynced, allAck, func(c *Case) { c.Chain.Acks, c.Chain.Policy.Acks = 2, 2 }, masterKilled,
 		at("c", func(f *Facts) { f.Link.IO = Connecting }))
 	assert.Equal(t, RuleMasterDead, changed(t, twoOfThree, restarted("d")).Judge().Rule)
@@ -51,7 +51,7 @@ func TestRestartedAckerCountsAsLost(t *testing.T) {
 	assert.Contains(t, v.Why, "restarted and may have lost the end of its relay log")
 }
 
-func TestJournalAcceptsARestartedAckerOnlyOnceItHasCaughtUp(t *testing.T) {
+func TestRestartedSemiSyncReplicaIsTrustedOnlyOnceItHasCaughtUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		server string
 		change change
@@ -84,7 +84,7 @@ func TestSyncRelayLogCountsOnlyOnceTheOldRelayLogIsExecuted(t *testing.T) {
 	assert.True(t, isUnsynced(restarted("b")))
 }
 
-func TestDurabilityPromiseFollowsTheAckersSyncRelayLog(t *testing.T) {
+func TestReportedDurabilityIsOnDiskOnlyWithSyncRelayLog(t *testing.T) {
 	demanded := func(c *Case) { c.Chain.Policy.SyncRelayLog = true }
 	assert.Equal(t, InMemory, changed(t, unsynced).Promise())
 	assert.Equal(t, OnDisk, changed(t, unsynced, set("b", "sync_relay_log", "1")).Promise())
@@ -107,7 +107,7 @@ func TestFailoverTimeIsEstimatedFromApplierBacklog(t *testing.T) {
 	assert.Equal(t, RuleFailoverSlow, changed(t, drains("b", 15*time.Second), limited).Judge().Rule)
 }
 
-func TestSyncsAreRelaxedOnlyForALongDrainOfAnUnsyncedRelayLog(t *testing.T) {
+func TestCommitSyncsAreSkippedOnlyToApplyALongUnsyncedRelayLog(t *testing.T) {
 	long := together(unsynced, drains("b", time.Minute))
 	assert.True(t, changed(t, long).MayRelax("b"))
 	for name, but := range map[string]change{
@@ -120,13 +120,13 @@ func TestSyncsAreRelaxedOnlyForALongDrainOfAnUnsyncedRelayLog(t *testing.T) {
 	}
 }
 
-func TestServerThatRestartedWithRelaxedSyncsIsDoubted(t *testing.T) {
+func TestRestartWithCommitSyncsOffMakesTheServersDataSuspect(t *testing.T) {
 	left := together(unsynced, listed("c", func(s *Server) { s.Relaxed = "first" }))
 	assert.Nil(t, changed(t, left).Barred("c", AsMaster))
 	assert.NotNil(t, changed(t, left, restarted("c")).Barred("c", AsMaster))
 }
 
-func TestAckerAdviceDependsOnServersAndZones(t *testing.T) {
+func TestSemiSyncAdviceSuggestsAPolicyThatFitsServersAndZones(t *testing.T) {
 	zones := func(names ...string) change {
 		return func(c *Case) {
 			c.Chain.Servers = c.Chain.Servers[:len(names)]
@@ -154,7 +154,7 @@ func TestAckerAdviceDependsOnServersAndZones(t *testing.T) {
 	}
 }
 
-func TestManualPromotionIsNotAcceptedAfterAnAckerRestarted(t *testing.T) {
+func TestManualPromotionIsNotAcceptedAfterASemiSyncReplicaRestarted(t *testing.T) {
 	moved := caseOf(t, "master-moved/candidate-and-all-follow-it")
 	acker := moved.Chain.Ackers[0]
 	together(unsynced, restarted(acker))(&moved)

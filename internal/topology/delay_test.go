@@ -17,7 +17,7 @@ func TestReplicaDelaySetInTheInventoryIsNoFault(t *testing.T) {
 	assert.Empty(t, p.Alerts())
 }
 
-func TestAckerIsDelayedOnlyAfterAnotherTakesOver(t *testing.T) {
+func TestSemiSyncReplicaGetsSourceDelayOnlyAfterAnotherTakesOver(t *testing.T) {
 	p := changed(t, listed("b", func(s *Server) { *s = s.WithDelay(Duration(time.Hour)) }))
 	_, fits := delayAstray(p)
 	assert.False(t, fits)

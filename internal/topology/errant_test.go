@@ -76,7 +76,7 @@ func TestErrantTransactionsAreFoundFromTheNewestProbe(t *testing.T) {
 	assert.Equal(t, GTIDSpan(handsUUID, 1, 1).String(), p.Errant("d").String())
 }
 
-func TestReusedRetiredGTIDIsErrant(t *testing.T) {
+func TestGTIDReusedAfterARebuildIsErrant(t *testing.T) {
 	taken := GTIDSpan(uuidOf(1), 5, 5)
 	chain, in, master := Chain{Retired: taken, Burning: taken}, Server{Standing: In}, Facts{UUID: uuidOf(0)}
 	assert.Equal(t, taken, chain.Errant(in, Facts{UUID: uuidOf(1), Executed: taken}, master))

@@ -18,18 +18,18 @@ func olderAt(names string) change {
 	return together(changes...)
 }
 
-func TestOlderSeriesReplicaWithoutDutyIsNoFault(t *testing.T) {
+func TestReplicaWithOlderMySQLAndNoDutiesIsNotAFault(t *testing.T) {
 	assert.Equal(t, RuleHealthy, changed(t, olderAt("d")).Judge().Rule)
 	assert.Nil(t, changed(t, olderAt("d")).Untrusted("d"), "a failover may be fed from it")
 }
 
-func TestOlderSeriesReplicaLosesTheCandidateSeat(t *testing.T) {
+func TestReplicaWithOlderMySQLIsReplacedAsFailoverCandidate(t *testing.T) {
 	f, due := candidateLost(changed(t, olderAt("b")))
 	assert.True(t, due)
 	assert.Equal(t, "c", f.server)
 }
 
-func TestStoppedOlderSeriesReplicaFollowsTheCandidate(t *testing.T) {
+func TestOlderMySQLReplicaWithStoppedApplierReplicatesFromTheCandidate(t *testing.T) {
 	assert.Equal(t, "a", changed(t, olderAt("d")).SourceFor("d").Name)
 	stopped := at("d", func(f *Facts) { f.Link.SQL, f.Link.SQLError, f.Executed = Off, "1064", GTIDSet{} })
 	p := changed(t, olderAt("d"), stopped)
@@ -38,14 +38,14 @@ func TestStoppedOlderSeriesReplicaFollowsTheCandidate(t *testing.T) {
 	assert.Equal(t, "b", changed(t, olderAt("d"), retrying).SourceFor("d").Name, "it does not move back while its error is cleared")
 }
 
-func TestOlderSeriesReplicaIsPromotedLast(t *testing.T) {
+func TestReplicaWithOlderMySQLIsPromotedLast(t *testing.T) {
 	heir, _ := changed(t, olderAt("b"), masterKilled).Target()
 	assert.Equal(t, "c", heir)
 	heir, _ = changed(t, olderAt("bc"), masterKilled).Target()
 	assert.Equal(t, "b", heir)
 }
 
-func TestOlderSeriesReplicaIsRecognisedWithoutProbingTheMaster(t *testing.T) {
+func TestReplicaWithOlderMySQLIsRecognisedWithoutProbingTheMaster(t *testing.T) {
 	unseen := func(c *Case) {
 		for _, v := range c.Views {
 			s := v.Sightings["a"]

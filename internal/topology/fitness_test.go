@@ -48,8 +48,8 @@ var breaches = map[string]change{
 	"clone":                set("b", "clone_valid_donor_list", "-"),
 }
 
-// TestEveryChoiceOfAServerChecksTheRequirements is generated from the table: a new row with roles needs a breach.
-func TestEveryChoiceOfAServerChecksTheRequirements(t *testing.T) {
+// TestServerThatFailsARequirementIsNotChosenForTheAffectedRoles is generated from the table: a new row with roles needs a breach.
+func TestServerThatFailsARequirementIsNotChosenForTheAffectedRoles(t *testing.T) {
 	protected, why := changed(t, set("abcd")).Protection()
 	require.True(t, protected, why)
 	for _, r := range Requirements {
@@ -98,13 +98,13 @@ func TestEverySemiSyncClientIsAccountedFor(t *testing.T) {
 	assert.Contains(t, reader.LeftOutside(), "10.9.9.9")
 }
 
-func TestAckersInTheMastersZoneCauseAWarning(t *testing.T) {
+func TestSemiSyncReplicasInTheMastersZoneCauseAWarning(t *testing.T) {
 	assert.Empty(t, changed(t).Warnings())
 	assert.Len(t, changed(t, allAck).Warnings(), 1)
 	assert.Empty(t, changed(t, allAck, func(c *Case) { c.Chain.Acks = 2 }).Warnings(), "the second comes from another zone")
 }
 
-func TestPromotionTargetsAreRanked(t *testing.T) {
+func TestPreferredOrNonErrantSlaveIsPromotedBeforeTheCandidate(t *testing.T) {
 	written := at("b", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(f.UUID, 1, 1)) })
 	for name, against := range map[string]change{"preferred slave": promotes("c", PromotePrefer),
 		"errant candidate": together(allAck, written)} {
@@ -115,7 +115,7 @@ func TestPromotionTargetsAreRanked(t *testing.T) {
 	assert.Equal(t, "a", candidate.Name)
 }
 
-func TestRebuildCountsRewoundTransactionsAsSaved(t *testing.T) {
+func TestRebuildCountsTransactionsCutFromTheBinlogAsSaved(t *testing.T) {
 	cut := GTIDSpan(changed(t).Chain.Servers[2].UUID, 1, 1)
 	committed := together(listed("c", func(s *Server) { s.Standing = Quarantined }),
 		at("c", func(f *Facts) { f.Executed, f.Purged, f.ReplicaSemiSync = f.Executed.Union(cut), cut, false }))
@@ -123,7 +123,7 @@ func TestRebuildCountsRewoundTransactionsAsSaved(t *testing.T) {
 	assert.Equal(t, RuleServerRebuild, changed(t, committed, func(c *Case) { c.Chain.Retired = cut }).Judge().Rule)
 }
 
-func TestNewServerWithBurnedGTIDsIsDoubted(t *testing.T) {
+func TestNewServerIsSuspectIfItHasGTIDsThatAreEmptyInTheChain(t *testing.T) {
 	added := listed("d", func(s *Server) { s.Standing, s.UUID = Out, "" })
 	burned := func(c *Case) { c.Chain.Burned = GTIDSpan(c.Chain.Servers[0].UUID, 7, 7) }
 	restored := at("d", func(f *Facts) { f.Link, f.Purged = nil, f.Executed })

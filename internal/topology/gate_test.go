@@ -215,7 +215,7 @@ func TestTwoRebuildsDoNotWaitForEachOther(t *testing.T) {
 	assert.Empty(t, r.Objections(), "nor is there anything left to lose at the other")
 }
 
-func TestHasNothingIgnoresWhatANewDataDirectoryWroteItself(t *testing.T) {
+func TestNewDataDirectoryCountsAsEmptyDespiteItsOwnWrites(t *testing.T) {
 	script := GTIDSpan(uuidOf(2), 1, 3)
 	chain := Chain{Servers: []Server{{Name: "b", UUID: uuidOf(1)}}, Opened: GTIDSpan(uuidOf(0), 1, 9).Union(script)}
 

@@ -15,7 +15,7 @@ const (
 	uuidB = "3e11fa47-71ca-11e1-9e33-c80aa9429563"
 )
 
-func TestParseGTIDSet(t *testing.T) {
+func TestParseGTIDSetAcceptsValidText(t *testing.T) {
 	for _, c := range []struct{ name, text, want string }{
 		{"empty", "", ""},
 		{"one", uuidA + ":7", uuidA + ":7"},
@@ -46,7 +46,7 @@ func TestParseGTIDSetRejectsInvalidText(t *testing.T) {
 	}
 }
 
-func TestGTIDSetWithoutServer(t *testing.T) {
+func TestGTIDSetWithoutServerRemovesThatServersTransactions(t *testing.T) {
 	set := MustGTIDSet(uuidA + ":1-5," + uuidA + ":blue:1-2," + uuidB + ":1")
 	assert.Equal(t, uuidB+":1", set.WithoutServer(strings.ToUpper(uuidA)).String())
 	assert.Equal(t, int64(5), set.Last(uuidA))

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestStoppedReplicaReplacesTheLastAcker(t *testing.T) {
+func TestReplicaWithStoppedThreadsCanReplaceTheLastSemiSyncReplica(t *testing.T) {
 	committed := at("ab", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	stopped := at("cd", func(f *Facts) { f.Link.IO, f.Link.SQL = Off, Off })
 	change, why := changed(t, committed, stopped, stalledFor(3*time.Second)).rescueChange()
@@ -18,17 +18,17 @@ func TestStoppedReplicaReplacesTheLastAcker(t *testing.T) {
 	assert.Empty(t, change.Grow, "the master cannot send what they lack")
 }
 
-func TestStoppedReplicaIsNotTriedAsAFasterAcker(t *testing.T) {
+func TestReplicaWithStoppedApplierIsNotTriedAsAFasterSemiSyncReplica(t *testing.T) {
 	_, tried := ackerSlow(changed(t, stalledFor(time.Minute), receivesAt("b", 1<<20), at("c", func(f *Facts) { f.Link.SQL = Off })))
 	assert.False(t, tried, "the plan would start its applier")
 }
 
-func TestReplicaWithABadNetworkIsNotTheFirstChoiceAsAcker(t *testing.T) {
+func TestReplicaWithABadNetworkIsNotTheFirstChoiceForSemiSync(t *testing.T) {
 	assert.Equal(t, "d", changed(t).extraAcker(), "the dump slave follows the master already")
 	assert.Equal(t, "c", changed(t, at("d", func(f *Facts) { f.Link.Silence = Duration(4 * time.Second) })).extraAcker())
 }
 
-func TestSlaveOfALaggingCandidateReplacesItAsAcker(t *testing.T) {
+func TestSlaveTakesOverSemiSyncFromItsLaggingSource(t *testing.T) {
 	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	change, why := changed(t, committed, missed("bd", Refused, time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)

@@ -55,8 +55,8 @@ func golden(t *testing.T, file string, got []byte) {
 	assert.Equal(t, string(want), string(got), "go test -update writes it anew")
 }
 
-// TestJudgeIgnoresTheOrderOfViews: the order of the views changes nothing.
-func TestJudgeIgnoresTheOrderOfViews(t *testing.T) {
+// TestVerdictDoesNotDependOnTheOrderOfWatcherReports: the order of the views changes nothing.
+func TestVerdictDoesNotDependOnTheOrderOfWatcherReports(t *testing.T) {
 	for _, name := range rulecase.Names(t) {
 		var c Case
 		rulecase.Read(t, name, &c)

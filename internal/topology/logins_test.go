@@ -11,14 +11,14 @@ var app = []string{"app@%"}
 
 func withLogins(name string, l Logins) change { return at(name, func(f *Facts) { f.Logins = &l }) }
 
-func TestUnreadableAccountsDoNotBarAServer(t *testing.T) {
+func TestUnreadableAccountListDoesNotDisqualifyAServer(t *testing.T) {
 	assert.False(t, changed(t, withLogins("b", Logins{NoPlugin: app})).Fails("b", ReqLogins))
 	p := changed(t, olderAt("a"), withLogins("a", Logins{Open: app}))
 	assert.False(t, p.Fails("b", ReqLogins))
 	assert.Contains(t, p.LockedOutBy("b"), "unknown")
 }
 
-func TestLockedAccountBarsAServerOnlyIfBothReadingsAreConcurrent(t *testing.T) {
+func TestLockedAccountDisqualifiesOnlyIfBothListsWereReadAtTheSameGTIDs(t *testing.T) {
 	upTo := func(n int64) GTIDSet { return GTIDSpan(changed(t).Chain.Servers[0].UUID, 1, n) }
 	read := func(before *Logins, l Logins, n int64) *Logins { l.Until = upTo(n); return l.After(before) }
 	open, locked := Logins{Open: app}, Logins{Locked: app}

@@ -17,8 +17,8 @@ func caseOf(t *testing.T, name string) (c Case) {
 	return c
 }
 
-// TestPauseBlocksSeatChangesButNotAckerRepairs: a rack that is moved takes the candidate with it.
-func TestPauseBlocksSeatChangesButNotAckerRepairs(t *testing.T) {
+// TestPauseBlocksRoleChangesButNotSemiSyncRepairs: a rack that is moved takes the candidate with it.
+func TestPauseBlocksRoleChangesButNotSemiSyncRepairs(t *testing.T) {
 	for _, a := range []Action{Reform, Protect, Publish} {
 		chain := Chain{Mode: Auto, Pause: &Pause{}}
 		may, _ := chain.MayAct(time.Now(), a)
@@ -34,8 +34,8 @@ func TestPauseBlocksSeatChangesButNotAckerRepairs(t *testing.T) {
 	}
 }
 
-// TestDueSkipsVerdictsThatAPauseForbids: and never past a master that people may be at work at.
-func TestDueSkipsVerdictsThatAPauseForbids(t *testing.T) {
+// TestPausedChainSkipsToTheFirstAllowedRepair: and never past a master that people may be at work at.
+func TestPausedChainSkipsToTheFirstAllowedRepair(t *testing.T) {
 	lost := func(c Case) Case { // the acker, for every watcher
 		for _, v := range c.Views {
 			for _, acker := range c.Chain.Ackers {

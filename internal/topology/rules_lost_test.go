@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/test/rulecase"
 )
 
-// TestProbeOlderThanTheHighWaterMarkShowsNoDataLoss: the newest look of one watcher may
+// TestOutdatedProbeOfTheMasterIsNotTakenForDataLoss: the newest look of one watcher may
 // be some milliseconds older than what another's had shown.
-func TestProbeOlderThanTheHighWaterMarkShowsNoDataLoss(t *testing.T) {
+func TestOutdatedProbeOfTheMasterIsNotTakenForDataLoss(t *testing.T) {
 	var c Case
 	rulecase.Read(t, "master-lost-data/disk-lost-and-boots-open", &c)
 	require.EqualValues(t, "master-lost-data", Judge(c).Rule)

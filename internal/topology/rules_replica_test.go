@@ -28,9 +28,9 @@ func TestReplicaAvoidsASourceThatLacksGTIDsOfItsOwnUUID(t *testing.T) {
 	assert.Equal(t, "b", sourceOf(GTIDSpan(mastersUUID, 1, 3), common), "what others gave is no obstacle")
 }
 
-// TestFilteredServerIsNotUsedAsSource: what a filter keeps out of the candidate is not
+// TestServerWithReplicationFilterIsNotUsedAsSource: what a filter keeps out of the candidate is not
 // in its binary log either.
-func TestFilteredServerIsNotUsedAsSource(t *testing.T) {
+func TestServerWithReplicationFilterIsNotUsedAsSource(t *testing.T) {
 	chain := Chain{Product: "shop", Policy: DefaultPolicy(), Epoch: 1, Servers: []Server{
 		{Name: "a", Host: "a", Port: 1, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 1, Seat: Candidate, Standing: In},
 		{Name: "c", Host: "c", Port: 1, Seat: Slave, Standing: In}}}
@@ -53,7 +53,7 @@ func TestStaleServerIsNotUsedAsSource(t *testing.T) {
 }
 
 // A late acker delays no commit while another one acknowledges.
-func TestLaggingAckerIsNoAlertWhileAnotherAcknowledges(t *testing.T) {
+func TestLaggingSemiSyncReplicaRaisesNoAlertWhileAnotherAcknowledges(t *testing.T) {
 	c := caseOf(t, "acker-behind/candidate-was-away-for-long")
 	f, fits := ackerBehind(c.Digest())
 	assert.True(t, fits, f.why)

@@ -38,7 +38,7 @@ func TestPurgedGTIDsThatNeverArriveAreAnAlert(t *testing.T) {
 	assert.Equal(t, "a", donor)
 }
 
-func TestFilterBarsOnlyWhenItCanLeaveDataOut(t *testing.T) {
+func TestReplicationFilterDisqualifiesOnlyIfItCanDropData(t *testing.T) {
 	for filter, bars := range map[string]bool{
 		"binlog_ignore_db = information_schema,performance_schema":  false,
 		"replicate_ignore_db = sys":                                 false,
@@ -56,7 +56,7 @@ func TestFilterBarsOnlyWhenItCanLeaveDataOut(t *testing.T) {
 	}
 }
 
-func TestTransactionsOnDoubtedServersDoNotCountAsLost(t *testing.T) {
+func TestTransactionsOnServersWithSuspectDataDoNotCountAsLost(t *testing.T) {
 	p := changed(t, marked, masterKilled, filterAt("bcd"))
 	assert.False(t, p.MissingEverywhere().Empty())
 	assert.True(t, p.HeldNowhere().Empty())

@@ -8,7 +8,7 @@ import (
 )
 
 // What was read together is judged together. When the master has some of it by now, the rest may be harmless.
-func TestRemainderOfAnErrantSetIsReadAgain(t *testing.T) {
+func TestErrantTransactionsAreRecheckedOnceTheMasterHasSomeOfThem(t *testing.T) {
 	c := caseOf(t, "server-errant/candidate-was-written-to")
 	p := c.Digest()
 	errant := p.errantAt(p.seen["b"])

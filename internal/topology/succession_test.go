@@ -43,9 +43,9 @@ func TestGTIDReuseIsCheckedAgainstTheServersNewUUID(t *testing.T) {
 	assert.False(t, c.Digest().WouldReuseGTIDs("b"), "what it holds, it does not give")
 }
 
-// TestPromotionTargetMayLackBurnedGTIDs: where no commit waits for an acknowledgement, the master that took the GTIDs
+// TestPromotionTargetMayLackEmptyPlaceholderTransactions: where no commit waits for an acknowledgement, the master that took the GTIDs
 // out of use may have died before anybody received that.
-func TestPromotionTargetMayLackBurnedGTIDs(t *testing.T) {
+func TestPromotionTargetMayLackEmptyPlaceholderTransactions(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	facts, _ := c.Digest().Facts("b")
 	assert.False(t, c.Digest().LacksBurned("b"))
@@ -56,9 +56,9 @@ func TestPromotionTargetMayLackBurnedGTIDs(t *testing.T) {
 	assert.False(t, c.Digest().LacksBurned("b"))
 }
 
-// TestPromotionTargetMayLackWhatAnAckerRewound: the end of the acker's binary log was cut off, and its engine had committed
+// TestPromotionTargetMayLackTransactionsCutFromAReplicasBinlog: the end of the acker's binary log was cut off, and its engine had committed
 // that. The journal has it as errant, and no other server can ever get it.
-func TestPromotionTargetMayLackWhatAnAckerRewound(t *testing.T) {
+func TestPromotionTargetMayLackTransactionsCutFromAReplicasBinlog(t *testing.T) {
 	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
 	c.Chain.Ackers = []string{"b", "c"}
 	facts, _ := c.Digest().Facts("b")

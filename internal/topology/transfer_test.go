@@ -11,7 +11,7 @@ func receivesAt(names string, rate int64) change {
 	return at(names, func(f *Facts) { f.Link.Bytes, f.Link.Inflow = 1<<20, rate })
 }
 
-func TestAckerReceivingALargeTransactionIsKeptUnlessOneIsFaster(t *testing.T) {
+func TestSemiSyncReplicaInALargeTransferIsKeptUnlessAnotherIsFaster(t *testing.T) {
 	const rate = 1 << 20
 	tried := func(c *Case) { c.Backoffs.AckerTried = []string{"a"} }
 	reconnected := func(c *Case) { c.Backoffs.AckersReconnected = []string{"a"} }

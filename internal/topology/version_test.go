@@ -24,7 +24,7 @@ func TestVersionsCompareAsNumbers(t *testing.T) {
 	assert.Zero(t, SeriesOf("8.4.0").Compare(SeriesOf("8.4.11")))
 }
 
-func TestLongTermSeriesOfVersion(t *testing.T) {
+func TestVersionMapsToItsLongTermSupportSeries(t *testing.T) {
 	for version, want := range map[string]LongTerm{"8.0.26": MySQL80, "8.0.25": 0, "8.3.0": 0, "8.4.0": MySQL84, "9.7.4": MySQL97, "": 0} {
 		assert.Equal(t, want, ParseVersion(version).LongTerm(), version)
 	}

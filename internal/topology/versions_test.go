@@ -36,7 +36,7 @@ func versionsAre(c Case, versions ...string) *Assessment {
 	return c.Digest()
 }
 
-func TestPromotionTargetDependsOnMySQLVersions(t *testing.T) {
+func TestPromotionAvoidsLeavingReplicasWithOlderMySQLThanTheMaster(t *testing.T) {
 	for _, c := range []struct {
 		name, a, b, c, d string
 		target, stranded string
@@ -62,7 +62,7 @@ func TestPromotionTargetDependsOnMySQLVersions(t *testing.T) {
 	}
 }
 
-func TestOlderSeriesReplicaIsTheLastChoiceAsAcker(t *testing.T) {
+func TestReplicaWithOlderMySQLIsTheLastChoiceForSemiSync(t *testing.T) {
 	healthy := caseOf(t, "healthy/all-well")
 	assert.Equal(t, "b", versionsAre(healthy, "8.0.41", "8.0.41", "8.0.41", "8.0.41").SourceFor("c").Name)
 	assert.Equal(t, "a", versionsAre(healthy, "8.0.41", "8.4.3", "8.0.41", "8.0.41").SourceFor("c").Name, "b may send what c does not know")

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestReplicasWithIdenticalDifferencesKeepTheirRoles(t *testing.T) {
+func TestReplicasThatAllDifferFromMasterIdenticallyAreNotBarred(t *testing.T) {
 	table := journal.TableFinding{Table: "copy", Kind: journal.TableMissing}
 	row := journal.TableFinding{Table: "t", Kind: journal.RowsMissing, First: "1", Last: "1"}
 	other := journal.TableFinding{Table: "t", Kind: journal.RowsMissing, First: "2", Last: "2"}

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestFirstComparisonWaitsForJoiningServer(t *testing.T) {
+func TestFirstDataComparisonWaitsUntilNewServerHasJoined(t *testing.T) {
 	p := &journal.Product{Chain: topology.Chain{Product: "shop", Policy: topology.DefaultPolicy().Recommended(), Servers: []topology.Server{
 		{Name: "a", Seat: topology.Master, Standing: topology.In}, {Name: "b", Seat: topology.Candidate, Standing: topology.Out}}}}
 	state, now := &journal.State{Products: map[string]*journal.Product{"shop": p}}, time.Now()

@@ -46,7 +46,7 @@ func TestComparisonReportsUnknownUnlessResultIsProved(t *testing.T) {
 	}
 }
 
-func TestReplicaStaysDoubtedIfChainChangesDuringComparison(t *testing.T) {
+func TestReplicaStaysSuspectIfTopologyChangesDuringComparison(t *testing.T) {
 	for why, happens := range map[string]func(*world, *journal.Product){
 		"became the master": func(_ *world, p *journal.Product) { p.Chain.Epoch++ },
 		"a failover has begun": func(_ *world, p *journal.Product) {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestCommitHangIsTimedFromFirstCommitWithoutWriteProbe(t *testing.T) {
+func TestCommitHangDurationIsMeasuredWithoutHeartbeatWrites(t *testing.T) {
 	type look struct {
 		second, executed, hanging, waiting int
 		closed                             bool
@@ -38,7 +38,7 @@ func TestCommitHangIsTimedFromFirstCommitWithoutWriteProbe(t *testing.T) {
 	}
 }
 
-func TestOldCommittingSessionIsNoHangWhileOthersCommit(t *testing.T) {
+func TestLongTransactionIsNotReportedAsHangingWhileOthersCommit(t *testing.T) {
 	var o Observation
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	hanging := func(executed string, old int) int {

@@ -31,9 +31,9 @@ func caseOf(t *testing.T, name string) (c topology.Case) {
 	return c
 }
 
-// TestBlockedPlanReportsCurrentVerdict: the verdict is not the one from before the plan. A person's order is cancelled
+// TestStatusShowsCurrentDiagnosisWhilePlanIsBlocked: the verdict is not the one from before the plan. A person's order is cancelled
 // when it cannot be done in ten seconds and the old master still works.
-func TestBlockedPlanReportsCurrentVerdict(t *testing.T) {
+func TestStatusShowsCurrentDiagnosisWhilePlanIsBlocked(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "server-missing/dump-slave-refused"), clock: time.Now()}}
 	after := around.c.Chain.Promoted("b", topology.Out, "")
 	around.open.Plan = promote.Plan{ID: 1, Product: "shop", Kind: promote.Failover, Epoch: after.Epoch, Rule: "operator",

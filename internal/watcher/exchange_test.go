@@ -26,7 +26,7 @@ func (f *fakePeers) Views(ctx context.Context, watcher string, products []string
 	return []topology.View{{Watcher: "another process", Product: "shop", Age: topology.Duration(10 * time.Millisecond)}}, nil
 }
 
-func TestHangingWatcherDelaysNoOtherAndItsViewAges(t *testing.T) {
+func TestHangingWatcherDoesNotDelayPollingOfOtherWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &fakePeers{members: []string{"w2", "w3"}}
 		e := newExchange("w1", peers)
@@ -67,8 +67,8 @@ func (l *lateReader) Views(ctx context.Context, watcher string, products []strin
 	return views, err
 }
 
-// TestSlowlyReadViewIsDatedFromItsRequest: its facts would pass for younger than they are.
-func TestSlowlyReadViewIsDatedFromItsRequest(t *testing.T) {
+// TestAgeOfSlowPeerReplyCountsFromWhenItWasRequested: its facts would pass for younger than they are.
+func TestAgeOfSlowPeerReplyCountsFromWhenItWasRequested(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &lateReader{fakePeers{members: []string{"w2"}}, time.Second}
 		e := newExchange("w1", peers)

@@ -42,9 +42,9 @@ type trio struct{ Node }
 
 func (trio) Voters() int { return 3 }
 
-// TestLeaderRequestsNoFreshProbesWithoutMajorityOfViews: every chain of a new leader was short of
+// TestLeaderRequestsNoFreshProbesUnlessMostWatchersAnswer: every chain of a new leader was short of
 // views. To have all watchers look at hundreds of chains at once cost it its office.
-func TestLeaderRequestsNoFreshProbesWithoutMajorityOfViews(t *testing.T) {
+func TestLeaderRequestsNoFreshProbesUnlessMostWatchersAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &slowPeers{takes: 10 * time.Millisecond}
 		w := &Watcher{node: trio{}, exchange: newExchange("w1", peers), probers: newProbers("w1", nil, nil)}

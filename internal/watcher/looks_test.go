@@ -90,7 +90,7 @@ func TestFreshProbeDoesNotWaitForSilentWatcher(t *testing.T) {
 	})
 }
 
-func TestNewLeaderWaitsForViewsFromMajority(t *testing.T) {
+func TestNewLeaderWaitsForProbeResultsFromMajorityOfWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newExchange("w1", &fakePeers{members: []string{"w2", "w3"}})
 		start := time.Now()

@@ -49,8 +49,8 @@ func TestRaisingAckCountBacksOffAfterEachLowering(t *testing.T) {
 	assert.Equal(t, 5*time.Second, rests(), "that is long ago")
 }
 
-// TestSlowSemiSyncReplicaIsNotRequiredAgainAtOnce: each try stalls the writes.
-func TestSlowSemiSyncReplicaIsNotRequiredAgainAtOnce(t *testing.T) {
+// TestAckCountIsNotRaisedAgainAtOnceAfterReplicaWasTooSlow: each try stalls the writes.
+func TestAckCountIsNotRaisedAgainAtOnceAfterReplicaWasTooSlow(t *testing.T) {
 	c := caseOf(t, "healthy/all-well")
 	controller := NewController("shop", &stillLife{c: c, clock: c.Now}, func(Event) {})
 	controller.backOffFailed(promote.Plan{Kind: promote.Reform, Rule: "ackers-astray", Steps: []promote.Step{

@@ -255,8 +255,8 @@ func TestHangingStatusProbeDelaysFewPings(t *testing.T) {
 	})
 }
 
-// TestProberReportsSinceWhenOperatorMadeServerReadOnly: since the last look that saw it open, for then it may have been done.
-func TestProberReportsSinceWhenOperatorMadeServerReadOnly(t *testing.T) {
+// TestProberReportsTimeOfManualReadOnly: since the last look that saw it open, for then it may have been done.
+func TestProberReportsTimeOfManualReadOnly(t *testing.T) {
 	watching(t, func(t *testing.T, s *serverProber, probe *fakeProbe, _ func() int) {
 		hour := topology.Duration(time.Hour)
 		probe.show(topology.Facts{UUID: "a", Uptime: hour})

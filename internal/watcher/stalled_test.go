@@ -132,7 +132,7 @@ func pass(w *Watcher, atMost time.Duration) (what string, age, after time.Durati
 	return what, age, after
 }
 
-func TestSlowStoreAndSilentWatchersTriggerNoStall(t *testing.T) {
+func TestSlowStoreAndSilentWatchersAreNotReportedAsStalledLoop(t *testing.T) {
 	leading(t, func(t *testing.T, w *Watcher, _ *hangs) {
 		what, age, _ := pass(w, 20*time.Minute)
 		assert.Empty(t, what)

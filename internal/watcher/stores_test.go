@@ -206,7 +206,7 @@ func TestConfigIsServedWhileAllStoresAreDownAndStoredLater(t *testing.T) {
 	})
 }
 
-func TestMirrorStoreReplacesOldOrTruncatedConfigButNotUnsigned(t *testing.T) {
+func TestOldOrTruncatedMirrorConfigIsReplacedButUnsignedOneIsKept(t *testing.T) {
 	for name, tt := range map[string]struct {
 		object func(old, now []byte) []byte
 		heals  bool

@@ -50,9 +50,9 @@ func TestNewLeaderOpensNoSessionsOrProbesForHealthyChains(t *testing.T) {
 	assert.Len(t, around.proposed, 1, "and what was committed is noted")
 }
 
-// TestNewLeaderIgnoresProbesTakenWhilePlanWasOpen: an earlier leader may have changed the
+// TestNewLeaderIgnoresProbesTakenWhilePlanWasRunning: an earlier leader may have changed the
 // chain after the journal last heard of it.
-func TestNewLeaderIgnoresProbesTakenWhilePlanWasOpen(t *testing.T) {
+func TestNewLeaderIgnoresProbesTakenWhilePlanWasRunning(t *testing.T) {
 	around := &planned{stillLife: stillLife{c: caseOf(t, "healthy/all-well"), clock: time.Now()}}
 	controller := NewController("shop", around, func(Event) {})
 	controller.SetLastChange(around.Now().Add(-time.Minute))

@@ -128,7 +128,7 @@ func TestCampaignReportGroupsRunsByFault(t *testing.T) {
 	assert.True(t, strings.HasPrefix(lines[4], "| **all** | 3 | 3 | 2 of 3 |"), lines[4])
 }
 
-func TestMasterPeriodsAreDerivedFromTheJournal(t *testing.T) {
+func TestEachServersTimeAsMasterIsDerivedFromTheJournal(t *testing.T) {
 	ended := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	note := func(goal promote.Goal, server string, ms int64) promote.Note {
 		return promote.Note{Step: promote.Step{Goal: goal, Server: server}.String(), Ms: ms}
@@ -191,7 +191,7 @@ func TestCampaignCountsPromotionsFromTheHistory(t *testing.T) {
 	}
 }
 
-func TestCampaignRecognizesASettledChain(t *testing.T) {
+func TestCampaignDetectsThatAChainHasRecovered(t *testing.T) {
 	healthy := func() api.Product {
 		return api.Product{Protected: true, Verdict: topology.Verdict{Rule: "healthy"},
 			Servers: []api.Server{{Server: topology.Server{Name: "db1", Standing: topology.In}}}}

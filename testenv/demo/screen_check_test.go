@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestCheckForLostWritesIsRepeatedUntilItEnds(t *testing.T) {
+func TestLostWriteCheckIsRetriedUntilItCompletes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newScreen(&stage.Stage{Chain: &testenv.Chain{}})
 		promoted := time.Now().Add(time.Minute)
@@ -41,7 +41,7 @@ func TestCheckForLostWritesIsRepeatedUntilItEnds(t *testing.T) {
 	})
 }
 
-func TestCheckForLostWritesEndsWithTheDemo(t *testing.T) {
+func TestLostWriteCheckStopsWhenTheDemoExits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), settleTime)
 		defer cancel()

@@ -30,7 +30,7 @@ func breachesOf(row topology.Requirement) []breach {
 	return slices.DeleteFunc(slices.Clone(breaches), func(b breach) bool { return !strings.HasPrefix(b.name+"/", row.Name+"/") })
 }
 
-func TestSoakCanViolateEverySafetyRequirement(t *testing.T) {
+func TestSoakHasAFaultThatViolatesEachSafetyRequirement(t *testing.T) {
 	known := 0
 	for _, row := range topology.Requirements {
 		ways := breachesOf(row)

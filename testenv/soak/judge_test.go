@@ -11,7 +11,7 @@ import (
 
 func second(n int) time.Time { return time.Unix(int64(n), 0) }
 
-func TestSoakRequiresEveryWriteAckedWhileProtected(t *testing.T) {
+func TestSoakFailsIfAWriteAckedWhileProtectedIsLost(t *testing.T) {
 	said := claims{{at: second(0), protected: true}, {at: second(3), protected: true}, {at: second(10)}, {at: second(11), protected: true}}
 	for name, c := range map[string]struct {
 		at             int

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestEveryPlanGoalHasADescription(t *testing.T) {
+func TestEveryKindOfPlanStepHasADescription(t *testing.T) {
 	for _, g := range promote.Goals {
 		line := promote.Step{Goal: g.Goal, Server: "db1", Source: "db2", Others: []string{"db3"}, Need: 1, Standing: topology.In}.String()
 		assert.NotEqual(t, line, DescribeStep(line))
@@ -45,7 +45,7 @@ func TestWaitingTextNamesServerAndCause(t *testing.T) {
 	assert.Equal(t, "waiting: db3 is down: no route", Waiting("db3 is down: no route", false))
 }
 
-func TestStepFailureStartsWithTheCause(t *testing.T) {
+func TestMessageOfFailedStepStartsWithTheCause(t *testing.T) {
 	assert.Equal(t, "db3 does not answer (step: db2 gets what it lacks from db3, db4)",
 		StepFailure("fed db2 {db3,db4}, 1 of {db2}: db3 does not answer"))
 	assert.Equal(t, "no step: no answer", StepFailure("no step: no answer"))

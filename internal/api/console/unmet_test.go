@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestSharedUnmetRequirementIsDescribedOnce(t *testing.T) {
+func TestRequirementThatSeveralServersFailIsDescribedOnce(t *testing.T) {
 	denied := topology.Unmet{Requirement: "control-account", Found: "denied", Mend: "GRANT", Weakens: topology.AsMaster | topology.AsAcker}
 	filter := topology.Unmet{Requirement: "filters", Found: "a filter", Mend: "remove it", Bars: topology.AsReader}
 	doubt := topology.Unmet{Requirement: topology.ReqCompleteData, Found: "doubted", Mend: "verify", Bars: topology.AsReader}

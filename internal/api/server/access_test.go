@@ -56,7 +56,7 @@ func serveTLS(t testing.TB, cfg *tls.Config, h http.Handler) string {
 	return listener.Addr().String()
 }
 
-func TestCertificateRoleDecidesAccess(t *testing.T) {
+func TestRoutesAreAllowedOrForbiddenByCertificateRole(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	b := apitest.New()
 	b.AddShop("shop")
@@ -90,7 +90,7 @@ func TestCertificateRoleDecidesAccess(t *testing.T) {
 	}
 }
 
-func TestActorIsTakenFromClientCertificate(t *testing.T) {
+func TestCallerNameIsTakenFromClientCertificate(t *testing.T) {
 	serverTLS, clients := certificates(t)
 	b := apitest.New()
 	b.AddShop("shop")
@@ -102,7 +102,7 @@ func TestActorIsTakenFromClientCertificate(t *testing.T) {
 	assert.Equal(t, "the-operator", b.State().Products["shop"].Chain.Pause.Actor)
 }
 
-func TestActorIsTakenFromHeaderWithoutTLS(t *testing.T) {
+func TestCallerNameIsTakenFromHeaderWithoutTLS(t *testing.T) {
 	b, url := serve(t)
 	request(t, "POST", url+"/v1/products/shop/pause", `{"reason":"x"}`, api.ActorHeader, " bob ")
 	assert.Equal(t, "bob", b.State().Products["shop"].Chain.Pause.Actor)

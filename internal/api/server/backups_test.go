@@ -111,7 +111,7 @@ func TestSecondDumpServiceOfProductIsRefused(t *testing.T) {
 		"db9 is no server of shop")
 }
 
-func TestSnapshotsYieldToPromotions(t *testing.T) {
+func TestSnapshotsMustWaitDuringPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		set  func(*testing.T, *apitest.Backend)
 		wait string

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestBrakeCanBeReadAndSet(t *testing.T) {
+func TestFailoverBrakeCanBeReadAndSet(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/brake"
 	brake := into[api.Brake](t, "GET", path, "")
@@ -58,9 +58,9 @@ func TestBrakeCanBeReadAndSet(t *testing.T) {
 	assert.Empty(t, brake.Actor)
 }
 
-// TestBrakeHoldsWhenNextFailoverWouldBeRefused compares what is shown with
+// TestBrakeIsReportedAsEngagedWhenNextFailoverWouldBeRefused compares what is shown with
 // what the journal does.
-func TestBrakeHoldsWhenNextFailoverWouldBeRefused(t *testing.T) {
+func TestBrakeIsReportedAsEngagedWhenNextFailoverWouldBeRefused(t *testing.T) {
 	names := []string{"a", "b", "c", "d"}
 	for products := 1; products <= len(names); products++ {
 		b, url := serve(t)
@@ -89,7 +89,7 @@ func TestBrakeHoldsWhenNextFailoverWouldBeRefused(t *testing.T) {
 	}
 }
 
-func TestSkippedFailoversAreCounted(t *testing.T) {
+func TestSkippedFailoversAreCountedInMetrics(t *testing.T) {
 	b, url := serve(t)
 	_, text := request(t, "GET", url+"/metrics", "")
 	assert.Contains(t, text, "failoverd_failovers_skipped_total{product=\"shop\"} 0\n")

@@ -182,7 +182,7 @@ func TestClientErrorKeepsRefusalReasons(t *testing.T) {
 	assert.Contains(t, refused.Help, "failoverd server make-candidate shop db3")
 }
 
-func TestClientReportsResponseFromNonWatcher(t *testing.T) {
+func TestClientReturnsErrorWhenResponseIsNotFromAWatcher(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "Bad Gateway", http.StatusBadGateway)
 	}))
@@ -191,7 +191,7 @@ func TestClientReportsResponseFromNonWatcher(t *testing.T) {
 	assert.ErrorContains(t, err, "502 Bad Gateway")
 }
 
-func TestCertificateOfOtherCAIsForbiddenNotUnknownOutcome(t *testing.T) {
+func TestCertificateFromOtherCAGetsForbiddenErrorNotUnknownOutcome(t *testing.T) {
 	serverTLS, _ := certificates(t)
 	_, strangers := certificates(t)
 	addr := serveTLS(t, serverTLS, apitest.NewHandler(apitest.New(), apitest.Options{}))

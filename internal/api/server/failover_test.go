@@ -144,7 +144,7 @@ func waiting(t *testing.T, steps int) (*apitest.Backend, string) {
 	return b, url
 }
 
-func TestManualFailoverOverridesWaitingFailover(t *testing.T) {
+func TestManualFailoverOverridesBlockedFailover(t *testing.T) {
 	b, url := waiting(t, 1)
 	path := url + "/v1/products/shop/failover"
 	dry := into[api.PlanReply](t, "POST", path, `{"dryRun":true,"acceptDataLoss":true}`)
@@ -161,7 +161,7 @@ func TestManualFailoverOverridesWaitingFailover(t *testing.T) {
 	assert.Equal(t, "given up: overridden by local: host is gone", state.History[len(state.History)-1].Outcome)
 }
 
-func TestRefusedFailoverLeavesOpenPlanInPlace(t *testing.T) {
+func TestRefusedFailoverLeavesRunningPlanInPlace(t *testing.T) {
 	b, url := waiting(t, 1)
 	refusal(t, "POST", url+"/v1/products/shop/failover", `{"reason":"host is gone"}`, http.StatusConflict)
 	open := b.State().Products["shop"].Open

@@ -25,7 +25,7 @@ func seeChanged(b *apitest.Backend, views []topology.View, server string, change
 	b.See("shop", views...)
 }
 
-func TestBarredServerIsReportedAndFailsReaderCheck(t *testing.T) {
+func TestReplicaWithReplicationFilterIsReportedAndFailsReaderCheck(t *testing.T) {
 	b, url := serve(t)
 	filter := []string{"REPLICATE_IGNORE_DB secret"}
 	seeChanged(b, apitest.HealthyViews("shop"), "db2", func(s *topology.Sighting) { s.Facts.Partial = filter })
@@ -54,7 +54,7 @@ func TestSemiSyncReplicaOutsideInventoryMakesProductUnprotected(t *testing.T) {
 	assert.Contains(t, metrics, `failoverd_warnings{check="outside-replica",product="shop"} 2`)
 }
 
-func TestStalledWritesAreShownWhileAPlanIsOpen(t *testing.T) {
+func TestStalledWritesAreShownWhileAPlanIsRunning(t *testing.T) {
 	for name, lost := range map[string][]string{"a rescue is due": {"db2"}, "no server is left": {"db2", "db3", "db4"}} {
 		b, url := serve(t)
 		b.Must(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Reform, Epoch: 1, Steps: make([]promote.Step, 1)}})

@@ -149,7 +149,7 @@ func TestWebServerThatRejectsConfigIsListedOnce(t *testing.T) {
 	assert.Len(t, into[api.Status](t, "GET", n.url+"/v1/status", "").Refusing, 2)
 }
 
-func TestWebServerReportsAreBounded(t *testing.T) {
+func TestOversizedWebServerReportsAreTruncatedOrRefused(t *testing.T) {
 	n := newNewsroom(t)
 	r := on("a", 1, 1)
 	r.Reload = &wire.Reload{Error: strings.Repeat("x", 100_000)}

@@ -175,7 +175,7 @@ func TestPlanThatEndsImmediatelyStillReturnsItsID(t *testing.T) {
 	assert.Equal(t, "db2", state.Outcome.To)
 }
 
-func TestRaiseRouteMakesSlaveTheCandidate(t *testing.T) {
+func TestRaiseEndpointMakesSlaveThePromotionCandidate(t *testing.T) {
 	b, url := serve(t)
 	path := url + "/v1/products/shop/raise"
 	assert.Equal(t, api.BadRequest, refusal(t, "POST", path, `{}`, http.StatusBadRequest).Code)
@@ -289,7 +289,7 @@ func TestInventoryRouteReadsAndAppliesChanges(t *testing.T) {
 	assert.Contains(t, e.Message, "inventory:3: unknown field")
 }
 
-func TestApplyKeepsSeatsMovedByPromotionAndAddsNote(t *testing.T) {
+func TestApplyingInventoryKeepsRolesChangedByPromotionAndSaysSo(t *testing.T) {
 	b, url := serve(t)
 	before := into[api.InventoryReply](t, "GET", url+"/v1/inventory", "").Inventory
 	b.Runs, b.Settles = true, true
@@ -303,8 +303,8 @@ func TestApplyKeepsSeatsMovedByPromotionAndAddsNote(t *testing.T) {
 	assert.Equal(t, "db2", b.State().Products["shop"].Chain.Master())
 }
 
-// TestApplyExaminesNewServersOnce: the command asks for a dry run first. Thousands of servers take a while.
-func TestApplyExaminesNewServersOnce(t *testing.T) {
+// TestDryRunAndApplyOfInventoryExamineNewServersOnlyOnce: the command asks for a dry run first. Thousands of servers take a while.
+func TestDryRunAndApplyOfInventoryExamineNewServersOnlyOnce(t *testing.T) {
 	b, url := serve(t)
 	b.Findings = []api.Finding{{Server: "db1", Level: api.LevelError, Check: "gtid-mode", Text: "gtid_mode is OFF"}}
 	ask := func(products int, dry bool) api.InventoryChange {
@@ -331,7 +331,7 @@ func TestApplyExaminesNewServersOnce(t *testing.T) {
 	assert.Contains(t, findings[len(findings)-1].Text, "products that were not examined")
 }
 
-func TestWatchersJoinLeaveAndHandOver(t *testing.T) {
+func TestWatchersCanJoinLeaveAndTransferLeadership(t *testing.T) {
 	b, url := serve(t)
 	into[api.Ack](t, "POST", url+"/v1/watchers", `{"id":"w4","raft":"10.0.0.14:7481"}`)
 	into[api.Ack](t, "DELETE", url+"/v1/watchers/w3", "")
@@ -357,7 +357,7 @@ func TestAdoptAndDoctorRoutesReturnFindings(t *testing.T) {
 	refusal(t, "GET", url+"/v1/products/nope/doctor", "", http.StatusNotFound)
 }
 
-func TestPeerViewsConfigAndLivenessRoutesRespond(t *testing.T) {
+func TestRoutesForProbeResultsConfigAndLivenessRespond(t *testing.T) {
 	b, url := serve(t)
 	views := into[[]topology.View](t, "GET", url+"/v1/peer/views?product=shop&look=1", "")
 	require.Len(t, views, 1)

@@ -110,7 +110,7 @@ func threeWatchers(t *testing.T) (leader *apitest.Backend, api string, plain []s
 	return leader, whole, plain
 }
 
-func TestHAProxyFollowsTheWriter(t *testing.T) {
+func TestHAProxyRoutesToCurrentWritableMaster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs haproxy")
 	}

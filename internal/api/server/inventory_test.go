@@ -71,7 +71,7 @@ func TestInventoryRefusesServerInTwoProducts(t *testing.T) {
 	}
 }
 
-func TestReplaceDataTakesNoServerOfAnotherProduct(t *testing.T) {
+func TestReplaceDataOptionCannotTakeServerOfAnotherProduct(t *testing.T) {
 	_, url := serve(t)
 	ask := api.InventoryRequest{Inventory: withSlave(blog, "10.0.0.1"), ReplaceData: []string{"blog/new"}}
 	refusal(t, "POST", url+"/v1/inventory", inventoryBody(t, ask), http.StatusConflict)

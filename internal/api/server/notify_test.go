@@ -33,7 +33,7 @@ func (postman) Counts(count func(target string, delivered, failed uint64)) {
 	count("pager", 0, 7)
 }
 
-func TestNotificationCheckUsesLeadersReceivers(t *testing.T) {
+func TestTrialNotificationGoesToReceiversConfiguredAtLeader(t *testing.T) {
 	_, without := serve(t)
 	assert.Contains(t, refusal(t, "POST", without+"/v1/notify/test", "", http.StatusConflict).Message, "has no receivers of messages")
 

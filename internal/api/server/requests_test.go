@@ -163,7 +163,7 @@ func TestRestoredServerRejoinsOnlyAfterGTIDCheck(t *testing.T) {
 	refusal(t, "POST", path, `{"server":"db3","restored":"x","from":"db2"}`, http.StatusBadRequest)
 }
 
-func TestRunningRebuildYieldsToOperatorRequest(t *testing.T) {
+func TestOperatorRequestInterruptsRunningRebuild(t *testing.T) {
 	b, url := quarantined(t)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/rebuild", `{"server":"db3"}`)
 	into[api.PlanReply](t, "POST", url+"/v1/products/shop/maintenance", `{"server":"db4","reason":"disk"}`)
@@ -252,7 +252,7 @@ func TestRequestReturnsIDOfItsOwnPlan(t *testing.T) {
 	assert.EqualValues(t, 2, b.State().Products["shop"].Open.Plan.ID)
 }
 
-func TestRebuildRefusalNamesDonorsNonInnoDBTables(t *testing.T) {
+func TestRefusedRebuildNamesNonInnoDBTablesOfDonor(t *testing.T) {
 	b, url := quarantined(t)
 	b.FactsAt = map[string]topology.Facts{"10.0.0.4:3306": {ForeignTables: []string{"shop.old (MyISAM)"}}}
 	e := refusal(t, "POST", url+"/v1/products/shop/rebuild", `{"server":"db3","from":"db4"}`, http.StatusConflict)

@@ -57,7 +57,7 @@ func TestRevocationByNameCoversRenewalsButNotNewKeys(t *testing.T) {
 		"w1: refuse revoked operator bob: POST /v1/products/shop/pause from 127.0.0.1, with a certificate that ada revoked"}, told)
 }
 
-func TestRevocationEndsOpenRequests(t *testing.T) {
+func TestCertificateRevocationEndsRequestsInProgress(t *testing.T) {
 	s := newSite(t)
 	bob := s.caller(pki.RoleViewer, "bob")
 	stream, err := bob.open(t.Context(), "GET /v1/events", "")

@@ -262,7 +262,7 @@ func TestProductBoundMachinesActOnlyForTheirProduct(t *testing.T) {
 	assert.Equal(t, "[shop] map[shop:1]", fmt.Sprint(followers.Followers[0].Products, followers.Followers[0].Epochs))
 }
 
-func TestPanelLinkGrantsNoMoreThanItsIssuersCertificate(t *testing.T) {
+func TestPanelLoginLinkGrantsNoMoreRightsThanItsIssuerHas(t *testing.T) {
 	s := newSite(t)
 	viewer, watcher := s.caller(pki.RoleViewer, "vic", "shop"), s.load("w1")
 	for _, ask := range []api.LinkRequest{{Role: journal.Operator}, {Products: []string{"wiki"}}, {Name: "two\nlines"}} {

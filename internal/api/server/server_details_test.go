@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-func TestDetailsAreReturnedWhenServerSessionsAreUnreadable(t *testing.T) {
+func TestServerDetailsAreReturnedEvenIfItsSessionsCannotBeRead(t *testing.T) {
 	t.Parallel()
 	b := apitest.New()
 	b.AddShop("shop")

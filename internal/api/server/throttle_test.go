@@ -84,8 +84,8 @@ func TestThrottleCheckIgnoresServerInMaintenance(t *testing.T) {
 	into[api.Ack](t, "GET", plain+shopThrottle, "")
 }
 
-// TestThrottleSurvivesASwitchover asks a watcher that does not lead, and whose journal does not have the switchover.
-func TestThrottleSurvivesASwitchover(t *testing.T) {
+// TestThrottleCheckFailsDuringSwitchoverAndPassesAfterIt asks a watcher that does not lead, and whose journal does not have the switchover.
+func TestThrottleCheckFailsDuringSwitchoverAndPassesAfterIt(t *testing.T) {
 	leader, other := shop(t), shop(t)
 	leader.Settles = true
 	_, whole := checks(t, leader)
@@ -107,7 +107,7 @@ func TestThrottleSurvivesASwitchover(t *testing.T) {
 	assert.Equal(t, api.NoQuorum, refusal(t, "GET", plain+shopThrottle, "", http.StatusServiceUnavailable).Code)
 }
 
-func TestThrottleRefusesBadRequests(t *testing.T) {
+func TestThrottleCheckRefusesBadRequests(t *testing.T) {
 	plain, _ := checks(t, shop(t))
 	for _, query := range []string{"?lag=1", "?lag=-1s", "?lag=", "?leg=1s"} {
 		refusal(t, "GET", plain+shopThrottle+query, "", http.StatusBadRequest)

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/backup"
 )
 
-func TestBackupsStopOnlyForARefusalOrARevokedCertificate(t *testing.T) {
+func TestBackupsStopOnlyOnLeaderRefusalOrRevokedCertificate(t *testing.T) {
 	for answer, stops := range map[error]bool{
 		&api.Error{Code: api.Refused}:                  true,
 		&api.Error{Code: api.BadRequest}:               true,

@@ -39,7 +39,7 @@ func TestNewDumpHostInheritsTheBackupStoreAndPolicy(t *testing.T) {
 	assert.Equal(t, own, enroll(Options{}).Stores[0].URL, "the next host finds that store")
 }
 
-func TestDumpHostOfACopiedStoreAvoidsTheOriginalBackups(t *testing.T) {
+func TestDumpHostEnrolledOnAStoreCopyDoesNotUseTheOriginalStore(t *testing.T) {
 	watchers, copied, own := t.TempDir(), t.TempDir(), "file://"+t.TempDir()
 	enroll := func(dir string, o Options) string {
 		h, plan := &host{Options: o, product: "shop"}, &Plan{}

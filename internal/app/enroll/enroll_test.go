@@ -104,7 +104,7 @@ func TestServicesCanLoadTheGeneratedConfigs(t *testing.T) {
 	}
 }
 
-func TestHostWithSeveralAddressesMustSpecifyOne(t *testing.T) {
+func TestEnrollNeedsAnExplicitAddressIfTheHostHasSeveral(t *testing.T) {
 	for want, networks := range map[string][]string{
 		"10.0.0.5": {"127.0.0.1/8", "10.0.0.5/24", "fe80::1/64", "fd00::5/64"},
 		"fd00::5":  {"::1/128", "fd00::5/64"},

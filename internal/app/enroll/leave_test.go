@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/local"
 )
 
-func TestLeaveKeepsOnlyAConfirmedMasterWritable(t *testing.T) {
+func TestLeaveCommandKeepsOnlyAConfirmedMasterWritable(t *testing.T) {
 	const open, closed = "OFF", "ON"
 	named, other, unknown := &api.LeaveReply{Server: "db1", Master: "db1"}, &api.LeaveReply{Server: "db1", Master: "db2"}, &api.LeaveReply{}
 	for name, c := range map[string]struct {
@@ -45,7 +45,7 @@ func TestLeaveKeepsOnlyAConfirmedMasterWritable(t *testing.T) {
 	}
 }
 
-func TestLeaveListsTheClientsOfTheProxy(t *testing.T) {
+func TestLeaveCommandListsClientsConnectedToTheProxy(t *testing.T) {
 	const follower = ` users:(("failoverd",pid=7,fd=3))` + "\n"
 	connected, lately := proxyClients("tcp LISTEN 0 4096 127.0.0.1:6446 0.0.0.0:*"+follower+
 		"tcp LISTEN 0 4096 *:6447 *:*"+follower+

@@ -13,7 +13,7 @@ func TestAddressChangeEditsOnlyTheWatchersOwnAddress(t *testing.T) {
 			"10.0.0.1", "fd00::7"))
 }
 
-func TestAddressIsGoneIfNoInterfaceHasIt(t *testing.T) {
+func TestHostAddressCountsAsGoneIfNoNetworkInterfaceHasIt(t *testing.T) {
 	own := []net.Addr{&net.IPNet{IP: net.ParseIP("10.0.0.1")}}
 	for address, gone := range map[string]bool{"10.0.0.1": false, "10.0.0.2": true, "db1.example.net": false, "": false} {
 		assert.Equal(t, gone, isAddressGone(address, own), address)

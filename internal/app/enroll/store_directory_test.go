@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-func TestEnrollRefusesAWriterWithAnUnsharedStoreDirectory(t *testing.T) {
+func TestEnrollRefusesHostThatWouldWriteToAnUnsharedStoreDirectory(t *testing.T) {
 	ours, err := publish.GenerateKey()
 	require.NoError(t, err)
 	theirs, err := publish.GenerateKey()

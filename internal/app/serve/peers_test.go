@@ -130,7 +130,7 @@ func factsOf(views []topology.View) map[string]*topology.Facts {
 	return out
 }
 
-func TestPeerClientQueriesAFirstReleaseWatcherPerProduct(t *testing.T) {
+func TestPeerClientFallsBackToPerProductRequestsForOldWatchers(t *testing.T) {
 	o := newOther(t, func(r *http.Request) { // it takes the first product and knows nothing of answers before
 		query := r.URL.Query()
 		query.Del("after")

@@ -13,7 +13,7 @@ import (
 )
 
 // A leader goes on with an open plan whatever the mode is: an old one could fence the real master.
-func TestRecoverSetsObserveModeAndDropsOpenPlans(t *testing.T) {
+func TestQuorumRecoverySetsObserveModeAndDropsUnfinishedPlans(t *testing.T) {
 	state := journal.New()
 	state.Products["shop"] = &journal.Product{Chain: topology.Chain{Product: "shop", Mode: topology.Auto},
 		Open: &promote.Progress{Plan: promote.Plan{Kind: promote.Failover}}, OpenedAt: time.Now()}

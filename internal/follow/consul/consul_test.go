@@ -215,7 +215,7 @@ func TestSyncWritesChangedWriterFirst(t *testing.T) {
 	assert.Equal(t, []string{"mysql/master/p100 is 10.0.0.3:3306, epoch 3"}, changes)
 }
 
-func TestDeniedProductDoesNotBlockOthers(t *testing.T) {
+func TestProductDeniedByConsulACLDoesNotBlockOthers(t *testing.T) {
 	s, c := begin(t)
 	s.denied = "mysql/master/p005"
 	changes, err := c.Sync(t.Context(), fleet(1), false)

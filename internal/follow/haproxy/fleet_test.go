@@ -95,7 +95,7 @@ func TestOneSyncMovesWritersOfManyProducts(t *testing.T) {
 	}
 }
 
-func TestManyHeldBackendsDoNotDelayFailover(t *testing.T) {
+func TestManyBackendsPausedForSwitchoverDoNotDelayFailover(t *testing.T) {
 	t.Parallel()
 	f := startFleet(t)
 	d := &publish.Document{Products: f.move()}

@@ -56,7 +56,7 @@ func waiting(t *testing.T, address string) client {
 	return c
 }
 
-func TestHeldClientsWaitForNewWriter(t *testing.T) {
+func TestClientsPausedForSwitchoverWaitForNewWriter(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t)
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
@@ -87,7 +87,7 @@ func TestHeldClientsWaitForNewWriter(t *testing.T) {
 	assert.Equal(t, "db2", connect(t, p.reads).server)
 }
 
-func TestReleaseUndoesOnlyTheHold(t *testing.T) {
+func TestReleasingSwitchoverHoldUndoesNoOtherChange(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t)
 	db1 := startServer(t, "db1")
@@ -122,7 +122,7 @@ func TestReleaseUndoesOnlyTheHold(t *testing.T) {
 	waiting(t, p.writes) // a master that was closed meanwhile stays closed
 }
 
-func TestHoldOfKilledFollowerExpires(t *testing.T) {
+func TestSwitchoverHoldExpiresAfterFollowerIsKilled(t *testing.T) {
 	t.Parallel()
 	saved := filepath.Join(t.TempDir(), "state")
 	p := startProxy(t, "hard-stop-after 10s", "server-state-file "+saved, "mode tcp", "mode tcp\n    load-server-state-from-file global")
@@ -146,7 +146,7 @@ func TestHoldOfKilledFollowerExpires(t *testing.T) {
 	assert.Equal(t, "db2", newcomer.greeted().server)
 }
 
-func TestBackendWithoutHoldServerStillSwitchesWriter(t *testing.T) {
+func TestBackendThatCannotPauseClientsStillSwitchesWriter(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "server hold 127.0.0.1:1 backup disabled", "", "timeout connect 250ms", "", "retries 40\n    option redispatch 1", "")
 	db1, db2 := startServer(t, "db1"), startServer(t, "db2")
@@ -163,7 +163,7 @@ func TestBackendWithoutHoldServerStillSwitchesWriter(t *testing.T) {
 	assert.Equal(t, "db2", connect(t, p.writes).server)
 }
 
-func TestConcurrentFollowersRefuseAndDisconnectNoClient(t *testing.T) {
+func TestNoClientIsRefusedOrDisconnectedWithConcurrentFollowers(t *testing.T) {
 	t.Parallel()
 	p := startProxy(t, "timeout connect 250ms", "timeout connect 5ms", "retries 40", "retries 9999")
 	servers := []publish.Server{startServer(t, "0"), startServer(t, "1")}

@@ -39,7 +39,7 @@ var (
 	fetched    = slices.Concat(fetching, []turn{ask("\x1cone!"), say(betweenTransactions, "\xfe\x00\x00\x82\x00")})
 )
 
-func TestDrainClosesSilentSession(t *testing.T) {
+func TestDrainClosesSessionWithoutTraffic(t *testing.T) {
 	const never = time.Hour
 	for name, c := range map[string]struct {
 		turns []turn
@@ -67,7 +67,7 @@ func TestDrainClosesSilentSession(t *testing.T) {
 	}
 }
 
-func TestDrainForwardsHoldsOrDropsNextPacket(t *testing.T) {
+func TestDrainForwardsDelaysOrDropsPacketByTransactionState(t *testing.T) {
 	query, ping, committed := ask("\x03INSERT"), ask("\x0e"), say(betweenTransactions, okWith(2))
 	readOnly, interrupted, duplicate := say(unknown, "\xff\x0a\x05"), say(unknown, "\xff\x25\x05"), say(unknown, "\xff\x26\x04")
 	for name, c := range map[string]struct {

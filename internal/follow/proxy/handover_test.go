@@ -79,7 +79,7 @@ func TestInheritedSessionsAreClosedIfNoConfigArrives(t *testing.T) {
 	c.closed()
 }
 
-func TestHandoverOfUnknownFormatClosesItsConnections(t *testing.T) {
+func TestRestartClosesInheritedConnectionsIfStateFormatIsUnknown(t *testing.T) {
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, newMaster(t, "db1")))
 	c := login(t, cfg.Writer, inClear)

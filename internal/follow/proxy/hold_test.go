@@ -169,7 +169,7 @@ func awaitWaiting(t *testing.T, p *proxy.Proxy, n int) {
 	require.Eventually(t, func() bool { return p.Waiting() >= n }, 20*time.Second, time.Millisecond)
 }
 
-func TestHoldLetsShortLivedConnectionFinish(t *testing.T) {
+func TestSwitchoverHoldLetsShortLivedConnectionFinish(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		for _, flags := range []string{inClear, withTLS} {
 			db1, db2 := newMaster(t, "db1"), newMaster(t, "db2")
@@ -196,7 +196,7 @@ func TestHoldLetsShortLivedConnectionFinish(t *testing.T) {
 	})
 }
 
-func TestHoldClosesPooledConnectionsBetweenTransactions(t *testing.T) {
+func TestSwitchoverHoldClosesPooledConnectionsBetweenTransactions(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		for _, work := range [][]string{{"BEGIN", "INSERT", "COMMIT"}, {"LOCK TABLES t WRITE", "INSERT", "UNLOCK TABLES"}} {
 			db1 := newMaster(t, "db1")
@@ -218,7 +218,7 @@ func TestHoldClosesPooledConnectionsBetweenTransactions(t *testing.T) {
 	})
 }
 
-func TestHoldPausesTransactionAtDrainDeadline(t *testing.T) {
+func TestSwitchoverHoldPausesOpenTransactionAtDrainDeadline(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		for name, then := range map[string]func(p *proxy.Proxy, db1 *backend){
 			"the master moves":       func(p *proxy.Proxy, _ *backend) { follow(t, p, document(2, nil)) },
@@ -268,7 +268,7 @@ func TestDrainedSessionAnswersNextCommandWithError(t *testing.T) {
 	})
 }
 
-func TestHoldClosesTLSConnectionWithoutErrorPacket(t *testing.T) {
+func TestSwitchoverHoldClosesTLSConnectionWithoutErrorPacket(t *testing.T) {
 	atPortAndSocket(t, func(t *testing.T, address func(*testing.T) string) {
 		db1 := newMaster(t, "db1")
 		p, cfg := newProxyAt(t, address, time.Minute)
@@ -280,7 +280,7 @@ func TestHoldClosesTLSConnectionWithoutErrorPacket(t *testing.T) {
 	})
 }
 
-func TestHoldKeepsConnectingClientWaiting(t *testing.T) {
+func TestSwitchoverHoldKeepsConnectingClientWaiting(t *testing.T) {
 	db1, greet := newBackend(t, "db1"), make(chan struct{})
 	db1.greeting = []byte{3}
 	db1.answer = func(c net.Conn) {
@@ -299,7 +299,7 @@ func TestHoldKeepsConnectingClientWaiting(t *testing.T) {
 	assert.Equal(t, "db1", c.greeted())
 }
 
-func TestHoldIgnoresReadersOtherProductsAndOldEpochs(t *testing.T) {
+func TestSwitchoverHoldIgnoresReadersOtherProductsAndOldEpochs(t *testing.T) {
 	db1, db2 := newMaster(t, "db1"), newMaster(t, "db2")
 	p, cfg := newProxy(t, 300*time.Millisecond)
 	d := document(2, db1, db2.server("a"))

@@ -37,7 +37,7 @@ func TestConnectionGoesToTheWriter(t *testing.T) {
 	assert.Equal(t, "bye", string(rest), "one half was closed, and the other one not")
 }
 
-func TestNewEpochCutsConnectionsToTheOldMaster(t *testing.T) {
+func TestNewEpochAbortsConnectionsToTheOldMaster(t *testing.T) {
 	db1, db2 := newBackend(t, "db1").start(), newBackend(t, "db2").start()
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, db1))
@@ -178,7 +178,7 @@ func TestReaderPortRoutesToPublishedReaders(t *testing.T) {
 	})
 }
 
-func TestCancelReachesStatementOnReaderInAnotherZone(t *testing.T) {
+func TestQueryCancelConnectionGoesToReaderThatRunsTheQuery(t *testing.T) {
 	db1, near, far := newBackend(t, "db1").start(), newMaster(t, "near"), newMaster(t, "far")
 	p, cfg := newProxy(t, time.Minute)
 	follow(t, p, document(1, db1, far.server("b")))

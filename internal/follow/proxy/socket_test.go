@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 )
 
-func TestParseReadsProxyFlag(t *testing.T) {
+func TestProxyFlagIsParsedIntoProductAndAddress(t *testing.T) {
 	for text, want := range map[string]proxy.Config{
 		"shop=127.0.0.1:3306": {Product: "shop", Writer: "127.0.0.1:3306"},
 		"shop=/run/a.sock":    {Product: "shop", Writer: "/run/a.sock"},

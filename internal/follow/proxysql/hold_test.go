@@ -25,7 +25,7 @@ func mustSync(t *testing.T, a *admin, d *publish.Document) (changes []string) {
 	return changes
 }
 
-func TestHoldEndsOnReleaseNewWriterOrExpiry(t *testing.T) {
+func TestSwitchoverHoldEndsOnReleaseNewWriterOrExpiry(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	before := document("db1", "db2", "db3")
 	const stays, moved = "10 db1 ONLINE 1 500 1 it's the big one\n20", "10 db1 OFFLINE_HARD 1 500 1 it's the big one\n10 db2 ONLINE"
@@ -62,7 +62,7 @@ func TestHoldEndsOnReleaseNewWriterOrExpiry(t *testing.T) {
 	}
 }
 
-func TestHoldWaitsForTransactionsAndNeverEnablesOldMaster(t *testing.T) {
+func TestSwitchoverHoldWaitsForTransactionsAndNeverEnablesOldMaster(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, operators+"INSERT INTO stats_mysql_connection_pool VALUES (10, 'db1', 3306, 2), (20, 'db1', 3306, 9)")
 	limited, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -100,7 +100,7 @@ func TestInterruptedSyncNeverLeavesTwoWriters(t *testing.T) {
 	}
 }
 
-func TestSyncHandlesMissingDrainedAndShunnedServers(t *testing.T) {
+func TestSyncAddsMissingServersAndKeepsDrainedOrShunnedReaders(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	for name, c := range map[string]struct {
 		setup   string
@@ -165,7 +165,7 @@ func TestNewWriterGetsGTIDPortAndNoLagLimit(t *testing.T) {
 	}
 }
 
-func TestManyWritersMoveInTwoLoadsDespiteFailingProduct(t *testing.T) {
+func TestManyWritersSwitchWithTwoRuntimeLoadsDespiteFailingProduct(t *testing.T) {
 	t.Setenv("PROXYSQL_PASSWORD", "s3cret")
 	a := newAdmin(t, "")
 	place := at(a.address)

@@ -58,7 +58,7 @@ func TestNewEpochRewritesWriterRecordEvenIfUnchanged(t *testing.T) {
 	assert.Contains(t, u.Add, writer)
 }
 
-func TestStampRoundTripsThroughTXTRecord(t *testing.T) {
+func TestEpochAndVersionRoundTripThroughTXTRecord(t *testing.T) {
 	n := Names{Writer: "shop.example.net"}
 	stamp := Stamp{Epoch: 7, Version: 42}
 	found, set, ok := findStamp([]Set{stamp.recordSet(n, DefaultTTL)}, n)

@@ -32,7 +32,7 @@ func servers(hosts ...string) (out []publish.Server) {
 	return out
 }
 
-func TestNamesGetCNAMEOrAddressRecordsOfTheirServers(t *testing.T) {
+func TestDNSNamesGetCNAMEOrAddressRecordsOfTheirServers(t *testing.T) {
 	for name, c := range map[string]struct {
 		servers []publish.Server
 		want    []string
@@ -67,7 +67,7 @@ func TestNamesGetCNAMEOrAddressRecordsOfTheirServers(t *testing.T) {
 	}
 }
 
-func TestNameWithoutKnownServersKeepsItsRecords(t *testing.T) {
+func TestDNSNameWithoutKnownServersKeepsItsRecords(t *testing.T) {
 	n := Names{Writer: "shop.example.net", Readers: "shop-ro.example.net"}
 	assert.Empty(t, mappingsOf(publish.Product{}, n))
 	old := []Set{{Name: "shop.example.net.", Type: A, TTL: time.Second, Values: []string{"10.0.0.1"}}}

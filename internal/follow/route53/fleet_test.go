@@ -110,7 +110,7 @@ func (f *fleet) moveDuringVisits(name string, after time.Duration, followers ...
 	return time.Since(began)
 }
 
-func TestSyncWritesManyProductsInBatchesAndReadsOneListing(t *testing.T) {
+func TestSyncOfManyProductsBatchesWritesAndListsZoneOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t)
 		c := f.follower(f.names)
@@ -158,7 +158,7 @@ func TestWriterChangeDoesNotWaitForFullSync(t *testing.T) {
 	}
 }
 
-func TestFirstSyncUpdatesOutdatedEpochsFirst(t *testing.T) {
+func TestInitialSyncStartsWithProductsWhoseEpochIsOutdated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t).fill()
 		for name, p := range f.document.Products {

@@ -137,7 +137,7 @@ func TestWebServersPollStoreRarelyWhileWatcherHasLeader(t *testing.T) {
 	})
 }
 
-func TestWebServerFollowsWithinTwoSecondsWhenOnlyStoreIsLeft(t *testing.T) {
+func TestNewConfigArrivesFromStoreWithinTwoSecondsWithoutWatchers(t *testing.T) {
 	for name, lose := range map[string]func(*site){
 		"dead":              func(s *site) { s.server.Close() },
 		"frozen or cut off": func(s *site) { s.muted.Store(true) },

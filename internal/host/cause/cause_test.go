@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestPlainRewordsNetworkErrorsAndKeepsTheirIdentity(t *testing.T) {
+func TestRewordedNetworkErrorStillWrapsTheOriginal(t *testing.T) {
 	err := Plain(fmt.Errorf("ping db1: %w", context.DeadlineExceeded))
 	assert.EqualError(t, err, "ping db1: no answer in time")
 	assert.ErrorIs(t, err, context.DeadlineExceeded)

@@ -52,7 +52,7 @@ func TestLoadReadsValidWatcherConfig(t *testing.T) {
 	assert.Equal(t, Clone{DataRate: 200}, c.MySQL.Clone)
 }
 
-func TestWatcherConfigErrorNamesTheLine(t *testing.T) {
+func TestWatcherConfigErrorIncludesLineNumber(t *testing.T) {
 	t.Setenv("LONG_PASSWORD", strings.Repeat("x", 33))
 	for _, c := range []struct{ fact, old, new, says, shows string }{
 		{"unknown key", "store: file", "stroe: x\nstore: file", "stroe", "file.yaml:14: "},

@@ -40,7 +40,7 @@ func TestLoadDumpReadsValidConfig(t *testing.T) {
 	assert.Equal(t, ObjectLock{Mode: "compliance", Days: 7}, c.Stores[0].ObjectLock)
 }
 
-func TestDumpConfigErrorNamesTheLine(t *testing.T) {
+func TestDumpConfigErrorIncludesLineNumber(t *testing.T) {
 	for _, c := range []struct{ fact, old, new, says, shows string }{
 		{"unknown key", "every: 10m", "evry: 10m", "evry", "file.yaml:10: "},
 		{"no product", "product: shop\n", "", "product: missing", ""},

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLineKeepsTextAndEscapesControlCharacters(t *testing.T) {
+func TestOneLineTextHasItsControlCharactersEscaped(t *testing.T) {
 	assert.Equal(t, `a b \x1b[2J\x7f\u009b\u202e\u2028`+"\ufffd", Line("a\nb\r\x1b[2J\x7f\u009b\u202e\u2028\xff"))
 	const words = "Müller, می\u200cخواهم, 👩\u200d💻"
 	assert.Equal(t, words, Line(words))
@@ -38,7 +38,7 @@ func TestWriterKeepsJSONValidAndPassesAllowedColors(t *testing.T) {
 	assert.Equal(t, "\x1b[1ma\\u001b[8m\\u000d\t\n", b.String())
 }
 
-func TestListCountsTheNamesThatItLeavesOut(t *testing.T) {
+func TestShortenedListStatesHowManyNamesAreOmitted(t *testing.T) {
 	assert.Equal(t, "a, b", List([]string{"a", "b"}, 2))
 	assert.Equal(t, "a, b and 1 more", List([]string{"a", "b", "c"}, 2))
 }

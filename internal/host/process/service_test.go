@@ -39,7 +39,7 @@ func serve(t *testing.T, script string, change func(*Service)) (s *Service, wrot
 
 const patient = `trap 'echo hup >>$LOG' HUP; trap 'echo term >>$LOG; exit' TERM; echo start >>$LOG; while :; do sleep 0.02; done`
 
-func TestRenewSignalsRunningService(t *testing.T) {
+func TestReloadSendsSignalToRunningService(t *testing.T) {
 	s, wrote, stop := serve(t, patient, func(s *Service) { s.Signal = syscall.SIGHUP })
 	wrote("") // nobody asked for it yet
 	require.NoError(t, s.Renew())
@@ -51,7 +51,7 @@ func TestRenewSignalsRunningService(t *testing.T) {
 	require.NoError(t, s.Renew(), "after the end")
 }
 
-func TestRenewRestartsServiceThatHasNoSignal(t *testing.T) {
+func TestReloadRestartsServiceThatHasNoReloadSignal(t *testing.T) {
 	s, wrote, _ := serve(t, patient, nil)
 	require.NoError(t, s.Renew())
 	wrote("start ")
@@ -59,7 +59,7 @@ func TestRenewRestartsServiceThatHasNoSignal(t *testing.T) {
 	wrote("start term start ")
 }
 
-func TestRenewFailsIfServiceExitsAtOnce(t *testing.T) {
+func TestStartOrReloadFailsIfServiceExitsAtOnce(t *testing.T) {
 	s, wrote, _ := serve(t, "echo start >>$LOG; exit 3", func(s *Service) { s.Settle = time.Minute })
 	require.EqualError(t, s.Renew(), "/bin/sh ended at once: exit status 3")
 	s.Args = []string{"/no/such/program"}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReadHandlesByteOrderMarksAndUTF16(t *testing.T) {
+func TestReadStripsByteOrderMarkAndConvertsUTF16(t *testing.T) {
 	const text = "name: Müller\r\nzone: a\n"
 	utf16 := func(bigEndian bool) []byte {
 		data := []byte{0xff, 0xfe}

@@ -120,7 +120,7 @@ func TestErrorsNameLineAndKeyButNoSecret(t *testing.T) {
 	}
 }
 
-func TestErrorAtFindsTheLineInAnyDocument(t *testing.T) {
+func TestErrorGetsLineOfKeyInMultiDocumentYAMLFile(t *testing.T) {
 	f, err := Parse("f.yaml", []byte("map:\n  a: &a\n    port: 1\n  c: {<<: *a}\n---\nmap:\n  b.c:\n    list:\n      - x\n      - y\n"))
 	require.NoError(t, err)
 	for place, line := range map[string]int{"$.map.c.port": 3, "$.map.'b.c'.list[1]": 10, "$.map.'b.c'.list[2]": 8,

@@ -11,8 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// TestOnlyTablesAffectedByCascadeAreReadInFull reads the log of a real server as if it were of one before 9.6.
-func TestOnlyTablesAffectedByCascadeAreReadInFull(t *testing.T) {
+// TestOnlyTablesAffectedByForeignKeyCascadeAreReadInFull reads the log of a real server as if it were of one before 9.6.
+func TestOnlyTablesAffectedByForeignKeyCascadeAreReadInFull(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.customer (id INT PRIMARY KEY, code INT UNIQUE, note INT)",
 		"CREATE TABLE work.orders (id INT PRIMARY KEY, c INT, FOREIGN KEY (c) REFERENCES work.customer (id) ON DELETE CASCADE)",
@@ -67,7 +67,7 @@ func TestStatementAffectsOnlyTablesItNames(t *testing.T) {
 	}
 }
 
-func TestAnyUpdateMayCascadeThroughGeneratedParentColumn(t *testing.T) {
+func TestAnyUpdateCountsAsCascadingIfForeignKeyParentIsGenerated(t *testing.T) {
 	const create = "CREATE TABLE `t` (FOREIGN KEY (`a`) REFERENCES `Parent` (`%s`) ON UPDATE CASCADE)"
 	parent := snapshot.Table{Name: "Parent", Columns: []snapshot.Column{{Name: "ID", Wire: snapshot.WireTiny},
 		{Name: "price", Wire: snapshot.WireTiny}}}

@@ -23,7 +23,7 @@ var family = []string{"CREATE TABLE work.parent (id INT PRIMARY KEY, u INT UNIQU
 	"INSERT INTO work.parent VALUES (1, 1), (2, 2), (3, 3), (4, 4)", "INSERT INTO work.child SELECT id, id FROM work.parent",
 	"INSERT INTO work.friend SELECT id, id FROM work.child"}
 
-func TestReplayCascadesAsTheSourceDid(t *testing.T) {
+func TestReplayAppliesForeignKeyCascadesAsTheSourceDid(t *testing.T) {
 	for _, compression := range []string{"OFF", "ON"} {
 		t.Run("compression "+compression, func(t *testing.T) {
 			a, b := mysqld(t, "a"), mysqld(t, "b")
@@ -46,7 +46,7 @@ func TestReplayCascadesAsTheSourceDid(t *testing.T) {
 	}
 }
 
-func TestReaderWarnsOfReplaceThatCascadedOnlyOnReplica(t *testing.T) {
+func TestReaderWarnsIfReplaceCausedForeignKeyCascadeOnlyOnReplica(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	exec(t, a, family...)
 	exec(t, a, "REPLACE INTO work.parent VALUES (1, 11), (12, 2)", "DELETE FROM work.parent WHERE id = 3")

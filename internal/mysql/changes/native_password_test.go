@@ -30,7 +30,7 @@ func (l nativeLog) Follow(ctx context.Context, without topology.GTIDSet, yield f
 	}, idle)
 }
 
-func TestReplayThatNeedsNativePasswordIsRefusedBeforehand(t *testing.T) {
+func TestReplayIsRefusedEarlyIfServerLacksNativePasswordPlugin(t *testing.T) {
 	a := mysqld(t, "a")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)

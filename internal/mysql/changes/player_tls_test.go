@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 )
 
-func TestReplayUsesTLSWhereTheSessionDoes(t *testing.T) {
+func TestReplayLinkUsesTLSIfClientConnectionDoes(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)

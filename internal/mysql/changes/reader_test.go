@@ -265,7 +265,7 @@ func sinceDoing(t *testing.T, s *testenv.Server, statements ...string) snapshot.
 	return changed
 }
 
-func TestReaderRequestsFullReadWhenBinlogIsInsufficient(t *testing.T) {
+func TestReaderRequestsFullTableReadIfBinlogLacksRowChanges(t *testing.T) {
 	s := mysqld(t, "a")
 	exec(t, s, "CREATE TABLE work.keyed (id INT PRIMARY KEY, v INT, j JSON)", "CREATE TABLE work.loose (v INT)",
 		"CREATE TABLE work.other (id INT PRIMARY KEY)",

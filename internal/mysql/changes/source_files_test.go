@@ -13,7 +13,7 @@ import (
 )
 
 // Each file counts its transactions from 1, and files of one second have the same format description.
-func TestReplayCrossesBinaryLogFiles(t *testing.T) {
+func TestReplaySucceedsAcrossBinlogFileBoundaries(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)

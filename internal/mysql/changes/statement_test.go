@@ -59,7 +59,7 @@ func TestStatementClassificationIgnoresSQLComments(t *testing.T) {
 	}
 }
 
-func TestUnparsableStatementMayAffectAllTables(t *testing.T) {
+func TestUnparsableStatementIsAssumedToAffectAllTables(t *testing.T) {
 	scope := binlog.Scope{Tables: []snapshot.TableID{{Database: "a", Name: "big"}}}
 	for _, sql := range []string{"/* TRUNCATE t", "/*!1 DROP USER */ u", "TRUNCATE\xa0big", "DROP TABLE t,\xa0big",
 		"ALTER TABLE t COMMENT '\x95\\', RENAME big -- '"} {

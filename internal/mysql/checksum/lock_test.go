@@ -25,7 +25,7 @@ func TestServerReleasesLockOfFrozenWatcher(t *testing.T) {
 	}
 }
 
-func TestLongChecksumYieldsToWaitingSession(t *testing.T) {
+func TestLongChecksumIsKilledWhenItBlocksAnotherSession(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)", "INSERT INTO v.t VALUES (1)")
 	s := l.open(l.master).(*server)
@@ -46,7 +46,7 @@ func TestLongChecksumYieldsToWaitingSession(t *testing.T) {
 	}
 }
 
-func TestPositionIncludesCommitsInProgress(t *testing.T) {
+func TestGTIDPositionIncludesCommitsInProgress(t *testing.T) {
 	l := newLab(t)
 	l.everywhere("CREATE TABLE v.t (id INT PRIMARY KEY)")
 	s := l.open(l.master).(*server)

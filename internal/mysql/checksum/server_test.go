@@ -93,7 +93,7 @@ func TestConcurrentWritesNeitherCauseNorHideDifferences(t *testing.T) {
 	assert.Contains(t, got[1], "`v`.`log`: rows differ")
 }
 
-func TestVerifyReportsStoppedReplicaAsUnknown(t *testing.T) {
+func TestVerifyReportsUnknownResultForReplicaWithStoppedApplier(t *testing.T) {
 	l := newLab(t)
 	l.at(l.last, "STOP REPLICA SQL_THREAD")
 	defer l.at(l.last, "START REPLICA SQL_THREAD")
@@ -116,7 +116,7 @@ func TestVerifyRejectsAccountWithoutFullReadAccess(t *testing.T) {
 	}
 }
 
-func TestVerifyFindsReplicatedEdgeCaseTablesEqual(t *testing.T) {
+func TestVerifyFindsNoFalseDifferencesInUnusualTables(t *testing.T) {
 	testenv.Long(t)
 	l := newLab(t)
 	require.NoError(t, horrors.Load(t.Context(), l.master))

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-func TestForeignKeysMoveWithRenamedTables(t *testing.T) {
+func TestForeignKeysAreTrackedAcrossTableRenames(t *testing.T) {
 	const key = "FOREIGN KEY (o) REFERENCES t (id) ON DELETE CASCADE"
 	for name, c := range map[string]struct {
 		statements []string

@@ -165,7 +165,7 @@ func TestExamineReportsMisconfiguredServer(t *testing.T) {
 	})
 }
 
-func TestDoctorReportsUnknownReplicasDoubtWeakTLSAndPreparedXA(t *testing.T) {
+func TestDoctorReportsUnknownReplicasSuspectDataWeakTLSAndPreparedXA(t *testing.T) {
 	a, b, c := replicating(t)
 	ctx := t.Context()
 	seated := func(n node, seat topology.Seat) topology.Server {
@@ -233,7 +233,7 @@ func TestDiscoverWalksTheWholeChainFromAnyServer(t *testing.T) {
 	assert.Equal(t, Fail, finding(t, findings, "", "one-master").Level)
 }
 
-func TestDoctorReportsFiltersThatLeaveDataOut(t *testing.T) {
+func TestDoctorReportsReplicationFiltersThatOmitData(t *testing.T) {
 	a, ctx := mysqltest.Filtering(t), t.Context()
 	findings := Examine(ctx, topology.Server{Name: "a", Host: a.Host, Port: a.Port}, credentials).Findings
 	for name, found := range map[string]string{"filters": "replicate_ignore_db = logs", "binlog-filters": "binlog_ignore_db = logs",

@@ -15,7 +15,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestFixEnablesLosslessSemiSyncOnBusyMasterUnlessAckerHangs(t *testing.T) {
+func TestFixEnablesLosslessSemiSyncOnBusyMasterUnlessReplicaHangs(t *testing.T) {
 	const requirement = "semi-sync-lossless"
 	a, b, _ := replicating(t)
 	ctx, chain := t.Context(), shop(topology.DefaultPolicy())

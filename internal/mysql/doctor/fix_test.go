@@ -92,7 +92,7 @@ func TestFixRepairsSettingsOnRunningServers(t *testing.T) {
 }
 
 // What --fix does not do, and why not.
-func TestFixDoesNotDisturbAckersOrWritableServers(t *testing.T) {
+func TestFixDoesNotDisturbSemiSyncReplicasOrWritableServers(t *testing.T) {
 	settled := topology.Facts{SuperReadOnly: true,
 		Link: &topology.Link{IO: topology.On, SQL: topology.On, Heartbeat: topology.Duration(30 * time.Second)}}
 	with := func(change func(*serverState)) serverState {

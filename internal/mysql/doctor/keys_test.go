@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestDoctorReportsKeysThatBreakLoginsAfterPromotion(t *testing.T) {
+func TestDoctorReportsTLSAndRSAKeysThatBreakLoginsAfterPromotion(t *testing.T) {
 	now := time.Now()
 	signedBy := func(ca string) []*x509.Certificate {
 		return []*x509.Certificate{{NotAfter: now.AddDate(1, 0, 0)}, {RawSubjectPublicKeyInfo: []byte(ca)}}

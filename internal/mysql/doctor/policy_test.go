@@ -37,7 +37,7 @@ func TestSuggestedPolicyKeysProduceRecommendedPolicy(t *testing.T) {
 }
 
 // The accounts of "failoverd grants" can neither create the table nor grant its use.
-func TestDoctorGivesRootWorkingSQLForHeartbeatTable(t *testing.T) {
+func TestSuggestedHeartbeatTableSQLWorksWhenRunAsRoot(t *testing.T) {
 	a, _, _ := replicating(t)
 	ctx := t.Context()
 	t.Cleanup(func() {

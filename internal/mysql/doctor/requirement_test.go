@@ -28,7 +28,7 @@ func judged(e serverState) []Finding {
 	return checkRequirementsAlone(e)
 }
 
-func TestFindingsAndRequirementTableCoverEachOther(t *testing.T) {
+func TestEveryFindingHasARequirementAndViceVersa(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	require.NoError(t, err)
 	used := map[string]bool{FirstCopy: true, Errant: true, "guard": true} // only the leader knows of guards: package control checks that
@@ -151,7 +151,7 @@ func TestDoctorReportsValuesPersistedForNextStart(t *testing.T) {
 	}
 }
 
-func TestBootValueIsPersistedValueOrUnknownIfSetAtRunTime(t *testing.T) {
+func TestValueAfterRestartIsPersistedValueOrUnknownIfSetAtRunTime(t *testing.T) {
 	for _, c := range []struct {
 		boot mysql.BootValue
 		want Level

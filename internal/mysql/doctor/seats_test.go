@@ -28,7 +28,7 @@ func drawn(lines ...string) []foundServer {
 	return discovered
 }
 
-func TestDiscoveryDerivesSeatsFromReplicationTopology(t *testing.T) {
+func TestDiscoveryDerivesServerRolesFromReplicationTopology(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		discovered []foundServer

@@ -88,7 +88,7 @@ func TestSnapshotOfEdgeCaseSchemaIsRepeatable(t *testing.T) {
 	assert.True(t, applierRuns(t, slave))
 }
 
-func TestDumpedRowsSurviveSplitAndJoin(t *testing.T) {
+func TestDumpedRowsAreUnchangedAfterSplitIntoFieldsAndRejoin(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
 	for _, table := range schema.Tables {

@@ -103,7 +103,7 @@ func TestSnapshotReleasesTableLockWhileStoreIsSlow(t *testing.T) {
 	}
 }
 
-func TestSnapshotAbortsForBlockedLargeTableOnlyAFewTimes(t *testing.T) {
+func TestSnapshotThatBlocksApplierIsAbortedOnlyLimitedTimes(t *testing.T) {
 	master, slave := busyDatabase(t, filled("hot", "MyISAM", 10)...)
 	server := New(config(slave))
 	server.applierWaits = 0 // every table is too large
@@ -157,7 +157,7 @@ func awaitSession(t *testing.T, s *testenv.Server, condition string) {
 	}, soon, 10*time.Millisecond, condition)
 }
 
-func TestApplierResumesAfterLongStatementAndAfterKill(t *testing.T) {
+func TestSnapshotLeavesApplierRunningAfterLongStatementOrKill(t *testing.T) {
 	master, slave := busyDatabase(t, "CREATE TABLE busy.t (id INT PRIMARY KEY)")
 	t.Run("it is not told to stop within a long statement", func(t *testing.T) {
 		release := blockApplier(t, master, slave, "a")

@@ -96,7 +96,7 @@ func manifest(t *testing.T, store object.Store, where string) Manifest {
 	return m
 }
 
-func TestSaveStoresOnlyRequestedTransactions(t *testing.T) {
+func TestSaveStoresOnlyRequestedErrantTransactions(t *testing.T) {
 	source := &fakeSource{facts: topology.Facts{UUID: origin, Version: "9.7.4", Executed: set("1-9")}, events: logOf(9)}
 	store := objecttest.NewMemory()
 	r := Request{Product: "shop", Server: "db1", Epoch: 3, Set: set("4:6")}

@@ -58,7 +58,7 @@ func TestRestoreKeepsTypesOfJSONValues(t *testing.T) {
 	assert.Equal(t, words(t, source, types), words(t, target, types))
 }
 
-func TestLoadIgnoresWarningsOfExpressions(t *testing.T) {
+func TestLoadIgnoresWarningsFromEvaluatingTableExpressions(t *testing.T) {
 	source, target := servers(t)
 	do(t, source, "CREATE DATABASE d", "CREATE TABLE d.t (id INT PRIMARY KEY, house VARCHAR(9), nr INT AS (CAST(house AS UNSIGNED)), "+
 		"small TINYINT AS (id * 100) STORED, part INT AS (1 / (id - 1)) STORED)",

@@ -84,7 +84,7 @@ func TestRestoreReportsUnsupportedFeaturesBeforeLoading(t *testing.T) {
 	}
 }
 
-func TestRestoreResetsGlobalsAfterKilledReplay(t *testing.T) {
+func TestRestoreResetsGlobalVariablesAfterKilledBinlogReplay(t *testing.T) {
 	_, target := servers(t)
 	try := func() (notes []snapshot.Note) {
 		into := newTarget(t, target, Options{Keep: true})

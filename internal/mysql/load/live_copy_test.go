@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestDatabaseCopyLeavesOutAmbiguousObjects(t *testing.T) {
+func TestDatabaseCopySkipsRoutinesThatMayReferToOriginalDatabase(t *testing.T) {
 	c := databaseCopy{from: "shop", to: "old", members: map[string]bool{"shop": true, "owner": true},
 		columns: map[string]bool{"owner": true, "name": true}}
 	why := func(kind, create string) string {

@@ -43,7 +43,7 @@ func (u undoing) cell(t *testing.T, query string) (value string) {
 	return value
 }
 
-func TestUndoReportsLossesBeforeChangingAnything(t *testing.T) {
+func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE DATABASE b", "CREATE TABLE a.customer (id INT PRIMARY KEY)",
 		"CREATE TABLE a.orders (id INT PRIMARY KEY, c INT, total INT, old INT, CONSTRAINT fk FOREIGN KEY (c) REFERENCES a.customer (id))",
 		"CREATE TABLE a.item (id INT PRIMARY KEY, o INT, FOREIGN KEY (o) REFERENCES a.orders (id) ON DELETE CASCADE)",
@@ -81,7 +81,7 @@ func TestUndoReportsLossesBeforeChangingAnything(t *testing.T) {
 		strings.Split(strings.ReplaceAll(definitions(), ",\n", "\n"), "\n"), "the notes' SQL makes the later definitions again")
 }
 
-func TestUndoDetectsIncompatibleForeignKeysBeforeLoading(t *testing.T) {
+func TestLiveRestoreDetectsIncompatibleForeignKeysBeforeLoading(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, code CHAR(3))",
 		"CREATE TABLE a.item (o INT, code VARCHAR(5), CONSTRAINT fk FOREIGN KEY (o) REFERENCES a.orders (id))")
 	do(t, u.Server, "ALTER TABLE a.orders ADD UNIQUE KEY (code)",
@@ -142,7 +142,7 @@ func TestDatabaseCopyCannotWriteToTheOriginal(t *testing.T) {
 		"SELECT ROUTINE_NAME FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'b' ORDER BY 1"))
 }
 
-func TestUndoLoadsValuesUpToMaxAllowedPacket(t *testing.T) {
+func TestLiveRestoreLoadsValuesUpToMaxAllowedPacket(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, b LONGBLOB, q LONGTEXT CHARACTER SET utf8mb4, "+
 		"l LONGTEXT CHARACTER SET latin1, w LONGTEXT CHARACTER SET utf16, j JSON, g GEOMETRY, e ENUM('x', 'y'))",
 		"INSERT INTO a.orders (id, b) VALUES (1, 'x'), (3, REPEAT(RANDOM_BYTES(1024), 1024))",
@@ -159,7 +159,7 @@ func TestUndoLoadsValuesUpToMaxAllowedPacket(t *testing.T) {
 	assert.Equal(t, want, u.cell(t, "CHECKSUM TABLE a.orders"))
 }
 
-func TestUndoRestoresIntoOlderMySQLSeries(t *testing.T) {
+func TestLiveRestoreAcceptsServerOfOlderMySQLSeries(t *testing.T) {
 	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY)", "INSERT INTO a.orders VALUES (1)")
 	do(t, u.Server, "DROP TABLE a.orders")
 	u.choice.Manifest.Version = "99.7.0"

@@ -135,7 +135,7 @@ func TestLiveRestoreReplacesDamagedTableOnRequest(t *testing.T) {
 	assert.Contains(t, notes, "rows of a.item without their parent in a.orders: 1")
 }
 
-func TestLiveRestoreTakesOverFromRenamedTable(t *testing.T) {
+func TestLiveRestoreReplacesTableThatOperatorRenamedAside(t *testing.T) {
 	u := shopInUse(t)
 	do(t, u.Server, "RENAME TABLE a.orders TO a.purchases")
 	_, err := u.restore(t.Context(), orders(false))

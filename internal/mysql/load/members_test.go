@@ -88,7 +88,7 @@ func TestEnumMemberIsNotGuessedFromAmbiguousDefault(t *testing.T) {
 	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withExactMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
 }
 
-func TestDeltaDeletesByEnumNumberWhenMembersPrintTheSame(t *testing.T) {
+func TestIncrementalRestoreDeletesByEnumNumberIfMembersPrintAlike(t *testing.T) {
 	_, target := servers(t)
 	mysqltest.AsRoot(t, target, "SET GLOBAL read_only = OFF", "CREATE DATABASE a", "SET sql_mode = ''",
 		"CREATE TABLE a.t (r ENUM('?', '?'), id INT, PRIMARY KEY (r, id))",

@@ -59,7 +59,7 @@ func TestRestoreWarnsOfNativePasswordBeforeLoading(t *testing.T) {
 	assert.Equal(t, []string{"N"}, words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'app'"))
 }
 
-func TestExportReportsSameNotesAsRestore(t *testing.T) {
+func TestSQLExportReportsSameWarningsAsRestore(t *testing.T) {
 	_, target := servers(t)
 	do(t, target, "SET GLOBAL read_only = OFF")
 	table := numbered("t")

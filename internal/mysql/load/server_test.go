@@ -165,7 +165,7 @@ func many(t *testing.T) *handmade {
 	return h
 }
 
-func TestRestoreLoadsChunksAndDeltas(t *testing.T) {
+func TestRestoreLoadsFullAndIncrementalSnapshotRows(t *testing.T) {
 	_, target := servers(t)
 	h := many(t)
 	report, err := h.restore(t, newTarget(t, target, Options{Workers: 2}))
@@ -179,8 +179,8 @@ func TestRestoreLoadsChunksAndDeltas(t *testing.T) {
 	assert.Equal(t, []string{"d"}, words(t, target, databasesSQL))
 }
 
-// TestRestoredEventsHaveTheMastersStatus, also those of which a replica knows only that they sleep.
-func TestRestoredEventsHaveTheMastersStatus(t *testing.T) {
+// TestRestoredScheduledEventsAreEnabledAsOnTheMaster, also those of which a replica knows only that they sleep.
+func TestRestoredScheduledEventsAreEnabledAsOnTheMaster(t *testing.T) {
 	_, target := servers(t)
 	h := newHandmade(t, someGTIDs)
 	for name, atMaster := range map[string]string{"runs": snapshot.EventEnabled, "purge": snapshot.EventDisabled, "unsaid": "",

@@ -23,7 +23,7 @@ func (m misread) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 	return m.Server.Begin(ctx, job)
 }
 
-func TestBrokenObjectsAndCharsetIntroducersAreNotDifferences(t *testing.T) {
+func TestRestoreCheckIgnoresAlreadyBrokenViewsAndCharsetIntroducers(t *testing.T) {
 	source, target := servers(t)
 	do(t, source, "CREATE DATABASE a", "CREATE TABLE a.t (id INT PRIMARY KEY, x INT)",
 		"CREATE TABLE a.checked (p INT, s VARCHAR(9), CHECK (s IN ('new', 'paid')), FOREIGN KEY (p) REFERENCES a.t (id)) CHARSET latin1",

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
-func TestLeavingReplicaKeepsSettingsExceptSuperReadOnly(t *testing.T) {
+func TestReplicaLeavingFailoverdKeepsSettingsExceptSuperReadOnly(t *testing.T) {
 	f := Facts{Variables: map[string]string{"rpl_semi_sync_replica_enabled": "ON"}}
 	options := f.ReplicaAlone(true).Replace(deploy.MyCnf)
 	assert.Subset(t, ParseSettings(options), Settings{{"gtid_mode", "ON"}, {"read_only", "ON"},
@@ -31,7 +31,7 @@ func TestLoginsInitFileRestoresPasswordsOrUsesAuthSocket(t *testing.T) {
 	assert.NotContains(t, with, "auth_socket")
 }
 
-func TestLeavingMasterKeepsOnlyReplicationAccount(t *testing.T) {
+func TestMasterLeavingFailoverdKeepsOnlyReplicationAccount(t *testing.T) {
 	server, s := unprepared(t)
 	ctx, accounts := t.Context(), mysqltest.Accounts
 	require.NoError(t, s.Apply(ctx, factsOf(t, s), Changes{Plugins: ParseSettings(deploy.MyCnf).Changes(factsOf(t, s)).Plugins}))

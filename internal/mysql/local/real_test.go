@@ -87,7 +87,7 @@ func TestLiveServerIsConfiguredWhileClientsWrite(t *testing.T) {
 	assert.Contains(t, f.Variables["gtid_purged"], "-0000-0000-0000-000000000000:1", "the mark outlasts a restart")
 }
 
-func TestReadyForCloneIsRepeatableOnEmptyServer(t *testing.T) {
+func TestPreparingEmptyServerForCloneIsIdempotent(t *testing.T) {
 	_, s := unprepared(t)
 	ctx := t.Context()
 	require.NoError(t, s.EnableGTIDs(ctx, factsOf(t, s), func(string) {}))

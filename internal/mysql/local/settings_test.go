@@ -74,7 +74,7 @@ func TestMySQLClientErrorContainsNoPassword(t *testing.T) {
 	assert.Equal(t, "ERROR 1064 (42000) at line 2: near '…'", errorLine(complaint, []string{"", "sesame"}))
 }
 
-func TestSourceAndReplicaSemiSyncEachKeepOldOrNewPlugin(t *testing.T) {
+func TestSettingsKeepInstalledSemiSyncPluginForSourceAndReplica(t *testing.T) {
 	f := stock(nil)
 	f.Plugins = []string{"rpl_semi_sync_master", "rpl_semi_sync_replica", "clone"}
 	settings := ParseSettings(deploy.MyCnf).For(f, "10.0.0.5", true)

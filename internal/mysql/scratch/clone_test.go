@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-func TestPhysicalBackupGivesEventsTheirStateOnMaster(t *testing.T) {
+func TestScheduledEventsInPhysicalBackupAreEnabledAsOnMaster(t *testing.T) {
 	ctx := t.Context()
 	s, err := New(ctx, Options{Dir: t.TempDir(), Mysqld: mysqld(t), Work: cloneWorkBytes})
 	require.NoError(t, err)

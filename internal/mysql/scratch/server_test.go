@@ -126,7 +126,7 @@ func TestRestoredFullTextIndexesFindTheSameWords(t *testing.T) {
 	assert.Contains(t, text, "ngram_token_size=3")
 }
 
-func TestSnapshotSettingsCannotInjectMyCnfOptions(t *testing.T) {
+func TestBackupSettingsCannotInjectMyCnfOptions(t *testing.T) {
 	_, err := buildMyCnf(installation{}, "/tmp/x", 1, 1, map[string]string{"sql_mode": "x\ninit_file=/etc/passwd"})
 	require.Error(t, err)
 }

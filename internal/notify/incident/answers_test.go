@@ -21,7 +21,7 @@ func (s *story) seeWrites(master string) {
 	s.seen.At, s.seen.Chains["shop"] = s.now, chain
 }
 
-func TestMessageSaysWritesWorkOnlyAfterAFreshProbe(t *testing.T) {
+func TestNotificationClaimsWritesWorkOnlyAfterAFreshProbe(t *testing.T) {
 	for name, happen := range map[string]func(*story){
 		"failover": func(s *story) { s.accept(promote.Failover, "failoverd", "db1 is refused"); s.finish() },
 		"skipped":  func(s *story) { s.now = s.now.Add(time.Second); s.skip("master-dead", "mode is observe") },

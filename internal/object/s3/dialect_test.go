@@ -50,7 +50,7 @@ var (
 	})
 )
 
-func TestCephDialectPassesConformanceSuite(t *testing.T) {
+func TestCephStyleStorePassesConformanceSuite(t *testing.T) {
 	objecttest.Conform(t, func(t *testing.T) object.Store { return serve(t, keys, ceph) }, objecttest.LargeIfAbsent)
 	e, left := examine(t, ceph)
 	assert.Empty(t, missing(t, e)["watcher"])
@@ -93,11 +93,11 @@ func TestUnquotedETagNeverOverwritesNewerObject(t *testing.T) {
 	}
 }
 
-func TestStoreThatIgnoresETagsIsUnsafe(t *testing.T) {
+func TestStoreThatIgnoresETagsIsReportedAsUnsafe(t *testing.T) {
 	require.ErrorIs(t, s3.SelfTest(t.Context(), serve(t, keys, matching(refuses, ignores)), ""), s3.ErrUnsafe)
 }
 
-func TestR2DialectUploadsPartsWithMD5(t *testing.T) {
+func TestUploadToCloudflareR2UsesMD5PartChecksums(t *testing.T) {
 	var begun atomic.Int32
 	store := serve(t, keys, func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -136,7 +136,7 @@ func saying(parameter string, status int, body string, then func(http.Handler) h
 	}
 }
 
-func TestExamineProbesFeaturesThatBackupsNeed(t *testing.T) {
+func TestExamineReportsMissingStoreFeaturesThatBackupsNeed(t *testing.T) {
 	unknown := func(parameter string) func(http.Handler) http.Handler {
 		return refusing(http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool { return r.URL.Query().Has(parameter) })
 	}

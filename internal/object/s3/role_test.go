@@ -56,7 +56,7 @@ func TestRolePermissionsMatchTheManual(t *testing.T) {
 	assert.Equal(t, want, string(text), "go test ./internal/object/s3 -run Manual -update writes it")
 }
 
-func TestPolicyNamesActionsAndResources(t *testing.T) {
+func TestIAMPolicyListsActionsAndResources(t *testing.T) {
 	watcher, err := s3.FindRole("watcher")
 	require.NoError(t, err)
 	policy, err := s3.Policy(watcher, "s3://example-failoverd/prod", false)

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestSameStoreIgnoresSpellingButNotTheEndpoint(t *testing.T) {
+func TestStoreURLComparisonIgnoresSpellingButNotEndpoint(t *testing.T) {
 	const store = "s3://b/p?endpoint=https://s3.example.net&region=x"
 	for other, same := range map[string]bool{
 		"s3://b/p/?pathStyle=true&endpoint=https%3A%2F%2FS3.example.net:443/": true,

@@ -170,7 +170,7 @@ func TestContentSecurityPolicyAllowsOnlySameOrigin(t *testing.T) {
 	assert.Equal(t, "no-store", response.Header.Get("Cache-Control"))
 }
 
-func TestPermissionsDependOnRoleAndProduct(t *testing.T) {
+func TestUserMayActOnlyWithinTheirRoleAndProducts(t *testing.T) {
 	ann := login.Person{Role: journal.Operator, Products: []string{"shop"}}
 	assert.True(t, ann.May(journal.Operator, "shop"))
 	assert.True(t, ann.Sees("shop"))

@@ -104,7 +104,7 @@ func TestOIDCLoginOpensASession(t *testing.T) {
 	assert.Equal(t, []string{"shop"}, sessions.Sessions()[0].Products)
 }
 
-func TestOIDCLoginIsRefusedWithoutAGrant(t *testing.T) {
+func TestOIDCLoginIsRefusedIfNoClaimGrantsARole(t *testing.T) {
 	for name, change := range map[string]func(*company){
 		"no group":              func(c *company) { delete(c.claims, "groups") },
 		"another group":         func(c *company) { c.claims["groups"] = "sales" },

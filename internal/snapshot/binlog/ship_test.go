@@ -80,7 +80,7 @@ func shipQuietly(t *testing.T, store object.Store) (last Shipped, err error) {
 	return last, err
 }
 
-func TestIdleShipperWritesFewMarkers(t *testing.T) {
+func TestIdleShipperRarelyWritesToStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := objecttest.NewMemory()
 		last, _ := shipQuietly(t, store)

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestCascadeIsFollowedOverLevelsAndDatabases(t *testing.T) {
+func TestForeignKeyCascadeIsFollowedAcrossLevelsAndDatabases(t *testing.T) {
 	table := func(database, name, parent, actions string) snapshot.Table {
 		return snapshot.Table{Database: database, Name: name, Create: "(CONSTRAINT `k` FOREIGN KEY (`up`) REFERENCES " + parent + actions + ")"}
 	}

@@ -28,9 +28,9 @@ func TestChunksAreGroupedIntoLoadBatches(t *testing.T) {
 	assert.Empty(t, chunkBatches(nil))
 }
 
-// TestLoadRunsChunksThenDeltasThenIndexes has several take tasks and end them in any order: every
+// TestRestoreLoadsBaseRowsThenChangedRowsThenIndexes has several take tasks and end them in any order: every
 // batch is done once, deltas one after the other after the chunks, and the keys last.
-func TestLoadRunsChunksThenDeltasThenIndexes(t *testing.T) {
+func TestRestoreLoadsBaseRowsThenChangedRowsThenIndexes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var tables []snapshot.Table
 		data := map[snapshot.TableID]snapshot.TableData{}

@@ -68,7 +68,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 	assert.Equal(t, upto(33), c.Reaches())
 }
 
-func TestRestoreChecksTheExecutedGTIDs(t *testing.T) {
+func TestRestoreFailsIfServerLacksExpectedGTIDs(t *testing.T) {
 	c, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
 	require.NoError(t, err)
 	server := &recordingServer{loses: topology.GTIDSpan(master, 40, 40)}
@@ -81,7 +81,7 @@ func TestRestoreChecksTheExecutedGTIDs(t *testing.T) {
 	require.ErrorIs(t, c.AfterUnpack(t.Context(), server, server.Executed, Options{}, &result), ErrWrongPoint)
 }
 
-func TestResumedRestoreReadsEarlierRowsBack(t *testing.T) {
+func TestResumedRestoreFailsIfLoadedRowsWereChanged(t *testing.T) {
 	store, codec, made := madeIn(t)
 	c, server := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}, &recordingServer{}
 	for range 2 {
@@ -93,7 +93,7 @@ func TestResumedRestoreReadsEarlierRowsBack(t *testing.T) {
 	require.ErrorIs(t, err, ErrResumed)
 }
 
-func TestRestoreSkipsDamagedSnapshotOrFails(t *testing.T) {
+func TestDamagedSnapshotIsSkippedUnlessNamedOrResumed(t *testing.T) {
 	s := newShelf(t)
 	damaged := s.later(t, 35, losePieces)
 	for reaches, w := range map[int64]Wanted{40: {}, 35: {SnapshotOnly: true}, 37: {ToGTIDs: upto(37)}} {
@@ -117,7 +117,7 @@ func TestRestoreSkipsDamagedSnapshotOrFails(t *testing.T) {
 	}
 }
 
-func TestReplayPastANewerSnapshotIsComparedWithIt(t *testing.T) {
+func TestReplayedDataIsComparedWithNewerSnapshot(t *testing.T) {
 	s := newShelf(t)
 	s.later(t, 35, func(m *snapshot.Manifest, schema *snapshot.Schema, c *snapshot.Catalog) {
 		losePieces(m, schema, c)

@@ -99,7 +99,7 @@ func begun(id string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return id, nil }
 }
 
-func TestChoosePicksNewestSnapshotAndLongestBinlog(t *testing.T) {
+func TestRestorePicksNewestSnapshotAndLongestBinlog(t *testing.T) {
 	s := newShelf(t)
 	for _, c := range []struct {
 		name     string
@@ -133,7 +133,7 @@ func TestChoosePicksNewestSnapshotAndLongestBinlog(t *testing.T) {
 	}
 }
 
-func TestChooseRejectsUnrestorableRequests(t *testing.T) {
+func TestUnsatisfiableRestoreRequestsAreRejected(t *testing.T) {
 	s := newShelf(t)
 	_, err := Choose(t.Context(), s.Repository, Wanted{ToTime: noon.Add(-time.Hour)})
 	assert.ErrorIs(t, err, snapshot.ErrNoSnapshot, "before any snapshot")
@@ -162,7 +162,7 @@ func TestChooseRejectsUnrestorableRequests(t *testing.T) {
 	assert.NoError(t, err)
 }
 
-func TestChosenSnapshotIsLeasedUntilRelease(t *testing.T) {
+func TestChosenSnapshotIsProtectedFromPruningUntilReleased(t *testing.T) {
 	s := newShelf(t)
 	leases := func() int {
 		entries, err := s.Stores[0].Store.List(t.Context(), snapshot.Prefix("shop")+"leases/")

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-func TestSchemaComparisonDetectsHiddenEnumMembers(t *testing.T) {
+func TestSchemaComparisonDetectsEnumValuesHiddenByShowCreate(t *testing.T) {
 	with := func(hex ...string) snapshot.Schema {
 		return snapshot.Schema{Tables: []snapshot.Table{{Database: "a", Name: "t", Members: []snapshot.Members{{Column: "r", Hex: hex}}}}}
 	}

@@ -13,7 +13,7 @@ type shrinkingDisk struct{ free atomic.Int64 }
 
 func (d *shrinkingDisk) Free() (string, int64, error) { return "/drills", d.free.Load(), nil }
 
-func TestDrillDoesNotFillDisk(t *testing.T) {
+func TestRestoreDrillStopsBeforeDiskIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var disk shrinkingDisk
 		disk.free.Store(100e6)

@@ -29,7 +29,7 @@ func (p *fakePlayer) Play(_ context.Context, r binlog.Replay) ([]snapshot.Note, 
 	return nil, p.err
 }
 
-func TestDrillFailsWhenRestoreWouldFail(t *testing.T) {
+func TestRestoreDrillFailsWhenRealRestoreWouldFail(t *testing.T) {
 	segment := binlog.SegmentID{Timeline: 1, Epoch: 1, Seq: 3}.Key("shop")
 	truncate := func(t *testing.T, store object.Store) {
 		_, err := store.Put(t.Context(), segment, []byte("cut off"), object.Always)

@@ -176,8 +176,8 @@ func TestLoadSnapshotRestoresAllRows(t *testing.T) {
 	assert.Empty(t, leases)
 }
 
-// TestFailedRestoreResumes has every read of the store fail once, in turn.
-func TestFailedRestoreResumes(t *testing.T) {
+// TestFailedRestoreResumesWhereItStopped has every read of the store fail once, in turn.
+func TestFailedRestoreResumesWhereItStopped(t *testing.T) {
 	store, codec, made := madeIn(t)
 	server := &pretender{}
 	down := errors.New("down")

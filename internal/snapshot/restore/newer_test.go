@@ -58,7 +58,7 @@ func TestRestoreFailsIfOnlyDivergedSnapshotHasLaterWrites(t *testing.T) {
 	}
 }
 
-func TestReplayedTableMayDifferInSpellingAndGeneratedIndex(t *testing.T) {
+func TestSchemaCheckIgnoresDDLSpellingAndImplicitForeignKeyIndex(t *testing.T) {
 	const (
 		head    = "CREATE TABLE `t` (\n  `id` int NOT NULL,\n  `p` int DEFAULT NULL,\n"
 		tail    = "  CONSTRAINT `t_ibfk_1` FOREIGN KEY (`p`) REFERENCES `o` (`id`)\n) DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_0900_ai_ci"

@@ -68,7 +68,7 @@ func TestRestoreLoadsNothingIfReplayCheckFails(t *testing.T) {
 	assert.Equal(t, []string{"lock", "release"}, server.calls)
 }
 
-func TestRestoreLocksLoadsAndReplays(t *testing.T) {
+func TestRestoreLocksServerThenLoadsSnapshotThenReplaysBinlog(t *testing.T) {
 	choice, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
 	require.NoError(t, err)
 
@@ -88,7 +88,7 @@ func TestRestoreLocksLoadsAndReplays(t *testing.T) {
 	assert.Contains(t, result.Report.Notes, snapshot.Note{Text: "an event"})
 }
 
-func TestRestoreDoesNothingWithoutLock(t *testing.T) {
+func TestRestoreDoesNothingIfServerCannotBeLocked(t *testing.T) {
 	store, codec, made := madeIn(t)
 	choice := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}
 	server := &recordingServer{lockErr: errors.New("another restore")}

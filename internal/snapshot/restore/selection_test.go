@@ -19,7 +19,7 @@ func TestTablesFromTemporaryServerAreEncryptedAgain(t *testing.T) {
 	assert.Equal(t, []snapshot.Table{table("y", on), table("n", ""), table("new", on)}, withEncryption(now, then).Tables)
 }
 
-func TestTableReplayNeedsOnlyForeignKeyAncestors(t *testing.T) {
+func TestTableRestoreReplaysOnlyTableAndItsForeignKeyParents(t *testing.T) {
 	tables := []snapshot.Table{
 		{Database: "a", Name: "item", Create: "FOREIGN KEY (`o`) REFERENCES `orders` (`id`))"},
 		{Database: "a", Name: "orders", Create: "FOREIGN KEY (`c`) REFERENCES `b`.`cust``omer` (`id`), " +
@@ -32,7 +32,7 @@ func TestTableReplayNeedsOnlyForeignKeyAncestors(t *testing.T) {
 		Selection{Tables: []snapshot.TableID{tables[1].ID()}}.withAncestors(tables))
 }
 
-func TestSelectionFollowsLowerCaseTableNames(t *testing.T) {
+func TestSelectedNamesAreLowercasedUnderLowerCaseTableNames(t *testing.T) {
 	typed := Selection{Tables: []snapshot.TableID{{Database: "Shop", Name: "Orders"}}, As: snapshot.TableID{Database: "Shop", Name: "ORDERS"}}
 	assert.Equal(t, typed, typed.Folded(map[string]string{"lower_case_table_names": "0"}))
 	assert.False(t, typed.IsOwnCopy())

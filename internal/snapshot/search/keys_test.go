@@ -37,7 +37,7 @@ func undoOf(t *testing.T, keys ForeignKeys, asked snapshot.TableID, changes ...C
 	return filter.Undo(transaction)
 }
 
-func TestUndoIncludesTablesOfUnloggedCascade(t *testing.T) {
+func TestUndoIncludesChildTablesOfUnloggedForeignKeyCascade(t *testing.T) {
 	keys, all := shopKeys("8.4.6"), []snapshot.TableID{ordersID, itemsID, notesID}
 	for _, asked := range all {
 		assert.Equal(t, all, undoOf(t, keys, asked, rowsOf(Delete, ordersID, 9)).Tables, asked)
@@ -45,14 +45,14 @@ func TestUndoIncludesTablesOfUnloggedCascade(t *testing.T) {
 	assert.Equal(t, Undo{Tables: all[:1], Doubtful: all[1:2]}, undoOf(t, keys, ordersID, rowsOf(Update, ordersID, 9)))
 }
 
-func TestUndoIncludesOnlyTablesChangedByLoggedCascade(t *testing.T) {
+func TestUndoIncludesOnlyTablesChangedByLoggedForeignKeyCascade(t *testing.T) {
 	for _, asked := range []snapshot.TableID{ordersID, itemsID} {
 		undo := undoOf(t, shopKeys("9.7.0"), asked, rowsOf(Delete, ordersID, 9), rowsOf(Delete, itemsID, 9))
 		assert.ElementsMatch(t, []snapshot.TableID{ordersID, itemsID}, undo.Tables)
 	}
 }
 
-func TestForeignKeysTrackDDLInBinlog(t *testing.T) {
+func TestKnownForeignKeysAreUpdatedByDDLInBinlog(t *testing.T) {
 	keys := shopKeys("8.0.40")
 	after := func(c Change) []snapshot.TableID {
 		keys.Mark(Transaction{Changes: []Change{c}})
@@ -65,7 +65,7 @@ func TestForeignKeysTrackDDLInBinlog(t *testing.T) {
 	assert.Empty(t, after(Change{Kind: Drop, Database: "a", Table: "items", Destroys: true}))
 }
 
-func TestParentTableChangesDoNotHideSuspectInChildTable(t *testing.T) {
+func TestParentTableChangesDoNotHideLikelyMistakeInChildTable(t *testing.T) {
 	keys, filter, list := shopKeys("8.4.6"), Filter{Tables: []snapshot.TableID{itemsID}}, Shortlist{}
 	for _, c := range []Change{rowsOf(Update, ordersID, 900), rowsOf(Delete, ordersID, 90), rowsOf(Update, itemsID, 9)} {
 		transaction := Transaction{Changes: []Change{c}}

@@ -17,7 +17,7 @@ func gtids(transactions []Transaction) (names []string) {
 	return names
 }
 
-func TestShortlistFindsMistakeOnBusyMaster(t *testing.T) {
+func TestShortlistFindsDestructiveChangeAmongManyRoutineOnes(t *testing.T) {
 	list := Shortlist{Size: 10}
 	for n := range 100_000 {
 		c := Change{Kind: Update, Database: "shop", Table: "t" + strconv.Itoa(n%50), Rows: 1, Destroys: true}
@@ -73,7 +73,7 @@ func TestFilterSelectsMatchingChanges(t *testing.T) {
 	assert.ErrorContains(t, err, "is not one of insert")
 }
 
-func TestFilterHidesWriteProbesUnlessNamed(t *testing.T) {
+func TestFilterHidesHeartbeatWritesUnlessTheirTableIsNamed(t *testing.T) {
 	matches := func(f Filter, kind Kind) bool {
 		_, found := f.Apply(Transaction{Changes: []Change{{Kind: kind, Database: "failoverd", Table: "heartbeat", Rows: 1, Destroys: true}}})
 		return found

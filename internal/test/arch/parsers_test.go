@@ -20,7 +20,7 @@ var parsers = []struct {
 	{"internal/topology", "compares or builds MySQL's version", regexp.MustCompile(`\.AtLeast\(\d|topology\.(Version|Series)\{[^}]`)},
 }
 
-func TestEachParserExistsOnce(t *testing.T) {
+func TestNoParserIsImplementedTwice(t *testing.T) {
 	for _, s := range everyGo(t) {
 		if s.isTest() || strings.HasPrefix(s.dir(), realWorld) || strings.HasPrefix(s.dir(), "internal/test/") {
 			continue

@@ -24,7 +24,7 @@ func TestSourceFilesStayWithinTheLineLimit(t *testing.T) {
 
 // A test that sleeps is slow when all is well and fails when the machine is busy.
 // In a synctest bubble the clock is not the machine's.
-func TestNoTestSleeps(t *testing.T) {
+func TestSleepIsForbiddenInTestsOutsideSynctest(t *testing.T) {
 	for _, s := range everyGo(t) {
 		_, foreign := s.imports()
 		shared := strings.HasSuffix(s.dir(), "test") && s.isOurs()

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// TestOnePackageReadsYAML keeps every file under the limits and the rules of host/yamlfile.
-func TestOnePackageReadsYAML(t *testing.T) {
+// TestOnlyOnePackageParsesYAML keeps every file under the limits and the rules of host/yamlfile.
+func TestOnlyOnePackageParsesYAML(t *testing.T) {
 	for _, s := range everyGo(t) {
 		if s.isTest() || s.dir() == "internal/host/yamlfile" {
 			continue

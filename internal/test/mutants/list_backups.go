@@ -56,5 +56,5 @@ var backups = []Mutant{
 		Edits: []Edit{{"internal/snapshot/restore/newer.go",
 			"c.newer = n\n",
 			"_ = n\n"}},
-		Kill: []string{"./internal/snapshot/restore", "-run", "^TestReplayPastANewerSnapshotIsComparedWithIt$"}},
+		Kill: []string{"./internal/snapshot/restore", "-run", "^TestReplayedDataIsComparedWithNewerSnapshot$"}},
 }

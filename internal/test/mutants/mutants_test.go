@@ -76,7 +76,7 @@ func TestMutantWhoseEditMatchesNoSourceIsAnError(t *testing.T) {
 	assert.Error(t, err, "not Go any more")
 }
 
-func TestHarmlessMutantSurvives(t *testing.T) {
+func TestMutationThatKeepsBehaviourIsReportedAsSurviving(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs the go command")
 	}

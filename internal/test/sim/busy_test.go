@@ -2,8 +2,8 @@ package sim
 
 import "testing"
 
-// TestBusyChainIsSafeWithLongDrainsAndFlowControl plays relay logs that are not synced, long drains and flow control.
-func TestBusyChainIsSafeWithLongDrainsAndFlowControl(t *testing.T) {
+// TestBusyChainIsSafeWithRelayLogBacklogAndFlowControl plays relay logs that are not synced, long drains and flow control.
+func TestBusyChainIsSafeWithRelayLogBacklogAndFlowControl(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"acker and master lose their power in turn", "power cut",
 		"acker and master lose their power in turn + dead master replaced by hand", "candidate far behind, then the master dies"} {

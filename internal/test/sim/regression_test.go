@@ -84,8 +84,8 @@ func playAll(t *testing.T, opts Options, worlds uint64) {
 	}
 }
 
-// TestSimulationPassesScenariosThatNoSeedGenerates plays what no seed draws.
-func TestSimulationPassesScenariosThatNoSeedGenerates(t *testing.T) {
+// TestSimulationPassesScriptedScenarios plays what no seed draws.
+func TestSimulationPassesScriptedScenarios(t *testing.T) {
 	playAll(t, Options{Policy: "asynchronous, asks beyond 3 s", Scenario: "replicas receive nothing, then the master dies"}, 40)
 	playAll(t, Options{Scenario: "half an event in a relay log"}, 60)
 	for _, name := range []string{"one of two is gone, then the other", "power cut", "cut in two for 43 s + candidate killed",

@@ -20,7 +20,7 @@ func playSeeds(t *testing.T, seeds uint64, opts Options) (total Stats) {
 	return total
 }
 
-func TestGuardKillsMySQLOnlyForACommittedPlanStep(t *testing.T) {
+func TestGuardKillsMySQLOnlyForAJournaledFailoverStep(t *testing.T) {
 	t.Parallel()
 	total := playSeeds(t, 60, Options{Rewind: true, Scenario: "master frozen", lasts: 8 * time.Second})
 	assert.Greater(t, total.Kills, 20)
@@ -69,7 +69,7 @@ func TestGuardShortensTheFailoverOfAFrozenMaster(t *testing.T) {
 	assert.Less(t, took[len(took)/2], 1400*time.Millisecond)
 }
 
-func TestGuardOnALostHostDoesNotDelayFailover(t *testing.T) {
+func TestUnreachableGuardDoesNotDelayFailover(t *testing.T) {
 	t.Parallel()
 	lost := func(s *server) { s.kill(true) }
 	with, without := failoverTimes(t, true, lost), failoverTimes(t, false, lost)

@@ -109,14 +109,14 @@ func (s *Stats) add(o Stats) {
 }
 
 // In this world a failover's next acker is delayed, has received more than the target, and is its only other holder.
-func TestRelayLogHoldingATransactionsOnlyOtherCopyIsKept(t *testing.T) {
+func TestRelayLogIsKeptIfItHoldsTheOnlyReplicaCopyOfATransaction(t *testing.T) {
 	r := Run(11397, Options{Many: true})
 	assert.Contains(t, r.Scenario, "dump slave delayed")
 	assert.Empty(t, r.Failure)
 }
 
 // In this world a person stops an acker, the master is replaced, and the person starts the acker again.
-func TestStoppedAckerDoesNotAcknowledgeForFormerMaster(t *testing.T) {
+func TestReplicaRestartedAfterFailoverDoesNotAckTheFormerMaster(t *testing.T) {
 	r := Run(25311, Options{Many: true})
 	assert.Contains(t, r.Scenario, "replication stopped by hand")
 	assert.Empty(t, r.Failure)

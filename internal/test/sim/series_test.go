@@ -25,7 +25,7 @@ func TestMajorUpgradeIsSafeUnderEveryFault(t *testing.T) {
 	}
 }
 
-func TestUpgradeFallbackWithStoppedApplierAcksInAChainOfThree(t *testing.T) {
+func TestRollbackReplicaWithStoppedApplierAcksInThreeServerUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{withSlave, withDump} {
 		playSeeds(t, 12**upgradeSeeds, Options{Policy: policy, Scenario: wayBackChore})

@@ -9,7 +9,7 @@ import (
 
 var stopSeeds = flag.Uint64("stop-seeds", 1, "how many worlds to play of an announced stop with each fault")
 
-func TestStoppingServerHandsOverItsRoleFirst(t *testing.T) {
+func TestMySQLShutdownHandsOverTheServersRoleFirst(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"default", "asynchronous", "acks from candidate and slave", "acks from two of three"} {
 		total := playSeeds(t, 5, Options{Policy: policy, Scenario: "master restarted"})
@@ -22,7 +22,7 @@ func TestStoppingServerHandsOverItsRoleFirst(t *testing.T) {
 }
 
 // The slave's receiver hangs in its attempts to reach the candidate, which made the first plan fail.
-func TestStoppingMasterHandsOverWhileItsCandidateReboots(t *testing.T) {
+func TestMasterShutdownSwitchesOverWhileItsCandidateReboots(t *testing.T) {
 	t.Parallel()
 	total := playSeeds(t, 40, Options{Policy: "default", Scenario: "master and acker restarted"})
 	assert.GreaterOrEqual(t, total.Promotions, 40)

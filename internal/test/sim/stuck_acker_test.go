@@ -2,7 +2,7 @@ package sim
 
 import "testing"
 
-func TestFailoverCopesWithAnAckerWhoseDiskIsFull(t *testing.T) {
+func TestFailoverIsSafeWhenTheSemiSyncReplicasDiskIsFull(t *testing.T) {
 	t.Parallel()
 	playAll(t, Options{Scenario: "candidate's disk full, then the master is lost"}, 60)
 }

@@ -158,7 +158,7 @@ FAILOVERD_REASON=a test; $(false)
 	assert.Contains(t, log.String(), "hook ran")
 }
 
-func TestFailingHookStopsOnlySwitchoverThatRequiresIt(t *testing.T) {
+func TestFailingHookStopsSwitchoverOnlyIfHookIsRequired(t *testing.T) {
 	hang := script(t, "echo waiting for ever; sleep 60 & echo $! > \"$1\"; wait")
 	fails := script(t, "echo nightly jobs run; exit 3")
 	for _, c := range []struct {
@@ -241,8 +241,8 @@ func TestHookIsCancelledForMoreUrgentPlan(t *testing.T) {
 	assert.False(t, known, "it runs again if the plan goes on")
 }
 
-// TestBeforeHookDelaysFailoverOnlyOnce: the journal cannot note it, and the plan's first step is tried again and again.
-func TestBeforeHookDelaysFailoverOnlyOnce(t *testing.T) {
+// TestPrePromotionHookDelaysFailoverOnlyOnce: the journal cannot note it, and the plan's first step is tried again and again.
+func TestPrePromotionHookDelaysFailoverOnlyOnce(t *testing.T) {
 	b, said := newBook(t), filepath.Join(t.TempDir(), "said")
 	r := &Runner{Hooks: []Hook{{Name: "tell", Moment: journal.Before, Kinds: both, Command: []string{script(t, `echo once >> "$1"`), said},
 		Timeout: 5 * time.Second}}, Journal: b, Logger: hclog.NewNullLogger()}

@@ -140,7 +140,7 @@ func TestDeltaThatDoesNotMatchBaselineIsAnError(t *testing.T) {
 }
 
 // At the start each answer has servers that were not asked before. Whole answers then would cost the most.
-func TestNewServerIsSentAsDelta(t *testing.T) {
+func TestNewServerIsIncludedInDeltaReply(t *testing.T) {
 	var here Encoder
 	var there Baseline
 	for i, servers := range [][]string{{"db1"}, {"db1", "db2"}, {"db2", "db3"}} {

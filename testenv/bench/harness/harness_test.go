@@ -14,7 +14,7 @@ func TestPercentileIsTheNearestRank(t *testing.T) {
 	assert.Zero(t, Percentile([]int{}, 99))
 }
 
-func TestMedianOfAnEvenNumberOfRunsIsBetweenTwo(t *testing.T) {
+func TestMedianOfAnEvenNumberOfRunsIsBetweenTheMiddleTwo(t *testing.T) {
 	assert.InDelta(t, 2.5, Median([]int{9, 2, 1, 3}, func(n int) float64 { return float64(n) }), 0)
 }
 

@@ -23,19 +23,19 @@ func write(id, server string, sent int, o ledger.Outcome) ledger.Write {
 // reigns: db1 until 100 ms, db2 until 300 ms, then db1 again.
 var reigns = []Reign{{1, "db1", at(-1000), at(-1000)}, {3, "db1", at(295), at(300)}, {2, "db2", at(98), at(102)}}
 
-func TestDualAckCheckPassesWithOneMasterAtATime(t *testing.T) {
+func TestSplitBrainCheckPassesWithOneMasterAtATime(t *testing.T) {
 	writes := []ledger.Write{write("a", "db1", 0, ledger.Acked), write("b", "db1", 10, ledger.Acked), write("c", "db1", 20, ledger.Failed),
 		write("d", "db1", 30, ledger.Unknown), write("f", "db2", 110, ledger.Acked), write("b", "db2", 140, ledger.Acked)}
 	assert.Empty(t, DualAckers(writes, reigns))
 }
 
-func TestDualAckCheckReportsAWriteAckedByTheOldMaster(t *testing.T) {
+func TestSplitBrainCheckReportsAWriteAckedByTheOldMaster(t *testing.T) {
 	found := DualAckers([]ledger.Write{write("late", "db1", 150, ledger.Acked)}, reigns)
 	require.Len(t, found, 1)
 	assert.Equal(t, "late: db1 acknowledged it to web1, who sent it at 03:04:05.150, when db2 was the master of epoch 2", found[0].String())
 }
 
-func TestDualAckCheckIgnoresSlowRepliesAndAReturningMaster(t *testing.T) {
+func TestSplitBrainCheckIgnoresSlowRepliesAndAReturningMaster(t *testing.T) {
 	slow := write("slow", "db1", 50, ledger.Acked)
 	slow.Known = at(200)
 	returning := write("returning", "db1", 250, ledger.Acked)
@@ -53,13 +53,13 @@ func TestDualAckCheckIgnoresSlowRepliesAndAReturningMaster(t *testing.T) {
 }
 
 // The journal says only roughly when a server was opened; that it acknowledged something says it better.
-func TestDualAckCheckTreatsAnAckAsProofOfBeingWritable(t *testing.T) {
+func TestSplitBrainCheckTreatsAnAckAsProofOfBeingWritable(t *testing.T) {
 	late := []Reign{{1, "db1", at(-1000), at(-1000)}, {2, "db2", at(100), at(200)}}
 	assert.Empty(t, DualAckers([]ledger.Write{write("old", "db1", 140, ledger.Acked)}, late))
 	assert.Len(t, DualAckers([]ledger.Write{write("old", "db1", 140, ledger.Acked), write("new", "db2", 120, ledger.Acked)}, late), 1)
 }
 
-func TestDualAckCheckReportsAnAckBeforeTheFirstPromotion(t *testing.T) {
+func TestSplitBrainCheckReportsAnAckBeforeTheFirstPromotion(t *testing.T) {
 	assert.Len(t, DualAckers([]ledger.Write{write("early", "db2", 20, ledger.Acked)}, reigns), 1, "the candidate was not open yet")
 }
 
@@ -107,7 +107,7 @@ func TestLinearizabilityCheckReportsEachViolation(t *testing.T) {
 	}
 }
 
-func TestLinearizabilityCheckRejectsAWronglyFailedSwap(t *testing.T) {
+func TestLinearizabilityCheckRejectsAWronglyFailedCompareAndSwap(t *testing.T) {
 	refused := operation(2, Swap, 11, 200, 210)
 	refused.Expected, refused.Swapped = 7, false
 	assert.Equal(t, []string{"k"}, JudgeRegisters([]Operation{operation(1, Put, 7, 0, 5), refused}, time.Minute).Violated)

@@ -19,7 +19,7 @@ import (
 )
 
 // The dump machine has only the public key. Another machine has the identity, and finds the first store damaged.
-func TestDrillOfEncryptedBackupsFallsBackToTheSecondStore(t *testing.T) {
+func TestRestoreDrillOfEncryptedBackupsFallsBackToTheSecondStore(t *testing.T) {
 	e2e.SkipIfShort(t)
 	ctx, dir := t.Context(), t.TempDir()
 	chain, err := testenv.NewChain(ctx, testenv.Options{Relaxed: true, Bare: true,

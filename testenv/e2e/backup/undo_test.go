@@ -103,8 +103,8 @@ func undone(t *testing.T, s *stage.Stage) {
 	}
 }
 
-// TestRestoreHandlesSingleTablesAndStagingServers has a log with an online schema change, accounts and events.
-func TestRestoreHandlesSingleTablesAndStagingServers(t *testing.T) {
+// TestBackupRestoresSingleTablesAndIntoStagingServers has a log with an online schema change, accounts and events.
+func TestBackupRestoresSingleTablesAndIntoStagingServers(t *testing.T) {
 	testenv.Long(t)
 	s := e2e.NewStage(t, stage.Options{Rate: e2e.LowRate})
 	e2e.StartDump(t, s, "every: 24h")

@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-func TestRestoreRefusesOlderStateAfterPurgedFlush(t *testing.T) {
+func TestRestoreRefusesToSilentlyStopAtAPurgedFlushPrivileges(t *testing.T) {
 	l := newLab(t)
 	master, slave := l.target, l.source
 	host, port, err := net.SplitHostPort(master.Addr())

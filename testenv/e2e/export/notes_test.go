@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestExportNamesEventsThatStayDisabled(t *testing.T) {
+func TestExportListsScheduledEventsThatStayDisabled(t *testing.T) {
 	l := newLab(t)
 	run(t, l.source, "CREATE DATABASE shop",
 		l.install.Words("CREATE EVENT shop.nightly ON SCHEDULE EVERY 1 DAY DISABLE ON REPLICA DO DO 1"),

@@ -21,8 +21,9 @@ import (
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// TestUndoRestoresCascadedRowsWithCaseInsensitiveNames has a server of its own: lower_case_table_names is set when one is initialized.
-func TestUndoRestoresCascadedRowsWithCaseInsensitiveNames(t *testing.T) {
+// TestUndoRestoresForeignKeyCascadesWithCaseInsensitiveNames has a server of its own: lower_case_table_names is set when one is
+// initialized.
+func TestUndoRestoresForeignKeyCascadesWithCaseInsensitiveNames(t *testing.T) {
 	e2e.SkipIfShort(t)
 	dir := t.TempDir()
 	server, err := scratch.New(t.Context(), scratch.Options{Dir: filepath.Join(dir, "server"), Memory: 128 << 20,

@@ -30,7 +30,7 @@ func TestSwitchoverWorksInATwoServerChain(t *testing.T) {
 
 // With aloneAfter the master of two goes on when the other server is gone. Nothing is
 // promoted then, until the other has everything again.
-func TestMasterOfTwoServersContinuesAloneWithAloneAfter(t *testing.T) {
+func TestMasterResumesWritesWithoutItsOnlyReplicaIfConfigured(t *testing.T) {
 	s := e2e.NewStage(t, stage.Options{Chain: testenv.Options{Servers: testenv.DefaultServers()[:2]}, Policy: []string{"aloneAfter: 2s"}})
 	ctx := t.Context()
 	e2e.AwaitWrites(t, s, 1)

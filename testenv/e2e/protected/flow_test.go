@@ -143,7 +143,7 @@ func TestSwitchoverThrottlesTheMasterUntilTheTargetCatchesUp(t *testing.T) {
 	d.recovers()
 }
 
-func TestLongRelayLogDrainRestoresDurabilityBeforeWrites(t *testing.T) {
+func TestDurabilityIsRestoredBeforeWritesAfterLongRelayLogCatchUp(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)

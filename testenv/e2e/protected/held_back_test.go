@@ -18,7 +18,7 @@ const (
 	sourceUUID   = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status"
 )
 
-func TestSlaveTakesOverAcknowledgingDuringBackup(t *testing.T) {
+func TestSlaveTakesOverSemiSyncAcksDuringBackup(t *testing.T) {
 	d := shared(t)
 	backup, err := d.slave.DB().Conn(t.Context())
 	require.NoError(t, err)

@@ -57,7 +57,7 @@ func TestReplicationUsesTheConfiguredTLS(t *testing.T) {
 	d.recovers()
 }
 
-func TestModeAutoLeavesReplicationWithoutSemiSyncPluginsRunning(t *testing.T) {
+func TestAutoModeKeepsReplicationRunningIfSemiSyncPluginsAreMissing(t *testing.T) {
 	d := own(t, 2, stage.Options{Observe: true})
 	d.sql(d.master, "SET GLOBAL rpl_semi_sync_source_enabled = OFF")
 	d.whileStopped(d.candidate, "IO_THREAD", "SET GLOBAL rpl_semi_sync_replica_enabled = OFF")

@@ -102,7 +102,7 @@ func hasAll(s *testenv.Server, writes ledger.Writes) func(context.Context) error
 	}
 }
 
-func TestLedgerCheckReportsALostRow(t *testing.T) {
+func TestAckedWriteCheckReportsALostRow(t *testing.T) {
 	server, db := mysqltest.LedgerServer(t)
 	l := &load{pools: map[*testenv.Server]*sql.DB{server: db}}
 	require.NoError(t, errors.Join(l.insert(t.Context(), server), l.insert(t.Context(), server)))

@@ -17,7 +17,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-func TestUnknownAckerMakesTheProductUnprotectedUntilFixed(t *testing.T) {
+func TestUnknownSemiSyncReplicaMakesTheProductUnprotectedUntilFixed(t *testing.T) {
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, true)
 
@@ -32,7 +32,7 @@ func TestUnknownAckerMakesTheProductUnprotectedUntilFixed(t *testing.T) {
 	d.recovers()
 }
 
-func TestIsolatedMasterWithAnUnknownAckerLosesNoWrite(t *testing.T) {
+func TestIsolatedMasterWithAnUnknownSemiSyncReplicaLosesNoWrite(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
 	outsider := d.outsideReplica(d.master, true)

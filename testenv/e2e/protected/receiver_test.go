@@ -14,7 +14,7 @@ import (
 )
 
 // The disk is frozen and not filled: at a full one, mysqld aborts if InnoDB is the first to find no room.
-func TestFailoverCompletesWithoutAStuckAcker(t *testing.T) {
+func TestFailoverCompletesWhenASemiSyncReplicasDiskHangs(t *testing.T) {
 	d := begin(t, withDisks(t, false))
 	d.await("the chain is healthy", healthy)
 

@@ -53,7 +53,7 @@ func TestWritesResumeWhenWaitingCommitsHoldAllConnections(t *testing.T) {
 	d.recovers()
 }
 
-func TestMasterReachableOnlyByANonAckerIsFailedOver(t *testing.T) {
+func TestMasterReachableOnlyByAnAsyncReplicaIsFailedOver(t *testing.T) {
 	d := shared(t)
 
 	d.isolateMasterButForDump()
@@ -64,7 +64,7 @@ func TestMasterReachableOnlyByANonAckerIsFailedOver(t *testing.T) {
 }
 
 // The cut comes between the two steps that drop an acker: it has semi-sync off, and the journal still counts it.
-func TestMasterReachableOnlyByAnAckerWithSemiSyncOffIsFailedOver(t *testing.T) {
+func TestMasterReachableOnlyByAReplicaWithSemiSyncOffIsFailedOver(t *testing.T) {
 	testenv.Long(t)
 	d := own(t, 4, stage.Options{Policy: []string{"ackers: [candidate, dump]"}})
 	d.await("two servers acknowledge", func(p api.Product) bool { return healthy(p) && len(p.Ackers) == 2 })
@@ -91,7 +91,7 @@ func (d *deployment) isolateMasterButForDump() {
 	d.isolate(d.master, d.dump.Name, near.Name)
 }
 
-func TestStatusReportsWaitingCommitsWithAWorkingFix(t *testing.T) {
+func TestStatusReportsStalledCommitsAndSuggestsAFixThatWorks(t *testing.T) {
 	t.Run("failoverd only observes", func(t *testing.T) {
 		d := shared(t)
 		d.run("mode", d.Product, "observe", "--yes")

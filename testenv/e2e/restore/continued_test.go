@@ -19,7 +19,7 @@ import (
 const asRestorer = "FAILOVERD_RESTORE_PASSWORD=secret"
 
 // A restore from a released store becomes the master and keeps the store. The next restore has that master's history.
-func TestStoreOfAnEarlierReleaseContinuesOnANewTimeline(t *testing.T) {
+func TestBackupsContinueOnANewTimelineInAnEarlierReleasesStore(t *testing.T) {
 	e2e.MySQLForBackupOf(t, 9, 7)
 	for name, c := range map[string]struct {
 		unpack func(dir string) error

@@ -21,12 +21,12 @@ import (
 )
 
 // The chain is as MHA or orchestrator leave it: old plugins, semi-sync with a timeout, a delayed replica and native passwords.
-func TestChainWithOldPluginsIsAdoptedUnderWritesAndFailsOver(t *testing.T) {
+func TestChainWithOldSemiSyncPluginsIsAdoptedLiveAndFailsOver(t *testing.T) {
 	adoptAndFailOver(t, map[string]bool{"db1": true, "db2": true, "db3": true, "db4": true})
 }
 
 // A new plugin acknowledges for an old one before the failover, and an old one for a new one after it.
-func TestChainWithBothKindsOfPluginIsAdoptedUnderWritesAndFailsOver(t *testing.T) {
+func TestChainWithMixedSemiSyncPluginsIsAdoptedLiveAndFailsOver(t *testing.T) {
 	adoptAndFailOver(t, map[string]bool{"db1": true, "db3": true})
 }
 

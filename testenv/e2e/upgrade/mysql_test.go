@@ -84,7 +84,7 @@ func TestMajorMySQLUpgradeCanBeRolledBack(t *testing.T) {
 	e2e.AssertSameData(t, u.Stage)
 }
 
-func TestStoppedUpgradeFallbackAcksInAChainOfThree(t *testing.T) {
+func TestRollbackReplicaWithStoppedApplierAcksInThreeServerUpgrade(t *testing.T) {
 	const fallback = "db4"
 	_, newer := olderAndNewer(t)
 	u := newMajorUpgrade(t, stage.Options{Webs: 1, Chain: testenv.Options{Servers: []testenv.ServerSpec{

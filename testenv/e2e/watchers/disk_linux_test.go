@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
-func TestWatchersHandleFullDisks(t *testing.T) {
+func TestFullWatcherOrMasterDiskIsReportedAndRecoverable(t *testing.T) {
 	if err := testenv.DisksWork(); err != nil {
 		t.Skip(err)
 	}

@@ -39,8 +39,8 @@ func TestWatchersStartOnDataOfAnEarlierRelease(t *testing.T) {
 	}
 }
 
-// TestWatchersGiveTheSameResponsesOnSecondReleaseData starts three watchers on that release's data. Two of them have a Raft snapshot.
-func TestWatchersGiveTheSameResponsesOnSecondReleaseData(t *testing.T) {
+// TestAPIResponsesAreUnchangedOnDataFromTheSecondRelease starts three watchers on that release's data. Two of them have a Raft snapshot.
+func TestAPIResponsesAreUnchangedOnDataFromTheSecondRelease(t *testing.T) {
 	if os.Getenv(apart) == "" {
 		runApart(t)
 		return
@@ -161,7 +161,7 @@ func goOnFromReleasedData(t *testing.T, programs ...string) {
 }
 
 // By the manual, root runs it, and the service goes on with the data.
-func TestRecoverAsRootKeepsDataOwnedByTheServiceUser(t *testing.T) {
+func TestQuorumRecoveryAsRootKeepsDataOwnedByTheServiceUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")
 	}
