@@ -28,8 +28,8 @@ const (
 // errNoAnnouncements means that a watcher refused the request for switchover announcements, or does not support it.
 var errNoAnnouncements = errors.New("the watcher makes no announcements to this follower")
 
-// listenForSwitchovers polls all watchers for announced switchovers and holds clients for them, until ctx ends. It returns when all holds
-// are released.
+// listenForSwitchovers polls all watchers for announced switchovers and makes h pause client connections for each, until ctx ends. It
+// returns when all pauses have ended.
 func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Source, h *holdSet) {
 	defer h.wait()
 	id, machine := followerID(cfg)
@@ -45,11 +45,11 @@ func listenForSwitchovers(ctx context.Context, cfg Config, configs *source.Sourc
 type announcementPoller struct {
 	client      *http.Client
 	url         string
-	holds       *holdSet
-	ask         wire.AnnouncementsRequest
-	ready       map[string]uint64 // by product: the number of the latest announcement for which the clients are drained
-	becameReady chan wire.Announcement
-	heard       time.Time // when the latest announcement arrived
+	holds       *holdSet                  // pauses client connections for the announced switchovers
+	ask         wire.AnnouncementsRequest // the request for the next poll, without its Ready list
+	ready       map[string]uint64         // by product: the number of the latest announcement for which the clients are drained
+	becameReady chan wire.Announcement    // gets each announcement once its clients are drained
+	heard       time.Time                 // when the latest announcement arrived
 }
 
 // run polls until ctx ends. A hold continues if the watcher fails, because the next leader continues the switchover.
@@ -105,8 +105,8 @@ func (l *announcementPoller) noteReady(a wire.Announcement) {
 	l.ready[a.Product] = max(l.ready[a.Product], a.Number)
 }
 
-// poll long-polls the watcher for new announcements. It is interrupted when the clients of a hold have drained, so that the next poll can
-// report that.
+// poll long-polls the watcher for new switchover announcements. It returns early, with interrupted set, when this web server's clients have
+// drained for an earlier announcement, so that the next poll can tell the watcher.
 func (l *announcementPoller) poll(ctx context.Context) (news []wire.Announcement, interrupted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wire.AnnouncementsPoll+reportTimeout)
 	defer cancel()

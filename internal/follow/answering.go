@@ -17,7 +17,8 @@ import (
 // listenTargetName returns the target name under which reports list the local HTTP API (Config.Listen).
 func (c *Config) listenTargetName() string { return "listen " + strings.Join(c.Listen, ", ") }
 
-// serveLocalAPI serves the newest config to local programs over HTTP until ctx ends.
+// serveLocalAPI serves the newest config to local programs over HTTP until ctx ends. It records each config in known, under the target name
+// "name".
 func serveLocalAPI(ctx context.Context, name string, configs *source.Source, listeners []net.Listener, known *appliedConfigs,
 	logger hclog.Logger) {
 	feed := publish.NewFeed()

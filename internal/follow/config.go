@@ -62,7 +62,7 @@ type Config struct {
 
 	// Store is the opened StoreURL; nil when there is none.
 	Store object.Store `yaml:"-"`
-	// Opened are the opened Stores, by name.
+	// Opened has a client for each entry of Stores, by name.
 	Opened map[string]object.Store `yaml:"-"`
 	// Trust has public keys in memory, in addition to those in PublicKeys.
 	Trust publish.Trust `yaml:"-"`
@@ -162,7 +162,7 @@ const maxWarnings = 20
 
 // validationError is an invalid config value, with its YAML path.
 type validationError struct {
-	place string
+	place string // the YAML path, such as $.targets[0].path
 	why   string
 }
 

@@ -10,13 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// movesWriter reports whether next must be applied at once: a product's writer or epoch has changed, or a product was added or removed.
+// movesWriter reports whether next must be applied at once: since the config last, a product's writer or epoch (promotion count) has
+// changed, or a product was added or removed.
 func movesWriter(last, next *publish.Document) bool {
 	return len(last.Products) != len(next.Products) || len(movedWriters(last, next)) > 0
 }
 
-// debounce waits until no new config has arrived for the target's delay, and returns the newest config. One reload then covers all reader
-// changes of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than maxDelay.
+// debounce waits until no new config has arrived for the target's delay, and returns the newest config, at least head. One reload then
+// covers all reader changes of a repair. It returns at once if a writer changed since the last applied config, and never waits longer than
+// maxDelay.
 func (t *target) debounce(ctx context.Context, configs configSource, head *publish.Head) (*publish.Head, error) {
 	end := time.Now().Add(maxDelay)
 	for t.applied != nil && t.applied != head && !movesWriter(t.applied.Document, head.Document) {
@@ -44,8 +46,8 @@ func nextWithin(ctx context.Context, configs configSource, after *publish.Head, 
 	return head, nil
 }
 
-// debounceDelay returns Config.Quiet plus a fraction of Target.Splay. The fraction is fixed for each web server, so that web servers never
-// reload together.
+// debounceDelay returns how long a config that changes no writer waits: Config.Quiet plus a fraction of Target.Splay. The fraction is fixed
+// for each web server, so that web servers never reload together.
 func debounceDelay(cfg Config, t Target) time.Duration {
 	quiet := cmp.Or(cfg.Quiet, defaultQuiet)
 	if t.Splay == 0 {

@@ -15,8 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// runProxy runs one proxy until ctx ends: it applies each config at once and reports the result, as for any target. It retries a port that
-// cannot be opened, with backoff.
+// runProxy runs one proxy until ctx ends: it applies each config at once and records the result in known, for the status reports. It
+// retries a port that cannot be opened, with backoff.
 func runProxy(ctx context.Context, configs *source.Source, cfg proxy.Config, p *proxy.Proxy, known *appliedConfigs, logger hclog.Logger) {
 	backoff := retryMin
 	var head *publish.Head

@@ -20,14 +20,14 @@ type Holder interface {
 	Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error)
 }
 
-// releaseTimeout limits one call of a Holder's release.
+// releaseTimeout limits how long a proxy or Sink may take to resume the clients that it paused for a switchover.
 const releaseTimeout = 2 * time.Second
 
 // holdSet starts and releases the holds (pauses of client connections during a switchover) of all Holders. A product has one hold at a
 // time.
 type holdSet struct {
 	holders map[string]Holder // by the target's name
-	running *appliedConfigs
+	running *appliedConfigs   // tells which config each target uses
 	logger  hclog.Logger
 
 	mu     sync.Mutex
@@ -36,13 +36,13 @@ type holdSet struct {
 
 // hold is the pause of one product's client connections for one announced switchover.
 type hold struct {
-	end   context.CancelFunc
-	ready chan struct{} // closed when no Holder waits for running work any more
-	over  chan struct{} // closed when all Holders have released
+	end   context.CancelFunc // ends the pause
+	ready chan struct{}      // closed when no Holder waits for running work any more
+	over  chan struct{}      // closed when all Holders have released
 }
 
-// apply ends the product's current hold and, unless the announcement is withdrawn, starts a new one. It does not block. The returned
-// channel is closed when the switchover no longer needs to wait for this web server.
+// apply ends the product's current hold (pause of client connections) and, unless the announcement is withdrawn, starts a new one. It does
+// not block. The returned channel is closed when the switchover no longer needs to wait for this web server.
 func (h *holdSet) apply(ctx context.Context, a wire.Announcement) (ready <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -80,8 +80,8 @@ func predatesSwitchover(a wire.Announcement, d *publish.Document) bool {
 	return published && p.Epoch <= a.Epoch
 }
 
-// runHolder holds one target's clients until the target has a later epoch or ctx ends. It calls drained when it no longer waits for open
-// transactions.
+// runHolder pauses one target's clients for the switchover a, until the target has the new master's config or ctx ends. d is the target's
+// current config. It waits for open transactions until drainEnds at most, and then calls drained.
 func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d *publish.Document, a wire.Announcement,
 	drainEnds time.Time,
 	drained func()) {
@@ -114,7 +114,7 @@ func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d
 		time.Since(began).Round(time.Millisecond), "moved", !predatesSwitchover(a, h.running.headOf(target).Document))
 }
 
-// wait blocks until all holds are released. A hold ends at the latest with the context that started it.
+// wait blocks until all holds (pauses of client connections) are released. A hold ends at the latest with the context that started it.
 func (h *holdSet) wait() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

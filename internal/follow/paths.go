@@ -21,8 +21,8 @@ const (
 // relativePath is a relative path in follow.yaml. Its base is the directory of that file. Earlier releases used the working directory, so
 // a config written for them is recognized by which files exist.
 type relativePath struct {
-	place string
-	value *string
+	place string  // its YAML path, for warnings
+	value *string // the Config field that has the path
 	use   fileAccess
 	// here is true if the path exists in the working directory, and beside if it exists in the directory of follow.yaml.
 	here, beside bool
@@ -30,7 +30,8 @@ type relativePath struct {
 	parentOnlyHere bool
 }
 
-// resolvePaths makes all file paths absolute. It returns a warning for each one that it resolves against the working directory.
+// resolvePaths makes all file paths absolute, normally against dir, the directory of follow.yaml. It returns a warning for each path that
+// it resolves against the working directory instead.
 func (c *Config) resolvePaths(dir string) (warnings []validationError) {
 	if sameFile(".", dir) {
 		return nil
@@ -65,13 +66,15 @@ func (p *relativePath) checkExistence(dir string) {
 // This shows which of the two base directories its author meant.
 type baseDirHints struct{ inputOnlyBeside, inputHere, outputHere bool }
 
+// add records where p exists. A path that the follower reads counts as input, and one that it writes as output.
 func (e *baseDirHints) add(p relativePath) {
 	e.inputOnlyBeside = e.inputOnlyBeside || p.use == read && p.beside && !p.here
 	e.inputHere = e.inputHere || p.use == read && p.here
 	e.outputHere = e.outputHere || p.use == written && (p.here || p.parentOnlyHere)
 }
 
-// usesWorkingDir reports whether the path is to be resolved against the working directory, as in earlier releases.
+// usesWorkingDir reports whether the path is to be resolved against the working directory, as in earlier releases. found says where all the
+// relative paths of follow.yaml exist.
 func (p relativePath) usesWorkingDir(found baseDirHints) bool {
 	switch {
 	case p.use != written && !(p.here && p.beside):
@@ -135,7 +138,7 @@ func (c *Config) relativePaths() (paths []relativePath) {
 	return paths
 }
 
-// resolveAddresses makes the paths of sockets and of files with addresses absolute. Earlier releases refused relative ones.
+// resolveAddresses makes the paths of sockets and of files with addresses absolute, against dir. Earlier releases refused relative ones.
 func (c *Config) resolveAddresses(dir string) {
 	config.ResolveAddresses(dir, c.Endpoints)
 	config.ResolveAddresses(dir, c.Listen)

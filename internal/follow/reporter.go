@@ -31,16 +31,16 @@ const (
 
 // reporter tells the watchers which config this web server has applied. It has its own goroutine, and blocks nothing else.
 type reporter struct {
-	running      *appliedConfigs
+	running      *appliedConfigs // the source of the reports' content
 	logger       hclog.Logger
 	client       *http.Client
 	refused      func() string // returns why the latest config was refused
 	id           string
-	machine      string
+	machine      string // the host name
 	products     []string
-	every        time.Duration
+	every        time.Duration   // the interval of periodic reports
 	present      func() []string // returns the current URLs of the watchers
-	endpoints    []string        // the last result of present
+	endpoints    []string        // the last result of currentEndpoints
 	backoffUntil []time.Time     // by endpoint
 	leader       int             // the index of the endpoint that accepted the last report
 	reported     bool            // true once a watcher has accepted a report
@@ -83,7 +83,8 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
-// send delivers a report to the leading watcher. It tries each endpoint at most once.
+// send delivers a report to the leading watcher. It tries each endpoint at most once. report builds the report for the time of each
+// attempt.
 func (r *reporter) send(ctx context.Context, report func(time.Time) wire.Report) {
 	if now := r.present(); !slices.Equal(now, r.endpoints) {
 		r.endpoints, r.backoffUntil, r.leader = now, make([]time.Time, len(now)), 0

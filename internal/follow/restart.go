@@ -65,6 +65,7 @@ func (ps *proxySet) stop() {
 	ps.warn("connections are closed, and not handed over", err)
 }
 
+// warn logs text as a warning if err is not nil.
 func (ps *proxySet) warn(text string, err error) {
 	if err != nil {
 		ps.logger.Warn(text, "error", err)

@@ -27,7 +27,7 @@ type appliedConfigs struct {
 	serves   map[string]*publish.Head // by target: the config whose writers the target uses, even if a product failed
 	all      *publish.Head            // the oldest config in on; nil until each target has applied a config
 	moved    map[string]time.Time     // by product: when all targets had applied its current epoch
-	reload   *wire.Reload
+	reload   *wire.Reload             // the latest update of a target that changed something or failed
 	reloadAt time.Time
 	changed  chan struct{} // closed when serves is updated
 }
@@ -37,7 +37,7 @@ func newAppliedConfigs(targets []string) *appliedConfigs {
 		serves: map[string]*publish.Head{}, changed: make(chan struct{})}
 }
 
-// recordResult records the result of applying head to a target, and triggers a report.
+// recordResult records the result of applying head to a target, and triggers a report. changed says whether the target was modified.
 func (r *appliedConfigs) recordResult(target string, head *publish.Head, took time.Duration, changed bool, err error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -60,8 +60,8 @@ func (r *appliedConfigs) recordResult(target string, head *publish.Head, took ti
 	}
 }
 
-// recordWriters records that a target was given the writers of head. This ends the target's switchover holds, so one failing product does
-// not keep the clients of other products waiting.
+// recordWriters records that a target was given the writers of head. This ends the target's switchover holds (pauses of clients), so one
+// failing product does not keep the clients of other products waiting.
 func (r *appliedConfigs) recordWriters(target string, head *publish.Head) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -49,6 +49,7 @@ type stateStore struct {
 	unsaved chan struct{} // signals that a save is due; nil if each change is saved at once
 }
 
+// openState loads the state file from cacheDir. A missing or unusable file gives an empty state.
 func openState(cacheDir string, logger hclog.Logger) *stateStore {
 	s := &stateStore{logger: logger}
 	if cacheDir != "" {
@@ -75,8 +76,8 @@ func (s *stateStore) loadedHash(path string) string {
 	return s.Targets[path].Running
 }
 
-// setLoadedHash sets the hash of the content that the target's server has loaded. It reaches the disk only with the next call of record.
-// After a crash before that, the state file has an older hash and the next start reloads once more.
+// setLoadedHash sets content, a SHA-256, as the hash of the file that the target's server has loaded. The hash reaches the disk only with
+// the next call of record. After an earlier crash, the state file has an older hash and the next start reloads once more.
 func (s *stateStore) setLoadedHash(path, content string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -132,7 +132,7 @@ func withDirectoryHint(dir string, err error) error {
 	return err
 }
 
-// plan returns the target's current file and the file rendered from the config head.
+// plan returns the target's current file (old), and the file rendered from the config head (next). It writes nothing.
 func (t *target) plan(head *publish.Head) (old, next targetFile, err error) {
 	content, err := render(t.Template, head.Document)
 	if err != nil {
@@ -157,7 +157,8 @@ func (t *target) plan(head *publish.Head) (old, next targetFile, err error) {
 	return old, next, nil
 }
 
-// checkAndReplace writes next to a temporary file, runs the check command on it, and then replaces the target's file.
+// checkAndReplace writes next to a temporary file, runs the check command on it, and then replaces the target's file. version is the config
+// version, for the command's environment.
 func (t *target) checkAndReplace(ctx context.Context, next targetFile, version uint64) error {
 	staged, err := next.stage()
 	if err != nil {
@@ -172,6 +173,8 @@ func (t *target) checkAndReplace(ctx context.Context, next targetFile, version u
 	return staged.CloseAtomicallyReplace()
 }
 
+// reload makes the server load the target's file, by the reload command or through the supervised program. version is the config version,
+// for the reload command's environment.
 func (t *target) reload(ctx context.Context, version uint64) error {
 	if t.service != nil {
 		err := t.service.Renew()
@@ -187,7 +190,8 @@ func (t *target) reload(ctx context.Context, version uint64) error {
 	return nil
 }
 
-// rollBack restores and reloads the old file after a failed reload. It returns reloadErr with the outcome of the rollback.
+// rollBack restores and reloads the old file after a failed reload. It returns reloadErr with the outcome of the rollback. version is the
+// config version, for the reload command's environment.
 func (t *target) rollBack(ctx context.Context, old targetFile, version uint64, reloadErr error) error {
 	if err := old.restore(); err != nil {
 		t.state.setLoadedHash(t.name(), "")
@@ -272,7 +276,8 @@ func (f targetFile) restore() error {
 	return staged.CloseAtomicallyReplace()
 }
 
-// runCommand runs a check or reload command with /bin/sh. It replaces {} in the command by the file's path.
+// runCommand runs a check or reload command with /bin/sh. It replaces {} in the command by the file's path. version is the config version,
+// passed as $FAILOVERD_VERSION.
 func runCommand(ctx context.Context, command, file string, version uint64, timeout time.Duration) error {
 	return process.Command{Args: []string{"/bin/sh", "-c", strings.ReplaceAll(command, "{}", shellQuote(file))}, Timeout: timeout,
 		Env: append(os.Environ(), "FAILOVERD_FILE="+file, fmt.Sprintf("FAILOVERD_VERSION=%d", version))}.Run(ctx)

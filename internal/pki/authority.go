@@ -172,6 +172,7 @@ func (r Request) template(ca *x509.Certificate) *x509.Certificate {
 	return t
 }
 
+// loadAuthority reads a CA's certificate and key. It fails if the certificate is no CA, has expired or does not match the key.
 func loadAuthority(certPath, keyPath string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	for _, path := range []string{certPath, keyPath} {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {

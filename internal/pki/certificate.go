@@ -19,11 +19,11 @@ type Certificate struct {
 	NotBefore time.Time
 	NotAfter  time.Time
 
-	// These fields have the same meaning as in Identity.
+	// Products are the products that the certificate is limited to. Empty means all.
 	Products []string
-	Key      string
-	Issued   bool
-	Since    time.Time
+	Key      string    // the SHA-256 of the public key, in hexadecimal
+	Issued   bool      // true if the intermediate CA signed it, and not the root CA
+	Since    time.Time // when the key got its first certificate
 }
 
 // Inspect reads the first certificate of a file without verifying it.
@@ -35,7 +35,7 @@ func Inspect(certPath string) (Certificate, error) {
 	return describeCertificate(cert), nil
 }
 
-// AuthorityKeyIDs returns the KeyID of each CA certificate in a file, as in Identity.Authority.
+// AuthorityKeyIDs returns the SHA-256 of the public key of each CA certificate in a file, in hexadecimal.
 func AuthorityKeyIDs(caPath string) ([]string, error) {
 	all, err := readChain(caPath)
 	var keys []string

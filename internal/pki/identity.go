@@ -18,7 +18,7 @@ type Identity struct {
 	// Products are the products that the certificate is limited to. Empty means all.
 	Products []string
 	Hosts    []string
-	// Key is the KeyID of the public key. A renewal keeps it.
+	// Key is the SHA-256 of the public key, in hexadecimal. A renewal keeps it.
 	Key string
 	// Issued is true if the intermediate CA (Issuer) signed the certificate, and false if the root CA did.
 	Issued bool
@@ -26,7 +26,7 @@ type Identity struct {
 	// Since is when the key got its first certificate. `tls renew` keeps it.
 	Since   time.Time
 	Expires time.Time
-	// Authority is the KeyID of the root CA.
+	// Authority is the SHA-256 of the root CA's public key, in hexadecimal.
 	Authority string
 }
 
@@ -76,12 +76,13 @@ const (
 	sinceURN   = "failoverd:since:"
 )
 
-// urn builds the URI that stores a product name or a time among a certificate's subject alternative names.
+// urn builds the URI that stores a product name or a time among a certificate's subject alternative names. kind is the prefix that says
+// which: productURN or sinceURN.
 func urn(kind, value string) *url.URL {
 	return &url.URL{Scheme: "urn", Opaque: kind + url.PathEscape(value)}
 }
 
-// urnValues returns the values of the certificate's URNs of one kind.
+// urnValues returns the values of the certificate's URNs (among its subject alternative names) that have the prefix kind.
 func urnValues(cert *x509.Certificate, kind string) []string {
 	var values []string
 	for _, uri := range cert.URIs {

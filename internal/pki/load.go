@@ -150,6 +150,7 @@ func checkValidity(path string, cert *x509.Certificate, now time.Time) error {
 	return nil
 }
 
+// loadPool reads the CA certificates of a PEM file.
 func loadPool(caPath string) (*x509.CertPool, error) {
 	content, err := textfile.Read(caPath)
 	if err != nil {

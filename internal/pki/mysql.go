@@ -33,8 +33,8 @@ func encodeRSA(key *rsa.PrivateKey) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 }
 
-// SignMySQL returns the certificate of a MySQL server at address, followed by the issuer's own, in PEM form. It is valid as long as
-// the CA: MySQL's clients ask for no revocation, and a renewal that fails would lock applications out.
+// SignMySQL returns the certificate of a MySQL server at address, followed by the issuer's own, in PEM form. It is valid as long as the CA:
+// MySQL's clients ask for no revocation, and a renewal that fails would lock applications out. name becomes the subject's common name.
 func (i *Issuer) SignMySQL(public crypto.PublicKey, name, address string) (chainPEM []byte, err error) {
 	template := Request{Role: mysqlUnit, Name: name, Hosts: []string{address}}.template(i.cert)
 	template.NotAfter, template.URIs, template.ExtKeyUsage = i.cert.NotAfter, nil, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}

@@ -30,7 +30,7 @@ type storedConfig struct {
 // maxUnstored limits the configs that are kept for the history while the store is unavailable.
 const maxUnstored = 100
 
-// merged returns the pending input b.want with the changes of in applied.
+// merged returns the changes requested so far (b.want), combined with the new request "in", which wins. It does not modify b.
 func (b *backlog) merged(in Input) Input {
 	want := Input{
 		Products:    maps.Clone(b.want.Products),
@@ -57,7 +57,8 @@ func (b *backlog) merged(in Input) Input {
 	return want
 }
 
-// next renders the next config from want. It returns b.newest itself if that already has this content.
+// next renders the next config from the requested changes in want, and signs it with key. It returns b.newest itself if that already has
+// this content.
 func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error) {
 	base := b.base(want.Remove)
 	if b.newest == nil || base == b.newest {
@@ -78,7 +79,7 @@ func (b *backlog) next(want Input, key PrivateKey, now time.Time) (*Head, error)
 }
 
 // base returns the config on which the next config is built. That is b.newest if it can replace the store's current config as it is, and
-// otherwise the store's config.
+// otherwise the store's config. remove names the products that are dropped on purpose.
 func (b *backlog) base(remove []string) *Head {
 	switch {
 	case b.stored == nil || b.stored.head == nil:
@@ -90,8 +91,8 @@ func (b *backlog) base(remove []string) *Head {
 	}
 }
 
-// newestExtends reports whether b.newest is head, or can replace head without loss. For that it must be newer and drop only the products in
-// remove. Its hash chain must also lead to head, through configs that will be written to the history with it.
+// newestExtends reports whether b.newest is head, or can replace head without loss. For that b.newest must be newer and drop only the
+// products in remove. Its hash chain must also lead to head, through configs that will be written to the history with it.
 func (b *backlog) newestExtends(head *Head, remove []string) bool {
 	if b.newest.Hash == head.Hash {
 		return true
@@ -113,7 +114,7 @@ func (b *backlog) newestExtends(head *Head, remove []string) bool {
 	return previous == head.Hash
 }
 
-// adoptIfNewer makes last, the config in the replicated state, the newest one if it is newer. It reports whether it did.
+// adoptIfNewer makes last, the config in the replicated state, the newest one if it is newer. It reports whether last was adopted.
 func (b *backlog) adoptIfNewer(last *Head) bool {
 	if last == nil || b.newest != nil && last.Document.Supersedes(b.newest.Document) != nil {
 		return false
@@ -165,7 +166,7 @@ func (b *backlog) setStored(s *storedConfig) {
 	}
 }
 
-// resign discards all pending input and unstored configs.
+// resign discards all pending input and unstored configs, when this watcher loses the leadership.
 func (b *backlog) resign() {
 	b.want, b.asked, b.unstored = Input{}, Input{}, nil
 }

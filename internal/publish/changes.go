@@ -28,7 +28,7 @@ var deltaMagic = []byte("\x5e\x2a\x4d\x18\x20\x00\x00\x00")
 
 // deltaEncoder compresses the next config with zstd, with the previous config as the dictionary.
 type deltaEncoder struct {
-	from    [sha256.Size]byte
+	from    [sha256.Size]byte // the SHA-256 of the previous config
 	encoder *zstd.Encoder
 }
 

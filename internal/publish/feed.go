@@ -148,7 +148,7 @@ func (f *Feed) configFor(products []string) (*Head, <-chan struct{}) {
 // maxCachedParts limits the cache of configs filtered by product. They are rebuilt on demand.
 const maxCachedParts = 10_000
 
-// ServeHTTP answers a long poll for the config, as described at Feed.
+// ServeHTTP answers a long poll for the config: 200 once the version is above the parameter "after", or 204 when "wait" has passed.
 func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
@@ -234,6 +234,8 @@ func (f *Feed) prepareDelta(r *http.Request, head *Head) {
 	}()
 }
 
+// parseFeedQuery parses a long poll's parameters: after is the config version that the client has, and wait how long it waits for a newer
+// one. problem says why a value is invalid, or is empty.
 func parseFeedQuery(r *http.Request) (after uint64, wait time.Duration, problem string) {
 	query := r.URL.Query()
 	if s := query.Get("after"); s != "" {

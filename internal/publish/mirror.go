@@ -39,7 +39,7 @@ var ErrDamaged = errors.New("the published config in the store is damaged")
 // maxMirrorAttempts limits how often Mirror.Store retries after losing a race with another watcher.
 const maxMirrorAttempts = 3
 
-// Add queues an announced config for the next Store. It never waits for the store.
+// Add queues a newly published config, which the next call of Store copies to the mirror. It never waits for the store.
 func (m *Mirror) Add(head *Head) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -79,8 +79,8 @@ func (m *Mirror) Read(ctx context.Context) (*Head, error) {
 }
 
 // Store writes all queued configs to the store's history, then replaces the store's current config by the newest, if the current config is
-// older and from these watchers. It returns the store's current config as far as that is known, even with an error. Errors are those of
-// Read, and ErrAhead.
+// older and from these watchers. It returns the store's current config as far as that is known, even with an error. Errors: ErrAhead,
+// ErrDamaged, ErrUnverified, ErrMalformed, and those of the store.
 func (m *Mirror) Store(ctx context.Context) (has *Head, err error) {
 	for range maxMirrorAttempts {
 		if m.has == nil {

@@ -180,7 +180,8 @@ func (p *Publisher) storeNewest(ctx context.Context) (result Result, err error) 
 
 // Read reads the store's head (its current config) and returns the newest known document. That may be one that is not stored yet, or nil if
 // there is none. A watcher that does not lead calls it from time to time, so that it can publish at once when it becomes the leader. The
-// leader calls it too, to notice that an older head was put back. Errors as for Publish; the document is returned with an error too.
+// leader calls it too, to notice that an older head was put back. It fails if the store is unavailable or its head is not acceptable, and
+// then still returns the newest known document.
 func (p *Publisher) Read(ctx context.Context) (*Head, error) {
 	if err := p.storing.Acquire(ctx, 1); err != nil {
 		return p.Head(), fmt.Errorf("read the published config: wait for the store: %w", err)
@@ -218,7 +219,7 @@ func (p *Publisher) Resign() {
 	p.backlog.resign()
 }
 
-// render builds and signs the config for in, and announces it if it is new.
+// render builds and signs the config for in, and announces it (has the leader commit and serve it) if it is new.
 func (p *Publisher) render(ctx context.Context, in Input) (Result, error) {
 	if err := p.known.Acquire(ctx, 1); err != nil {
 		return Result{}, fmt.Errorf("wait for another announcement: %w", err)
@@ -251,6 +252,7 @@ func (p *Publisher) render(ctx context.Context, in Input) (Result, error) {
 	return result, nil
 }
 
+// announce passes head to Options.Announce, where the leader commits and serves it, and then makes it the newest config.
 func (p *Publisher) announce(ctx context.Context, head *Head) error {
 	if err := p.opts.Announce(ctx, head); err != nil {
 		return fmt.Errorf("announce version %d: %w", head.Document.Version, err)
@@ -259,7 +261,7 @@ func (p *Publisher) announce(ctx context.Context, head *Head) error {
 	return nil
 }
 
-// readInitial reads the store's current config before the first announcement, waiting at most ReadTimeout. It ignores store errors, and
+// readInitial reads the store's current config before the first config is served, waiting at most ReadTimeout. It ignores store errors, and
 // returns only those of ctx and Options.Announce.
 func (p *Publisher) readInitial(ctx context.Context, in Input) error {
 	soon, cancel := context.WithTimeout(ctx, p.opts.ReadTimeout)
@@ -307,7 +309,8 @@ func (p *Publisher) readUnlessKnown(ctx context.Context) error {
 	return p.read(ctx)
 }
 
-// read fetches the store's current config, and announces it if it is the newest config. The caller holds p.storing.
+// read fetches the store's current config, and announces it (has the leader commit and serve it) if it is the newest config. The caller
+// holds p.storing.
 func (p *Publisher) read(ctx context.Context) error {
 	found, err := p.fetchHead(ctx)
 	switch {
@@ -356,7 +359,8 @@ func readHead(ctx context.Context, store object.Store, trust Trust, etag string)
 	return &storedConfig{head: head, etag: o.ETag}, nil
 }
 
-// adoptStored records s as the store's current config, and announces it if it is the newest. It rejects a config from another installation.
+// adoptStored records s as the store's current config, and announces it (has the leader commit and serve it) if it is the newest. It
+// rejects a config from another installation.
 func (p *Publisher) adoptStored(ctx context.Context, s *storedConfig) error {
 	_ = p.known.Acquire(context.WithoutCancel(ctx), 1) // or what was read would be lost
 	defer p.known.Release(1)
@@ -392,6 +396,8 @@ func (p *Publisher) put(ctx context.Context) (*storedConfig, error) {
 	return after, nil
 }
 
+// putNewest writes b's unstored configs to the store's history, then the newest as the current config, unless another publisher has
+// replaced the current config since the last read.
 func (p *Publisher) putNewest(ctx context.Context, b backlog) (*storedConfig, error) {
 	history := b.unstored
 	if len(history) == 0 || history[len(history)-1].Hash != b.newest.Hash {

@@ -35,6 +35,7 @@ const (
 	documentEnd     = "\n}\n"
 )
 
+// signature is the JSON member "signature" at the end of a signed config.
 type signature struct {
 	KeyID     string `json:"keyId"`
 	Algorithm string `json:"algorithm"`
@@ -115,6 +116,7 @@ func SignedBy(body []byte) string {
 	return s.KeyID
 }
 
+// check verifies that value is the signature of the bytes in signed, made by the trusted key with this ID.
 func (t Trust) check(keyID string, signed, value []byte) error {
 	var ids []string
 	for _, key := range t {

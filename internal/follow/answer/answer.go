@@ -67,7 +67,8 @@ func Handler(feed *publish.Feed) http.Handler {
 	return mux
 }
 
-// serveProduct responds to a request about one product. pick selects the servers for the response, or says why there are none.
+// serveProduct responds to a request about one product. pick puts the requested servers into the JSON reply and returns them as plain text,
+// or returns in missing why there are none.
 func serveProduct(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pick func(publish.Product, *reply) (text, missing string)) {
 	w.Header().Set("Cache-Control", "no-store")
 	head := feed.Head()
@@ -96,7 +97,7 @@ func serveProduct(w http.ResponseWriter, r *http.Request, feed *publish.Feed, pi
 	writeResponse(w, r, http.StatusOK, text, out)
 }
 
-// writeResponse sends out as JSON if the client accepts that, and plain text otherwise.
+// writeResponse sends out as JSON if the client accepts that, and otherwise text, or out.Error if that is set, as plain text.
 func writeResponse(w http.ResponseWriter, r *http.Request, status int, text string, out reply) {
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")

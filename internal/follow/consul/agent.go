@@ -39,7 +39,7 @@ type txnOp struct {
 	Key   string
 	Value []byte
 	Flags uint64
-	Index uint64
+	Index uint64 // for the verb "cas": the ModifyIndex that the key must still have
 }
 
 // errRefused means that Consul rolled back a transaction: a key has changed since it was read, or the token may not write.
@@ -51,6 +51,7 @@ const (
 	maxResponseBytes = 16 << 20
 )
 
+// agent returns a client for the configured Consul agent. It reads the token and the CA file.
 func (c *Config) agent() (*agent, error) {
 	token, err := c.Token.Read()
 	if err != nil {

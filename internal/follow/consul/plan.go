@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// planProduct returns the Consul operations that update one product's keys under root, and a description of the change. The flags of the
-// key "epoch" hold the version of the config that the keys are from.
+// planProduct returns the Consul operations that update one product's keys under root, and a description of the change. now has the current
+// keys, and known the resolved host names. version is the config version, which is stored in the flags of the key "epoch".
 func planProduct(root string, p publish.Product, version uint64, known record.Addresses, now map[string]kvPair) (change string,
 	operations []txnOp, err error) {
 	if p.Writer == nil {

@@ -25,10 +25,10 @@ type syncRun struct {
 	agent    *agent
 	prefix   string
 	document *publish.Document
-	dry      bool
+	dry      bool // only compare, write nothing
 
 	now      map[string]kvPair // the keys as they were last read
-	known    record.Addresses
+	known    record.Addresses  // the IP addresses of the writers' hosts
 	changes  []string
 	failures record.Failures
 }
@@ -62,6 +62,7 @@ func (c *Config) syncProducts(ctx context.Context, d *publish.Document, products
 	return v.changes, errors.Join(err, v.failures.Err())
 }
 
+// epochKey returns the Consul key that holds the product's epoch (its promotion count).
 func (v *syncRun) epochKey(product string) string { return v.prefix + "/" + product + "/epoch" }
 
 // update writes the keys of the outdated products. It fails only if Consul is unavailable; other errors go to v.failures.
@@ -96,7 +97,7 @@ func (v *syncRun) plan(products []string) (outdated, changes []string, operation
 }
 
 // write updates products in one transaction. If Consul refuses it and there was no concurrent write, it tries each product separately,
-// because the token may allow only some.
+// because the token may allow only some. tries limits the attempts after concurrent writes.
 func (v *syncRun) write(ctx context.Context, products []string, tries int) error {
 	products, changes, operations := v.plan(products)
 	if len(products) == 0 {

@@ -58,8 +58,8 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 const holdConfigLines = `"timeout connect 250ms", "retries 40", "option redispatch 1", "server ` + holdServerName +
 	` 127.0.0.1:1 backup disabled"`
 
-// release restores the weight that a server line had before the switchover hold, unless the weight is above 0 again. A later sync disables
-// the hold server.
+// release ends a switchover's pause of clients: it restores the weight that the server line had in before, unless the weight is above 0
+// again. A later sync disables the backup server that kept the clients waiting.
 func (c *Config) release(ctx context.Context, b backend, before slot) error {
 	now, err := c.readSlot(ctx, b, before.name)
 	if err != nil || now.weight > 0 {
@@ -108,6 +108,7 @@ func (c *Config) readBackend(ctx context.Context, backend string) (backendState,
 	return states[backend], err
 }
 
+// readSlot reads the current state of the backend's server line with this name from HAProxy.
 func (c *Config) readSlot(ctx context.Context, b backend, name string) (slot, error) {
 	now, err := c.readBackend(ctx, b.name)
 	if err != nil {

@@ -75,8 +75,8 @@ func (l *hostResolver) resolved(servers []publish.Server) bool {
 	return true
 }
 
-// addresses returns one IP address and port for each server. If a host has several addresses, it prefers the one that HAProxy already
-// uses.
+// addresses returns one IP address and port for each server. If a host has several addresses, it prefers one that a server line in slots
+// already uses.
 func (l *hostResolver) addresses(servers []publish.Server, slots []slot) (addresses []netip.AddrPort, err error) {
 	for _, s := range servers {
 		one := l.hosts[s.Host]

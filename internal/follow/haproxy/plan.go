@@ -39,8 +39,8 @@ const (
 // holdServerEnabled reports whether the backup server "hold" is enabled, so that clients wait if no other server accepts them.
 func (s backendState) holdServerEnabled() bool { return s.hold != nil && !s.hold.maint }
 
-// hasZeroWeight reports whether a server line has weight 0. That is a switchover hold if the hold server is enabled, and an operator's
-// setting otherwise.
+// hasZeroWeight reports whether a server line has weight 0. That pauses clients for a switchover if the backup server "hold" is enabled,
+// and an operator's setting otherwise.
 func (s backendState) hasZeroWeight() bool {
 	return slices.ContainsFunc(s.slots, func(s slot) bool { return s.weight == 0 })
 }
@@ -48,19 +48,21 @@ func (s backendState) hasZeroWeight() bool {
 // holding reports whether the backend is holding clients for a switchover.
 func (s backendState) holding() bool { return s.holdServerEnabled() && s.hasZeroWeight() }
 
-// holdExpired reports whether a switchover hold has lasted longer than wire.HoldLimit, so that no follower still owns it.
+// holdExpired reports whether clients have been paused for a switchover for longer than wire.HoldLimit, so that no follower will resume
+// them as planned.
 func (s backendState) holdExpired() bool { return s.holding() && s.hold.unchanged > wire.HoldLimit }
 
 // backend is the desired state of an HAProxy backend: the servers that it should have, best first.
 type backend struct {
 	name    string
-	writes  bool
-	epoch   uint64
+	writes  bool   // true for a writer backend, false for a reader backend
+	epoch   uint64 // the product's promotion count in the config
 	servers []netip.AddrPort
 	changed bool // true if this sync has changed the backend
 }
 
-// checkEpoch returns an error if another follower has already written a later epoch to the product's writer backend.
+// checkEpoch returns an error if another follower has already written a later epoch (promotion count) than b's to HAProxy. writer is the
+// current state of the product's writer backend.
 func (b backend) checkEpoch(writer backendState) error {
 	if writer.epoch <= b.epoch {
 		return nil
@@ -90,11 +92,11 @@ func (b backend) matchSlots(slots []slot) (of []int, free []int) {
 // isEnabled reports whether the server line of a desired server needs no change. A reader that an operator drains counts as enabled.
 func (b backend) isEnabled(s slot) bool { return !s.maint && !(b.writes && s.drain) }
 
-// nextCommands returns the next HAProxy commands towards the desired state; the caller then reads the state again.
+// nextCommands returns the next HAProxy commands from the state now towards the desired state; the caller then reads the state again.
 //
 // A removed server also loses its sessions, because a client may keep one for hours. While an old writer has sessions, no new one is
-// enabled, unless waited is set. The remaining sessions then have no client and an unresponsive server: HAProxy does not shut them down on
-// request, and nobody writes through them.
+// enabled, unless waited says that their grace period is over. The remaining sessions then have no client and an unresponsive server:
+// HAProxy does not shut them down on request, and nobody writes through them.
 func (b backend) nextCommands(now backendState, waited bool) (commands []string) {
 	slots := now.slots
 	of, free := b.matchSlots(slots)
@@ -136,7 +138,8 @@ func (b backend) nextCommands(now backendState, waited bool) (commands []string)
 }
 
 // holdServerCommands returns the commands that store the epoch and keep the hold server (which makes clients wait) enabled while the writer
-// changes. It stays enabled a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them.
+// changes. It stays enabled a little longer, so that a second follower's late "maint" makes clients wait instead of refusing them. closing
+// is true if an old writer is about to be disabled.
 func (b backend) holdServerCommands(now backendState, closing bool) (commands []string) {
 	if now.epoch < b.epoch {
 		commands = append(commands, fmt.Sprintf("set maxconn server %s/%s %d", b.name, holdServerName, epochBase+b.epoch))
@@ -153,7 +156,8 @@ func (b backend) holdServerCommands(now backendState, closing bool) (commands []
 	return commands
 }
 
-// beginHold returns the commands that keep new clients from the writer. They enable the hold server first, so no client is refused.
+// beginHold returns the commands that keep new clients from the writer. They enable the backup server "hold", where clients wait, first, so
+// no client is refused.
 func (b backend) beginHold(now backendState, writer slot) (commands []string) {
 	// no sync has disabled it, and its age must be that of this hold
 	if now.holdServerEnabled() && !now.holding() && now.hold.unchanged > 2*minHoldServerTime {
@@ -162,7 +166,7 @@ func (b backend) beginHold(now backendState, writer slot) (commands []string) {
 	return append(commands, b.setCommand(*now.hold, "state ready"), b.setCommand(writer, "weight 0%"))
 }
 
-// endHold returns the commands that restore the weight of each server line that a switchover hold has set to 0.
+// endHold returns the commands that restore the weight of each server line that was set to 0 to pause clients for a switchover.
 func (b backend) endHold(now backendState) (commands []string) {
 	for _, s := range now.slots {
 		if s.weight == 0 {
@@ -172,8 +176,8 @@ func (b backend) endHold(now backendState) (commands []string) {
 	return commands
 }
 
-// restoreWeight returns the command that restores a server line's weight after a hold. If the earlier weight is unknown, it uses the weight
-// in haproxy.cfg.
+// restoreWeight returns the command that restores a server line's weight after a switchover's pause of clients. If the earlier weight is
+// unknown, it uses the weight in haproxy.cfg.
 func (b backend) restoreWeight(s slot) string {
 	if s.weight == 0 {
 		return b.setCommand(s, "weight 100%")

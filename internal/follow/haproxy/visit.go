@@ -26,7 +26,7 @@ const (
 type backendTask struct {
 	backend
 	product   string
-	published []publish.Server
+	published []publish.Server // the backend's servers in the config, with unresolved host names
 
 	begun        time.Time // when its first round began
 	rounds       int
@@ -135,7 +135,8 @@ func (c *Config) runRound(ctx context.Context, tasks []*backendTask, names *host
 	return c.run(ctx, commands)
 }
 
-// step returns the task's next HAProxy commands, and whether they are its last.
+// step returns the HAProxy commands for the task's next round, and whether the task is done. now is the backend's current state, and
+// answers is HAProxy's response in the previous round, for error messages. If dry is set, it returns no commands.
 func (t *backendTask) step(now backendState, names *hostResolver, dry bool, answers string) (commands []string, done bool, err error) {
 	if len(now.slots) == 0 {
 		return nil, true, errNoBackend(t.name)

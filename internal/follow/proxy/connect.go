@@ -116,7 +116,8 @@ var (
 )
 
 // tryServers tries each server of a route once, and sleeps for pause if none is reachable. It counts against maxParallelDials meanwhile, so
-// that waiting clients do not overrun a server that comes back. The results are as for connect.
+// that waiting clients do not overrun a server that comes back. over is closed when the route is replaced. The bytes are the server's
+// greeting, or, with an error, the error packet that a server sent instead.
 func (d *listener) tryServers(ctx context.Context, r route, over <-chan struct{}, pause time.Duration) (*session, *net.TCPConn, []byte,
 	error) {
 	select {

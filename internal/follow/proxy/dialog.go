@@ -9,7 +9,7 @@ import (
 // changes no byte, and gives up permanently at anything unexpected. Its fields are serialized in a Handover.
 type protocolTracker struct {
 	Client, Server framer
-	Greeted        bool
+	Greeted        bool // the server has sent its greeting
 	Introduced     bool // the client has sent its capability flags
 	Opaque         bool // tracking has stopped: TLS, compression, or something unexpected
 	WithoutEOF     bool // the client has set clientDeprecateEOF
@@ -300,7 +300,8 @@ func (d *protocolTracker) beginDefinitions(m message) bool {
 	return true
 }
 
-// onResultEnd updates the transaction state from the status flags at the end of a result. It returns ok unchanged.
+// onResultEnd updates the transaction state from the status flags at the end of a result. ok says whether the flags could be parsed. It is
+// returned unchanged, as the caller's answer to whether the protocol can still be tracked.
 func (d *protocolTracker) onResultEnd(status uint16, ok bool) bool {
 	if d.Rest = betweenTransactions; status&statusInTransaction != 0 {
 		d.Rest = inTransaction
@@ -331,4 +332,5 @@ func (d *protocolTracker) onError(m message) {
 	d.popResponse()
 }
 
+// popResponse drops the oldest of the responses that the server has yet to send.
 func (d *protocolTracker) popResponse() { d.Awaited = d.Awaited[:copy(d.Awaited, d.Awaited[1:])] }

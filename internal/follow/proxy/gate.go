@@ -15,10 +15,10 @@ type gate struct {
 	mu      sync.Mutex
 	dialog  protocolTracker
 	traffic traffic
-	rested  time.Time // when a response last left the session outside a transaction
-	when    closePolicy
-	waiting bool // true while bytes from the client are held back
-	over    bool // true once the gate has decided to close the session
+	rested  time.Time   // when a response last left the session outside a transaction
+	when    closePolicy // at which moments a drain may close the session
+	waiting bool        // true while bytes from the client are held back
+	over    bool        // true once the gate has decided to close the session
 }
 
 // traffic is the timing and volume of a session's bytes, which are visible even under TLS or compression.
@@ -126,8 +126,8 @@ func (g *gate) wantsPassword() bool {
 	return g.dialog.WantsPassword
 }
 
-// endAt schedules the session's close for the next moment that the closePolicy allows. If that is now, it returns true and the caller
-// aborts the session.
+// endAt schedules the session's close for the next moment that the policy "when" allows, such as between transactions. If the policy allows
+// it now, endAt returns true and the caller aborts the session.
 func (g *gate) endAt(when closePolicy, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -154,6 +154,7 @@ func (g *gate) shouldClose(now time.Time) bool {
 	return false
 }
 
+// cancelClose withdraws a drain's request to close the session.
 func (g *gate) cancelClose() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -29,17 +29,17 @@ type portState struct {
 	Socket   fileIndex
 	Epoch    uint64 // Epoch and Writer identify the route under which the sessions were opened
 	Writer   string
-	Waiting  []fileIndex
+	Waiting  []fileIndex // clients that have no server connection yet
 	Sessions []sessionState
 }
 
 // sessionState is one proxied connection in a Handover.
 type sessionState struct {
 	Client, Server fileIndex
-	Addr           string
+	Addr           string // the MySQL server's host:port
 	Began          time.Time
 	Protection     passwordProtection
-	Dialog         protocolTracker
+	Dialog         protocolTracker // the state of the MySQL protocol
 	Traffic        traffic
 	Unsent         unsentBytes
 }
@@ -78,7 +78,8 @@ func (h *Handover) Close() {
 	}
 }
 
-// addConn duplicates the connection's socket into h and closes c. If that fails, the next process finds no file at the returned index.
+// addConn duplicates the connection's socket into h and closes c. If duplicating fails, the next process finds no file at the returned
+// index.
 func (h *Handover) addConn(c net.Conn) fileIndex {
 	defer c.Close()
 	f, err := c.(interface{ File() (*os.File, error) }).File()
@@ -109,13 +110,16 @@ func (h *Handover) conn(i fileIndex) (net.Conn, error) {
 	return net.FileConn(f)
 }
 
-// HandOver stops the proxy and moves its open ports and sessions into h. Call it after Finish, instead of Close.
+// HandOver stops the proxy and moves its open ports and sessions into h, for the next process in a restart. Call it after Finish, instead
+// of Close.
 func (p *Proxy) HandOver(h *Handover) {
 	for _, d := range p.listeners {
 		d.handOver(h)
 	}
 }
 
+// handOver moves the port, its waiting clients and its sessions into h, for the next process. It closes sessions for which the proxy itself
+// uses TLS.
 func (d *listener) handOver(h *Handover) {
 	defer d.close()
 	d.stopAccepting(true)
@@ -151,6 +155,7 @@ func (p *Proxy) TakeOver(h *Handover) error {
 	return errors.Join(failed...)
 }
 
+// takeOver adopts a port and its connections from the previous process, and starts accepting. state names their files in h.
 func (d *listener) takeOver(h *Handover, state portState) error {
 	l, err := socket.Attach(h.file(state.Socket))
 	if err != nil {

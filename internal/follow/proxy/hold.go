@@ -29,7 +29,8 @@ const (
 )
 
 // Hold blocks new connections to the product's writer during a switchover, and returns when the open ones have ended or were closed between
-// transactions, or when ctx ends. If the master changes, Follow cuts the remaining ones; otherwise they continue after release.
+// transactions, or when ctx ends. If the master changes, the next config aborts the remaining connections; otherwise those continue after
+// release.
 func (p *Proxy) Hold(ctx context.Context, d *publish.Document, product string) (release func(context.Context) error, err error) {
 	var held []*listener
 	var sessions []*session
@@ -80,7 +81,7 @@ func drain(ctx context.Context, working []*session) error {
 	}
 }
 
-// endAt schedules the session's close for the next moment that the closePolicy allows, and reports whether the session has ended.
+// endAt schedules the session's close for the next moment that the policy "when" allows, and reports whether the session has ended.
 func (s *session) endAt(when closePolicy, now time.Time) bool {
 	if s.gate.endAt(when, now) {
 		s.signalEOF()
@@ -112,8 +113,8 @@ func timeLeft(ctx context.Context) time.Duration {
 	return math.MaxInt64
 }
 
-// hold blocks new connections to the writer, and returns the writer's open sessions. It does nothing, and holds is false, for another
-// product or if the route already has a later epoch.
+// hold blocks new connections to the writer for a switchover, and returns the writer's open sessions. epoch is the outgoing master's. It
+// does nothing, and holds is false, if the port serves another product or already has a later epoch.
 func (d *listener) hold(product string, epoch uint64) (atWriter []*session, holds bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -129,14 +130,15 @@ func (d *listener) hold(product string, epoch uint64) (atWriter []*session, hold
 	return atWriter, true
 }
 
+// endHold ends one switchover's block on new connections to the writer.
 func (d *listener) endHold() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.setHolds(d.holds - 1)
 }
 
-// setHolds sets the number of active switchover holds, and restarts pending connection attempts if the route includes the writer. The
-// caller holds d.mu.
+// setHolds sets the number of active switchover holds (blocks on new connections to the writer), and restarts pending connection attempts
+// if the route includes the writer. The caller holds d.mu.
 func (d *listener) setHolds(n int) {
 	d.holds = n
 	if d.route.includes(d.route.writer) {

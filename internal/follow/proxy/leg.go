@@ -47,11 +47,11 @@ func protectionFor(greeting []byte) passwordProtection {
 // client, so the sequence numbers of the login packets are rewritten.
 type serverConn struct {
 	net.Conn
-	up, down sequenceRewriter
+	up, down sequenceRewriter // to the server, and to the client
 }
 
 // startTLS reads the client's login packet, starts TLS to the server and forwards the packet. If the client requests TLS itself, it only
-// forwards.
+// forwards. The login packets are shown to g, which tracks the session's protocol state.
 func (l *serverConn) startTLS(client io.ReadWriter, g *gate) error {
 	first, err := readPacket(client)
 	if err != nil {
@@ -142,12 +142,13 @@ func (l *serverConn) closeWrite() {
 // sequenceRewriter shifts the packet sequence numbers in one direction until the login ends: at the client's first command, which has
 // number 0, or at the server's OK or error packet.
 type sequenceRewriter struct {
-	by       int // the amount to add; 0 when the login is over
-	ofServer bool
-	head     [headerBytes]byte
-	at       int // the offset in the current packet, including its header
+	by       int               // the amount to add; 0 when the login is over
+	ofServer bool              // true for the direction from the server to the client
+	head     [headerBytes]byte // the header of the current packet
+	at       int               // the offset in the current packet, including its header
 }
 
+// apply shifts, in place, the sequence numbers in b, the next bytes of the stream.
 func (r *sequenceRewriter) apply(b []byte) {
 	for i := 0; i < len(b) && r.by != 0; i++ {
 		if r.at < headerBytes {

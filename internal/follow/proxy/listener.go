@@ -289,7 +289,8 @@ func (d *listener) stillDraining(some []*session) []*session {
 	return out
 }
 
-// register adds a session to the listener. It returns false if the route has changed since the connection attempt began.
+// register adds a session to the listener. begun is the route's change channel from when the connection attempt began. It returns false if
+// the route has changed since, or the listener is closed.
 func (d *listener) register(s *session, begun <-chan struct{}) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

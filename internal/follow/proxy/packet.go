@@ -52,11 +52,11 @@ type message struct {
 // framer splits one direction of a connection into MySQL messages, however the bytes arrive.
 type framer struct {
 	Head   [headerBytes]byte
-	InHead int // how many bytes of the packet header have arrived
-	Left   int // how many bytes of the payload have yet to arrive
-	Number byte
-	Long   bool
-	Start  []byte
+	InHead int    // how many bytes of the packet header have arrived
+	Left   int    // how many bytes of the payload have yet to arrive
+	Number byte   // the sequence number of the message's first packet
+	Long   bool   // true if the message spans several packets
+	Start  []byte // the message's first bytes, at most maxInspectedBytes
 }
 
 // next consumes b up to the end of a message. whole is false if b ended before that.

@@ -29,7 +29,7 @@ type Proxy struct {
 	cfg       Config
 	logger    hclog.Logger
 	listeners []*listener
-	machine   string
+	machine   string // the host name, whose hash picks this machine's reader
 	product   string // the configured product, or else the only product of the first config
 }
 

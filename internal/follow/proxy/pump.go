@@ -12,8 +12,8 @@ import (
 // pumpBuffer is the size of a session's copy buffer in each direction: one TLS record.
 const pumpBuffer = 16 << 10
 
-// pump copies bytes between client and server through the gate, with one goroutine for each direction, until the session ends or is
-// paused.
+// pump copies bytes between client and server through the gate (which decides when a drain closes the session), with one goroutine for each
+// direction, until the session ends or is paused.
 func (s *session) pump() {
 	if l := s.prepareServerConn(); l != nil {
 		var up sync.WaitGroup
@@ -81,7 +81,8 @@ func (s *session) copyToServer(l *serverConn) {
 	}
 }
 
-// awaitGate blocks while a drain holds the client's bytes back (see gate). It returns false if the session ends instead.
+// awaitGate blocks while a drain holds back b, the client's next bytes. It returns true when b may be forwarded, and false if the session
+// ends instead.
 func (s *session) awaitGate(b []byte) bool {
 	for {
 		if verdict := s.gate.fromClient(b, time.Now()); verdict != wait {

@@ -15,8 +15,8 @@ type waitQueue struct {
 	logger hclog.Logger
 
 	mu      sync.Mutex
-	present int
-	ends    map[waitOutcome]int
+	present int                 // how many clients are waiting now
+	ends    map[waitOutcome]int // the waits since the last summary, counted by outcome
 	longest time.Duration
 }
 
@@ -30,12 +30,14 @@ const (
 	handedOver waitOutcome = "handedOver" // to the next process
 )
 
+// enter counts a client that begins to wait for a server.
 func (q *waitQueue) enter() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.present++
 }
 
+// leave records the end of a client's wait for a server. After the last waiting client it logs a summary, unless all waits were short.
 func (q *waitQueue) leave(how waitOutcome, waited time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

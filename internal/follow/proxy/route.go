@@ -86,7 +86,7 @@ func (r route) includes(addr string) bool {
 	return slices.ContainsFunc(r.servers, func(s server) bool { return s.addr == addr })
 }
 
-// withoutWriter returns the route with the writer removed, for use during a switchover hold.
+// withoutWriter returns the route with the writer removed, for use while a switchover blocks new connections to the writer.
 func (r route) withoutWriter() route {
 	if r.includes(r.writer) {
 		r.servers = slices.DeleteFunc(slices.Clone(r.servers), func(s server) bool { return s.addr == r.writer })
@@ -123,7 +123,7 @@ type serverStats struct {
 
 // sortServers returns the servers in the order in which to try them. A client cancels a statement on a second connection, which must reach
 // the same server. So a machine sticks to one server: the server where its statement runs, or else a server in its zone, picked by a hash
-// of the machine's name.
+// of the machine's name. of has the statistics of each server, by address.
 func sortServers(servers []server, machine, zone string, of map[string]serverStats) []server {
 	lot := func(s server) []byte {
 		sum := sha256.Sum256([]byte(machine + " " + s.addr))

@@ -13,16 +13,16 @@ type session struct {
 	addr       string // the address of the server
 	began      time.Time
 	protection passwordProtection
-	gate       gate
+	gate       gate        // decides when a drain may close the session
 	unsent     unsentBytes // owned by pump while that runs
 	errorSent  bool        // true if pump has sent the client a final error packet
 
 	started sync.Once
-	resumed chan struct{}
+	resumed chan struct{} // signals that a drain was canceled
 	over    chan struct{} // closed when the session is cut
 	stopped chan struct{} // closed when the pump has ended
 	parked  atomic.Bool   // true while the session is paused for a handover
-	ended   atomic.Bool
+	ended   atomic.Bool   // true once the listener has dropped the session
 
 	sending sync.Mutex // held while bytes are between the gate and the client
 
@@ -42,7 +42,7 @@ func newSession(d *listener, addr string) *session {
 		resumed: make(chan struct{}, 1), over: make(chan struct{}), stopped: make(chan struct{})}
 }
 
-// onGreeting passes the server's greeting to the gate, and chooses the password protection for a Unix socket client.
+// onGreeting starts protocol tracking with the server's greeting, and chooses the password protection for a Unix socket client.
 func (s *session) onGreeting(greeting []byte) {
 	s.gate.fromServer(greeting, s.began)
 	if s.listener.isSocket() {
@@ -50,7 +50,7 @@ func (s *session) onGreeting(greeting []byte) {
 	}
 }
 
-// attach gives the session its two connections. They are closed when the pump ends.
+// attach gives the session its two connections. They are closed when forwarding ends.
 func (s *session) attach(client net.Conn, server *net.TCPConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -63,7 +63,7 @@ func (s *session) attach(client net.Conn, server *net.TCPConn) {
 // start begins to forward bytes, once both connections are attached.
 func (s *session) start() { s.started.Do(func() { go s.pump() }) }
 
-// resume cancels a drain of the session, and retries the client's bytes that the gate held back.
+// resume cancels a drain of the session, and retries the client's bytes that the drain held back.
 func (s *session) resume() {
 	if s.isCut() {
 		return // its final error packet is still due
@@ -75,7 +75,8 @@ func (s *session) resume() {
 	}
 }
 
-// signalEOF half-closes the client's connection at once, without waiting for the pump, because its pool may be checking it right now.
+// signalEOF half-closes the client's connection at once, without waiting for the copying goroutines, because the client's pool may be
+// checking the connection right now.
 func (s *session) signalEOF() {
 	if s.sending.TryLock() {
 		defer s.sending.Unlock()

@@ -40,6 +40,7 @@ func AwaitOpenWork(proxies ...*Proxy) {
 	}
 }
 
+// isHeld reports whether a switchover is blocking new connections to the writer.
 func (d *listener) isHeld() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

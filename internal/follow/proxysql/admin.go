@@ -87,8 +87,8 @@ func (a *admin) managedGroups(ctx context.Context, products map[string]Hostgroup
 	return groups, errors.Join(unpublished, err)
 }
 
-// load updates the groups in mysql_servers and loads them to runtime. left has the groups whose statements ProxySQL accepted, and refused
-// has the errors of the other groups.
+// load updates the groups in mysql_servers and loads them to runtime. now has the current tables. left has the groups whose statements
+// ProxySQL accepted, and refused has the errors of the other groups.
 func (a *admin) load(ctx context.Context, now configLayers, groups []group) (left []group, refused, err error) {
 	for _, g := range groups {
 		err := a.run(ctx, g.editSQL(now)...)
@@ -153,7 +153,8 @@ func (a *admin) read(ctx context.Context, groups []group) (now configLayers, err
 	return now, a.markActiveHolds(ctx, marks)
 }
 
-// readServers reads the groups' rows from the table named from. marks are the rows whose comment marks a switchover hold (see holdMark).
+// readServers reads the groups' rows from the table named from. marks are the rows whose comment says that failoverd has paused the server
+// for a switchover.
 func (a *admin) readServers(ctx context.Context, from string, groups []group) (found serverTable, marks []markedRow, err error) {
 	var ids []string
 	for _, g := range groups {
@@ -198,6 +199,7 @@ func (a *admin) replicationHostgroups(ctx context.Context) (ids []int, err error
 	return ids, nil
 }
 
+// forEachRow runs a query and calls row for each result row, with the Scan function for that row.
 func (a *admin) forEachRow(ctx context.Context, query string, row func(scan func(...any) error) error) error {
 	rows, err := a.conn.QueryContext(ctx, query)
 	if err != nil {

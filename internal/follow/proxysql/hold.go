@@ -55,7 +55,7 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 	return release, a.awaitIdle(ctx, g)
 }
 
-// holdSQL returns the statement that sets the writer OFFLINE_SOFT and puts the hold's deadline into its comment.
+// holdSQL returns the statement that sets the writer OFFLINE_SOFT for a switchover, and puts the deadline of that pause into its comment.
 func (g group) holdSQL() string {
 	return fmt.Sprintf("UPDATE mysql_servers SET status='%s', comment=%s || '%s' || (%s + %d) WHERE %s AND UPPER(status)<>'%s'",
 		offlineSoft, commentWithoutMark, holdMark, clock, wire.HoldLimit/time.Second, g.whereSQL(g.master), offlineHard)
@@ -86,22 +86,24 @@ func (a *admin) awaitIdle(ctx context.Context, g group) error {
 	}
 }
 
-// markedRow is a mysql_servers row whose comment marks a switchover hold (see holdMark), with the hold's deadline in Unix seconds.
+// markedRow is a mysql_servers row whose comment says that failoverd has paused the server for a switchover.
 type markedRow struct {
-	in        serverTable
+	in        serverTable // the copy of mysql_servers that has the row
 	hostgroup int
 	server    address
-	until     int64
+	until     int64 // when the pause expires, in Unix seconds
 }
 
+// parseHoldDeadline reads from a server's comment when its pause for a switchover expires, in Unix seconds. marked is false if the comment
+// names no pause.
 func parseHoldDeadline(comment string) (until int64, marked bool) {
 	_, end, marked := strings.Cut(comment, holdMark)
 	until, _ = strconv.ParseInt(end, 10, 64) // 0 is long ago
 	return until, marked
 }
 
-// markActiveHolds gives the status "held" to each row whose switchover hold has not expired. A deadline too far ahead counts as expired:
-// the clock was set back.
+// markActiveHolds gives the status "held" to each row whose pause for a switchover has not expired. A deadline too far ahead counts as
+// expired: the clock was set back.
 func (a *admin) markActiveHolds(ctx context.Context, marks []markedRow) error {
 	if len(marks) == 0 {
 		return nil

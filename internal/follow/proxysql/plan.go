@@ -42,7 +42,7 @@ type configLayers struct {
 type group struct {
 	product string
 	id      int
-	writes  bool
+	writes  bool // true for a writer hostgroup, false for a reader hostgroup
 	servers []address
 	master  address // the product's writer, which has no replication lag
 }
@@ -76,8 +76,8 @@ func desiredGroups(products map[string]Hostgroups, d *publish.Document) (groups 
 	return groups, err
 }
 
-// withoutAutoManaged drops the products that use one of ProxySQL's replication hostgroups. There any writable server becomes a writer,
-// including an old master that comes back.
+// withoutAutoManaged drops the products that use one of ProxySQL's replication hostgroups, whose IDs are in taken. There any writable
+// server becomes a writer, including an old master that comes back.
 func withoutAutoManaged(groups []group, taken []int) (left []group, err error) {
 	refused := map[string]bool{}
 	for _, g := range groups {
@@ -126,7 +126,8 @@ func (g group) matchesOnDisk(t serverTable) bool {
 	return !slices.ContainsFunc(g.servers, func(s address) bool { return t[g.id][s] == "" })
 }
 
-// describeChanges describes the pending changes for the log and for dry runs, one line each.
+// describeChanges describes the pending changes for the log and for dry runs, one line each. now has the current tables. If save is set, a
+// pending save to disk counts as a change.
 func describeChanges(now configLayers, groups []group, save bool) (changes []string) {
 	saved := true
 	for _, g := range groups {
@@ -205,7 +206,7 @@ func (g group) enableSQL(s address) string {
 }
 
 // insertSQL returns the statement that inserts a server as OFFLINE_HARD. It copies the settings of another server of the group, preferably
-// an enabled one.
+// an enabled one. memory has the status of the group's servers in the memory layer.
 func (g group) insertSQL(s address, memory map[address]string) string {
 	like := sortedServers(memory)
 	if len(like) == 0 {
@@ -227,6 +228,7 @@ func (g group) insertSQL(s address, memory map[address]string) string {
 		quote(s.host), s.port, offlineHard, lag, g.whereSQL(model))
 }
 
+// whereSQL returns the SQL condition that selects the server's row in this hostgroup.
 func (g group) whereSQL(s address) string {
 	return fmt.Sprintf("hostgroup_id=%d AND hostname=%s AND port=%d", g.id, quote(s.host), s.port)
 }

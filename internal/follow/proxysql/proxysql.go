@@ -102,7 +102,8 @@ func (c *Config) hostgroupsOf(products ...string) map[string]Hostgroups {
 	return named
 }
 
-// syncProducts updates the products' hostgroups to d in shared rounds. Each round reads every table once and runs one LOAD.
+// syncProducts updates the products' hostgroups to d in shared rounds. Each round reads every table once and runs one LOAD. If dry is set
+// it only compares. If save is set it also saves the servers to disk.
 func (c *Config) syncProducts(ctx context.Context, d *publish.Document, products map[string]Hostgroups, dry, save bool) (changes []string,
 	err error) {
 	a, err := c.connect(ctx)

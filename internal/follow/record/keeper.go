@@ -72,6 +72,7 @@ func (k *Syncer) Move(ctx context.Context, job Job, products []string) (changes 
 	return k.newRun(job, false).run(ctx, ours)
 }
 
+// newRun returns the state for one sync of job, which reports each finished product back to k. If dry is set, the sync only compares.
 func (k *Syncer) newRun(job Job, dry bool) *syncRun {
 	if k.compared == nil {
 		k.compared, k.unchecked = map[string]lastComparison{}, map[string]bool{}

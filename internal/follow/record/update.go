@@ -30,7 +30,8 @@ func (u Update) equal(other Update) bool {
 	return slices.EqualFunc(u.Remove, other.Remove, Set.equal) && slices.EqualFunc(u.Add, other.Add, Set.equal)
 }
 
-// planUpdate returns the Update that turns a product's record sets from have into want, or nil if none is needed.
+// planUpdate returns the Update that turns a product's record sets from have into want, or nil if none is needed. stamp is the epoch and
+// version of the config behind want. It fails if the records are from a later epoch.
 func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time.Duration) (*Update, error) {
 	held, set, stamped := findStamp(have, n)
 	if held.Epoch > stamp.Epoch {
@@ -63,7 +64,8 @@ func planUpdate(product string, n Names, have, want []Set, stamp Stamp, ttl time
 	return u, nil
 }
 
-// diffSets returns the record sets to remove and to add to get from have to want. It ignores Stamp records, and names that are not in want.
+// diffSets returns the record sets to remove and to add to get from have to want. It ignores Stamps (TXT records with the config version),
+// and names that are not in want.
 func diffSets(have, want []Set) (remove, add []Set) {
 	for _, h := range have {
 		ours := slices.ContainsFunc(want, func(w Set) bool { return w.Name == h.Name })

@@ -102,6 +102,7 @@ func (v *syncRun) compare(ctx context.Context, products []string, found func([]U
 	return nil
 }
 
+// compareNames orders DNS names by their reversed labels, as Route 53 lists them.
 func compareNames(a, b string) int { return strings.Compare(SortKey(a), SortKey(b)) }
 
 // hostsToResolve returns the host names whose IP addresses the products' records need.
@@ -114,7 +115,8 @@ func (v *syncRun) hostsToResolve(products []string) (hosts []string) {
 	return hosts
 }
 
-// plan returns the updates that the products need, and marks those that need none as finished.
+// plan returns the updates that the products need, and marks those that need none as finished. read has the current records by DNS name,
+// and known the resolved host names.
 func (v *syncRun) plan(products []string, read map[string]Entry, known Addresses) (updates []Update) {
 	for _, product := range products {
 		if u, err := v.updateFor(product, read, known); u != nil {
@@ -126,7 +128,8 @@ func (v *syncRun) plan(products []string, read map[string]Entry, known Addresses
 	return updates
 }
 
-// updateFor returns the Update that one product needs, or nil. A host that does not resolve is recorded as a failure and left out.
+// updateFor returns the Update that one product needs, or nil. A host that does not resolve is recorded as a failure and left out. read has
+// the current records by DNS name, and known the resolved host names.
 func (v *syncRun) updateFor(product string, read map[string]Entry, known Addresses) (*Update, error) {
 	p, n := v.Document.Products[product], v.Products[product]
 	var have, want []Set
@@ -145,7 +148,7 @@ func (v *syncRun) updateFor(product string, read map[string]Entry, known Address
 	return planUpdate(product, n, have, want, Stamp{Epoch: p.Epoch, Version: v.Document.Version}, v.TTL)
 }
 
-// write sends the updates to the zone, in batches within its size limit.
+// write sends the updates to the zone, in batches within its size limit. tries limits the attempts after concurrent changes.
 func (v *syncRun) write(ctx context.Context, updates []Update, tries int) error {
 	for len(updates) > 0 {
 		n := v.Zone.Limit().countFitting(updates)
@@ -157,6 +160,7 @@ func (v *syncRun) write(ctx context.Context, updates []Update, tries int) error 
 	return nil
 }
 
+// writeBatch sends the updates to the zone in one atomic request. tries limits the attempts after concurrent changes.
 func (v *syncRun) writeBatch(ctx context.Context, batch []Update, tries int) error {
 	if !v.dry {
 		err := retryWhileBusy(ctx, func() error { return v.Zone.Change(ctx, batch) })
@@ -175,7 +179,7 @@ func (v *syncRun) writeBatch(ctx context.Context, batch []Update, tries int) err
 }
 
 // retryRefused rereads the products of a refused batch and retries. If their records have changed, another follower was faster. Otherwise
-// the zone rejects one of the updates, and bisecting the batch finds it.
+// the zone rejects one of the updates, and bisecting the batch finds it. tries limits the attempts after concurrent changes.
 func (v *syncRun) retryRefused(ctx context.Context, batch []Update, refusal Refusal, tries int) error {
 	var products []string
 	for _, u := range batch {
@@ -199,6 +203,7 @@ func (v *syncRun) retryRefused(ctx context.Context, batch []Update, refusal Refu
 	return nil
 }
 
+// fail adds err, unless it is nil, to the product's errors. The product is not marked as done.
 func (v *syncRun) fail(product string, err error) {
 	if err != nil {
 		v.failures[product] = errors.Join(v.failures[product], err)

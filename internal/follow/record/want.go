@@ -59,7 +59,7 @@ func (l mapping) hostsToResolve() (out []string) {
 }
 
 // recordSets returns the name's CNAME, or its A and AAAA records. The error lists hosts that did not resolve; the sets are valid without
-// them.
+// them. known has the resolved host names.
 func (l mapping) recordSets(ttl time.Duration, known Addresses) ([]Set, error) {
 	short := strings.TrimSuffix(l.name, ".")
 	if target, ok := l.cnameTarget(); ok {

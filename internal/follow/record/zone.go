@@ -38,6 +38,7 @@ type Size struct {
 	Chars         int // the total length of all values, with two quotes for each
 }
 
+// plus returns the size of the batch with u added.
 func (s Size) plus(u Update) Size {
 	for _, set := range slices.Concat(u.Remove, u.Add) {
 		s.Sets++

@@ -23,6 +23,7 @@ func rcodeName(answer *dns.Msg) string {
 	return fmt.Sprintf("code %d", answer.Rcode)
 }
 
+// explainRefusal returns the likely cause of the DNS server's error response, and what to correct.
 func (s *session) explainRefusal(answer *dns.Msg) string {
 	if tsig := answer.IsTsig(); tsig != nil {
 		switch int(tsig.Error) {

@@ -25,7 +25,7 @@ type Config struct {
 	Key      Key                     `yaml:"key"`
 	Products map[string]record.Names `yaml:"products"`
 
-	keeper record.Syncer
+	keeper record.Syncer // remembers between syncs which products were compared
 }
 
 // Key is a TSIG key, as tsig-keygen makes it.
@@ -90,6 +90,7 @@ func (c *Config) withSession(ctx context.Context, d *publish.Document, work func
 	return work(record.Job{Zone: s, Document: d, Products: c.Products, TTL: c.TTL, Lookup: record.SystemLookup})
 }
 
+// address returns the DNS server's host:port. The default port is 53.
 func (c *Config) address() string {
 	if _, _, err := net.SplitHostPort(c.Server); err != nil && c.Server != "" {
 		return net.JoinHostPort(strings.Trim(c.Server, "[]"), "53")
@@ -104,6 +105,7 @@ func (c *Config) algorithm() string {
 	return algorithms[strings.ToLower(c.Key.Algorithm)]
 }
 
+// secret reads the TSIG key's secret, and checks that it is Base64.
 func (c *Config) secret() (string, error) {
 	secret, err := c.Key.Secret.Read()
 	if err != nil {

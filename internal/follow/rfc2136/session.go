@@ -62,6 +62,8 @@ func (s *session) exchange(ctx context.Context, messages ...*dns.Msg) ([]*dns.Ms
 	return answers, nil
 }
 
+// pipeline signs and sends all messages, then reads the responses and returns them in the same order. It verifies the signature of all but
+// refusals.
 func (s *session) pipeline(messages []*dns.Msg) ([]*dns.Msg, error) {
 	if err := s.connection.SetWriteDeadline(time.Now().Add(responseTimeout)); err != nil {
 		return nil, err

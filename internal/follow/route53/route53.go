@@ -17,8 +17,8 @@ type Config struct {
 	TTL      time.Duration           `yaml:"ttl"`  // default record.DefaultTTL
 	Products map[string]record.Names `yaml:"products"`
 
-	zone   *zone // nil before the first sync
-	keeper record.Syncer
+	zone   *zone         // nil before the first sync
+	keeper record.Syncer // remembers between syncs which products were compared
 }
 
 // resyncInterval is long, because all programs of an AWS account share its request rate limit.

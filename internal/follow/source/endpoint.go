@@ -27,7 +27,7 @@ const (
 	answerTimeout = 5 * time.Second
 )
 
-// pollEndpoint long-polls the watcher at endpoint for newer configs, and passes them to offer, until ctx ends.
+// pollEndpoint long-polls the watcher at endpoint for newer configs, and adopts those that are valid, until ctx ends.
 func (s *Source) pollEndpoint(ctx context.Context, endpoint string) {
 	sourceHealth := sourceHealth{logger: s.logger, source: endpoint}
 	for ctx.Err() == nil {
@@ -61,8 +61,8 @@ func (s *Source) hasNewerThan(after uint64) bool {
 }
 
 // fetch asks the watcher at endpoint for a config newer than the config "has" (nil: any config), and returns its unverified bytes. It
-// returns nil if none arrives within wait. If it waited for the first config of named products, it returns the error of NonePublished
-// instead.
+// returns nil if none arrives within wait. But if it waited in vain for the first config of the configured products, it returns an error
+// that says that none is published.
 func (s *Source) fetch(ctx context.Context, endpoint string, has *publish.Head, wait time.Duration) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait+answerTimeout)
 	defer cancel()

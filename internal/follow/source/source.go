@@ -292,7 +292,8 @@ func (s *Source) offer(body []byte, source string) error {
 	return nil
 }
 
-// justAccepted reports whether body is the current config and was accepted less than CacheDelay ago. offer then skips the signature check.
+// justAccepted reports whether body is the current config and was accepted less than CacheDelay ago. The caller then skips the signature
+// check.
 func (s *Source) justAccepted(body []byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

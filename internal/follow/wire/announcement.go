@@ -17,7 +17,7 @@ const (
 // AnnouncementsRequest is a follower's long poll for switchover announcements newer than After. A switchover waits for every follower that
 // has one open.
 type AnnouncementsRequest struct {
-	// ID identifies the follower, as in Report.ID.
+	// ID tells followers apart that share a certificate and an address. It is the same as in their reports.
 	ID string `json:"id"`
 	// Machine is the host name of the web server.
 	Machine string `json:"machine,omitempty"`

@@ -6,7 +6,7 @@ import "time"
 // ReportPath is the URL path at which followers post a Report to a watcher.
 const ReportPath = "/v1/followers"
 
-// IDHeader carries Report.ID in requests for the config, so that a watcher can distinguish followers.
+// IDHeader carries the follower's ID in requests for the config, so that a watcher can distinguish followers.
 const IDHeader = "Failoverd-Follower"
 
 // ReportInterval is how often a follower sends a Report when nothing changes.

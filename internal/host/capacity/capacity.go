@@ -38,7 +38,8 @@ func memoryIn(root fs.FS) (least int64) {
 	return least
 }
 
-// limitFiles lists the files with the memory limits of a process's control groups and of their parents (cgroups(7)).
+// limitFiles lists the files with the memory limits of a process's control groups and of their parents (cgroups(7)). groups is the text of
+// /proc/PID/cgroup.
 func limitFiles(groups string) (files []string) {
 	for line := range strings.Lines(groups) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")

@@ -19,8 +19,8 @@ type Client struct {
 	Key       string   `yaml:"key"`
 }
 
-// FindClient returns the path of client.yaml: $FAILOVERD_CLIENT, else the user's own file if it exists, else system unless that is known
-// to be missing. It returns "" if there is none.
+// FindClient returns the path of client.yaml: $FAILOVERD_CLIENT, else the user's own file if it exists, else the machine-wide path in
+// system unless that file is known to be missing. It returns "" if there is none. env looks up environment variables.
 func FindClient(env func(string) string, system string) string {
 	if named := env("FAILOVERD_CLIENT"); named != "" {
 		return named
@@ -46,10 +46,13 @@ func LoadClient(path string) (Client, error) {
 	return c, err
 }
 
+// addresses returns the watchers' addresses. Each may be the path of a file with addresses.
 func (c *Client) addresses() []string { return c.Endpoints }
 
+// paths returns pointers to the file paths in the configuration, so that relative ones can be made absolute.
 func (c *Client) paths() []*string { return []*string{&c.CA, &c.Cert, &c.Key} }
 
+// check validates the configuration. place is the YAML path of the first invalid value.
 func (c *Client) check() (place string, err error) {
 	for i, endpoint := range c.Endpoints {
 		if strings.TrimSpace(endpoint) == "" || strings.Contains(endpoint, ",") {

@@ -89,6 +89,7 @@ const (
 	VerifyCA = "ca"
 )
 
+// checkVerify validates the setting "verify", which says how MySQL servers' certificates are verified. It needs the CA file ca.
 func checkVerify(verify, ca string) error {
 	switch {
 	case verify != "" && verify != VerifyIdentity && verify != VerifyCA:
@@ -158,8 +159,10 @@ func Load(path string) (Config, error) {
 	return c, nil
 }
 
+// addresses returns nil: a watcher's configuration has no address that may be the path of a file.
 func (*Config) addresses() []string { return nil }
 
+// paths returns pointers to the file paths in the configuration, so that relative ones can be made absolute.
 func (c *Config) paths() []*string {
 	paths := []*string{&c.Data, &c.TLS.CA, &c.TLS.Cert, &c.TLS.Key, &c.MySQL.CA, &c.Signing.Key, &c.Enroll.Issuer.Cert, &c.Enroll.Issuer.Key}
 	for _, secret := range []*Secret{&c.MySQL.Probe.Password, &c.MySQL.Control.Password, &c.MySQL.Replication.Password, &c.S3.AccessKey,
@@ -261,6 +264,7 @@ func (c *Config) check() (place string, err error) {
 	return c.checkWatchers()
 }
 
+// checkStores validates the object stores. place is the YAML path of the first invalid value, relative to the list "stores".
 func (c *Config) checkStores() (place string, err error) {
 	for i, s := range c.Stores {
 		switch {
@@ -274,6 +278,7 @@ func (c *Config) checkStores() (place string, err error) {
 	return CheckStores(c.Stores)
 }
 
+// checkWatchers validates the initial Raft members. place is the YAML path of the first invalid value.
 func (c *Config) checkWatchers() (place string, err error) {
 	seen := map[string]bool{}
 	own := false

@@ -30,10 +30,10 @@ type Dump struct {
 	// BytesPerSecond limits the rate of reads from the server; 0 is unlimited.
 	BytesPerSecond int64     `yaml:"bytesPerSecond"`
 	Retention      Retention `yaml:"retention"`
-	Ship           Ship      `yaml:"ship"`
-	Base           Base      `yaml:"base"`
-	Drill          Drill     `yaml:"drill"`
-	Scrub          Scrub     `yaml:"scrub"`
+	Ship           Ship      `yaml:"ship"`  // binary log shipping
+	Base           Base      `yaml:"base"`  // physical backups by CLONE
+	Drill          Drill     `yaml:"drill"` // test restores
+	Scrub          Scrub     `yaml:"scrub"` // comparison of all data with the backup
 	Restore        Restore   `yaml:"restore"`
 	Log            Log       `yaml:"log"`
 
@@ -147,12 +147,12 @@ type Restore struct {
 
 // The defaults of a dump service.
 const (
-	DefaultEvery     = 15 * time.Minute
+	DefaultEvery     = 15 * time.Minute // between two snapshots (full backups)
 	DefaultWorkers   = 2
-	DefaultShipEvery = 5 * time.Second
+	DefaultShipEvery = 5 * time.Second // the longest wait before binary log events are stored
 	DefaultShipBytes = 16 << 20
-	DefaultScrub     = 24 * time.Hour
-	DefaultLoaders   = 4
+	DefaultScrub     = 24 * time.Hour // between two comparisons of all data with the backup
+	DefaultLoaders   = 4              // sessions that load rows in a restore
 )
 
 // minSnapshotInterval is the shortest allowed interval between snapshots.
@@ -169,6 +169,7 @@ func LoadDump(path string) (Dump, error) {
 	return c, nil
 }
 
+// addresses returns the watchers' addresses. Each may be the path of a file with addresses.
 func (c *Dump) addresses() []string { return c.Watchers.Endpoints }
 
 // defaultDump returns the default configuration of a dump service.
@@ -177,6 +178,7 @@ func defaultDump() Dump {
 		Scrub: Scrub{Every: DefaultScrub}, Restore: Restore{Workers: DefaultLoaders}}
 }
 
+// paths returns pointers to the file paths in the configuration, so that relative ones can be made absolute.
 func (c *Dump) paths() []*string {
 	paths := []*string{&c.MySQL.CA, &c.Watchers.TLS.CA, &c.Watchers.TLS.Cert, &c.Watchers.TLS.Key, &c.Encryption.Identity, &c.Drill.Dir,
 		&c.Base.Dir}
@@ -193,6 +195,7 @@ func (c *Dump) paths() []*string {
 	return paths
 }
 
+// check validates the configuration. place is the YAML path of the first invalid value.
 func (c *Dump) check() (place string, err error) {
 	if place, err := checkRequired([]requiredValue{
 		{"$.product", c.Product, "the product's name, as in the inventory"},
@@ -219,6 +222,7 @@ func (c *Dump) check() (place string, err error) {
 	return "", nil
 }
 
+// checkWatchers validates the section "watchers". place is the YAML path of the first invalid value.
 func (c *Dump) checkWatchers() (place string, err error) {
 	for i, endpoint := range c.Watchers.Endpoints {
 		if u, err := url.Parse(endpoint); !endpoints.IsFile(endpoint) && (err != nil || u.Scheme != "https" || u.Host == "") {
@@ -235,6 +239,7 @@ func (c *Dump) checkWatchers() (place string, err error) {
 	})
 }
 
+// checkStores validates the backup stores. place is the YAML path of the first invalid value.
 func (c *Dump) checkStores() (place string, err error) {
 	if len(c.Stores) == 0 {
 		return "$.stores", errors.New("missing: at least one {name: NAME, url: s3://BUCKET/PREFIX or file:///DIR}")
@@ -262,6 +267,7 @@ func (c *Dump) checkStores() (place string, err error) {
 // maxLockDays limits the S3 Object Lock to a century. A longer lock is probably a typing error, and could not be undone.
 const maxLockDays = 36500
 
+// check validates the lock settings for the store at url. place is the YAML path of the invalid value, relative to objectLock.
 func (l ObjectLock) check(url string) (place string, err error) {
 	switch {
 	case l == ObjectLock{}:
@@ -278,7 +284,8 @@ func (l ObjectLock) check(url string) (place string, err error) {
 	return "", nil
 }
 
-// checkRetention rejects a retention tier that keeps nothing because the tier before it is longer, as with "6m" meant as six months.
+// checkRetention rejects a retention tier that keeps nothing because the tier before it is longer, as with "6m" meant as six months. place
+// is the tier's YAML path.
 func (c *Dump) checkRetention() (place string, err error) {
 	const units = "The unit m means minutes: six months are 4320h. 0s switches the step off"
 	switch all, hourly, daily := c.Retention.orDefaults(); {
@@ -290,6 +297,7 @@ func (c *Dump) checkRetention() (place string, err error) {
 	return "", nil
 }
 
+// checkTimes validates the intervals, retention periods, worker counts and sizes. place is the YAML path of the first invalid value.
 func (c *Dump) checkTimes() (place string, err error) {
 	all, hourly, daily := c.Retention.orDefaults()
 	for _, least := range []struct {

@@ -14,6 +14,7 @@ type Enroll struct {
 // Given reports whether enrollment of hosts is configured.
 func (e Enroll) Given() bool { return e != Enroll{} }
 
+// check validates the section "enroll". place is the YAML path of the first invalid value.
 func (e Enroll) check() (place string, err error) {
 	if !e.Given() {
 		return "", nil

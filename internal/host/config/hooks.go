@@ -34,6 +34,7 @@ var (
 	Promotions = []string{"failover", "switchover"}
 )
 
+// checkHooks validates the hooks. place is the YAML path of the first invalid value.
 func (c *Config) checkHooks() (place string, err error) {
 	seen := map[string]bool{}
 	for i := range c.Hooks {

@@ -24,7 +24,7 @@ type Notify struct {
 	Secret Secret `yaml:"secret"`
 }
 
-// Formats are the valid values of Notify.Format. News (unplanned events) and Planned are those of Notify.News.
+// Formats are the valid formats of a notification. News (unplanned) and Planned are the kinds of event that a receiver can ask for.
 var (
 	Formats = []string{"json", "slack", "pagerduty", "alertmanager"}
 	News    = []string{"failover", "skipped", "attention", "quarantine", "copies", "watcher"}
@@ -40,6 +40,7 @@ func CheckURL(address string) error {
 	return nil
 }
 
+// checkNotify validates the receivers of notifications and fills in defaults. place is the YAML path of the first invalid value.
 func (c *Config) checkNotify() (place string, err error) {
 	seen := map[string]bool{}
 	for i := range c.Notify {

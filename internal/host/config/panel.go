@@ -36,9 +36,10 @@ type Grant struct {
 	Products []string `yaml:"products"`
 }
 
-// panelRoles are the roles that a Grant can give, as in journal.Roles.
+// panelRoles are the control panel roles that a login can be given. The list is the same as journal.Roles.
 var panelRoles = []string{"viewer", "operator", "admin"}
 
+// check validates the OpenID Connect settings. place is the YAML path of the first invalid value, relative to these settings.
 func (o *OIDC) check() (place string, err error) {
 	if o.Issuer == "" {
 		if o.ClientID != "" || len(o.Grants) > 0 {

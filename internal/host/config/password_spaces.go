@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// SpaceWarnings returns a warning if the secret begins or ends with white space. That may be a part of it, so it is not removed.
-// key is its place in the configuration.
+// SpaceWarnings returns a warning if the secret begins or ends with white space. The space may belong to the secret, so it is not removed.
+// key names the setting in the configuration.
 func (s Secret) SpaceWarnings(key string) []error {
 	if value, err := s.Read(); err != nil || value == strings.TrimSpace(value) {
 		return nil

@@ -28,6 +28,7 @@ type Reading[V any] struct {
 	Err error
 }
 
+// entry is one key's cached result, and the state of its background read.
 type entry[V any] struct {
 	Reading[V]
 	// ended is when the latest read ended, and asked when somebody last wanted the result.
@@ -85,6 +86,7 @@ func (c *Cache[V]) refresh(ctx context.Context, key string, read func(context.Co
 	return nil
 }
 
+// run calls read within c.Timeout, stores the result in e, and wakes the callers that wait for it.
 func (c *Cache[V]) run(ctx context.Context, e *entry[V], read func(context.Context) (V, error)) {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()

@@ -11,6 +11,7 @@ func Rewrite(document any, change func(member, text string) string) {
 	rewrite(reflect.ValueOf(document), "", change)
 }
 
+// rewrite replaces each string in v, at any depth, by the result of change. member is the JSON name of the nearest enclosing struct field.
 func rewrite(v reflect.Value, member string, change func(member, text string) string) {
 	switch v.Kind() {
 	case reflect.String:

@@ -82,6 +82,7 @@ func waitBounded(ctx context.Context, wait func() error) error {
 	}
 }
 
+// readTail returns the last outputTailBytes of a command's output file, as trimmed text.
 func readTail(output *os.File) string {
 	size, err := output.Seek(0, io.SeekEnd)
 	if err != nil {

@@ -29,8 +29,8 @@ type Service struct {
 	// Ended is called when the command has exited by itself. The command is restarted after pause.
 	Ended func(err error, pause time.Duration)
 
-	news chan chan error
-	over chan struct{}
+	news chan chan error // requests from Renew to Run, each with the channel for its result
+	over chan struct{}   // closed when Run has returned
 }
 
 const (
@@ -115,7 +115,7 @@ func (s *Service) signalOrRestart(ctx context.Context, c *child) (*child, error)
 // child is one running process of a Service.
 type child struct {
 	cmd   *exec.Cmd
-	since time.Time
+	since time.Time // when the process started
 	ended chan error
 }
 

@@ -14,17 +14,17 @@ import (
 // Detector tracks the running operations and loops, and the time since their last progress. It reads no clock: Advance moves its time.
 type Detector struct {
 	mu    sync.Mutex
-	ran   time.Duration
+	ran   time.Duration // the detector's time: the sum of all calls of Advance
 	loops map[*Loop]struct{}
 }
 
 // Loop is a repeating task that reports its progress to a Detector.
 type Loop struct {
 	detector *Detector
-	what     string
+	what     string // the loop's name
 	timeout  time.Duration
-	beatAt   time.Duration
-	idle     bool
+	beatAt   time.Duration // the detector's time at the last progress
+	idle     bool          // true while the loop waits for its next round
 }
 
 // Operation describes a running operation or loop, and the time since its last progress.
@@ -46,7 +46,8 @@ func (d *Detector) Start(what string) (done func()) {
 	return loop.End
 }
 
-// Loop registers a loop that counts as stalled after timeout without a Beat. It is idle until its first Beat.
+// Loop registers a loop that counts as stalled after timeout without a Beat (a report of progress). what is its name. It is idle until its
+// first Beat.
 func (d *Detector) Loop(what string, timeout time.Duration) *Loop {
 	d.mu.Lock()
 	defer d.mu.Unlock()

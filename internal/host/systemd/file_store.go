@@ -136,6 +136,7 @@ func (s *FileStore) barrier() error {
 	return nil
 }
 
+// notify sends an sd_notify message to systemd, with these file descriptors attached.
 func (s *FileStore) notify(message string, fds ...int) error {
 	c, err := net.ListenUnixgram("unixgram", &net.UnixAddr{})
 	if err != nil {

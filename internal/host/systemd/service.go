@@ -28,10 +28,10 @@ type Service struct {
 // ErrNoService means that the machine does not run systemd, or has no such unit.
 var ErrNoService = errors.New("systemd has no such service")
 
-// trialVariable is set in the environment of a command that Service.Try runs. It holds the service's name.
+// trialVariable is set in the environment of a test run of a service's command (Service.Try). It holds the service's name.
 const trialVariable = "FAILOVERD_TRIAL_OF"
 
-// InTrial reports whether this process was started by Service.Try.
+// InTrial reports whether this process is a test run of a service's command, in a transient unit with the service's settings.
 func InTrial() bool { return os.Getenv(trialVariable) != "" }
 
 // Load reads the unit of a service, such as "failoverd-watcher", from disk.
@@ -69,7 +69,7 @@ func parseUnit(name string, text []byte) (Service, error) {
 	return s, nil
 }
 
-// CanTry returns nil if this process can call Service.Try, which needs root and D-Bus, and else the reason.
+// CanTry returns nil if this process can test-run a service's command in a transient unit, which needs root and D-Bus, and else the reason.
 func CanTry() error {
 	if os.Geteuid() != 0 {
 		return errors.New("only root can do that")

@@ -19,7 +19,7 @@ func TooLongError(name string) error {
 	return fmt.Errorf("%s is longer than %d MiB, which is the limit", name, MaxBytes>>20)
 }
 
-// Read returns a file's content, converted by Decode. It fails for a file larger than MaxBytes.
+// Read returns a file's content, without a byte-order mark and with UTF-16 converted to UTF-8. It fails for a file larger than MaxBytes.
 func Read(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -29,7 +29,8 @@ func Read(path string) ([]byte, error) {
 	return ReadFrom(path, file)
 }
 
-// ReadFrom returns all of r, converted by Decode. It fails for more than MaxBytes; name identifies the input in that error.
+// ReadFrom returns all of r, without a byte-order mark and with UTF-16 converted to UTF-8. It fails for more than MaxBytes; name identifies
+// the input in that error.
 func ReadFrom(name string, r io.Reader) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxBytes+1))
 	if err != nil {

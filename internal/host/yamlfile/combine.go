@@ -25,7 +25,8 @@ func (c documentMerger) mutableCopy(n *yaml.Node) *yaml.Node {
 	return owned
 }
 
-// merge merges the pairs of more into to, which must come from mutableCopy. Two different values for a key are an error.
+// merge merges the pairs of more into to, which must come from mutableCopy. Two different values for a key are an error. at is the YAML
+// path of both mappings, for that error.
 func (c documentMerger) merge(to, more *yaml.Node, at *keyPath) *lineError {
 	for pair := range slices.Chunk(more.Content, 2) {
 		key, value := pair[0], pair[1]

@@ -33,6 +33,7 @@ type decoder struct {
 	warnings []*lineError
 }
 
+// decode fills out from the node n. A null node leaves out unchanged. at is the node's YAML path, for errors.
 func (d *decoder) decode(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if isNull(n) {
 		return nil

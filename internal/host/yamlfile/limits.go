@@ -29,6 +29,7 @@ const (
 	maxExpandedBytes  = 16 << 20
 )
 
+// tooDeep returns the error for lists and maps that are nested deeper than maxDepth at this line.
 func tooDeep(line int) *lineError {
 	return lineErrorf(line, nil, "lists and maps are nested more than %d deep, which is the limit", maxDepth)
 }
@@ -60,6 +61,7 @@ func checkText(text []byte) (int, *lineError) {
 // largeFileValues is the number of keys and values from which SaveMemory treats a file as large.
 const largeFileValues = 100_000
 
+// oneLargeFile lets only one large YAML file be processed at a time, to limit memory use.
 var oneLargeFile sync.Mutex
 
 // SaveMemory limits memory use while a large file is processed: until done is called, other large files wait and the GC runs more often. A
@@ -76,6 +78,8 @@ func (f *File) SaveMemory() (done func()) {
 	}
 }
 
+// isForbiddenRune reports whether a file may not contain r: a control character other than tab and newline, a Unicode line or paragraph
+// separator, U+FFFE or U+FFFF.
 func isForbiddenRune(r rune) bool {
 	return unicode.IsControl(r) && r != '\t' && r != '\n' || r == '\u2028' || r == '\u2029' || r == '\ufffe' || r == '\uffff'
 }
@@ -163,7 +167,7 @@ type limitReader struct {
 	streamed int
 	// longest is the highest number of values counted between two updates of opened.
 	longest int
-	wrong   *lineError
+	wrong   *lineError // the limit that was exceeded, or nil
 }
 
 var errLimit = errors.New("past a limit")

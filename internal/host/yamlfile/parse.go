@@ -64,8 +64,8 @@ func loadDocuments(m *limitReader) (documents []*yaml.Node, err error) {
 	return nil, err
 }
 
-// repairSyntax fixes two invalid forms that failoverd accepts for compatibility: a lone dash in a flow list, and a comment directly after
-// a quote or bracket. It returns nil if the error at the mark is something else.
+// repairSyntax fixes two invalid forms that failoverd accepts for compatibility: a lone dash in a flow list, and a comment directly after a
+// quote or bracket. It returns nil if the syntax error at the position "at" is something else.
 func repairSyntax(text []byte, at yaml.Mark) []byte {
 	i := 0
 	for range at.Line - 1 {
@@ -88,6 +88,7 @@ func repairSyntax(text []byte, at yaml.Mark) []byte {
 // bracketedAddress finds an IPv6 address with a port that has no quotes around it.
 var bracketedAddress = regexp.MustCompile(`(^|[\s\[{,])(\w+://)?\[[0-9A-Fa-f:.]+\]:\d`)
 
+// syntaxError turns the parser's error into one with a line and column, and adds a hint for common mistakes in text.
 func syntaxError(text []byte, e *yaml.LoadError) *lineError {
 	wrong := lineErrorf(e.Mark.Line, nil, "not valid YAML at column %d: %s", e.Mark.Column, e.Message)
 	if e.Stage == yaml.ComposerStage { // its message repeats the word, which may be a password that begins with *

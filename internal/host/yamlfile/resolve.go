@@ -93,6 +93,7 @@ func (r *resolver) addSize(n *yaml.Node, size expandedSize) *lineError {
 	return nil
 }
 
+// checkNode rejects a node that is too deep, too long or binary. at is its YAML path, and depth its nesting level.
 func checkNode(n *yaml.Node, at *keyPath, depth int) *lineError {
 	switch {
 	case n.Kind != yaml.ScalarNode && depth >= maxDepth:
@@ -164,8 +165,11 @@ func splitPair(n *yaml.Node, i int) {
 
 // isPlain reports whether n is an unquoted scalar.
 func isPlain(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Style&^yaml.TaggedStyle == 0 }
+
+// isEmpty reports whether no value is written at n, as after "key:". An explicit null does not count.
 func isEmpty(n *yaml.Node) bool { return isNull(n) && n.Value == "" }
 
+// kindOf names a node's kind for error messages: "a map", "a list" or "a single value".
 func kindOf(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
