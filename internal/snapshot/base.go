@@ -22,13 +22,14 @@ type parentSnapshot struct {
 	catalog  Catalog
 	tables   map[TableID]*ParentTable
 	choices  []TableChoice // how the new snapshot backs up each table
-	latest   time.Time     // see ChangeSet.Latest
+	latest   time.Time     // when the master committed the last transaction since the parent, or zero
 	// warnings come from reading the binary log since the parent.
 	warnings []string
 }
 
-// FullDue reports whether the next snapshot must be a full one, and why. That is so if newest is nil, diverged or damaged, or if the last
-// full snapshot is older than the interval every. A full snapshot is compared with what the binary log says changed since the previous one.
+// FullDue reports whether the next snapshot must be a full one, and why. One is due if newest is nil, is damaged or holds transactions lost
+// in a failover, or if the last full snapshot is older than the interval every. Taking one also checks the changes in the binary log
+// against the real rows.
 func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, why string) {
 	switch {
 	case newest == nil:
@@ -43,8 +44,8 @@ func FullDue(newest *Manifest, every time.Duration, now time.Time) (due bool, wh
 	return false, ""
 }
 
-// loadParent loads the snapshot that the new one builds on. If that is unusable, b is nil and why gives the reason. An error comes from
-// the store or the server.
+// loadParent loads the snapshot that the new one builds on. about describes the new one's read view. If the parent is unusable, b is nil
+// and why gives the reason. An error comes from the store or the server.
 func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentSnapshot, why string, err error) {
 	switch {
 	case r.Parent == nil || r.Changes == nil:
@@ -89,7 +90,8 @@ func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentS
 	return b, "", nil
 }
 
-// chooseMethods reads the binary log since the parent, and decides for each table how to back it up. It stores deltas as it goes.
+// chooseMethods reads the binary log since the parent, and decides for each table how to back it up. Meanwhile it stores changed rows
+// through packer. about and schema describe the new snapshot's read view.
 func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packer *Packer, about PointInfo, schema Schema) error {
 	tables := make(map[TableID]*Table, len(schema.Tables))
 	for i, t := range schema.Tables {
@@ -172,7 +174,7 @@ func planRanges(chunks []Chunk, dirty []int) (pieces []planPiece) {
 	return pieces
 }
 
-// estimateReadBytes returns about how many bytes the new snapshot will read from the server.
+// estimateReadBytes returns about how many bytes the new snapshot will read from the server's read view (point).
 func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total int64) {
 	for i, choice := range b.choices {
 		switch choice.Way {
@@ -188,7 +190,7 @@ func (b *parentSnapshot) estimateReadBytes(point Point, tables []Table) (total i
 }
 
 // driftedTables returns the tables whose rows differ from what the parent and the binary log predict. Either they were changed without
-// being logged, or the parent or the log is wrong.
+// being logged, or the parent or the log is wrong. summaries has each table's actual row count and hash.
 func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID) {
 	for i, s := range summaries {
 		if c := b.choices[i]; c.Expected && (s.Rows != c.Summary.Rows || s.Sum != c.Summary.Sum) {
@@ -198,7 +200,8 @@ func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID)
 	return ids
 }
 
-// reuseMetadata makes m refer to the parent's schema and catalog if they are unchanged, so that an idle interval costs only a manifest.
+// reuseMetadata makes m refer to the parent's schema and catalog (the index of stored rows) if they are unchanged, so that an idle interval
+// costs only a manifest. schema is the new schema as JSON.
 func (b *parentSnapshot) reuseMetadata(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
 	if bytes.Equal(schema, b.plain) {
 		m.Schema, sameSchema = b.manifest.Schema, true

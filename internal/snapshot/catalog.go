@@ -21,7 +21,7 @@ func LoadCatalog(ctx context.Context, store object.Store, codec *Codec, m Manife
 	return c, nil
 }
 
-// check verifies that the catalog has the manifest's tables, and that the chunks and deltas of each add up to its totals.
+// check verifies that the catalog has the manifest's tables, and that the stored blocks of rows of each add up to its totals.
 func (c Catalog) check(m Manifest) error {
 	summaries := m.Summaries()
 	if len(summaries) != len(m.Tables) || len(c.Tables) != len(m.Tables) {
@@ -40,7 +40,7 @@ func (c Catalog) check(m Manifest) error {
 	return nil
 }
 
-// check verifies that the table's chunks and deltas add up to the totals in want. It reads none of them.
+// check verifies that the table's chunks (blocks of rows) and deltas (later changes) add up to the totals in want. It reads none of them.
 func (t TableData) check(m Manifest, want TableSummary) error {
 	if t.hasLostDeltas() {
 		return errors.New(lostPiecesText)
@@ -73,7 +73,7 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 	return nil
 }
 
-// lostPiecesText is the Manifest.Damage of a snapshot that lacks delta pieces (see hasLostDeltas).
+// lostPiecesText is the Manifest.Damage of an incremental snapshot in which a bug of old releases lost changed rows.
 const lostPiecesText = "changed rows are missing, as in incremental snapshots of failoverd 0.3.0 and earlier"
 
 // hasLostDeltas detects a bug of releases up to 0.3.0. With more than deltaBytes of changed rows, they recorded the last delta piece, or
@@ -89,11 +89,11 @@ func (t TableData) hasLostDeltas() bool {
 	return false
 }
 
-// damageByCatalog caches the results of findLostDeltas by the catalog's SHA-256, because catalogs are large and a sweep lists every hour.
+// damageByCatalog caches, by a catalog's SHA-256, whether its snapshot lacks changed rows. Catalogs are large, and pruning lists hourly.
 var damageByCatalog sync.Map
 
-// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks delta pieces, or "". It reads the catalog only
-// if the snapshot can have that fault. It ignores a missing or damaged catalog: another store may have it.
+// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks some changed rows, or "". It reads the catalog
+// only if the snapshot can have that fault. It ignores a missing or damaged catalog: another store may have it.
 func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil
@@ -137,7 +137,7 @@ func refsOf(m Manifest, c Catalog) []Ref {
 	return refs
 }
 
-// allChunks returns the table's chunks, followed by those of its deltas.
+// allChunks returns all stored blocks of the table's rows: the base chunks, followed by those of its deltas (later changes).
 func (t TableData) allChunks() []Chunk {
 	pieces := slices.Clone(t.Chunks)
 	for _, d := range t.Deltas {

@@ -13,7 +13,7 @@ import (
 // ChangeReader reads from a server's binary log which rows changed between two snapshots.
 type ChangeReader interface {
 	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
-	// Changes that exceed the memory limit go to memory.Settle on the way. It is no error if the log cannot tell what changed.
+	// Changes that exceed the memory limit are flushed to memory.Settle. It is no error if the log cannot tell what changed.
 	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
 }
 
@@ -161,7 +161,7 @@ func (t *TableChanges) addRow(key string, after []byte) {
 	t.Rows[key] = change
 }
 
-// AppendKeyRow appends to dst a row that has only the key columns of row. Both are canonical rows (MySQL's binary protocol).
+// AppendKeyRow appends to dst a row that has only the key columns of row. Both rows are encoded in MySQL's binary protocol.
 func AppendKeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
 	fields, err := SplitRow(row, table.Wires(), make([][]byte, 0, len(table.Columns)))
 	if err != nil {

@@ -29,7 +29,7 @@ func MergeCuts(cuts, others []Cut) []Cut {
 
 // Sighting says where and when transactions were seen: in a snapshot, or in a server's binary log.
 type Sighting struct {
-	// Epoch is the epoch that the dump service knew at that time. The service learns of a promotion a moment late, and not at all while no
+	// Epoch is the promotion counter as the backup service knew it then. The service learns of a promotion late, and not at all while no
 	// watcher answers.
 	Epoch uint64
 	At    time.Time
@@ -77,7 +77,7 @@ func formerMasterGTIDs(cuts []Cut, set topology.GTIDSet) (found topology.GTIDSet
 	return found
 }
 
-// divergedSince returns the transactions of a snapshot that later promotions lost. Manifest.Diverged covers earlier promotions.
+// divergedSince returns the transactions of a snapshot that later promotions lost. Those lost earlier are in Manifest.Diverged.
 func (ts Timelines) divergedSince(m Manifest) topology.GTIDSet {
 	t, _ := ts.Get(m.Timeline)
 	later := slices.DeleteFunc(slices.Clone(t.Cuts), func(c Cut) bool { return c.Epoch <= m.Epoch })

@@ -14,8 +14,8 @@ const damageMarkText = `a part of it is not as it was written; "failoverd backup
 // damagePrefix returns the key prefix of the marker objects that flag snapshots as damaged.
 func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 
-// MarkDamage records the result of a verification in the store, for other processes. It writes a damage mark if the snapshot is damaged,
-// and removes the mark after a deep verification that passed.
+// MarkDamage records the result of a verification (found) in the store, for other processes. It writes a marker object if the snapshot is
+// damaged, and removes the marker once a deep verification (one that decodes all data) has passed.
 func MarkDamage(ctx context.Context, store object.Store, product string, found VerifyReport) (err error) {
 	key := damagePrefix(product) + found.ID
 	if len(found.Damages) > 0 {
@@ -47,7 +47,7 @@ func damageMarksIn(entries []object.Entry, product string) map[string]bool {
 }
 
 // withFindings returns m with what became known after the snapshot was taken: that it is marked as damaged, and which of its transactions a
-// later promotion lost.
+// later promotion lost. marks has the IDs of the snapshots that failed verification.
 func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manifest {
 	if marks[m.ID] && m.Damage == "" {
 		m.Damage, m.marked = damageMarkText, true
@@ -56,8 +56,8 @@ func (m Manifest) withFindings(marks map[string]bool, timelines Timelines) Manif
 	return m
 }
 
-// mergeDamage combines m.Damage with what another store lists for the same snapshot. Lost deltas count if any store reports them, because
-// all stores lack them. A failed verification counts only if every store reports one.
+// mergeDamage combines m.Damage with what another store lists for the same snapshot. Missing changed rows count if any store reports them,
+// because all stores lack them. A failed verification counts only if every store reports one.
 func (m *Manifest) mergeDamage(other Manifest) {
 	if m.marked && !other.marked || m.Damage == "" && !other.marked {
 		m.Damage, m.marked = other.Damage, false

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// deltaBytes is the target size, in bytes of rows, of one piece of a delta.
+// deltaBytes is the target size, in bytes of rows, of one stored piece of an incremental snapshot's changed rows.
 const deltaBytes = 1 << 20
 
 // WriteDelta stores changed rows in pieces of about deltaBytes: first all deletes, then all upserts.
@@ -40,12 +40,13 @@ func WriteDelta(ctx context.Context, packer *Packer, rows []ChangedRow) ([]Delta
 
 // deltaBuffer collects changed rows until they are written as one Delta.
 type deltaBuffer struct {
-	plain    []byte
-	chunk    Chunk
-	touches  []int
-	replaces Sum
+	plain    []byte // the encoded rows, uncompressed
+	chunk    Chunk  // their count, size and hash
+	touches  []int  // the indexes of the table's chunks that the rows fall in
+	replaces Sum    // the hash of the old rows that are deleted or overwritten
 }
 
+// add buffers the new value of a changed row, or only its key if the row was deleted.
 func (p *deltaBuffer) add(row ChangedRow) {
 	content := row.Now
 	if content == nil {

@@ -43,7 +43,7 @@ type DrillReport struct {
 // DrillPrefix returns the key prefix of a product's drill reports.
 func DrillPrefix(product string) string { return Prefix(product) + "drills/" }
 
-// DrillKey is the key of the report of the newest drill of a snapshot.
+// DrillKey is the key of the report of the newest drill (test restore) of the snapshot with that ID.
 func DrillKey(product, id string) string { return DrillPrefix(product) + id + ".json" }
 
 // Phase is one phase of a restore or drill, and its duration.
@@ -59,7 +59,7 @@ type Note struct {
 	Text    string `json:"text"`
 	// SQL is a statement that creates the object that the restore could not create. It holds no password.
 	SQL string `json:"sql,omitempty"`
-	// Of is the kind and name of the object that the note is about, as in restore.Difference.
+	// Of is the kind and name of the object that the note is about, such as a table or an account.
 	Of string `json:"of,omitempty"`
 }
 

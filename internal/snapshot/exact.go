@@ -64,7 +64,7 @@ func (t *Table) UnmarshalJSON(data []byte) (err error) {
 	return err
 }
 
-// encodeText returns text unchanged if it is valid UTF-8, and otherwise in base64.
+// encodeText returns text as plain if it is valid UTF-8, and otherwise as inBase64. The other result is empty.
 func encodeText(text string) (plain, inBase64 string) {
 	if utf8.ValidString(text) {
 		return text, ""
@@ -72,7 +72,7 @@ func encodeText(text string) (plain, inBase64 string) {
 	return "", base64.StdEncoding.EncodeToString([]byte(text))
 }
 
-// decodeText is the inverse of encodeText.
+// decodeText returns the decoded inBase64 if that is not empty, and otherwise plain.
 func decodeText(plain, inBase64 string) (string, error) {
 	if inBase64 == "" {
 		return plain, nil

@@ -63,9 +63,9 @@ type fallbackStore struct {
 	warn func(error)
 
 	mu       sync.Mutex
-	order    []NamedStore
-	warned   map[string]bool
-	bypassed []error
+	order    []NamedStore    // all stores, in the order in which they are tried
+	warned   map[string]bool // the failures that were already reported
+	bypassed []error         // the read errors that another store made up for
 }
 
 // readRaw returns the stored bytes of a piece from the first store where they are intact. The error lists each store's failure.
@@ -100,7 +100,7 @@ func (f *fallbackStore) tryLast(p NamedStore) {
 	f.order = append(slices.DeleteFunc(f.order, func(other NamedStore) bool { return other.Name == p.Name }), p)
 }
 
-// reportFallback warns, once for each subject, that a read failed and another store supplied the data. instead is that store's name.
+// reportFallback warns that a read failed and the store named instead supplied the data. It warns only once for each value of subject.
 func (f *fallbackStore) reportFallback(subject string, failure error, instead string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

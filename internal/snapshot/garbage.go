@@ -16,14 +16,14 @@ type sweepView struct {
 	// expired has the keys of the manifests to remove. marked has the keys of the objects that kept snapshots refer to.
 	expired []string
 	marked  map[string]bool
-	// logFrom is the time from which the binary log is kept, however old it is (see Retained.LogFrom).
+	// logFrom is the time from which the binary log is kept, however old it is, because point-in-time restores start there.
 	logFrom time.Time
-	grace   time.Duration // see SweepRequest.Grace
+	grace   time.Duration // how long an unfinished snapshot may write nothing before its data is garbage
 	binlog  time.Duration // how long the binary log is kept
 }
 
 const (
-	// drillRetention is how long drill reports are kept. The newest minDrillsKept stay regardless.
+	// drillRetention is how long test restore reports are kept. The newest minDrillsKept stay regardless.
 	drillRetention = 400 * 24 * time.Hour
 	minDrillsKept  = 20
 	// deadLeaseRetention is how long expired leases are kept, so that an operator can see them.

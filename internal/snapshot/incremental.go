@@ -37,14 +37,15 @@ type ParentTable struct {
 	Table   Table
 	Summary TableSummary
 	Data    TableData
-	// unchecked is true if the table's deltas do not record the rows that they replace, so that their hashes cannot be added up.
+	// unchecked is true if the table's deltas (changed rows) do not record the rows that they replace, so their hashes cannot be added up.
 	unchecked bool
 	// settled is the backup method chosen for the changes so far, without its Rows. It is zero if there were no changes.
 	settled TableChoice
 }
 
-// applyChoice applies a choice to the parent table, so that the next changes can be planned. The rows of a delta are stored at once; of
-// other rows only the indexes of their chunks are kept. So memory does not grow with the number of changed rows.
+// applyChoice updates the parent table with one batch of changes and its backup method (choice), so that the next batch can be planned.
+// Changed rows that form a delta are stored at once; of other rows only the indexes of their chunks are kept. So memory does not grow with
+// the number of changed rows.
 func (p *ParentTable) applyChoice(ctx context.Context, packer *Packer, choice TableChoice) error {
 	if choice.Way == ByDelta {
 		deltas, err := WriteDelta(ctx, packer, choice.Rows)
@@ -78,10 +79,10 @@ type TableChoice struct {
 
 // ChangedRow is an inserted, updated or deleted row that an incremental snapshot stores in a Delta.
 type ChangedRow struct {
-	Key   []byte // the key columns, see AppendKeyRow
+	Key   []byte // the key columns, encoded as a row
 	Now   []byte // the new row, or nil if the row was deleted
 	at    int    // the index of the row's chunk, or -1 if unknown
-	seek  RowKey // the key as integers, if the table is Seekable
+	seek  RowKey // the key as integers, if the table has an integer key
 	was   Sum    // the hash of the old row; zero for an insert
 	grows int64  // by how many bytes the change enlarges the table
 }
@@ -208,8 +209,9 @@ func chunkIndexOf(chunks []Chunk, key RowKey) int {
 	return at
 }
 
-// dirtyChunks returns the indexes of the chunks that must be read again, and the cost of that. They include the chunks that the parent's
-// deltas touch, because reading chunks again drops the deltas.
+// dirtyChunks returns the indexes of the chunks (blocks of rows) that must be read again, and the cost in weighted bytes. They include the
+// chunks that the parent's deltas (changed rows) touch, because reading again drops the deltas. possible is false if the changes cannot be
+// located in chunks.
 func dirtyChunks(table Table, parent *ParentTable, rows []ChangedRow) (dirty []int, cost int64, possible bool) {
 	if !table.Seekable() || len(parent.Data.Chunks) == 0 {
 		return nil, 0, false
@@ -245,7 +247,7 @@ func dirtyChunks(table Table, parent *ParentTable, rows []ChangedRow) (dirty []i
 	return dirty, cost, true
 }
 
-// whyNoDelta returns why the table must not get another delta of added bytes, or "" if it may.
+// whyNoDelta returns why the table's changed rows, whose size is added bytes, must not be stored as another delta, or "" if they may.
 func whyNoDelta(table Table, parent *ParentTable, added int64) string {
 	if len(table.Key) == 0 {
 		return "" // its new rows are chunks

@@ -54,6 +54,7 @@ func (k RowKey) Compare(other RowKey) int {
 	return cmp.Compare(len(k), len(other))
 }
 
+// compareDecimals compares two integers in decimal text by their values: -1, 0 or 1.
 func compareDecimals(a, b string) int {
 	a, isNegative := strings.CutPrefix(a, "-")
 	b, otherIsNegative := strings.CutPrefix(b, "-")

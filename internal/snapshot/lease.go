@@ -22,7 +22,7 @@ type Lease struct {
 	store object.Store
 	key   string
 	body  []byte
-	end   context.CancelFunc
+	end   context.CancelFunc // stops the renewals
 	done  chan struct{}
 
 	mu      sync.Mutex
@@ -30,7 +30,7 @@ type Lease struct {
 }
 
 const (
-	// leaseTTL is how long a lease stays valid without renewal, by the store's clock.
+	// leaseTTL is how long a lease (a stored marker that backups are in use) stays valid without renewal, by the store's clock.
 	leaseTTL        = 15 * time.Minute
 	leaseRenewEvery = 2 * time.Minute
 	// leaseTimeout limits one request to renew or release a lease.
@@ -39,18 +39,18 @@ const (
 	leasePollEvery = time.Second
 )
 
-// The kinds of leases.
+// The kinds of leases, which are stored markers that a process is working in the store.
 const (
 	leaseReader = "readers" // held by a reader of one snapshot, whose ID follows in the key
 	leaseWriter = "writers" // held by a writer whose new backup refers to existing objects
-	leaseSweep  = "sweeps"
+	leaseSweep  = "sweeps"  // held while garbage is removed
 )
 
 // ErrBusy means that another process is working in the store. Try again later.
 var ErrBusy = errors.New("the store is in use")
 
-// LeaseSnapshot takes a lease that keeps a snapshot from being swept until End, even if it expires. what labels the lease. The error is
-// object.ErrNotFound if the snapshot is gone. After any other, such as a denied write, the caller may go on without a lease.
+// LeaseSnapshot takes a lease that keeps a snapshot from being pruned until End, even if its retention ends. what labels the lease. The
+// error is object.ErrNotFound if the snapshot is gone. After any other, such as a denied write, the caller may go on without a lease.
 func LeaseSnapshot(ctx context.Context, store object.Store, product, id, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseReader, id), what)
 	if err != nil {
@@ -65,8 +65,9 @@ func LeaseSnapshot(ctx context.Context, store object.Store, product, id, what st
 	return l, nil
 }
 
-// LeaseAll takes a lease that protects all objects of a product from a sweep until End. A process needs it before it refers to existing
-// objects, which may look like garbage. It waits for a running sweep, and returns ErrBusy if ctx ends first. what labels the lease.
+// LeaseAll takes a lease that protects all objects of a product from a sweep (garbage collection) until End. A process needs it before it
+// refers to existing objects, which may look like garbage. It waits for a running sweep, and returns ErrBusy if ctx ends first. what labels
+// the lease.
 func LeaseAll(ctx context.Context, store object.Store, product, what string) (*Lease, error) {
 	l, err := takeLease(ctx, store, leaseKey(product, leaseWriter), what)
 	if err != nil {
@@ -79,7 +80,7 @@ func LeaseAll(ctx context.Context, store object.Store, product, what string) (*L
 	return l, nil
 }
 
-// awaitSweeps returns when no sweep is running. A sweep looks for this lease after it has written its own, so at least
+// awaitSweeps returns when no sweep (garbage collection) is running. A sweep looks for this lease after it has written its own, so at least
 // one of the two sees the other.
 func (l *Lease) awaitSweeps(ctx context.Context, product string) error {
 	busy := false
@@ -101,6 +102,7 @@ func (l *Lease) awaitSweeps(ctx context.Context, product string) error {
 	}
 }
 
+// leaseKey returns a new, random object key for a lease. path is the kind of lease and, for a reader, the snapshot ID.
 func leaseKey(product string, path ...string) string {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // never fails (documentation of crypto/rand)
@@ -208,7 +210,7 @@ func liveLeasesIn(entries []object.Entry, product, ours string, now time.Time) m
 	return live
 }
 
-// leasedSnapshots returns the IDs of the snapshots that have a reader's lease.
+// leasedSnapshots returns the IDs of the snapshots that a reader is using. live maps each kind of lease to the key suffixes of valid ones.
 func leasedSnapshots(live map[string][]string) map[string]bool {
 	ids := map[string]bool{}
 	for _, name := range live[leaseReader] {

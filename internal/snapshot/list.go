@@ -42,7 +42,7 @@ func wasDeleted(ctx context.Context, store object.Store, product, id string, err
 	return err == nil && len(entries) == 0
 }
 
-// loadManifests reads the manifests with these IDs, in that order. Each error in bad is a manifestError.
+// loadManifests reads the manifests with these IDs, in that order. bad has a manifestError for each one that load fails to read.
 func loadManifests(ids []string, load func(id string) (Manifest, error)) (found []Manifest, bad []error) {
 	loaded, errs := make([]Manifest, len(ids)), make([]error, len(ids))
 	var group errgroup.Group
@@ -73,8 +73,8 @@ type manifestError struct {
 func (e *manifestError) Error() string { return e.err.Error() }
 func (e *manifestError) Unwrap() error { return e.err }
 
-// listIDs returns the IDs of a product's snapshots, the oldest first, without reading any manifest. It also returns an error for each
-// object with an invalid name.
+// listIDs returns the IDs of a product's snapshots, the oldest first, without reading any manifest. strange has an error for each object
+// with an invalid name.
 func listIDs(ctx context.Context, store object.Store, product string) (ids []string, strange []error, err error) {
 	entries, err := store.List(ctx, Prefix(product)+"snapshots/")
 	if err != nil {
@@ -123,7 +123,7 @@ func LoadManifest(ctx context.Context, store object.Store, codec *Codec, product
 }
 
 // PutManifest writes the manifest, which makes the snapshot exist, so all its data must be stored already. Without the private key, an
-// encrypted manifest shows only its Outline. The error is object.ErrConflict if another snapshot has that ID.
+// encrypted manifest shows only a short summary (Outline). The error is object.ErrConflict if another snapshot has that ID.
 func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manifest) error {
 	body, err := json.MarshalIndent(m, "", " ")
 	if err == nil {
@@ -141,6 +141,7 @@ func PutManifest(ctx context.Context, store object.Store, codec *Codec, m Manife
 	return nil
 }
 
+// decodeManifest parses a stored manifest, and decrypts it first if needed. It refuses a newer format.
 func decodeManifest(codec *Codec, body []byte) (m Manifest, err error) {
 	encrypted := !json.Valid(body)
 	if _, sealed, _ := splitOutline(body); encrypted {

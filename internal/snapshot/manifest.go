@@ -17,14 +17,14 @@ const (
 // its manifest does. It is small; the objects that it refers to grow with the data.
 type Manifest struct {
 	Format  int    `json:"format"`
-	ID      string `json:"id"` // see NewID
+	ID      string `json:"id"` // the start time, the epoch and six hex digits
 	Product string `json:"product"`
 	// Timeline is the number of the backup history that the snapshot belongs to. Zero in a stored manifest means the first.
 	Timeline uint64 `json:"timeline,omitempty"`
 	// Physical is true if the snapshot holds the files of a data directory instead of rows (a "physical base"). Tables and Catalog then list
 	// files (see TableID.Path), and the chunks hold their bytes.
 	Physical bool `json:"physical,omitempty"`
-	// Epoch is the replication chain's epoch when the snapshot was taken.
+	// Epoch is the replication chain's epoch (promotion counter) when the snapshot was taken.
 	Epoch uint64 `json:"epoch"`
 	// Server, UUID and Version identify the MySQL server that was backed up.
 	Server  string `json:"server"`
@@ -137,7 +137,7 @@ type Chunk struct {
 	Rows int64 `json:"rows"`
 	Raw  int64 `json:"raw"` // uncompressed size of the rows, in bytes
 	Sum  Sum   `json:"sum"`
-	// If the table is Seekable, the chunk holds the rows with After < key <= Upto. A table's first chunk has no After, its last has no Upto,
+	// With an integer key, the chunk holds the rows with After < key <= Upto. A table's first chunk has no After, its last has no Upto,
 	// and the ranges leave no gap.
 	After RowKey `json:"after,omitempty"`
 	Upto  RowKey `json:"upto,omitempty"`
@@ -148,10 +148,10 @@ type Chunk struct {
 type Delta struct {
 	Deletes *Chunk `json:"deletes,omitempty"` // rows with the key's columns alone
 	Upserts *Chunk `json:"upserts,omitempty"`
-	// Replaces is the hash of the rows that the delta deletes or overwrites. It is set if Manifest.Checked is true.
+	// Replaces is the hash of the rows that the delta deletes or overwrites. Releases up to 0.3.0 did not set it.
 	Replaces Sum `json:"replaces,omitzero"`
-	// Touches has the indexes of the table's chunks that the delta's keys fall in, as [first, last] ranges. It is set if the table is
-	// Seekable.
+	// Touches has the indexes of the table's chunks that the delta's keys fall in, as [first, last] ranges. It is set if the table has
+	// an integer key.
 	Touches [][2]int `json:"touches,omitempty"`
 }
 

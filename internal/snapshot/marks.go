@@ -10,12 +10,12 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// RefCache caches which objects each catalog refers to, because that never changes and catalogs are large. It is safe for concurrent
-// use, and its zero value is empty.
+// RefCache caches which stored objects each snapshot's catalog (index of its data) refers to, because that never changes and catalogs are
+// large. It is safe for concurrent use, and its zero value is empty.
 type RefCache struct {
 	mu      sync.Mutex
 	objects map[string][]string // by the SHA-256 of the catalog
-	names   map[string]string   // one copy of each name
+	names   map[string]string   // interns the object keys
 }
 
 // markReferenced adds to marked the keys of all objects that snapshot m refers to.

@@ -38,7 +38,7 @@ const (
 	outlineMagic     = `{"sealed":"age",`
 )
 
-// Sealed reports whether the manifest could not be decrypted, so that it has only the fields of its Outline.
+// Sealed reports whether the manifest could not be decrypted, so that it has only the fields of its unencrypted summary (Outline).
 func (m Manifest) Sealed() bool { return m.Format == 0 }
 
 // OnlyEncrypts reports whether the codec has the public key alone, and so cannot read what it writes.
@@ -83,7 +83,7 @@ func ListOwnData(ctx context.Context, store object.Store, m Manifest) ([]object.
 	return entries, nil
 }
 
-// encryptManifest encrypts a manifest, and puts its unencrypted Outline before it.
+// encryptManifest encrypts body, the JSON of m, and puts an unencrypted summary (Outline) before it.
 func encryptManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	outline, err := json.Marshal(Outline{Sealed: encryptionScheme, Epoch: m.Epoch, Point: m.Point, Full: m.Full, Diverged: m.Diverged,
 		Physical: m.Physical, Finished: m.Finished, StallMs: m.StallMs, Totals: m.Totals,
@@ -94,7 +94,8 @@ func encryptManifest(codec *Codec, m Manifest, body []byte) ([]byte, error) {
 	return codec.Seal(append(outline, '\n'), body)
 }
 
-// splitOutline splits an encrypted manifest into its unencrypted first line and the encrypted remainder.
+// splitOutline splits an encrypted manifest into its unencrypted first line and the encrypted remainder. is reports whether body is such a
+// manifest.
 func splitOutline(body []byte) (outline, sealed []byte, is bool) {
 	if !bytes.HasPrefix(body, []byte(outlineMagic)) {
 		return nil, body, false

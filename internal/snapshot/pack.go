@@ -52,6 +52,7 @@ func (p *Packer) Add(ctx context.Context, plain []byte) (Ref, error) {
 	return ref, err
 }
 
+// add encodes plain and appends it to the current pack's upload, which it starts if needed. It returns the location.
 func (p *Packer) add(ctx context.Context, plain []byte) (Ref, error) {
 	sealed, err := p.codec.Seal(p.sealed[:0], plain)
 	if err != nil {
@@ -97,6 +98,7 @@ func (p *Packer) Close() {
 	p.upload, p.bytes = nil, 0
 }
 
+// key returns the object key of the current pack.
 func (p *Packer) key() string { return fmt.Sprintf("%s%06d", p.prefix, p.number) }
 
 // PutEncoded compresses and encrypts plain, and writes it as a new object under key.
@@ -125,8 +127,8 @@ func putIfAbsent(ctx context.Context, store object.Store, key string, body []byt
 	return ref, nil
 }
 
-// commitUpload completes an upload. A lost reply can make a successful commit look like a conflict or an outage, so it then reads the
-// last piece back to see whether the object is ours.
+// commitUpload completes an upload. A lost reply can make a successful commit look like a conflict or an outage, so it then reads the last
+// piece that was written (last) back to see whether the object is ours.
 func commitUpload(ctx context.Context, store object.Store, upload object.Upload, last Ref) error {
 	err := upload.Commit(ctx, object.IfAbsent)
 	if !errors.Is(err, object.ErrConflict) && !errors.Is(err, object.ErrUnavailable) {
@@ -159,7 +161,7 @@ func Read(ctx context.Context, store object.Store, codec *Codec, ref Ref) ([]byt
 	return ReadInto(ctx, nil, store, codec, ref)
 }
 
-// ReadInto is Read that reuses the memory of buffer.
+// ReadInto reads, verifies, decrypts and decompresses the data at ref, and reuses the memory of buffer.
 func ReadInto(ctx context.Context, buffer []byte, store object.Store, codec *Codec, ref Ref) ([]byte, error) {
 	sealed, err := readRaw(ctx, store, ref)
 	if err != nil {

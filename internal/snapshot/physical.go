@@ -18,14 +18,14 @@ import (
 
 // Cloner copies a server's data directory for a physical backup.
 type Cloner interface {
-	// Clone returns a copy that holds all rows of the server, or an error. disabledEvents is as in TakeRequest. tell is called with the bytes
-	// copied so far and the estimated total.
+	// Clone returns a copy that holds all rows of the server, or an error. disabledEvents lists the scheduled events that are
+	// disabled on the master. tell is called with the bytes copied so far and the estimated total.
 	Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (Clone, error)
 }
 
 // Clone is a copy of a server's data directory, cleanly shut down and with no replication source configured.
 type Clone struct {
-	About  PointInfo
+	About  PointInfo // the copy's GTID set, server and time
 	Schema Schema
 	Dir    string
 	// Remove removes the directory.
@@ -101,8 +101,8 @@ func TakePhysical(ctx context.Context, r TakeRequest, cloner Cloner) (m Manifest
 	return m, err
 }
 
-// fileChunkSum returns the Sum of chunk number at of a file in a physical backup. It ties the stored bytes to their file and position.
-// Releases up to 0.3.0 left it zero.
+// fileChunkSum returns the hash of the chunk with index at of a file in a physical backup. It ties the stored bytes to their file and
+// position. Releases up to 0.3.0 left it zero.
 func (t TableData) fileChunkSum(at int) Sum {
 	return hashRow(fmt.Appendf(nil, "%s %d %s", t.Chunks[at].SHA256, at, t.Path()))
 }
@@ -136,7 +136,7 @@ func listFiles(dir string) (c Catalog, err error) {
 
 // FilePiece is a chunk of a physical backup, with its file and offset.
 type FilePiece struct {
-	Path  string // see TableID.Path
+	Path  string // relative to the data directory
 	At    int64  // the offset in the file
 	Chunk *Chunk
 }
@@ -183,6 +183,7 @@ func packFiles(ctx context.Context, r TakeRequest, prefix, dir string, catalog C
 	return group.Wait()
 }
 
+// readAt fills into with the bytes of the named file from offset at.
 func readAt(name string, at int64, into []byte) error {
 	file, err := os.Open(name)
 	if err != nil {

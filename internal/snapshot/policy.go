@@ -72,15 +72,16 @@ func WritePolicy(ctx context.Context, store object.Store, product string, p Poli
 	return putChecksummed(ctx, store, PolicyKey(product), p)
 }
 
-// productPolicyKey returns the key of the backup of the product's inventory policy, which would otherwise be lost with the watchers.
+// productPolicyKey returns the key of the stored copy of the policy in the watchers' inventory, which would otherwise be lost with them.
 func productPolicyKey(product string) string { return Prefix(product) + "product.json" }
 
-// ReadProductPolicy reads the policy that the product had in the inventory. Its errors are those of ReadPolicy.
+// ReadProductPolicy reads the stored copy of the product's policy from the watchers' inventory. The error is object.ErrNotFound if there is
+// none, or ErrDamaged.
 func ReadProductPolicy(ctx context.Context, store object.Store, product string) (topology.Policy, error) {
 	return getChecksummed[topology.Policy](ctx, store, productPolicyKey(product))
 }
 
-// WriteProductPolicy writes the product's inventory policy to one store, replacing the earlier copy.
+// WriteProductPolicy writes the product's policy from the watchers' inventory to one store, replacing the earlier copy.
 func WriteProductPolicy(ctx context.Context, store object.Store, product string, p topology.Policy) error {
 	return putChecksummed(ctx, store, productPolicyKey(product), p)
 }
@@ -94,12 +95,12 @@ type Address struct {
 
 func addressKey(product string) string { return Prefix(product) + "address.json" }
 
-// ReadAddress reads the Address of a product's backups. Its errors are those of ReadPolicy.
+// ReadAddress reads the record that points to a product's backup store. The error is object.ErrNotFound if there is none, or ErrDamaged.
 func ReadAddress(ctx context.Context, store object.Store, product string) (Address, error) {
 	return getChecksummed[Address](ctx, store, addressKey(product))
 }
 
-// WriteAddress writes the Address of a product's backups, replacing the earlier one.
+// WriteAddress writes the record that points to a product's backup store, replacing the earlier one.
 func WriteAddress(ctx context.Context, store object.Store, product string, a Address) error {
 	return putChecksummed(ctx, store, addressKey(product), a)
 }
@@ -160,6 +161,7 @@ func FindPolicy(ctx context.Context, store object.Store, product string) (found 
 	return found
 }
 
+// putChecksummed writes content as JSON with its SHA-256, replacing any object under key.
 func putChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string, content T) error {
 	compact, err := json.Marshal(content)
 	if err != nil {
@@ -173,6 +175,7 @@ func putChecksummed[T Policy | topology.Policy | Address](ctx context.Context, s
 	return err
 }
 
+// getChecksummed reads the JSON object under key, and verifies the SHA-256 that is stored with it.
 func getChecksummed[T Policy | topology.Policy | Address](ctx context.Context, store object.Store, key string) (content T, err error) {
 	stored, err := store.Get(ctx, key)
 	if err != nil {

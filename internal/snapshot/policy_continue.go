@@ -90,8 +90,8 @@ var ErrUnencrypted = errors.New("no unencrypted backup is written")
 type policyResolver struct {
 	ConfiguredPolicy
 	Continuation
-	found  map[string]FoundPolicy
-	stored *Policy // nil if no copy can be read
+	found  map[string]FoundPolicy // what was read from each store, by URL
+	stored *Policy                // nil if no copy can be read
 }
 
 // mayWeaken reports whether the operator allows this part of the stored policy to be weakened.
@@ -145,7 +145,7 @@ func (k *policyResolver) resolveStores(was Policy) {
 	k.Policy.Stores = stores
 }
 
-// addUnconfirmed lists a store as unconfirmed, so that it gets no backups, and warns about it.
+// addUnconfirmed lists a store as unconfirmed (it may belong to another installation), so that it gets no backups, and warns about it.
 func (k *policyResolver) addUnconfirmed(s PolicyStore) {
 	k.Policy.Unconfirmed = append(k.Policy.Unconfirmed, s)
 	k.Warnings = append(k.Warnings, fmt.Sprintf("store %s (%s) gets no backups: only the policy of a copied or moved store names it. "+
@@ -153,6 +153,7 @@ func (k *policyResolver) addUnconfirmed(s PolicyStore) {
 		s.Name, s.URL, weakenCommand(PartStores)))
 }
 
+// hasStore reports whether one of stores has the URL of s.
 func hasStore(stores []PolicyStore, s PolicyStore) bool {
 	return slices.ContainsFunc(stores, func(other PolicyStore) bool { return other.URL == s.URL })
 }
@@ -169,7 +170,8 @@ func (k *policyResolver) resolveLock(s PolicyStore, stored ObjectLock) ObjectLoc
 	return lock
 }
 
-// resolveRetention sets the policy's retention. It is never shorter than the stored one unless the operator has weakened it.
+// resolveRetention sets the policy's retention. It is never shorter than that of the stored policy (was) unless the operator has weakened
+// it.
 func (k *policyResolver) resolveRetention(was Policy) {
 	named := k.Retention != PartialRetention{}
 	switch {
@@ -193,7 +195,7 @@ func (k *policyResolver) resolveRetention(was Policy) {
 	}
 }
 
-// resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake.
+// resolveEncryption sets the policy's recipients, or halts backups that would be unencrypted by mistake. was is the stored policy.
 func (k *policyResolver) resolveEncryption(was Policy) {
 	p := &k.Policy
 	switch {
@@ -240,8 +242,9 @@ func (k *policyResolver) refuseUnencrypted() error {
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// MergePolicies merges the stores' copies of the policy and last, which may be nil. It returns nil if there is none. Copies differ after
-// a store was unavailable. The stronger value then wins, unless an operator has weakened the policy since.
+// MergePolicies merges the stores' copies of the policy (found) and the one that this process has followed so far (last, which may be nil).
+// It returns nil if there is none. Copies differ after a store was unavailable. The stronger value then wins, unless an operator has
+// weakened the policy since.
 func MergePolicies(found map[string]FoundPolicy, last *Policy) *Policy {
 	var copies []Policy
 	for _, f := range found {
@@ -308,7 +311,7 @@ func (p Policy) Equal(other Policy) bool {
 		slices.Equal(p.Stores, other.Stores) && slices.Equal(p.Unconfirmed, other.Unconfirmed) && p.Weakened.Equal(other.Weakened)
 }
 
-// Keeps returns the policy's retention, or UnknownRetention.
+// Keeps returns the policy's retention, or UnknownRetention, which keeps everything, if it has none.
 func (p Policy) Keeps() Retention { return *cmp.Or(p.Retention, &UnknownRetention) }
 
 // stronger returns the lock that protects as much as either.

@@ -44,12 +44,12 @@ type planPiece struct {
 // goroutines hash, compress and store them. A fixed number of buffers passes between the two.
 type tableReader struct {
 	request TakeRequest
-	point   Point
+	point   Point // the server's consistent read view
 	tables  []Table
-	prefix  string
-	chunk   int // the target size of a chunk, in bytes
-	sealers int // the number of goroutines that compress and store chunks
-	free    chan []byte
+	prefix  string        // of the keys of the objects that are written
+	chunk   int           // the target size of a chunk, in bytes
+	sealers int           // the number of goroutines that compress and store chunks
+	free    chan []byte   // the unused buffers
 	limiter *rate.Limiter // limits the bytes read per second; may be nil
 
 	mu       sync.Mutex
@@ -71,6 +71,7 @@ const (
 	maxRanges  = 256
 )
 
+// newTableReader returns the pipeline that stores the tables of schema, read from the read view point, for the snapshot with that ID.
 func newTableReader(r TakeRequest, id string, point Point, schema Schema) *tableReader {
 	d := &tableReader{
 		request: r, point: point, tables: schema.Tables, prefix: DataPrefix(r.Product, id),
@@ -93,7 +94,7 @@ func newTableReader(r TakeRequest, id string, point Point, schema Schema) *table
 	return d
 }
 
-// readJob is one key range of a table for a worker to read.
+// readJob is one key range of a table for a worker to read. table and piece are the indexes of the table, and of the range in its plan.
 type readJob struct {
 	table, piece int
 	read         Range
@@ -201,7 +202,7 @@ func (d *tableReader) dispatch(ctx context.Context, plans []tablePlan, jobs chan
 	return nil
 }
 
-// startTable records how many ranges of a table will be read, and releases the table if there are none.
+// startTable records how many ranges of a table will be read, and lets the server change the table again if there are none.
 func (d *tableReader) startTable(ctx context.Context, table int, plan tablePlan) error {
 	reads := plan.rangesToRead()
 	d.mu.Lock()
@@ -216,7 +217,7 @@ func (d *tableReader) startTable(ctx context.Context, table int, plan tablePlan)
 	return d.point.Done(ctx, d.tables[table])
 }
 
-// finishRange records that the server has sent a whole range, and releases the table after its last range.
+// finishRange records that the server has sent a whole range, and after the table's last range lets the server change it again.
 func (d *tableReader) finishRange(ctx context.Context, table int) error {
 	d.mu.Lock()
 	d.unsent[table]--
@@ -319,7 +320,7 @@ func (d *tableReader) storeChunks(ctx context.Context, packer *Packer, in <-chan
 	return nil
 }
 
-// recordChunk records a stored chunk, and reports the progress.
+// recordChunk records a stored chunk, whose stored size is bytes, and reports the progress.
 func (d *tableReader) recordChunk(f pendingChunk, bytes int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -356,7 +357,7 @@ func sumRows(plain []byte) (Sum, error) {
 }
 
 // assembleChunks returns a table's reused and newly read chunks in key order. It drops empty chunks, and extends a neighbour over their
-// range so that no gap remains.
+// range so that no gap remains. read has the new chunks of each piece of the plan.
 func assembleChunks(t Table, plan tablePlan, read [][]Chunk) []Chunk {
 	var out []Chunk
 	var after RowKey

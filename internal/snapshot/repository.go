@@ -72,8 +72,8 @@ func MergeListing(all []StoredSnapshot, place string, manifests []Manifest) []St
 	return all
 }
 
-// ListIn lists the snapshots in one store, and reads only the manifests that are not cached. They lack their Tables, and one that cannot
-// be decrypted has only its outline. Load returns a full manifest.
+// ListIn lists the snapshots in one store, and reads only the manifests that are not cached. They lack their Tables, and one that cannot be
+// decrypted has only its unencrypted summary. Load returns a full manifest.
 func (d *Repository) ListIn(ctx context.Context, p NamedStore) ([]Manifest, []error) {
 	ids, errs, err := listIDs(ctx, p.Store, d.Product)
 	if err != nil {
@@ -157,6 +157,7 @@ func (d *Repository) Find(ctx context.Context, id string, before time.Time) (Nam
 	return d.Load(ctx, fit[len(fit)-1])
 }
 
+// noSnapshotError returns an ErrNoSnapshot that names what was looked for: a snapshot ID, or a snapshot older than before.
 func (d *Repository) noSnapshotError(id string, before time.Time) error {
 	switch {
 	case id != "":
@@ -177,7 +178,7 @@ func (d *Repository) StoreNamed(name string) NamedStore {
 	return d.Stores[slices.IndexFunc(d.Stores, func(p NamedStore) bool { return p.Name == name })]
 }
 
-// Drills returns the drill reports in a store, the oldest first.
+// Drills returns the reports of drills (test restores) in a store, the oldest first.
 func (d *Repository) Drills(ctx context.Context, p NamedStore) ([]DrillReport, error) {
 	entries, err := p.Store.List(ctx, DrillPrefix(d.Product))
 	if err != nil {

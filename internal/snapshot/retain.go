@@ -74,10 +74,10 @@ type Retained struct {
 	LogFrom time.Time
 }
 
-// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last one from a trusted
-// server, the last test-restored one, those that point-in-time restores need, and any dated in the future by a wrong clock. Diverged and
-// damaged snapshots never count as the first of an hour or day, because no restore picks them by itself. They are kept as long as hourly
-// ones, for inspection.
+// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last one from a server
+// not suspected of lacking rows, the last test-restored one, those that point-in-time restores need, and any dated in the future by a wrong
+// clock. Damaged snapshots and those with transactions lost in a failover never count as the first of an hour or day, because no restore
+// picks them by itself. They are kept as long as hourly ones, for inspection.
 func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retained) {
 	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
 	if h.Timelines == nil {
@@ -135,7 +135,7 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 // isUsable reports whether a snapshot is undamaged and holds no transactions that a promotion lost.
 func isUsable(m Manifest) bool { return m.Diverged.Empty() && m.Damage == "" }
 
-// mayBeDamaged reports whether an encrypted snapshot may lack changed rows (see hasLostDeltas). Only the private key could show that.
+// mayBeDamaged reports whether an encrypted snapshot may lack changed rows, by a bug of old releases. Only the private key could tell.
 func mayBeDamaged(m Manifest) bool { return m.Encrypted && m.Sealed() && !m.Full && !m.Checked }
 
 // neededForRestores returns the snapshots that point-in-time restores start from, as a map from ID to reason. from is the earliest time
@@ -189,7 +189,7 @@ func (h StoreContents) isTrusted(m Manifest) bool {
 	return err == nil && line.Last().Doubt == "" && line.Holds(m)
 }
 
-// newest returns the newest logical snapshot for which fits is true, and that is neither diverged nor damaged.
+// newest returns the newest logical snapshot for which fits is true, and that is undamaged and holds no transactions lost in a failover.
 func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	for _, m := range slices.Backward(h.Manifests) {
 		if m.Logical() && isUsable(m) && fits(m) {
@@ -199,16 +199,19 @@ func (h StoreContents) newest(fits func(Manifest) bool) (Manifest, bool) {
 	return Manifest{}, false
 }
 
-// newestOn is like newest, but considers only the snapshots in the history of the given backup timeline, including its ancestors.
+// newestOn returns the newest usable logical snapshot for which fits is true, on the given timeline (branch of the backup history) or
+// inherited from its ancestors.
 func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Manifest, bool) {
 	line, err := h.Timelines.Lineage(max(timeline, FirstTimeline))
 	return h.newest(func(m Manifest) bool { return err == nil && fits(m) && line.Holds(m) })
 }
 
+// hourOf and dayOf return the hourly and the daily retention bucket of a snapshot.
 func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }
 func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
 
-// periodOf returns the retention bucket (hour or day) of a snapshot. Each timeline has its own buckets, and so do physical backups.
+// periodOf returns the retention bucket (hour or day, as the time layout selects) of a snapshot. Each timeline has its own buckets, and so
+// do physical backups.
 func periodOf(m Manifest, layout string) string {
 	return fmt.Sprint(TimelinePrefix(m.Timeline), m.Physical, m.Point.UTC().Format(layout))
 }

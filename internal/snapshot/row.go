@@ -63,8 +63,8 @@ func (w Wire) IsString() bool { return w.width() == -2 }
 
 var errMalformedRow = errors.New("row does not fit its table's columns")
 
-// SplitRow splits a canonical row (MySQL's binary protocol) into its values: fixed-width ones in little endian, dates, times and strings
-// without their length, and nil for NULL. The values share the row's memory. The result reuses fields.
+// SplitRow splits a row in MySQL's binary protocol, with the column types wires, into its values: fixed-width ones in little endian, dates,
+// times and strings without their length, and nil for NULL. The values share the row's memory. The result reuses fields.
 func SplitRow(row []byte, wires []Wire, fields [][]byte) ([][]byte, error) {
 	nulls := (len(wires) + 9) / 8
 	if len(row) < nulls {

@@ -150,7 +150,7 @@ type Object struct {
 	Proof string `json:"proof,omitempty"`
 }
 
-// The statuses of a scheduled event on the master, see Object.AtMaster.
+// The statuses of a scheduled event on the master, which a snapshot of a replica records separately.
 const (
 	EventEnabled  = "enabled"
 	EventDisabled = "disabled"
@@ -172,7 +172,7 @@ func Fingerprint(texts ...string) string {
 type Account struct {
 	User string `json:"user"`
 	Host string `json:"host"`
-	// Create is CREATE USER with the password's hash: a secret, see Manifest.
+	// Create is CREATE USER with the password's hash: a secret.
 	Create string   `json:"create"`
 	Grants []string `json:"grants"` // roles and PROXY included
 	// DefaultRole is the statement that sets the account's default roles, or "" if it has none.

@@ -17,16 +17,16 @@ type Source interface {
 
 // Point is a consistent read view of a server at one GTID set. It does not change, however long it is read.
 type Point interface {
-	// About describes the read view. Its Stall and Warnings may grow while the tables are read.
+	// About describes the read view. Its stall time and warnings may grow while the tables are read.
 	About() PointInfo
 	// Schema returns all definitions and accounts as of the read view.
 	Schema(ctx context.Context) (Schema, error)
 	// Estimate returns a table's approximate size in bytes. It is only good enough to read the largest tables first.
 	Estimate(t Table) int64
-	// Ranges splits a table into at most n gapless key ranges that can be read in parallel. It returns one unbounded range for a table that is
-	// not Seekable, and none for a table whose rows belong to another table or server.
+	// Ranges splits a table into at most n gapless key ranges that can be read in parallel. It returns one unbounded range for a table
+	// without an integer key, and none for a table whose rows belong to another table or server.
 	Ranges(ctx context.Context, t Table, n int) ([]Range, error)
-	// Read calls yield with each row of a range, in key order if the table is Seekable. A row is valid only during the call. Workers are
+	// Read calls yield with each row of a range, in key order if the key is an integer one. A row is valid only during the call. Workers are
 	// numbered from 0, and each reads one range at a time.
 	Read(ctx context.Context, worker int, t Table, r Range, yield func(row []byte) error) error
 	// Done releases a table that is completely read, so that the server may change it. After the last table, an error means that the data read

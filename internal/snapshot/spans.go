@@ -18,7 +18,8 @@ const (
 	parallelSpans = 4
 )
 
-// span is a byte range of one object that covers adjacent pieces, so that one request reads them. pieces are indexes of Refs.
+// span is a byte range of one object that covers adjacent pieces, so that one request reads them. pieces has their indexes in the list of
+// references that is being read.
 type span struct {
 	key           string
 	offset, bytes int64

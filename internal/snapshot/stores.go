@@ -15,11 +15,11 @@ import (
 // parallelCopies is how many objects are copied at once. Each takes about 24 MiB of memory.
 const parallelCopies = 2
 
-// ProbeKey returns the key of the object that tests whether a store answers and accepts writes. It does not block a sweep.
+// ProbeKey returns the key of the object that tests whether a store answers and accepts writes. It does not block pruning.
 func ProbeKey(product string) string { return Prefix(product) + "leases/probes/store.json" }
 
-// Fill copies into store p the snapshots that only other stores have, the newest first, and calls tell for each. It skips those that
-// would expire at once. It goes on after a damaged snapshot, but stops at an unavailable or full store.
+// Fill copies into store p the snapshots that only other stores have, the newest first, and calls tell for each, with its source store. It
+// skips those that policy would expire at once. It goes on after a damaged snapshot, but stops at an unavailable or full store.
 func (d *Repository) Fill(ctx context.Context, p NamedStore, policy Retention,
 	tell func(id, from string, took time.Duration)) (failed error) {
 	if len(d.Stores) == 1 {
@@ -95,7 +95,7 @@ func CopySnapshot(ctx context.Context, from, to object.Store, codec *Codec, prod
 	return nil
 }
 
-// copyWithLeases does the work of CopySnapshot, with a lease in both stores.
+// copyWithLeases copies a snapshot between stores, with a lease in both that keeps it from being pruned meanwhile.
 func copyWithLeases(ctx context.Context, from, to object.Store, codec *Codec, product, id string) error {
 	key := ManifestKey(product, id)
 	switch _, err := to.GetRange(ctx, key, 0, 1); {
@@ -173,7 +173,8 @@ func copyObjects(ctx context.Context, from, to object.Store, product string, ref
 	return copyMissing(ctx, from, to, product, spans, refs)
 }
 
-// copyMissing copies the objects that the destination lacks, and verifies the checksums of their pieces. spans is keyed by object.
+// copyMissing copies the objects that the destination lacks, and verifies the checksums of their pieces. spans has the byte ranges of refs,
+// by object key.
 func copyMissing(ctx context.Context, from, to object.Store, product string, spans map[string][]span, refs []Ref) error {
 	ours, err := dataSizes(ctx, from, product)
 	if err != nil {
@@ -218,8 +219,8 @@ func dataSizes(ctx context.Context, store object.Store, product string) (map[str
 	return sizes, nil
 }
 
-// copyObject copies a whole object, and verifies the pieces in spans as it goes. The bytes between the spans are not verified, because no
-// copied snapshot refers to them.
+// copyObject copies a whole object, and verifies the checksums of refs, which lie in the byte ranges spans. The bytes between the spans are
+// not verified, because no copied snapshot refers to them. cond is the precondition of the write.
 func copyObject(ctx context.Context, from, to object.Store, key string, size int64, spans []span, refs []Ref, cond object.Condition) error {
 	upload, err := to.Upload(ctx, key)
 	if err != nil {
@@ -239,7 +240,7 @@ func copyObject(ctx context.Context, from, to object.Store, key string, size int
 	return nil
 }
 
-// copySpans streams an object into upload, and verifies the pieces in spans.
+// copySpans streams an object of that size into upload, and verifies the checksums of refs, which lie in the byte ranges spans.
 func copySpans(ctx context.Context, from object.Store, upload object.Upload, key string, size int64, spans []span, refs []Ref) error {
 	at := int64(0)
 	between := func(upto int64) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// loadSummary reads a manifest without its Tables, as readSummary does, and fills in its Damage.
+// loadSummary reads a manifest without its Tables, and fills in its Damage. It parses and checks the tables only if thorough is set.
 func loadSummary(ctx context.Context, store object.Store, codec *Codec, product, id string, thorough bool) (Manifest, error) {
 	m, err := readSummary(ctx, store, codec, product, id, thorough)
 	if err == nil {

@@ -24,7 +24,7 @@ type SweepRequest struct {
 	Retention Retention
 	// Explicit is true if an operator gave the retention. Repository.Sweep then applies it even if the stored retention is longer.
 	Explicit bool
-	// Drilled and Gaps are the passed test restores and the binary log gaps, as in StoreContents.
+	// Drilled and Gaps are the passed test restores and the binary log gaps. Drilled has the time by snapshot ID.
 	Drilled map[string]time.Time
 	Gaps    []LogGap
 	// Grace is how long a snapshot must have written nothing before its unreferenced data counts as garbage. Zero means DefaultGrace.
@@ -35,7 +35,7 @@ type SweepRequest struct {
 	Marks *RefCache
 }
 
-// DefaultGrace is how long an unfinished snapshot may write nothing before a sweep treats its data as garbage.
+// DefaultGrace is how long an unfinished snapshot may write nothing before a sweep (garbage collection) treats its data as garbage.
 const DefaultGrace = 24 * time.Hour
 
 // SweepReport says what a sweep did, or, in a dry run, what it would do.
@@ -60,10 +60,10 @@ type SweepReport struct {
 // parallelDeletes is how many objects are removed at once.
 const parallelDeletes = 8
 
-// Sweep removes expired snapshots and unreferenced data from a store, except what a lease protects. It removes manifests first, so that
-// no listed snapshot lacks data. It removes nothing if a listing fails or a listed manifest or catalog cannot be read, for any reason
-// (see SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one, it
-// removes one object at a time (see makeRoom).
+// Sweep removes expired snapshots and unreferenced data from a store, except what a lease (in-use marker) protects. It removes manifests
+// first, so that no listed snapshot lacks data. It removes nothing if a listing fails or a listed manifest or catalog cannot be read, for
+// any reason (see SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one,
+// it removes one object at a time until the lease can be written.
 func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
@@ -79,7 +79,7 @@ func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	return s.report, err
 }
 
-// sweeper holds the state of one call of Sweep.
+// sweeper holds the state of one call of Sweep, which removes expired snapshots and unreferenced data from a store.
 type sweeper struct {
 	SweepRequest
 	key    string   // the key of the sweep's lease
@@ -139,8 +139,8 @@ func (s *sweeper) run(ctx context.Context) error {
 	return s.sweep(ctx, view)
 }
 
-// markReferenced marks the objects that kept snapshot m refers to. If m cannot be decrypted, it marks all objects that m wrote. If m is
-// also incremental, it marks all earlier data too, judged by name or by the store's clock.
+// markReferenced adds to view.marked the objects that kept snapshot m refers to, so that they stay. If m cannot be decrypted, it adds all
+// objects that m wrote. If m is also incremental, it adds all earlier data too, judged by name or by the store's clock.
 func (s *sweeper) markReferenced(ctx context.Context, m Manifest, view sweepView) error {
 	if !m.Sealed() {
 		return s.Marks.markReferenced(ctx, s.Store, s.Codec, m, view.marked)
@@ -161,7 +161,8 @@ func (s *sweeper) markReferenced(ctx context.Context, m Manifest, view sweepView
 	return nil
 }
 
-// readContents reads the timelines, and combines them with the manifests into the input of the retention decision.
+// readContents reads the timelines (branches of the backup history), and combines them with the manifests into the input of the retention
+// decision.
 func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, manifests []Manifest) (h StoreContents, err error) {
 	below := func(prefix string) []object.Entry {
 		return slices.DeleteFunc(slices.Clone(entries), func(e object.Entry) bool { return !strings.HasPrefix(e.Key, prefix) })
@@ -176,8 +177,8 @@ func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, mani
 	return h, err
 }
 
-// applyRetention fills in the report's kept and expired snapshots. Snapshots in read are being restored, and stay. It returns the keys of
-// the expired manifests, and the time from which the binary log must be kept.
+// applyRetention fills in the report's kept and expired snapshots. The snapshots whose IDs are in read are being restored, and stay. It
+// returns the keys of the expired manifests, and the time from which the binary log must be kept.
 func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired []string, logFrom time.Time) {
 	retained := ApplyRetention(s.Retention, h, time.Now())
 	s.report.Kept = retained.Kept
@@ -192,7 +193,7 @@ func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired
 	return expired, retained.LogFrom
 }
 
-// blockIf stops the sweep from removing data if the condition is true. The report keeps the first reason.
+// blockIf stops the sweep from removing data if holds is true. The report keeps the first reason (why).
 func (s *sweeper) blockIf(holds bool, why string) {
 	if holds && s.report.Held == "" {
 		s.report.Held = why
@@ -208,7 +209,8 @@ func (s *sweeper) listAll(ctx context.Context) (entries []object.Entry, now time
 	return entries, now, err
 }
 
-// storeTime returns the store's current time, from the sweep's lease. Without a lease it uses this machine's clock.
+// storeTime returns the store's current time, which is the timestamp in entries of the lease that the sweep just wrote. Without a lease it
+// uses this machine's clock.
 func (s *sweeper) storeTime(entries []object.Entry) (time.Time, error) {
 	if s.lease == nil {
 		return time.Now(), nil
@@ -226,7 +228,7 @@ func (s *sweeper) otherLeases(ctx context.Context) (map[string][]string, error) 
 	return liveLeasesIn(entries, s.Product, s.key, now), err
 }
 
-// tryLease tries to write the sweep's lease, and ignores a failure.
+// tryLease tries to write the sweep's lease, which makes writers wait for it, and ignores a failure.
 func (s *sweeper) tryLease(ctx context.Context) {
 	s.lease, _ = takeLease(ctx, s.Store, s.key, "sweep") // a store that is away fails the next call too
 }

@@ -47,8 +47,8 @@ func (d *Repository) passedDrills(ctx context.Context, p NamedStore) (map[string
 // sweepDelay is the usual longest time between the expiry of a snapshot and its removal.
 const sweepDelay = 3 * time.Hour
 
-// Outlived reports whether a store has snapshots that DefaultRetention would have removed before the newest was taken. In a store
-// without a policy, that is the only sign of a longer retention. An unreadable snapshot counts as such a sign.
+// Outlived reports whether a store has snapshots that DefaultRetention would have removed before the newest was taken. In a store without a
+// stored backup policy, that is the only sign of a longer retention. An unreadable snapshot counts as such a sign.
 func (d *Repository) Outlived(ctx context.Context, p NamedStore) (bool, error) {
 	ids, _, err := listIDs(ctx, p.Store, d.Product)
 	if err != nil || len(ids) == 0 {

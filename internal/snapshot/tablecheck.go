@@ -12,10 +12,10 @@ import (
 // chunks that it reads anyway. Call ReadDeltas, then Count for any of the chunks, also concurrently, then Finish.
 type TableCheck struct {
 	table Table
-	wires []Wire
+	wires []Wire // the column types
 	data  TableData
 	want  TableSummary
-	seeds [2]maphash.Seed
+	seeds [2]maphash.Seed // for the two halves of a key's hash
 
 	// Rows are divided among the passes by their keyHash. There is only one pass unless the deltas have more than keysPerPass rows.
 	pass, passes uint64
@@ -27,16 +27,16 @@ type TableCheck struct {
 	counted map[Ref]bool // in this pass
 }
 
-// keysPerPass bounds the memory of a TableCheck to about 300 MB.
+// keysPerPass is how many keys of changed rows a TableCheck holds at once. It bounds the memory to about 300 MB.
 const keysPerPass = 7 << 20
 
 // keyHash is a 128-bit hash of a row's key.
 type keyHash [2]uint64
 
-// PieceReader passes the plain content of each piece to use, in order.
+// PieceReader reads stored blocks of rows (pieces), and passes the decoded content of each to use, in order.
 type PieceReader func(pieces []Chunk, use func(piece Chunk, plain []byte) error) error
 
-// NewTableCheck returns the check of a table whose rows are in data.
+// NewTableCheck returns a check that the stored rows of t, which data locates, have the row count and hash in want.
 func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
 	rows := int64(0)
 	for _, piece := range (TableData{Deltas: data.Deltas}).allChunks() {
@@ -46,7 +46,8 @@ func NewTableCheck(t Table, data TableData, want TableSummary) *TableCheck {
 		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, counted: map[Ref]bool{}}
 }
 
-// ReadDeltas counts the rows of the deltas. It reads the newest first, so that it must remember only the keys.
+// ReadDeltas counts the rows of the deltas (changes on top of the table's chunks). It reads the newest first, so that it must remember only
+// the keys.
 func (c *TableCheck) ReadDeltas(read PieceReader) error {
 	if len(c.data.Deltas) == 0 {
 		return nil
@@ -129,8 +130,8 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 	return c.have.Rows, err
 }
 
-// addPiece verifies a piece, and adds to the totals each row of this pass whose key the predicate counts accepts. Without key columns it
-// adds all rows.
+// addPiece verifies a stored block of rows, whose decoded content is plain. It adds a row to the totals if the row belongs to this pass and
+// counts accepts its key. Without key columns it adds all rows.
 func (c *TableCheck) addPiece(piece Chunk, plain []byte, wires []Wire, keyColumns []int, counts func(keyHash) bool) error {
 	var have TableSummary
 	var fields [][]byte
@@ -168,7 +169,7 @@ func (c Chunk) CheckRows(plain []byte) error {
 	return c.eachRow(plain, func([]byte, Sum) error { return nil })
 }
 
-// eachRow is CheckRows that also passes each row and its sum to yield.
+// eachRow verifies the number, size and hash of the rows in the chunk's decoded content, and passes each row and its hash to yield.
 func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) error {
 	var have TableSummary
 	err := EachRow(plain, func(row []byte) error {
@@ -183,7 +184,7 @@ func (c Chunk) eachRow(plain []byte, yield func(row []byte, sum Sum) error) erro
 	return err
 }
 
-// appendKey appends an unambiguous encoding of a row's key columns to key.
+// appendKey appends an unambiguous encoding of a row's key columns to key. places has their indexes in fields, the row's values.
 func appendKey(key []byte, fields [][]byte, places []int) ([]byte, error) {
 	for _, place := range places {
 		if fields[place] == nil {

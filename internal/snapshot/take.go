@@ -20,7 +20,7 @@ type TakeRequest struct {
 	Product string
 	// Timeline is the number of the server's backup history. Zero means the first.
 	Timeline uint64
-	// Epoch is the replication chain's current epoch. Server is the name of the server that is read.
+	// Epoch is the replication chain's current epoch (promotion counter). Server is the name of the server that is read.
 	Epoch  uint64
 	Server string
 	// Workers is the number of sessions that read in parallel. Zero means 4.
@@ -44,7 +44,7 @@ type TakeRequest struct {
 	Progress func(Progress)
 }
 
-// divergedAndRole calls the request's Diverged and Role functions, if they are set.
+// divergedAndRole returns the snapshot's transactions that the chain lacks, and the server's role, from the request's optional callbacks.
 func (r TakeRequest) divergedAndRole(point PointInfo) (diverged topology.GTIDSet, role Role) {
 	if r.Diverged != nil {
 		diverged = r.Diverged(point)
@@ -83,7 +83,7 @@ func Take(ctx context.Context, r TakeRequest) (Manifest, error) {
 	}
 }
 
-// maxRestarts limits how often a snapshot is restarted at once after ErrBlocksServer.
+// maxRestarts limits how often a snapshot is restarted at once after it was abandoned for blocking the server.
 const maxRestarts = 6
 
 // takeOnce makes one attempt at a snapshot. warnings describe the earlier attempts.
@@ -149,7 +149,7 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 }
 
 // backdate sets m.Point of a lagging replica's snapshot to the time when the master had that data, and adds a warning. It never sets a time
-// before the snapshot's last transaction, because a restore to a time in between would get too much. before may be nil.
+// before the snapshot's last transaction, because a restore to a time in between would get too much. before is the parent snapshot, or nil.
 func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
 	current := stale.Current
 	if before != nil && (!current.IsZero() || !before.latest.IsZero() || m.GTIDs.Equal(before.manifest.GTIDs)) {
@@ -167,7 +167,8 @@ func (m *Manifest) backdate(stale Staleness, before *parentSnapshot) {
 		m.Server, stale.Why))
 }
 
-// setEventStatus records, for each scheduled event that replication disabled on this replica, its status at the master.
+// setEventStatus records, for each scheduled event that replication disabled on this replica, its status at the master. disabled lists the
+// events that are disabled there, as database.name; nil means unknown.
 func setEventStatus(objects []Object, disabled []string) {
 	for i, o := range objects {
 		switch {
@@ -190,7 +191,8 @@ func causeOr(ctx context.Context, err error) error {
 	return err
 }
 
-// writeMetadata stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes.
+// writeMetadata stores the schema and the catalog, reads the snapshot back, and writes the manifest only if that check passes. before is
+// the parent snapshot, or nil.
 func writeMetadata(ctx context.Context, r TakeRequest, before *parentSnapshot, m *Manifest, schema Schema, catalog Catalog) error {
 	schemaPlain, err := json.Marshal(schema)
 	if err != nil {

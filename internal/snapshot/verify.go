@@ -78,7 +78,8 @@ type verifier struct {
 	report VerifyReport
 }
 
-// recordMetadata records the result of reading the schema or the catalog. It returns err unless that is damage.
+// recordMetadata records err, the result of reading the schema or the catalog (as name says) at ref. It returns nil if err reports damage,
+// and otherwise err.
 func (v *verifier) recordMetadata(ref Ref, name string, err error) error {
 	if err == nil {
 		v.report.Pieces++
@@ -174,7 +175,7 @@ func (v *verifier) verifyRows(ctx context.Context, store object.Store, m Manifes
 	return nil
 }
 
-// recordTableError records err as damage to a whole table. It returns err unless that is damage.
+// recordTableError records err as damage to a whole table, and returns nil. An error that does not report damage is returned instead.
 func (v *verifier) recordTableError(t *verifiedTable, err error) error {
 	if !IsDamage(err) {
 		return err

@@ -19,17 +19,19 @@ type idleMarker struct {
 	GTIDs    topology.GTIDSet `json:"gtids"`
 }
 
-// shippedPrefix returns the key prefix of the shipper's own records, which a sweep never removes.
+// shippedPrefix returns the key prefix of the records of how far the binary log was copied to the store. Pruning never removes them.
 func shippedPrefix(product string) string { return snapshot.Prefix(product) + "shipped/" }
 
-// idleMarkerKey returns the key of the idle marker of the timeline that is being shipped.
+// idleMarkerKey returns the key of the idle marker, the record of the time up to which the current binary log is completely stored.
 func idleMarkerKey(product string) string { return shippedPrefix(product) + "caught-up.json" }
 
-// endedMarkerKey returns the key under which a timeline's last idle marker is archived once shipping moves to another timeline.
+// endedMarkerKey returns the key under which a timeline's last idle marker (the time up to which its log is completely stored) is archived
+// once shipping moves to another timeline.
 func endedMarkerKey(product string, timeline uint64) string {
 	return shippedPrefix(product) + snapshot.TimelinePrefix(timeline) + "ended.json"
 }
 
+// putIdleMarker stores c, the record of the time up to which the binary log is completely stored.
 func putIdleMarker(ctx context.Context, store object.Store, key string, c idleMarker) error {
 	body, err := json.Marshal(c)
 	if err != nil {
@@ -39,7 +41,8 @@ func putIdleMarker(ctx context.Context, store object.Store, key string, c idleMa
 	return err
 }
 
-// getIdleMarker reads an idle marker. It returns the zero value for a missing or damaged one: only the segments count then.
+// getIdleMarker reads the record of the time up to which the binary log is completely stored. It returns the zero value for a missing or
+// damaged one: only the segments count then.
 func getIdleMarker(ctx context.Context, store object.Store, key string) (c idleMarker, err error) {
 	stored, err := store.Get(ctx, key)
 	switch {
@@ -63,7 +66,8 @@ func lastIdleMarker(ctx context.Context, store object.Store, product string, tim
 	return getIdleMarker(ctx, store, endedMarkerKey(product, timeline))
 }
 
-// archiveIdleMarker copies the idle marker to its endedMarkerKey if it belongs to another timeline, before it is overwritten.
+// archiveIdleMarker copies the idle marker (the time up to which the log is completely stored) to an archive key before it is overwritten,
+// if it belongs to another timeline than the given one.
 func archiveIdleMarker(ctx context.Context, store object.Store, product string, timeline uint64) error {
 	c, err := getIdleMarker(ctx, store, idleMarkerKey(product))
 	if err != nil || c.Timeline == timeline || c.At.IsZero() {

@@ -23,7 +23,8 @@ type Event struct {
 	Ends bool
 }
 
-// Each calls yield with each event of a segment: first the format description, then the events of its transactions.
+// Each calls yield with each event of a segment (a stored part of the binary log): first the format description, then the events of its
+// transactions.
 func (s Segment) Each(yield func(Event) error) error {
 	first := true
 	return snapshot.EachRow(s.Events, func(stored []byte) error {
@@ -46,6 +47,7 @@ const (
 	eventEnds   = 2
 )
 
+// encodeEvent appends the stored form of e to dst: a flag byte, the GTID and commit time if e begins a transaction, and the raw event.
 func encodeEvent(dst []byte, e Event) []byte {
 	flags := byte(0)
 	if e.Begins {

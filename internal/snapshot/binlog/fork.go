@@ -12,7 +12,7 @@ import (
 
 // Chain is the state of the backed-up server's replication chain, as the watchers report it.
 type Chain struct {
-	// Watched is true if watchers are configured. Epoch is 0 until a watcher has answered.
+	// Watched is true if watchers are configured. Epoch, the promotion counter, is 0 until a watcher has answered.
 	Watched bool
 	Epoch   uint64
 	Cuts    []snapshot.Cut // the chain's promotions
@@ -23,7 +23,7 @@ type Chain struct {
 	DoubtSince time.Time
 	// Empty has the GTIDs that a master filled with empty transactions, or that are known to have changed nothing.
 	Empty       topology.GTIDSet
-	Quarantined bool
+	Quarantined bool // the watchers have quarantined the server
 	// Master is nil while the leading watcher reports none. Asked is when the leader was asked.
 	Master *Master
 	Asked  time.Time
@@ -50,13 +50,14 @@ type timelineHead struct {
 	// epoch is the timeline's highest epoch. servers has the UUIDs of the servers that its latest backups came from.
 	epoch   uint64
 	servers []string
-	tip     Tip
-	errant  topology.GTIDSet
+	tip     Tip              // the last transaction that was stored
+	errant  topology.GTIDSet // the server's own transactions that no master committed
 	// newest is the timeline's newest snapshot that has not diverged, or zero.
 	newest snapshot.Manifest
 }
 
-// Contradicts reports whether the watchers' epoch or promotions conflict with a stored timeline, which means that the watchers are new.
+// Contradicts reports whether the watchers were set up anew since the backups of timeline t: their epoch (promotion counter) is below the
+// given stored one, or their promotions conflict with t's.
 func (c Chain) Contradicts(t snapshot.Timeline, epoch uint64) bool {
 	return c.Epoch != 0 && c.Epoch < epoch || slices.ContainsFunc(c.Cuts, func(ours snapshot.Cut) bool {
 		return slices.ContainsFunc(t.Cuts, func(stored snapshot.Cut) bool { return stored.Epoch == ours.Epoch && !stored.At.Equal(ours.At) })
@@ -111,7 +112,8 @@ func whyFork(h timelineHead, server State, chain Chain, reused bool) (string, er
 	return why, nil
 }
 
-// findForkPoint returns the timeline that shares the most GTIDs with the server, and those GTIDs. parent is 0 if none shares any.
+// findForkPoint returns the timeline (branch of the backup history) in heads that shares the most GTIDs with the server, and those GTIDs.
+// parent is 0 if none shares any. reused is true if the server has a different transaction under the last stored GTID.
 func findForkPoint(heads []timelineHead, server State, reused bool) (parent uint64, fork topology.GTIDSet) {
 	for i, h := range heads {
 		shared := h.gtids.Common(server.Executed)

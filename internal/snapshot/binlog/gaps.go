@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// Sweep prunes a store like Repository.Sweep, but also keeps the first snapshot after each gap in its binary log.
+// Sweep removes expired snapshots and unreferenced data from store p, but keeps the first snapshot after each gap in its binary log.
 func Sweep(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStore, ask snapshot.SweepRequest) (snapshot.SweepReport, error) {
 	s, err := readIndex(ctx, r, p, nil)
 	if err == nil {

@@ -36,13 +36,13 @@ type HistoryRequest struct {
 	ToTime  time.Time
 	ToGTIDs topology.GTIDSet
 	Before  topology.GTIDSet
-	// Diverged also includes the transactions that a promotion lost, or that were written directly to the dump slave.
+	// Diverged also includes the transactions that a promotion lost, or that were written directly to the backed-up replica.
 	Diverged bool
 }
 
 // History is the part of the stored binary log that a restore replays, verified to be complete.
 type History struct {
-	steps []historySegment
+	steps []historySegment // the segments to read, in order
 
 	// GTIDs has the transactions to replay. It excludes those of HistoryRequest.From.
 	GTIDs topology.GTIDSet
@@ -52,7 +52,7 @@ type History struct {
 	Until time.Time
 	// Omit names the statements and rows that a Player skips.
 	Omit Omit
-	// LeftOut has the transactions that are excluded because a promotion lost them, or they were written directly to the dump slave.
+	// LeftOut has the transactions that are excluded because a promotion lost them, or they were written directly to the backed-up replica.
 	LeftOut topology.GTIDSet
 	// Abandoned is an ancestor timeline that, at ToTime, had transactions past the branch point while the followed timeline had none yet. It
 	// is 0 if there is none.
@@ -101,14 +101,14 @@ func FindHistory(ctx context.Context, r HistoryRequest) (*History, error) {
 }
 
 const (
-	// rivalSlack is how long a timeline must have been the only one receiving binary log to count as the only active one.
+	// rivalSlack is how long a backup timeline must have been the only one receiving binary log to count as the only active one.
 	rivalSlack = time.Minute
 	// lateSegmentGrace is how long after a new timeline begins the same service may still finish a segment of the parent timeline.
 	lateSegmentGrace = 10 * time.Second
 )
 
-// findRivalTimeline returns the number of another timeline that a second dump service was writing in parallel with t, or 0. It counts only
-// if it was written after t began, and up to t's last minute.
+// findRivalTimeline returns the number of another timeline (branch of the backup history) that a second dump service was writing in
+// parallel with t, or 0. It counts only if it was written after t began, and up to t's last minute.
 func findRivalTimeline(ctx context.Context, s *segmentIndex, t snapshot.Timeline) (number uint64) {
 	if t.Number == snapshot.FirstTimeline {
 		return 0

@@ -27,7 +27,7 @@ type State struct {
 	UUID, Master     string
 	Executed, Purged topology.GTIDSet
 	// Fresh is a time at which the source had nothing that Executed lacks, or zero if unknown. A server without a source is always up to date.
-	// A Witness compares with the master instead of the source.
+	// In a Log that a Witness wraps, the chain's master takes the place of the source.
 	Fresh time.Time
 	// Behind is the reason why Fresh is unknown, such as "its applier is stopped". It is empty for a lag that passes by itself.
 	Behind string
@@ -39,8 +39,8 @@ type State struct {
 	// Writable is true if read_only is off.
 	Writable, SuperReadOnly bool
 
-	// Only a Witness sets the remaining fields. Local has a replica's transactions that no master committed. Errant is the part of Local that
-	// may have changed rows or definitions.
+	// Only a Witness, which compares the server with its master, sets the remaining fields. Local has a replica's transactions that no master
+	// committed. Errant is the part of Local that may have changed rows or definitions.
 	Local, Errant topology.GTIDSet
 	Quarantined   bool
 	Role          snapshot.Role

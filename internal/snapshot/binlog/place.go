@@ -13,7 +13,7 @@ import (
 type Placement struct {
 	// Timelines lists all timelines that the stores should have. The server is on the current one.
 	Timelines snapshot.Timelines
-	// Epoch is the highest known epoch of that timeline.
+	// Epoch is the highest known epoch (promotion counter) of that timeline.
 	Epoch uint64
 	// Forked is true if that timeline has just been created.
 	Forked bool
@@ -21,8 +21,9 @@ type Placement struct {
 	Past Past
 }
 
-// ResolveTimeline compares a server with the current timeline, and starts a new timeline if its history differs. It writes the timelines
-// and the chain's promotions to all reachable stores. The promotions are written even if the comparison fails.
+// ResolveTimeline compares a server with the current timeline (branch of the backup history), and starts a new timeline if its history
+// differs. It writes the timelines and the chain's promotions to all reachable stores. The promotions are written even if the comparison
+// fails.
 func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain Chain, now time.Time) (Placement, error) {
 	timelines, err := r.Timelines(ctx)
 	if err != nil {
@@ -85,21 +86,23 @@ func ResolveTimeline(ctx context.Context, r *snapshot.Repository, log Log, chain
 	return p, err
 }
 
-// appendTimeline gives t a number and a start time, and returns the timelines with t as the current one.
+// appendTimeline gives t a number and a start time, and returns the timelines with t as the current one. answering has the listings of the
+// reachable stores.
 func appendTimeline(r *snapshot.Repository, ts snapshot.Timelines, answering []*segmentIndex, t snapshot.Timeline,
 	now time.Time) snapshot.Timelines {
 	t.Number, t.Began = nextTimelineNumber(r, ts, answering), Later(now, ts.Current().Began.Add(time.Millisecond)).UTC()
 	return append(slices.Clip(ts), t)
 }
 
-// AddPromotions returns the timelines with the chain's promotions added to the current one.
+// AddPromotions returns the timelines (branches of the backup history) with the chain's promotions added to the current one.
 func (c Chain) AddPromotions(ts snapshot.Timelines) snapshot.Timelines {
 	current := ts.Current()
 	current.Cuts = c.cutsOf(current)
 	return ts.Merge(snapshot.Timelines{current})
 }
 
-// readHead summarizes what the stores hold of timeline t, from its newest snapshot and its last segments.
+// readHead summarizes what the stores hold of backup timeline t, from its newest snapshot and its last binary log segments. shelves has
+// each store's listing of segments.
 func readHead(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex, manifests []snapshot.StoredSnapshot) (timelineHead,
 	error) {
 	h := timelineHead{Timeline: t, gtids: t.Fork, epoch: t.Epoch, servers: []string{t.UUID}}
@@ -133,7 +136,8 @@ func readHead(ctx context.Context, t snapshot.Timeline, shelves []*segmentIndex,
 	return h, nil
 }
 
-// probeServer reads the server's state, and whether its master has reused the last shipped GTID for another transaction.
+// probeServer reads the server's state, and whether its master has reused the GTID of tip, the last stored transaction, for another
+// transaction.
 func probeServer(ctx context.Context, log Log, tip Tip) (server State, reused bool, err error) {
 	server, err = log.State(ctx)
 	if err != nil || tip.GTID.OfServer(server.Master).Empty() || !server.Executed.Minus(server.Purged).Contains(tip.GTID) {
@@ -153,7 +157,7 @@ func probeServer(ctx context.Context, log Log, tip Tip) (server State, reused bo
 }
 
 // nextTimelineNumber returns an unused timeline number. An unreachable store may hold a number that the others do not know. In that case
-// each store allocates from its own disjoint set of numbers (a residue class).
+// each store allocates from its own disjoint set of numbers (a residue class). answering has the listings of the reachable stores.
 func nextTimelineNumber(r *snapshot.Repository, timelines snapshot.Timelines, answering []*segmentIndex) (number uint64) {
 	for _, t := range timelines {
 		number = max(number, t.Number+1)

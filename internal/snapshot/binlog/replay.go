@@ -10,7 +10,7 @@ type Replay struct {
 	// From is the GTID set of the restored snapshot.
 	From    topology.GTIDSet
 	History *History
-	// Settings and LeftOut are those of the snapshot's Schema.
+	// Settings has the backed-up server's variables. LeftOut lists the tables that the snapshot lacks, whose changes are skipped.
 	Settings map[string]string
 	LeftOut  []snapshot.TableID
 	// Progress is called about twice a second and must not block. It may be nil.

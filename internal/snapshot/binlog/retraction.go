@@ -17,6 +17,7 @@ type retraction struct {
 	GTIDs  topology.GTIDSet `json:"gtids"`
 }
 
+// retractionPrefix returns the key prefix of the records with which releases before 0.3.0 withdrew stored transactions.
 func retractionPrefix(product string) string { return shippedPrefix(product) + "retracted/" }
 
 // readRetractions reads the records with which releases before 0.3.0 withdrew shipped transactions.

@@ -54,16 +54,17 @@ func Scan(ctx context.Context, r ScanRequest, yield func(Event) error) (Scanned,
 	return s.Scanned, nil
 }
 
-// scanner holds the state of one call of Scan.
+// scanner holds the state of one call of Scan, which reads the stored binary log of a time range.
 type scanner struct {
 	ScanRequest
 	Scanned
-	line  snapshot.Lineage
+	line  snapshot.Lineage // the branch of the backup history to read, with its ancestors
 	yield func(Event) error
 	seen  topology.GTIDSet
 }
 
-// scanTimeline reads the timeline at index at of the lineage, from the store that has the most of it.
+// scanTimeline reads the binary log of backup timeline s.line[at], from the store that has the most of it. shelves has each store's listing
+// of segments.
 func (s *scanner) scanTimeline(ctx context.Context, shelves []*segmentIndex, at int) error {
 	t, best, most := s.line[at], shelves[0], Segment{}
 	for _, shelf := range shelves {
@@ -92,7 +93,8 @@ func (s *scanner) scanTimeline(ctx context.Context, shelves []*segmentIndex, at 
 	return s.scanSegments(ctx, best, ids[first:], at)
 }
 
-// scanSegments yields the wanted events of some segments of one store, and records the gaps between them.
+// scanSegments yields the wanted events of some segments of one store, and records the gaps between them. The segments belong to backup
+// timeline s.line[at].
 func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []SegmentID, at int) error {
 	var current Event // the first of the transaction that is being yielded
 	named := false    // the gap before the next segment has its sentence
@@ -137,7 +139,8 @@ func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []Se
 
 func (s *scanner) isAfterUntil(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
 
-// wants reports whether the transaction that begins with e is in the time range, is new, and belongs to the scanned history.
+// wants reports whether the transaction that begins with e is in the time range, is new, and belongs to the scanned history. e is in
+// segment, of the store from and the backup timeline s.line[at].
 func (s *scanner) wants(from *segmentIndex, segment Segment, at int, e Event) bool {
 	switch {
 	case e.Committed.Before(s.Since) || s.isAfterUntil(e) || s.seen.Contains(e.GTID):

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// parallelScrubs is how many segments are read at once. One takes up to 16 MiB, by default, and as much again while it is opened.
+// parallelScrubs is how many binary log segments are verified at once. One takes up to 16 MiB by default, twice that while decoded.
 const parallelScrubs = 2
 
 // Scrubbed is the result of verifying the binary log segments in one store.

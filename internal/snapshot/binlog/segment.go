@@ -40,11 +40,13 @@ type Segment struct {
 	Gap string `json:"gap,omitempty"`
 	// Closed is when the segment was stored, by the dump host's clock.
 	Closed time.Time `json:"closed,omitzero"`
-	// Run and Tip are copied from segment to segment, so that shipping can resume from the last segment alone.
+	// Run is the start of this gapless part of the log, and Tip the last stored transaction. Both are copied from segment to segment, so that
+	// shipping can resume from the last segment alone.
 	Run Run `json:"run,omitzero"`
 	Tip Tip `json:"tip,omitzero"`
-	// Local and Errant are the values in State when the segment was stored. Commit times of local transactions say nothing about the master,
-	// so in that case Until is the time up to which the log has the master's transactions.
+	// Local has the server's transactions that no master committed, and Errant those of them that may have changed data, as of Closed.
+	// Commit times of local transactions say nothing about the master, so with any of them Until is the time up to which the log has the
+	// master's transactions.
 	Local  topology.GTIDSet `json:"local,omitzero"`
 	Errant topology.GTIDSet `json:"errant,omitzero"`
 	Until  time.Time        `json:"until,omitzero"`
@@ -83,7 +85,8 @@ func (s Segment) completeUntil() time.Time {
 	return Later(s.Last, s.Tip.Committed)
 }
 
-// SegmentID identifies a segment by its timeline, epoch and sequence number, which make up its key.
+// SegmentID identifies a stored part of the binary log by its backup timeline, epoch (promotion counter) and sequence number, which make up
+// its key.
 type SegmentID struct {
 	Timeline uint64 `json:"timeline,omitempty"`
 	// Epoch is the chain's epoch, as the shipper knew it, when the segment was begun. Seq numbers the segments of a timeline from 1, across
@@ -92,7 +95,7 @@ type SegmentID struct {
 	Seq   uint64 `json:"seq"`
 }
 
-// SegmentPrefix returns the key prefix of a product's segments. Their keys sort by timeline, epoch and sequence number.
+// SegmentPrefix returns the key prefix of a product's binary log segments. Their keys sort by timeline, epoch and sequence number.
 func SegmentPrefix(product string) string { return snapshot.Prefix(product) + "binlog/" }
 
 // Key returns the segment's object key in a store.
@@ -100,7 +103,7 @@ func (id SegmentID) Key(product string) string {
 	return fmt.Sprintf("%s%s%010d/%012d", SegmentPrefix(product), snapshot.TimelinePrefix(id.Timeline), id.Epoch, id.Seq)
 }
 
-// ListSegments returns the IDs of a product's segments in the store, in order.
+// ListSegments returns the IDs of a product's binary log segments in the store, in order.
 func ListSegments(ctx context.Context, store object.Store, product string) ([]SegmentID, error) {
 	ids, _, err := listWithTimes(ctx, store, product)
 	return ids, err
@@ -156,6 +159,7 @@ func PutSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, 
 	return int64(len(body)), err
 }
 
+// encodeSegment returns the stored form of s: header and events, compressed. If codec encrypts, an unencrypted header line comes first.
 func encodeSegment(codec *snapshot.Codec, s Segment) ([]byte, error) {
 	s.Format, s.SHA256 = segmentFormat, sha256Hex(s.Events)
 	header, err := json.Marshal(s)
@@ -177,21 +181,21 @@ func sha256Hex(data []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// GetSegment reads a segment. The error names it when it is missing (object.ErrNotFound), encrypted for others
+// GetSegment reads a stored part of the binary log. The error names it when it is missing (object.ErrNotFound), encrypted for others
 // (snapshot.ErrNoIdentity) or not what was written (snapshot.ErrDamaged).
 func GetSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID) (Segment, error) {
 	return getSegment(ctx, store, codec, product, id, true)
 }
 
-// GetHeader is GetSegment without the events. It verifies the whole object, and needs no private key unless a release before
-// 0.3.0 encrypted it.
+// GetHeader reads a stored binary log segment without its events. It verifies the whole object, and needs no private key unless a release
+// before 0.3.0 encrypted it.
 func GetHeader(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID) (Segment, error) {
 	s, err := getSegment(ctx, store, codec, product, id, false)
 	s.Events = nil
 	return s, err
 }
 
-// getSegment reads a segment as GetSegment does if events is true, and otherwise as GetHeader does.
+// getSegment reads and verifies a stored binary log segment. If events is false, only the header is needed.
 func getSegment(ctx context.Context, store object.Store, codec *snapshot.Codec, product string, id SegmentID,
 	events bool) (Segment, error) {
 	var s Segment

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// segmentIndex is a listing of the binary log segments in one store, with its idle markers.
+// segmentIndex is a listing of the binary log segments in one store, with its idle markers (the times up to which the log is complete).
 type segmentIndex struct {
 	snapshot.NamedStore
 	codec   *snapshot.Codec
@@ -23,7 +23,7 @@ type segmentIndex struct {
 	ids         []SegmentID
 	written     map[uint64]time.Time  // when each timeline's last segment was written
 	idleMarkers map[uint64]idleMarker // by timeline
-	retractions []retraction
+	retractions []retraction          // the GTIDs that releases before 0.3.0 withdrew from the log
 }
 
 // readIndex lists the segments in a store, and reads each timeline's idleMarker (the time up to which its log is complete). It reads the
@@ -43,7 +43,8 @@ func readIndex(ctx context.Context, r *snapshot.Repository, p snapshot.NamedStor
 	return s, err
 }
 
-// readIndexes lists the segments in every reachable store, in the order of the stores. It fails if none is reachable.
+// readIndexes lists the segments in every reachable store, in the order of the stores. It fails if none is reachable. skipped has the
+// errors of the unreachable stores.
 func readIndexes(ctx context.Context, r *snapshot.Repository, timelines []snapshot.Timeline) (all []*segmentIndex, skipped []error,
 	err error) {
 	all, skipped = make([]*segmentIndex, len(r.Stores)), make([]error, len(r.Stores))
@@ -67,7 +68,7 @@ func readIndexes(ctx context.Context, r *snapshot.Repository, timelines []snapsh
 
 func storeError(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
 
-// segmentsOf returns the segments of one timeline.
+// segmentsOf returns the binary log segments of one timeline (branch of the backup history).
 func (s *segmentIndex) segmentsOf(timeline uint64) []SegmentID {
 	from := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline >= timeline })
 	to := sort.Search(len(s.ids), func(i int) bool { return s.ids[i].Timeline > timeline })
@@ -125,8 +126,8 @@ func (s *segmentIndex) findStart(ctx context.Context, ids []SegmentID, tooLate f
 	return 0, failure
 }
 
-// lostGTIDs returns the GTIDs of set that are not part of timeline t: lost in a promotion, errant or retracted. set was seen in the given
-// segment at the given time.
+// lostGTIDs returns the GTIDs of set that are not part of backup timeline t: lost in a promotion, errant, or withdrawn by an old release.
+// set was seen in the segment in, at the time at.
 func (s *segmentIndex) lostGTIDs(t snapshot.Timeline, in Segment, at time.Time, set topology.GTIDSet) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: in.Epoch, At: at, UUID: in.UUID}, set).Union(set.Common(in.Errant))
 	for _, r := range s.retractions {

@@ -22,8 +22,8 @@ type ShipRequest struct {
 	Product string
 	// Lineage is the server's backup timeline with its ancestors. Nil means the first timeline.
 	Lineage snapshot.Lineage
-	// Epoch returns the chain's current epoch, as far as it is known. It may lag by one; it is used to tell which transactions a promotion
-	// lost.
+	// Epoch returns the chain's current epoch (promotion counter), as far as it is known. It may lag by one; it is used to tell which
+	// transactions a promotion lost.
 	Epoch func() uint64
 	// Starts has the GTID sets of the snapshots in the store, the oldest first. If the store has no log yet, shipping begins at the first set
 	// that the server's log reaches back to, or else with new transactions.
@@ -37,13 +37,13 @@ type ShipRequest struct {
 	Report func(Shipped)
 }
 
-// Shipped is the progress of binary log shipping to one store.
+// Shipped is the progress of copying (shipping) the binary log to one store.
 type Shipped struct {
 	GTIDs topology.GTIDSet
 	// Until is the time up to which all of the master's transactions are stored, or zero if unknown. Recorded is the same time as recorded in
 	// the store, which is updated only at intervals while nothing is committed.
 	Until, Recorded time.Time
-	// Behind is the reason why the server is not known to be up to date (see State.Behind).
+	// Behind is the reason why the server is not known to be up to date, such as "its applier is stopped".
 	Behind string
 	// Unavailable is the error of a store that is being tried again.
 	Unavailable error
@@ -75,7 +75,7 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 }
 
-// shipper holds the state of one call of Ship.
+// shipper holds the state of one call of Ship, which streams a server's binary log to a store.
 type shipper struct {
 	ShipRequest
 	next    Segment          // the segment that is being filled
@@ -89,7 +89,7 @@ type shipper struct {
 	asked   time.Time // when the server's state was asked for
 	// foreign is the latest commit time, in the segment next, of a transaction that originated on another server.
 	foreign time.Time
-	// note is the last idle marker that this shipper wrote. pending is a marker that is not written yet.
+	// note is the last idle marker (time up to which the log is complete) that was written. pending is a marker that is not written yet.
 	note, pending *idleMarker
 	// noteAfter is how far Shipped.Until may run ahead of Shipped.Recorded before a new idle marker is written.
 	noteAfter time.Duration
@@ -153,7 +153,8 @@ func (s *shipper) resume(ctx context.Context) error {
 	return nil
 }
 
-// continueFromLast initializes the shipper from the last stored segment of the lineage. It reports whether one was readable.
+// continueFromLast initializes the shipper from the last stored segment of its backup timeline or an ancestor. It reports whether one was
+// readable.
 func (s *shipper) continueFromLast(ctx context.Context, from *segmentIndex) (bool, error) {
 	for at, t := range slices.Backward(s.Lineage) {
 		ids := from.segmentsOf(t.Number)
@@ -257,11 +258,12 @@ func (s *shipper) onIdle(ctx context.Context) error {
 	return nil
 }
 
-// maxMarkerIntervals is the longest time between two idle markers, in multiples of ShipRequest.Every.
+// maxMarkerIntervals limits the time between two records that the stored log is complete, in multiples of the segment interval.
 const maxMarkerIntervals = 16
 
-// writeMarkerIfDue writes the idleMarker note if one is due. Each write adds a version in a versioned bucket, so writes get rarer while
-// nothing is committed. In between, it checks that the store answers and still has the last marker.
+// writeMarkerIfDue writes note, the record of the time up to which the stored log is complete, if a write is due. Each write adds a version
+// in a versioned bucket, so writes get rarer while nothing is committed. In between, it checks that the store answers and still has the
+// last marker.
 func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
 		stored, err := getIdleMarker(ctx, s.Store, idleMarkerKey(s.Product))
@@ -280,11 +282,11 @@ func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	return nil
 }
 
-// finalMarkerTimeout limits the write of the last idle marker when shipping ends.
+// finalMarkerTimeout limits the write of the last idle marker (the time up to which the log is complete) when shipping ends.
 const finalMarkerTimeout = 2 * time.Second
 
-// flushMarker writes the pending idleMarker at shutdown. Without it no data is lost, but a restore would refuse a target time in the last
-// idle moments.
+// flushMarker writes the pending record of the time up to which the log is complete, at shutdown. Without it no data is lost, but a restore
+// would refuse a target time in the last idle moments.
 func (s *shipper) flushMarker(ctx context.Context) {
 	if s.pending != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalMarkerTimeout)

@@ -16,9 +16,10 @@ type Span struct {
 	Until    time.Time
 }
 
-// Extent describes which parts of the binary log a store holds, from its listing and a few headers. Only a scrub finds damage in between.
+// Extent describes which parts of the binary log a store holds, from its listing and a few headers. Damage in the other segments is found
+// only by Scrub, which reads them.
 type Extent struct {
-	Spans []Span
+	Spans []Span // the gapless parts
 	// Encrypted and Plain are true if encrypted and unencrypted segments were found, respectively.
 	Encrypted, Plain bool
 	// Untold is true if some segments do not record the log's gaps: those of releases before 0.3.0, and unreadable ones.
@@ -48,11 +49,11 @@ func ReadExtent(ctx context.Context, r *snapshot.Repository, p snapshot.NamedSto
 	return m.Extent, nil
 }
 
-// extentBuilder holds the state of one call of ReadExtent.
+// extentBuilder holds the state of one call of ReadExtent, which finds the parts of the binary log that a store holds.
 type extentBuilder struct {
 	Extent
 	index   *segmentIndex
-	line    snapshot.Lineage
+	line    snapshot.Lineage // the branch of the backup history, with its ancestors
 	headers map[SegmentID]Segment
 	failure error
 }
@@ -76,12 +77,12 @@ func (m *extentBuilder) header(ctx context.Context, id SegmentID) Segment {
 	return header
 }
 
-// inherits reports whether all later timelines have kept set, which belongs to the timeline m.line[at].
+// inherits reports whether all later timelines (branches of the backup history) took over set, which belongs to m.line[at].
 func (m *extentBuilder) inherits(at int, set topology.GTIDSet) bool {
 	return m.line.Inherited(at, set).Equal(set)
 }
 
-// addSpan records the gapless span that starts at ids[0], and returns how many segments it has consumed.
+// addSpan records the gapless part of the log that starts at ids[0], on backup timeline m.line[at]. It returns the segments consumed.
 func (m *extentBuilder) addSpan(ctx context.Context, at int, ids []SegmentID) int {
 	count := func(in int, belongs func(Segment) bool) int {
 		return sort.Search(in, func(i int) bool { return !belongs(m.header(ctx, ids[i])) })

@@ -33,7 +33,7 @@ type openTransaction struct {
 	// suspect is true if a promotion lost this GTID. The transaction still counts if it is empty, because a master fills such GTIDs with empty
 	// transactions.
 	suspect bool
-	// local is true if the dump slave itself committed the transaction, so that its time says nothing about the master.
+	// local is true if the backed-up replica itself committed the transaction, so that its time says nothing about the master.
 	local bool
 }
 
@@ -43,7 +43,7 @@ const emptyTransactionEvents = 3
 // errStop ends the reading of a timeline: at the requested point, or where the next timeline branches off.
 var errStop = errors.New("nothing more is wanted")
 
-// readLineage reads the timelines in order, from the snapshot's to the last.
+// readLineage reads the binary log of each timeline (branch of the backup history) in order, from the snapshot's to the last.
 func (w *historyWalker) readLineage(ctx context.Context) error {
 	from := max(w.FromTimeline, snapshot.FirstTimeline)
 	first := slices.IndexFunc(w.Lineage, func(t snapshot.Timeline) bool { return t.Number == from })
@@ -69,12 +69,13 @@ func (w *historyWalker) readLineage(ctx context.Context) error {
 
 func (w *historyWalker) onLastTimeline() bool { return w.at == len(w.Lineage)-1 }
 
-// atFork reports whether all transactions that later timelines inherit from the current one have been read.
+// atFork reports whether the walk has reached the point at which the next backup timeline branches off the one being read.
 func (w *historyWalker) atFork() bool {
 	return !w.onLastTimeline() && w.seen.Contains(w.Lineage.Inherited(w.at, w.Lineage[w.at+1].Fork))
 }
 
-// readTimeline reads the current timeline from each store in turn, until none adds anything. It fails if a store is known to hold more.
+// readTimeline reads the current backup timeline's log from each store in turn, until none adds anything. It fails if a store is known to
+// hold more.
 func (w *historyWalker) readTimeline(ctx context.Context) error {
 	defer w.applyIdleMarkers()
 	failures, someWhole := make([]error, len(w.indexes)), false
@@ -109,7 +110,8 @@ func (w *historyWalker) readTimeline(ctx context.Context) error {
 	return nil
 }
 
-// applyIdleMarkers advances History.Until to the latest idle marker whose transactions have all been read.
+// applyIdleMarkers advances History.Until to the latest time at which a store recorded its log as complete, if all transactions of that
+// record have been read.
 func (w *historyWalker) applyIdleMarkers() {
 	t := w.Lineage[w.at]
 	for _, s := range w.indexes {
@@ -124,7 +126,8 @@ func (w *historyWalker) recordSkipped(failures []error) {
 	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
 }
 
-// storeHasMore reports whether a store knows of transactions of the timeline that were not read. If so, the error names them.
+// storeHasMore reports whether a store knows of transactions of the backup timeline that were not read. With true it also returns an
+// ErrHistory that names them; an error with false is a failure to read the store.
 func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool, error) {
 	t := w.Lineage[w.at]
 	last, _, err := s.lastHeader(ctx, s.segmentsOf(t.Number))
@@ -137,7 +140,7 @@ func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool
 	return false, nil
 }
 
-// missingGTIDs returns the GTIDs of set that belong to the history and have not been read. set comes from the given segment.
+// missingGTIDs returns the GTIDs of set that belong to the history and have not been read. set comes from the segment in, of store s.
 func (w *historyWalker) missingGTIDs(s *segmentIndex, in Segment, set topology.GTIDSet) topology.GTIDSet {
 	missing := w.Lineage.Inherited(w.at, set).Minus(w.seen)
 	return missing.Minus(s.lostGTIDs(w.Lineage[w.at], in, Later(in.First, in.Tip.Committed), missing))
@@ -190,7 +193,8 @@ func (w *historyWalker) readStore(ctx context.Context, s *segmentIndex) error {
 	return nil
 }
 
-// checkNoGap checks that nothing is missing before a segment. A gap after ToTime ends the walk.
+// checkNoGap checks that nothing is missing between segment and the one read before it (before, which may be nil). A gap after the
+// requested time ends the walk.
 func (w *historyWalker) checkNoGap(s *segmentIndex, before *Segment, segment Segment) error {
 	key := segment.Key(segment.Product)
 	if missing := w.missingGTIDs(s, segment, segment.Previous); !missing.Empty() {

@@ -12,12 +12,12 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Witness compares the backed-up server with its master. It finds how current the server's data is, and which transactions are errant.
-// All shippers and snapshots of a server share one.
+// Witness compares the backed-up server with its master. It finds how current the server's data is, and which transactions are errant. All
+// binary log copiers and snapshots of a server share one.
 type Witness struct {
 	mu       sync.Mutex
-	past     Past
-	standing roleState
+	past     Past      // the summary of the stored backups
+	standing roleState // the server's role and errant transactions
 }
 
 // Past summarizes the stored backups of the current timeline: their servers, GTIDs and last transaction.
@@ -36,14 +36,15 @@ type Inspector interface {
 	Change(ctx context.Context, set topology.GTIDSet) (string, error)
 }
 
-// Recall gives the witness a summary of the stored backups. It derives a server's initial role and errant transactions from that.
+// Recall gives w a summary of the stored backups, from which w derives the server's initial role and errant transactions.
 func (w *Witness) Recall(past Past) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.past = past
 }
 
-// Log wraps a server's log so that its State also has the results of the comparison with the master.
+// Log wraps a server's log so that its State also has the results of the comparison with the master. chain returns the watchers' current
+// view of the replication chain.
 func (w *Witness) Log(server Log, chain func() Chain) Log { return checkedLog{server, w, chain} }
 
 // checkedLog is a Log whose State compares the server with its master.
@@ -89,10 +90,10 @@ func (l checkedLog) State(ctx context.Context) (State, error) {
 	return server, nil
 }
 
-// leaderAnswerTTL is how long the leader's report about the master stays valid. The leader is asked once a second.
+// leaderAnswerTTL is how long the leading watcher's report about the master stays valid. The leader is asked once a second.
 const leaderAnswerTTL = 5 * time.Second
 
-// awaitLeaderAnswer waits for a report from the leader that is newer than moment, because the server may just have been promoted.
+// awaitLeaderAnswer waits for a report from the leading watcher that is newer than moment, because the server may just have been promoted.
 func (l checkedLog) awaitLeaderAnswer(ctx context.Context, moment time.Time) Chain {
 	for {
 		chain := l.chain()
@@ -152,7 +153,8 @@ func (s roleState) looksLikeReplica(server State) bool {
 	return server.SuperReadOnly && !s.reigning && !server.Executed.Equal(server.ownGTIDs())
 }
 
-// contradictsLeader reports whether the server seems to have become the master, or to have written, while the leader names another master.
+// contradictsLeader reports whether the server seems to have become the master, or to have written, while the leading watcher names another
+// master.
 func (s roleState) contradictsLeader(server State, chain Chain) bool {
 	return chain.Master != nil && chain.Master.UUID != server.UUID &&
 		(!s.looksLikeReplica(server) || !s.known.Union(chain.Master.Executed).Contains(server.ownGTIDs()))

@@ -90,7 +90,7 @@ type Cause struct {
 	Column string
 }
 
-// Follow returns the changes that foreign keys may cascade to other tables. An update counts as an update of every column.
+// Follow returns the changes that foreign keys may cascade from first to other tables. An update counts as an update of every column.
 func (g Graph) Follow(first Change) []Change {
 	return slices.DeleteFunc(g.Reach([]Cause{{Change: first}}), func(c Change) bool { return c.Table == first.Table })
 }

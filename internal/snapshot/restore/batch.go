@@ -56,8 +56,8 @@ type tableWork struct {
 	resumed bool
 	// hasDeltas means that the snapshot has deltas for the table, so that the row count must be checked at the end.
 	hasDeltas bool
-	running   int // tasks in progress
-	indexed   bool
+	running   int  // tasks in progress
+	indexed   bool // no index build remains to be started
 	bytes     int64
 }
 
@@ -67,7 +67,8 @@ type task struct {
 	batch *batch
 }
 
-// remainingWork returns each table's work that the checkpoint does not list as done. The largest (slowest) tables come first.
+// remainingWork returns each table's work that the checkpoint does not list as done. The largest (slowest) tables come first. data locates
+// each table's stored rows, and summaries has their counts and hashes.
 func remainingWork(tables []snapshot.Table, data map[snapshot.TableID]snapshot.TableData,
 	summaries map[snapshot.TableID]snapshot.TableSummary, done Checkpoint) []*tableWork {
 	all := make([]*tableWork, 0, len(tables))

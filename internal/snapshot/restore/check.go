@@ -49,7 +49,7 @@ func (c Choice) Reaches() topology.GTIDSet {
 	return c.Manifest.GTIDs.Union(c.History.GTIDs)
 }
 
-// checkPoint verifies that the GTIDs that a restore has delivered are the chosen ones, and match the requested point.
+// checkPoint verifies that the GTIDs that a restore has applied (delivered) are the chosen ones, and match the requested point.
 func (c Choice) checkPoint(delivered topology.GTIDSet) error {
 	if more := delivered.Minus(c.Reaches()).Union(delivered.Common(c.wanted.Before)); !more.Empty() {
 		return fmt.Errorf("%w: it also holds %s", ErrWrongPoint, more)
@@ -164,7 +164,8 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 type Defines func(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error)
 
 // compareStored compares the chosen snapshot with the newer one, for cases in which no server replays the binary log. It accepts a changed
-// definition if a logged statement names the object, or another whose DDL affects it. defines may be nil if there is no log.
+// definition if a logged statement names the object, or another whose DDL affects it. defines searches the log for such statements; it may
+// be nil if there is no log.
 func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, result *Result) error {
 	n := c.newer
 	if n == nil {
@@ -205,9 +206,10 @@ func (c Choice) compareStored(ctx context.Context, defines Defines, o Options, r
 	return c.reportDifferences(names, result)
 }
 
+// describeRows returns "rows of table db.name", for a list of differences.
 func describeRows(id snapshot.TableID) string { return "rows of table " + id.String() }
 
-// newerSnapshotSubject is the Note.Of of the note that lists the differences from the newer snapshot.
+// newerSnapshotSubject is the subject of the operator's note that lists how a restore differs from a newer snapshot.
 const newerSnapshotSubject = "newer snapshot"
 
 // reportDifferences returns a DiffersError if any objects (names) differ from the newer snapshot. If the older snapshot was requested by

@@ -17,7 +17,7 @@ import (
 
 // Wanted describes what to restore. The zero value means the newest snapshot (whole-server backup) and all binary log after it.
 type Wanted struct {
-	// Snapshot is a snapshot's name, or a prefix of it. Empty means the newest suitable one without lost transactions (see ErrDiverged).
+	// Snapshot is a snapshot's name, or a prefix of it. Empty means the newest suitable one without transactions lost in a failover.
 	Snapshot string
 	// ToTime stops the replay before the first later commit. ToGTIDs stops it once the server has all of these.
 	ToTime  time.Time
@@ -85,8 +85,8 @@ func (e *TooNewError) Error() string {
 	return fmt.Sprintf("snapshot %s is as of %s, which is after the point that was asked for", e.ID, e.Point.UTC().Format(time.RFC3339Nano))
 }
 
-// IncompleteError means that a restore to the end of the log would lack some of the master's transactions. Only a diverged snapshot has
-// them, that is, one that also holds transactions lost in a failover.
+// IncompleteError means that a restore to the end of the log would get only the GTIDs in Reaches, and miss the master's transactions in
+// Lacks. Only a diverged snapshot has those, that is, one that also holds transactions lost in a failover.
 type IncompleteError struct {
 	// Newer is the diverged snapshot.
 	Newer          snapshot.Manifest
@@ -197,16 +197,16 @@ func (c *Choice) takeLease(ctx context.Context, purpose string) {
 	}
 }
 
-// chooser is the state of one call of Choose.
+// chooser is the state of one call of Choose, which selects the snapshot and binary log for a restore.
 type chooser struct {
 	Wanted
 	repository *snapshot.Repository
 	timelines  snapshot.Timelines
-	line       snapshot.Lineage
-	held       []snapshot.StoredSnapshot
-	unread     []error
-	skipped    snapshot.Manifest // the newest one that was passed over because it is damaged
-	resumed    bool
+	line       snapshot.Lineage          // the requested branch of the backup history, with its ancestors
+	held       []snapshot.StoredSnapshot // the snapshots in all stores, the oldest first
+	unread     []error                   // the errors from listing them
+	skipped    snapshot.Manifest         // the newest one that was passed over because it is damaged
+	resumed    bool                      // the snapshot is that of an interrupted restore
 }
 
 // findSnapshot returns the named snapshot, or else the newest one in the requested history before the wanted point, and its store.
@@ -262,7 +262,8 @@ func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m
 	return from, m, err
 }
 
-// isCandidate reports whether a snapshot belongs to the requested history, has not diverged, and is not after the requested point.
+// isCandidate reports whether a snapshot belongs to the requested history, holds no transactions lost in a failover, and is not after the
+// requested point.
 func (s *chooser) isCandidate(m snapshot.Manifest) bool {
 	return m.Diverged.Empty() && s.line.Holds(m) && (s.ToTime.IsZero() || !m.Point.After(s.ToTime)) &&
 		(s.ToGTIDs.Empty() || s.ToGTIDs.Contains(m.GTIDs)) && (s.Before.Empty() || !m.GTIDs.Contains(s.Before))
@@ -290,7 +291,8 @@ func (s *chooser) findHistory(ctx context.Context, m snapshot.Manifest) (*binlog
 	return h, s.checkUnreadable(ctx, m, h.Until)
 }
 
-// checkAmbiguity returns an AmbiguousError if two timelines could be meant and the operator has named none.
+// checkAmbiguity returns an AmbiguousError if two timelines (branches of the backup history) could be meant and the operator has named
+// none.
 func (s *chooser) checkAmbiguity(h *binlog.History) error {
 	t := s.line.Last()
 	switch {
@@ -316,7 +318,8 @@ func (s *chooser) checkLogComplete(m snapshot.Manifest, h *binlog.History) error
 	return nil
 }
 
-// checkDiverged returns an IncompleteError if a full restore lacks transactions of the master that a diverged snapshot holds.
+// checkDiverged returns an IncompleteError if a full restore lacks transactions of the master that only a diverged snapshot (one that also
+// holds transactions lost in a failover) has.
 func (s *chooser) checkDiverged(c Choice) error {
 	if !s.ToTime.IsZero() || !c.wanted.ToGTIDs.Empty() || !s.Before.Empty() {
 		return nil

@@ -134,8 +134,8 @@ func accountDifference(a snapshot.Account) Difference {
 	return newDifference(kindAccount, a.User+"@"+a.Host, snapshot.TableID{Name: a.User})
 }
 
-// diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by
-// their subject. parts returns the attributes to compare.
+// diffByName returns a Difference for each object that is missing, extra or changed in have, compared with want. It pairs objects by the
+// name that subjectOf gives them. parts returns the attributes to compare.
 func diffByName[T any](want, have []T, subjectOf func(T) Difference, parts func(T) []string) []Difference {
 	index := func(all []T) map[string]T {
 		byName := make(map[string]T, len(all))

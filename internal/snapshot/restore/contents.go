@@ -10,21 +10,21 @@ import (
 
 // Contents gives access to a snapshot's schema and rows without a MySQL server, as for an export.
 type Contents struct {
-	Job    Job
+	Job    Job // the snapshot's name, schema and GTIDs
 	choice Choice
-	part   Selection
-	stored metadata
+	part   Selection // the selected tables and databases; empty means all
+	stored metadata  // where each table's rows are, with their count and hash
 	tables map[snapshot.TableID]snapshot.Table
 }
 
-// TableRows is the rows of a table: Base, with each of Deltas applied in order. Count is the final number of rows.
+// TableRows is the rows of a table: Base, with each of Deltas (later changes) applied in order. Count is the final number of rows.
 type TableRows struct {
 	Base   Rows
 	Deltas []DeltaRows
 	Count  int64
 }
 
-// DeltaRows is one delta of a table: the keys to delete, and then the rows to insert or replace.
+// DeltaRows is one set of changes to a table: the keys to delete, and then the rows to insert or replace.
 type DeltaRows struct{ Deletes, Upserts Rows }
 
 // Contents reads the definitions of the chosen snapshot, and where its rows are.
@@ -64,7 +64,8 @@ func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
 }
 
 // Compare compares the contents with a newer snapshot within the range of the chosen binary log, if there is one. It reports differences as
-// a DiffersError, or as notes if the older snapshot was requested by name.
+// a DiffersError, or as notes if the older snapshot was requested by name. defines searches the binary log for statements that explain a
+// changed definition.
 func (c Contents) Compare(ctx context.Context, defines Defines) ([]snapshot.Note, error) {
 	var result Result
 	err := c.choice.compareStored(ctx, defines, Options{part: c.part}, &result)

@@ -20,7 +20,8 @@ type DamagedError struct {
 // Unwrap returns the cause.
 func (e *DamagedError) Unwrap() error { return e.error }
 
-// wrapDamaged wraps an error from loading m in a DamagedError, if it reports damage.
+// wrapDamaged wraps an error from loading m in a DamagedError, if it reports damage. resumed is true if the target holds an unfinished
+// restore of m.
 func (s *chooser) wrapDamaged(err error, m snapshot.Manifest, resumed bool) error {
 	if m.ID == "" || !errors.Is(err, snapshot.ErrDamaged) {
 		return err

@@ -23,7 +23,8 @@ func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
 	return CompareSchemas(normalizeSchema(want, exact), normalizeSchema(have, exact))
 }
 
-// normalizeSchema strips a schema down to what compareDefinitions compares.
+// normalizeSchema strips a schema down to what can be compared between servers. Unless exact is set, only the columns of tables and the
+// names of other objects remain.
 func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	text := func(create string, without *regexp.Regexp) string {
 		if !exact {
@@ -54,8 +55,8 @@ func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	return e
 }
 
-// eventsLeftDisabled returns the scheduled events that are enabled on the master according to want, but left disabled by the replay in
-// have.
+// eventsLeftDisabled returns the scheduled events that are enabled on the master according to the snapshot's schema (want), but disabled in
+// the restored server's (have) after the replay.
 func eventsLeftDisabled(want, have snapshot.Schema) (names []string) {
 	for _, o := range have.Objects {
 		if o.Asleep && slices.ContainsFunc(want.Objects, func(w snapshot.Object) bool {
@@ -67,6 +68,7 @@ func eventsLeftDisabled(want, have snapshot.Schema) (names []string) {
 	return names
 }
 
+// namesOf returns the kind and name of each differing object.
 func namesOf(differences []Difference) (names []string) {
 	for _, d := range differences {
 		names = append(names, d.Of)

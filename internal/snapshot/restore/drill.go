@@ -42,7 +42,7 @@ type DrillServer interface {
 	Close() error
 }
 
-// ErrNoSource means that a drill has no server to test replication from.
+// ErrNoSource means that a drill (test restore) has no server to test replication from.
 var ErrNoSource = errors.New("no source to replicate from was given")
 
 // DrillRequest holds the arguments of Drill: the snapshot to test, and the factory for its temporary server.
@@ -141,13 +141,13 @@ func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) 
 	return d.report, nil
 }
 
-// drill holds the state of one call of Drill.
+// drill holds the state of one test restore.
 type drill struct {
 	DrillRequest
 	report snapshot.DrillReport
 }
 
-// fail adds a failed check to the report.
+// fail adds a failed check to the test restore's report.
 func (d *drill) fail(format string, args ...any) {
 	d.report.Failed = append(d.report.Failed, fmt.Sprintf(format, args...))
 }
@@ -160,7 +160,7 @@ func (d *drill) timed(name string, do func() error) error {
 	return err
 }
 
-// run goes through the phases of a drill: start a server, restore, verify, replay, and test replication.
+// run goes through the phases of a drill (test restore): start a server, restore, verify, replay, and test replication.
 func (d *drill) run(ctx context.Context) (err error) {
 	p, err := d.loadMetadata(ctx)
 	if err != nil {
@@ -209,7 +209,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 	})
 }
 
-// restore loads the snapshot into the drill's server, and adds the timings and notes of the load to the report.
+// restore loads the snapshot into the temporary server, and adds the timings and notes of the load to the report.
 func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	if d.Manifest.Physical { // the server has started on its files
 		return nil
@@ -248,7 +248,7 @@ func (d *drill) choice() Choice {
 	return c
 }
 
-// drillReader adapts a DrillServer to the Readable interface, for the checks of a replay.
+// drillReader adapts the temporary server of a test restore to the Readable interface, for the checks of a replay.
 type drillReader struct{ DrillServer }
 
 // Read opens a consistent read view of the drill's server.
@@ -290,7 +290,7 @@ func (d *drill) alreadyNoted(difference Difference) bool {
 	return slices.ContainsFunc(d.report.Notes, func(n snapshot.Note) bool { return n.Of == difference.Of && !difference.Extra })
 }
 
-// verify compares the restored server's GTIDs, schema and rows with the snapshot. Differences go into the report, not the error.
+// verify compares the restored server's GTIDs, schema and rows with the snapshot (p). Differences go into the report, not the error.
 func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) error {
 	workers := max(1, d.Workers)
 	point, err := drillReader{server}.Read(ctx, workers)

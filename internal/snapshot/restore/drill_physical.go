@@ -20,12 +20,12 @@ type BaseScratch interface {
 	StartOn(ctx context.Context, schema snapshot.Schema, files func(ctx context.Context, dataDir string) error) (DrillServer, error)
 }
 
-// machine describes where the drills run.
+// machine returns the CPU count and the mysqld version of the host on which test restores run.
 func (d Drills) machine() Machine {
 	return Machine{Processors: runtime.GOMAXPROCS(0), Version: func(ctx context.Context) (string, error) { return d.Scratch.Version(ctx) }}
 }
 
-// loadMetadata reads the metadata of the drill's snapshot. For a physical backup that is only the schema.
+// loadMetadata reads the metadata of the snapshot to test. For a physical backup that is only the schema.
 func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	if d.Manifest.Logical() {
 		return readMetadata(ctx, d.Store, d.Codec, d.Manifest)
@@ -34,7 +34,7 @@ func (d *drill) loadMetadata(ctx context.Context) (p metadata, err error) {
 	return p, err
 }
 
-// start starts the drill's server: an empty one, or one on the files of a physical backup.
+// start starts the temporary server of a test restore: an empty one, or one on the files of a physical backup.
 func (d *drill) start(ctx context.Context, schema snapshot.Schema) (DrillServer, error) {
 	if d.Manifest.Logical() {
 		return d.Scratch.Start(ctx, schema.Settings)

@@ -19,7 +19,7 @@ const (
 	logBytesPerSecond     = 10e6
 )
 
-// estimate returns about how long the snapshot takes to restore into a new server, and the binary log after it.
+// estimate returns about how long a new server with that many CPUs takes to load the snapshot, and to replay the binary log after it.
 func (c Choice) estimate(processors int) (load, replay time.Duration) {
 	seconds := func(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 	bytes, entries := float64(c.Manifest.Totals.Bytes)/float64(min(max(processors, 1), maxProcessors)), float64(c.Manifest.Totals.Tables)
@@ -40,8 +40,8 @@ const (
 	PhaseStop     = "stop"
 )
 
-// Meter returns a progress callback that adds the time left of the whole restore, and calls tell at each new phase and once a second.
-// Call stop at the end; tell is not called afterwards.
+// Meter returns a progress callback (report) that adds the time left of the whole restore, and calls tell at each new phase and once a
+// second. Call stop at the end; tell is not called afterwards. processors is the number of CPUs.
 func (c Choice) Meter(processors int, tell func(Progress)) (report func(Progress), stop func()) {
 	var m etaMeter
 	m.load, m.replay = c.estimate(processors)

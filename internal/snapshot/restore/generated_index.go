@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// keptGeneratedIndex returns a note and true if a replayed table differs from the source's only by indexes that MySQL generated for foreign
-// keys. The source drops such an index when a later one covers it. A restored table keeps it, because no definition shows that it was
-// generated, and the later index may get another name.
+// keptGeneratedIndex returns a note and true if the table of d differs between the restored schema (have) and the source's (want) only by
+// indexes that MySQL generated for foreign keys. The source drops such an index when a later one covers it. A restored table keeps it,
+// because no definition shows that it was generated, and the later index may get another name.
 func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot.Note, only bool) {
 	source, restored := findTable(d.id, want), findTable(d.id, have)
 	if d.kind != kindTable || source.Create == "" || restored.Create == "" {

@@ -19,7 +19,7 @@ type LoadRequest struct {
 	Manifest snapshot.Manifest
 	Target   Target
 	Workers  int // at least 1
-	// Reduce takes out of the job what is not to be loaded. It may be nil.
+	// Reduce removes from the job the tables and other objects that are not to be loaded. It may be nil.
 	Reduce func(*Job) error
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
@@ -31,7 +31,7 @@ type LoadRequest struct {
 
 // Progress says how far a running restore has got.
 type Progress struct {
-	Phase  string        `json:"phase"` // see Report.Phases
+	Phase  string        `json:"phase"` // such as "create", "load" or "replay"
 	Tables int           `json:"tables"`
 	Done   int           `json:"done"` // tables that are completely loaded
 	Bytes  int64         `json:"bytes"`
@@ -164,7 +164,8 @@ func (r *loader) run(ctx context.Context) error {
 // ErrResumed means that rows which an earlier attempt loaded are no longer as in the snapshot.
 var ErrResumed = errors.New("the rows of an earlier attempt were changed or lost")
 
-// checkResumed reads back the tables that an earlier attempt began. A crash or a client may have changed them since.
+// checkResumed reads back the tables that an earlier attempt began. A crash or a client may have changed them since. want has the
+// snapshot's row counts and hashes.
 func (r *loader) checkResumed(ctx context.Context, want map[snapshot.TableID]snapshot.TableSummary) error {
 	var tables []snapshot.Table
 	for _, w := range r.tables {
@@ -303,8 +304,8 @@ func (r *loader) waitForTask() (t task, left bool) {
 	return task{}, false
 }
 
-// runTask loads the task's batch or, without one, builds the table's indexes.
-// Before it indexes a table, it checks the sum of the delivered rows, and after deltas also the row count at the server.
+// runTask loads the task's batch or, without one, builds the table's indexes. Before it indexes a table, it checks the hash of the loaded
+// rows and, if incremental changes were applied, also the row count at the server.
 func (r *loader) runTask(ctx context.Context, t task) error {
 	switch {
 	case t.batch == nil:

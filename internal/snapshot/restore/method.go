@@ -48,7 +48,7 @@ func (p Plan) Release() {
 	}
 }
 
-// Method says which kind of snapshot the plan restores.
+// Method reports whether the plan restores a physical backup or a logical snapshot.
 func (p Plan) Method() Method {
 	if p.Manifest.Physical {
 		return Physical
@@ -76,7 +76,8 @@ const reasonRequested = "it was asked for"
 // ErrMethod means that the kind of snapshot that was asked for cannot be restored.
 var ErrMethod = errors.New("it cannot be restored this way")
 
-// PlanNewServer chooses between a physical backup and a logical snapshot for a new server. Its errors are those of Choose, and ErrMethod.
+// PlanNewServer chooses between a physical backup and a logical snapshot for a new server on the host on. It returns ErrMethod if the
+// requested method is impossible, and otherwise fails as Choose does.
 func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wanted, method Method, on Machine) (p Plan, err error) {
 	method = cmp.Or(method, Faster)
 	unfinished := ""
@@ -127,10 +128,10 @@ func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wante
 
 // candidate is a snapshot that a new server could be restored from. Its binary log is read only when it is needed.
 type candidate struct {
-	choosing *chooser
+	choosing *chooser // the state of the search that found it
 	choice   Choice
-	err      error
-	followed bool // the binary log has been read
+	err      error // why it cannot be restored, or nil
+	followed bool  // the binary log has been read
 }
 
 // pickCandidate chooses a snapshot for the wanted point, without reading the binary log.
@@ -200,9 +201,9 @@ func checkRestorable(m snapshot.Manifest, method Method, version string) error {
 
 // methodEstimate says how far one restore method would get, how long it would take, or why it is impossible.
 type methodEstimate struct {
-	err     error // why it is not possible
-	point   time.Time
-	reaches topology.GTIDSet
+	err     error            // why it is not possible
+	point   time.Time        // the time of the snapshot
+	reaches topology.GTIDSet // the GTID set at the end of the restore
 	takes   time.Duration
 	// drifted is true if a later snapshot found rows that were changed without being logged.
 	drifted bool

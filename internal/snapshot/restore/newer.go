@@ -63,14 +63,15 @@ func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 // sameSeries reports whether two MySQL versions belong to the same release series, such as 8.4.
 func sameSeries(a, b string) bool { return topology.SeriesOf(a) == topology.SeriesOf(b) }
 
-// loadIgnoringDamage loads a manifest even if its snapshot has lost rows. Its definitions and sums are still right.
+// loadIgnoringDamage loads a manifest even if its snapshot lacks some stored rows. Its definitions and row hashes are still right.
 func (s *chooser) loadIgnoringDamage(ctx context.Context, h snapshot.StoredSnapshot) (snapshot.NamedStore, snapshot.Manifest, error) {
 	h.Damage = ""
 	return s.repository.Load(ctx, h)
 }
 
-// findUnverifiedTables records in n the tables whose rows no snapshot since older has checked against the binary log. A snapshot checks
-// a table, or derives it from the log, unless it had to read the table in full.
+// findUnverifiedTables records in n the tables whose rows no snapshot since older has checked against the binary log. A snapshot checks a
+// table, or derives it from the log, unless it had to read the table in full. passed lists the snapshots after older that the replay
+// passes.
 func (s *chooser) findUnverifiedTables(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
 	var before snapshot.Manifest
 	for _, h := range s.held {

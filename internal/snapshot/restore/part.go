@@ -67,8 +67,8 @@ func (e *NotMasterError) Error() string {
 // ErrIncomplete means that the tables are in place, but a key, a trigger or another object could not be made. The notes name it.
 var ErrIncomplete = errors.New("the tables are restored, but not everything that belongs to them")
 
-// RestorePart restores the selected tables and databases into target, a server that is in use. Without a binary log to replay it
-// loads them straight from the snapshot. Otherwise it restores into a temporary server, and copies from there.
+// RestorePart restores the selected tables and databases into target, a server that is in use. Without a binary log to replay it loads them
+// straight from the snapshot. Otherwise it restores into a temporary server that w starts, and copies from there.
 func (c Choice) RestorePart(ctx context.Context, part Selection, target Target, w TemporaryServers, o Options) (result Result, err error) {
 	if o.Progress == nil {
 		o.Progress = func(Progress) {}
@@ -105,7 +105,8 @@ func (c Choice) RestoreAccounts(ctx context.Context, target Target, o Options) e
 	return err
 }
 
-// replayAndCopy restores a temporary server to the wanted point, and copies the selected tables from it into target.
+// replayAndCopy restores a temporary server, which w starts, to the wanted point, and copies the selected tables from it into target.
+// reduce removes from a job what is not selected.
 func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target, w TemporaryServers, o Options,
 	reduce func(*Job) error) (result Result, err error) {
 	schema, err := c.Schema(ctx)
@@ -170,7 +171,8 @@ func (e *TemporaryError) Error() string { return "temporary server: " + e.error.
 // Unwrap returns the cause.
 func (e *TemporaryError) Unwrap() error { return e.error }
 
-// scopeOf returns the objects whose definitions the restore of the selected tables depends on.
+// scopeOf returns the objects whose definitions the restore of the selected tables depends on. needed has those tables and their foreign
+// key parents.
 func scopeOf(part Selection, needed []snapshot.Table, schema snapshot.Schema) binlog.Scope {
 	scope := binlog.Scope{Databases: part.Databases, Tables: slices.Clone(part.Tables)}
 	for _, t := range needed {
@@ -211,8 +213,8 @@ func withEncryption(now, then snapshot.Schema) snapshot.Schema {
 	return now
 }
 
-// withUnknownEventStatus sets EventUnknown on the scheduled events that the replay created or altered, because a replica does not learn
-// whether they are enabled.
+// withUnknownEventStatus marks as unknown the status of the scheduled events that the replay created or altered, because a replica does not
+// learn whether they are enabled.
 func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 	objects = slices.Clone(objects)
 	for i := range objects {
@@ -295,8 +297,8 @@ func copyTable(ctx context.Context, t snapshot.Table, point snapshot.Point, targ
 	return all.Rows, all.Bytes, errors.Join(point.Done(ctx, t), target.Index(ctx, t))
 }
 
-// checkCopy compares the rows that were sent with the target's row count. If ranged is true, it also compares them with a read of the whole
-// source table.
+// checkCopy compares the rows that were sent with the target's row count. If they were read in several key ranges (ranged), it also
+// compares them with a read of the whole table from the source's read view (point).
 func checkCopy(ctx context.Context, t snapshot.Table, point snapshot.Point, target Target, sent snapshot.TableSummary, ranged bool) error {
 	if ranged {
 		if whole, err := sumOfTable(ctx, point, 0, t); err != nil {

@@ -25,7 +25,8 @@ func (o Options) ReportPhase(phase string) {
 	}
 }
 
-// AfterUnpack finishes a physical restore: it replays the binary log on the server that was started on the unpacked files.
+// AfterUnpack finishes a physical restore: it replays the binary log on the server that was started on the unpacked files. executed reads
+// the server's gtid_executed, and result receives the outcome.
 func (c Choice) AfterUnpack(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History != nil {

@@ -24,7 +24,8 @@ func (o rowMismatch) String() string {
 		o.want.Sum)
 }
 
-// findRowMismatches reads tables from a server in parallel, the largest first, and returns those that lack the wanted count and sum.
+// findRowMismatches reads tables from a server's read view (point) in parallel, the largest first, and returns those whose row count or
+// hash differs from want.
 func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, tables []snapshot.Table,
 	want map[snapshot.TableID]snapshot.TableSummary) ([]rowMismatch, error) {
 	read := make([]rowMismatch, len(tables))
@@ -50,7 +51,8 @@ func findRowMismatches(ctx context.Context, point snapshot.Point, workers int, t
 	return slices.DeleteFunc(read, func(o rowMismatch) bool { return o.have.Rows == o.want.Rows && o.have.Sum == o.want.Sum }), nil
 }
 
-// sumOfTable reads all rows of a table from a server, and returns their count and content hash.
+// sumOfTable reads all rows of a table from a server's read view (point), and returns their count and content hash. worker selects the
+// session.
 func sumOfTable(ctx context.Context, point snapshot.Point, worker int, t snapshot.Table) (have snapshot.TableSummary, err error) {
 	ranges, err := point.Ranges(ctx, t, 1)
 	if err != nil || len(ranges) == 0 {
@@ -96,8 +98,9 @@ func sumOfRange(ctx context.Context, point snapshot.Point, worker int, t snapsho
 // maxDifferingRanges is the largest number of differing key ranges that a report lists for one table.
 const maxDifferingRanges = 5
 
-// differingRanges describes the key ranges in which t, read as in sumOfRange, differs from the snapshot's chunks in data.
-// It returns "" if none differs, or if chunks cannot be compared one by one because t has deltas or no integer key.
+// differingRanges describes the key ranges in which t differs between a server's read view (point) and the snapshot's chunks in data.
+// worker selects the session. It returns "" if none differs, or if chunks cannot be compared one by one because t has deltas or no integer
+// key.
 func differingRanges(ctx context.Context, point snapshot.Point, worker int, t snapshot.Table, data snapshot.TableData) (string, error) {
 	if !t.Seekable() || len(data.Deltas) > 0 {
 		return "", nil

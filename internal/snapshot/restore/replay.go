@@ -7,7 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// newReplay returns the request to replay h on snapshot m, which has that schema. progress may be nil.
+// newReplay returns the request to replay the binary log h on snapshot m, which has that schema. progress may be nil.
 func newReplay(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {
 	r := binlog.Replay{From: m.GTIDs, History: h, Settings: schema.Settings, LeftOut: schema.LeftOut}
 	if progress == nil {

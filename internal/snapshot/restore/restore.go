@@ -120,7 +120,8 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 	return result, nil
 }
 
-// replay replays the chosen binary log into a server that holds the snapshot, and adds the outcome to result.
+// replay replays the chosen binary log into a server that holds the snapshot, and adds the outcome to result. executed reads the server's
+// gtid_executed.
 func (c Choice) replay(ctx context.Context, server Server, executed ExecutedFunc, o Options, result *Result) error {
 	began, h := time.Now(), c.History
 	if err := c.replayAndVerify(ctx, replayServer{server, server, executed}, o, result); err != nil {

@@ -58,7 +58,7 @@ func (s Selection) Folded(settings map[string]string) Selection {
 	return folded
 }
 
-// IsOwnCopy reports whether the new name in As equals the name of a selected table or database.
+// IsOwnCopy reports whether a copy would get the name of its original: the new name (As) equals that of a selected table or database.
 func (s Selection) IsOwnCopy() bool {
 	return s.Renames() && (slices.Contains(s.Tables, s.As) || slices.Contains(s.Databases, s.As.Database))
 }

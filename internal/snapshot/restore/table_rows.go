@@ -18,6 +18,7 @@ type storedRows struct {
 	deltasErr  error
 }
 
+// rowsOf returns a reader of table t's rows in the snapshot, which verifies them against the manifest.
 func (m metadata) rowsOf(store object.Store, codec *snapshot.Codec, t snapshot.Table) *storedRows {
 	return &storedRows{store: store, codec: codec, check: snapshot.NewTableCheck(t, m.data[t.ID()], m.summaries[t.ID()])}
 }
@@ -32,7 +33,7 @@ func (s *storedRows) chunks(ctx context.Context, chunks []snapshot.Chunk) Rows {
 	}
 }
 
-// delta returns an iterator over the verified rows of a delta's deletes or upserts, or nil if the delta has none.
+// delta returns an iterator over the verified rows of piece, an incremental snapshot's deletes or upserts. It returns nil for a nil piece.
 func (s *storedRows) delta(ctx context.Context, piece *snapshot.Chunk) Rows {
 	if piece == nil {
 		return nil
@@ -52,11 +53,13 @@ func (s *storedRows) verify(ctx context.Context) error {
 	return err
 }
 
+// readDeltas passes the table's deltas (changed rows) to the row count and hash check, on the first call only.
 func (s *storedRows) readDeltas(ctx context.Context) error {
 	s.deltasRead.Do(func() { s.deltasErr = s.check.ReadDeltas(s.reader(ctx)) })
 	return s.deltasErr
 }
 
+// reader returns a function that downloads and decodes the table's stored blocks of rows, for the row count and hash check.
 func (s *storedRows) reader(ctx context.Context) snapshot.PieceReader {
 	return func(pieces []snapshot.Chunk, use func(snapshot.Chunk, []byte) error) error {
 		return eachChunk(ctx, s.store, s.codec, pieces, use, func([]byte) error { return nil })

@@ -40,7 +40,7 @@ type Job struct {
 	ID      string // the snapshot's name, followed by what is left out
 	Version string // MySQL version of the server that was backed up
 	Schema  snapshot.Schema
-	// Single means that only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
+	// Single means a partial restore: only the tables of Schema are restored, into a server that may hold others. Accounts and GTIDs are not
 	// restored, and the server is not made read-only.
 	Single bool
 	// Others lists the backup's tables that are not restored, if Single is set.

@@ -100,6 +100,7 @@ func createFiles(root *os.Root, catalog snapshot.Catalog) error {
 	return nil
 }
 
+// writePiece writes plain, the decoded content of one chunk of a physical backup, at its offset in its file, and syncs the file.
 func writePiece(root *os.Root, piece snapshot.FilePiece, plain []byte) error {
 	if err := piece.Chunk.CheckFileBytes(plain); err != nil {
 		return err

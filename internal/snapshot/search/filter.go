@@ -37,7 +37,8 @@ func (f Filter) Apply(t Transaction) (Transaction, bool) {
 
 func (f Filter) matchesKind(k Kind) bool { return len(f.Kinds) == 0 || slices.Contains(f.Kinds, k) }
 
-// matchesCascade reports whether the filter names the table of a cascade. MinRows is ignored, because cascaded rows are not counted.
+// matchesCascade reports whether the filter names a table that a foreign key cascades to. MinRows is ignored, because cascaded rows are not
+// counted.
 func (f Filter) matchesCascade(to Cascade) bool {
 	return len(f.Tables)+len(f.Databases) > 0 && f.matchesName(Change{Database: to.Database, Table: to.Name}) && f.matchesKind(to.Kind)
 }

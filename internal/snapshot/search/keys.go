@@ -15,7 +15,7 @@ type ForeignKeys struct {
 	graph cascade.Graph
 	// logged is true if the server writes cascaded rows to its binary log. folds is true if it stores names in lower case.
 	logged, folds bool
-	reached       map[cascade.Change][]Cascade
+	reached       map[cascade.Change][]Cascade // caches the cascades of each change
 }
 
 // ForeignKeysOf returns the foreign keys in a snapshot's schema. version is the MySQL version of the backed-up server.
@@ -25,7 +25,7 @@ func ForeignKeysOf(schema snapshot.Schema, version string) ForeignKeys {
 		folds:  schema.Settings["lower_case_table_names"] == "1"}
 }
 
-// Mark takes the next transaction of the log, and fills in the Cascades of its changes.
+// Mark fills in, for each change of t, the tables that foreign keys cascade it to. Call it with every transaction, in log order.
 func (k ForeignKeys) Mark(t Transaction) {
 	if k.graph == nil {
 		return

@@ -18,7 +18,7 @@ type Shortlist struct {
 	// Seen counts the transactions that were added.
 	Seen int64
 
-	first  []Transaction
+	first  []Transaction // the first Size transactions
 	groups map[groupKey]*changeGroup
 }
 
@@ -81,8 +81,8 @@ func (s *Shortlist) compare(a, b shortlistEntry) int {
 		cmp.Compare(s.distance(a), s.distance(b)), cmp.Compare(a.place, b.place))
 }
 
-// distance returns the time between a statement and Near. For row events it returns zero, so that the first of several equal batches wins:
-// the mistake began there.
+// distance returns the time between a statement and Near, the suspected time of the mistake. For row events it returns zero, so that the
+// first of several equal batches wins: the mistake began there.
 func (s *Shortlist) distance(e shortlistEntry) time.Duration {
 	if s.Near.IsZero() || e.change.Statement == "" {
 		return 0
@@ -119,7 +119,7 @@ func (s *Shortlist) ranked() (statements, rows []groupKey) {
 	return statements, rows
 }
 
-// dropLeastSuspect forgets the least suspect groups.
+// dropLeastSuspect frees memory by forgetting the groups of changes that are least likely to be the operator's mistake.
 func (s *Shortlist) dropLeastSuspect() {
 	statements, rows := s.ranked()
 	for _, keys := range [][]groupKey{statements, rows} {
@@ -181,6 +181,7 @@ func (s *Shortlist) Suspects() []Transaction {
 	return inLogOrder(chosen)
 }
 
+// inLogOrder returns the transactions sorted by their map keys, which are their positions in the binary log.
 func inLogOrder(byPlace map[int64]Transaction) (out []Transaction) {
 	for _, place := range slices.Sorted(maps.Keys(byPlace)) {
 		out = append(out, byPlace[place])

@@ -17,7 +17,7 @@ type Undo struct {
 }
 
 // Undo returns the tables and databases whose data t destroyed, as far as the filter selects them. It includes the parent and child tables
-// of foreign key cascades. t must be a result of Apply.
+// of foreign key cascades. t must be a result of f.Apply, which separates the matching changes from the others.
 func (f Filter) Undo(t Transaction) (u Undo) {
 	causes := slices.Clone(t.Changes)
 	for _, c := range t.Others {
