@@ -34,7 +34,7 @@ func (o *Observed) startWrite(bytes int) (done func()) {
 	return func() { o.updateStats(-1, bytes) }
 }
 
-// updateStats adds to the number of writes in progress and to the bytes written, and updates the time spent writing.
+// updateStats adds pending to the number of writes in progress and bytes to the total written, and updates the time spent writing.
 func (o *Observed) updateStats(pending, bytes int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -195,7 +195,7 @@ type Deleted struct {
 	// First is the ID of the version that was written first, and Size is its size.
 	First string
 	Size  int64
-	// Markers are the IDs of the delete markers, and Over those of the later versions, newest first.
+	// Markers are the version IDs of the delete markers. Over are the IDs of the versions written over the first. Both are newest first.
 	Markers, Over []string
 	// At is when the object was last deleted or overwritten, by the store's clock.
 	At time.Time

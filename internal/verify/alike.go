@@ -39,8 +39,8 @@ func (r *Replica) isFullyCompared(name Name) bool {
 	return r.failed == nil && !slices.ContainsFunc(r.findings[name], skipped)
 }
 
-// sameDifference reports whether two findings are equal. It ignores the row counts of a table without a key, which are taken at different
-// moments.
+// sameDifference reports whether two reported differences of a table from the master's are equal. It ignores the row counts of a table
+// without a key, which are taken at different moments.
 func sameDifference(a, b journal.TableFinding) bool {
 	if a.Kind == journal.RowsDiffer {
 		a.Detail = b.Detail

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// A chunk is sized so that the master reads it in chunkTime. firstChunk and largestChunk are row counts.
+// A chunk, a key range with one checksum, is sized so that the master reads it in chunkTime. firstChunk and largestChunk are row counts.
 const (
 	chunkTime    = 100 * time.Millisecond
 	firstChunk   = 500
@@ -23,7 +23,7 @@ type chunk struct {
 	Range
 	// limit is a row count above what any server has in the range.
 	limit  int
-	master Sum
+	master Sum           // the master's checksum
 	took   time.Duration // how long the master took to read it
 	// unequal are the replicas whose checksum differs from the master's.
 	unequal []*Replica
@@ -73,8 +73,8 @@ func nextChunkSize(size int, took time.Duration) int {
 	return size
 }
 
-// checksumChunk checksums the next size rows on all servers. The master's rows set the chunk's end, unless a replica has many more rows
-// there.
+// checksumChunk checksums the size rows that follow the key after, on all servers. The master's rows set the chunk's end, unless a replica
+// has many more rows there.
 func (c *Comparison) checksumChunk(ctx context.Context, t Table, after Key, size int) (chunk, error) {
 	fullest := c.Master
 	for range len(c.Replicas) + 1 {

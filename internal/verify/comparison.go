@@ -20,7 +20,7 @@ type Comparison struct {
 	Replicas []*Replica
 	// Timeout is how long a replica may take to catch up, and how long a busy table is retried.
 	Timeout time.Duration
-	// Load is the percentage of the time in which chunks are read, 1 to 100.
+	// Load is the percentage of the time that is spent reading rows, 1 to 100.
 	Load int
 
 	// nextLock is when the master may be locked again. There is one lock at a time.
@@ -148,7 +148,8 @@ func (c *Comparison) listTables(ctx context.Context) (map[Name]Listing, error) {
 	return all, nil
 }
 
-// compareTable compares the definition and rows of one table, and returns the master's definition. Any error but errAltered ends the run.
+// compareTable compares the definition and rows of one table, and returns the master's definition. Any error ends the run, except
+// errAltered: the table was redefined meanwhile.
 func (c *Comparison) compareTable(ctx context.Context, name Name) (Table, error) {
 	t, err := c.describe(ctx, c.Master, name)
 	if err != nil {
@@ -180,6 +181,7 @@ func (c *Comparison) compareTable(ctx context.Context, name Name) (Table, error)
 	return t, err
 }
 
+// describe reads a table's definition from one server, with retries.
 func (c *Comparison) describe(ctx context.Context, s Server, name Name) (Table, error) {
 	return withRetries(ctx, c.Timeout, func() (Table, error) { return s.Describe(ctx, name) })
 }

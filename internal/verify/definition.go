@@ -9,8 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// These set how long differing table definitions are probed, since a missing table cannot be locked. A difference counts if the master
-// committed nothing meanwhile, or if neither side changes for over a second, the resolution of MySQL's table creation time.
+// definitionProbes and probeInterval limit how often a table definition that differs is read again, because a missing table cannot be
+// locked. A difference counts if the master committed nothing meanwhile, or if neither side changes for over a second, the resolution of
+// MySQL's table creation time.
 const (
 	definitionProbes = 15
 	probeInterval    = 100 * time.Millisecond

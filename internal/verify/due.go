@@ -11,12 +11,13 @@ import (
 )
 
 const (
+	// scheduleEvery is how often the service looks for a comparison that is due.
 	scheduleEvery = 2 * time.Second
 	// afterPromotion delays the first comparison of a new master, whose caches are cold, unless the schedule's interval is shorter.
 	afterPromotion = 10 * time.Minute
 )
 
-// nextDueProduct returns the product whose scheduled comparison is most overdue, or nil if none is due.
+// nextDueProduct returns the product (a master with its replicas) whose scheduled comparison is most overdue, or nil if none is due.
 func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product) {
 	earliest := now
 	for _, name := range state.Names() {
@@ -43,10 +44,10 @@ func nextDueProduct(state *journal.State, now time.Time) (first *journal.Product
 	return first
 }
 
-// isJoining reports whether failoverd has yet to bring the server into rotation.
+// isJoining reports whether failoverd has yet to put the server into service for clients.
 func isJoining(s topology.Server) bool { return s.Standing == topology.Out }
 
-// checkComparable returns why a comparison of the product cannot start or continue, or nil.
+// checkComparable returns why a comparison of the product's replicas with its master cannot start or continue, or nil.
 func checkComparable(p *journal.Product) error {
 	switch {
 	case p == nil:

@@ -10,10 +10,10 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// observations maps each server's name to what the watchers saw of it during a comparison.
+// observations maps each server's name to the events during a comparison that may invalidate its result, such as a clone.
 type observations map[string]observation
 
-// observation is what the watchers saw of one server during a run that may invalidate its result.
+// observation is what monitoring saw of one server during a comparison that may invalidate the result.
 type observation struct {
 	// data identifies the server's data by UUID and clone time, so it changes when the data is replaced. It is empty until the first probe.
 	data string
@@ -31,8 +31,8 @@ func (o observation) whyIncomplete() error {
 	return o.skips
 }
 
-// add records what one probe (c) shows of the servers; start is the chain when the comparison began. A reason to distrust a server stays
-// for the rest of the run.
+// add records what c, the latest probe results, shows of the servers; start is the replication topology when the comparison began. A reason
+// to distrust a server stays for the rest of the run.
 func (all observations) add(start topology.Chain, c topology.Case) {
 	assessment := c.Digest()
 	facts := map[string]topology.Facts{}
@@ -67,7 +67,8 @@ func (all observations) add(start topology.Chain, c topology.Case) {
 	}
 }
 
-// update records the identity of the server's data. It returns an error if that data was replaced or the replica is delayed.
+// update records the identity of the server's data (UUID and clone time) from the probe result f. It returns an error if that data was
+// replaced or the replica is delayed.
 func (o *observation) update(s topology.Server, f topology.Facts) error {
 	data := f.UUID
 	if f.Clone != nil {

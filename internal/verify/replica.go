@@ -10,15 +10,15 @@ import (
 type Replica struct {
 	name     string
 	server   Server
-	failed   error // why it is not compared any further
-	findings map[Name][]journal.TableFinding
+	failed   error                           // why it is not compared any further
+	findings map[Name][]journal.TableFinding // the differences from the master, by table
 
 	// These fields are about the table being compared.
 	skips bool                // the table's remaining rows are not compared
 	edge  journal.FindingKind // how the last row of the previous chunk differs, empty when it does not
 }
 
-// Limits on the findings of a comparison, because its result is kept in the journal.
+// Limits on the differences that a comparison reports, because its result is kept in the journal, failoverd's replicated log.
 const (
 	findingsPerTable  = 20
 	findingsPerServer = 100
@@ -67,8 +67,8 @@ func (r *Replica) skip(name Name, err error) {
 	}
 }
 
-// addDifference records a range of differing rows. It extends the latest range of that kind if joins is set or the table has too many
-// findings.
+// addDifference records a range of differing rows. It extends the latest range of that kind if joins is true (the two are adjacent) or the
+// table has too many findings.
 func (r *Replica) addDifference(t Table, kind journal.FindingKind, first, last Key, joins bool) {
 	found := r.findings[t.Name]
 	for i, f := range slices.Backward(found) {
@@ -81,6 +81,7 @@ func (r *Replica) addDifference(t Table, kind journal.FindingKind, first, last K
 		journal.TableFinding{Table: t.Name.String(), Kind: kind, Key: t.keyNames(), First: first.String(), Last: last.String()})
 }
 
+// notCompared returns the report entry for a table that could not be compared because of err.
 func notCompared(name Name, err error) journal.TableFinding {
 	return journal.TableFinding{Table: name.String(), Kind: journal.NotCompared, Detail: err.Error()}
 }

@@ -152,8 +152,8 @@ func intersect(first, second []mismatch) []mismatch {
 	return slices.DeleteFunc(second, func(m mismatch) bool { return !in[m.key.id()] })
 }
 
-// groupAdjacent groups adjacent mismatches of one kind. Each group costs two locks, so when there are many groups, the remaining mismatches
-// join the last group of their kind.
+// groupAdjacent groups adjacent mismatches of one kind. Confirming a group costs two row locks at the master, so when there are many
+// groups, the remaining mismatches join the last group of their kind.
 func groupAdjacent(all []mismatch) (out [][]mismatch) {
 	latest := map[journal.FindingKind]int{}
 	for _, m := range all {

@@ -13,18 +13,19 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// run is a running Comparison, together with the state that detects changes of the chain meanwhile.
+// run is a running Comparison, together with the state that detects changes of the replication topology (chain) meanwhile.
 type run struct {
 	Comparison
-	watcher Watcher
+	watcher Watcher        // the failoverd node that runs the comparison
 	chain   topology.Chain // as it was at the start
 	request Request
 	began   time.Time
 	stop    context.CancelCauseFunc
-	seen    observations
+	seen    observations // reasons to distrust each server's result
 }
 
 const (
+	// watchEvery is how often a running comparison checks for changes of its servers, such as a failover.
 	watchEvery = 100 * time.Millisecond
 	// watcherTimeout limits a probe of the servers, and the commit of the result.
 	watcherTimeout = 10 * time.Second
@@ -34,7 +35,7 @@ func (r *run) status() *Running {
 	return &Running{Began: r.began, Actor: r.request.Actor, Progress: r.Progress()}
 }
 
-// compare opens the servers, runs the comparison while it observes the chain, and returns the result.
+// compare opens the servers, runs the comparison while it watches for topology changes, and returns the result.
 func (r *run) compare(ctx context.Context, open func(topology.Server) Server) journal.Verification {
 	r.seen = observations{}
 	r.observe(ctx, true)
@@ -63,7 +64,7 @@ func (r *run) compare(ctx context.Context, open func(topology.Server) Server) jo
 	return r.result(cmp.Or(context.Cause(ctx), err))
 }
 
-// observe records the servers' state, and stops the run if the master changes. If look is true, the watchers probe the servers first.
+// observe records the servers' state, and stops the run if the master changes. If look is true, the servers are probed afresh first.
 func (r *run) observe(ctx context.Context, look bool) {
 	p := r.watcher.State().Products[r.chain.Product]
 	err := checkComparable(p)
@@ -85,7 +86,7 @@ func (r *run) observe(ctx context.Context, look bool) {
 	}
 }
 
-// result builds the journal's record of the comparison. stopped is why it ended early, or nil.
+// result builds the record of the comparison for failoverd's history. stopped is why it ended early, or nil.
 func (r *run) result(stopped error) journal.Verification {
 	progress := r.Progress()
 	v := journal.Verification{Epoch: r.chain.Epoch, Master: r.chain.Master(), Began: r.began, Ended: time.Now().UTC(),
@@ -113,7 +114,7 @@ func (r *run) result(stopped error) journal.Verification {
 	return v
 }
 
-// record commits the result to the journal, even for a cancelled run.
+// record commits the result to the journal, failoverd's replicated log, even for a cancelled run.
 func (r *run) record(ctx context.Context, v journal.Verification) error {
 	if errors.Is(context.Cause(ctx), ErrNotLeading) {
 		return ErrNotLeading

@@ -15,7 +15,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Service runs comparisons on the leading watcher, at most one for each product.
+// Service compares replicas' data with their master's. It runs on the leader of the watchers (failoverd's monitoring nodes), with at most
+// one comparison for each product (a master with its replicas).
 type Service struct {
 	Watcher Watcher
 	// Open returns a client for a server, without connecting yet.
@@ -27,23 +28,23 @@ type Service struct {
 	wg   sync.WaitGroup
 }
 
-// Watcher gives a Service the leader's state, its view of the servers, and its journal.
+// Watcher is the leading failoverd node, as a Service needs it: its state, its view of the servers, and its journal (the replicated log).
 type Watcher interface {
 	State() *journal.State
 	// Case returns what the watchers see of a product's servers. If look is true, they probe the servers first.
 	Case(ctx context.Context, product string, look bool) (topology.Case, error)
-	// Propose commits a command to the journal.
+	// Propose commits a command to the journal. plan is the ID of the plan that the command starts, if any.
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
-// Request asks for a comparison. Load and Timeout are as in Comparison; zero means the default.
+// Request asks to compare replicas with their master. A zero Load or Timeout means the default.
 type Request struct {
-	Actor, Via string // who asked, and through which interface
-	Load       int
-	Timeout    time.Duration
+	Actor, Via string        // who asked, and through which interface
+	Load       int           // the percentage of the time that is spent reading rows
+	Timeout    time.Duration // how long a replica may take to catch up, and a busy table is retried
 }
 
-// The defaults for Request.Load and Request.Timeout.
+// The defaults for the percentage of the time that a comparison spends reading, and for how long a replica may take to catch up.
 const (
 	DefaultLoad    = 50
 	DefaultTimeout = time.Minute
@@ -56,7 +57,7 @@ type Running struct {
 	Progress
 }
 
-// ErrNotLeading is returned unless Service.Run is running, which it does only on the leading watcher.
+// ErrNotLeading is returned unless Service.Run is running, which it does only on the leader of failoverd's monitoring nodes (watchers).
 var ErrNotLeading = errors.New("this watcher does not lead")
 
 // Run starts the comparisons that are due, and ends all when ctx ends.
@@ -82,8 +83,8 @@ func (s *Service) Run(ctx context.Context) {
 	s.wg.Wait()
 }
 
-// Start begins a comparison of the product, which continues after ctx ends. If one is already running, Start returns its status, and
-// started is false.
+// Start begins a comparison of the product's replicas with its master, which continues after ctx ends. If one is already running, Start
+// returns its status, and started is false.
 func (s *Service) Start(ctx context.Context, p *journal.Product, o Request) (_ *Running, started bool, err error) {
 	s.mu.Lock()
 	leads := s.runs != nil
@@ -133,7 +134,7 @@ func (s *Service) start(ctx context.Context, chain topology.Chain, o Request) {
 	})
 }
 
-// Running returns the status of the product's comparison, or nil if none is running. A comparison runs until its result is in the journal.
+// Running returns the status of the product's comparison, or nil if none is running. A comparison runs until its result is recorded.
 func (s *Service) Running(product string) *Running {
 	s.mu.Lock()
 	defer s.mu.Unlock()

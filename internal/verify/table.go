@@ -84,6 +84,7 @@ func describeDiff(master, replica []string) string {
 	return strings.Join(parts, "; ")
 }
 
+// keyNames returns the quoted names of the key's columns, as `a` or (`a`, `b`).
 func (t Table) keyNames() string {
 	var names []string
 	for _, c := range t.Key {

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// compareKeyless compares a table without a key by one checksum. It may have duplicate rows, so a match proves nothing unless both
-// snapshots are of the same moment. The lock ends before they are read.
+// compareKeyless compares a table without a key by one checksum. The table may have duplicate rows, so a match proves nothing unless both
+// snapshots are of the same moment. The table lock that ensures this ends before the snapshots are read.
 func (c *Comparison) compareKeyless(ctx context.Context, t Table) {
 	rows := 0
 	for _, r := range c.Replicas {

@@ -54,7 +54,7 @@ func hasStoredColumns(t snapshot.Table, columns []string) bool {
 	})
 }
 
-// addCause records a delete or update, if a cascading foreign key refers to its table.
+// addCause records a logged delete or update as a possible start of a cascade, if a cascading foreign key refers to its table.
 func (c *cascades) addCause(cause cascade.Cause) {
 	c.possible = true
 	if cause.Table = cause.Table.Lower(); len(c.graph[cause.Table]) > 0 {

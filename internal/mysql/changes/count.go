@@ -2,7 +2,7 @@ package changes
 
 import "github.com/go-mysql-org/go-mysql/replication"
 
-// CountRows counts the rows in the images of a rows event, without decoding their values. It needs only the event's table
+// CountRows counts the rows in images, the raw row data of a rows event, without decoding their values. It needs only the event's table
 // map. partial says that the event is a PARTIAL_UPDATE_ROWS_EVENT.
 func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int64, err error) {
 	l := rowDecoder{columns: make([]logColumn, e.Table.ColumnCount)} // none has a place, so none is decoded

@@ -15,8 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// HasDDL reports whether a binary log history may change a definition in scope, or change rows without row events. In doubt it returns
-// true. It need not open compressed transactions: the server compresses none that holds a statement.
+// HasDDL reports whether h, a stored range of the binary log, may change the definition of a database, table or account in scope, or change
+// rows without row events. In doubt it returns true. It need not open compressed transactions: the server compresses none that holds a
+// statement.
 func HasDDL(ctx context.Context, h *binlog.History, scope binlog.Scope) (bool, error) {
 	errFound := errors.New("found")
 	err := h.Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error {

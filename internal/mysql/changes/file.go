@@ -24,8 +24,8 @@ type FileWriter struct {
 	out             *bufio.Writer
 	format, written []byte // the format description of incoming events, and of the current file
 	size            int64
-	event           []byte
-	payloads        event.PayloadCodec
+	event           []byte             // buffer for the event being written
+	payloads        event.PayloadCodec // edits events inside compressed transactions
 }
 
 const checksumBytes = replication.BinlogChecksumLength

@@ -22,8 +22,10 @@ import (
 //   - Otherwise nothing tells it from an index that a person made. It is kept, with a note.
 
 const (
+	// duplicateKeyName is MySQL's error ER_DUP_KEYNAME.
 	duplicateKeyName = 1061
-	twinPrefix       = "failoverd_twin_"
+	// twinPrefix begins the name of a temporary duplicate of a foreign key, which makes MySQL generate an index.
+	twinPrefix = "failoverd_twin_"
 )
 
 // index is a B-tree index of a table on the replaying server.
@@ -74,8 +76,8 @@ func (i index) coveredBy(others []index) string {
 	return ""
 }
 
-// noteKeptIndexes adds a note for each index that was a foreign key's only index before the replay and is now redundant. The source may
-// have dropped it.
+// noteKeptIndexes adds a note for the operator on each index that was a foreign key's only index before the replay and is now redundant.
+// The source may have dropped it. before has the indexes from before the replay.
 func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableID][]index) error {
 	after, err := r.readIndexes(ctx)
 	if err != nil {
@@ -101,7 +103,8 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 	return nil
 }
 
-// hadSoleKeyIndex reports whether a table that was renamed or dropped had an index of this name as the only index of a foreign key.
+// hadSoleKeyIndex reports whether a table that was renamed or dropped had an index of this name as the only index of a foreign key. before
+// and after have the tables' indexes before and after the replay.
 func hadSoleKeyIndex(before, after map[snapshot.TableID][]index, name string) bool {
 	for table, was := range before {
 		if after[table] == nil && slices.ContainsFunc(was, func(i index) bool { return i.name == name && i.foreign && i.coveredBy(was) == "" }) {
@@ -115,7 +118,8 @@ func hadSoleKeyIndex(before, after map[snapshot.TableID][]index, name string) bo
 var duplicateIndexName = regexp.MustCompile(`^[^']*'[^']*'([^']+)'`)
 
 // freeIndexName recovers from a "duplicate key name" error of the applier: it drops or replaces the old index and restarts the applier. It
-// does so only if MySQL may have generated that index for a foreign key, and otherwise returns the error stopped.
+// does so only if MySQL may have generated that index for a foreign key, and otherwise returns stopped, the applier's error in transaction
+// t.
 func (r *replay) freeIndexName(ctx context.Context, t transaction, stopped *StoppedError) error {
 	all, err := r.readIndexes(ctx)
 	if err != nil {
@@ -163,7 +167,7 @@ func (r *replay) regenerateIndexSQL(ctx context.Context, i index) ([]string, err
 	return nil, nil
 }
 
-// dropTempForeignKeys drops the temporary foreign keys of regenerateIndexSQL that an interrupted replay has left.
+// dropTempForeignKeys drops the temporary foreign keys that an interrupted replay added to make MySQL generate an index.
 func (r *replay) dropTempForeignKeys(ctx context.Context) error {
 	var drops []string
 	var database, table, name string
@@ -176,6 +180,7 @@ func (r *replay) dropTempForeignKeys(ctx context.Context) error {
 	return r.execUnlogged(ctx, drops)
 }
 
+// execUnlogged runs the statements with sql_log_bin=0.
 func (r *replay) execUnlogged(ctx context.Context, statements []string) error {
 	return r.withoutBinlog(ctx, func(cn *sql.Conn) error { return conn.Exec(ctx, cn, statements...) })
 }

@@ -15,11 +15,11 @@ import (
 // errRowImage says that a row image in the binary log does not match its table map.
 var errRowImage = errors.New("row image in the binary log does not fit its table map")
 
-// rowDecoder converts one table's row images from the binary log to canonical rows (see snapshot/row.go). These equal, byte for byte, what
-// the server sends for the same rows.
+// rowDecoder converts one table's row images from the binary log to canonical rows, the format that snapshots store. These equal, byte for
+// byte, what the server sends for the same rows.
 type rowDecoder struct {
 	table snapshot.Table
-	wires []snapshot.Wire
+	wires []snapshot.Wire // each column's type in the binary protocol
 	// columns are the columns in the binary log: those of table, and the generated ones.
 	columns []logColumn
 	fields  [][]byte // one per column of table, reused
@@ -29,7 +29,7 @@ type rowDecoder struct {
 // logColumn is a column as the binary log has it.
 type logColumn struct {
 	storage byte // enum_field_types; the real type if it is logged as STRING
-	meta    int  // the table map's type metadata; see valueSize
+	meta    int  // the table map's type metadata, such as a length or precision
 	place   int  // index in the table's columns, -1 if it is not stored
 	column  snapshot.Column
 	zeros   int // digits before the point of a DECIMAL ZEROFILL, else 0
@@ -128,8 +128,8 @@ func (c *logColumn) matchesWireType() bool {
 	return w.IsString()
 }
 
-// next decodes the first row image, appends it to dst as a canonical row, and returns the remaining images in rest. present is the event's
-// bitmap of logged columns. An image that lacks a column of the table is an error.
+// next decodes the first row image, appends it to dst in the snapshot's row format, and returns the remaining images in rest. present is
+// the event's bitmap of logged columns. An image that lacks a column of the table is an error.
 func (l *rowDecoder) next(dst, image, present []byte) (row, rest []byte, err error) {
 	logged := 0
 	for i := range l.columns {

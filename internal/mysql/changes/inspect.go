@@ -12,13 +12,14 @@ import (
 
 var _ binlog.Inspector = (*Reader)(nil)
 
-// Change describes the first transaction in set that may have changed rows or definitions, or returns "" if there is none. It classifies
-// transactions as the watchers classify errant ones.
+// Change describes the first transaction in set that may have changed rows or definitions, or returns "" if there is none. It uses the same
+// rules as failoverd's check of errant transactions.
 func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, error) {
 	return errant.FindDataChange(ctx, errantSource{r}, set)
 }
 
-// errantSource adapts a Reader to errant.Engines. It needs only the dump service's account.
+// errantSource lets the check for errant transactions read a server through a Reader; it implements errant.Engines. It needs only the
+// backup account.
 type errantSource struct{ reader *Reader }
 
 // Look returns the server's UUID and its executed and purged GTIDs.

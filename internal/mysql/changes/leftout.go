@@ -23,7 +23,7 @@ import (
 //     stand-in is called afterwards is left out from then on.
 //   - A statement on an account, a view, a routine or an event is skipped if what it needs is missing. It changes no rows.
 
-// leftOutState is a replay's state for handling the tables that the restore left out.
+// leftOutState is what a binary log replay needs to get past transactions on tables that the restore left out.
 type leftOutState struct {
 	pausing  bool             // the applier runs with an UNTIL condition
 	standIns bool             // placeholder tables may exist
@@ -40,7 +40,8 @@ var (
 		1128, 1524, 1305, 1360, 1539, 1477, 3185}
 )
 
-// resumeApplier restarts an applier that stopped at something that the restore left out. Otherwise it returns why the applier stopped.
+// resumeApplier restarts an applier that stopped at a table or other object that the restore left out. executed is the server's
+// gtid_executed. Otherwise it returns why the applier stopped.
 func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) error {
 	var number int
 	var message, gtid string
@@ -177,7 +178,7 @@ func (r *replay) dropPlaceholders(ctx context.Context) error {
 	return r.execPerTable(ctx, dropStandInSQL, found)
 }
 
-// execPerTable runs a statement for each table, without binary logging.
+// execPerTable runs the statement format, with a table's name for %s, for each table, without binary logging.
 func (r *replay) execPerTable(ctx context.Context, format string, tables []snapshot.TableID) error {
 	if len(tables) == 0 {
 		return nil

@@ -39,7 +39,8 @@ func (r *Reader) Follow(ctx context.Context, without topology.GTIDSet, yield fun
 }
 
 // State returns which transactions the server has, and how current they are. A replica is known to be current as of its source's last
-// heartbeat, because the source sends one only when it has nothing else to send. Without a running link that is not known.
+// heartbeat, because the source sends one only when it has nothing else to send. Without running replication, it is not known how current a
+// replica is.
 func (r *Reader) State(ctx context.Context) (s binlog.State, err error) {
 	db := open(r.config)
 	defer db.Close()
@@ -98,7 +99,7 @@ func hasReplica(ctx context.Context, cn *sql.Conn, uuid string) (has bool, err e
 // replicationLink is the state of a replica's connection to its source.
 type replicationLink struct {
 	source                     string // the source's UUID
-	receives, applies, delayed bool
+	receives, applies, delayed bool   // the receiver runs; the applier runs; SOURCE_DELAY is set
 	received                   topology.GTIDSet
 	// queued is the GTID that was received last; empty before the first since the server started.
 	queued       string

@@ -15,8 +15,9 @@ const (
 	cascadesAreLogged  = 1 << 4 // USE_SQL_FOREIGN_KEY_F, since MySQL 9.6
 )
 
-// withoutSecondCascade turns foreign key checks off in a delete event whose cascaded changes are in the log already. MySQL 9.7 logs
-// REPLACE as a delete and an insert, but keeps the row's children. An applier would delete those children, or fail on them.
+// withoutSecondCascade turns foreign key checks off in a delete event whose cascaded changes are in the log already. MySQL 9.7 logs REPLACE
+// as a delete and an insert, but keeps the row's children. An applier would delete those children, or fail on them. payloads reaches events
+// inside compressed transactions.
 func withoutSecondCascade(payloads *event.PayloadCodec, raw []byte) ([]byte, error) {
 	return payloads.Edit(raw, wouldCascadeAgain, func(raw []byte) { raw[rowsFlagsAt] |= noForeignKeyChecks })
 }

@@ -57,6 +57,7 @@ func decodeMicros(fraction []byte) int {
 	return micros
 }
 
+// decodeDatetime2 decodes a DATETIME in the binary log's format, MYSQL_TYPE_DATETIME2.
 func decodeDatetime2(value []byte) temporal {
 	m := unpackDatetime(int64(bigEndian(value[:5])) - 1<<39)
 	m.micro = decodeMicros(value[5:])
@@ -70,6 +71,7 @@ func unpackDatetime(v int64) temporal {
 	return temporal{year: month / 13, month: month % 13, day: int(date & 31), hour: clock >> 12, minute: clock >> 6 & 63, sec: clock & 63}
 }
 
+// decodeTimestamp2 decodes a TIMESTAMP in the binary log's format, MYSQL_TYPE_TIMESTAMP2.
 func decodeTimestamp2(value []byte) temporal {
 	seconds, micros := int64(bigEndian(value[:4])), decodeMicros(value[4:])
 	if seconds == 0 && micros == 0 {
@@ -79,6 +81,7 @@ func decodeTimestamp2(value []byte) temporal {
 	return temporal{year: t.Year(), month: int(t.Month()), day: t.Day(), hour: t.Hour(), minute: t.Minute(), sec: t.Second(), micro: micros}
 }
 
+// decodeTime2 decodes a TIME in the binary log's format, MYSQL_TYPE_TIME2.
 func decodeTime2(value []byte) temporal {
 	// As one number, the fraction is negative when the whole is.
 	fraction := value[3:]

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
 
-// omitter filters the statements and rows that binlog.Omit excludes out of a replay.
+// omitter removes from a binary log replay what the restore must not apply: accounts, scheduled events, or all DDL.
 type omitter struct {
 	omit binlog.Omit
 	// second is true if the next event is the second of its transaction.
@@ -42,6 +42,7 @@ func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 	return send(e.Raw)
 }
 
+// omits reports whether the replay leaves out this statement.
 func (o *omitter) omits(q event.Query) bool {
 	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && startsWith(q, accountPrefixes...) || o.omit.Events && isEventDDL(q)
 }
@@ -81,8 +82,8 @@ func (o *omitter) isGrantTableEvent(raw []byte) bool {
 	return false
 }
 
-// startStatements returns the statements that start a replay. A replication filter drops the rows of other tables, also inside compressed
-// transactions.
+// startStatements returns the statements that start replication for a binary log replay. If omit selects tables, a replication filter drops
+// the rows of all others, also inside compressed transactions.
 func startStatements(omit binlog.Omit) []string {
 	if len(omit.AllButRowsOf) == 0 {
 		return []string{noFiltersSQL, startReplicaSQL}

@@ -26,15 +26,15 @@ import (
 
 var _ binlog.Player = (*Player)(nil)
 
-// Player replays binary log history into a restored server. It acts as a replication source, so MySQL itself applies the events. The
-// server must be able to reach this machine, where a port and an account exist only during the replay. The link uses TLS if the
+// Player replays binary log history into a restored server. It acts as a replication source, so MySQL itself applies the events. The server
+// must be able to reach this machine, where a port and an account exist only during the replay. The replication connection uses TLS if the
 // session with the server does.
 type Player struct {
 	// Synced keeps the server's own durability settings during the replay. It is then slower, but can be resumed after a power cut.
 	Synced bool
 
 	config      mysql.Config
-	idleTimeout time.Duration // see awaitEnd
+	idleTimeout time.Duration // how long a replay may make no progress while the server is idle
 }
 
 // NewPlayer returns a Player that replays into the server that config names. config.Account needs all privileges.
@@ -60,13 +60,13 @@ func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Not
 	return r.notes, err
 }
 
-// replay is the state of one call of Player.Play.
+// replay is the state of one replay of stored binary logs into a restored server.
 type replay struct {
 	binlog.Replay
 	player *Player
 	db     *sql.DB
 	all    topology.GTIDSet // the server's GTIDs after a complete replay
-	source *source
+	source *source          // the replication source that this process runs for the server
 	notes  []snapshot.Note
 	leftOutState
 }
@@ -163,8 +163,8 @@ func (r *replay) checkServer(ctx context.Context) (version string, err error) {
 // cleanupTimeout bounds how long a server takes to stop the replay and write it to disk.
 const cleanupTimeout = 2 * time.Minute
 
-// cleanUp stops replication, restores the settings, syncs the logs and removes the link. If a step fails, the link stays, so that the next
-// attempt of the restore does the rest.
+// cleanUp stops replication, restores the global variables to before, syncs the logs and removes the replication source. If a step fails,
+// the source stays configured, so that the next attempt of the restore does the rest.
 func (r *replay) cleanUp(ctx context.Context, before []variables.Setting) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
@@ -190,7 +190,7 @@ func (r *replay) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// addNote adds a note unless it is a duplicate.
+// addNote adds a message for the operator unless it is a duplicate. statement is SQL that the operator may run, or "".
 func (r *replay) addNote(text, statement string) {
 	if n := (snapshot.Note{Text: text, SQL: statement}); !slices.Contains(r.notes, n) {
 		r.notes = append(r.notes, n)
@@ -209,7 +209,8 @@ func localIPFor(ctx context.Context, addr string) (string, error) {
 	return host, err
 }
 
-// startSource starts a replication source for h on a free port of host.
+// startSource starts a replication source that serves h on a free port of host, and claims this MySQL version. hasKeyring is true if the
+// replica can encrypt tables.
 func startSource(ctx context.Context, host, version string, h *binlog.History, hasKeyring, useTLS bool) (*source, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {

@@ -29,7 +29,7 @@ type Reader struct {
 func NewReader(config mysql.Config) *Reader { return &Reader{config: config} }
 
 // Since reads from the binary log the transactions that upto has and from lacks, and returns what they changed in each table of schema.
-// Changes that exceed the memory limit are handed to memory on the way.
+// Changes that exceed the memory limit are flushed through the callback memory.Settle on the way.
 func (r *Reader) Since(ctx context.Context, from, upto topology.GTIDSet, schema snapshot.Schema,
 	memory snapshot.MemoryLimit) (snapshot.ChangeSet, error) {
 	wanted := upto.Minus(from)
@@ -61,17 +61,17 @@ type collector struct {
 	schema        snapshot.Schema
 	tables        map[snapshot.TableID]*snapshot.Table
 	memory        snapshot.MemoryLimit
-	cascades      *cascades
+	cascades      *cascades // finds the tables that foreign key cascades may have changed
 	replacements  replaceDetector
 	changed       snapshot.ChangeSet
 	parser        *replication.BinlogParser
 
-	stream   event.BoundaryTracker
-	keep     bool // the current transaction is wanted
-	layouts  map[uint64]*rowDecoder
-	unlogged bool     // some server did not log the changes of foreign key cascades
-	pending  [][]byte // row images of the rows events that are not yet processed
-	unshed   int64    // bytes of rows since the memory limit was last checked
+	stream   event.BoundaryTracker  // tracks where transactions begin and end
+	keep     bool                   // the current transaction is wanted
+	layouts  map[uint64]*rowDecoder // by the table ID of table map events
+	unlogged bool                   // some server did not log the changes of foreign key cascades
+	pending  [][]byte               // row images of the rows events that are not yet processed
+	unshed   int64                  // bytes of rows since the memory limit was last checked
 }
 
 func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
@@ -168,6 +168,7 @@ func (g *collector) addEvent(e *replication.BinlogEvent) error {
 	return nil
 }
 
+// addStatement marks the tables that a logged statement, such as DDL, may have changed, so that the snapshot reads them in full.
 func (g *collector) addStatement(q event.Query) {
 	switch {
 	case q.Text == "BEGIN": // nearly all of them
@@ -205,7 +206,7 @@ func tableIDOf(m *replication.TableMapEvent) snapshot.TableID {
 	return snapshot.TableID{Database: string(m.Schema), Name: string(m.Table)}
 }
 
-// addRows records the changes of a rows event.
+// addRows records the changes of a rows event. images is the event's raw row data.
 func (g *collector) addRows(e *replication.RowsEvent, images []byte) error {
 	id := tableIDOf(e.Table)
 	isUpdate := e.Type() == replication.EnumRowsEventTypeUpdate
@@ -232,8 +233,8 @@ func (g *collector) addRows(e *replication.RowsEvent, images []byte) error {
 	return g.changed.LimitMemory(g.memory)
 }
 
-// decodeRows records each row of an event. watched is true if foreign key cascades depend on which columns were updated. After an error,
-// the table's changes cannot be taken from the log.
+// decodeRows records each row in images, the raw row data of an event. watched is true if foreign key cascades depend on which columns were
+// updated. After an error, the table's changes cannot be taken from the log.
 func (g *collector) decodeRows(table *snapshot.Table, e *replication.RowsEvent, images []byte, watched bool) (err error) {
 	l, err := g.decoderFor(table, e)
 	if err != nil {

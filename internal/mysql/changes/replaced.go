@@ -11,11 +11,12 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// replaceDetector detects, in a replica's binary log, a REPLACE that cascaded there but not at its source (see withoutSecondCascade).
-// The pattern within one statement is a cascade, the parent's delete, and an insert with the same referenced values.
+// replaceDetector detects, in a replica's binary log, a REPLACE that cascaded there but not at its source: MySQL 9.7 logs REPLACE as a
+// delete and an insert, and an applier cascades the delete. The pattern within one statement is a cascade, the parent's delete, and an
+// insert with the same referenced values.
 type replaceDetector struct {
 	cascaded bool     // the previous event came from a foreign key cascade
-	deleted  [][]byte // the canonical rows whose deletion cascaded, since the last insertion
+	deleted  [][]byte // the encoded rows whose deletion cascaded, since the last insertion
 }
 
 // maxIndexes is MySQL's limit on indexes per table. REPLACE deletes at most one row for each before it inserts.
@@ -68,7 +69,7 @@ func (g *collector) warnOfCascadedReplace(parent *snapshot.Table, inserted []byt
 	}
 }
 
-// equalInColumns reports whether two canonical rows have the same values in these columns. An unknown (nil) row counts as equal.
+// equalInColumns reports whether two encoded rows of t have the same values in these columns. An unknown (nil) row counts as equal.
 func equalInColumns(columns []string, t *snapshot.Table, a, b []byte) bool {
 	if a == nil || b == nil {
 		return true

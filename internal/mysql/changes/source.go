@@ -67,6 +67,7 @@ func (s *source) failure() error {
 	return context.Cause(s.ctx)
 }
 
+// accept serves each incoming connection of the replica, until the listener is closed.
 func (s *source) accept() {
 	for {
 		conn, err := s.listener.Accept()

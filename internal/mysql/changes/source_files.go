@@ -9,8 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
-// fileRotations generates rotate events where a history crosses binary log files, which the store does not record. Each file numbers its
-// transactions from 1, and a parallel applier stops with error 1755 if the numbers go back without a rotate event.
+// fileRotations generates rotate events where a replay passes from one original binary log file to the next, because the backup store does
+// not keep those events. Each file numbers its transactions from 1, and a parallel applier stops with error 1755 if the numbers go back
+// without a rotate event.
 type fileRotations struct {
 	parser       *replication.BinlogParser
 	format, told []byte // the latest format description, and the latest that was sent

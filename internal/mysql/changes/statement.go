@@ -69,8 +69,8 @@ func reachOf(q event.Query) reach {
 	return reachUnknown
 }
 
-// tablesReachedBy returns the tables of the schema whose rows the statement may have changed. It errs on the side of too many, by looking
-// for their names anywhere in the statement.
+// tablesReachedBy returns the tables of the schema whose rows the statement may have changed; r says whether it affects named tables or
+// whole databases. It errs on the side of too many, by looking for their names anywhere in the statement.
 func tablesReachedBy(q event.Query, r reach, schema *snapshot.Schema) (ids []snapshot.TableID) {
 	names := namesIn(q)
 	for i := range schema.Tables {

@@ -58,6 +58,7 @@ type transaction struct {
 	tables    []snapshot.TableID
 }
 
+// errFound stops a search through the binary log at the wanted transaction. It is no failure.
 var errFound = errors.New("the transaction is found")
 
 // findTransaction returns the first transaction of the history that is not in has and satisfies the predicate. The result's gtid is empty
@@ -89,6 +90,7 @@ func (r *replay) findTransaction(ctx context.Context, has topology.GTIDSet, such
 	return transaction{}, err
 }
 
+// addEvent records in t the statement or table that one of its binary log events names.
 func (t *transaction) addEvent(e *replication.BinlogEvent) {
 	switch parsed := e.Event.(type) {
 	case *replication.QueryEvent:
@@ -120,6 +122,7 @@ func redactedStatement(statement string) string {
 var applierErrorNoise = regexp.MustCompile(
 	`(?s)^Worker \d+ failed executing transaction .*?end_log_pos \d+; |\. Query: '.*|; the event's \w+ log .*`)
 
+// newStoppedError returns the error for a transaction that the applier failed at with this MySQL error, without passwords and row values.
 func newStoppedError(t transaction, number int, message string) *StoppedError {
 	message = sqltext.ErrorWithoutValues(number, applierErrorNoise.ReplaceAllString(message, ""))
 	tokens, _ := t.statement.Tokens()

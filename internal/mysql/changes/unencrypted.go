@@ -7,6 +7,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/event"
 )
 
+// encryptablePrefixes begin the statements that may have an ENCRYPTION option.
 var encryptablePrefixes = []string{"CREATE TABLE", "ALTER TABLE", "CREATE DATABASE", "ALTER DATABASE", "CREATE SCHEMA", "ALTER SCHEMA",
 	"CREATE TABLESPACE", "ALTER TABLESPACE"}
 

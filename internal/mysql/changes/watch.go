@@ -94,7 +94,8 @@ func (r *replay) probe(ctx context.Context, wait time.Duration) (t replayStatus,
 	return t, err
 }
 
-// describeWait returns what a stalled replay waits for, and whether the server is executing a transaction.
+// describeWait returns what a stalled replay waits for, and whether the server is executing a transaction. allSent is true if the server
+// was sent the whole binary log.
 func (t replayStatus) describeWait(allSent bool) (what string, atWork bool) {
 	state := strings.ToLower(t.state)
 	switch {

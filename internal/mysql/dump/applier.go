@@ -26,8 +26,8 @@ const (
 	applierStartTimeout = time.Minute
 )
 
-// awaitLongTransaction waits until no applier is in a long transaction, for at most within. It then fails if a single transaction has
-// lasted all that time, and returns nil if there were several in a row.
+// awaitLongTransaction waits until no replication applier is in a long transaction. within limits the wait. At that limit it fails if a
+// single transaction has lasted all the time, and returns nil if there were several in a row.
 func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, within time.Duration) error {
 	for began := time.Now(); ; {
 		rows, err := s.rows(ctx, applyingSQL)
@@ -50,12 +50,12 @@ func awaitLongTransaction(ctx context.Context, cfg mysql.Config, s *session, wit
 }
 
 // applierPause is a short stop of a server's appliers. The server gets STOP REPLICA and START REPLICA in one request, with a wait for a
-// named lock between them. So it starts the applier by itself when the holder of that lock is killed, frozen or cut off.
+// named lock between them. So the server starts the applier by itself when the holder of that lock is killed, frozen or cut off.
 type applierPause struct {
 	cfg      mysql.Config
 	gate     *session // holds the named locks
 	channels []*pausedChannel
-	since    time.Time
+	since    time.Time // when the first STOP REPLICA was sent
 }
 
 // pausedChannel is the running STOP REPLICA … START REPLICA request of one replication channel.
@@ -91,7 +91,8 @@ func (p *applierPause) begin(ctx context.Context, s *session) error {
 	return nil
 }
 
-// stopChannel sends the pause request for one channel, and waits until its applier has stopped.
+// stopChannel sends STOP REPLICA … START REPLICA for one channel, and waits until its applier has stopped. lock is the quoted GET_LOCK name
+// that the server waits for between the two statements.
 func (p *applierPause) stopChannel(ctx context.Context, channel, lock string) error {
 	s, err := connect(ctx, p.cfg, gomysql.CLIENT_MULTI_STATEMENTS, gomysql.CLIENT_MULTI_RESULTS)
 	if err != nil {
@@ -116,7 +117,8 @@ func (p *applierPause) stopChannel(ctx context.Context, channel, lock string) er
 	}
 }
 
-// run sends the request and reads its answers. It returns when the session is closed, at the latest.
+// run sends request, the STOP REPLICA … START REPLICA statements, and reads its answers. It returns when the session is closed, at the
+// latest.
 func (c *pausedChannel) run(request string) {
 	defer close(c.ended)
 	answers := 0
@@ -150,7 +152,7 @@ func (p *applierPause) end(ctx context.Context) (time.Duration, error) {
 	return time.Since(p.since), errors.Join(errs...)
 }
 
-// awaitStart waits for the end of the request. If somebody killed it, a new session starts the applier.
+// awaitStart waits until the STOP REPLICA … START REPLICA request ends. If somebody killed the request, a new session starts the applier.
 func (c *pausedChannel) awaitStart(ctx context.Context, cfg mysql.Config) error {
 	select {
 	case <-c.stopped:

@@ -9,7 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// jsonTypeExprs returns the expressions that list the value types in each JSON column of t. They are selected after its columns.
+// jsonTypeExprs returns, for each JSON column of t, an SQL expression that lists the types of the values in the document. The SELECT of the
+// rows has these expressions after the table's columns.
 func jsonTypeExprs(t snapshot.Table) (all []string) {
 	for _, c := range t.Columns {
 		if c.Typed {
@@ -19,7 +20,8 @@ func jsonTypeExprs(t snapshot.Table) (all []string) {
 	return all
 }
 
-// withJSONTypes wraps yield so that it gets canonical rows: the type lists selected after the columns are merged into their JSON values.
+// withJSONTypes wraps yield so that it gets rows in the snapshot's format. The SELECT returns an extra column of value types (such as
+// DECIMAL) for each JSON column; the wrapper merges each into its JSON value.
 func withJSONTypes(t snapshot.Table, yield func(row []byte) error) func(row []byte) error {
 	count := len(jsonTypeExprs(t))
 	if count == 0 {

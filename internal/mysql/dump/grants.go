@@ -14,6 +14,7 @@ import (
 // applier, and to block DDL and writes.
 const privileges = "SELECT, SHOW VIEW, TRIGGER, EVENT, PROCESS, RELOAD, LOCK TABLES, REPLICATION CLIENT, REPLICATION SLAVE"
 
+// dynamicPrivileges are the MySQL dynamic privileges that the backup account needs besides the static ones.
 const dynamicPrivileges = "SHOW_ROUTINE, BACKUP_ADMIN, REPLICATION_SLAVE_ADMIN, XA_RECOVER_ADMIN"
 
 // Grants returns the statements that create the backup account. They contain its password. The account can read all password hashes: guard

@@ -11,10 +11,10 @@ import (
 // heldTables tracks which tables a snapshot must still keep locked, which scans read them, and which tables were spooled to disk.
 type heldTables struct {
 	mu     sync.Mutex
-	held   map[snapshot.TableID]snapshot.Table
-	unread map[snapshot.TableID]bool    // the tables that the snapshot has not finished
-	aside  map[snapshot.TableID][]batch // the rows of the spooled tables
-	scans  map[*scan]bool
+	held   map[snapshot.TableID]snapshot.Table // the tables that must stay locked
+	unread map[snapshot.TableID]bool           // the tables that the snapshot has not finished storing
+	aside  map[snapshot.TableID][]batch        // the rows of the spooled tables
+	scans  map[*scan]bool                      // the running SELECTs
 }
 
 func newHeldTables(tables []snapshot.Table) *heldTables {
@@ -42,7 +42,7 @@ func (h *heldTables) isHeld(id snapshot.TableID) bool {
 	return held
 }
 
-// spooled returns the batches of a table that was read into the spool.
+// spooled returns the row batches of a table that was read ahead into the temporary spool file, and whether it was.
 func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -75,7 +75,7 @@ func (h *heldTables) markDone(id snapshot.TableID) (last bool) {
 	return last
 }
 
-// beginScan registers a scan. It returns false if the table's lock is no longer held.
+// beginScan registers a running SELECT of a table's rows. It returns false if the table's lock is no longer held.
 func (h *heldTables) beginScan(c *scan) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

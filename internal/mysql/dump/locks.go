@@ -25,13 +25,13 @@ func needsReadLock(t snapshot.Table) bool {
 // tableLocks are locks of one kind on many tables. A session cannot release only some of its locks, so there are two sessions: spare takes
 // the locks that must stay, and then holder releases all of its own.
 type tableLocks struct {
-	holder, spare *session // nil if no table needs such a lock
-	take          func(context.Context, *session, []snapshot.Table) error
-	releaseSQL    string
+	holder, spare *session                                                // nil if no table needs such a lock
+	take          func(context.Context, *session, []snapshot.Table) error // takes the locks in a session
+	releaseSQL    string                                                  // releases all of a session's locks
 	tables        map[snapshot.TableID]snapshot.Table
 }
 
-// setTables records which tables the holder locks.
+// setTables records which tables are locked at present, by the session l.holder.
 func (l *tableLocks) setTables(tables []snapshot.Table) {
 	l.tables = make(map[snapshot.TableID]snapshot.Table, len(tables))
 	for _, t := range tables {
@@ -45,7 +45,7 @@ func (l *tableLocks) has(id snapshot.TableID) bool {
 }
 
 // keepOnly releases the locks of the tables for which keep is false. Success also proves that the locking session was not killed since it
-// took its locks. After errBlocked the locks are unchanged.
+// took its locks. After a lock timeout (errBlocked) the locks are unchanged.
 func (l *tableLocks) keepOnly(ctx context.Context, keep func(snapshot.Table) bool) error {
 	if len(l.tables) == 0 {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// enumColumn is an ENUM or SET column whose members SHOW CREATE TABLE may print inexactly. See snapshot.Members.
+// enumColumn is an ENUM or SET column whose members SHOW CREATE TABLE may print inexactly, such as with "?" for a four-byte character.
 type enumColumn struct {
 	table  *snapshot.Table
 	column snapshot.Column
@@ -63,8 +63,8 @@ func (p *point) readEnumMembers(ctx context.Context, columns []enumColumn) error
 	return nil
 }
 
-// membersOf returns the exact members of an ENUM or SET column in hexadecimal. No statement shows them, so it inserts each member's number
-// into a temporary copy of the column and reads the values.
+// membersOf returns the exact members of an ENUM or SET column in hexadecimal; count is how many it has. No statement shows them, so it
+// inserts each member's number into a temporary copy of the column and reads the values.
 func membersOf(ctx context.Context, s *session, id snapshot.TableID, c snapshot.Column, count int) (members []string, err error) {
 	if unlogged, err := s.row(ctx, unloggedSQL); err != nil {
 		return nil, err

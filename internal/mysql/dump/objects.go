@@ -59,4 +59,5 @@ func readDefinition(ctx context.Context, s *session, o *snapshot.Object) error {
 	return nil
 }
 
+// errNotShown says that SHOW CREATE hides the text of a view or stored program from the backup account.
 var errNotShown = errors.New("its definition is not shown to this account")

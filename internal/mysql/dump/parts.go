@@ -64,6 +64,7 @@ func serverPart(row []string) snapshot.Part {
 			strings.Join(options, ", "))}
 }
 
+// readTimeZones returns the names of the time zones that are loaded in the server.
 func readTimeZones(ctx context.Context, s *session) (names []string, err error) {
 	rows, err := s.rows(ctx, timeZonesSQL)
 	if err != nil {

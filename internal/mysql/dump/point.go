@@ -19,7 +19,8 @@ import (
 )
 
 // point implements snapshot.Point: a consistent view of a server at one GTID set, shared by several reading sessions. One session holds a
-// metadata lock on every unread table, so that rows always match the saved schema. No client waits long for these locks: see yielder.
+// metadata lock on every unread table, so that rows always match the saved schema. A background goroutine, the yielder, releases a lock
+// that another client waits for.
 type point struct {
 	server *Server
 	cfg    mysql.Config
@@ -33,18 +34,18 @@ type point struct {
 	// control is the session that stops appliers, locks the instance and reads status. It has no read view and holds no metadata locks,
 	// because UNLOCK INSTANCE releases them (seen with MySQL 9.7.4).
 	control *session
-	seeker  *session // for Ranges, one caller at a time
-	seeking sync.Mutex
+	seeker  *session   // finds the keys at which Ranges splits a table
+	seeking sync.Mutex // guards seeker
 	workers []*session
 	// definitionLocks block DDL, and their sessions have read views. rowLocks block writes to tables without MVCC.
 	definitionLocks, rowLocks tableLocks
 
 	tables *heldTables
-	spool  spool
+	spool  spool // temporary file for rows that were read early to release a lock
 	// allDone is closed when the snapshot needs no more tables. released is closed when the yielder has ended.
 	allDone, released chan struct{}
 	unwatch           context.CancelFunc // ends the yielder; nil before it runs
-	// gaveWay is why the snapshot was aborted, or nil.
+	// gaveWay is why the snapshot was aborted, such as to unblock another session, or nil.
 	gaveWay atomic.Pointer[error]
 }
 
@@ -58,7 +59,7 @@ const (
 	retryBackoff = 200 * time.Millisecond
 )
 
-// openPoint opens a consistent view of the server, and retries after concurrent commits and lock timeouts.
+// openPoint opens a consistent view of the server with workers reading sessions, and retries after concurrent commits and lock timeouts.
 func openPoint(ctx context.Context, server *Server, workers int) (*point, error) {
 	for try := 1; ; try++ {
 		p, err := tryOpenPoint(ctx, server, workers, try)
@@ -81,8 +82,8 @@ func openPoint(ctx context.Context, server *Server, workers int) (*point, error)
 // errNotConsistent says that transactions committed, or were prepared, while the read views were being opened.
 var errNotConsistent = fmt.Errorf("transactions came in between: %w", ErrBusy)
 
-// tryOpenPoint makes one attempt to open a consistent view of the server. The last attempt accepts prepared XA transactions, and leaves
-// them out with a warning.
+// tryOpenPoint makes attempt number try (from 1) to open a consistent view of the server, with workers reading sessions. The last attempt
+// accepts prepared XA transactions, and leaves them out with a warning.
 func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *point, err error) {
 	cfg := server.cfg
 	p := &point{server: server, cfg: cfg, workers: make([]*session, workers), allDone: make(chan struct{}), released: make(chan struct{}),
@@ -185,8 +186,9 @@ func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, er
 	return prepared, p.readStaleness(ctx, paused)
 }
 
-// openReadViews starts a consistent snapshot in each reading session, and fails with errNotConsistent if they may differ. idle also
-// requires that no commit is in progress, because a transaction becomes visible before it is in gtid_executed.
+// openReadViews starts a consistent snapshot in each reading session, and fails with errNotConsistent if they may differ. If idle is true,
+// it also requires that no commit is in progress, because a transaction becomes visible before it is in gtid_executed. It returns the
+// prepared XA transactions.
 func (p *point) openReadViews(ctx context.Context, idle bool) (prepared []string, err error) {
 	before, err := p.control.row(ctx, executedSQL)
 	if err != nil {
@@ -229,8 +231,8 @@ func (p *point) openReadViews(ctx context.Context, idle bool) (prepared []string
 // idleSearchTimeout limits the search for a moment without commits. DDL is blocked meanwhile.
 const idleSearchTimeout = 300 * time.Millisecond
 
-// openViewsWhenIdle opens the views of a server that takes writes, and repeats this until no transaction commits meanwhile. It
-// blocks no client.
+// openViewsWhenIdle opens the read views of a server that takes writes, and repeats this until no transaction commits meanwhile. It blocks
+// no client, and returns the prepared XA transactions.
 func (p *point) openViewsWhenIdle(ctx context.Context) (prepared []string, err error) {
 	for began := time.Now(); ; {
 		prepared, err = p.openReadViews(ctx, true)
@@ -254,7 +256,8 @@ func (p *point) sessions() []*session {
 		func(s *session) bool { return s == nil })
 }
 
-// About returns the snapshot's GTID set, warnings and other details. Stall and Warnings may grow while tables are read.
+// About returns the snapshot's GTID set, warnings and other details. Its Stall (how long other sessions were blocked) and Warnings may grow
+// while tables are read.
 func (p *point) About() snapshot.PointInfo {
 	p.mu.Lock()
 	defer p.mu.Unlock()

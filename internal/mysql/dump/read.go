@@ -63,9 +63,9 @@ func rangeCondition(t snapshot.Table, r snapshot.Range) string {
 	return strings.Join(parts, " AND ")
 }
 
-// compareKey returns an SQL condition that compares the key with value column by column. MySQL can seek by that, but not by a row
-// comparison ("Range Optimization of Row Constructor Expressions" applies only to IN). last is the operator for the last column,
-// strict for the others.
+// compareKey returns an SQL condition that compares the key with value column by column. MySQL can use an index for that form, but not by a
+// row comparison ("Range Optimization of Row Constructor Expressions" applies only to IN). last is the operator for the last column, and
+// strict (< or >) the one for the others.
 func compareKey(t snapshot.Table, strict, last string, value snapshot.RowKey) string {
 	var alternatives []string
 	same := ""

@@ -11,16 +11,16 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// scan is a worker's running SELECT. It is paced by the store and the rate limit until hurry is called. Its remaining rows then go to the
-// spool file, so that it ends and releases its table.
+// scan is a worker's running SELECT. The backup store's speed and the rate limit pace it until hurry is called, when another session waits
+// for the table. Its remaining rows then go to a temporary spool file, so that it ends and releases its table.
 type scan struct {
 	table   snapshot.TableID
 	whole   bool // it reads all of the table
 	began   time.Time
 	hurry   func()
-	hurried chan struct{}
+	hurried chan struct{} // closed by hurry
 	ended   chan struct{} // closed when the table is released, and rest and err are set
-	rest    []batch
+	rest    []batch       // the rows that were spooled after hurry
 	err     error
 }
 
@@ -63,8 +63,8 @@ func (p *point) read(ctx context.Context, s *session, t snapshot.Table, r snapsh
 	}
 }
 
-// runScan passes a range's rows to yield. again is true if the SELECT timed out behind a FLUSH TABLES before its first row, and must be
-// repeated.
+// runScan passes a range's rows to yield, and tracks the SELECT in c. again is true if the SELECT timed out behind a FLUSH TABLES before
+// its first row, and must be repeated.
 func (p *point) runScan(ctx context.Context, s *session, c *scan, t snapshot.Table, r snapshot.Range,
 	yield func(row []byte) error) (again bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -71,6 +71,7 @@ func missingTables(all, some []snapshot.Table) (ids []snapshot.TableID) {
 	return ids
 }
 
+// readSettings returns the values of the server's global variables that a snapshot records, by name.
 func readSettings(ctx context.Context, s *session) (map[string]string, error) {
 	var names []string
 	for _, v := range variables.All {
@@ -217,7 +218,8 @@ var (
 )
 
 // chooseKey returns the name and column positions of the primary key, or else of the first usable unique key, which is InnoDB's clustered
-// index (MySQL manual, "Clustered and Secondary Indexes").
+// index (MySQL manual, "Clustered and Secondary Indexes"). create is the CREATE TABLE, and keys has the column positions of each usable
+// key, by name.
 func chooseKey(create string, keys map[string][]int) (string, []int) {
 	if places := keys["PRIMARY"]; places != nil {
 		return "PRIMARY", places
@@ -231,6 +233,7 @@ func chooseKey(create string, keys map[string][]int) (string, []int) {
 	return "", nil
 }
 
+// autoIncrementOf returns the AUTO_INCREMENT table option of a CREATE TABLE, or 0 if it has none.
 func autoIncrementOf(create string) uint64 {
 	match := autoIncrement.FindStringSubmatch(create)
 	if match == nil {

@@ -13,17 +13,18 @@ import (
 // Server is a MySQL server to take snapshots of. It implements snapshot.Source, and keeps no connection open.
 type Server struct {
 	cfg mysql.Config
-	// applierWaits is maxApplierWait and stopWithin is applierStopTimeout, except in tests.
+	// applierWaits limits how long the snapshot's locks block the applier, and stopWithin the wait for the applier's current transaction. Only
+	// tests change them.
 	applierWaits, stopWithin time.Duration
 
 	mu sync.Mutex
-	// yielded counts, for each table, the snapshots that were aborted to release it since the last complete snapshot.
+	// yielded counts, for each table, the snapshots since the last complete one that were aborted to release that table's lock.
 	yielded map[snapshot.TableID]int
 }
 
 var _ snapshot.Source = (*Server)(nil)
 
-// New returns the Server at cfg.Addr. cfg.Account needs the privileges of Grants.
+// New returns the Server at cfg.Addr. cfg.Account needs the backup account's privileges, which Grants lists.
 func New(cfg mysql.Config) *Server {
 	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, yielded: map[snapshot.TableID]int{}}
 }
@@ -41,19 +42,21 @@ func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) 
 	return p, nil
 }
 
-// abortCount returns how many snapshots were aborted to release this table since the last complete one.
+// abortCount returns how many snapshots were aborted since the last complete one, because another session waited for this table's lock.
 func (s *Server) abortCount(id snapshot.TableID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.yielded[id]
 }
 
+// countAbort records that a snapshot was aborted because another session waited for this table's lock.
 func (s *Server) countAbort(id snapshot.TableID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.yielded[id]++
 }
 
+// resetAborts clears the per-table counts of aborted snapshots, after a snapshot has completed.
 func (s *Server) resetAborts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

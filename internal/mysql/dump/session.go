@@ -19,14 +19,14 @@ import (
 // session is one connection to a server, used by one goroutine at a time. If the context of a call ends, the connection is closed.
 type session struct {
 	conn *client.Conn
-	wire *wire
+	wire *wire // reads binary-protocol results from conn
 	// link is the underlying network connection.
 	link net.Conn
 }
 
 const connectTimeout = 10 * time.Second
 
-// connect logs in, and sets every session variable that could affect a result.
+// connect logs in, and sets every session variable that could affect a result. capabilities are extra CLIENT_* protocol flags.
 func connect(ctx context.Context, cfg mysql.Config, capabilities ...uint32) (*session, error) {
 	if _, _, err := net.SplitHostPort(cfg.Addr); err != nil {
 		return nil, fmt.Errorf("server address %q is not host:port", cfg.Addr)
@@ -139,7 +139,7 @@ func (s *session) row(ctx context.Context, statement string) ([]string, error) {
 	return rows[0], nil
 }
 
-// stream runs a query and gives its rows in the binary protocol to yield.
+// stream runs a query and gives its rows in the binary protocol to yield. check first gets the result's columns, and may refuse them.
 func (s *session) stream(ctx context.Context, statement string, check func([]column) error, yield func(row []byte) error) error {
 	return s.runCancelable(ctx, func() error { return s.wire.query(statement, check, yield) })
 }

@@ -21,7 +21,8 @@ type spool struct {
 	size, most int64    // bytes written, and their limit
 }
 
-// batch is a group of rows in chunk format. It is in memory if plain is set, and otherwise in the spool.
+// batch is a group of rows encoded as in a snapshot's data files. It is in memory if plain is set, and otherwise at offset in the temporary
+// spool file.
 type batch struct {
 	plain        []byte
 	offset, size int64
@@ -30,7 +31,7 @@ type batch struct {
 // spoolDirectory returns TMPDIR, or else /var/tmp, because /tmp is often in memory.
 func spoolDirectory() string { return cmp.Or(os.Getenv("TMPDIR"), "/var/tmp") }
 
-// add writes rows to the file.
+// add appends the encoded rows in plain to the temporary file, and returns their place in it.
 func (s *spool) add(plain []byte) (batch, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,6 +53,7 @@ func (s *spool) add(plain []byte) (batch, error) {
 	return b, nil
 }
 
+// create opens the temporary file, and sets its size limit.
 func (s *spool) create() error {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(spoolDirectory(), &disk); err != nil {

@@ -15,12 +15,12 @@ const maxLag = 10 * time.Second
 
 // replicaState is a replica's replication state when a snapshot is opened. Times are zero where the server does not know them.
 type replicaState struct {
-	applies, receives bool
+	applies, receives bool // the applier runs; the receiver is connected
 	// backlog is true if the replica has received transactions that the snapshot lacks.
 	backlog bool
 	// committed is when the last applied transaction was committed at the master, and applied is when the replica applied it.
 	committed, applied time.Time
-	heartbeat          time.Time
+	heartbeat          time.Time // the source's last heartbeat
 }
 
 // staleness returns why and since when the replica's data is behind its source, or nil if it is current.

@@ -212,7 +212,7 @@ func (w *wire) readPacket() ([]byte, error) {
 	return packet, nil
 }
 
-// joinPackets puts a payload together that did not fit in one packet.
+// joinPackets reassembles a payload that spans several packets. packet and err are the result of reading the first one.
 func (w *wire) joinPackets(packet []byte, err error) ([]byte, error) {
 	w.joined = w.joined[:0]
 	for err == nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// errBlocked says that a lock was not granted within maxWriteStall.
+// errBlocked says that a lock was not granted within a second (maxWriteStall).
 var errBlocked = fmt.Errorf("a session holds a lock: %w", ErrBusy)
 
 // maxWriteStall is the longest that writes on a writable server are blocked, including the wait for the lock.
@@ -21,7 +21,7 @@ const maxWriteStall = time.Second
 
 // openViewsUnderLock opens the read views under FLUSH TABLES WITH READ LOCK, and returns the prepared XA transactions. unversioned are the
 // tables without MVCC. The flush makes every later use of a table wait for the statements that have it open, even after the lock is given
-// up, so it is not tried while a long statement runs.
+// up, so the flush is not tried while a long statement runs.
 func (p *point) openViewsUnderLock(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
 	if who, err := describeBlockers(ctx, p.seeker); err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func killSession(ctx context.Context, cfg mysql.Config, s *session) error {
 	return err
 }
 
-// describeBlockers describes each session that holds a lock for long.
+// describeBlockers returns a text for each session that has held a lock for a long time.
 func describeBlockers(ctx context.Context, s *session) (who []string, err error) {
 	rows, err := s.rows(ctx, blockersSQL)
 	if err != nil {

@@ -25,14 +25,14 @@ const (
 
 // waiter is a session that waits for a lock of the snapshot, or for a table that the snapshot has open.
 type waiter struct {
-	who   string
+	who   string // names the session in messages
 	table snapshot.TableID
 	// exclusive is true if the session also waits for the table's readers, as DDL does.
 	exclusive bool
 }
 
-// yielder releases a snapshot's table locks when other sessions wait for them. It first reads those tables into the spool at full speed. If
-// that takes too long, it aborts the snapshot.
+// yielder releases a snapshot's table locks when other sessions wait for them. It first reads those tables into a temporary file at full
+// speed. If that takes too long, it aborts the snapshot.
 type yielder struct {
 	*point
 	limit time.Duration // how long another session may be kept waiting
@@ -71,6 +71,7 @@ func (p *point) yieldToWaiters(ctx context.Context) {
 	}
 }
 
+// run polls for sessions that wait for the snapshot's table locks, and releases those locks, until all tables are read.
 func (y *yielder) run(ctx context.Context) error {
 	for {
 		waiters, err := y.findWaiters(ctx)
@@ -138,7 +139,7 @@ func (y *yielder) findWaiters(ctx context.Context) (waiters []waiter, err error)
 	return waiters, err
 }
 
-// releaseFor releases the tables that these sessions wait for.
+// releaseFor finishes reading the tables that these sessions wait for, and then releases the snapshot's locks on them.
 func (y *yielder) releaseFor(ctx context.Context, waiters []waiter) error {
 	executed, err := y.control.row(ctx, executedSQL)
 	if err != nil {

@@ -47,8 +47,8 @@ func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// createAccount creates an account from the three parts that cutPassword returns. If the server refuses the definition, it creates a locked
-// account of that name, so that the account's objects and privileges can still be restored.
+// createAccount creates an account from the parts of its CREATE USER: name, how (the IDENTIFIED WITH clause) and rest. If the server
+// refuses the definition, it creates a locked account of that name, so that the account's objects and privileges can still be restored.
 func (s *Server) createAccount(ctx context.Context, cn *sql.Conn, a snapshot.Account, name, how, rest string) error {
 	who := quoteAccount(a.User, a.Host)
 	if err := execf(ctx, cn, dropUserSQL, who); err != nil {
@@ -71,7 +71,7 @@ func unlockStatement(a snapshot.Account) string {
 	return "ALTER USER " + quoteAccount(a.User, a.Host) + " IDENTIFIED BY '…' ACCOUNT UNLOCK"
 }
 
-// withAccountLock returns the last part of a CREATE USER statement with ACCOUNT LOCK set.
+// withAccountLock returns rest, the options after the password in a CREATE USER, with ACCOUNT LOCK set.
 func withAccountLock(rest string) string {
 	if at := indexUnquoted(rest, " ACCOUNT UNLOCK"); at >= 0 {
 		return rest[:at] + " ACCOUNT LOCK" + rest[at+len(" ACCOUNT UNLOCK"):]
@@ -178,8 +178,8 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferred
 	return s.noteExtraAccounts(ctx, cn)
 }
 
-// grant grants one privilege. If that fails, it tries again with a stub for a dropped table, then with the privilege's newer names. A grant
-// that still fails is reported in a note for the operator.
+// grant grants one privilege. If that fails, it tries again with a temporary stand-in for a table that was dropped, then with the
+// privilege's newer names. A grant that still fails is reported in a note for the operator.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error {
 	err := exec(ctx, cn, w.statement)
 	table, _, isOnTable := tableOfGrant(w.statement)
@@ -245,8 +245,8 @@ func stubTable(id snapshot.TableID, columns []string) string {
 	return fmt.Sprintf(stubTableSQL, quoteID(id), strings.Join(slices.CompactFunc(columns, strings.EqualFold), " INT, ")+" INT")
 }
 
-// grantOnDroppedTable restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such
-// grants, and applies them to a new table of the same name.
+// grantOnDroppedTable restores a grant on a table that no longer exists, with a stub table that it drops again. MySQL keeps such grants,
+// and applies them to a new table of the same name. cause is the grant's first error, which is returned if a stub cannot help.
 func (s *Server) grantOnDroppedTable(ctx context.Context, cn *sql.Conn, statement string, cause error) error {
 	id, columns, found := tableOfGrant(statement)
 	if !found {
@@ -281,7 +281,7 @@ func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 	})
 }
 
-// scratchUser is the temporary account on servers that package scratch creates.
+// scratchUser is the temporary account of a restore into a mysqld that failoverd has started itself.
 const scratchUser = "failoverd_restore"
 
 // isSelf reports whether a is the account that the restore logs in with.

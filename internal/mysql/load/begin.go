@@ -158,7 +158,7 @@ func (s *Server) isResumed(ctx context.Context, cn *sql.Conn) (bool, error) {
 	return true, nil
 }
 
-// readSavedJob returns the job ID of an unfinished restore, or "". It sets s.sealed if that restore has loaded the whole snapshot.
+// readSavedJob returns the job ID of an unfinished restore, or "". It also records in s whether that restore has loaded the whole snapshot.
 func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err error) {
 	there, err := one[int](ctx, cn, stateExistsSQL)
 	if err != nil || there == 0 {
@@ -194,13 +194,13 @@ func checkVersion(target, source string) error {
 	return nil
 }
 
-// allowAdminWrites turns super_read_only off and read_only on, so that only privileged accounts can write until blockWrites.
+// allowAdminWrites turns super_read_only off and read_only on, so that only privileged accounts can write during the restore.
 func (s *Server) allowAdminWrites(ctx context.Context, cn *sql.Conn) error {
 	s.closed = true
 	return conn.Exec(ctx, cn, fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON"))
 }
 
-// blockWrites turns super_read_only on again, if allowAdminWrites has turned it off.
+// blockWrites turns super_read_only on again, if the restore has turned it off.
 func (s *Server) blockWrites(ctx context.Context, cn *sql.Conn) error {
 	if !s.closed {
 		return nil

@@ -19,11 +19,12 @@ var (
 	lacksColumn = regexp.MustCompile(`^Unknown column '([^.']+)\.([^.']+)\.([^']+)' in `)
 )
 
-// maxStubs bounds how many tables and columns a broken view may lack.
+// maxStubs limits the placeholder tables and columns that are created to restore a view whose own were dropped.
 const maxStubs = 1000
 
-// createBrokenView creates a view that was already broken at the source, because a table or column was dropped. It creates stubs for those
-// and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own error.
+// createBrokenView creates a view that was already broken at the source, because a table or column was dropped. It creates stubs (empty
+// placeholders) for those and drops them again: a server stores only the view's text. If stubs do not help, it returns the view's own
+// error.
 func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.Object) (err error) {
 	var stubs []snapshot.TableID
 	defer func() {
@@ -59,7 +60,7 @@ func (s *Server) createBrokenView(ctx context.Context, cn *sql.Conn, v snapshot.
 	return fmt.Errorf("view %s.%s lacks too much", v.Database, v.Name)
 }
 
-// addStubColumn adds a column to a stub, never to a table that is real.
+// addStubColumn adds the column name to table id. It fails unless id is among stubs, the temporary placeholder tables of a broken view.
 func addStubColumn(ctx context.Context, cn *sql.Conn, stubs []snapshot.TableID, id snapshot.TableID, name string) error {
 	for _, stub := range stubs {
 		if stub == id {

@@ -60,7 +60,7 @@ func (s *Server) sourceZone(ctx context.Context, cn *sql.Conn) (string, error) {
 	}
 }
 
-// zoneNotes returns a note if stored generated columns were computed in another time zone than the source's.
+// zoneNotes returns a warning for the operator if stored generated columns were computed in another time zone than the source's.
 func (s *Server) zoneNotes() []snapshot.Note {
 	if !s.otherZone.Load() {
 		return nil
@@ -68,7 +68,8 @@ func (s *Server) zoneNotes() []snapshot.Note {
 	return []snapshot.Note{{Text: zoneMismatchText(s.job.Schema.Settings)}}
 }
 
-// zoneMismatchText returns the warning that stored generated columns were computed in UTC instead of the source's time zone.
+// zoneMismatchText returns the warning that stored generated columns were computed in UTC instead of the source's time zone. settings are
+// the source's global variables.
 func zoneMismatchText(settings map[string]string) string {
 	return fmt.Sprintf("stored generated columns were computed in UTC, for the source's time zone is not known here "+
 		"(%s, %s): days and hours in them may be others", settings["time_zone"], settings["system_time_zone"])

@@ -74,8 +74,8 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 	return exec(ctx, cn, whole.createStatement(t))
 }
 
-// tryDeferredKeys creates the table from the definition lean, which lacks keys, and reports whether adding them gives exactly the full
-// definition, whole. If so, it drops the keys again and leaves the lean table.
+// tryDeferredKeys tests whether the indexes in keys can be built after the load. It creates the table from lean, the definition without
+// them, adds them, and reports whether the result is exactly whole, the full definition. If so, it drops them again.
 func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
 	if err := exec(ctx, cn, lean.createStatement(t)); err != nil {
 		return false, err
@@ -123,7 +123,8 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	})
 }
 
-// addKeys adds indexes or constraints in one ALTER TABLE. Each FULLTEXT index gets its own, because InnoDB cannot add two in place.
+// addKeys adds items, which are index or constraint lines of SHOW CREATE TABLE, in one ALTER TABLE. Each FULLTEXT index gets its own,
+// because InnoDB cannot add two in place.
 func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) error {
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(t.Database)); err != nil {
 		return err

@@ -16,6 +16,7 @@ type definition struct {
 	tail  string
 }
 
+// The text that SHOW CREATE TABLE prints before, between and after a table's columns, indexes and constraints.
 const (
 	definitionOpens  = " (\n  "
 	definitionJoins  = ",\n  "
@@ -70,7 +71,7 @@ func (d definition) String() string {
 	return d.head + definitionOpens + strings.Join(d.items, definitionJoins) + definitionCloses + d.tail
 }
 
-// without returns the definition without the items for which drop is true.
+// without returns the definition without the items (column, index and constraint lines) for which drop is true.
 func (d definition) without(drop func(item string) bool) definition {
 	kept := make([]string, 0, len(d.items))
 	for _, item := range d.items {
@@ -82,7 +83,7 @@ func (d definition) without(drop func(item string) bool) definition {
 	return d
 }
 
-// missing returns the items that other has and d lacks, in order.
+// missing returns the column, index and constraint lines that other has and d lacks, in order.
 func (d definition) missing(other definition) []string {
 	have := map[string]bool{}
 	for _, item := range d.items {
@@ -119,7 +120,7 @@ func (d definition) withInheritedCollation() definition {
 	return d
 }
 
-// keyName returns the quoted name of the index that an item of a definition defines, or "" for the primary key and other items.
+// keyName returns the quoted name of the index that a line of SHOW CREATE TABLE defines, or "" for the primary key and other lines.
 func keyName(item string) string {
 	for _, kind := range []string{"KEY ", "UNIQUE KEY ", "FULLTEXT KEY ", "SPATIAL KEY "} {
 		if rest, ok := strings.CutPrefix(item, kind); ok && strings.HasPrefix(rest, "`") {
@@ -129,9 +130,10 @@ func keyName(item string) string {
 	return ""
 }
 
+// isFulltext reports whether a line of SHOW CREATE TABLE defines a FULLTEXT index.
 func isFulltext(item string) bool { return strings.HasPrefix(item, "FULLTEXT KEY ") }
 
-// isForeignKey says whether the item is CONSTRAINT `name` FOREIGN KEY ….
+// isForeignKey says whether a line of SHOW CREATE TABLE is CONSTRAINT `name` FOREIGN KEY ….
 func isForeignKey(item string) bool {
 	head := sqltext.Head(item, sqltext.Mode{}, 4)
 	return len(head) == 4 && head[0].Is("CONSTRAINT") && sqltext.Begins(head[2:], "FOREIGN KEY")

@@ -22,12 +22,12 @@ type rowFeed struct {
 	quit chan struct{}
 	err  error // why encoding ended; valid once full is closed
 
-	begun  sync.Once
-	ended  sync.Once
+	begun  sync.Once // starts the encoding goroutine
+	ended  sync.Once // stops it
 	worker sync.WaitGroup
 	given  int64 // number of rows encoded
 
-	current, rest []byte
+	current, rest []byte // the buffer being read, and its unread part
 }
 
 func newRowFeed(t snapshot.Table, rows restore.Rows) *rowFeed {
@@ -52,6 +52,7 @@ func (f *rowFeed) stop() int64 {
 
 var errFeedStopped = errors.New("the reader was closed")
 
+// encodeRows encodes all rows as LOAD DATA text, and hands each full buffer to Read.
 func (f *rowFeed) encodeRows() {
 	defer close(f.full)
 	buffer := <-f.free
@@ -78,6 +79,7 @@ func (f *rowFeed) encodeRows() {
 	}
 }
 
+// sendBuffer hands encoded rows to Read. It fails if the feed was stopped.
 func (f *rowFeed) sendBuffer(buffer []byte) error {
 	select {
 	case f.full <- buffer:

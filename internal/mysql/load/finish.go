@@ -115,7 +115,7 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 	return s.blockWrites(ctx, cn)
 }
 
-// dropTempAccount drops the account that the restore logs in with, if it exists only for the restore (Options.Passing).
+// dropTempAccount drops the account that the restore logs in with, if it exists only for the restore.
 func (s *Server) dropTempAccount(ctx context.Context, cn *sql.Conn) error {
 	if !s.opts.Passing || s.hasAccount(s.self) {
 		return nil
@@ -123,7 +123,7 @@ func (s *Server) dropTempAccount(ctx context.Context, cn *sql.Conn) error {
 	return execf(ctx, cn, dropUserSQL, quoteUserHost(s.self))
 }
 
-// finishSealed is Finish for a server that an earlier attempt has loaded completely.
+// finishSealed ends a restore whose snapshot an earlier attempt has already loaded completely.
 func (s *Server) finishSealed(ctx context.Context) error {
 	if s.opts.Keep {
 		return nil
@@ -146,7 +146,8 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 	return topology.ParseGTIDSet(executed[0])
 }
 
-// Forget drops the saved progress and the temporary account that Options.Keep has left. The server stays read-only.
+// Forget drops the saved progress and the temporary account that were kept for the binary log replay (Options.Keep). The server stays
+// read-only.
 func (s *Server) Forget(ctx context.Context) error {
 	return s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.allowAdminWrites(ctx, cn); err != nil {

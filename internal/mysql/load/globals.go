@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// prepareGlobals sets the global variables for the load. The first attempt saves the values that a load or a replay changes, so that a
-// later attempt can restore them if this one is killed.
+// prepareGlobals sets the global variables for the load. The first attempt saves the values that a load or a binary log replay changes, so
+// that a later attempt can restore them if this one is killed. resumed is true in such a later attempt.
 func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool) error {
 	if s.sealed { // it is ready and closed, but a replay may have been killed
 		return s.cleanKilledReplay(ctx, cn)
@@ -37,7 +37,8 @@ func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool)
 	return err
 }
 
-// createStateDB creates the database that records this job's progress, and saves the current values of the variables in it.
+// createStateDB creates the database that records this job's progress, and saves there the current values of changed, the global variables
+// that the restore will set.
 func (s *Server) createStateDB(ctx context.Context, cn *sql.Conn, changed []variables.Setting) error {
 	if err := conn.Exec(ctx, cn, makeStateSQL...); err != nil {
 		return err
@@ -73,7 +74,8 @@ func readSavedGlobals(ctx context.Context, cn *sql.Conn) (before []variables.Set
 	return before, err
 }
 
-// cleanKilledReplay stops the replication that a killed replay has left, and restores the global variables that it had set.
+// cleanKilledReplay stops the replication that a killed binary log replay has left, and restores the global variables that the replay had
+// set.
 func (s *Server) cleanKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	links, err := one[int](ctx, cn, replayLinksSQL)
 	if err != nil || links == 0 {
@@ -99,7 +101,7 @@ func (s *Server) cleanKilledReplay(ctx context.Context, cn *sql.Conn) error {
 	return s.resetGlobals(ctx, cn)
 }
 
-// resetGlobals restores the global variables that prepareGlobals changed.
+// resetGlobals restores the global variables that were changed for the load.
 func (s *Server) resetGlobals(ctx context.Context, cn *sql.Conn) error {
 	_, refused, err := variables.Change(ctx, cn, s.before)
 	for _, text := range refused {

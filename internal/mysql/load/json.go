@@ -22,12 +22,13 @@ import (
 // 123456789.1234568 (MySQL bug 116160). There all DOUBLEs of such a row are put in as
 // what they are: all, so that rows of the same shape remain of one kind.
 
-// typedValue is a value in a JSON document that the server would change when it parses the text. It is loaded with an explicit cast.
+// typedValue is a value in a JSON document that the server would change when it parses the text, such as a DECIMAL. It is loaded with an
+// explicit cast.
 type typedValue struct {
-	column int
+	column int    // index of the JSON column in the row
 	path   string // the value's JSON path, with quoted keys
 	cast   string // the SQL expression for the value, with %s for token
-	token  []byte
+	token  []byte // the value's text
 }
 
 // typedValuesInRow returns the JSON values of a row that need a cast; most rows have none. misreads is true if the server loses digits of
@@ -71,7 +72,7 @@ func jsonExpression(c snapshot.Column, field []byte) (string, error) {
 	return "JSON_REPLACE(" + strings.Join(arguments, ", ") + ")", nil
 }
 
-// guessTypes returns, by offset, the numbers in a JSON text that can only be DECIMALs.
+// guessTypes returns, by offset, the numbers in a JSON text that must be DECIMALs, because no DOUBLE prints that way.
 func guessTypes(doc []byte) (types map[int]jsondoc.Type) {
 	jsondoc.EachToken(doc, func(at int, token []byte) {
 		if isDecimal(token) {
@@ -147,13 +148,13 @@ func isLongDouble(token []byte) bool {
 // jsonLevel is an object or array that encloses the current token of a JSON document.
 type jsonLevel struct {
 	array bool
-	index int
+	index int    // the current position in an array
 	key   string // the current key of an object, quoted
 	value bool   // in an object: the next token is a value, not a key
 }
 
-// findTypedValues returns the JSON paths and casts of the values in types, which is keyed by offset. With doubles, it includes every
-// DOUBLE.
+// findTypedValues returns the path and SQL cast of each value in the JSON text doc that needs a cast to keep its type. types has those
+// values' types, by byte offset. If doubles is true, every DOUBLE is included too.
 func findTypedValues(doc []byte, types map[int]jsondoc.Type, doubles bool) (all []typedValue) {
 	var levels []jsonLevel
 	jsondoc.EachToken(doc, func(at int, token []byte) {
@@ -189,6 +190,7 @@ func findTypedValues(doc []byte, types map[int]jsondoc.Type, doubles bool) (all 
 	return all
 }
 
+// jsonPath returns the JSON path, such as $."a"[2], of the value inside these nested objects and arrays.
 func jsonPath(levels []jsonLevel) string {
 	var b strings.Builder
 	b.WriteByte('$')
@@ -202,13 +204,14 @@ func jsonPath(levels []jsonLevel) string {
 	return b.String()
 }
 
-// castPlan holds the JSON_REPLACE arguments, by column, that cast a row's typed values from the variables @odd0, @odd1 and so on. Rows with
-// the same plan are loaded by one statement.
+// castPlan says how LOAD DATA repairs the JSON values whose type is lost in text, such as DECIMALs. Each is sent as an extra field, read
+// into a variable (@odd0, @odd1, …), and cast back with JSON_REPLACE. Rows with the same plan are loaded by one statement.
 type castPlan struct {
 	sets    map[int]string // JSON_REPLACE arguments, by column index
 	numbers int            // how many @odd variables the casts use
 }
 
+// castPlanOf returns the JSON_REPLACE arguments that give these JSON values of one row their exact types.
 func castPlanOf(all []typedValue) castPlan {
 	k := castPlan{sets: map[int]string{}, numbers: len(all)}
 	sets := map[int]*strings.Builder{}

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
+// The ENCRYPTION option, as SHOW CREATE prints it for a table or database.
 const (
 	encrypted   = " ENCRYPTION='Y'"
 	unencrypted = " ENCRYPTION='N'"

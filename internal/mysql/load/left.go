@@ -17,14 +17,15 @@ var serverWideErrors = []uint16{1021, 1037, 1038, 1040, 1041, 1044, 1045, 1053, 
 // the backup.
 var noFeatureErrors = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
 
-// noteFailure turns the server's refusal of one object into a note, so that the restore continues. of names the object as
-// snapshot.CompareSchemas does, and statement would create it. Other errors are returned.
+// noteFailure turns the server's refusal (err) of one object into a note for the operator, so that the restore continues. of is the
+// object's kind and name, such as "view shop.v", and statement would create it. Other errors are returned.
 func (s *Server) noteFailure(of, statement string, err error) error {
 	return s.noteFailureOrStale(of, statement, err, false)
 }
 
-// noteFailureOrStale is like noteFailure. stale is true if the object was already broken at the source: its absence then does not count as
-// a difference from the backup.
+// noteFailureOrStale turns the server's refusal (err) of one object into a note for the operator, and returns other errors. of is the
+// object's kind and name, and statement would create it. stale is true if the object was already broken at the source: its absence then
+// does not count as a difference from the backup.
 func (s *Server) noteFailureOrStale(of, statement string, err error, stale bool) error {
 	number := conn.ErrorNumber(err)
 	if err == nil || number == 0 || slices.Contains(serverWideErrors, number) {
@@ -42,9 +43,11 @@ func (s *Server) noteFailureOrStale(of, statement string, err error, stale bool)
 	return nil
 }
 
+// addNote records a message for the operator, which is returned when the restore ends.
 func (s *Server) addNote(n snapshot.Note) { s.notes = append(s.notes, n) }
 
-// notify records a note and passes it to Options.Tell at once. It is for problems that are known before the first row is loaded.
+// notify records a message for the operator, and reports it at once through the callback Options.Tell. It is for problems that are known
+// before the first row is loaded.
 func (s *Server) notify(n snapshot.Note) {
 	s.addNote(n)
 	if s.opts.Tell != nil {

@@ -19,12 +19,12 @@ import (
 )
 
 // Live is a restore.Target that restores selected tables or databases into a server in use. It writes like any client, so replicas and
-// backups get the rows, and it changes no setting. It loads the tables in work databases, and Finish moves them into place at once. The
-// rows of an interrupted attempt are dropped.
+// backups get the rows, and it changes no setting. It loads the tables in temporary work databases, and Finish moves them into place at
+// once. The rows of an interrupted attempt are dropped.
 type Live struct {
 	server  *Server
-	part    restore.Selection
-	release func()
+	part    restore.Selection // the tables or databases to restore
+	release func()            // releases the lock that keeps other restores out
 	// began is when the restore started. It becomes part of the new names under which replaced tables are kept.
 	began time.Time
 	// work has each table of the job as it is defined in its temporary work database.
@@ -36,9 +36,10 @@ type Live struct {
 
 var _ restore.Target = (*Live)(nil)
 
-// OpenLive locks other restores out of the server. It refuses a server that is not a master, or already has a selected table. It completes
-// an earlier restore that was killed while it put its tables in place; if that had the same selection, finished is true and nothing is left
-// to do. Options.Tell gets each note once, before the server is changed if possible.
+// OpenLive begins a restore of part, the selected tables, into a server in use, and locks other restores out. It refuses a server that is
+// not a master, or already has a selected table. It completes an earlier restore that was killed while it put its tables in place; if that
+// restore had the same selection, finished is true and nothing is left to do. The callback Options.Tell gets each message for the operator
+// once, before the server is changed if possible.
 func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.Selection) (_ *Live, finished bool, err error) {
 	opts.Tell = dedupeNotes(opts.Tell)
 	server, err := New(cfg, opts)
@@ -83,7 +84,7 @@ func dedupeNotes(tell func(snapshot.Note)) func(snapshot.Note) {
 	}
 }
 
-// notify passes the notes to Options.Tell.
+// notify reports the notes to the operator, through the callback Options.Tell.
 func (l *Live) notify(notes ...snapshot.Note) {
 	for _, n := range notes {
 		l.server.opts.Tell(n)
@@ -144,8 +145,8 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 	})
 }
 
-// allowOlderServer allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling
-// upgrade. An incompatible table fails in its work database, before anything is replaced.
+// allowOlderServer allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling upgrade. An
+// incompatible table fails in its temporary database, before anything is replaced.
 func (l *Live) allowOlderServer(ctx context.Context, cn *sql.Conn) error {
 	s := l.server
 	version, err := one[string](ctx, cn, versionSQL)
@@ -167,7 +168,8 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	return planPlacement(l.server.job, l.part, found, l.began)
 }
 
-// workDatabase names the temporary database into which the tables of the job's nth database are loaded. Number 0 holds the stored plan.
+// workDatabase names the temporary database into which the tables of the job's nth database are loaded. Number 0 holds the stored plan for
+// moving the tables into place.
 func workDatabase(n int) string { return fmt.Sprintf("%s%d", workPrefix, n) }
 
 // createDatabaseAs returns the statement that creates a database under another name.
@@ -175,17 +177,17 @@ func createDatabaseAs(d snapshot.Database, name string) string {
 	return strings.Replace(d.Create, sqltext.Identifier(d.Name), sqltext.Identifier(name), 1)
 }
 
-// Create creates an empty table in its work database, with all indexes: adding them to a full table would hold up every replica.
+// Create creates an empty table in its temporary database, with all indexes: adding them to a full table would hold up every replica.
 func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
 }
 
-// Load inserts rows into the table's work copy, in many small transactions.
+// Load inserts rows into the table's temporary copy, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], rows) })
 }
 
-// Apply deletes and replaces rows in the table's work copy, in many small transactions.
+// Apply deletes and replaces rows in the table's temporary copy, in many small transactions.
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
 	return l.server.namedSession(ctx, func(cn *sql.Conn) error {
 		if deletes != nil {
@@ -200,7 +202,7 @@ func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, u
 	})
 }
 
-// Count returns the number of rows in the table's work copy.
+// Count returns the number of rows in the table's temporary copy.
 func (l *Live) Count(ctx context.Context, id snapshot.TableID) (int64, error) {
 	return l.server.Count(ctx, l.work[id].ID())
 }
@@ -222,7 +224,7 @@ func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	return append(s.notes, s.zoneNotes()...), err
 }
 
-// prepare completes the work tables, and stores the plan for putting them in place.
+// prepare computes the histograms of the loaded temporary tables, and stores the plan for renaming those tables into place.
 func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	for _, t := range l.server.job.Schema.Tables { // they follow the table when it is renamed
 		if err := l.server.createHistograms(ctx, cn, l.work[t.ID()]); err != nil {
@@ -237,10 +239,10 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	return p, l.savePlan(ctx, cn, p)
 }
 
-// cleanupTimeout bounds how long the work databases may take to be dropped after a failure.
+// cleanupTimeout bounds how long a partial restore's temporary databases may take to be dropped after a failure.
 const cleanupTimeout = time.Minute
 
-// Close releases the server, and drops the work databases of an unfinished restore.
+// Close releases the lock against other restores, and drops the temporary databases of an unfinished restore.
 func (l *Live) Close() (err error) {
 	defer l.release()
 	if l.work != nil && !l.placing {
@@ -253,8 +255,8 @@ func (l *Live) Close() (err error) {
 	return errors.Join(err, l.server.Close())
 }
 
-// dropWorkDatabases drops the temporary databases of a restore. The database with the stored plan goes first, because a plan without work
-// tables would look as if they had been renamed into place.
+// dropWorkDatabases drops the temporary databases of a restore. The database with the stored plan goes first, because a plan without its
+// temporary tables would look as if the tables had been renamed into place.
 func dropWorkDatabases(ctx context.Context, cn *sql.Conn) error {
 	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
 	if err != nil {

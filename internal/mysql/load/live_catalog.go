@@ -28,11 +28,11 @@ type catalog struct {
 	// references are all foreign keys of the server. Their real columns are not read: one unnamed column stands for them.
 	references []cascade.Key
 	histograms map[snapshot.TableID][]snapshot.Histogram
-	// objects has the CREATE statements of the existing views, routines and events that are also being restored, keyed by nameOf.
+	// objects has the CREATE statements of the existing views, routines and events that are also being restored, keyed like "view shop.v".
 	objects map[string]string
 	// bodies are the bodies of all views, routines, triggers and events. They are read only if a table loses a column.
 	bodies []snapshot.Object
-	// grants has the statements that grant the privileges on routines, by grantTarget in lower case.
+	// grants has the statements that grant the privileges on routines, by their "ON kind name TO" part in lower case.
 	grants map[string][]string
 	// distrustsFunctions is true if the server has a binary log and log_bin_trust_function_creators is off.
 	distrustsFunctions bool
@@ -48,7 +48,7 @@ const (
 // ownedName is the lower-case name of a foreign key, check or trigger, which is unique in its database.
 type ownedName struct{ kind, database, name string }
 
-// ownedAs returns the ownedName of a foreign key, check or trigger.
+// ownedAs returns the case-insensitive map key for the name of a foreign key, check or trigger in a database.
 func ownedAs(kind, database, name string) ownedName {
 	return ownedName{kind, database, strings.ToLower(name)}
 }
@@ -67,7 +67,7 @@ func readTables(ctx context.Context, cn *sql.Conn) (map[snapshot.TableID]bool, e
 	return all, conn.EachRow(ctx, cn, allTablesSQL, []any{&id.Database, &id.Name, &view}, func() { all[id] = view })
 }
 
-// readCatalog reads what planPlacement needs to know of the server.
+// readCatalog reads the server's existing schema, as far as a restore of the selected tables (part) depends on it.
 func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) (c catalog, err error) {
 	c = catalog{owners: map[ownedName]nameOwner{}, definitions: map[snapshot.TableID]definition{}, triggers: map[ownedName]string{}}
 	if c.databases, err = conn.Column[string](ctx, cn, allDatabasesSQL); err != nil {

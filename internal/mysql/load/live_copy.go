@@ -30,7 +30,7 @@ type databaseCopy struct {
 	from, to string
 	// members are the names of the database's tables and objects, and columns those of its columns, in lower case.
 	members, columns map[string]bool
-	live             catalog
+	live             catalog // the server's existing schema
 	// folds is true if the server compares database names case-insensitively.
 	folds bool
 }
@@ -90,7 +90,7 @@ func tokensOf(o snapshot.Object) (tokens []sqltext.Token, certain bool) {
 // dottedName is a name of the form a.b: a database and an object in it, or a table and its column.
 type dottedName struct {
 	id    snapshot.TableID
-	first sqltext.Token
+	first sqltext.Token // the token of a
 	// called is true if CALL precedes the name, and bracket if "(" follows it.
 	called, bracket bool
 	// member is true if the context proves that the first name is a database.
@@ -167,8 +167,8 @@ func (c databaseCopy) externalNames(tokens []sqltext.Token) []dottedName {
 	})
 }
 
-// whyUnsafe returns how a rewritten object could write outside the copy, or which left-out object it uses. It returns "" only for an object
-// that is certainly safe.
+// whyUnsafe returns how a rewritten object could write outside the copied database, or which of left, the objects that are not copied, it
+// uses. It returns "" only for an object that is certainly safe.
 func (c databaseCopy) whyUnsafe(o snapshot.Object, left []snapshot.Object) string {
 	tokens, certain := tokensOf(o)
 	if !certain {

@@ -108,7 +108,7 @@ func (t keyType) conflictsWith(other keyType) bool {
 	return differ(t.base, other.base) || differ(t.collation, other.collation)
 }
 
-// keyTypeOf returns the keyType of a column, and whether the table has that column.
+// keyTypeOf returns a column's type and collation, as far as they matter to a foreign key, and whether the table has that column.
 func keyTypeOf(d definition, column string) (t keyType, there bool) {
 	at := slices.IndexFunc(d.items, func(item string) bool { return strings.EqualFold(columnOf(item), column) })
 	if at < 0 {

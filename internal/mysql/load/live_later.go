@@ -36,7 +36,7 @@ func (m tableElement) dropClause() string {
 	return "DROP " + m.kind + " " + sqltext.Identifier(m.name)
 }
 
-// elementsOf returns a table's columns, indexes and checks, with the names that they have after the table from is renamed to to.
+// elementsOf returns a table's columns, indexes and checks, with the names that they have after RENAME TABLE from TO to.
 func elementsOf(d definition, from, to snapshot.TableID) (all []tableElement) {
 	for _, item := range d.withInheritedCollation().items {
 		switch name, rest := cutCheck(item); {
@@ -75,7 +75,8 @@ func (m tableElement) normalized(d definition) []string {
 	return normalize(sqltext.NormalizeCreateTable("CREATE TABLE t ("+m.item+")"), tableCollation(d))
 }
 
-// noteLostChanges adds notes on the schema changes that a live table loses when the restored table replaces it.
+// noteLostChanges adds notes on the schema changes that a live table loses when the restored table replaces it. former is the live table's
+// present name, and to is the restored table's name.
 func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	now, known := p.live.definitions[former]
 	if !known {
@@ -129,9 +130,11 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	}
 }
 
+// counterOption matches the AUTO_INCREMENT option in SHOW CREATE TABLE.
 var counterOption = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
 
-// noteOptions adds notes on the table options and partitions that differ between the live table (now) and the restored one (then).
+// noteOptions warns the operator of the table options and partitions that differ between the live table (now) and the restored one (then).
+// to is the table's name.
 func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
 	options, partitions, _ := strings.Cut(counterOption.ReplaceAllString(now.tail, ""), "\n")
 	oldOptions, oldPartitions, _ := strings.Cut(counterOption.ReplaceAllString(then.tail, ""), "\n")

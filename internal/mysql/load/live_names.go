@@ -55,7 +55,7 @@ func tableOfTrigger(o snapshot.Object) (snapshot.TableID, error) {
 	return snapshot.TableID{Database: o.Database, Name: table.Name()}, nil
 }
 
-// triggerAs returns a trigger with another name, on another table. tableOfTrigger must accept it.
+// triggerAs returns a trigger with another name, on another table. o must be a trigger whose name and table can be parsed.
 func triggerAs(o snapshot.Object, name string, table snapshot.TableID) snapshot.Object {
 	was, on, _ := triggerNames(o)
 	o.Database, o.Name = table.Database, name

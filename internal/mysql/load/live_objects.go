@@ -47,7 +47,8 @@ func (p *planner) planObjects() {
 	}
 }
 
-// withEventStatus sets whether a restored event is enabled. It is disabled in a copy, and when its status at the master is unknown.
+// withEventStatus sets whether a restored event is enabled. It is disabled in a database that is restored under another name, and when its
+// status at the master is unknown.
 func (p *planner) withEventStatus(o snapshot.Object) snapshot.Object {
 	if o.Kind == "event" && p.Part.Renames() {
 		o.AtMaster = snapshot.EventDisabled

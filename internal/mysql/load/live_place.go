@@ -22,11 +22,12 @@ const (
 	lockTimeout = 5 * time.Minute
 	// longLock is the age from which another session's lock counts as long. The restore does not queue behind such a lock.
 	longLock = 200 * time.Millisecond
-	// switchTimeout bounds the statements under the lock, which Ctrl-C does not interrupt.
+	// switchTimeout bounds the statements that swap in the restored tables under LOCK TABLES, which Ctrl-C does not interrupt.
 	switchTimeout = 10 * time.Minute
 )
 
-// savePlan stores the placement plan in a table on the server, so that the next restore can complete it after a crash.
+// savePlan stores the plan for renaming the restored tables into place in a table on the server, so that the next restore can complete it
+// after a crash.
 func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	text, err := json.Marshal(p)
 	if err != nil {
@@ -71,7 +72,8 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 	return reflect.DeepEqual(p.Part, l.part), err
 }
 
-// applyPlan executes a plan and drops the work databases. renamed says that an earlier attempt has already run its RENAME TABLE.
+// applyPlan renames the restored tables into place as p says, and drops the temporary databases. renamed says that an earlier attempt has
+// already run its RENAME TABLE.
 func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
 	s := l.server
 	l.placing = renamed

@@ -13,16 +13,17 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// placement is the plan that moves loaded work tables into place. One RENAME TABLE is its commit point: before it the server is unchanged,
-// and each later step can be repeated. The plan is stored on the server, so that the next restore can complete it.
+// placement is the plan that moves a partial restore's loaded temporary (work) tables into place. One RENAME TABLE is its commit point:
+// before it the server is unchanged, and each later step can be repeated. The plan is stored on the server, so that the next restore can
+// complete it.
 type placement struct {
 	Part      restore.Selection `json:"part"`
 	Databases []string          `json:"databases"` // CREATE statements for the missing databases
 	Moves     []tableMove       `json:"moves"`
 	// Neighbours are the other tables that are locked during the move: parents, children, and tables that were renamed by hand.
 	Neighbours []snapshot.TableID `json:"neighbours"`
-	Before     []step             `json:"before"`
-	After      []step             `json:"after"`
+	Before     []step             `json:"before"` // run before the RENAME TABLE
+	After      []step             `json:"after"`  // run after it
 	Triggers   []snapshot.Object  `json:"triggers"`
 	// Objects are views, routines and events. They are created after the tables are unlocked.
 	Objects []snapshot.Object `json:"objects"`
@@ -35,7 +36,7 @@ type placement struct {
 	keys []foreignKey                        // the keys between a restored table and another table
 }
 
-// tableMove renames a table from Work to To. Kept is the new name of the table that is at To now, if there is one.
+// tableMove renames a table from Work, its temporary name, to To. Kept is the new name of the table that is at To now, if there is one.
 type tableMove struct {
 	Work snapshot.TableID `json:"work"`
 	To   snapshot.TableID `json:"to"`
@@ -44,7 +45,8 @@ type tableMove struct {
 	Former snapshot.TableID `json:"former,omitzero"`
 }
 
-// step is one repeatable statement of a placement. Of names the object that it changes. Error number Done means that it has run before.
+// step is one repeatable statement in the plan that moves restored tables into place. Of names the object that it changes. Done is the
+// MySQL error number that means the statement has run before.
 type step struct {
 	Of   string `json:"of"`
 	SQL  string `json:"sql"`
@@ -63,11 +65,11 @@ func (p *placement) renameStatement() string {
 	return fmt.Sprintf(renameSQL, strings.Join(append(away, in...), ", "))
 }
 
-// planner holds the state of planPlacement.
+// planner builds the plan that moves a partial restore's tables into a server in use.
 type planner struct {
 	*placement
 	job  restore.Job
-	live catalog
+	live catalog // the server's existing schema
 	// restored has the definitions of the job's tables, and triggers their triggers, by the tables' names in the backup.
 	restored map[snapshot.TableID]definition
 	triggers map[snapshot.TableID][]snapshot.Object
@@ -77,7 +79,8 @@ type planner struct {
 	given             map[ownedName]bool // names that the plan uses
 }
 
-// planPlacement plans how the job's tables are moved into a server in use, whose existing schema is in live. It fails if they cannot be.
+// planPlacement plans how the job's tables are moved into a server in use, whose existing schema is in live. It fails if they cannot be
+// moved. now goes into the new names of replaced tables.
 func planPlacement(job restore.Job, part restore.Selection, live catalog, now time.Time) (*placement, error) {
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
 		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
@@ -156,7 +159,8 @@ func (p *planner) parseJob() (err error) {
 	return nil
 }
 
-// planMoves assigns each table its work database, and a new name to each existing table that is replaced.
+// planMoves assigns each table its temporary database, and gives each existing table that is replaced a new name, which contains the time
+// now.
 func (p *planner) planMoves(now time.Time) {
 	work := map[string]string{}
 	for i, d := range p.job.Schema.Databases {
@@ -186,7 +190,7 @@ func (p *planner) planMoves(now time.Time) {
 
 // findRenamed finds the tables that an operator has renamed to make room for the restore. It recognizes them by their triggers, constraint
 // names and children's keys, which RENAME TABLE carries along. A new name that does not contain the old one may be meant to stay, so that
-// case needs Replace.
+// case needs the option Selection.Replace.
 func (p *planner) findRenamed() error {
 	if p.Part.Renames() {
 		return nil
@@ -240,7 +244,7 @@ func (p *planner) ownedNamesOf(id snapshot.TableID) (names []ownedName) {
 	return names
 }
 
-// childKeysInBackup returns the keys by which tables that are not restored referred to restored ones.
+// childKeysInBackup returns the backup's foreign keys that lead from tables which are not restored to restored ones.
 func (p *planner) childKeysInBackup() (keys []foreignKey) {
 	for _, t := range p.job.Others {
 		d, _ := parseDefinition(t.Create) // one that cannot be read only lacks a note
@@ -249,7 +253,7 @@ func (p *planner) childKeysInBackup() (keys []foreignKey) {
 	return keys
 }
 
-// liveKey returns the key that the server's table has on the same columns as k, and preferably to the same parent.
+// liveKey returns the foreign key that the server's existing table has on the same columns as k, and preferably to the same parent.
 func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
 	for _, now := range foreignKeys(k.Child, p.live.definitions[k.Child]) {
 		if slices.Equal(now.Columns, k.Columns) && (now.Parent == k.Parent || now.Name == k.Name) {
@@ -381,8 +385,8 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 	return free
 }
 
-// planWorkTable defines a table in its work database, and gives its CHECK constraints names that are free in the destination database. A
-// check cannot be added or renamed later without copying the table, so a replaced table loses a check whose name is needed.
+// planWorkTable defines a table in its temporary database, and gives its CHECK constraints names that are free in the destination database.
+// A check cannot be added or renamed later without copying the table, so a replaced table loses a check whose name is needed.
 func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
 	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
@@ -442,7 +446,7 @@ func (p *planner) planTriggers(id snapshot.TableID) {
 	}
 }
 
-// note adds a note to the plan. statement is SQL that the operator may run, or "".
+// note adds a message for the operator to the plan. statement is SQL that the operator may run, or "".
 func (p *planner) note(text, statement string) {
 	p.Notes = append(p.Notes, snapshot.Note{Text: text, SQL: strings.ToValidUTF8(statement, "?")})
 }

@@ -56,7 +56,7 @@ func (s *Server) insertBatches(ctx context.Context, cn *sql.Conn, replace string
 	})
 }
 
-// deleteBatches deletes the rows that have these keys. The keys go through a temporary table, as in Apply.
+// deleteBatches deletes the rows that have these keys. It loads the keys into a temporary table, and joins with that table.
 func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Table, deletes restore.Rows) error {
 	doomed := sqltext.Identifier(t.Database, "failoverd_doomed_keys")
 	join := keyJoinOf(t, doomed)
@@ -78,8 +78,8 @@ func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Tab
 	return execf(ctx, cn, dropKeysSQL, doomed)
 }
 
-// insertLines loads rows with one INSERT or REPLACE that has the effect of LOAD DATA with these fields and SET clause. LOAD DATA LOCAL
-// needs local_infile, which a restore must not change on a server in use.
+// insertLines loads the rows of f with one INSERT, or REPLACE if replace is not empty. It has the effect of LOAD DATA with this field list
+// and SET clause; given is the number of rows sent. LOAD DATA LOCAL needs local_infile, which a restore must not change on a server in use.
 func insertLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *rowFeed) (
 	result sql.Result, given int64, err error) {
 	verb := "INSERT"
@@ -181,7 +181,7 @@ func insertTemplate(fields, set string) (columns []string, parts []valuePart) {
 	return columns, append(parts, valuePart{rest, -1})
 }
 
-// fieldUnescaper undoes appendEscaped.
+// fieldUnescaper decodes the backslash escapes of a LOAD DATA field.
 var fieldUnescaper = strings.NewReplacer(`\\`, `\`, `\t`, "\t", `\n`, "\n", `\0`, "\x00")
 
 func unescapeField(field []byte) []byte { return []byte(fieldUnescaper.Replace(string(field))) }

@@ -22,8 +22,8 @@ func (d definition) createStatement(t snapshot.Table) string {
 	return d.String()
 }
 
-// withExactMembers corrects the ENUM or SET members in a column definition that SHOW CREATE TABLE prints inexactly (see snapshot.Members).
-// Other items are returned unchanged.
+// withExactMembers corrects the ENUM or SET members in a column definition that SHOW CREATE TABLE prints inexactly, such as with "?" for a
+// four-byte character. item is a line of that output; other lines are returned unchanged.
 func withExactMembers(item string, t snapshot.Table) string {
 	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
 	if len(tokens) == 0 || tokens[0].Kind != sqltext.QuotedName {
@@ -42,9 +42,10 @@ func withExactMembers(item string, t snapshot.Table) string {
 	return item
 }
 
-// withValidDefault repairs an ENUM or SET column whose exact members are unknown. MySQL prints a default with four-byte characters
-// exactly, in hexadecimal, and refuses it unless it is a member. If each value of the default matches only one member, that member is
-// recovered from it. Otherwise the default loses these characters too, because a guess would give rows another member's value.
+// withValidDefault repairs an ENUM or SET column whose exact members are unknown. MySQL prints a default with four-byte characters exactly,
+// in hexadecimal, and refuses it unless it is a member. If each value of the default matches only one member, that member is recovered from
+// it. Otherwise the default loses these characters too, because a guess would give rows another member's value. item is the column's
+// definition, shown are the tokens of its members, and rest the tokens after them.
 func withValidDefault(item string, shown, rest []sqltext.Token, isSet bool) string {
 	at := slices.IndexFunc(rest, func(t sqltext.Token) bool { return t.Is("DEFAULT") })
 	if at < 0 || at+1 == len(rest) {

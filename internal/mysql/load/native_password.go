@@ -35,7 +35,7 @@ func (s *Server) checkNativePassword(ctx context.Context, cn *sql.Conn) error {
 }
 
 // checkNativePassword writes SQL that warns of accounts with mysql_native_password, and that stops the load if the binary log replay would
-// fail for lack of that plugin. logged are the accounts to which the binary log gives it.
+// fail for lack of that plugin. logged are the accounts that get the plugin in the binary log.
 func (w *scriptWriter) checkNativePassword(logged []string) {
 	accounts := nativeAccounts(w.job.Schema)
 	for _, support := range []variables.NativeSupport{variables.NativeDisabled, variables.NativeRemoved} {
@@ -56,7 +56,8 @@ func nativeAccounts(schema snapshot.Schema) (accounts []string) {
 	return accounts
 }
 
-// lockedNativeText returns the warning that accounts with mysql_native_password are restored locked.
+// lockedNativeText returns the warning that accounts with mysql_native_password are restored locked. support is the server's state of that
+// plugin, and selects the advice.
 func lockedNativeText(accounts []string, support variables.NativeSupport) string {
 	return fmt.Sprintf("accounts with %s are locked here and need new passwords: %s. To keep their passwords, stop now; %s",
 		variables.NativePassword, variables.AccountsText(accounts), support.Remedy())

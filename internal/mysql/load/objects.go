@@ -57,12 +57,13 @@ func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapsho
 	return nil
 }
 
+// noteObjectFailure tells the operator that the server refused to create o. stale is true if o was already broken at the source.
 func (s *Server) noteObjectFailure(o snapshot.Object, err error, stale bool) error {
 	return s.noteFailureOrStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+createSQLOf(o), err, stale)
 }
 
-// createViews creates views in rounds, because views may depend on each other. Those that never succeed are tried with stub tables, or
-// noted.
+// createViews creates views in rounds, because views may depend on each other. Those that never succeed are tried with placeholders for
+// missing tables, or reported to the operator.
 func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot.Object) error {
 	for len(views) > 0 {
 		var waiting []snapshot.Object
@@ -208,7 +209,7 @@ func DisabledEvents(ctx context.Context, cfg mysql.Config) (notes []snapshot.Not
 	return notes, err
 }
 
-// disabledEvents is DisabledEvents on an open connection.
+// disabledEvents returns a note for the operator on the scheduled events that stay disabled because they were replicated.
 func disabledEvents(ctx context.Context, q conn.Querier) ([]snapshot.Note, error) {
 	wake, err := conn.Column[string](ctx, q, enableEventsSQL)
 	if err != nil || len(wake) == 0 {

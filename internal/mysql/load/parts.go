@@ -14,10 +14,11 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// createdPartKinds are the kinds of snapshot.Part that a restore creates, because tables and accounts need them. Others, such as a thread
-// pool or a password policy, are left to the operator.
+// createdPartKinds are the kinds of server-wide objects (snapshot.Part) that a restore creates, because tables and accounts need them.
+// Others, such as a thread pool or a password policy, are left to the operator.
 var createdPartKinds = []string{"authentication plugin", "ftparser plugin", "library function", "server", "spatial reference system"}
 
+// pluginOf captures the plugin of an IDENTIFIED WITH clause. serverPassword matches the password in a CREATE SERVER.
 var (
 	pluginOf       = regexp.MustCompile(`^ IDENTIFIED WITH '(\w+)'`)
 	serverPassword = regexp.MustCompile(`PASSWORD '(?:[^'\\]|''|\\.)*'`)

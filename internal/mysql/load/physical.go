@@ -19,7 +19,8 @@ func CompareSettings(ctx context.Context, cfg mysql.Config, schema snapshot.Sche
 	return reconcileWith(ctx, cfg, schema, Options{})
 }
 
-// reconcileWith runs Server.reconcileSettings on a new session with these options, and returns its notes.
+// reconcileWith compares the server's global variables with the source's, which are in schema, and returns a note for each that differs. If
+// opts.Settle is true, it first persists the source's values.
 func reconcileWith(ctx context.Context, cfg mysql.Config, schema snapshot.Schema, opts Options) (notes []snapshot.Note, err error) {
 	err = plainSession(ctx, cfg, opts, func(s *Server, cn *sql.Conn) error {
 		s.job.Schema = schema

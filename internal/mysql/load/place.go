@@ -18,7 +18,7 @@ var (
 )
 
 // createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable reports a
-// changed location to the operator.
+// changed location to the operator. If deferKeys is true, secondary indexes may be left until after the load.
 func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys bool) error {
 	t.Create = s.fitEncryption(t.Create)
 	err := createTable(ctx, cn, t, deferKeys, s.job.Single)

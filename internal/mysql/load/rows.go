@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// Load inserts rows with LOAD DATA, and records the piece (this batch of rows) as loaded in the same transaction.
+// Load inserts rows with LOAD DATA, and records piece, the name of this batch of rows, as loaded in the same transaction.
 func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows restore.Rows) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
 		return s.inSourceZone(ctx, cn, t, func() error {
@@ -29,8 +29,8 @@ func (s *Server) Load(ctx context.Context, t snapshot.Table, piece string, rows 
 	})
 }
 
-// Apply deletes the rows whose keys are in deletes, inserts or replaces upserts, and records the piece as loaded. The keys go into a
-// temporary table with the same column types, so that the join compares them exactly.
+// Apply deletes the rows whose keys are in deletes, inserts or replaces upserts, and records piece, the name of this batch, as loaded. The
+// keys go into a temporary table with the same column types, so that the join compares them exactly.
 func (s *Server) Apply(ctx context.Context, t snapshot.Table, piece string, deletes, upserts restore.Rows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
@@ -103,8 +103,8 @@ func (s *Server) Count(ctx context.Context, id snapshot.TableID) (rows int64, er
 // readerCount numbers the LOAD DATA readers, so that each has a unique name in the driver.
 var readerCount atomic.Int64
 
-// loadRows loads rows into a table. Rows whose JSON values need casts are held in memory, one piece at most, and loaded afterwards
-// with one statement for each castPlan.
+// loadRows loads rows into table, a quoted name; replace is "" or "REPLACE ". Rows whose JSON values need casts are held in memory, one
+// batch at most, and loaded afterwards with one statement for each combination of casts.
 func (s *Server) loadRows(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, rows restore.Rows) error {
 	hasJSON := false
 	for _, c := range t.Columns {
@@ -153,8 +153,8 @@ func (s *Server) loadRows(ctx context.Context, cn *sql.Conn, replace, table stri
 	return err
 }
 
-// loadRowGroup loads rows that need the same JSON casts. It fails unless the server stored each row unchanged, because LOAD DATA LOCAL only
-// warns when it skips or changes one.
+// loadRowGroup loads rows that need the same JSON casts, odds. replace is "" or "REPLACE ". It fails unless the server stored each row
+// unchanged, because LOAD DATA LOCAL only warns when it skips or changes one.
 func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, odds castPlan,
 	rows restore.Rows) error {
 	f := newRowFeed(t, rows)
@@ -185,7 +185,8 @@ func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table 
 	return nil
 }
 
-// loadLines sends the text of f with LOAD DATA, and returns the server's result and the number of rows sent.
+// loadLines sends the text of f with LOAD DATA, and returns the server's result and the number of rows sent. replace is "" or "REPLACE ";
+// fields and set are the statement's field list and SET clause.
 func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set string, f *rowFeed) (sql.Result, int64, error) {
 	name := fmt.Sprintf("failoverd-%d", readerCount.Add(1))
 	driver.RegisterReaderHandler(name, f.reader)
@@ -195,7 +196,7 @@ func loadLines(ctx context.Context, cn *sql.Conn, replace, table, fields, set st
 }
 
 // fieldList returns the column list and SET clause of LOAD DATA. SET converts ENUM and SET numbers, which could be mistaken for member
-// names, and JSON, which must not be binary.
+// names, and JSON, which must not be binary. odds are the casts of JSON values whose type is lost in text.
 func fieldList(t snapshot.Table, odds castPlan) (fields, set string) {
 	if len(t.Columns) == 0 {
 		return "@nothing", ""

@@ -177,7 +177,7 @@ func (w *scriptWriter) compound(sql string) {
 }
 
 // expect writes a check that stops the mysql client unless condition holds. It sets an invalid sql_mode, because outside a routine only a
-// bad value raises an error with our own text.
+// bad value raises an error with our own text. otherwise is that text.
 func (w *scriptWriter) expect(condition, otherwise string) {
 	message := "STOP: this server cannot go on: " + strings.ReplaceAll(otherwise, ",", " ") // a comma would end it
 	w.statement(fmt.Sprintf("SET sql_mode = IF(%s, @@sql_mode, %s)", condition, sqltext.OneLineString(message)))
@@ -188,16 +188,17 @@ func (w *scriptWriter) noteIf(condition, text string) {
 	w.statement("SELECT " + sqltext.OneLineString(text) + " AS note WHERE " + condition)
 }
 
-// attempt writes a statement that is allowed to fail. The mysql client then continues, and prints a note about the object named by what,
-// unless what is empty.
+// attempt writes a statement that is allowed to fail. The mysql client then continues, and prints a note that names the object as what; an
+// empty what prints nothing.
 func (w *scriptWriter) attempt(what, sql string) { w.statement(attemptCall(what, textLiteral(sql))) }
 
-// attemptIf writes a statement that is allowed to fail, and that runs only if the SQL condition holds.
+// attemptIf writes a statement that is allowed to fail, and that runs only if the SQL condition holds. what names the object in the note
+// that a failure prints.
 func (w *scriptWriter) attemptIf(condition, what, sql string) {
 	w.statement(attemptCall(what, "IF("+condition+", "+textLiteral(sql)+", NULL)"))
 }
 
-// attemptCall returns the CALL that runs the SQL in expression and turns a failure into a note.
+// attemptCall returns the CALL that runs the SQL in expression and prints a note if it fails. what names the object in the note.
 func attemptCall(what, expression string) string {
 	return fmt.Sprintf(attemptSQL, attemptProcedure, sqltext.OneLineString(what), expression)
 }
@@ -207,8 +208,8 @@ func (w *scriptWriter) writeAttemptProc(procedure string) {
 	w.compound(fmt.Sprintf(makeAttemptSQL, procedure, strings.ReplaceAll(strings.Trim(fmt.Sprint(serverWideErrors), "[]"), " ", ", ")))
 }
 
-// stub writes SQL that creates a missing object until removeStubs. there is an SQL condition for whether the object exists: an existing
-// object is neither changed nor removed.
+// stub writes the create statements of a temporary stand-in for a missing object, and saves the statement remove for removeStubs. there is
+// an SQL condition for whether the object exists: an existing object is neither changed nor removed.
 func (w *scriptWriter) stub(there, remove string, create ...string) {
 	w.stopgaps++
 	missing := fmt.Sprintf("@missing%d", w.stopgaps)
@@ -219,13 +220,14 @@ func (w *scriptWriter) stub(there, remove string, create ...string) {
 	w.undo = append(w.undo, attemptCall("", "IF("+missing+", "+textLiteral(remove)+", NULL)"))
 }
 
-// stubMissingTable writes a stub with these quoted columns for a dropped table that a view or grant still names.
+// stubMissingTable writes a temporary table definition with these quoted columns for a dropped table that a view or grant still names.
 func (w *scriptWriter) stubMissingTable(id snapshot.TableID, columns []string) {
 	database := sqltext.Identifier(id.Database)
 	w.stub(fmt.Sprintf(databaseExistsSQL, sqltext.OneLineString(id.Database)), "DROP DATABASE "+database, "CREATE DATABASE "+database)
 	w.stub(tableExistsExpr(id), fmt.Sprintf(dropTableSQL, quoteID(id)), stubTable(id, columns))
 }
 
+// removeStubs writes the statements that drop the temporary stand-ins for missing objects.
 func (w *scriptWriter) removeStubs() {
 	for _, sql := range slices.Backward(w.undo) {
 		w.statement(sql)

@@ -9,7 +9,7 @@ import (
 )
 
 // writeAccounts writes the accounts without their privileges. An existing account is altered, and one that the server refuses is created
-// locked. The session's own account is altered in the last part, so that all parts log in with the same password.
+// locked. The session's own account is altered in the script's last part, so that all parts log in with the same password.
 func (w *scriptWriter) writeAccounts() error {
 	second := false
 	for _, a := range w.job.Schema.Accounts {

@@ -40,7 +40,7 @@ func (s Script) Notes() (notes []snapshot.Note) {
 // staysDisabled reports whether an event is restored as DISABLE ON REPLICA, because its status at the master is unknown.
 func staysDisabled(o snapshot.Object) bool { return o.Asleep && o.AtMaster == snapshot.EventUnknown }
 
-// losesLocation reports whether a table has a directory, or a tablespace that it cannot keep.
+// losesLocation reports whether a table has a DATA or INDEX DIRECTORY, or a tablespace, that the script does not restore.
 func (s Script) losesLocation(t snapshot.Table) bool {
 	d, err := parseDefinition(t.Create)
 	return err == nil && (directory.MatchString(d.tail) || slices.ContainsFunc(tablespace.FindAllStringSubmatch(d.tail, -1),

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// writeParts writes the plugins and other server-wide objects that a restore creates (see createdPartKinds). For other kinds, the script
-// prints a note if the server lacks the object.
+// writeParts writes the plugins and other server-wide objects that tables and accounts need. For other kinds, the script prints a note if
+// the server lacks the object.
 func (w *scriptWriter) writeParts() {
 	for _, p := range w.job.Schema.Parts {
 		missing := "NOT (" + fmt.Sprintf(partExistsSQL, sqltext.OneLineString(p.Name)) + ")"
@@ -49,7 +49,7 @@ func (w *scriptWriter) writeTimeZones() {
 	}
 }
 
-// writeObjects writes routines, views, triggers and events in the order of createObjects.
+// writeObjects writes routines, views, triggers and events in that order, because views use functions.
 func (w *scriptWriter) writeObjects() {
 	byKind := map[string][]snapshot.Object{}
 	definers := map[string]bool{}

@@ -27,8 +27,8 @@ const (
 		`EXISTS (SELECT 1 FROM mysql.servers WHERE Server_name = %[1]s)`
 )
 
-// The stored procedure "attempt" runs a statement and prints a note if it fails, like Server.noteFailure. It hides the text of a syntax
-// error, which may quote a password hash.
+// The stored procedure "attempt" runs a statement and prints a note if it fails. It hides the text of a syntax error, which may quote a
+// password hash.
 const (
 	attemptSQL       = `CALL %s(%s, %s)`
 	attemptProcedure = scriptDatabase + ".attempt"

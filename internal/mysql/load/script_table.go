@@ -82,7 +82,7 @@ func (w *scriptWriter) sourceZone() string {
 	}
 }
 
-// writeDeltas writes a table's incremental changes. It deletes rows through a temporary table of keys, as Server.Apply does.
+// writeDeltas writes a table's incremental changes. It deletes rows through a temporary table of keys.
 func (w *scriptWriter) writeDeltas(t snapshot.Table, rows restore.TableRows) error {
 	if len(t.Key) == 0 {
 		return fmt.Errorf("changed rows of a table without a key: %w", snapshot.ErrDamaged)
@@ -105,7 +105,7 @@ func (w *scriptWriter) writeDeltas(t snapshot.Table, rows restore.TableRows) err
 	return nil
 }
 
-// writeRows writes rows, one a line, in statements of about insertBytes.
+// writeRows writes rows, one a line, in statements of about insertBytes. verb is INSERT or REPLACE, and table is the quoted name.
 func (w *scriptWriter) writeRows(verb, table string, t snapshot.Table, rows restore.Rows) error {
 	names := make([]string, len(t.Columns))
 	for i, c := range t.Columns {

@@ -50,7 +50,7 @@ type Server struct {
 	self string // CURRENT_USER()
 	// before has the original values of the global variables that the restore changed.
 	before []variables.Setting
-	closed bool // the restore must turn super_read_only on again
+	closed bool // the restore has turned super_read_only off, and must turn it on again
 	sealed bool // an earlier attempt has loaded the whole snapshot
 	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
@@ -89,7 +89,7 @@ func (s *Server) open(settings map[string]string) (*sql.DB, error) {
 }
 
 // packetLimitFrom returns a connect hook that gives the driver the server's max_allowed_packet, read in a separate session. The driver's
-// own query would run before any SET, and so under the server's max_execution_time and sql_select_limit.
+// own query would run before any SET, and so under the server's max_execution_time and sql_select_limit. plain configures that session.
 func packetLimitFrom(plain *driver.Config) func(context.Context, *driver.Config) error {
 	return func(ctx context.Context, next *driver.Config) error {
 		db := sql.OpenDB(conn.NewConnector(plain))
@@ -159,7 +159,7 @@ func (s *Server) withSession(ctx context.Context, do func(cn *sql.Conn) error) e
 	return nil
 }
 
-// namedSession is withSession that adds the server's address to an error.
+// namedSession runs do on its own connection, and adds the server's address to an error.
 func (s *Server) namedSession(ctx context.Context, do func(cn *sql.Conn) error) error {
 	if err := s.withSession(ctx, do); err != nil {
 		return fmt.Errorf("server %s: %w", s.cfg.Addr, err)

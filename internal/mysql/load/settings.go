@@ -72,7 +72,8 @@ func (s *Server) applyStopwords(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// reconcileSettings persists the source's settings if Options.Settle is set, and adds a note for each that still differs.
+// reconcileSettings persists the source's settings if the server was set up for this restore (Options.Settle), and adds a note for each
+// that still differs.
 func (s *Server) reconcileSettings(ctx context.Context, cn *sql.Conn) error {
 	here, err := variables.Globals(ctx, cn)
 	if err != nil {

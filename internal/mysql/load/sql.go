@@ -8,7 +8,7 @@ import "github.com/failoverd/failoverd/internal/snapshot/binlog"
 
 // sessionSettings are set in every session whose server knows the variable. They make rows and statements mean what they meant at the
 // source, whatever the target's settings are. ALLOW_INVALID_DATES and NO_AUTO_VALUE_ON_ZERO accept values that another sql_mode once
-// accepted. Package variables has more.
+// accepted. Package variables lists further settings.
 var sessionSettings = map[string]string{
 	"sql_mode":              "'" + sqlMode + "'",
 	"time_zone":             "'+00:00'",

@@ -33,8 +33,8 @@ const (
 )
 
 // CreateDefiners creates placeholder accounts for the definers that a server restored without accounts lacks, so that its views, routines
-// and triggers work. coming are those that a replay will need, as user@host. The accounts are locked, may read everything, and may change
-// all but the system databases. The note names them.
+// and triggers work. coming are further definers that a binary log replay will need, as user@host. The accounts are locked, may read
+// everything, and may change all but the system databases. The note names them.
 func CreateDefiners(ctx context.Context, cfg mysql.Config, coming ...string) (notes []snapshot.Note, err error) {
 	err = withoutBinlog(ctx, cfg, func(cn *sql.Conn) error {
 		all, err := createDefiners(ctx, cn, coming)
@@ -47,7 +47,8 @@ func CreateDefiners(ctx context.Context, cfg mysql.Config, coming ...string) (no
 	return notes, err
 }
 
-// createDefiners creates the missing definers and returns all placeholder accounts, including earlier ones.
+// createDefiners creates the missing definers and returns all placeholder accounts, including earlier ones. coming are further definers, as
+// user@host, that a binary log replay will need.
 func createDefiners(ctx context.Context, cn *sql.Conn, coming []string) (all []string, err error) {
 	missing, err := conn.Column[string](ctx, cn, missingDefinersSQL)
 	if err != nil {

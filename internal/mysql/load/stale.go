@@ -50,7 +50,8 @@ func snapshotHas(job restore.Job, id snapshot.TableID) bool {
 		})
 }
 
-// staleViews reports, for each refused view, whether it was broken at the source or depends on a view that was.
+// staleViews reports, for each refused view, whether it was broken at the source or depends on a view that was. reasons[i] is the server's
+// error for views[i].
 func staleViews(job restore.Job, views []snapshot.Object, reasons []error) []bool {
 	stale := make([]bool, len(views))
 	var mark func(at int)

@@ -10,15 +10,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// rowEncoder encodes a table's canonical rows for LOAD DATA: tabs between fields, a newline after each row, backslash escapes, and \N
-// for NULL (MySQL Reference Manual, "LOAD DATA Statement"). Numbers are written so that the server reads the same bits.
+// rowEncoder encodes a table's rows, as a snapshot stores them, for LOAD DATA: tabs between fields, a newline after each row, backslash
+// escapes, and \N for NULL (MySQL Reference Manual, "LOAD DATA Statement"). Numbers are written so that the server reads the same bits.
 type rowEncoder struct {
 	columns []snapshot.Column
-	wires   []snapshot.Wire
+	wires   []snapshot.Wire // each column's type in the binary protocol
 	fields  [][]byte
 	// zoned appends +00:00 to TIMESTAMP values, for a session whose time zone may not be UTC.
 	zoned bool
-	// withOdds appends to each line the JSON values that need a cast, as extra fields; see typedValue.
+	// withOdds appends to each line the JSON values that need a cast to keep their type, as extra fields.
 	withOdds bool
 	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
@@ -62,7 +62,7 @@ func (x *rowEncoder) appendRow(dst, row []byte) ([]byte, error) {
 	return append(dst, '\n'), nil
 }
 
-// typedValuesOf returns the JSON values of a row that need a cast.
+// typedValuesOf returns the JSON values of a row that need an SQL cast to keep their type, such as DECIMALs.
 func (x *rowEncoder) typedValuesOf(row []byte) ([]typedValue, error) {
 	fields, err := snapshot.SplitRow(row, x.wires, x.fields)
 	if err != nil {
@@ -106,7 +106,7 @@ func appendField(dst []byte, c snapshot.Column, v []byte) ([]byte, error) {
 	return appendEscaped(dst, v), nil
 }
 
-// appendInteger appends plain in decimal if the column is unsigned, and otherwise signed.
+// appendInteger appends an integer in decimal. signed and plain are its signed and unsigned readings; unsigned selects plain.
 func appendInteger(dst []byte, unsigned bool, signed int64, plain uint64) []byte {
 	if unsigned {
 		return strconv.AppendUint(dst, plain, 10)

@@ -31,11 +31,11 @@ type bucket struct {
 	client   *s3.Client
 	name     string
 	prefix   string
-	timeout  time.Duration
-	attempts int
-	persist  time.Duration
-	lock     Lock
-	dialect  *dialect
+	timeout  time.Duration // for one call, with all its attempts
+	attempts int           // the most requests that one call sends
+	persist  time.Duration // how long a part of an upload is retried while the store is unavailable
+	lock     Lock          // the Object Lock retention of new objects
+	dialect  *dialect      // how this store differs from Amazon S3
 }
 
 // maxBackoff keeps the SDK's waits between attempts within our deadlines; its
@@ -116,7 +116,8 @@ func (b *bucket) GetRange(ctx context.Context, key string, offset, size int64) (
 	return o.Body, err
 }
 
-// getWithRetries sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do.
+// getWithRetries sends a GetObject, and repeats it if the connection breaks during the body, which the SDK does not do. what names the
+// operation in errors.
 func (b *bucket) getWithRetries(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, err error) {
 	for try := 1; ; try++ {
 		var broke bool
@@ -126,7 +127,8 @@ func (b *bucket) getWithRetries(ctx context.Context, in *s3.GetObjectInput, what
 	}
 }
 
-// getOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size.
+// getOnce sends one GetObject. broke reports that the body ended early. The timeout is extended once the header gives the size. what names
+// the operation in errors.
 func (b *bucket) getOnce(ctx context.Context, in *s3.GetObjectInput, what string) (o object.Object, broke bool, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -179,7 +181,7 @@ func (b *bucket) Put(ctx context.Context, key string, body []byte, cond object.C
 	return etag, err
 }
 
-// put sends one PutObject with cond unchanged, without the workarounds for stores that differ from Amazon S3 (see dialect).
+// put sends one PutObject with cond unchanged, without the workarounds for stores that differ from Amazon S3.
 func (b *bucket) put(ctx context.Context, key string, body []byte, cond object.Condition) (*s3.PutObjectOutput, error) {
 	in := &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + key),
@@ -264,8 +266,8 @@ func (b *bucket) Delete(ctx context.Context, key string) error {
 	return nil
 }
 
-// mapError translates an S3 error to the sentinel errors of package object. The error codes are those of the API reference, "Error
-// responses".
+// mapError translates an S3 error to the sentinel errors of package object. what names the operation in the message. The error codes are
+// those of the API reference, "Error responses".
 func (b *bucket) mapError(ctx context.Context, what string, err error) error {
 	var api smithy.APIError
 	var answer *awshttp.ResponseError

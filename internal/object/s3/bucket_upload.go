@@ -179,7 +179,7 @@ func (u *bucketUpload) sendPart(ctx context.Context, part *types.CompletedPart, 
 	return nil
 }
 
-// withRetries repeats do after object.ErrUnavailable, for as long as Options.Persist.
+// withRetries repeats do while the store is unavailable, up to the time limit Options.Persist (2 minutes by default).
 func (b *bucket) withRetries(ctx context.Context, do func() error) error {
 	began := time.Now()
 	backoff := retry.Backoff{First: maxBackoff, Max: 16 * maxBackoff}
@@ -234,6 +234,7 @@ func (u *bucketUpload) checkExists(ctx context.Context) error {
 	return nil
 }
 
+// complete sends CompleteMultipartUpload, which makes the object visible if cond holds.
 func (u *bucketUpload) complete(ctx context.Context, cond object.Condition) error {
 	in := &s3.CompleteMultipartUploadInput{
 		Bucket: &u.b.name, Key: aws.String(u.b.prefix + u.key), UploadId: &u.id,

@@ -104,6 +104,7 @@ func (b *bucket) Undelete(ctx context.Context, d object.Deleted) error {
 	return nil
 }
 
+// copyFirstVersion copies an object's first version onto its key, so that this content is current again.
 func (b *bucket) copyFirstVersion(ctx context.Context, d object.Deleted) error {
 	source := strings.ReplaceAll((&url.URL{Path: b.name + "/" + b.prefix + d.Key}).EscapedPath(), "+", "%2B") // S3 reads a plus as a space
 	in := &s3.CopyObjectInput{Bucket: &b.name, Key: aws.String(b.prefix + d.Key),

@@ -18,9 +18,8 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// dirStore is an object.Store in a directory: for a demo, a test, or a file system
-// that all watchers share and whose flock works across its clients. Each object
-// is a file, replaced atomically; an exclusive lock on one file makes checking a
+// dirStore is an object.Store in a directory: for a demo, a test, or a file system that all watchers (failoverd's monitoring nodes) share
+// and whose flock works across its clients. Each object is a file, replaced atomically; an exclusive lock on one file makes checking a
 // condition and writing a single step among all processes that use the store.
 type dirStore struct {
 	root    string
@@ -159,7 +158,8 @@ func (d *dirStore) walk(ctx context.Context, prefix string, visit func(key strin
 	})
 }
 
-// Delete removes an object's file. It also removes directories that become empty, or one would remain for every past snapshot.
+// Delete removes an object's file. It also removes directories that become empty, because otherwise every deleted backup would leave one
+// behind.
 func (d *dirStore) Delete(ctx context.Context, key string) error {
 	if err := object.CheckKey(key); err != nil {
 		return err

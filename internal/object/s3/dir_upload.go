@@ -160,6 +160,7 @@ func (d *dirStore) Unfinished(ctx context.Context, prefix string) ([]object.Unfi
 	return all, nil
 }
 
+// unfinishedID matches the random ID of an upload to a directory store.
 var unfinishedID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
 // Discard removes the temporary file of an unfinished upload.

@@ -19,8 +19,8 @@ import (
 type Examination struct {
 	// Unusable is the error that prevented all tests, or nil if the store answers.
 	Unusable error
-	// Conditions, List, Delete, Ranges and Parts say whether these work. Versions, Lock and Lifecycle say whether the bucket keeps
-	// versions, can lock objects, and has the lifecycle rules that it needs.
+	// Conditions, List, Delete, Ranges and Parts say whether conditional writes, listing, deleting, range reads and multipart uploads work.
+	// Versions, Lock and Lifecycle say whether the bucket keeps versions, can lock objects, and has the lifecycle rules that it needs.
 	Conditions, List, Delete, Ranges, Parts, Versions, Lock, Lifecycle Finding
 	// LifecycleRules are the lifecycle rules that the bucket lacks or may lack, as JSON; empty if there are none.
 	LifecycleRules string
@@ -28,7 +28,7 @@ type Examination struct {
 	lacks map[string]string
 	// broken are the actions that failed for another reason.
 	broken map[string]bool
-	// head is the permission that is missing to read the published config, or "".
+	// head is the permission that is missing to read config.json, the topology that failoverd publishes, or "".
 	head string
 }
 
@@ -48,11 +48,12 @@ const (
 	Unknown Answer = "unknown"
 )
 
-// examinedPrefix is the key prefix of Examine's test objects. The watchers' IAM policy lets them delete only below selftest/.
+// examinedPrefix is the key prefix of the objects that test a store's features. The IAM policy of failoverd's monitoring nodes lets them
+// delete only below selftest/.
 const examinedPrefix = "selftest/check-"
 
-// Examine tests the features and permissions that each Role needs from a store. It writes only below selftest/, and removes what it wrote,
-// including versions if it may. With options.Lock it locks one small object for a minute, which stays.
+// Examine tests the features and permissions that each kind of user (Role) needs from a store. It writes only below selftest/, and removes
+// what it wrote, including versions if it may. With options.Lock it locks one small object for a minute, which stays.
 func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	l, err := parseURL(rawURL)
 	if err == nil && l.dir != "" {
@@ -95,7 +96,8 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	return e
 }
 
-// Missing returns the permissions and store features that a role needs and lacks. locks is true if objectLock is configured.
+// Missing returns the permissions and store features that a role needs and lacks. locks is true if backups are configured to use S3 Object
+// Lock.
 func (e Examination) Missing(role Role, locks bool) []string {
 	if e.Unusable != nil {
 		return []string{"the store cannot be used"}
@@ -162,9 +164,10 @@ func (e *Examination) probeWrites(ctx context.Context, store object.Store, key s
 	}
 }
 
+// conditionsSuffix ends the key of the object that tests conditional writes.
 const conditionsSuffix = "-conditions"
 
-// testConditions tests the conditional writes that publishing the config relies on.
+// testConditions tests the conditional writes (If-None-Match, If-Match) that failoverd needs to publish its topology document.
 func testConditions(ctx context.Context, store object.Store, key string) error {
 	for _, test := range []func(context.Context, object.Store, string) error{testCreate, testReplace, testRace} {
 		if err := test(ctx, store, key); err != nil {

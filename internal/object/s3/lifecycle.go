@@ -14,7 +14,7 @@ import (
 // noncurrentDays is the minimum number of days for which the suggested lifecycle rules keep deleted backups recoverable.
 const noncurrentDays = 7
 
-// backupsPrefix is where the backups of all products are.
+// backupsPrefix is the key prefix of all backups in a store.
 const backupsPrefix = "copies/"
 
 // lifecycleRules returns the rules that a versioned bucket needs, as JSON for PutBucketLifecycleConfiguration. Without them, overwritten
@@ -65,6 +65,7 @@ type lifecycleCoverage struct {
 	harmful string
 }
 
+// coverageOf returns what the enabled lifecycle rules expire below prefix, the store's key prefix.
 func coverageOf(rules []types.LifecycleRule, prefix string) (c lifecycleCoverage) {
 	for _, rule := range rules {
 		if rule.Status != types.ExpirationStatusEnabled {

@@ -20,8 +20,8 @@ func (b *bucket) withLock(lock Lock) *bucket {
 	return &other
 }
 
-// tryLock locks an object for a minute, and reads its retention back: some stores take the headers and ignore them.
-// The error is that of the write.
+// tryLock tests Object Lock: it writes an object with a retention of one minute, and reads its retention back: some stores take the headers
+// and ignore them. The error is that of the write.
 func (b *bucket) tryLock(ctx context.Context, key string) (Finding, error) {
 	written, err := b.withLock(Lock{Mode: b.lock.Mode, briefly: true}).put(ctx, key, []byte("locked"), object.Always)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Role is a kind of user of a store, such as a watcher or a dump service, with the least permissions that it needs.
+// Role is a kind of user of a store, such as a monitoring node (watcher) or the backup (dump) service, with the least permissions that it
+// needs.
 type Role struct {
 	// Name is the role's name in commands, and Who is its description in the manual.
 	Name, Who string
@@ -19,11 +20,12 @@ type Permission struct {
 	Action string
 	// Below is the path pattern of the objects, relative to the store's prefix. It is empty for an action on the bucket.
 	Below string
-	// Locks is true if the permission is needed only when objectLock is configured.
+	// Locks is true if the permission is needed only when backups are configured to use S3 Object Lock.
 	Locks bool
 }
 
-// The keys that a web server reads: the published config, or its own product's part of it.
+// The object keys from which web servers read the current MySQL topology: the whole document, or the part for one product (a replicated
+// database).
 const (
 	publishedConfig   = "config.json"
 	publishedProducts = "products/*"
@@ -41,6 +43,7 @@ var Roles = []Role{
 		allow("*", "PutObject", "DeleteObject", "DeleteObjectVersion", "GetObjectVersion"), allow("", "ListBucketVersions"))},
 }
 
+// restoreNeeds are the S3 permissions that a restore needs: to read objects and list the bucket.
 var restoreNeeds = append(allow("*", "GetObject"), allow("", "ListBucket")...)
 
 // allow returns a Permission for each S3 action on the objects at below, or on the bucket if below is empty.
@@ -64,9 +67,9 @@ func FindRole(name string) (Role, error) {
 	return Role{}, fmt.Errorf("there is no role %q: choose one of %s", name, strings.Join(names, ", "))
 }
 
-// ForProduct limits a backup role to one product. backups is the prefix of that product's backups. config is the key of its part of the
-// published config, which a web server on the same host reads. All object names can still be listed: with a condition on the prefix, S3
-// would answer 403 for an object that does not exist.
+// ForProduct limits a backup role to one product (a replicated database). backups is the prefix of that product's backups. config is the
+// object key of its part of the published topology, which a web server on the same host reads. All object names can still be listed: with a
+// condition on the prefix, S3 would answer 403 for an object that does not exist.
 func (r Role) ForProduct(backups, config string) (Role, error) {
 	if r.Name == "watcher" || r.Name == "follower" {
 		return Role{}, fmt.Errorf("the role %s cannot be limited to a product: dump, restore and undelete can", r.Name)
@@ -85,7 +88,7 @@ func (r Role) ForProduct(backups, config string) (Role, error) {
 	return r, nil
 }
 
-// DumpSelfTests is the prefix below which dump services test a store.
+// DumpSelfTests is the key prefix of the objects with which backup (dump) services test a store.
 const DumpSelfTests = "selftest/dump-"
 
 // policyStatement is a statement of an IAM policy (IAM user guide, "IAM JSON policy element reference").
@@ -95,7 +98,8 @@ type policyStatement struct {
 	Resource string
 }
 
-// Policy returns the minimal IAM policy, as JSON, for a role at the store that the URL names. locks is true if objectLock is configured.
+// Policy returns the minimal IAM policy, as JSON, for a role at the store that the URL names. locks is true if backups are configured to
+// use S3 Object Lock.
 func Policy(role Role, rawURL string, locks bool) (string, error) {
 	l, err := parseURL(rawURL)
 	if err != nil {

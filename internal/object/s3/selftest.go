@@ -14,25 +14,27 @@ import (
 	"github.com/failoverd/failoverd/internal/object"
 )
 
-// ErrUnsafe says that the store does not enforce conditional writes, so two watchers could overwrite each other's config. It is a
-// reason to refuse to start; object.ErrUnavailable is not.
+// ErrUnsafe says that the store does not enforce conditional writes, so two failoverd nodes could overwrite each other's published
+// topology. It is a reason to refuse to start; object.ErrUnavailable is not.
 var ErrUnsafe = errors.New("object store is not safe to publish to")
 
 // raceWriters is how many writers the self test lets race for one object.
 const raceWriters = 4
 
-// SelfTest tests the operations that publishing the config needs. It uses keys that start with prefix (empty or ending in a slash), and
-// removes what it wrote. If the store misbehaves, the error wraps ErrUnsafe and explains the fault and its risk. If a call fails, its error
-// is returned, with any missing permission.
+// SelfTest tests the operations that failoverd needs to publish its topology document, above all conditional writes. It uses keys that
+// start with prefix (empty or ending in a slash), and removes what it wrote. If the store misbehaves, the error wraps ErrUnsafe and
+// explains the fault and its risk. If a call fails, its error is returned, with any missing permission.
 func SelfTest(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete)
 }
 
-// SelfTestBackups is SelfTest plus what backups need: multipart uploads, and Object Lock if it is configured.
+// SelfTestBackups tests a store below prefix for what backups need: the conditional writes of SelfTest, multipart uploads, and Object Lock
+// if it is configured.
 func SelfTestBackups(ctx context.Context, store object.Store, prefix string) error {
 	return selfTest(ctx, store, prefix, testCreate, testReplace, testRace, testMissing, testList, testDelete, testAbort, testParts, testLock)
 }
 
+// selfTest runs the steps in order on one random key below prefix, stops at the first error, and deletes the test objects.
 func selfTest(ctx context.Context, store object.Store, prefix string, steps ...func(context.Context, object.Store, string) error) error {
 	key := prefix + "selftest-" + randomName()
 	defer func() {
@@ -75,6 +77,7 @@ func testMissing(ctx context.Context, store object.Store, key string) error {
 	return fmt.Errorf("read an object that is not there: %w", withHint("s3:ListBucket", err))
 }
 
+// testList checks that a listing shows the object that was just written at key.
 func testList(ctx context.Context, store object.Store, key string) error {
 	entries, err := store.List(ctx, key)
 	if err != nil {
@@ -90,6 +93,7 @@ func testDelete(ctx context.Context, store object.Store, key string) error {
 	return withHint("s3:DeleteObject", store.Delete(ctx, key))
 }
 
+// partsSuffix ends the key of the object that tests multipart uploads.
 const partsSuffix = "-parts"
 
 // testAbort begins a multipart upload, lists it and aborts it.
@@ -209,7 +213,8 @@ func testRace(ctx context.Context, store object.Store, key string) error {
 	return nil
 }
 
-// expectConflict returns nil if err is object.ErrConflict, and ErrUnsafe with the fault and its risk if the write succeeded.
+// expectConflict returns nil if err is object.ErrConflict, and ErrUnsafe if the write succeeded. wrong describes that fault of the store,
+// and risk its consequence.
 func expectConflict(err error, wrong, risk string) error {
 	if err == nil {
 		return unsafeStoreError(wrong, risk)
@@ -220,6 +225,7 @@ func expectConflict(err error, wrong, risk string) error {
 	return nil
 }
 
+// unsafeStoreError wraps ErrUnsafe with what the store did wrong, and the risk that follows.
 func unsafeStoreError(wrong, risk string) error {
 	return fmt.Errorf("%w: %s; %s", ErrUnsafe, wrong, strings.TrimSpace(risk))
 }
