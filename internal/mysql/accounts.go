@@ -21,7 +21,7 @@ const (
 	accountsAtSQL = `SELECT @@GLOBAL.gtid_executed`
 )
 
-// readLogins records in s which accounts can log in. Without conn.AccountsPrivilege that stays unknown.
+// readLogins records in s which accounts can log in. s.logins becomes nil (unknown) if cn's account may not read mysql.user.
 func (s *surveyResult) readLogins(ctx context.Context, cn *sql.Conn) {
 	switch logins, err := queryLogins(ctx, cn); {
 	case err == nil:

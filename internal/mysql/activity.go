@@ -11,13 +11,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// The limits of a topology.Activity: the number of sessions listed, and the characters shown of each statement.
+// The limits of a report on long-running sessions: the number of sessions listed, and the characters shown of each statement.
 const (
 	maxSessions  = 20
 	maxStatement = 400
 )
 
-// ReadActivity returns the sessions whose statement or transaction has lasted for at least the duration long, in whole seconds. It uses a
+// ReadActivity returns the sessions whose statement or transaction has lasted for long or more; long counts in whole seconds. It uses a
 // connection of its own, so no probe waits for it. The literals of statements do not leave the server.
 func ReadActivity(ctx context.Context, login conn.Login, long time.Duration) (topology.Activity, error) {
 	s := conn.Open(ctx, login, conn.ForReading)

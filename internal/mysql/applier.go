@@ -11,7 +11,7 @@ import (
 )
 
 // stopApplier runs statement, which stops the applier (SQL thread). MySQL refuses that under LOCK INSTANCE FOR BACKUP: the applier is
-// killed then, as in killPartialTransaction, and the backup goes on.
+// killed then, which rolls back its open transaction, and the backup goes on.
 func stopApplier(ctx context.Context, cn *sql.Conn, statement string) error {
 	if err := exec(ctx, cn, statement); conn.ErrorNumber(err) != conn.CodeLockedForBackup {
 		return err

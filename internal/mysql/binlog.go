@@ -40,13 +40,11 @@ func (s *Server) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield
 	return reading.ReadBinlog(ctx, without, yield, func() (more bool, err error) { return false, nil })
 }
 
-// ReadBinlog gives every raw event of the server's binary log to yield, except for the transactions in without. It sees
-// what a replica that logs in with the account of c would get, but never acknowledges anything. The server ID is drawn
-// from the upper half of all IDs, so it clashes with no other, and a UUID of its own keeps the server from taking it for
-// a returning replica. The server leaves out the transactions in without, so it sends only what is needed, and without
-// checksums. At the end of its log the server sends nothing but heartbeats from the same position: each time, idle
-// decides whether to continue. Either function may end the reading with more = false. The error wraps the server's
-// refusal when the log no longer has what is needed; see IsPurged.
+// ReadBinlog passes each raw event of the server's binary log to yield, except for the transactions in without, which the server does not
+// send. It logs in with c's account and reads as a replica, without checksums, but never acknowledges anything. It uses a random server ID
+// from the upper half of all IDs and a UUID of its own, so that the server confuses it with no replica. At the end of the log, idle is
+// called at each repeated heartbeat. yield and idle may end the reading with more = false. If the log no longer has a needed transaction,
+// the error satisfies IsPurged.
 func (c Config) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error),
 	idle func() (more bool, err error)) error {
 	const op = "read binary log"
@@ -126,7 +124,7 @@ func IsPurged(err error) bool {
 	return is
 }
 
-// purgedError is error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with the word "purged". Without that word, the number means that the log
+// purgedError is error 1236, ER_SOURCE_FATAL_ERROR_READING_BINLOG, with the word "purged". Without "purged", error 1236 means that the log
 // is unreadable at the moment, or for this reader.
 type purgedError struct{ error }
 
@@ -169,7 +167,8 @@ func (s *Server) Columns(ctx context.Context, schema, table string) (columns []e
 // errantScanTimeout limits how long Server.Change reads the binary log.
 const errantScanTimeout = 10 * time.Second
 
-// Change describes the first transaction in set that may have changed data or schema, or returns "". It implements promote.Server.
+// Change reads the transactions of set from the binary log, and describes the first that may have changed data or schema. It returns "" if
+// all are harmless. It implements promote.Server.
 func (s *Server) Change(ctx context.Context, set topology.GTIDSet) (what string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, errantScanTimeout)
 	defer cancel()

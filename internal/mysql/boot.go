@@ -18,6 +18,7 @@ type BootValue struct {
 	Persisted string // the value from SET PERSIST; empty if there is none
 }
 
+// queryBootValues reads the variables that predict the server's settings after its next restart.
 func queryBootValues(ctx context.Context, cn *sql.Conn) (BootValues, error) {
 	out := BootValues{}
 	var name string
@@ -44,6 +45,7 @@ func (v BootValues) Next(name string) string {
 	}
 }
 
+// startsWritable reports whether super_read_only is certain to be OFF after the server's next restart.
 func (v BootValues) startsWritable() bool { return v.Next("super_read_only") == "OFF" }
 
 // startsAsAcker reports whether the server will have replica semi-sync on after its next restart.

@@ -35,15 +35,15 @@ func (s *Server) Logged(ctx context.Context) (uuid string, logged topology.GTIDS
 }
 
 // SetCommitDelay sets the group commit delay, which throttles writes. It implements promote.Server. It is sent several times a second to a
-// master that may just have frozen, so it waits only briefly, and its session is not killed afterwards: a setting that arrives late is seen
-// and corrected.
+// master that may just have frozen, so the call waits only briefly, and does not kill its session after a timeout: a setting that arrives
+// late is seen and corrected.
 func (s *Server) SetCommitDelay(ctx context.Context, d topology.CommitDelay) error {
 	return s.withReadSession(ctx, "set commit delay", s.cfg.Timeout/8, func(ctx context.Context, conn *sql.Conn) error {
 		return exec(ctx, conn, fmt.Sprintf(commitDelaySQL, d.Micros, d.Count))
 	})
 }
 
-// SetSyncs turns the disk sync at each commit on or off. It is turned off only at a read-only server. It implements promote.Server.
+// SetSyncs turns the disk sync at each commit on or off. It turns the sync off only at a read-only server. It implements promote.Server.
 func (s *Server) SetSyncs(ctx context.Context, on bool) error {
 	if !on {
 		return s.exec(ctx, "relax syncs", relaxSyncsSQL)

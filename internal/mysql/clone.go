@@ -16,21 +16,21 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Clone replaces the server's data with a copy of the donor's. It implements promote.Server. CLONE INSTANCE FROM runs on its own
-// session, which is released once the old data is gone. The server continues with the copy when its client leaves, but KILL of the
-// session ends it and leaves the server empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when
-// dropping it takes longer than the limit. An error before that means that the data is unchanged.
+// Clone replaces the server's data with a copy of the donor's. It implements promote.Server. CLONE INSTANCE FROM runs on its own session,
+// which is released once the old data is gone. The server continues with the copy when its client leaves, but KILL of the session ends it
+// and leaves the server empty, so KillOlderSessions spares it. Clone returns nil once the old data is gone, or when dropping it takes
+// longer than twice Config.Timeout. An error before the drop means that the data is unchanged.
 //
 // The server must be read-only. CLONE is refused under super_read_only, so only read_only keeps clients out until the old data is gone.
 // Then super_read_only is set again and the replication link is removed, because a server whose clone failed would otherwise resume
 // replication without any data at its next start. The applier is stopped first: with a partial transaction, whose rest is lost with its
-// source, it would keep locks on the tables that are to be dropped. It then waits a minute for that rest, and ErrUnderway is returned
+// source, it would keep locks on the tables that are to be dropped. Such an applier takes a minute to stop, and Clone returns ErrUnderway
 // meanwhile. Offline mode, a running receiver and the semi-sync plugins do not matter.
 //
 // When the copy is complete, the server restarts by itself: its connections break, and for some seconds it refuses connections. Without a
 // supervisor it shuts down (error 3707) and is complete when it is started. It keeps its own UUID, my.cnf and persisted variables, so it is
 // read-only and has semi-sync off. It has the donor's gtid_executed, gtid_purged and accounts, and the donor's link, which it follows at
-// once. That is harmless, since the donor's source is in the chain, and Follow replaces the link.
+// once. That is harmless, since the donor's source is in the chain, and failoverd later replaces the link.
 func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 	op := "clone from " + donor.Name
 	account := s.cfg.Replication.Account
@@ -78,7 +78,7 @@ func (s *Server) Clone(ctx context.Context, donor topology.Server) error {
 	return s.startClone(ctx, op, donor, applies)
 }
 
-// stopApplier stops the SQL thread before a clone, and reports whether it was running.
+// stopApplier stops the SQL thread before a clone, and reports whether it was running. op is the prefix of errors.
 func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err error) {
 	facts, err := s.Look(ctx)
 	if err != nil || facts.Link == nil || facts.Link.SQL != topology.On || facts.Open() {
@@ -99,8 +99,8 @@ func (s *Server) stopApplier(ctx context.Context, op string) (ran bool, err erro
 	return true, fmt.Errorf("%s: the applier is still stopping: %w", op, promote.ErrUnderway)
 }
 
-// undoClone makes the server read-only again after a failed clone, and restarts its applier if applies is set. If the old data is
-// already gone, it calls fenceEmptiedServer instead.
+// undoClone makes the server read-only again after a failed clone, and restarts its applier if applies (the applier ran before) is set. If
+// the old data is already gone, it removes the replication link instead of restarting the applier.
 func (s *Server) undoClone(ctx context.Context, applies bool) error {
 	return s.withWriteSession(ctx, "undo clone", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		facts, err := ReadFacts(ctx, cn)
@@ -117,7 +117,8 @@ func (s *Server) undoClone(ctx context.Context, applies bool) error {
 	})
 }
 
-// prepareClone lifts super_read_only, installs the clone plugin if it is missing, and sets the donor and the rate limits.
+// prepareClone lifts super_read_only, installs the clone plugin if it is missing, and sets the donor and the rate limits. facts is the
+// server's status.
 func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.Facts, donor topology.Server) error {
 	if err := exec(ctx, cn, halfOpenSQL); err != nil {
 		return err
@@ -131,7 +132,8 @@ func (s *Server) prepareClone(ctx context.Context, cn *sql.Conn, facts topology.
 	return err
 }
 
-// startClone starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes.
+// startClone starts CLONE INSTANCE in the background, and waits until the old data is dropped or the timeout passes. op is the prefix of
+// errors. applies means that the applier ran before, and is to be restarted if the clone is refused.
 func (s *Server) startClone(ctx context.Context, op string, donor topology.Server, applies bool) error {
 	db := sql.OpenDB(s.sessions) // of the pool's connections none is held for hours
 	db.SetMaxOpenConns(1)
@@ -177,8 +179,8 @@ func (s *Server) startClone(ctx context.Context, op string, donor topology.Serve
 	}
 }
 
-// monitorClone polls a running clone until the old data is dropped and the server is read-only again. It returns the error of a clone that
-// was refused before that.
+// monitorClone polls a running clone until the old data is dropped and the server is read-only again. ended delivers the result of CLONE
+// INSTANCE. If the clone is refused, monitorClone returns its error, and restarts the applier if applies (it ran before) is set.
 func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies bool) error {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
@@ -210,8 +212,8 @@ func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies b
 	}
 }
 
-// advanceClone rolls back prepared XA transactions while a clone drops the old data, and afterwards calls fenceEmptiedServer. That must not
-// happen earlier, because super_read_only would abort DROP DATA halfway. sealed is true if it called fenceEmptiedServer.
+// advanceClone rolls back prepared XA transactions while clone c drops the old data. After the drop it sets super_read_only and removes the
+// replication link, and sealed is true. Setting super_read_only earlier would abort DROP DATA halfway.
 func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
 	switch {
 	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
@@ -243,10 +245,11 @@ const cloneDropStage = "DROP DATA"
 // cloneStage is one row of performance_schema.clone_progress.
 type cloneStage struct {
 	name, state string
-	percent     *int64
+	percent     *int64 // the stage's progress; nil if it is unknown
 }
 
-// parseCloneStatus parses the result of latestCloneSQL. It returns nil if the server has received no clone.
+// parseCloneStatus parses text, the JSON rows about the server's latest clone. executed is its gtid_executed. It returns nil if the server
+// has received no clone.
 func parseCloneStatus(text []byte, executed topology.GTIDSet) (*topology.Clone, error) {
 	var rows []json.RawMessage
 	if len(text) == 0 {
@@ -276,10 +279,10 @@ func parseCloneStatus(text []byte, executed topology.GTIDSet) (*topology.Clone, 
 	return &c, nil
 }
 
-// deriveCloneState sets the real state and stage of c, and whether the old data is gone. number is the clone's MySQL error number. A
-// server that crashed during a clone shows "In Progress" indefinitely, with an error and a failed stage. One that was refused for
-// super_read_only shows a failed DROP DATA and has its data. An attempt that does not reach its donor has no stages and hides an
-// earlier one that emptied the server; an empty GTID set reveals that.
+// deriveCloneState sets the real state and stage of c, and whether the old data is gone. number is the clone's MySQL error number. A server
+// that crashed during a clone shows "In Progress" indefinitely, with an error and a failed stage. One that was refused for super_read_only
+// shows a failed DROP DATA and has its data. An attempt that does not reach its donor has no stages and hides an earlier one that emptied
+// the server; an empty gtid_executed (executed) reveals the loss.
 func deriveCloneState(c *topology.Clone, number int64, stages []cloneStage, executed topology.GTIDSet) {
 	const notStarted = "Not Started"
 	dropping := false

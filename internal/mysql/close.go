@@ -103,8 +103,8 @@ func (s *Server) describeBlockers(ctx context.Context) string {
 	return "held up by " + strings.Join(who, ", ") + ": wait for that, or end it there"
 }
 
-// longStatements describes the sessions that would block super_read_only and have run for a second or more. The argument but is an extra
-// SQL condition on the sessions.
+// longStatements describes the sessions that would block super_read_only and have run for a second or more. but is an extra SQL condition
+// that narrows the search. who has one description for each session.
 func (s *Server) longStatements(ctx context.Context, but string) (who []string, err error) {
 	err = s.withReadSession(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64

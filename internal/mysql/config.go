@@ -18,10 +18,10 @@ type Account = conn.Account
 
 // Credentials are the accounts that failoverd uses on every server of a chain.
 type Credentials struct {
-	Probe       Account
-	Control     Account
+	Probe       Account // reads the status
+	Control     Account // changes the server
 	Replication Replication
-	// TLS is the TLS configuration of failoverd's own sessions; see Config.TLS.
+	// TLS is required of failoverd's own sessions. With nil, they encrypt where the server offers it.
 	TLS *tls.Config
 }
 
@@ -52,7 +52,7 @@ type Config struct {
 	Account Account
 	// TLS is required if it is set. With nil, sessions encrypt where the server offers it.
 	TLS *tls.Config
-	// Replication is the login and TLS that Follow configures on replicas. Status probes compare each replication link with it.
+	// Replication is the login and TLS that failoverd sets on replicas. Status probes compare each replication link with it.
 	Replication Replication
 	// Control is the control account, for NewProbe. If it is set, the probe regularly tests the control and replication logins, and lists
 	// tables.
@@ -63,15 +63,15 @@ type Config struct {
 	// LookTimeout limits one status probe (Probe.Look). Zero means 1 s.
 	LookTimeout time.Duration
 	// Admit is called for every new session of Open, between the login and the first statement. An error refuses the
-	// session. A leader that was stopped loses its sessions to the next leader, and its connection pool connects again
-	// by itself; without this check it would continue its old work. nil admits all.
+	// session. A new leading watcher kills the sessions of the former one, whose connection pool connects again
+	// by itself; without this check the former leader would continue its old work. nil admits all.
 	Admit func(context.Context) error
 	// CloneDataRate and CloneNetworkRate limit a clone's reads at the donor and its network traffic, in MiB/s. 0 means no limit.
 	CloneDataRate    int
 	CloneNetworkRate int
 }
 
-// checksLogins reports whether surveys also test the logins of the control and replication accounts.
+// checksLogins reports whether the probe's background checks also test the logins of the control and replication accounts.
 func (c *Config) checksLogins() bool { return c.Control.User != "" }
 
 // Login returns the connection settings of c: address, account, TLS and timeout.

@@ -9,25 +9,26 @@ import (
 	"time"
 )
 
-// parkingDelay is added to SOURCE_DELAY to "park" an applier: the thread runs, but executes nothing for 34 years. That is needed because
+// parkingDelay is added to SOURCE_DELAY to "park" an applier: the thread runs, but executes nothing for 34 years. Parking is needed because
 // MySQL keeps the relay log across a change of source only while the applier runs. If that change is interrupted, a parked applier counts
 // as stopped, and StartApplier removes the extra delay.
 const parkingDelay = (1 << 30) * time.Second
 
 // applierConfig is the delay, auto-position and last error of a replica's applier (SQL thread). It is zero at a server without a link.
 type applierConfig struct {
-	delay        time.Duration // SOURCE_DELAY, less parkingDelay
-	parked       bool          // the applier is paused by parkingDelay
+	delay        time.Duration // the operator's SOURCE_DELAY, without the pause
+	parked       bool          // failoverd has paused the applier with a huge SOURCE_DELAY
 	autoPosition bool
 	failure      int64 // the number of the error that stopped the applier, or 0
 }
 
-// splitSourceDelay splits a SOURCE_DELAY into the delay that the operator set, and whether failoverd added parkingDelay to pause the
-// applier.
+// splitSourceDelay returns the part of a SOURCE_DELAY that the operator set (own), and whether failoverd has added a huge delay to pause
+// the applier (parked).
 func splitSourceDelay(delay time.Duration) (own time.Duration, parked bool) {
 	return delay % parkingDelay, delay >= parkingDelay
 }
 
+// readApplierConfig reads the applier's delay, auto-position and last error. op is the prefix of errors.
 func (s *Server) readApplierConfig(ctx context.Context, op string) (setup applierConfig, err error) {
 	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var seconds int64
@@ -50,9 +51,9 @@ func (s *Server) SetDelay(ctx context.Context, delay time.Duration) error {
 	return s.exec(ctx, op, StartApplierSQL)
 }
 
-// stopWithDelay stops the applier and sets SOURCE_DELAY. With both threads stopped that would discard the relay log, which can be
-// the only copy of acknowledged writes. So a receiver that is stopped runs meanwhile with an account that no source lets in: it
-// receives nothing and acknowledges nothing.
+// stopWithDelay stops the applier and sets SOURCE_DELAY. With both threads stopped, the change would discard the relay log, which can be
+// the only copy of acknowledged writes. So a stopped receiver is started meanwhile, with an account that no source lets in: it receives and
+// acknowledges nothing. op is the prefix of errors.
 func (s *Server) stopWithDelay(ctx context.Context, op string, delay time.Duration) error {
 	if err := s.forceStopApplier(ctx, op); err != nil {
 		return err

@@ -13,13 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It sets those in leave to DISABLE
-// instead. It implements promote.Server. The server must be writable. The events in leave come first, so that afterwards no replica of this
-// server shows an event as disabled by an operator; servers out of its reach show them as before. Definer, SQL mode, time zone and comment
-// stay. One event that fails does not stop the others, and the error names the statements.
+// WakeEvents enables the scheduled events that replication had disabled here, and returns how many. It implements promote.Server. The
+// server must be writable. The events named in leave (schema.name) are set to DISABLE instead. They are altered first, so that afterwards
+// no replica of this server shows an event as disabled by an operator; servers that do not replicate from it show them as before. Definer,
+// SQL mode, time zone and comment stay. One event that fails does not stop the others, and the error names the statements.
 //
-// The scheduler itself needs nothing: where super_read_only stopped it (after one line in the error log: no event runs on a read-only
-// server, and none is an errant transaction), making the server writable starts it again since 8.0.26, if event_scheduler is ON.
+// The scheduler needs no restart. super_read_only stops it with one line in the error log, so no event makes an errant transaction. Since
+// 8.0.26, making the server writable starts it again, if event_scheduler is ON.
 func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err error) {
 	const op = "wake events"
 	err = s.withWriteSession(ctx, op, 2*s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -61,6 +61,7 @@ func (s *Server) WakeEvents(ctx context.Context, leave []string) (woken int, err
 	return woken, err
 }
 
+// scheduledEvent identifies an event of MySQL's event scheduler. definer is user@host.
 type scheduledEvent struct{ schema, name, definer string }
 
 // replicaDisabledEvents lists the scheduled events that have the status REPLICA_SIDE_DISABLED and came from another server.

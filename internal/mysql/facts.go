@@ -84,8 +84,8 @@ func queryDisabledEvents(ctx context.Context, cn querier, f *topology.Facts) err
 	return readRow(ctx, cn, disabledEventsSQL, func(r *rowScanner) error { return parseDisabledEvents(f, r.bytes(), r.flag()) })
 }
 
-// parseDisabledEvents counts in f the scheduled events that replication has disabled. If they are visible to the account, it also lists
-// those that an operator disabled.
+// parseDisabledEvents parses text, a JSON list of scheduled events, and counts in f those that replication has disabled. If visible (the
+// account may see events) is true, it also lists those that an operator disabled.
 func parseDisabledEvents(f *topology.Facts, text []byte, visible bool) error {
 	if visible {
 		f.DisabledEvents = []string{}
@@ -109,19 +109,21 @@ func parseDisabledEvents(f *topology.Facts, text []byte, visible bool) error {
 	return nil
 }
 
-// neverHeard is the silence reported for a link that is not connected and has never heard from its source. It exceeds every policy limit.
+// neverHeard is reported as the time since the last contact, for a replication link that is not connected and has never heard from its
+// source. It exceeds every policy limit.
 const neverHeard = 24 * time.Hour
 
 // statusVariables are the MySQL status variables that the status query (factsSQL) reads. Those of a missing plugin are empty.
 type statusVariables struct {
 	Uptime      string `json:"uptime"`
 	Connections string `json:"threads_connected"`
-	On          string `json:"rpl_semi_sync_source_status"`
-	Clients     string `json:"rpl_semi_sync_source_clients"`
-	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"`
+	On          string `json:"rpl_semi_sync_source_status"`        // "ON" if source semi-sync is active
+	Clients     string `json:"rpl_semi_sync_source_clients"`       // the number of semi-sync replicas
+	Waiting     string `json:"rpl_semi_sync_source_wait_sessions"` // the number of commits that wait for an acknowledgement
 }
 
-// scanFacts parses a row of the status query (factsSQL) into f. It leaves the last column to the caller.
+// scanFacts parses a row of the status query (factsSQL) into f. It leaves the last column (whether a transaction is being received) to the
+// caller.
 func (g *factsQuery) scanFacts(r *rowScanner, f *topology.Facts) (err error) {
 	f.UUID, f.Version, f.ServerID = r.text(), r.text(), uint32(r.integer())
 	f.ReadOnly, f.SuperReadOnly, f.Offline = r.flag(), r.flag(), r.flag()
@@ -199,8 +201,8 @@ func processIdentity(pid, now int64, uptime string) string {
 	return strconv.FormatInt(pid, 10) + "@" + strconv.FormatInt(now-int64(seconds), 10)
 }
 
-// sourceSilence returns the time since the last heartbeat or transaction from the source. The arguments are their ages in microseconds. A
-// connected link that has not had its first heartbeat yet counts as just heard.
+// sourceSilence returns the time since the last heartbeat or transaction from the source. heartbeat and queued are their ages in
+// microseconds, and io is the receiver's state. A connected link that has not had its first heartbeat yet counts as just heard.
 func sourceSilence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) time.Duration {
 	age := math.Inf(1)
 	for _, a := range []sql.NullFloat64{heartbeat, queued} {

@@ -16,8 +16,8 @@ import (
 // query about replication, and such a query survives KILL, max_execution_time and its client. If each probe left one behind, they would use
 // up max_connections.
 type statusConn struct {
-	turn    *semaphore.Weighted
-	session *session // nil until connected; guarded by turn
+	turn    *semaphore.Weighted // held by the one query that may run
+	session *session            // nil until connected; guarded by turn
 
 	mu       sync.Mutex
 	underway bool   // a query is running
@@ -89,6 +89,7 @@ func (l *statusConn) run(cfg Config, f func(context.Context, querier) error) err
 	return err
 }
 
+// connect logs in, and keeps the new session in l.session.
 func (l *statusConn) connect(cfg Config) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -115,6 +116,7 @@ func (l *statusConn) disconnect() {
 	}
 }
 
+// setRunning records whether a query is running, and clears an earlier abort request.
 func (l *statusConn) setRunning(underway bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

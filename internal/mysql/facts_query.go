@@ -18,24 +18,26 @@ import (
 // factsQuery runs the status query (factsSQL) on one server. It remembers which variant of the query works there, and caches values
 // that rarely change.
 type factsQuery struct {
-	// often is true for the probes that run every second. They skip, at a read-only server, what matters only at a writable one.
+	// often is true for the probes that run every second. They do not list scheduled events at a read-only server.
 	often       bool
-	byTable     atomic.Bool // use factsByTable, because a variable is missing or the clone tables are unreadable
-	oldPlugins  atomic.Bool // the latest factsByTable query found the old semi-sync variable names
+	byTable     atomic.Bool // read variables from performance_schema: one is missing, or the clone tables are unreadable
+	oldPlugins  atomic.Bool // the latest read of performance_schema found the old semi-sync variable names
 	replication Replication // the configured login and TLS, with which each link is compared
 	settings    parseCache[*parsedSettings]
 	replicas    parseCache[[]topology.Replica]
-	survey      surveyor
+	survey      surveyor // runs the slow checks in the background
 }
 
 // parseCache caches the parsed value of a column for as long as the server returns the same text. Callers must not modify the value.
 type parseCache[T any] struct{ latest atomic.Pointer[cacheEntry[T]] }
 
+// cacheEntry is a parsed value, with the hash of the text that it was parsed from.
 type cacheEntry[T any] struct {
 	hash  uint64
 	value T
 }
 
+// textSeed seeds the hashes with which parseCache detects that a column's text has changed.
 var textSeed = maphash.MakeSeed()
 
 // get returns the cached value if text is unchanged, and otherwise parses text.
@@ -99,7 +101,8 @@ func parseSettings(text []byte) (*parsedSettings, error) {
 	return s, nil
 }
 
-// aliasOldSemiSyncVars gives the variables of the old semi-sync plugins their new names too, and returns the old name of each.
+// aliasOldSemiSyncVars adds to read (variable values by name) each old master/slave semi-sync variable under its source/replica name.
+// aliases maps the new names to the old.
 func aliasOldSemiSyncVars(read map[string]string) (aliases map[string]string) {
 	for _, v := range probedVariables {
 		old := conn.OldSemiSyncNames(v.name)
@@ -113,7 +116,8 @@ func aliasOldSemiSyncVars(read map[string]string) (aliases map[string]string) {
 	return aliases
 }
 
-// collect reads the server's status and adds the latest background survey. It takes one round trip, and one more for scheduled events.
+// collect reads the server's status, and adds the latest results of the slow background checks. It takes one round trip, and one more for
+// scheduled events.
 func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, error) {
 	sent := time.Now()
 	f, err := g.queryWithFallback(ctx, cn)
@@ -128,8 +132,8 @@ func (g *factsQuery) collect(ctx context.Context, cn querier) (topology.Facts, e
 	return f, nil
 }
 
-// queryWithFallback reads the server's status with the cheap variant of factsSQL. It falls back to performance_schema if a variable or
-// the clone tables are missing.
+// queryWithFallback reads the server's status with a cheap query that names each @@GLOBAL variable. It falls back to scanning
+// performance_schema if a variable or the clone tables are missing.
 func (g *factsQuery) queryWithFallback(ctx context.Context, cn querier) (topology.Facts, error) {
 	if !g.byTable.Load() {
 		statement := factsByName
@@ -177,12 +181,12 @@ var (
 	factsByTable   = fmt.Sprintf(factsSQL, settingsByTable, "NULL")
 )
 
-// isFactsQuery reports whether query is a variant of factsSQL. Sessions keep that statement prepared.
+// isFactsQuery reports whether query is a variant of the status query. Sessions keep that statement prepared.
 func isFactsQuery(query string) bool {
 	return query == factsByName || query == factsByOldName || query == factsByTable
 }
 
-// runVariant runs statement, a variant of factsSQL, and then the follow-up queries that its result calls for.
+// runVariant runs statement, a variant of the status query, and then the follow-up queries that its result calls for.
 func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement string) (f topology.Facts, err error) {
 	queueing := false
 	err = readRow(ctx, cn, statement, func(r *rowScanner) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// scanFilters parses into f the columns of filtersSQL: replication filters and named channels. They are NULL at nearly every server.
+// scanFilters parses into f the status query's columns on replication filters and named channels. They are NULL at nearly every server.
 func scanFilters(r *rowScanner, f *topology.Facts) error {
 	for range 2 {
 		if text := r.bytes(); len(text) > 0 {
@@ -50,8 +50,8 @@ func addPartial(f *topology.Facts, more []string) {
 	}
 }
 
-// partialSettings returns the variable settings with which a server may hold only part of the data, for Facts.Partial. Such a server stays
-// in the chain, but may be neither master nor clone donor.
+// partialSettings returns those of the global variables in values with which a server may hold only part of the data, for Facts.Partial.
+// Such a server stays in the chain, but may be neither master nor clone donor.
 func partialSettings(values map[string]string) (out []string) {
 	alone := topology.Chain{Servers: []topology.Server{{Seat: topology.Master}}}
 	for _, u := range alone.Fitness(map[string]topology.Facts{"": {Settings: values}}).Unmet("") {

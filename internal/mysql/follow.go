@@ -47,9 +47,10 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 	})
 }
 
-// moveLink changes the source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log. Lag, locks
-// and delays do not block that. Nor does a failing statement, because a paused applier (see parkingDelay) never reaches it. The applier
-// rolls back a partial transaction when it reaches the first event of the new source.
+// moveLink changes the replication source by calling connect while the receiver is stopped and the applier runs, which keeps the relay log.
+// setup is the applier's configuration, which is restored afterwards, and op is the prefix of errors. Lag, locks and delays do not block
+// the change. Nor does a failing statement: a stopped applier is started with a huge SOURCE_DELAY, and never reaches the statement. The
+// applier rolls back a partial transaction when it reaches the first event of the new source.
 func (s *Server) moveLink(ctx context.Context, op string, setup applierConfig,
 	connect func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.readLinkState(ctx, op)
@@ -107,6 +108,7 @@ func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	})
 }
 
+// readLinkState reads the state of the server's replication link. op is the prefix of errors.
 func (s *Server) readLinkState(ctx context.Context, op string) (link linkState, err error) {
 	err = s.withReadSession(ctx, op, s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) (err error) {
 		link, err = queryLinkState(ctx, cn)

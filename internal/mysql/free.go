@@ -61,7 +61,7 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 	return errors.Join(err, s.reenableSemiSync(context.WithoutCancel(ctx), op))
 }
 
-// acquireTwoSessions returns two sessions: the spare ones if possible, and otherwise any that it can open.
+// acquireTwoSessions returns two sessions: the idle ones kept for emergencies if possible, and otherwise any that it can open.
 func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
@@ -75,7 +75,7 @@ func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Con
 	return first, second, nil
 }
 
-// reenableSemiSync switches source semi-sync back on at a server that stays writable.
+// reenableSemiSync switches source semi-sync back on at a server that stays writable. op is the prefix of errors.
 func (s *Server) reenableSemiSync(ctx context.Context, op string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
@@ -89,11 +89,12 @@ func (s *Server) reenableSemiSync(ctx context.Context, op string) error {
 	})
 }
 
-// freeLoginsTimeout limits the SET super_read_only that FreeLogins starts. It is longer than FreeLogins takes.
+// freeLoginsTimeout limits the SET super_read_only with which FreeLogins rescues a master whose logins are blocked. It outlasts the rescue.
 const freeLoginsTimeout = time.Minute
 
-// releaseWaitingCommits disconnects the clients and switches semi-sync off. It first waits until SET super_read_only is pending in the
-// session with the ID closing, which blocks all other writes. It does nothing if that statement finishes first, which over signals.
+// releaseWaitingCommits disconnects the clients and switches semi-sync off. closing is the ID of a session that runs SET super_read_only;
+// releaseWaitingCommits first waits until the SET is pending, and so blocks all other writes. It does nothing if over signals first that
+// the SET has finished. progress is called after each killed session.
 func releaseWaitingCommits(ctx context.Context, cn *sql.Conn, closing uint64, over <-chan struct{}, progress func()) error {
 	for {
 		var pending bool // super_read_only itself shows as on by now
@@ -116,7 +117,7 @@ func releaseWaitingCommits(ctx context.Context, cn *sql.Conn, closing uint64, ov
 	}
 }
 
-// disconnectClients kills all sessions except those of failoverd, replicas and clone recipients.
+// disconnectClients kills all sessions except those of failoverd, replicas and clone recipients. It calls progress after each kill.
 func disconnectClients(ctx context.Context, cn *sql.Conn, progress func()) error {
 	ids, err := conn.Column[uint64](ctx, cn, clientsSQL)
 	if err != nil {

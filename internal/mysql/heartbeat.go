@@ -16,25 +16,26 @@ import (
 // HeartbeatDatabase is the database of the heartbeat table, to which the watchers send their test writes (write probes).
 const HeartbeatDatabase = "failoverd"
 
-// HeartbeatTableSQL returns the statements that create the table for write probes and let the probe account write to it. Run them as root
-// on the master, from which they replicate. They are idempotent.
+// HeartbeatTableSQL returns the statements that create the table for write probes (test writes) and let the probe account write to it. Run
+// them as root on the master, from which they replicate. They are idempotent.
 func HeartbeatTableSQL(c Credentials) []string {
 	return append(append([]string{}, CreateHeartbeatSQL...), "GRANT "+heartbeatPrivileges+" ON "+heartbeatTable+" TO "+conn.Grantee(c.Probe))
 }
 
-// heartbeatSession is the session for write probes. It is separate from the others, because a write may hang indefinitely.
+// heartbeatSession is the session for write probes (test writes to the heartbeat table). It is separate from the others, because a write
+// may hang indefinitely.
 type heartbeatSession struct {
-	turn *semaphore.Weighted
-	cn   conn.Wire // nil until connected; guarded by turn
+	turn *semaphore.Weighted // held by the one write that may run
+	cn   conn.Wire           // nil until connected; guarded by turn
 	// doubtful is true if an earlier session was lost during a write. That write may still run at the server and lock the row.
 	doubtful bool
 }
 
 func newHeartbeatSession() heartbeatSession { return heartbeatSession{turn: semaphore.NewWeighted(1)} }
 
-// Beat commits this watcher's row in the heartbeat table. It waits as long as ctx allows, also for an earlier Beat. answered is true if the
-// server committed or refused the write (read-only, table missing or locked), which a dead or hung server never does. It is false if ctx
-// ended or the connection was lost first.
+// Beat makes a test write: it commits the heartbeat table's row for watcher, the name of this failoverd node. It waits as long as ctx
+// allows, also for an earlier Beat. answered is true if the server committed or refused the write (read-only, table missing or locked),
+// which a dead or hung server never does. It is false if ctx ended or the connection was lost first.
 func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err error) {
 	if err := p.heart.turn.Acquire(ctx, 1); err != nil {
 		return false, fmt.Errorf("heartbeat: an earlier one is still waiting: %w", err)

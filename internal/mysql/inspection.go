@@ -11,7 +11,7 @@ import (
 // Inspection is one reading of a server for "failoverd doctor": its status, and the results of the slower checks (see Survey).
 type Inspection struct {
 	Facts topology.Facts
-	Boot  BootValues
+	Boot  BootValues // the variables that predict the settings after the next restart
 	// FiltersKnown is true if the account may read binlog_do_db and binlog_ignore_db. TablesKnown is true if the tables were listed.
 	FiltersKnown, TablesKnown bool
 	// PreparedXA are the XIDs of the prepared XA transactions. PreparedXAKnown is true if the account may list them.
@@ -19,7 +19,8 @@ type Inspection struct {
 	PreparedXAKnown bool
 }
 
-// Inspect reads a server's status, and its variables after the next restart. The queries in next are prefetched in the same round trip.
+// Inspect reads a server's status, and its variables after the next restart. cn is the connection of session s. next lists queries that the
+// caller runs later; they are prefetched in the same round trip.
 func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string) (i Inspection, err error) {
 	s.Expect(append([]string{factsByName, bootSQL}, next...)...)
 	if i.Facts, err = ReadFacts(ctx, cn); err != nil {
@@ -29,8 +30,8 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 	return i, err
 }
 
-// Survey adds databases, non-InnoDB tables, accounts and prepared XA transactions. It may wait for a lock, so call it last. What it
-// cannot read stays unknown.
+// Survey adds to i the server's databases, non-InnoDB tables, accounts and prepared XA transactions. It may wait for a lock, so call it
+// last. What it cannot read stays unknown. cn is the connection of session s.
 func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) {
 	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsAtSQL)
 	var found surveyResult

@@ -25,8 +25,9 @@ func raiseTLS(has, least topology.LinkTLS) topology.LinkTLS {
 	return has
 }
 
-// tlsChoices lists the TLS settings that a replication link tries, from the strongest down to required. MySQL replicas have no PREFERRED
-// mode. With verify, the first choice checks the source against failoverd's own CA, unless required already verifies it.
+// tlsChoices lists the TLS settings that a replication link tries, from the strongest down to required. The list is needed because MySQL
+// replicas have no PREFERRED mode. With verify, the first choice checks the source against failoverd's own CA, unless required already
+// verifies it.
 func tlsChoices(required topology.LinkTLS, verify bool) (choices []topology.LinkTLS) {
 	encrypted := required
 	encrypted.On, encrypted.Optional = true, !required.On
@@ -52,8 +53,8 @@ func tlsOptions(has, want topology.LinkTLS) (options string, args []any) {
 	return options, args
 }
 
-// fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks each time that its TLS fails. Else an
-// expired certificate, a missing file or one wrong line in the configuration would stop every semi-sync replica.
+// fallBackOnTLSError watches a receiver that was just started, and applies the next of the fallbacks (weaker TLS settings) each time that
+// TLS fails. Else an expired certificate, a missing file or one wrong line in the configuration would stop every semi-sync replica.
 func (s *Server) fallBackOnTLSError(ctx context.Context, cn *sql.Conn, fallbacks []topology.LinkTLS) error {
 	for began := time.Now(); len(fallbacks) > 0 && time.Since(began) < s.cfg.Timeout/2; {
 		time.Sleep(2*time.Millisecond + time.Since(began)/8)

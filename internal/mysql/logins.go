@@ -47,6 +47,7 @@ func checkReplicaAccount(ctx context.Context, control *conn.Session, account Acc
 	}
 }
 
+// describeMissingGrants returns a message that the account of session g lacks the missing privileges, or "" if none is missing.
 func describeMissingGrants(g *conn.Session, missing []string) string {
 	if len(missing) == 0 {
 		return ""

@@ -64,7 +64,8 @@ func CountAccounts(ctx context.Context, control conn.Login, user string) (n int,
 	return n, err
 }
 
-// NewConnectionID returns the ID of a new connection. Every connection that was made before has a lower one.
+// NewConnectionID returns the ID of a new connection. Every connection that was made before has a lower one. control is the control
+// account's login.
 func NewConnectionID(ctx context.Context, control conn.Login) (id uint64, err error) {
 	err = conn.WithSession(ctx, control, "connect", func(ctx context.Context, cn *sql.Conn) error {
 		return cn.QueryRowContext(ctx, sessionIDSQL).Scan(&id)
@@ -72,7 +73,8 @@ func NewConnectionID(ctx context.Context, control conn.Login) (id uint64, err er
 	return id, err
 }
 
-// EndSessions kills the sessions of the users whose connection IDs are below before, and returns when they are gone.
+// EndSessions kills the sessions of the users whose connection IDs are below before, and returns when they are gone. control is the control
+// account's login.
 func EndSessions(ctx context.Context, control conn.Login, users []string, before uint64) error {
 	return conn.WithSession(ctx, control, "end the older sessions", func(ctx context.Context, cn *sql.Conn) error {
 		for {
@@ -97,15 +99,16 @@ func EndSessions(ctx context.Context, control conn.Login, users []string, before
 	})
 }
 
-// replicaLogin returns the replication account with the password that the server at addr accepts. A failover may wait for it.
+// replicaLogin returns the replication account with the password that the server at addr accepts; there are several during a rotation. The
+// test login has a short timeout, because a failover may be waiting.
 func (s *Server) replicaLogin(ctx context.Context, addr string) Account {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout/4)
 	defer cancel()
 	return conn.Login{Addr: addr, Account: s.cfg.Replication.Account, TLS: s.cfg.TLS}.Accepted(ctx)
 }
 
-// linkLogin returns replicaLogin for the server's current source. That is slow, so applies reports whether the applier still runs
-// afterwards.
+// linkLogin returns the replication account with the password that the server's current source accepts. The test login is slow, so the
+// applier is checked again afterwards: applies reports whether it still runs.
 func (s *Server) linkLogin(ctx context.Context, cn *sql.Conn) (account Account, applies bool, err error) {
 	var source string
 	err = cn.QueryRowContext(ctx, sourceAddrSQL).Scan(&source)

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// pingConn is the connection for pings. The driver is always blocked in a Ping: the socket holds the request back until it is wanted, while
-// the driver reads. So one read detects both the answer and a closed connection. A server that dies closes its connections, and is probed
-// again at once. A frozen or unreachable one closes none, and is detected by the pings.
+// pingConn is the connection for pings. The driver is always blocked reading the answer to a Ping, whose request the socket holds back
+// until a caller wants to ping. So one read detects both the answer and a closed connection. A server that dies closes its connections, and
+// is probed again at once. A frozen or unreachable one closes none, and is detected by the pings.
 type pingConn struct {
 	socket *gatedConn
 	answer chan error    // the result of the ping that was sent
 	ended  chan struct{} // closed when the connection has ended
 }
 
-// newPingConn takes over a connection. It calls lost when the server ends it while no ping is under way.
+// newPingConn takes over conn, which runs on socket. It calls lost when the server closes the connection while no ping is under way.
 func newPingConn(conn driver.Conn, socket *gatedConn, lost func()) *pingConn {
 	l := &pingConn{socket: socket, answer: make(chan error, 1), ended: make(chan struct{})}
 	socket.holdWrites()
@@ -83,7 +83,7 @@ func (l *pingConn) close() {
 // replaces with its "invalid connection".
 type gatedConn struct {
 	*net.TCPConn
-	failure error
+	failure error // the network's error from Read
 
 	mu    sync.Mutex
 	holds bool   // writes are being buffered
@@ -112,7 +112,7 @@ func (s *gatedConn) Write(b []byte) (int, error) {
 	return s.TCPConn.Write(b)
 }
 
-// holdWrites buffers the next ping until it is released. It reports whether a caller was waiting for the previous one.
+// holdWrites buffers the next ping until it is released. asked reports whether a caller was waiting for the previous one.
 func (s *gatedConn) holdWrites() (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,6 +128,7 @@ func (s *gatedConn) releaseWrites() error {
 	return s.flush()
 }
 
+// flush sends the buffered bytes. The caller holds mu.
 func (s *gatedConn) flush() error {
 	if len(s.held) == 0 {
 		return nil

@@ -18,12 +18,12 @@ import (
 // connections, so that a slow Look or a write that hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
 	cfg      Config
-	pingConn *pingConn // nil until connected; guarded by turn
-	lost     chan struct{}
-	greeting *pendingHandshake // a handshake that outlived the Ping that began it; guarded by turn
-	turn     *semaphore.Weighted
-	heart    heartbeatSession
-	looks    *statusConn
+	pingConn *pingConn           // nil until connected; guarded by turn
+	lost     chan struct{}       // signals that the server closed the ping connection
+	greeting *pendingHandshake   // a handshake that outlived the Ping that began it; guarded by turn
+	turn     *semaphore.Weighted // held by the one Ping that may run
+	heart    heartbeatSession    // the session for test writes
+	looks    *statusConn         // the connection for status queries
 	query    factsQuery
 }
 

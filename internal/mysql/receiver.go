@@ -15,8 +15,8 @@ import (
 // linkState is the thread states, last receiver error and TLS settings of a replication link. It is zero at a server without one.
 type linkState struct {
 	receiver      topology.ThreadState
-	applies       bool
-	slowHeartbeat bool
+	applies       bool // the applier (SQL thread) runs
+	slowHeartbeat bool // the link's heartbeat period is not the 0.5 s that failoverd sets
 	errorNumber   int64
 	tls           topology.LinkTLS
 }
@@ -88,7 +88,8 @@ func (s *Server) StartReceiver(ctx context.Context) error {
 }
 
 // correctLink updates the link's login, TLS and heartbeat period where needed. It sends at most one statement, right after the applier was
-// seen running.
+// seen running, because with both threads stopped MySQL would discard the relay log. link is the current state, and tls the wanted
+// settings.
 func (s *Server) correctLink(ctx context.Context, cn *sql.Conn, link linkState, tls topology.LinkTLS) error {
 	options, args := "", []any(nil)
 	if s.cfg.Replication.isLoginError(link.errorNumber) {
@@ -109,8 +110,8 @@ func (s *Server) correctLink(ctx context.Context, cn *sql.Conn, link linkState, 
 	return err
 }
 
-// restartThreadsOnError restarts the replication threads that ran before an operation which the server refused with err. After
-// ErrNotYet the receiver has to stay stopped, and after ErrUnreachable the statement may still run.
+// restartThreadsOnError restarts the replication threads that ran in the state before, if the server refused an operation with err. It
+// restarts nothing after ErrNotYet (the receiver has to stay stopped) or ErrUnreachable (the statement may still run).
 func (s *Server) restartThreadsOnError(ctx context.Context, before linkState, err error) error {
 	if err == nil || errors.Is(err, promote.ErrNotYet) || errors.Is(err, promote.ErrUnreachable) {
 		return err

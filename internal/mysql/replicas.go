@@ -13,8 +13,8 @@ import (
 // DrillUUIDPrefix begins the server_uuid of the temporary server of a test restore. Twelve random hexadecimal digits follow.
 const DrillUUIDPrefix = "fa110feb-d111-4000-8000-"
 
-// dumpThread is a Binlog Dump thread as factsSQL returns it. A replica introduces itself with user variables, whose names changed in
-// 8.0.26.
+// dumpThread is a Binlog Dump thread as the status query returns it. Set holds the user variables with which a replica introduces itself,
+// and whose names changed in 8.0.26.
 type dumpThread struct {
 	Session uint64 `json:"id"`
 	Host    string `json:"host"`
@@ -23,7 +23,7 @@ type dumpThread struct {
 		OldUUID     string `json:"slave_uuid"`
 		SemiSync    string `json:"rpl_semi_sync_replica"`
 		OldSemiSync string `json:"rpl_semi_sync_slave"`
-		Ours        string `json:"failoverd_reader"`
+		Ours        string `json:"failoverd_reader"` // set by failoverd's own binary log readers
 	} `json:"set"`
 }
 

@@ -47,12 +47,13 @@ func readRow(ctx context.Context, conn querier, query string, read func(*rowScan
 	return cmp.Or(r.err, err)
 }
 
+// rowPool recycles rowScanners between queries.
 var rowPool = sync.Pool{New: func() any { return new(rowScanner) }}
 
 // rowScanner returns the columns of one result row in order. NULL becomes "" or 0. The first conversion error becomes readRow's error.
 type rowScanner struct {
 	values []driver.Value
-	taken  int
+	taken  int // the number of columns consumed
 	err    error
 }
 

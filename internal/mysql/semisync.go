@@ -31,8 +31,8 @@ func (s *Server) SetReplicaSemiSync(ctx context.Context, on bool) error {
 	return s.switchSemiSync(ctx, "set semi-sync replica", statement, on, installReplicaPluginSQL)
 }
 
-// switchSemiSync runs statement, which turns source or replica semi-sync on or off. If the plugin is missing, the error suggests install,
-// its INSTALL PLUGIN statement.
+// switchSemiSync runs statement, which turns source or replica semi-sync on or off. If the plugin is missing, turning off succeeds; with
+// on, the error suggests install, an INSTALL PLUGIN statement. op is the prefix of errors.
 func (s *Server) switchSemiSync(ctx context.Context, op, statement string, on bool, install string) error {
 	err := s.withWriteSession(ctx, op, s.cfg.Timeout,
 		func(ctx context.Context, cn *sql.Conn) error { return execSemiSync(ctx, cn, statement) })

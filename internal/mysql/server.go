@@ -22,11 +22,11 @@ type Server struct {
 	sessions *sessionPool
 	closing  chan struct{} // closed by Close
 	close    sync.Once
-	clones   sync.WaitGroup
+	clones   sync.WaitGroup // the goroutines that run and monitor a CLONE
 	query    factsQuery
-	nudged   atomic.Bool    // an unacknowledged Nudge still waits; see nudgeWhileWaiting
+	nudged   atomic.Bool    // a no-op commit (Nudge) still waits for its semi-sync acknowledgement
 	open     atomic.Bool    // the server is writable, as this process last set or saw it
-	standing *spareSessions // idle sessions for emergencies; see keepSpareSessions
+	standing *spareSessions // idle sessions for when all logins are blocked
 }
 
 var _ promote.Server = (*Server)(nil)
@@ -121,9 +121,9 @@ func (s *Server) ForgetSource(ctx context.Context) error {
 	})
 }
 
-// replaceLink runs f once the relay log is executed and both threads are stopped. The receiver is stopped first, and the applier is
-// given a second to execute what is left. When that is not enough ErrNotYet is returned, with the link and its relay log still there
-// and the receiver stopped, so that a repetition succeeds.
+// replaceLink runs f, which changes or removes the replication link, once the relay log is executed and both threads are stopped. f gets
+// the link's earlier state. The receiver is stopped first, and the applier gets a second to execute the rest. If it needs longer, the error
+// is ErrNotYet: link and relay log stay, and the receiver stays stopped, so that a retry succeeds. op is the prefix of errors.
 func (s *Server) replaceLink(ctx context.Context, op string, f func(context.Context, *sql.Conn, linkState) error) error {
 	before, err := s.readLinkState(ctx, op)
 	if err != nil {
@@ -153,11 +153,11 @@ func (s *Server) DropRelayLog(ctx context.Context) error {
 	})
 }
 
-// forceStopApplier stops the applier while the receiver still runs, and kills it if necessary.
+// forceStopApplier stops the applier while the receiver still runs, and kills it if necessary. op is the prefix of errors.
 //
 // The applier must stop first: the receiver may stop in the middle of a transaction, and the applier would wait a minute for the rest. An
-// applier that does not stop at once is stuck in a partial transaction from an earlier connection, and is killed: see
-// killPartialTransaction for why that is safe.
+// applier that does not stop at once is stuck in a partial transaction from an earlier connection, and is killed. KILL rolls back only the
+// partial transaction; complete ones are executed or still in the relay log.
 func (s *Server) forceStopApplier(ctx context.Context, op string) error {
 	err := s.withWriteSession(ctx, op, s.cfg.Timeout/2,
 		func(ctx context.Context, cn *sql.Conn) error { return stopApplier(ctx, cn, StopApplierSQL) })
@@ -240,10 +240,10 @@ func (s *Server) SetOffline(ctx context.Context, on bool) error {
 	return s.exec(ctx, "set online", onlineSQL)
 }
 
-// Nudge commits a transaction that changes no data, to release commits that wait for semi-sync. A replica that begins to acknowledge
-// is never asked about commits that it had received before (with auto-position nothing is sent twice), so those would wait until the
-// next write. The acknowledgement of the nudge releases them. Nudge waits for that acknowledgement. The transaction continues to wait
-// at the server when ErrUnreachable is returned.
+// Nudge commits a transaction that changes no data (a nudge), to release commits that wait for semi-sync. A replica that begins to
+// acknowledge is never asked about commits that it had received before (with auto-position nothing is sent twice), so those would wait
+// until the next write. The acknowledgement of the nudge releases them. Nudge waits for that acknowledgement. The transaction continues to
+// wait at the server when ErrUnreachable is returned.
 func (s *Server) Nudge(ctx context.Context) error { return s.exec(ctx, "nudge", nudgeSQL) }
 
 const installClonePluginSQL = "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
@@ -301,14 +301,14 @@ func (s *Server) otherSessions(ctx context.Context, cn *sql.Conn) ([]uint64, err
 	return others, err
 }
 
-// exec runs one statement that changes the server, within the default timeout.
+// exec runs one statement that changes the server, within the default timeout. op is the prefix of errors.
 func (s *Server) exec(ctx context.Context, op, statement string) error {
 	return s.withWriteSession(ctx, op, s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		return exec(ctx, cn, statement)
 	})
 }
 
-// killIfExists runs killSQL or killQuerySQL on a session. It is no error that the session has ended already.
+// killIfExists runs kill, a KILL or KILL QUERY statement, for the session with this id. It is no error that the session has ended already.
 func killIfExists(ctx context.Context, cn *sql.Conn, kill string, id uint64) error {
 	if err := exec(ctx, cn, fmt.Sprintf(kill, id)); conn.ErrorNumber(err) != conn.CodeNoSuchThread {
 		return err
@@ -316,10 +316,11 @@ func killIfExists(ctx context.Context, cn *sql.Conn, kill string, id uint64) err
 	return nil
 }
 
+// pool returns the server's main connection pool.
 func (s *Server) pool() *sql.DB { return s.sessions.db }
 
-// withReadSession runs f on a session, under a timeout. If max_connections is reached, it borrows a spare session. A write never does that,
-// because a waiting commit would keep the session.
+// withReadSession runs f on a session, for atMost. op is the prefix of errors. If max_connections is reached, it borrows a session that is
+// kept for emergencies. Writes never borrow one, because a waiting commit would keep it.
 func (s *Server) withReadSession(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
@@ -331,8 +332,9 @@ func (s *Server) withReadSession(ctx context.Context, op string, atMost time.Dur
 	return conn.WrapError(op, f(ctx, cn))
 }
 
-// withWriteSession runs f, which changes the server, on a session under a timeout. At the timeout it kills the session, or the server would
-// continue after the caller has given up. It never retries on a broken session: another leader may have killed it.
+// withWriteSession runs f, which changes the server, on a session. op is the prefix of errors. After the timeout atMost it kills the
+// session, or the server would continue after the caller has given up. It never retries on a broken session: another leader may have killed
+// it.
 func (s *Server) withWriteSession(ctx context.Context, op string, atMost time.Duration, f func(context.Context, *sql.Conn) error) error {
 	ctx, cancel := context.WithTimeout(ctx, atMost)
 	defer cancel()
@@ -343,7 +345,7 @@ func (s *Server) withWriteSession(ctx context.Context, op string, atMost time.Du
 	return s.runOnWriteSession(ctx, cn, op, f)
 }
 
-// runOnWriteSession runs f on cn, returns cn to its pool, and kills the session if ctx has expired.
+// runOnWriteSession runs f on cn, returns cn to its pool, and kills the session if ctx has expired. op is the prefix of errors.
 func (s *Server) runOnWriteSession(ctx context.Context, cn *sql.Conn, op string, f func(context.Context, *sql.Conn) error) error {
 	id := connectionID(cn)
 	err := f(ctx, cn)

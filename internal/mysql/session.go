@@ -22,6 +22,7 @@ type sessionPool struct {
 	own map[uint64]bool // the connection IDs of the pool's sessions
 }
 
+// newSessionPool returns a pool for the server in cfg. most is the maximum number of sessions.
 func newSessionPool(cfg Config, most int) (*sessionPool, error) {
 	connector := cfg.Account.Connector(cfg.Login().DriverConfig())
 	p := &sessionPool{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
@@ -74,6 +75,7 @@ func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
 // Driver returns the MySQL driver. It implements driver.Connector.
 func (p *sessionPool) Driver() driver.Driver { return p.connector.Driver() }
 
+// owns reports whether id is the connection ID of one of the pool's sessions.
 func (p *sessionPool) owns(id uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -116,6 +118,7 @@ func (s *session) queryPrepared(ctx context.Context, query string) (driver.Rows,
 	return s.usual.(driver.StmtQueryContext).QueryContext(ctx, nil)
 }
 
+// unprepare closes the prepared status query, if there is one.
 func (s *session) unprepare() {
 	if s.usual != nil {
 		s.usual.Close() // a broken connection is found by its next use
@@ -129,8 +132,8 @@ func (s *session) Close() error {
 	return s.Wire.Close()
 }
 
-// usePerformanceSchema makes performance_schema the default database; defaultDatabaseSQL says why. It ignores a refusal, because the status
-// query then fails with a better error.
+// usePerformanceSchema makes performance_schema the default database. MySQL then looks up the privileges for it once, and not at each
+// statement, where a waiting GRANT could block the lookup. It ignores a refusal, because the status query then fails with a better error.
 func usePerformanceSchema(ctx context.Context, cn conn.Wire) error {
 	if _, err := cn.ExecContext(ctx, defaultDatabaseSQL, nil); err != nil && conn.ErrorNumber(err) == 0 {
 		return err

@@ -513,7 +513,7 @@ WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica
  'expire_logs_days')`
 )
 
-// The table of the write probes; see HeartbeatTableSQL.
+// The heartbeat table, to which the watchers send test writes, and the privileges that the probe account needs on it.
 const (
 	heartbeatTable      = "failoverd.heartbeat"
 	heartbeatPrivileges = "SELECT, INSERT, UPDATE"

@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// spareLoginTimeout limits the login of a spare session or a survey.
+// spareLoginTimeout limits the login of a spare (emergency) session, or of a background check.
 const spareLoginTimeout = 5 * time.Second
 
-// spareSessionsDelay delays the spare sessions at a new master, so that its clients connect first.
+// spareSessionsDelay delays opening the spare (emergency) sessions at a new master, so that its clients connect first.
 const spareSessionsDelay = 500 * time.Millisecond
 
-// sparePingInterval is how often the spare sessions are pinged.
+// sparePingInterval is how often the idle emergency sessions are pinged.
 const sparePingInterval = time.Minute
 
-// spareSessions holds two idle sessions for FreeLogins. When a statement blocks all logins, only an existing session helps, and those
-// of the status probes may be busy or have timed out.
+// spareSessions holds two idle sessions for rescuing a master (FreeLogins). When a statement blocks all logins, only an existing session
+// helps, and those of the status probes may be busy or have timed out.
 type spareSessions struct {
 	of    *sessionPool // the main pool
 	once  sync.Once
@@ -36,6 +36,7 @@ func (s *spareSessions) db() *sql.DB {
 	return s.pool
 }
 
+// connectAndPing opens both spare sessions if needed, and pings them. It ignores errors.
 func (s *spareSessions) connectAndPing(ctx context.Context) {
 	for range 2 {
 		conn, err := s.db().Conn(ctx)
@@ -50,8 +51,8 @@ func (s *spareSessions) connectAndPing(ctx context.Context) {
 
 func (s *spareSessions) close() { s.db().Close() }
 
-// spareOrMainPool returns the pool of spare sessions if one is idle, and otherwise the main pool. A new login belongs in the main pool: it
-// may get the server's one reserved connection, which writes need.
+// spareOrMainPool returns the pool of spare (emergency) sessions if one is idle, and otherwise the main pool. A new login belongs in the
+// main pool: it may get the server's one reserved connection, which writes need.
 func (s *Server) spareOrMainPool() *sql.DB {
 	if standing := s.standing.db(); standing.Stats().Idle > 0 {
 		return standing
@@ -59,7 +60,8 @@ func (s *Server) spareOrMainPool() *sql.DB {
 	return s.pool()
 }
 
-// keepSpareSessions opens the spare sessions in the background if the server is writable. It is called whenever a session ends.
+// keepSpareSessions opens two idle sessions for emergencies in the background if the server is writable. It is called whenever a session
+// ends.
 func (s *Server) keepSpareSessions() {
 	select {
 	case <-s.closing:
@@ -77,7 +79,7 @@ func (s *Server) keepSpareSessions() {
 	}()
 }
 
-// pingSparesIfDue pings the spare sessions from time to time, because a firewall may have dropped them.
+// pingSparesIfDue pings the idle emergency sessions from time to time, because a firewall may have dropped them.
 func (s *Server) pingSparesIfDue() {
 	if time.Since(time.Unix(0, s.standing.tried.Load())) > sparePingInterval {
 		s.keepSpareSessions()

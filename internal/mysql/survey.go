@@ -37,7 +37,7 @@ type surveyor struct {
 	ready   chan struct{}      // closed when the first survey since mysqld's start has ended; nil before it began
 	begun   time.Time          // when that first survey began
 	aliveAt time.Time          // the surveyed mysqld was running at or after this time
-	uptime  time.Duration
+	uptime  time.Duration      // mysqld's uptime at the latest status probe
 }
 
 // startFirst starts the first background survey early, so that no status probe has to wait for it.
@@ -50,7 +50,8 @@ func (s *surveyor) startFirst() {
 	}
 }
 
-// addResults adds the latest survey results to f, the result of a status probe sent at the given time. It starts a survey if one is due.
+// addResults adds the latest results of the survey (slow background checks) to f, the result of a status probe that was sent at the time
+// sent. It starts a survey if one is due. every is the interval between surveys.
 func (s *surveyor) addResults(ctx context.Context, f *topology.Facts, sent time.Time, every time.Duration) {
 	if s.cfg == nil {
 		return
@@ -80,13 +81,13 @@ func (s *surveyor) addResults(ctx context.Context, f *topology.Facts, sent time.
 	s.found.addTo(f)
 }
 
-// mayHaveRestarted reports whether a server may have restarted between two probes, given both uptimes and the time between them. MySQL
-// counts uptime in whole seconds.
+// mayHaveRestarted reports whether a server may have restarted between two probes, given the uptimes before and now, and the time between
+// the probes (apart). MySQL counts uptime in whole seconds.
 func mayHaveRestarted(before, now, apart time.Duration) bool {
 	return now-time.Second < apart || now+2*time.Second < before
 }
 
-// startLocked starts a survey in the background. The caller holds mu.
+// startLocked starts a survey (the slow checks) in the background. every is the interval until the next one. The caller holds mu.
 func (s *surveyor) startLocked(every time.Duration) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan struct{})
@@ -109,7 +110,8 @@ func (s *surveyor) startLocked(every time.Duration) {
 	})
 }
 
-// nextDue returns when the next background survey of the server is due.
+// nextDue returns when the next survey (slow background checks) is due: after the interval every, or sooner if found, the last result, is
+// incomplete.
 func (s *surveyor) nextDue(found surveyResult, every time.Duration) time.Time {
 	switch {
 	case !found.complete && found.refused == "":
@@ -136,12 +138,13 @@ func (s *surveyor) stop() {
 	s.running.Wait()
 }
 
-// surveySchedule hands out start times that are surveySpacing apart, first come, first served.
+// surveySchedule hands out start times for the servers' background checks, surveySpacing apart, first come, first served.
 type surveySchedule struct {
 	mu   sync.Mutex
 	last time.Time
 }
 
+// surveySlots spaces out the background checks of all servers in this process.
 var surveySlots surveySchedule
 
 // reserve returns the next free start time that is not before earliest.

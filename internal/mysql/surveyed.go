@@ -11,16 +11,16 @@ import (
 
 // surveyResult holds the findings of the surveys of one server: slow checks that run in the background.
 type surveyResult struct {
-	complete              bool     // unlogged and databases were queried since mysqld started
+	complete              bool     // the filters and databases were read since mysqld started
 	unlogged              []string // binlog_do_db and binlog_ignore_db
 	unloggedKnown         bool     // the account may read these filters; otherwise denied has the reason
 	databases             []string
-	foreignTables         []string // tables outside InnoDB
-	logins                *topology.Logins
-	bootsOpen, bootsArmed bool   // after a restart the server is writable; has replica semi-sync on
-	refused               string // why the login of the status probes was denied
-	denied                topology.Denials
-	tablesDue, probeDue   time.Time // when to list the tables, and to test the probe account's login, again
+	foreignTables         []string         // tables outside InnoDB
+	logins                *topology.Logins // which accounts can log in; nil if unknown
+	bootsOpen, bootsArmed bool             // after a restart: is writable (Open), has replica semi-sync on (Armed)
+	refused               string           // why the login of the status probes was denied
+	denied                topology.Denials // why the control or replication account is unusable
+	tablesDue, probeDue   time.Time        // when to list the tables, and to test the probe account's login, again
 }
 
 // addTo copies the survey's findings into f.
@@ -34,7 +34,8 @@ func (s *surveyResult) addTo(f *topology.Facts) {
 	}
 }
 
-// refresh runs one survey and updates s. A value that it cannot read stays as it was. It calls publish before the part that may be slow.
+// refresh runs the slow checks of one server and updates s. A value that it cannot read stays as it was. Before it lists the tables, which
+// may take long, it calls publish so that the caller can use the results so far.
 func (s *surveyResult) refresh(ctx context.Context, cfg Config, publish func()) {
 	cfg.Timeout = spareLoginTimeout
 	var by *conn.Session // the control account where possible, for the probe account sees no tables

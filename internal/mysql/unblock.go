@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
 
-// Unblock kills the sessions that hold locks which the applier waits for, and removes a replication delay. It does not spare a backup,
-// which can be repeated. It implements promote.Server, and returns a description of what it did.
+// Unblock kills the sessions that hold locks which the applier waits for, and removes a replication delay. It kills a backup's session too,
+// because a backup can be repeated. It implements promote.Server, and returns a description of what it did.
 func (s *Server) Unblock(ctx context.Context) (string, error) {
 	blockers, err := s.killApplierBlockers(ctx)
 	delay, liftErr := s.clearDelay(ctx)

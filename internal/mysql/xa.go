@@ -39,8 +39,8 @@ func isXARecoverDenied(err error) bool {
 }
 
 // rollBackXA ends the prepared XA transactions of a server whose data CLONE is dropping: they survive restarts, and CLONE waits for their
-// locks. It must not run earlier: a server whose clone is refused keeps its data, and still needs them for their XA COMMIT. Nothing is
-// written to the binary log, so the server gets no GTID of its own.
+// locks. It must not run before the drop begins: a server whose clone is refused keeps its data, and still needs them for their XA COMMIT.
+// Nothing is written to the binary log, so the server gets no GTID of its own.
 func rollBackXA(ctx context.Context, cn *sql.Conn) error {
 	xids, err := preparedXA(ctx, cn)
 	if err != nil || len(xids) == 0 {

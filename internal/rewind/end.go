@@ -29,7 +29,7 @@ type Tail struct {
 var ErrCannotRewind = errors.New("the binary log stays as it is")
 
 // End returns the tail of the log, from the first transaction in foreign (the GTIDs that the chain lacks). It verifies, as far as the file
-// shows, that crash recovery will roll back each of them. The server's state after its start is the final check.
+// shows, that crash recovery will roll back each of them. The watchers make the final check, on the server's state after its start.
 func (l *Log) End(foreign topology.GTIDSet) (*Tail, error) {
 	on := testedSeriesOf(l.Version)
 	if on == 0 {
@@ -92,12 +92,14 @@ type tailChecker struct {
 	gtid   topology.GTIDSet // the current transaction
 	// sessions maps each session ID to its latest transaction. A session that waits for a semi-sync acknowledgement begins no other.
 	sessions map[uint32]topology.GTIDSet
-	first    int64 // the sequence_number of the tail's first transaction
-	series   series
-	open     bool // after BEGIN, and before the XID event
-	kinds    []string
+	first    int64    // the sequence_number of the tail's first transaction
+	series   series   // the MySQL release series that wrote the log
+	open     bool     // after BEGIN, and before the XID event
+	kinds    []string // the kinds of statement seen so far
 }
 
+// checkGTIDEvent begins the next transaction to be cut off. It fails if the previous one has no InnoDB commit, or if e shows that the
+// server had already committed one of these transactions.
 func (t *tailChecker) checkGTIDEvent(gtid topology.GTIDSet, e *replication.GTIDEvent) error {
 	if t.first == 0 {
 		t.first = e.SequenceNumber
@@ -112,6 +114,7 @@ func (t *tailChecker) checkGTIDEvent(gtid topology.GTIDSet, e *replication.GTIDE
 	return nil
 }
 
+// checkEvent returns an error unless crash recovery is known to roll back e, an event to be cut off.
 func (t *tailChecker) checkEvent(e *replication.BinlogEvent) error {
 	switch event := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
@@ -139,6 +142,8 @@ var changeEvents = []replication.EventType{
 	replication.INTVAR_EVENT, replication.RAND_EVENT, replication.USER_VAR_EVENT,
 }
 
+// checkQuery returns an error if the statement is not on the allow list, or if its session wrote an earlier transaction that is to be cut
+// off. The earlier transaction must then have been committed.
 func (t *tailChecker) checkQuery(e *replication.QueryEvent) error {
 	if before, twice := t.sessions[e.SlaveProxyID]; twice && !before.Equal(t.gtid) {
 		return fmt.Errorf("%w: the session that wrote %s had its answer for %s, so that was committed", ErrCannotRewind, t.gtid, before)
@@ -180,7 +185,7 @@ func (t *tailChecker) classifyStatement(e *replication.QueryEvent) ([]string, er
 	return allowedKinds(tokens, at, t.series)
 }
 
-// Cut truncates the binary log file at the start of the tail, and syncs it.
+// Cut truncates the binary log file at the start of the tail (the transactions to be cut off), and syncs it.
 func (e *Tail) Cut() error {
 	file, err := os.OpenFile(e.Log.Path, os.O_WRONLY, 0)
 	if err != nil {

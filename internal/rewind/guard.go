@@ -15,11 +15,11 @@ import (
 
 // Leader is the leading watcher, as the guard (the agent on a MySQL host) sees it. The guard polls it for kill requests.
 type Leader interface {
-	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error)
+	Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) // sends one poll
 }
 
 const (
-	// guardPause is a guard's backoff after an unanswered poll, and retryPause before it retries a failed kill.
+	// guardPause is the host agent's backoff after an unanswered poll, and retryPause before it retries a failed kill.
 	guardPause = time.Second
 	retryPause = 200 * time.Millisecond
 	// killTimeout is how long a kill request may take, until the killed process has disappeared.

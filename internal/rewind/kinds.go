@@ -28,6 +28,7 @@ func testedSeriesOf(version string) series {
 // statementContext says where a statement appears in the binary log: in a transaction, as DDL, or as a clause of ALTER TABLE.
 type statementContext uint8
 
+// The places where a statement can appear in the binary log.
 const (
 	inTransaction statementContext = iota // from BEGIN to the XID event
 	definition                            // a transaction of its own, with the XID in its event
@@ -39,10 +40,11 @@ type statementKind struct {
 	name  string
 	on    series // the MySQL release series on which the rollback was tested
 	place statementContext
-	// pattern matches the whole outline of the statement or clause. An underscore between spaces is any one token.
+	// pattern matches the whole statement or clause, with parentheses collapsed to "()". An underscore between spaces is any one token.
 	pattern string
 }
 
+// Regexp fragments for the allow list of statements that may be cut off. An underscore stands for any one token.
 const (
 	definer     = `(DEFINER = _ @ _ )?`
 	viewOptions = `(ALGORITHM = _ )?` + definer + `(SQL SECURITY _ )?`
@@ -52,10 +54,10 @@ const (
 	tableBody   = `\(\) (` + tableOption + `(, )?)*`
 )
 
-// rewindableKinds is the allow list: nothing else is cut off. An XID in the event does not suffice, because recovery undoes only
+// rewindableKinds lists the statements that may be cut off a binary log. An XID in the event does not suffice, because recovery undoes only
 // what InnoDB has prepared, and some statements change files before that. The first row that matches counts.
-// TestRecoveryRollsBackEveryAllowedStatementKind tries each row on a real server; a row gets a series once that has passed in "make
-// test-long".
+// TestRecoveryRollsBackEveryAllowedStatementKind tries each row on a real server; a row gets a MySQL release series once that has passed in
+// "make test-long".
 var rewindableKinds = []statementKind{
 	{"row changes", testedSeries, inTransaction, `BEGIN `},
 	{"SAVEPOINT", testedSeries, inTransaction, `SAVEPOINT _ `},
@@ -97,8 +99,8 @@ var kindPatterns = sync.OnceValue(func() (all []*regexp.Regexp) {
 	return all
 })
 
-// allowedKinds returns the names of a tokenized statement's kinds, or an error if the statement may not be cut off. The reason quotes
-// nothing of the statement, which may hold a secret.
+// allowedKinds returns the names of a tokenized statement's kinds, or an error if the statement may not be cut off the binary log. on is
+// the server's MySQL release series. The error quotes nothing of the statement, which may hold a secret.
 func allowedKinds(tokens []string, at statementContext, on series) (names []string, err error) {
 	parts := [][]string{collapseParentheses(tokens)}
 	if startsWith(tokens, "CREATE", "TABLE") || startsWith(tokens, "ALTER", "TABLE") {
@@ -124,7 +126,8 @@ func allowedKinds(tokens []string, at statementContext, on series) (names []stri
 	return names, nil
 }
 
-// matchKind returns the first entry of the allow list that matches the outline of a statement or clause.
+// matchKind returns the first entry of the allow list that matches outline: the tokens of a statement or clause, with parentheses collapsed
+// to "()".
 func matchKind(outline []string, at statementContext) (statementKind, bool) {
 	text := strings.Join(outline, " ") + " "
 	for i, k := range rewindableKinds {

@@ -16,7 +16,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Log is the newest file of a server's binary log.
+// Log is the newest file of a server's binary log, read while the server is stopped.
 type Log struct {
 	Path string
 	// UUID is the server_uuid. Version is the MySQL version that wrote the file.

@@ -15,6 +15,7 @@ import (
 // procFS is the path of Linux's proc file system (proc(5)).
 type procFS string
 
+// proc is this host's proc file system.
 const proc procFS = "/proc"
 
 func (p procFS) path(pid int, name string) string {

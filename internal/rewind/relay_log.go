@@ -21,26 +21,27 @@ import (
 )
 
 // RelayLogSyncer fsyncs mysqld's relay log in the background, so that a power loss loses only the most recently acknowledged transactions.
-// No commit waits for it. It wraps the guard's Leader to learn whether the server is an acker (semi-sync replica).
+// No commit waits for it. It wraps the host agent's client of the leading watcher, to learn whether the server is a semi-sync replica.
 type RelayLogSyncer struct {
 	Leader
 	// Every is the sync interval at a semi-sync replica, and at any server while no leader answers.
 	Every time.Duration
 
-	noAcker atomic.Bool
+	noAcker atomic.Bool // the leader's last reply said that the server is not a semi-sync replica
 }
 
 // nonAckerSyncInterval is the sync interval at a server that is not a semi-sync replica. It may become one seconds before its guard (host
 // agent) learns of that.
 const nonAckerSyncInterval = 500 * time.Millisecond
 
-// Guard forwards the poll, and records whether the server is a semi-sync replica. It implements Leader.
+// Guard forwards the host agent's poll to the leading watcher, and records whether the server is a semi-sync replica. It implements Leader.
 func (r *RelayLogSyncer) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := r.Leader.Guard(ctx, ask)
 	r.noAcker.Store(err == nil && reply.NoAcker)
 	return reply, err
 }
 
+// interval returns the time between two syncs of the relay log. It depends on whether the server is a semi-sync replica.
 func (r *RelayLogSyncer) interval() time.Duration {
 	if r.noAcker.Load() {
 		return max(r.Every, nonAckerSyncInterval)
@@ -128,7 +129,8 @@ func (p procFS) openRelayLog(pid int) (*relayLog, error) {
 	return &relayLog{file, found}, nil
 }
 
-// isOpenForWriting reports whether a process has a file descriptor open for writing. The applier reads earlier files.
+// isOpenForWriting reports whether a process has a file descriptor open for writing. mysqld has earlier relay logs open too, but only for
+// reading.
 func (p procFS) isOpenForWriting(pid int, descriptor string) bool {
 	info, _ := os.ReadFile(p.path(pid, "fdinfo/"+descriptor))
 	_, flags, _ := strings.Cut(string(info), "flags:\t")
@@ -138,6 +140,7 @@ func (p procFS) isOpenForWriting(pid int, descriptor string) bool {
 }
 
 // detectLogKind tells a relay log from a binary log by the flags of the file's first event, and by the name where the file is encrypted.
+// path is where to open the file, and name is its path as mysqld knows it.
 func detectLogKind(path, name string) (kind api.FileKind, isLog bool) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -89,8 +89,8 @@ func (r *Restarter) Run(ctx context.Context) {
 	}
 }
 
-// pollLeader sends the report, and asks the leader to confirm a new restart request. The result is Confirmed only if the restart may begin
-// at once.
+// pollLeader sends the report to the leading watcher, and asks it to confirm a new restart request. The result is Confirmed only if the
+// restart may begin at once.
 func (r *Restarter) pollLeader(ctx context.Context, report api.RestartReport) (order api.RestartOrder, err error) {
 	if report.UUID, err = ServerUUID(r.DataDir); err != nil {
 		return order, err
@@ -171,8 +171,8 @@ func (p procFS) systemdUnit(ctx context.Context, pid int) (string, error) {
 	return unit, nil
 }
 
-// runRestartCommand runs the command, and returns nil once the process has ended or is shutting down. The end of ctx does not
-// interrupt the command, which would leave the server stopped.
+// runRestartCommand runs argv, the restart command, and returns nil once the old mysqld (pid) has ended or is shutting down. The end of ctx
+// does not interrupt the command, which would leave the server stopped.
 func runRestartCommand(ctx context.Context, pid int, argv []string) error {
 	output, err := os.CreateTemp("", "failoverd-restart-") // not a pipe: a mysqld that the command starts may inherit it
 	if err != nil {

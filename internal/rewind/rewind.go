@@ -119,7 +119,7 @@ func describeRefusal(reply api.RewindReply, err error) string {
 	return err.Error()
 }
 
-// awaitDecision repeats the request until the watchers have decided or ctx ends.
+// awaitDecision repeats the request until the watchers have decided what to cut off the binary log, or ctx ends.
 func awaitDecision(ctx context.Context, watchers Watchers, ask api.RewindRequest) (last api.RewindReply, err error) {
 	for {
 		reply, err := watchers.Rewind(ctx, ask)
@@ -135,8 +135,8 @@ func awaitDecision(ctx context.Context, watchers Watchers, ask api.RewindRequest
 	}
 }
 
-// saveTail sends the transactions to be cut off to the watchers, who store and journal them. If no store takes them, it keeps them on this
-// host.
+// saveTail sends end, the transactions to be cut off the binary log, to the watchers, who store and journal them. ask and reply are the
+// exchange in which the watchers decided on the cut. If no store takes the transactions, saveTail keeps them on this host.
 func saveTail(ctx context.Context, watchers Watchers, ask api.RewindRequest, reply api.RewindReply, end *Tail,
 	o Options) (api.RewindReply, error) {
 	log, err := end.readAsBinlog()
@@ -162,7 +162,7 @@ func saveTail(ctx context.Context, watchers Watchers, ask api.RewindRequest, rep
 	return watchers.Rewind(ctx, ask)
 }
 
-// readAsBinlog returns the tail as a complete binary log file, with header and format description.
+// readAsBinlog returns the transactions to be cut off as a complete binary log file, with header and format description.
 func (e *Tail) readAsBinlog() ([]byte, error) {
 	if e.Bytes > api.MaxLog {
 		return nil, fmt.Errorf("%w: its end is %d MB long, and at most %d MB are saved", ErrCannotRewind, e.Bytes>>20, api.MaxLog>>20)

@@ -18,18 +18,18 @@ type LocalRoot interface {
 	SetCommitDelay(ctx context.Context, socket string, d topology.CommitDelay) error
 }
 
-// ThrottleRemover removes the commit delay that flow control left at a master when no leader answers any more. It wraps the guard's
-// Leader to learn whether a leader answers, and which delay the operator had set.
+// ThrottleRemover removes the commit delay with which failoverd throttles a master's writes, once no leading watcher answers any more. It
+// wraps the host agent's client of the leader, to learn whether a leader answers, and which delay the operator had set.
 type ThrottleRemover struct {
 	Leader
 	Root LocalRoot
 
 	// own is the commit delay that the operator set on the master. It is nil at other servers, and until a leader has reported it.
 	own        atomic.Pointer[topology.CommitDelay]
-	leaderless atomic.Bool
+	leaderless atomic.Bool // the last poll of the leader failed
 }
 
-// Guard forwards the poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
+// Guard forwards the host agent's poll, and records whether a leader answered and the operator's commit delay. It implements Leader.
 func (t *ThrottleRemover) Guard(ctx context.Context, ask api.GuardRequest) (api.GuardReply, error) {
 	reply, err := t.Leader.Guard(ctx, ask)
 	if t.leaderless.Store(err != nil); err == nil {
@@ -38,7 +38,8 @@ func (t *ThrottleRemover) Guard(ctx context.Context, ask api.GuardRequest) (api.
 	return reply, err
 }
 
-// Run removes a commit delay that flow control left at the server in dataDir while no leader answers. It runs until ctx ends.
+// Run removes a commit delay that failoverd's write throttling left at the server in dataDir while no leader answers. It runs until ctx
+// ends.
 func (t *ThrottleRemover) Run(ctx context.Context, dataDir string, logger hclog.Logger) {
 	for pause := guardPause; retry.Sleep(ctx, guardPause); {
 		own := t.own.Load()
@@ -54,7 +55,8 @@ func (t *ThrottleRemover) Run(ctx context.Context, dataDir string, logger hclog.
 	}
 }
 
-// whileLeaderless polls the commit delay while no leader answers, and resets an abandoned throttle to own, the operator's setting.
+// whileLeaderless polls the commit delay while no leader answers, and resets a delay that the lost leader left behind to own, the
+// operator's setting.
 func (t *ThrottleRemover) whileLeaderless(ctx context.Context, dataDir string, own topology.CommitDelay, logger hclog.Logger) error {
 	watch, socket := topology.ThrottleWatch{Own: own}, ""
 	for retry.Sleep(ctx, guardPause) && t.leaderless.Load() {

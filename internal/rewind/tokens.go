@@ -26,6 +26,7 @@ func dialectOf(vars logevent.StatusVars) (dialect, error) {
 // opaqueToken is the token for what cannot be a keyword: a string, or a name that is quoted, qualified or not ASCII.
 const opaqueToken = "?"
 
+// errUnclear means that the server may have tokenized a statement differently. Its text follows the transaction's GTID in a message.
 var errUnclear = errors.New("has a comment, a quote or a character set that rewind cannot read for certain")
 
 // tokenize splits a statement into words in upper case and single signs, without its comments. Wherever the server might have

@@ -30,8 +30,8 @@ func rowHashSQL(t verify.Table) string {
 	return "CAST(CONV(LEFT(SHA2(CONCAT(" + strings.Join(parts, ", ',', ") + "), 256), 16), 16, 10) AS UNSIGNED)"
 }
 
-// countAndSumSQL returns a select list that counts rows and adds up their hashes. With XOR, two equal rows would cancel out. A row without
-// a hash makes the sum negative.
+// countAndSumSQL returns a select list that counts rows and adds up hash, the SQL expression of a row's hash. With XOR, two equal rows
+// would cancel out. A row without a hash makes the sum negative.
 func countAndSumSQL(hash string) string {
 	return fmt.Sprintf("COUNT(*), SUM(IFNULL(%s, -1%s))", hash, strings.Repeat("0", 35))
 }

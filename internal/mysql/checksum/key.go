@@ -92,6 +92,7 @@ func keySelectList(t verify.Table) string {
 	return strings.Join(parts, ", ")
 }
 
+// parseKey converts the raw values of t's key columns into a Key.
 func parseKey(t verify.Table, values []string) verify.Key {
 	key := make(verify.Key, len(t.Key))
 	for i, c := range t.Key {

@@ -44,8 +44,8 @@ func (s *server) Snapshot(ctx context.Context, t verify.Table) (verify.Snapshot,
 type snapshot struct {
 	server    *server
 	conn      *sql.Conn
-	statement string
-	release   func() error
+	statement string       // the query that checksums the table
+	release   func() error // ends the transaction
 }
 
 // Sum checksums the whole table and closes the snapshot.
@@ -62,7 +62,8 @@ type precomputedSum verify.Sum
 func (r precomputedSum) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
 func (precomputedSum) Close()                                    {}
 
-// holdLocks runs the locking statements in take, on a session that the server closes if it goes idle. release unlocks by running end.
+// holdLocks runs take, a list of locking statements, on a session that the server closes if it goes idle. release runs end, the statement
+// that unlocks.
 func (s *server) holdLocks(ctx context.Context, end string, take ...string) (conn *sql.Conn, release func() error, err error) {
 	if conn, err = s.session(ctx); err != nil {
 		return nil, nil, err

@@ -43,6 +43,7 @@ func (s *server) queryValue(ctx context.Context, statement string) (string, erro
 	return rows[0][0], nil
 }
 
+// session takes a connection from the pool, with a timeout.
 func (s *server) session(ctx context.Context) (*sql.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, shortQueryTimeout)
 	defer cancel()
@@ -60,8 +61,8 @@ func (s *server) queryLong(ctx context.Context, statement string) ([][]string, e
 	return s.queryYielding(ctx, conn, statement)
 }
 
-// queryYielding runs a long query, and kills it when ctx ends or another session waits for a table. Otherwise the server would continue
-// with it, and all writers would queue behind an ALTER TABLE that waits for it.
+// queryYielding runs a long query, and kills it when ctx ends or another session waits for a table. Otherwise the server would go on with
+// the query, and all writers would queue behind an ALTER TABLE that waits for the query.
 func (s *server) queryYielding(ctx context.Context, conn *sql.Conn, statement string) ([][]string, error) {
 	id, err := s.query(ctx, conn, shortQueryTimeout, sessionSQL)
 	if err != nil {

@@ -73,7 +73,7 @@ func normalizeExpression(text string) string {
 	return "(" + introducer.ReplaceAllString(text, "$1") + ")"
 }
 
-// addColumn adds to t the column that a row of columnsSQL describes.
+// addColumn adds to t the column that row, from information_schema.COLUMNS, describes. number is the column's position.
 func addColumn(t *verify.Table, number int, row []string) {
 	c := verify.Column{Name: row[0], Type: row[1], Charset: row[2], Collation: row[3], Members: strings.Count(row[4], "','") + 1}
 	fullType, nullable, extra, hasDefault, value, generated := row[4], row[5] == "YES", row[6], row[7] == "1", row[8], row[9]
@@ -98,8 +98,8 @@ func addColumn(t *verify.Table, number int, row []string) {
 	}
 }
 
-// addIndex adds to t the index that parts, its rows of indexesSQL, describe. The first index that identifies every row becomes the
-// table's key.
+// addIndex adds to t the index that parts describes, with one information_schema row for each indexed column. The first index that
+// identifies every row becomes the table's key.
 func addIndex(t *verify.Table, parts [][]string) {
 	name, unique, visible := parts[0][0], parts[0][1] == "0", parts[0][2] == "YES"
 	var key []verify.Column

@@ -79,6 +79,7 @@ func (s *server) Check(ctx context.Context) (string, error) {
 		strings.Join(conn.VerifyPrivileges, ", "), sqltext.String(s.cfg.Account.User), sqltext.String(host))}
 }
 
+// revokesSelect matches a partial revoke in SHOW GRANTS. gtidOwner matches the session ID after each GTID in gtid_owned.
 var (
 	revokesSelect = regexp.MustCompile(`^REVOKE (SELECT|ALL)\b`)
 	gtidOwner     = regexp.MustCompile(`#\d+`)

@@ -22,6 +22,7 @@ var sessionVariables = map[string]string{
 	"max_execution_time":    strconv.FormatInt(readTimeout.Milliseconds(), 10),
 }
 
+// idleSeconds is the wait_timeout of a session that holds no locks.
 const idleSeconds = "120"
 
 // All statements run with MySQL 8.0.26 and later.

@@ -14,17 +14,18 @@ import (
 	mysqldriver "github.com/go-sql-driver/mysql"
 )
 
-// NewConnector returns the connector for all sessions of go-sql-driver. They use TLS as Negotiate describes, except at a Unix socket.
-// config.DialFunc may be called twice for one session.
+// NewConnector returns the connector for all sessions of go-sql-driver. Configured TLS is required; otherwise TLS is preferred, except at a
+// Unix socket. The fallback to plain text calls config.DialFunc a second time.
 func NewConnector(config *mysqldriver.Config) driver.Connector { return connector{config: config} }
 
+// connector is a driver.Connector that prefers TLS, and falls back to plain text if none is configured.
 type connector struct {
 	config *mysqldriver.Config
 	// shown receives the server's TLS certificates. It may be nil.
 	shown *[]*x509.Certificate
 }
 
-// Connect logs in, with TLS as Negotiate describes. It implements driver.Connector.
+// Connect logs in, with TLS if it is configured or the server offers it. It implements driver.Connector.
 func (c connector) Connect(ctx context.Context) (cn driver.Conn, err error) {
 	login := func(secure *tls.Config) error {
 		config := c.config.Clone() // the driver would remember for all later sessions that one had no TLS

@@ -119,7 +119,8 @@ func NoAnswer(err error) bool {
 		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &network)
 }
 
-// ContactOf classifies the result of a connection attempt; nil gives topology.Answered. Only Refused and Silent suggest a dead server.
+// ContactOf classifies the result of a connection attempt; nil gives topology.Answered. Only Refused and Silent (no answer) suggest a dead
+// server.
 func ContactOf(err error) topology.Contact {
 	if number := ErrorNumber(err); number != 0 {
 		return contactOfNumber(number)

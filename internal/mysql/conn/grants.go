@@ -18,7 +18,8 @@ type Accounts struct{ Probe, Control, Replication Account }
 // Run it as root on the master, or on each server with sql_log_bin off. The SQL holds c's passwords: pass placeholders to print it.
 func Grants(c Accounts) []string { return append(CommonGrants(c), GrantsSince82(c)...) }
 
-// CommonGrants is Grants without the privileges that some MySQL release series lacks, so a replica of any series can apply the statements.
+// CommonGrants returns the SQL that creates failoverd's accounts, with only the privileges that every MySQL release series has. So a
+// replica of any series can apply the statements.
 func CommonGrants(c Accounts) []string {
 	var out []string
 	for _, a := range []Account{c.Probe, c.Control, c.Replication} {
@@ -57,8 +58,8 @@ func commonPrivileges(privileges []string) string {
 	return strings.Join(PrivilegesAt("", privileges), ", ")
 }
 
-// GrantsSince82 returns the GRANTs of the control account's newer privileges, in versioned comments. The binary log has them without
-// the comments, so they stop a replica of an older series.
+// GrantsSince82 returns the GRANTs of the control account's newer privileges, in versioned comments. The binary log has the statements
+// without the comments, so they stop a replica of an older series.
 func GrantsSince82(c Accounts) (out []string) {
 	later := map[topology.Series][]string{}
 	for _, p := range ControlPrivileges {
@@ -157,7 +158,7 @@ func MissingFailoverPrivileges(grants []string) []string {
 // XAPrivilege lets an account list prepared XA transactions.
 const XAPrivilege = "XA_RECOVER_ADMIN"
 
-// The privileges of the three accounts; see Grants.
+// The privileges of failoverd's probe, control and replication accounts.
 var (
 	// ReplicationTables are the performance_schema tables that a status probe reads and that need the SELECT privilege.
 	ReplicationTables = []string{

@@ -38,7 +38,7 @@ func (a Account) tryPasswords(login func(password string) error) (string, error)
 	return all[0], login(all[0]) // the server may have got it between two tries
 }
 
-// Connector is like NewConnector, but tries each of the account's passwords in turn instead of config.Passwd.
+// Connector returns a driver.Connector for config that tries each of the account's passwords in turn, instead of config.Passwd.
 func (a Account) Connector(config *mysqldriver.Config) driver.Connector {
 	return keyringConnector{connector{config: config}, a}
 }
@@ -61,7 +61,7 @@ func (c keyringConnector) Connect(ctx context.Context) (cn driver.Conn, err erro
 }
 
 // Accepted returns the account with the one password that the server accepts now, for clients that cannot try several, such as a replica.
-// It logs in only if there are several. If that is inconclusive, it guesses.
+// It makes a test login only if the account has several passwords. If the test is inconclusive, it guesses.
 func (l Login) Accepted(ctx context.Context) Account {
 	account := l.Account
 	if all := account.Passwords(); len(all) == 1 {

@@ -17,7 +17,7 @@ import (
 type Account struct {
 	User     string
 	Password string
-	keyring  *keyring // see WithKeyring
+	keyring  *keyring // supplies rotating passwords; nil if there is only Password
 }
 
 // String returns only the user name, so that printing an account never shows its password.
@@ -66,7 +66,7 @@ func (l Login) DriverConfig() *mysqldriver.Config {
 	return d
 }
 
-// UnlimitedConfig is DriverConfig for statements that may take long. Only the TCP connect has a limit.
+// UnlimitedConfig returns a go-sql-driver configuration for statements that may take long. Only the TCP connect has a time limit.
 func (l Login) UnlimitedConfig(connectTimeout time.Duration) *mysqldriver.Config {
 	d := l.DriverConfig()
 	d.Timeout, d.Params = connectTimeout, SessionSettings()

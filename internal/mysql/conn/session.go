@@ -32,7 +32,7 @@ type Session struct {
 // Purpose says whether a Session may run any statement or only queries.
 type Purpose int
 
-// The purposes.
+// The purposes for which a Session is opened.
 const (
 	ForAnything Purpose = iota // any statement, one at a time
 	ForReading                 // queries only, several in one round trip; a new leader does not kill such a session
@@ -95,7 +95,8 @@ func (s *Session) RunWithTimeout(ctx context.Context, op string, f func(context.
 	return WrapError(op, err)
 }
 
-// Do runs f with the session as a *sql.Conn. The timeout and op, the prefix of errors, work as in RunWithTimeout.
+// Do runs f with the session as a *sql.Conn, and prefixes its error with op. The connection is closed when ctx ends or Login.Timeout
+// passes.
 func (s *Session) Do(ctx context.Context, op string, f func(context.Context, *sql.Conn) error) error {
 	return s.RunWithTimeout(ctx, op, func(ctx context.Context) (err error) {
 		if s.conn == nil {

@@ -80,6 +80,7 @@ func (r *Reader) setFormat(raw []byte) error {
 	return errors.Join(outerErr, innerErr)
 }
 
+// newParser returns a parser that does not decode rows, but leaves the raw row images in r.images.
 func (r *Reader) newParser() *replication.BinlogParser {
 	p := replication.NewBinlogParser()
 	p.SetTableMapOptionalMetaDecodeFunc(func([]byte) error { return nil })

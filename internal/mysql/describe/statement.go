@@ -48,6 +48,7 @@ type statement struct {
 	changes  []search.Change
 }
 
+// peek returns a token without consuming it: the next one if ahead is 0. Past the end it returns a zero Token.
 func (s *statement) peek(ahead int) sqltext.Token {
 	if s.at+ahead >= len(s.tokens) {
 		return sqltext.Token{}
@@ -85,9 +86,10 @@ func (s *statement) seek(words ...string) bool {
 	return false
 }
 
-// past is like seek, but also consumes the keyword.
+// past advances beyond the next of these keywords outside parentheses, and reports whether there is one.
 func (s *statement) past(words ...string) bool { return s.seek(words...) && s.accept(words...) }
 
+// identifier consumes one token and returns it as an unquoted name.
 func (s *statement) identifier() string {
 	t := s.peek(0)
 	s.at++
@@ -110,7 +112,7 @@ func (s *statement) table(destroys bool) {
 	}
 }
 
-// tables is like table, for a comma-separated list of names.
+// tables consumes a comma-separated list of table names, and records a change of each. destroys is true if the change may lose data.
 func (s *statement) tables(destroys bool) {
 	for s.table(destroys); s.accept(","); {
 		s.table(destroys)
@@ -209,7 +211,7 @@ func (s *statement) newName(from int) {
 	}
 }
 
-// definition parses what follows CREATE, ALTER or DROP, and returns the statement's kind.
+// definition parses what follows CREATE, ALTER or DROP (kind says which), and returns the statement's kind.
 func (s *statement) definition(kind search.Kind) search.Kind {
 	if s.accept("USER", "ROLE") {
 		return search.Account

@@ -22,7 +22,7 @@ func (e *serverState) checkDelay() Finding {
 	return at.met(topology.ReqDelay, "delay: "+at.server.Delay.String())
 }
 
-// checkBinlogExpiry compares the longest delay of the chain with the binary logs of each server that may become that replica's source.
+// checkBinlogExpiry checks that each possible source keeps its binary logs for longer than the chain's longest replica delay.
 func checkBinlogExpiry(examinations []Examination) (out []Finding) {
 	replica, longest := "", topology.Duration(0)
 	for _, x := range examinations {
@@ -50,7 +50,7 @@ func checkBinlogExpiry(examinations []Examination) (out []Finding) {
 	return out
 }
 
-// delay is the longer of the server's delay in the inventory and its SOURCE_DELAY. The master has none.
+// delay returns the server's replication delay: the longer of the one in the inventory and its SOURCE_DELAY. The master has none.
 func (x Examination) delay() topology.Duration {
 	switch {
 	case x.at.isMaster:
@@ -61,7 +61,7 @@ func (x Examination) delay() topology.Duration {
 	return max(x.Server.Delay, x.Facts.Link.Delay)
 }
 
-// expireDays exists only in MySQL 8.0, and applies while expireSeconds is 0.
+// The variables that set the binary log retention. expire_logs_days exists only in MySQL 8.0, and applies while the other is 0.
 const expireSeconds, expireDays = "binlog_expire_logs_seconds", "expire_logs_days"
 
 // binlogRetention returns how long a server keeps its binary logs (0 means forever), and the setting that decides it.

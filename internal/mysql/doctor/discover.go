@@ -49,7 +49,8 @@ type foundServer struct {
 	facts topology.Facts
 }
 
-// pendingAddress is an address that the discovery has yet to visit. A guessed address counts only if the server there has this uuid.
+// pendingAddress is an address that the discovery has yet to visit. why says how it was found, such as "a replica of db1". guess is true if
+// the address was derived from a replica's connection; it then counts only if the server there has this uuid.
 type pendingAddress struct {
 	addr, uuid, why string
 	guess           bool

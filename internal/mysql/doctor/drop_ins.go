@@ -35,15 +35,17 @@ func readDropInMarkers(ctx context.Context, cn *sql.Conn) dropInMarkers {
 	return dropInMarkers{marks: strings.Split(marks.String, ","), packageSocket: socket.String}
 }
 
+// has reports whether a systemd drop-in has left this marker in mysqld.
 func (d dropInMarkers) has(mark string) bool { return slices.Contains(d.marks, mark) }
 
+// Texts for the findings about failoverd's systemd drop-ins.
 const (
 	notWaiting = "commits do not wait for another server"
 	reloadUnit = "systemctl reload mysql"
 	outOfUnit  = `the drop-in is missing, or mysqld runs outside its unit ("systemctl status mysql" tells)`
 )
 
-// stopFinding checks that systemd makes mysqld read-only before it stops it.
+// stopFinding checks that systemd makes mysqld read-only before it stops it. name is the requirement's name.
 func (d dropInMarkers) stopFinding(at serverContext, name string) Finding {
 	switch {
 	case d.packageSocket != "":
@@ -59,7 +61,7 @@ func (d dropInMarkers) stopFinding(at serverContext, name string) Finding {
 }
 
 // handOverFinding checks that stopping a master's mysqld triggers a switchover first. It returns a zero Finding if stopFinding already
-// reports the missing drop-in.
+// reports the missing drop-in. name is the requirement's name.
 func (d dropInMarkers) handOverFinding(at serverContext, name string) Finding {
 	switch {
 	case !d.has(markStop) && at.chain.Policy.Durability != topology.Async:
@@ -75,7 +77,8 @@ func (d dropInMarkers) handOverFinding(at serverContext, name string) Finding {
 	return at.met(name, "a stop asks the watchers for a hand-over")
 }
 
-// rewindFinding checks that "failoverd rewind" ran before this mysqld started.
+// rewindFinding checks that "failoverd rewind", which cuts errant transactions off the binary log, ran before this mysqld started. name is
+// the requirement's name.
 func (d dropInMarkers) rewindFinding(at serverContext, name string) Finding {
 	switch ran, current := d.has(markRewind), d.has(markRewind2); {
 	case at.chain.Policy.Durability == topology.Async:

@@ -23,10 +23,10 @@ type Examination struct {
 	// Facts are nil when no account could log in.
 	Facts    *topology.Facts
 	Findings []Finding
-	at       serverContext
-	gathered serverState
-	version  string // the MySQL version; empty if it could not be read
-	lacking  []missingGrants
+	at       serverContext   // the server's chain and roles
+	gathered serverState     // everything that was read from the server
+	version  string          // the MySQL version; empty if it could not be read
+	lacking  []missingGrants // the privileges that failoverd's accounts lack there
 }
 
 // Examine checks one server and its accounts, without the requirements that need its chain. It changes nothing. Errors become findings.
@@ -37,7 +37,7 @@ func Examine(ctx context.Context, server topology.Server, c mysql.Credentials) E
 // controlAccount and replicationAccount name two requirements that doctor checks by logging in.
 const controlAccount, replicationAccount = "control-account", "replication-account"
 
-// HeartbeatTable names the requirement that the probe account can write the table of the write probes.
+// HeartbeatTable names the requirement that the probe account can write the heartbeat table (for test writes).
 const HeartbeatTable = "heartbeat-table"
 
 // examine checks the version and failoverd's three accounts on the server at.server, and reads its state. examineAll checks that state.
@@ -81,7 +81,7 @@ func examine(ctx context.Context, at serverContext, c mysql.Credentials) Examina
 	return x
 }
 
-// openSession logs in with account a and c's TLS. It announces the queries in first and those of the account checks, for one round trip.
+// openSession logs in with account a and c's TLS. The queries in first and those of the account checks are prefetched in one round trip.
 func (x *Examination) openSession(ctx context.Context, c mysql.Credentials, a mysql.Account, first ...string) *conn.Session {
 	g := conn.Open(ctx, conn.Login{Addr: x.Server.Addr(), Account: a, TLS: c.TLS}, conn.ForReading)
 	g.Expect(append(first, conn.GrantsSQL, ownAccountSQL)...)
@@ -165,8 +165,9 @@ func (x *Examination) checkAccount(ctx context.Context, name string, g *conn.Ses
 	return !grave
 }
 
-// checkReplicationAccount adds findings on replication account a: its login from this host, its password expiry and its privileges.
-// A failed login is only a warning, unless session control shows that replicas are denied too and the server is not out or quarantined.
+// checkReplicationAccount adds findings on replication account a: its login from this host, its password expiry and its privileges. A
+// failed login is only a warning, because a may be limited to the replicas' hosts. The requirement is unmet if a query on the control
+// account's session shows that replicas are denied too, and the server is neither out of rotation nor quarantined.
 func (x *Examination) checkReplicationAccount(ctx context.Context, control *conn.Session, a mysql.Account) {
 	const name = replicationAccount
 	if a.User == "" {
@@ -194,7 +195,7 @@ func (x *Examination) checkReplicationAccount(ctx context.Context, control *conn
 	x.add(x.at.met(name, "logs in and may replicate"))
 }
 
-// readServer reads the state of at.server, with by as its session. If the policy has a write probe, it also tests the heartbeat table.
+// readServer reads the state of at.server over the session by. If the policy turns test writes on, it also tests the heartbeat table.
 func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *conn.Session) (serverState, error) {
 	e := serverState{place: at, probe: mysql.Account{User: c.Probe.User}}
 	err := by.Do(ctx, "examine", func(ctx context.Context, cn *sql.Conn) (err error) {

@@ -70,7 +70,8 @@ func newServerContext(chain topology.Chain, server topology.Server) serverContex
 	return p
 }
 
-// criticalRoles returns the roles that the server has or may get in a failover. It is empty unless it is the master or p.mayAck is set.
+// criticalRoles returns the roles that the server has or may get in a failover. Only the master and present or future semi-sync replicas
+// have any.
 func (p serverContext) criticalRoles() topology.Role {
 	switch {
 	case p.isMaster:
@@ -93,13 +94,13 @@ func (p serverContext) warning(name, found string) Finding {
 	return f
 }
 
-// unmet is unmetRequirement for the requirement with this name: it returns a Warn or Fail finding. found describes the observed state.
+// unmet returns a Warn or Fail finding that the server fails the named requirement. found describes the observed state.
 func (p serverContext) unmet(name, found string) Finding {
 	return p.unmetRequirement(topology.RequirementNamed(name), found)
 }
 
-// unmetRequirement returns the finding that the server fails r. found describes the observed state.
-// The level is Fail if r is an error at every server (r.Error) or matters for one of this server's criticalRoles. Otherwise it is Warn.
+// unmetRequirement returns the finding that the server fails r. found describes the observed state. The level is Fail if r is an error at
+// every server (r.Error) or matters for a role that this server has or may get in a failover. Otherwise it is Warn.
 func (p serverContext) unmetRequirement(r topology.Requirement, found string) Finding {
 	f := p.warning(r.Name, found)
 	if r.SemiSync && p.chain.Policy.Durability != topology.SemiSync {

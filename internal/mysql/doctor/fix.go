@@ -27,7 +27,7 @@ type Fix struct {
 	// Note is an optional remark for the operator, such as when the fix takes effect.
 	Note string
 
-	at serverContext
+	at serverContext // the server's chain and roles
 }
 
 // Unfixed is a finding that doctor cannot fix, with the reason why.
@@ -154,8 +154,8 @@ func awaitAcknowledgement(ctx context.Context, master *conn.Session) bool {
 type sqlChange struct {
 	statements []string
 	finally    []string // statements that run even if the others fail
-	note       string
-	later      bool // the change takes effect only at the next start of mysqld
+	note       string   // a remark for the operator
+	later      bool     // the change takes effect only at the next start of mysqld
 }
 
 // all returns every statement of the change, in the order of execution.
@@ -186,7 +186,7 @@ func runStatements(ctx context.Context, cfg conn.Login, statements []string) err
 type Remedy struct {
 	Chain topology.Chain
 	Fixes []Fix
-	Left  []Unfixed
+	Left  []Unfixed // the problems that doctor cannot fix
 }
 
 // PlanRemedies returns a Remedy for each chain, from PlanFixes, and the total number of fixes. It changes nothing. credentials maps each

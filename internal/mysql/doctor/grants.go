@@ -27,7 +27,7 @@ type missingGrants struct {
 	missing []string
 }
 
-// adviseGrants adds the GRANT statements to each finding about missing privileges. That depends on the versions of all servers.
+// adviseGrants adds the GRANT statements to each finding about missing privileges. The statements depend on the versions of all servers.
 func adviseGrants(all []Examination) {
 	everywhere := func(privilege string) bool {
 		if _, until := topology.PrivilegeSeries(privilege); until != (topology.Series{}) {
@@ -48,7 +48,8 @@ func adviseGrants(all []Examination) {
 }
 
 // remedy returns the SQL that grants the missing privileges. everywhere reports whether all servers know a privilege. Any other is granted
-// without the binary log, because it would stop a replica's applier.
+// without the binary log, because it would stop a replica's applier. readOnly means that the server has super_read_only on, which the SQL
+// then lifts briefly.
 func (l missingGrants) remedy(everywhere func(privilege string) bool, readOnly bool) string {
 	var logged, local []string
 	for _, m := range l.missing {

@@ -22,15 +22,15 @@ type serverKeys struct {
 	rsaKey       string
 }
 
-// readKeys reads the keys of a server that has shown these certificates. After an error, k.known is false.
+// readKeys reads a server's TLS requirement and RSA key. certificates are from its TLS handshake. After an error, k.known is false.
 func readKeys(ctx context.Context, cn *sql.Conn, certificates []*x509.Certificate) (k serverKeys) {
 	k.certificates = certificates
 	k.known = cn.QueryRowContext(ctx, keysSQL).Scan(&k.requiresTLS, &k.rsaKey) == nil
 	return k
 }
 
-// authority returns an identifier of the top CA in the certificate chain. Its name is not enough: all CAs that one MySQL version
-// generates share it.
+// authority returns an identifier of the top CA in the certificate chain. The CA's name is not enough: all CAs that one MySQL version
+// generates have the same name.
 func (k serverKeys) authority() string {
 	top := k.certificates[len(k.certificates)-1]
 	if !bytes.Equal(top.RawIssuer, top.RawSubject) {
@@ -57,7 +57,7 @@ func (k serverKeys) differences(master serverKeys) (all []string) {
 	return all
 }
 
-// checkKeys checks each server's certificate, and compares the keys of each server that may be promoted with the master's.
+// checkKeys checks each server's certificate, and compares the TLS and RSA keys of each server that may be promoted with the master's.
 func checkKeys(examinations []Examination, now time.Time) (out []Finding) {
 	master := slices.IndexFunc(examinations, func(x Examination) bool { return x.at.isMaster && x.gathered.keys.known })
 	for _, x := range examinations {

@@ -68,8 +68,8 @@ func tlsGrade(t topology.LinkTLS) int {
 	return slices.Index([]bool{!t.On, t.CA == "" && !t.Verify, !t.Verify, true}, true)
 }
 
-// checkLinkTLS checks that tls, the TLS of this server's link, is on, and no weaker than configured or required of another link.
-// drift is the caller's comparison with the configuration: it is not empty if the link is weaker.
+// checkLinkTLS checks that tls, the TLS of this server's replication link, is on, and no weaker than configured or than another server's
+// link requires. facts holds each server's status by name. drift describes how the link is weaker than configured, or is empty.
 func checkLinkTLS(at serverContext, facts map[string]topology.Facts, tls topology.LinkTLS, drift string) Finding {
 	grade := tlsGrade(tls)
 	switch {

@@ -11,7 +11,7 @@ import (
 
 // namedHosts lists the accounts whose host is a DNS name, such as app@web1.example.net. skip_name_resolve = ON locks them out.
 type namedHosts struct {
-	unasked  bool // the control account could not log in
+	unasked  bool // nothing was queried, because the control account could not log in
 	known    bool // the control account may list the accounts
 	accounts []string
 	off      bool // skip_name_resolve is ON

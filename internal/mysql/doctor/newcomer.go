@@ -62,7 +62,8 @@ func newServerFinding(chain topology.Chain, facts map[string]topology.Facts, s t
 	return first, true
 }
 
-// chooseDonor returns the name of the server that s would be cloned from, or "". against is the reason if the policy or a check forbids it.
+// chooseDonor returns the name of the server that s would be cloned from, or "". against is the reason if the policy or a check forbids the
+// clone. facts holds each server's status by name, and master the master's.
 func chooseDonor(chain topology.Chain, facts map[string]topology.Facts, s topology.Server, master topology.Facts) (donor, against string) {
 	if chain.Policy.Rebuild == topology.RebuildNever {
 		return "", "the policy says rebuild: never"

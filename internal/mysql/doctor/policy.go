@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// policyAdvice returns a finding for each policy key that topology.Policy.Recommended would set. Their level is OK, because the policy is
-// the operator's choice. probe is the account that would write the heartbeats.
+// policyAdvice returns a finding for each recommended policy setting that the chain lacks. Their level is OK, because the policy is the
+// operator's choice. probe is the account that would write the heartbeats.
 func policyAdvice(chain topology.Chain, probe mysql.Account) (out []Finding) {
 	has, wants := chain.Policy, chain.Policy.Recommended()
 	var all serverContext

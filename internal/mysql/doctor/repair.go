@@ -48,8 +48,8 @@ func persistForNextStart(e serverState, r topology.Repair) (sqlChange, string) {
 	return sqlChange{}, "the control account lacks PERSIST_RO_VARIABLES_ADMIN, and SET PERSIST would change it now too"
 }
 
-// withApplierStopped returns the change that sets a variable while the applier is stopped, or the reason why it cannot.
-// MySQL refuses to set some variables while the applier runs (errors 3017 and 3747).
+// withApplierStopped returns the change that sets r's variable while the applier is stopped, or the reason why it cannot. MySQL refuses to
+// set some variables while the applier runs (errors 3017 and 3747).
 func withApplierStopped(e serverState, r topology.Repair) (sqlChange, string) {
 	statement := "SET PERSIST " + r.Variable + " = " + r.Value
 	switch {
@@ -123,8 +123,8 @@ func makeLossless(e serverState) (sqlChange, string) {
 	return sqlChange{statements: []string{e.Facts.Spell(mysql.LosslessSQL)}}, ""
 }
 
-// makeHeartbeatTable returns the change that creates the table that the watchers' test writes go to. It needs a writable master,
-// and privileges that "failoverd grants" does not give.
+// makeHeartbeatTable returns the change that creates the table that the watchers' test writes go to. The string is the reason if doctor
+// cannot do so: it needs a writable master, and privileges that "failoverd grants" does not give.
 func makeHeartbeatTable(e serverState) (sqlChange, string) {
 	switch {
 	case !e.place.isMaster:

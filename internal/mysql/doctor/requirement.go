@@ -13,14 +13,14 @@ import (
 // serverState is everything that doctor has read from one server.
 type serverState struct {
 	mysql.Inspection
-	place   serverContext
-	dropIns dropInMarkers
+	place   serverContext // the server's chain and roles
+	dropIns dropInMarkers // what failoverd's systemd drop-ins left in mysqld
 	// probe is the account that writes heartbeats, without its password.
 	probe mysql.Account
 	// heartbeat is the error that keeps the probe account from writing heartbeats. It is nil if the account can write them, or need not.
 	heartbeat error
-	named     namedHosts
-	keys      serverKeys
+	named     namedHosts // the accounts whose host is a DNS name
+	keys      serverKeys // TLS certificates and RSA key
 	// tlsDrift describes how the replication link's TLS is weaker than configured. It is empty if it is not.
 	tlsDrift string
 	// tables lists the user databases of a server that is out of rotation.
@@ -51,7 +51,8 @@ func checkRequirementsAlone(e serverState) []Finding {
 	return checkRequirements(e.place.chain.Fitness(map[string]topology.Facts{e.place.server.Name: e.Facts}), &e)
 }
 
-// checkByFacts returns the finding for r that follows from the status probes in fitness, or a zero Finding if they do not decide r.
+// checkByFacts returns the finding for requirement r, judged by fitness (which requirements each server's status meets). It returns a zero
+// Finding if the status does not decide r.
 func (e *serverState) checkByFacts(fitness *topology.Fitness, r topology.Requirement) Finding {
 	found, met, known := fitness.Check(r, e.place.server.Name)
 	switch {
@@ -160,7 +161,8 @@ func (e *serverState) checkRelayLogRecovery(f Finding) Finding {
 	return e.place.unmet(f.Requirement, f.Found+", at the next start "+next).withRemedy(mend)
 }
 
-// checkHeartbeatTable checks that the probe account can write to the heartbeat table, if the policy turns such test writes on.
+// checkHeartbeatTable checks that the probe account can write to the heartbeat table, if the policy turns such test writes on. name is the
+// requirement's name.
 func (e *serverState) checkHeartbeatTable(name string) Finding {
 	switch {
 	case e.place.chain.Policy.WriteProbe == 0:
@@ -171,7 +173,7 @@ func (e *serverState) checkHeartbeatTable(name string) Finding {
 	return e.place.unmet(name, e.heartbeat.Error()).withRemedy(heartbeatRemedy(e.place.chain, e.probe))
 }
 
-// checkPreparedXA warns of prepared XA transactions.
+// checkPreparedXA warns of prepared XA transactions. name is the requirement's name.
 func (e *serverState) checkPreparedXA(name string) Finding {
 	switch {
 	case !e.PreparedXAKnown:

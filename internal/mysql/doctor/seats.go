@@ -53,8 +53,8 @@ func proposeSeats(discovered []foundServer) (topology.Chain, []Finding) {
 // replicationGraph holds the replication links between the found servers, by UUID. Its roots are the servers without a source.
 type replicationGraph struct {
 	roots    []*foundServer
-	replicas map[string][]*foundServer
-	source   map[string]string
+	replicas map[string][]*foundServer // the replicas of each server
+	source   map[string]string         // the UUID of each server's source
 }
 
 // buildGraph builds the replication graph of the found servers.
@@ -119,8 +119,9 @@ func (g replicationGraph) pickCandidate(master *foundServer) (*foundServer, []Fi
 	return direct[0], []Finding{ambiguousSeat("candidate", direct[0].addr+" was taken, the first of "+strings.Join(addrs(direct), ", "))}
 }
 
-// pickSeat returns Dump (the backup replica) if s is an undelayed leaf replica of the master and *dump is still empty; it then sets *dump.
-// Otherwise it returns Slave, with a warning if s does not replicate from the candidate. s must be neither master nor candidate.
+// pickSeat returns the role of s, which must be neither master nor candidate. *dump identifies the backup replica chosen so far. If it is
+// empty and s is an undelayed leaf replica of the master, pickSeat sets it and returns Dump. Otherwise it returns Slave, with a warning if
+// s does not replicate from the candidate (the replica that a failover promotes).
 func (g replicationGraph) pickSeat(s foundServer, master foundServer, candidate *foundServer, dump *string) (topology.Seat, *Finding) {
 	uuid := s.facts.UUID
 	leaf := len(g.replicas[uuid]) == 0
@@ -148,7 +149,8 @@ func ambiguousSeat(seat, found string) Finding {
 	return wholeChain.unmet("seats", "seat "+seat+": "+found)
 }
 
-// serversBySeat returns the found servers as inventory entries, in the order master, candidate, slaves, dump.
+// serversBySeat returns the found servers as inventory entries, in the order master, candidate, slaves, dump. seats holds each server's
+// role.
 func serversBySeat(discovered []foundServer, seats map[string]topology.Seat) []topology.Server {
 	hosts := map[string]int{}
 	for _, s := range discovered {

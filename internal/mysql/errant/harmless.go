@@ -50,8 +50,8 @@ type changeFinder struct {
 	source EngineSource
 	stream event.BoundaryTracker
 	parser *replication.BinlogParser
-	wanted topology.GTIDSet
-	found  topology.GTIDSet
+	wanted topology.GTIDSet // the transactions to examine
+	found  topology.GTIDSet // those of wanted that were seen
 
 	gtid topology.GTIDSet // the current transaction
 	open bool             // the current transaction is wanted and has not ended
@@ -74,8 +74,8 @@ func (j *changeFinder) handleEvent(raw []byte) (more bool, err error) {
 	return err == nil && j.what == "" && (j.open || !j.found.Contains(j.wanted)), err
 }
 
-// classifyEvent sets j.what unless the event is harmless. A harmless transaction is one harmless statement, or nothing between BEGIN and
-// COMMIT.
+// classifyEvent describes the event in j.what, unless it is harmless. last is true if the event ends its transaction. A harmless
+// transaction is one harmless statement, or nothing between BEGIN and COMMIT.
 func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 	e, err := j.parser.Parse(raw)
 	if err != nil {
@@ -100,6 +100,7 @@ func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 	return err
 }
 
+// Regexp fragments for recognizing FLUSH, ANALYZE and OPTIMIZE statements.
 const (
 	ident  = `[\w$]+`
 	table  = ident + `(?: \. ` + ident + `)?`

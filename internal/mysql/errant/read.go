@@ -63,7 +63,8 @@ func (r *extractor) handleEvent(raw []byte) (more bool, err error) {
 	return err == nil && (r.open || !r.found.Contains(r.wanted)), err
 }
 
-// beginTransaction starts a wanted transaction in both outputs. It first writes the file header and format description if needed.
+// beginTransaction starts a wanted transaction in both outputs. It first writes the file header and format description if needed. step and
+// header are those of the transaction's GTID event.
 func (r *extractor) beginTransaction(step event.Step, header *replication.EventHeader) (err error) {
 	r.found = r.found.Union(step.GTID)
 	if r.written == nil {

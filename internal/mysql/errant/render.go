@@ -46,6 +46,7 @@ func (r *sqlWriter) writeComment(format string, args ...any) error {
 	return r.writeLine("-- " + strings.NewReplacer("\r", " ", "\n", "\n-- ").Replace(text))
 }
 
+// writeTransactionHeader writes the SQL comment that precedes a transaction. at is its commit time.
 func (r *sqlWriter) writeTransactionHeader(gtid topology.GTIDSet, at time.Time, serverID uint32) error {
 	return r.writeLine(fmt.Sprintf("\n-- transaction %s, committed %s at server id %d", gtid,
 		at.UTC().Format("2006-01-02 15:04:05.000000"), serverID))
@@ -161,4 +162,5 @@ func (r *sqlWriter) tableColumns(t *replication.TableMapEvent) ([]Column, error)
 	return columns, nil
 }
 
+// oneLine replaces line breaks with spaces.
 func oneLine(text string) string { return strings.NewReplacer("\n", " ", "\r", " ").Replace(text) }

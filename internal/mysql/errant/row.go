@@ -18,13 +18,14 @@ import (
 // rowFormatter formats the row changes of one table as INSERT, UPDATE and DELETE statements.
 type rowFormatter struct {
 	table      *replication.TableMapEvent
-	name       string
-	columns    []Column // nil when they are not known
-	collations map[int]uint64
+	name       string         // the table's name in SQL
+	columns    []Column       // nil when they are not known
+	collations map[int]uint64 // collation IDs by column index
 	// inexact is set when a generated statement does not reproduce the row change exactly.
 	inexact bool
 }
 
+// insert returns the INSERT statement for row. skipped lists the indexes of the columns that the row image omits.
 func (w *rowFormatter) insert(row []any, skipped []int) string {
 	var names, values []string
 	for i, v := range row {
@@ -37,6 +38,7 @@ func (w *rowFormatter) insert(row []any, skipped []int) string {
 	return "INSERT INTO " + w.name + " (" + strings.Join(names, ", ") + ") VALUES (" + strings.Join(values, ", ") + ");"
 }
 
+// update returns the UPDATE statement from row image before to after. The skipped lists hold the column indexes that each image omits.
 func (w *rowFormatter) update(before []any, skippedBefore []int, after []any, skippedAfter []int) string {
 	var sets []string
 	for i, v := range after {
@@ -48,11 +50,13 @@ func (w *rowFormatter) update(before []any, skippedBefore []int, after []any, sk
 	return "UPDATE " + w.name + " SET " + strings.Join(sets, ", ") + " WHERE " + w.whereClause(before, skippedBefore) + " LIMIT 1;"
 }
 
+// delete returns the DELETE statement for row. skipped lists the indexes of the columns that the row image omits.
 func (w *rowFormatter) delete(row []any, skipped []int) string {
 	return "DELETE FROM " + w.name + " WHERE " + w.whereClause(row, skipped) + " LIMIT 1;"
 }
 
-// whereClause returns a condition that matches the row by its primary key, or else by all columns that compare exactly.
+// whereClause returns a condition that matches the row by its primary key, or else by all columns that compare exactly. skipped lists the
+// indexes of the columns that the row image omits.
 func (w *rowFormatter) whereClause(row []any, skipped []int) string {
 	byKey := slices.ContainsFunc(w.columns, func(c Column) bool { return c.Key })
 	var terms []string
@@ -70,6 +74,7 @@ func (w *rowFormatter) whereClause(row []any, skipped []int) string {
 	return strings.Join(terms, " AND ")
 }
 
+// column returns the table's column i, or a zero Column if the columns are unknown.
 func (w *rowFormatter) column(i int) Column {
 	if i < len(w.columns) {
 		return w.columns[i]

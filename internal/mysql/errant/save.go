@@ -45,7 +45,7 @@ type Column struct {
 type Request struct {
 	Product string
 	Server  string
-	// Epoch is the chain's epoch at the time when the transactions were found.
+	// Epoch is the chain's epoch (its count of promotions) when the transactions were found.
 	Epoch uint64
 	Set   topology.GTIDSet
 	// CutOff is true if "failoverd rewind" removes the transactions from the server's binary log.
@@ -91,7 +91,7 @@ const manifestName = "manifest.json"
 
 // Save writes the errant transactions r.Set to the store, unless they are saved already. It returns their location: the key prefix
 // errant/PRODUCT/SERVER/HASH, and the store's name if it has one. Transactions that the binary log lacks are listed in the manifest and in
-// a topology.Unsaved error; the rest is still saved, because it exists nowhere else. It needs memory for one part and the largest event.
+// a *topology.UnsavedError; the rest is still saved, because it exists nowhere else. It needs memory for one part and the largest event.
 func Save(ctx context.Context, source Source, store object.Store, r Request) (where string, err error) {
 	sum := sha256.Sum256([]byte(r.Set.String()))
 	prefix := fmt.Sprintf("errant/%s/%s/%s", r.Product, r.Server, hex.EncodeToString(sum[:6]))
@@ -144,7 +144,8 @@ func readManifest(ctx context.Context, store object.Store, prefix string) (Manif
 	return m, nil
 }
 
-// rewoundGTIDs returns all transactions that rewind has cut off a server's binary log, according to the manifests under the prefix server.
+// rewoundGTIDs returns all transactions that "failoverd rewind" has cut off one server's binary log, according to the stored manifests.
+// server is the key prefix of that server's manifests.
 func rewoundGTIDs(ctx context.Context, store object.Store, server string) (topology.GTIDSet, error) {
 	var found topology.GTIDSet
 	entries, err := store.List(ctx, server)
@@ -167,7 +168,8 @@ func rewoundGTIDs(ctx context.Context, store object.Store, server string) (topol
 	return found, nil
 }
 
-// describeLocation returns where the transactions are saved, and a *topology.Unsaved if some are missing.
+// describeLocation returns prefix, the key prefix of the saved transactions, with remarks for the operator. If some transactions are
+// missing, it returns a *topology.UnsavedError too.
 func (m Manifest) describeLocation(prefix string) (string, error) {
 	if len(m.Recipients) > 0 {
 		prefix += " (encrypted like the backups: \"age -d -i IDENTITY FILE\" reads a file)"
@@ -223,7 +225,7 @@ func writeParts(ctx context.Context, source Source, store object.Store, prefix s
 	return m, err
 }
 
-// maxPartBytes is the largest size of a part, before encryption.
+// maxPartBytes is the largest size of a part (one stored object of a saved file), before encryption.
 const maxPartBytes = 16 << 20
 
 // partWriter writes one file to a store as a series of objects. Their names contain the hash of their content, so that the parts of two
@@ -234,7 +236,7 @@ type partWriter struct {
 	prefix, suffix string
 	recipients     []age.Recipient
 	buffer         bytes.Buffer
-	done           []Part
+	done           []Part // the parts that are stored
 }
 
 // write appends text. It splits text only if that is larger than one part.
@@ -255,6 +257,7 @@ func (p *partWriter) write(text []byte) error {
 	return nil
 }
 
+// flush stores the buffer as the next part, encrypted if there are recipients.
 func (p *partWriter) flush() error {
 	body, extension, err := encryptPart(p.buffer.Bytes(), p.recipients)
 	if err != nil {
@@ -271,6 +274,7 @@ func (p *partWriter) flush() error {
 	return nil
 }
 
+// finish stores the rest of the buffer, and returns all parts of the file.
 func (p *partWriter) finish() ([]Part, error) {
 	if p.buffer.Len() == 0 {
 		return p.done, nil

@@ -142,6 +142,7 @@ func (p *PayloadCodec) repack(body []byte, matches func(raw []byte) bool, edit f
 		[]byte{fieldsEnd}, packed.Bytes()), nil
 }
 
+// encodePayloadField encodes one header field of a compressed transaction: its type (kind), length and value.
 func encodePayloadField(kind byte, value int) []byte {
 	encoded := gomysql.PutLengthEncodedInt(uint64(value))
 	return append([]byte{kind, byte(len(encoded))}, encoded...)

@@ -27,14 +27,14 @@ func (q Query) Delimits() bool {
 	return q.Text == "BEGIN" || q.Text == "COMMIT" || q.Text == "ROLLBACK"
 }
 
-// Head returns the first n tokens at most, as sqltext.Head does.
+// Head returns at most the first n tokens of the statement.
 func (q Query) Head(n int) []sqltext.Token { return sqltext.Head(q.Text, q.Mode, n) }
 
-// Tokens returns all tokens, as sqltext.Tokens does.
+// Tokens returns the statement's tokens, without comments. certain is false if the server may have tokenized it differently.
 func (q Query) Tokens() (tokens []sqltext.Token, certain bool) { return sqltext.Tokens(q.Text, q.Mode) }
 
-// The layout of a query event (MySQL source documentation, "Query_event"). Status variables, database and text follow its fixed
-// part. The event of LOAD DATA has more fixed fields: a file's number, two places and a flag.
+// The layout of a query event (MySQL source documentation, "Query_event"). Status variables, database and text follow its fixed part. The
+// event of LOAD DATA has more fixed fields: a file's number, two offsets and a flag.
 const (
 	databaseLengthAt = replication.EventHeaderSize + 8
 	statusLengthAt   = replication.EventHeaderSize + 11
@@ -70,7 +70,7 @@ func splitQueryEvent(raw []byte) (e replication.QueryEvent, ok bool) {
 	return replication.QueryEvent{StatusVars: raw[statusAt:from], Schema: raw[from:to], Query: raw[to+1:]}, true
 }
 
-// EditQuery returns a copy of an event that ParseQuery accepts, after edit has overwritten bytes of its text or its variables.
+// EditQuery returns a copy of raw, a complete query event, after edit has overwritten bytes of its text or its variables.
 func EditQuery(raw []byte, edit func(text []byte, vars StatusVars)) []byte {
 	edited := slices.Clone(raw)
 	e, _ := splitQueryEvent(edited)

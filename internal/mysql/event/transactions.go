@@ -75,7 +75,7 @@ func (s *BoundaryTracker) Next(raw []byte) (Step, error) {
 	return Step{}, s.requireTransaction()
 }
 
-// GTIDOf returns the GTID of the transaction that e begins. first is nil if e is not a GTID event.
+// GTIDOf returns the GTID of the transaction that e begins. first is e as a GTID event, or nil if e is another kind.
 func GTIDOf(e *replication.BinlogEvent) (gtid topology.GTIDSet, first *replication.GTIDEvent, err error) {
 	if first = asGTIDEvent(e); first == nil {
 		return gtid, nil, nil
@@ -106,6 +106,7 @@ func asGTIDEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
 	return nil
 }
 
+// beginTransaction handles first, the GTID event that begins a transaction.
 func (s *BoundaryTracker) beginTransaction(first *replication.BinlogEvent) (Step, error) {
 	gtid, e, err := GTIDOf(first)
 	if err != nil {
@@ -126,6 +127,7 @@ func (s *BoundaryTracker) beginTransaction(first *replication.BinlogEvent) (Step
 	return Step{Begins: true, GTID: gtid, Committed: e.OriginalCommitTime().UTC(), OldestVersion: version}, nil
 }
 
+// handleQuery handles a query event. COMMIT, ROLLBACK and a statement without BEGIN end the transaction.
 func (s *BoundaryTracker) handleQuery(query string) (Step, error) {
 	switch {
 	case query == "BEGIN" || strings.HasPrefix(query, "XA START "):
@@ -143,6 +145,7 @@ func (s *BoundaryTracker) endTransaction() (Step, error) {
 	return Step{Ends: true}, err
 }
 
+// requireTransaction returns an error unless a transaction is open.
 func (s *BoundaryTracker) requireTransaction() error {
 	if !s.inside {
 		return errors.New("binary log: an event outside of any transaction")

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Cast returns an SQL expression with one %s, and the text to put there, which recreate a JSON scalar with the type t. The text has no
-// quotes, backslashes or control characters.
+// Cast returns an SQL expression with one %s, and the text to put there, which recreate token, a JSON scalar, with the MySQL type t. The
+// text has no quotes, backslashes or control characters.
 func Cast(token []byte, t Type) (expression string, text []byte) {
 	text = bytes.Trim(token, `"`)
 	switch t {
@@ -47,12 +47,14 @@ func Cast(token []byte, t Type) (expression string, text []byte) {
 // text.
 const maxOpaqueBytes = 65000
 
-// castViaJSONTable returns SQL that converts value to JSON through a JSON_TABLE column, for types that CAST does not offer.
+// castViaJSONTable returns SQL that converts value to JSON through a JSON_TABLE column of the SQL type column, for types that CAST does not
+// offer.
 func castViaJSONTable(column, value string) string {
 	return "(SELECT CAST(v AS JSON) FROM JSON_TABLE(JSON_ARRAY(" + value + "), '$' COLUMNS (v " + column + " PATH '$[0]')) failoverd_value)"
 }
 
-// decodeOpaque returns the bytes of an opaque JSON value ("base64:type15:…"), and an SQL column type that has the same type number.
+// decodeOpaque returns the bytes of an opaque JSON value ("base64:type15:…"), and an SQL column type that has the same type number. known
+// is false if there is no such type.
 func decodeOpaque(token []byte) (column string, data []byte, known bool) {
 	number, encoded, _ := strings.Cut(strings.TrimPrefix(strings.Trim(string(token), `"`), "base64:type"), ":")
 	data, err := base64.StdEncoding.DecodeString(strings.ReplaceAll(encoded, `\n`, ""))

@@ -21,7 +21,8 @@ func TypeListSQL(column string) string {
 var typeNames = map[string]Type{"UNSIGNED INTEGER": Unsigned, "DECIMAL": Decimal, "DATE": Date, "TIME": Time, "DATETIME": Datetime,
 	"TIMESTAMP": Timestamp, "BLOB": Opaque, "BIT": Opaque, "OPAQUE": Opaque}
 
-// AppendWithTypes appends a document's text and its type marks to dst. listing is the value of TypeListSQL for it.
+// AppendWithTypes appends to dst a document's JSON text, and then the MySQL types that the text alone would lose. listing is the server's
+// list of the document's types, from TypeListSQL.
 func AppendWithTypes(dst, text, listing []byte) ([]byte, error) {
 	var types map[int]Type
 	for entry := range bytes.SplitSeq(listing, []byte(",")) {
@@ -67,7 +68,7 @@ func hasTenDigits(text []byte) bool {
 	return false
 }
 
-// scalar is a number or a string in a JSON document, with its ordinal in the result of TypeListSQL.
+// scalar is a number or a string in a JSON document, with its ordinal in the server's list of the document's types.
 type scalar struct {
 	at     int // the offset in the JSON text
 	token  []byte

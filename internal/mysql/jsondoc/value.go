@@ -34,8 +34,8 @@ type Mark struct {
 	Type Type
 }
 
-// NeedsMark reports whether a value's type would be lost in JSON text, and so needs a Mark. A server reads whole numbers from 2^32 on as
-// unsigned, and smaller ones as signed. Opaque values that SQL cannot recreate get no mark.
+// NeedsMark reports whether t, the MySQL type of the value token, would be lost in JSON text, and so needs a Mark (a type annotation). A
+// server reads whole numbers from 2^32 on as unsigned, and smaller ones as signed. Opaque values that SQL cannot recreate get no mark.
 func NeedsMark(token []byte, t Type) bool {
 	switch t {
 	case Signed, Unsigned:
@@ -48,7 +48,7 @@ func NeedsMark(token []byte, t Type) bool {
 	return true
 }
 
-// AppendMarks appends marks, which are in the order of their offsets, to a document's text.
+// AppendMarks appends marks (type annotations), which are in the order of their offsets, to a document's text.
 func AppendMarks(text []byte, marks []Mark) []byte {
 	if len(marks) > 0 {
 		text = append(text, 0)
@@ -59,14 +59,14 @@ func AppendMarks(text []byte, marks []Mark) []byte {
 	return text
 }
 
-// Text returns the JSON text of a stored document, without its type marks. The text itself has no zero byte, because the server escapes
-// those.
+// Text returns the JSON text of a stored document, without the type annotations that follow a zero byte. The text itself has no zero byte,
+// because the server escapes them.
 func Text(stored []byte) []byte {
 	text, _, _ := bytes.Cut(stored, []byte{0})
 	return text
 }
 
-// Types returns the marked types of a stored document by their offsets, nil if it has none.
+// Types returns the MySQL types that are stored after a document's JSON text, by each value's offset in the text. It is nil without any.
 func Types(stored []byte) (map[int]Type, error) {
 	_, marks, marked := bytes.Cut(stored, []byte{0})
 	if !marked {

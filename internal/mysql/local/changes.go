@@ -14,7 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// Apply makes the changes that need no restart. It does not disturb clients, and writes nothing to the binary log.
+// Apply makes those changes in c that need no restart, at the server that f describes. It does not disturb clients, and writes nothing to
+// the binary log.
 func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 	var statements, install []string
 	for _, name := range c.Persisted {
@@ -40,7 +41,7 @@ func (s Server) Apply(ctx context.Context, f Facts, c Changes) error {
 }
 
 // execWithoutBinlog runs statements with sql_log_bin off. It lifts super_read_only meanwhile if that is set, and read_only still keeps
-// clients from writing.
+// clients from writing. secrets are masked in errors.
 func (s Server) execWithoutBinlog(ctx context.Context, f Facts, statements []string, secrets ...string) error {
 	statements = slices.Concat([]string{"SET SESSION sql_log_bin = OFF"}, statements)
 	if f.Variables["super_read_only"] != "ON" {
@@ -112,8 +113,8 @@ func (s Server) EnableGTIDs(ctx context.Context, f Facts, waits func(string)) er
 	}
 }
 
-// MarkOrigin adds one artificial GTID to gtid_purged, which stands for all data that is older than the binary log. A server without it
-// cannot replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
+// MarkOrigin adds one artificial GTID to gtid_purged, which stands for all data that is older than the binary log. A server without this
+// GTID cannot replicate from this one, so nobody can become a replica by the log alone and silently lack the older rows.
 func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
 	const tail = "-0000-0000-0000-000000000000:1"
 	uuid, _, _ := strings.Cut(f.Variables["server_uuid"], "-")
@@ -123,7 +124,7 @@ func (s Server) MarkOrigin(ctx context.Context, f Facts) error {
 // HasOrigin reports whether gtid_purged is set, so that a new replica needs more than the server's binary log.
 func (f Facts) HasOrigin() bool { return f.Variables["gtid_purged"] != "" }
 
-// accountStatements returns the statements that create failoverd's accounts with their passwords, followed by more.
+// accountStatements returns the statements that create failoverd's accounts with their passwords, followed by the statements in more.
 func accountStatements(f Facts, accounts conn.Accounts, more []string) []string {
 	statements := conn.Grants(accounts)
 	if f.version().HasPrivilege("SET_USER_ID") {
@@ -132,9 +133,9 @@ func accountStatements(f Facts, accounts conn.Accounts, more []string) []string 
 	return append(statements, more...)
 }
 
-// CreateAccounts creates the accounts at a master, from which they replicate. more are further statements, with the given secrets in them.
-// An account that exists keeps its password. A replication account that "failoverd leave" has kept gets the new password in addition,
-// because the replicas still use the old one.
+// CreateAccounts creates the accounts at a master, from which they replicate. more are further statements to run, and secrets are masked in
+// errors. An account that exists keeps its password. A replication account that "failoverd leave" has kept gets the new password in
+// addition, because the replicas still use the old one.
 func (s Server) CreateAccounts(ctx context.Context, f Facts, accounts conn.Accounts, more []string, secrets ...string) error {
 	statements := accountStatements(f, accounts, more)
 	if kept := accounts.Replication; f.HasAccount(kept.User) && !f.HasAccount(accounts.Control.User) {
@@ -179,6 +180,7 @@ func (s Server) ReadyForClone(ctx context.Context, accounts conn.Accounts, users
 	return s.execWithoutBinlog(ctx, f, append(statements, accountStatements(f, accounts, nil)...), passwords(accounts)...)
 }
 
+// checkEmpty returns an error if the server has databases, a source, a replica, or accounts other than users (failoverd's own).
 func (f Facts) checkEmpty(users []string) error {
 	if contents := f.Contents(users); contents != "" || f.InChain() {
 		return fmt.Errorf("the server is no longer empty, and is left as it is: it has %s", strings.TrimSpace(contents+" "+f.Source))

@@ -28,12 +28,12 @@ type Facts struct {
 	HasEvents bool
 }
 
-// DumpUser is the account of the dump service. It reads the binary log like a replica, but does not count as one.
+// DumpUser is the account of the dump (backup) service. It reads the binary log like a replica, but does not count as one.
 const DumpUser = "failoverd_dump"
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')"
 
-// moreThanHeartbeatSQL is true if the database of the write probes has anything but their table.
+// moreThanHeartbeatSQL is true if the database failoverd holds any table, routine or event besides the heartbeat table.
 const moreThanHeartbeatSQL = "EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'failoverd' " +
 	"AND TABLE_NAME <> 'heartbeat') OR EXISTS (SELECT 1 FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA = 'failoverd') " +
 	"OR EXISTS (SELECT 1 FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'failoverd')"

@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
-// ackTimeout is how long ProveAcknowledged waits for the semi-sync replicas to acknowledge a commit.
+// ackTimeout is how long the semi-sync replicas may take to acknowledge a test commit.
 const ackTimeout = 10 * time.Second
 
 // ErrNotAcknowledged means that no semi-sync replica acknowledged a commit in time.
@@ -43,8 +43,8 @@ func (s Server) ProveAcknowledged(ctx context.Context) error {
 	return err
 }
 
-// RecentClient returns the host from which the user has a session that was used within 70 s, or "". A leading watcher uses its
-// sessions every minute, and those of a host that lost power stay for hours.
+// RecentClient returns the host from which the user has a session that was used within 70 s, or "". The limit tells a leading watcher,
+// which uses its sessions every minute, from a host that lost power, whose sessions stay for hours.
 func (s Server) RecentClient(ctx context.Context, user string) (string, error) {
 	hosts, err := s.queryColumn(ctx, "SELECT HOST FROM information_schema.PROCESSLIST WHERE TIME < 70 AND USER = "+sqltext.String(user))
 	if len(hosts) == 0 {
@@ -124,9 +124,9 @@ func UnmanagedMasterSettings() Settings {
 	return Settings{{"read_only", "OFF"}, {"super_read_only", "OFF"}}
 }
 
-// ReplicaAlone returns the option file settings with which a replica starts without failoverd. They lack super_read_only, on which the
-// scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. If acks is true,
-// a semi-sync replica stays one.
+// ReplicaAlone returns the option file settings with which a replica starts without failoverd. They omit super_read_only, because it makes
+// the scripts of Debian's package hang. read_only alone does not stop the events of an administrator, so the scheduler is off. If acks is
+// true, a semi-sync replica stays one.
 func (f Facts) ReplicaAlone(acks bool) Settings {
 	settings := Settings{{"read_only", "ON"}}
 	if f.HasEvents {
@@ -138,7 +138,8 @@ func (f Facts) ReplicaAlone(acks bool) Settings {
 	return settings
 }
 
-// replacedVariables returns the variables whose old values must be removed for these settings: their own, read-only and replica semi-sync.
+// replacedVariables returns the variables whose old values must be removed before these settings apply: the settings' own variables, and
+// those for read-only mode and replica semi-sync.
 func (all Settings) replacedVariables() []string {
 	names := slices.Concat(readOnlyVariables, replicaSemiSyncVars)
 	for _, s := range all {
@@ -147,8 +148,8 @@ func (all Settings) replacedVariables() []string {
 	return names
 }
 
-// Replace returns the option file text with these settings added. It removes comments, their old values, and the old read-only and replica
-// semi-sync settings.
+// Replace returns options, the text of an option file, with these settings appended. It removes comment lines, the settings' old values,
+// and the old read-only and replica semi-sync settings.
 func (all Settings) Replace(options string) string {
 	var kept strings.Builder
 	for line := range strings.Lines(options) {

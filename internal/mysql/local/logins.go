@@ -11,7 +11,8 @@ import (
 // ClonedAccountsFile returns the path of the file with the donor's accounts. It exists only between a clone and the next start.
 func ClonedAccountsFile(datadir string) string { return filepath.Join(datadir, "mysql.ibd.#clone") }
 
-// rootAuthSocketSQL lets the system's root log in as MySQL's, if that has a password and the server has the plugin. It cannot fail.
+// rootAuthSocketSQL lets the system's root log in as MySQL's root, if that account has a password and auth_socket is active. It cannot
+// fail.
 const rootAuthSocketSQL = `SET @s = IF(EXISTS(SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND authentication_string <> '')
 AND EXISTS(SELECT 1 FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'auth_socket' AND PLUGIN_STATUS = 'ACTIVE'),
 'ALTER USER root@localhost IDENTIFIED WITH auth_socket', 'DO 0');

@@ -24,8 +24,8 @@ func (s Server) AdmitRestorer(ctx context.Context, host, password string) error 
 		"GRANT ALL ON *.* TO " + who + " WITH GRANT OPTION", "GRANT PROXY ON ''@'' TO " + who + " WITH GRANT OPTION"}, password)
 }
 
-// DropHeartbeat drops the database of the write probes, which an earlier enrollment may have left and a restore would refuse.
-// A database of that name with other contents stays.
+// DropHeartbeat drops failoverd's heartbeat database, which an earlier setup may have left and a restore would refuse. A database of that
+// name with other contents stays.
 func (s Server) DropHeartbeat(ctx context.Context) error {
 	f, err := s.Facts(ctx)
 	if err != nil || slices.Contains(f.Databases, "failoverd") {
@@ -73,7 +73,8 @@ func (s Server) DropForeignAccounts(ctx context.Context, host string, users []st
 	return s.execWithoutBinlogFresh(ctx, []string{"DROP USER IF EXISTS " + strings.Join(accounts, ", ")})
 }
 
-// execWithoutBinlogFresh runs statements with sql_log_bin off, after it has read again whether the server is read-only.
+// execWithoutBinlogFresh runs statements with sql_log_bin off, after it has read again whether the server is read-only. secrets are masked
+// in errors.
 func (s Server) execWithoutBinlogFresh(ctx context.Context, statements []string, secrets ...string) error {
 	f, err := s.Facts(ctx)
 	if err != nil {

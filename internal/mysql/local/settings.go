@@ -119,7 +119,8 @@ func (all Settings) Writable() Settings {
 	return out
 }
 
-// Unread returns the settings that would not be in effect at mysqld's next start. options are the lines that my_print_defaults prints.
+// Unread returns the settings that would not be in effect at mysqld's next start. options is what my_print_defaults prints: the options
+// that mysqld would read.
 func (all Settings) Unread(options string) (unread Settings) {
 	values := map[string][]string{}
 	for line := range strings.Lines(options) {
@@ -153,6 +154,7 @@ func (all Settings) Group() string {
 // applyTiming says when a changed setting can take effect at a running server.
 type applyTiming int
 
+// The times at which a changed setting can take effect.
 const (
 	online         applyTiming = iota // at once
 	onlineAtSource                    // at once, except at a replica, whose replication must stop: "failoverd doctor --fix" does that

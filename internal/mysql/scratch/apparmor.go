@@ -11,7 +11,8 @@ import (
 const appArmorDir = "/etc/apparmor.d"
 
 // appArmorHint returns advice if an AppArmor profile may keep mysqld out of dir, and otherwise "". Debian and Ubuntu confine
-// /usr/sbin/mysqld to its own directories, and it then exits without any log message.
+// /usr/sbin/mysqld to its own directories, and it then exits without any log message. profiles is the directory of the profiles, and mysqld
+// the path of the binary.
 func appArmorHint(profiles, mysqld, dir string) string {
 	name := strings.ReplaceAll(strings.TrimPrefix(mysqld, "/"), "/", ".")
 	profile := filepath.Join(profiles, name)

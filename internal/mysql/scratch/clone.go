@@ -27,9 +27,9 @@ type Cloner struct {
 	CA string
 	// Dir is the parent of the working directory, which is named after Product and holds the whole copy until it is stored.
 	Dir, Product string
-	// Mysqld is the path of the mysqld binary; see Options.Mysqld.
+	// Mysqld is the path of the mysqld binary. If it is empty, FAILOVERD_MYSQLD is used, or else mysqld on PATH.
 	Mysqld  string
-	Workers int
+	Workers int // CLONE's maximum number of threads
 	// BytesPerSecond limits the donor's read rate. 0 means no limit.
 	BytesPerSecond int64
 	// Source returns the reader of a server's schema definitions.
@@ -43,7 +43,8 @@ var _ snapshot.Cloner = Cloner{}
 const cloneWorkBytes = 16 << 20
 
 // Clone copies the donor into a local directory, for a physical backup. It implements snapshot.Cloner. It starts a server on the copy once:
-// that proves that the copy works, tells its exact GTIDs, and takes the donor's replication settings out of it.
+// that proves that the copy works, tells its exact GTIDs, and takes the donor's replication settings out of it. disabledEvents names the
+// scheduled events that are disabled on the master. tell receives the progress: bytes copied, of the total.
 func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(bytes, of int64)) (clone snapshot.Clone, err error) {
 	release, err := c.lockWorkDir()
 	if err != nil {
@@ -82,7 +83,8 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 	return clone, nil
 }
 
-// receive clones the donor into dataDir, which must not exist, through a temporary mysqld. It reports progress to tell.
+// receive clones the donor into dataDir, which must not exist, through a temporary mysqld. tell receives the progress: bytes copied, of the
+// total.
 func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell func(bytes, of int64)) (err error) {
 	host, portText, err := net.SplitHostPort(c.Donor.Addr)
 	if err != nil {
@@ -131,7 +133,7 @@ func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell f
 const cloneStallTimeout = 30 * time.Minute
 
 // finalizeCopy turns the copy on which server runs into a physical backup, records its GTIDs and schema in clone, and shuts the server
-// down.
+// down. disabledEvents names the scheduled events that are disabled on the master.
 func (c Cloner) finalizeCopy(ctx context.Context, server *Server, d donorInfo, disabledEvents []string, clone *snapshot.Clone) error {
 	if err := checkClonable(ctx, server.db); err != nil { // a table may have been made during the copy
 		return err

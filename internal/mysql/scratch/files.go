@@ -55,7 +55,7 @@ func (s *Server) Executed(ctx context.Context) (topology.GTIDSet, error) {
 
 var versionPattern = regexp.MustCompile(`Ver (\d+\.\d+\.\d+)`)
 
-// Version returns the version of a mysqld binary, such as 8.4.6. The path is resolved like Options.Mysqld.
+// Version returns the version of a mysqld binary, such as 8.4.6. An empty path means FAILOVERD_MYSQLD, or else mysqld on PATH.
 func Version(ctx context.Context, mysqld string) (string, error) {
 	in, err := findInstall(mysqld)
 	if err != nil {

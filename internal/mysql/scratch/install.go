@@ -42,7 +42,7 @@ func findInstall(path string) (installation, error) {
 	return in, nil
 }
 
-// findDirWithFile returns the first of the directories under base that contains file, or "".
+// findDirWithFile returns the first of places, directories under base, that contains file, or "".
 func findDirWithFile(base, file string, places ...string) string {
 	for _, place := range places {
 		if found, _ := filepath.Glob(filepath.Join(base, place, file)); len(found) > 0 {

@@ -23,9 +23,9 @@ type replicaStatus struct {
 	executed                    topology.GTIDSet
 }
 
-// Join makes the restored server replicate from addr by auto-position, and waits for proof that replication works. It returns that proof: a
-// newer row of failoverd.heartbeat, else a new transaction, else, from an idle source, a replication heartbeat with both threads running.
-// The error is the server's, or says what did not arrive before ctx ended.
+// Join makes the restored server replicate from addr by auto-position, with the login in as, and waits for proof that replication works. It
+// returns that proof: a newer row of failoverd.heartbeat, else a new transaction, else, from an idle source, a replication heartbeat with
+// both threads running. The error is the server's, or says what did not arrive before ctx ended.
 func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (seen string, err error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -83,7 +83,8 @@ func (s *Server) Join(ctx context.Context, addr string, as mysql.Replication) (s
 // strongProofTimeout is how long Join waits for a row of failoverd.heartbeat before it accepts weaker proof that replication works.
 const strongProofTimeout = 5 * time.Second
 
-// proofOfReplication compares two states and describes what proves that replication works, or returns "" if nothing does yet.
+// proofOfReplication compares two states of a replica, and describes in seen what proves that replication works, or returns "" if nothing
+// does yet. waited is the time between the states: at first only a new row of failoverd.heartbeat counts. An error means a stopped thread.
 func proofOfReplication(before, now replicaStatus, waited time.Duration) (seen string, err error) {
 	switch {
 	case now.applierError != "":
@@ -104,7 +105,8 @@ func proofOfReplication(before, now replicaStatus, waited time.Duration) (seen s
 	return "", nil
 }
 
-// readReplicaStatus reads gtid_executed, the heartbeat table if probes is set, and the replication threads if linked is set.
+// readReplicaStatus reads gtid_executed, the heartbeat table if probes (the table exists) is set, and the replication threads if linked
+// (replication is configured) is set.
 func (s *Server) readReplicaStatus(ctx context.Context, probes, linked bool) (l replicaStatus, err error) {
 	var executed string
 	if err := s.db.QueryRowContext(ctx, executedSQL).Scan(&executed); err != nil {
@@ -125,7 +127,8 @@ func (s *Server) readReplicaStatus(ctx context.Context, probes, linked bool) (l 
 	return l, err
 }
 
-// offersTLS reports whether a session with the source is encrypted. The link itself reports a login that fails.
+// offersTLS reports whether a session with the source at addr is encrypted. It returns true after a failed login, which the replication
+// link reports later.
 func offersTLS(ctx context.Context, addr string, account mysql.Account) bool {
 	db := sql.OpenDB(conn.NewConnector(conn.Login{Addr: addr, Account: account}.DriverConfig()))
 	defer db.Close()

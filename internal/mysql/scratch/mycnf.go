@@ -16,9 +16,11 @@ import (
 // hostSpecificSettings lists the settings whose values in deploy/my.cnf are only examples.
 var hostSpecificSettings = []string{"server_id", "report_host", "bind_address"}
 
+// plainValue matches a value that is safe to write into my.cnf without quotes.
 var plainValue = regexp.MustCompile(`^[A-Za-z0-9_,.+:-]*$`)
 
 // buildMyCnf returns the my.cnf of a restored server: deploy/my.cnf, limited to loopback, followed by the settings of the backup's source.
+// id is its server_id.
 func buildMyCnf(in installation, dir string, port int, id uint32, settings map[string]string) (string, error) {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
@@ -71,7 +73,7 @@ func socketPath(dir string) string {
 }
 
 // bulkLoadOptions returns the mysqld options for a restore, which trade durability for speed: after a crash the restore starts again. The
-// loose options exist since 8.0.30.
+// --loose options exist since 8.0.30. memory is the buffer pool size in bytes.
 func bulkLoadOptions(memory int64) []string {
 	return []string{
 		"--innodb-doublewrite=OFF", "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--innodb-flush-method=O_DIRECT_NO_FSYNC",

@@ -26,8 +26,8 @@ type computedTable struct {
 	given, stored []string // the quoted names of the ordinary columns, and of the stored generated ones
 }
 
-// Recompute describes the stored generated columns whose values differ from what the backup's source would compute. It inserts rows
-// into an empty table of the same definition to find out. It implements restore.DrillServer.
+// Recompute describes the stored generated columns whose values differ from what the backup's source would compute. It inserts rows into an
+// empty table of the same definition to find out. It implements restore.DrillServer. settings holds the source's variables.
 func (r drillServer) Recompute(ctx context.Context, settings map[string]string) (wrong []string, err error) {
 	cn, err := r.server.db.Conn(ctx)
 	if err != nil {
@@ -104,7 +104,7 @@ func computedTables(ctx context.Context, cn *sql.Conn) (all []computedTable, err
 }
 
 // sourceTimeZone returns the time zone of the backup's source, or "" if this server does not know it. The restore already reports that
-// case.
+// case. settings holds the source's variables.
 func sourceTimeZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (string, error) {
 	zone := settings["time_zone"]
 	if zone == "SYSTEM" {

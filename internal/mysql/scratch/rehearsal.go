@@ -53,7 +53,8 @@ func (s Scratch) Free() (string, int64, error) {
 // Version returns the version of the mysqld that temporary servers run. It implements restore.Scratch.
 func (s Scratch) Version(ctx context.Context) (string, error) { return Version(ctx, s.Mysqld) }
 
-// StartOn starts a temporary server on a physical backup, which the function files unpacks. It implements restore.Scratch.
+// StartOn starts a temporary server on a physical backup, which the function files unpacks into the given data directory. schema supplies
+// the backed-up server's settings. It implements restore.Scratch.
 func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	files func(context.Context, string) error) (restore.DrillServer, error) {
 	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})
@@ -66,6 +67,7 @@ func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	return r, nil
 }
 
+// start starts a temporary server in a new directory under s.Dir.
 func (s Scratch) start(ctx context.Context, o Options) (drillServer, error) {
 	dir, err := os.MkdirTemp(s.Dir, "failoverd-drill-")
 	if err != nil {
@@ -91,9 +93,14 @@ type drillServer struct {
 // joinTimeout limits the wait for the first replicated event. An old backup has much to catch up on, but the first event comes soon.
 const joinTimeout = time.Minute
 
-func (r drillServer) Target() (restore.Target, error)  { return r.Scratch.Target(r.server.Config()) }
+// Target returns the adapter that loads a backup into the server.
+func (r drillServer) Target() (restore.Target, error) { return r.Scratch.Target(r.server.Config()) }
+
+// Source returns the adapter that reads the server's contents.
 func (r drillServer) Source() (snapshot.Source, error) { return r.Scratch.Source(r.server.Config()) }
-func (r drillServer) Player() binlog.Player            { return r.Scratch.Player(r.server.Config()) }
+
+// Player returns the adapter that replays a binary log into the server.
+func (r drillServer) Player() binlog.Player { return r.Scratch.Player(r.server.Config()) }
 
 // DrillAccounts returns the accounts that the test restore created, which are not in the backup.
 func (r drillServer) DrillAccounts() []string { return []string{r.server.Own()} }
@@ -108,6 +115,7 @@ func (r drillServer) Join(ctx context.Context) (string, error) {
 	return r.server.Join(ctx, r.From, r.Replication)
 }
 
+// Close kills the server and deletes its directory.
 func (r drillServer) Close() error {
 	err := r.server.Remove()
 	if err == nil {

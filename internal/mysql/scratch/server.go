@@ -42,14 +42,14 @@ type Options struct {
 // Server is a mysqld that runs as a child process, to restore into. It ends with this program.
 type Server struct {
 	dir     string
-	in      installation
+	in      installation // the paths of mysqld and its plugins
 	port    int
 	account mysql.Account
 	proc    *process
 	db      *sql.DB
 	// recovers is true if the server starts on existing data, which may need crash recovery first.
 	recovers bool
-	uuid     string // as in Options
+	uuid     string // its server_uuid; empty lets mysqld choose
 }
 
 // accountName is the user through which the restore writes.
@@ -140,7 +140,8 @@ func (s *Server) startEmpty(ctx context.Context, o Options, config string) error
 	return s.start(ctx, o.mysqldArgs())
 }
 
-// resumeUnfinished restarts the server of an interrupted restore. It holds rows, so a failure removes nothing.
+// resumeUnfinished restarts the server of an interrupted restore. left is the record that the restore left in dir. The server already holds
+// rows, so a failure removes nothing.
 func resumeUnfinished(ctx context.Context, o Options, dir string, left restoreState) (*Server, error) {
 	if left.Snapshot != o.Snapshot {
 		return nil, fmt.Errorf("%s holds an unfinished restore of snapshot %s: repeat that restore to finish it, or remove the directory",

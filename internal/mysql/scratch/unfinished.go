@@ -8,10 +8,11 @@ import (
 	"path/filepath"
 )
 
-// restoreState is the record of an unfinished restore, kept in its directory until Forget so that another attempt can resume it.
+// restoreState is the record of an unfinished restore, kept in its directory until the restore succeeds, so that another attempt can resume
+// it.
 type restoreState struct {
-	Snapshot string `json:"snapshot"`
-	Password string `json:"password"`
+	Snapshot string `json:"snapshot"` // the name of the backup
+	Password string `json:"password"` // the restore account's password
 	// Unpacking is true if the files of a physical backup were being written, and no server has started on them yet.
 	Unpacking bool `json:"unpacking,omitempty"`
 }
@@ -27,6 +28,7 @@ func Unfinished(dir string) (snapshot string, err error) {
 	return u.Snapshot, err
 }
 
+// readRestoreState reads the record of an unfinished restore in dir. It returns a zero record if there is none.
 func readRestoreState(dir string) (u restoreState, err error) {
 	text, err := os.ReadFile(restoreStatePath(dir))
 	if errors.Is(err, os.ErrNotExist) {

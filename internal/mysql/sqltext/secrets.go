@@ -13,7 +13,7 @@ var (
 // WithoutSecrets truncates a statement at the point where a password or its hash may follow.
 func WithoutSecrets(statement string) string { return secrets.ReplaceAllString(statement, "$1 …") }
 
-// ApplierErrorWithoutSecrets is WithoutSecrets for the statement that an applier's error message quotes. It masks row values too.
+// ApplierErrorWithoutSecrets removes passwords, hashes and row values from an applier's error message. number is the MySQL error number.
 func ApplierErrorWithoutSecrets(number int, message string) string {
 	if secrets.MatchString(message) {
 		message = syntaxQuote.ReplaceAllString(message, " at line ")

@@ -129,7 +129,7 @@ func Scan(sql string, mode Mode) iter.Seq[Token] {
 	}
 }
 
-// skipped is the kind of white space, of a comment, and of the marks around a version comment.
+// skipped is the token kind of white space, comments, and the delimiters of a version comment.
 const skipped Kind = 0
 
 // oldestVersion is the oldest MySQL that failoverd supports, as a version comment writes it.
@@ -181,7 +181,8 @@ func (l *lexer) next(sql string) (kind Kind, length int, certain bool) {
 	return Sign, 1, sql[0] >= ' '
 }
 
-// quotedLength returns the length of the quoted string or name at the start of sql. An unterminated one takes all the rest.
+// quotedLength returns the length of the quoted string or name at the start of sql. An unterminated one takes all the rest. escapes means
+// that a backslash escapes the next byte.
 func quotedLength(sql string, escapes bool) (length int, closed bool) {
 	for i, quote := 1, sql[0]; i < len(sql); i++ {
 		switch {

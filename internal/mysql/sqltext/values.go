@@ -19,7 +19,8 @@ var quotedValues = []*regexp.Regexp{
 	valuePattern(` near '`, `' at line `),
 }
 
-// valuePattern returns a regexp for a value that follows before, and runs up to the last after or the end of the message.
+// valuePattern returns a regexp for a value in an error message. The value follows the pattern before, and runs up to the last match of the
+// pattern after, or to the end of the message.
 func valuePattern(before, after string) *regexp.Regexp {
 	return regexp.MustCompile(`(?s)(` + before + `)(?:.*(` + after + `)|.*)`)
 }

@@ -46,8 +46,9 @@ func Globals(ctx context.Context, server Server) (map[string]string, error) {
 	return all, err
 }
 
-// Change sets the wanted global variables until the server restarts. It skips those that are missing or already right. before holds the old
-// values, even after an error. refused has a message for each value that the server does not know, such as a time zone.
+// Change sets the wanted global variables until the server restarts. It skips those that the server lacks or that already have the value.
+// before holds the old values, even after an error, so that the caller can restore them. refused has a message for each value that the
+// server does not know, such as a time zone.
 func Change(ctx context.Context, server Server, wanted []Setting) (before []Setting, refused []string, err error) {
 	have, err := Globals(ctx, server)
 	if err != nil {
@@ -72,7 +73,7 @@ func Change(ctx context.Context, server Server, wanted []Setting) (before []Sett
 // badValue lists MySQL's errors for an unknown value: the generic one, and those for an engine, a time zone and a locale.
 var badValue = []uint16{1231, 1286, 1298, 1649}
 
-// PutBack restores the global variables that Change returned. It continues after a failure, and returns all errors.
+// PutBack sets global variables back to their old values in before. It continues after a failure, and returns all errors.
 func PutBack(ctx context.Context, server Server, before []Setting) (all error) {
 	for _, s := range slices.Backward(before) {
 		if _, err := server.ExecContext(ctx, fmt.Sprintf(setGlobalSQL, s.Name, s.SQL())); err != nil {

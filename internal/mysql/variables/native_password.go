@@ -14,7 +14,7 @@ import (
 // has removed the plugin.
 type NativeSupport string
 
-// The values are those of NativeSupportSQL.
+// The states of the mysql_native_password plugin at a server.
 const (
 	NativeActive   NativeSupport = "ACTIVE"
 	NativeDisabled NativeSupport = "DISABLED"

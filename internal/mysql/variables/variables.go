@@ -43,13 +43,14 @@ const (
 // Keep is a bit set of the ways in which a restored server permanently gets a variable's value from the backed-up server.
 type Keep int
 
-// The ways to keep a value. At a server that is not new, a note names each Persisted or Noted variable that differs.
+// The ways to keep a value. At a server that is not new, the restore only reports each Persisted or Noted variable that differs.
 const (
 	InFile    Keep = 1 << iota // in its my.cnf
 	Persisted                  // by SET PERSIST, once the snapshot is loaded
 	Noted                      // by the operator, from SQL in the restore's notes: the value could lock out the restore or the watchers
 )
 
+// The maximums of max_allowed_packet and of the binary log cache sizes, and the warning for full-text settings that differ.
 const (
 	largestPacket = "1073741824"
 	largestCache  = "18446744073709547520"
@@ -242,7 +243,7 @@ func Kept(way Keep, source map[string]string) (all []Setting) {
 	return all
 }
 
-// Names returns the names of the variables in All for which such returns true.
+// Names returns the names of the variables that a restore depends on, and for which the filter such returns true.
 func Names(such func(Variable) bool) (names []string) {
 	for _, v := range All {
 		if such(v) {
