@@ -33,8 +33,8 @@ func Credentials(m config.MySQL) (c mysql.Credentials, err error) {
 	return c, err
 }
 
-// WithKeyrings returns c with each account set to use the product's passwords from the journal. An account that has none there keeps the
-// password in c.
+// WithKeyrings returns c with each account set to log in with the passwords that the function passwords returns for it, from the replicated
+// journal. An account that has none there keeps the password in c.
 func WithKeyrings(c mysql.Credentials, passwords func(journal.Account) []string) mysql.Credentials {
 	c.Probe = c.Probe.WithKeyring(func() []string { return passwords(journal.ProbeAccount) })
 	c.Control = c.Control.WithKeyring(func() []string { return passwords(journal.ControlAccount) })
@@ -59,7 +59,8 @@ func MySQLTLS(path, verify string) (*tls.Config, error) {
 	return &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}, nil
 }
 
-// ToAPIFindings converts the results of package doctor's checks to the API's type, and labels each with product.
+// ToAPIFindings converts found, the results of checking MySQL servers against failoverd's requirements, to the API's type, and labels each
+// with product.
 func ToAPIFindings(product string, found []doctor.Finding) []api.Finding {
 	out := make([]api.Finding, 0, len(found))
 	levels := map[doctor.Level]string{doctor.OK: api.LevelOK, doctor.Warn: api.LevelWarn, doctor.Fail: api.LevelError}

@@ -38,8 +38,8 @@ func (n *Node) Barrier(ctx context.Context) error {
 	return n.classifyReadError(err)
 }
 
-// VerifyLeader asks a majority whether this node still leads. Its errors are those of Barrier. Raft also counts replies that were already
-// in flight, so a node that was frozen may get an outdated yes. Use Barrier where that matters.
+// VerifyLeader asks a majority whether this node still leads. Its errors are ErrNotLeader, ErrNoQuorum and ErrClosed. Raft also counts
+// replies that were already in flight, so a node that was frozen may get an outdated yes. Use Barrier where that matters.
 func (n *Node) VerifyLeader(ctx context.Context) error {
 	if err := n.checkCanLead(ctx); err != nil {
 		return err

@@ -51,8 +51,8 @@ func (n *Node) bootstrap(conf *raft.Config) error {
 	return s.setJoining(true)
 }
 
-// Found bootstraps the cluster from a running node, with the same checks as Config.Bootstrap. It does nothing at a node that has state,
-// and fails if another founding member has seen an election.
+// Found creates (founds) the Raft cluster of Config.Peers from a running node. It does nothing at a node that has state, and fails if
+// another founding member has seen an election.
 func (n *Node) Found() error {
 	if err := n.cfg.checkFounders(); err != nil {
 		return err

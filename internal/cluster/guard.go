@@ -19,19 +19,19 @@ var errNoVote = errors.New("this watcher has no state of its own yet and does no
 // candidate itself, because a node without state knows no peers.
 type guardedTransport struct {
 	raft.Transport
-	consumer  chan raft.RPC
+	consumer  chan raft.RPC // the incoming RPCs that are passed on to Raft
 	closeOnce sync.Once
 	closed    chan struct{}
 	worker    sync.WaitGroup
 	// answered holds a heartbeat that was already answered, and that Raft's main loop has not seen yet.
 	answered chan raft.RPC
 	raft     atomic.Pointer[raft.Raft] // nil until raft runs
-	refusals rejectedAppends
+	refusals rejectedAppends           // the appends that followers have rejected
 
 	mu     sync.Mutex
-	silent bool   // true while the node must not vote
-	joined func() // called once, when voting is enabled
-	yields func(*raft.RequestPreVoteRequest) bool
+	silent bool                                   // true while the node must not vote
+	joined func()                                 // called once, when voting is enabled
+	yields func(*raft.RequestPreVoteRequest) bool // whether to grant a pre-vote although Raft still knows a leader
 }
 
 func newGuardedTransport(inner raft.Transport) *guardedTransport {

@@ -23,7 +23,8 @@ func (n *Node) Peers() []Peer {
 }
 
 // Join adds a running, empty watcher as a voter, or changes a member's address. It works only on the leader, and first checks that the
-// address answers: an unreachable voter uses up a three-node cluster's fault tolerance. It is idempotent; errors are as for Apply.
+// address answers: an unreachable voter uses up a three-node cluster's fault tolerance. It is idempotent; ErrUnknownOutcome means that the
+// change may still take effect.
 func (n *Node) Join(ctx context.Context, id, addr string) error {
 	if id == "" || addr == "" {
 		return errors.New("join: an id and an address are needed")
@@ -58,8 +59,8 @@ func (n *Node) Join(ctx context.Context, id, addr string) error {
 	return nil
 }
 
-// Remove takes a member out of the cluster. It works only on the leader, and the leader cannot remove itself: it must
-// first give the leadership away. Errors as for Apply.
+// Remove takes a member out of the cluster. It works only on the leader, and the leader cannot remove itself: it must first give the
+// leadership away. ErrUnknownOutcome means that the change may still take effect.
 func (n *Node) Remove(ctx context.Context, id string) error {
 	if err := n.checkCanLead(ctx); err != nil {
 		return err

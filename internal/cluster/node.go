@@ -58,7 +58,7 @@ type Config struct {
 	// Check, if set, returns an error to refuse a peer's certificate. It is called again periodically while the connection is open.
 	Check func(*tls.ConnectionState) error
 
-	// Bootstrap lets a node without state create the cluster of Peers. See Node.bootstrap for what keeps it from creating a second cluster.
+	// Bootstrap lets a node without state create the cluster of Peers. It joins instead if a peer that it reaches has seen an election.
 	Bootstrap bool
 	Peers     []Peer // the founding members, the same list on each of them, this node included
 
@@ -176,6 +176,7 @@ func (c Config) check() error {
 	return c.checkFounders()
 }
 
+// checkFounders returns an error unless c.Peers, the initial members, have unique IDs and addresses and include this node.
 func (c Config) checkFounders() error {
 	ids, addrs := map[string]bool{}, map[string]bool{}
 	for _, p := range c.Peers {

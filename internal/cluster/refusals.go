@@ -50,6 +50,7 @@ func (g *guardedTransport) AppendEntries(id raft.ServerID, target raft.ServerAdd
 	return err
 }
 
+// record updates follower id's rejected append from its response: a failure to store sets it, and storing that entry clears it.
 func (r *rejectedAppends) record(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -41,7 +41,7 @@ type store struct {
 	stable    raft.StableStore
 	snapshots raft.SnapshotStore
 	inMemory  bool
-	refused   lastAppendError
+	refused   lastAppendError // the error of the latest log append
 }
 
 func openStore(cfg Config, stalls *stall.Detector, log hclog.Logger) (*store, error) {
@@ -155,7 +155,7 @@ func catchCorruption(path string, do func() error) (err error) {
 type monitoredLogStore struct {
 	raft.LogStore
 	stalls  *stall.Detector
-	refused *lastAppendError
+	refused *lastAppendError // receives the result of each append
 }
 
 func (l monitoredLogStore) StoreLog(entry *raft.Log) error {
@@ -191,6 +191,7 @@ func (s monitoredStableStore) SetUint64(key []byte, value uint64) error {
 // fullDiskRetryDelay is the pause before a write to a full disk is tried again.
 const fullDiskRetryDelay = 250 * time.Millisecond
 
+// retryWhileDiskFull calls write until it no longer fails on a full disk. what names the write for the stall detector.
 func (s monitoredStableStore) retryWhileDiskFull(what string, write func() error) error {
 	full := func(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
 	done := s.stalls.Start(what)

@@ -37,9 +37,9 @@ type tlsStreamLayer struct {
 	parted chan struct{} // signals that a watcher has closed its last connection to this one
 
 	mu       sync.Mutex
-	conns    map[net.Conn]string // the value is the calling watcher's name; "" for outgoing connections
-	callers  map[string]bool     // the watchers that have connected since the start
-	isCut    bool
+	conns    map[net.Conn]string               // the value is the calling watcher's name; "" for outgoing connections
+	callers  map[string]bool                   // the watchers that have connected since the start
+	isCut    bool                              // true while all connections are refused
 	contact  map[string]time.Time              // peer address → when it last answered us
 	shown    map[string]pki.Identity           // peer address → the certificate that it showed last
 	accepted map[net.Conn]*tls.ConnectionState // the connections that recheckCertificates checks
@@ -245,6 +245,7 @@ func (s *tlsStreamLayer) track(conn net.Conn, caller string) bool {
 	return true
 }
 
+// closeConn closes and forgets conn. It signals on s.parted if that was a watcher's last connection to this node.
 func (s *tlsStreamLayer) closeConn(conn net.Conn) {
 	s.mu.Lock()
 	caller := s.conns[conn]

@@ -89,6 +89,7 @@ func (n *Node) watchLeadership() {
 	}
 }
 
+// beginTerm starts a period of leadership, after Raft has made this node the leader.
 func (n *Node) beginTerm() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -147,6 +148,7 @@ func (n *Node) dropTerm(t *leaderTerm) {
 	}
 }
 
+// endTerm ends this node's period of leadership, if any, and cancels its context with cause.
 func (n *Node) endTerm(cause error) {
 	n.mu.Lock()
 	t := n.term

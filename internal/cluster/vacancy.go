@@ -62,8 +62,8 @@ func (n *Node) tryEarlyElection() (again bool) {
 	return true
 }
 
-// claimCandidacy reports whether this node may stand to replace the dead leader: it has yielded to no other, and no new leader was elected
-// meanwhile.
+// claimCandidacy reports whether this node may stand to replace the dead leader: it has backed no other candidate, and no new leader was
+// elected meanwhile.
 func (n *Node) claimCandidacy(leader string) bool {
 	if now, _ := n.Leader(); now != leader || n.raft.State() != raft.Follower {
 		return false
@@ -116,7 +116,7 @@ func (n *Node) setDeadLeader(leader string) bool {
 	return true
 }
 
-// winsPreVote asks the other voters for a pre-vote, and reports whether a majority grants it and none refuses.
+// winsPreVote asks the voters other than the dead leader for a pre-vote, and reports whether a majority grants it and none refuses.
 func (n *Node) winsPreVote(ctx context.Context, leader string) bool {
 	own := n.ownRank()
 	request := &raft.RequestPreVoteRequest{
@@ -162,7 +162,7 @@ func (n *Node) winsPreVote(ctx context.Context, leader string) bool {
 }
 
 // yieldsTo reports whether to grant a pre-vote although Raft still knows a leader. It does so if this node also has proof that the leader
-// is dead, and the requester outranks this node. This node then does not stand for election.
+// is dead, and the requester has a more complete log (or an equal log and a lower ID). This node then does not stand for election.
 func (n *Node) yieldsTo(to *raft.RequestPreVoteRequest) bool {
 	leader, _ := n.Leader()
 	other, known := n.peer(string(to.ID))

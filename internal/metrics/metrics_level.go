@@ -16,7 +16,8 @@ var (
 		"1 when writes would return by themselves after the loss of the master's host, else 0. Absent while that is unknown.", "product")
 )
 
-// collectLevel sets the metrics that repeat a product's level, its summary and its readiness.
+// collectLevel sets the metrics about a product's overall health: its level (such as at-risk), whether writes work or were lost, and
+// whether writes would return after the loss of a host.
 func collectLevel(set sampleFunc, p api.Product) {
 	present, answers, ready := p.Level(), p.SummaryOrFallback(), p.FailoverReadiness()
 	for _, level := range summary.Levels {

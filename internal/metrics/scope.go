@@ -7,7 +7,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// filterByProducts returns a gatherer without the samples of other products, and without those that name the owners of certificates.
+// filterByProducts wraps all in a gatherer that drops the samples of products not listed in products. It also drops the certificates'
+// samples, which name their owners.
 func filterByProducts(products []string, all prometheus.Gatherer) prometheus.Gatherer {
 	hidden := func(label *dto.LabelPair) bool {
 		return label.GetName() == "role" || label.GetName() == "product" && !slices.Contains(products, label.GetValue())

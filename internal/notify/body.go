@@ -55,7 +55,7 @@ const (
 	formatAlertmanager = "alertmanager"
 )
 
-// newNotice builds the notification for an incident: the trigger if n is 0, and else the resolve.
+// newNotice builds the notification that an incident has begun (n is 0) or has ended (any other n). link is its control panel URL.
 func newNotice(i journal.Incident, n int, link string) Notice {
 	kind := incident.Kind(i.Kind)
 	out := Notice{Key: i.Key(), Action: trigger, Kind: i.Kind, Severity: i.Severity, Planned: kind.Planned(), Product: i.Product,
@@ -72,6 +72,7 @@ func newNotice(i journal.Incident, n int, link string) Notice {
 	return out
 }
 
+// lines returns the notice's text without its subject, as lines for people to read.
 func (n Notice) lines() []string {
 	return journal.Message{Happened: n.Happened, Does: n.Does, Do: n.Do, Writes: n.Writes, Lost: n.Lost}.Lines()
 }

@@ -37,7 +37,8 @@ func (n *Notifier) deliverLoop(ctx context.Context, t Target) {
 	}
 }
 
-// send sends one notification, and records in the journal that it was delivered or given up.
+// send sends p's receiver the notification that incident i has begun (nth is 0) or ended (1). It records in the journal that the
+// notification was delivered or given up, or else schedules a retry in q.
 func (n *Notifier) send(ctx context.Context, p *alertScheduler, q *retryQueue, i journal.Incident, nth int) {
 	now := time.Now()
 	notice := p.notice(i, nth, n.panelURL(i.Product), now)
@@ -100,7 +101,7 @@ func (t Target) isTooOld(i journal.Incident, nth int, now time.Time) bool {
 	return now.Sub(i.Ended.At) > maxMessageAge
 }
 
-// resendAlerts sends firing alerts again.
+// resendAlerts sends p's receiver the still firing alerts of the incidents again, in one request.
 func (n *Notifier) resendAlerts(ctx context.Context, p *alertScheduler, incidents []journal.Incident, now time.Time) {
 	var notices []Notice
 	for _, i := range incidents {

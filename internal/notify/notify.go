@@ -28,6 +28,7 @@ type Journal interface {
 	State() *journal.State
 	// Changed returns a channel that is closed when the journal changes next.
 	Changed() <-chan struct{}
+	// Propose commits c through Raft. plan is the ID of the operation (such as a failover) that c starts, or 0.
 	Propose(ctx context.Context, c journal.Command) (plan uint64, err error)
 }
 
@@ -145,7 +146,8 @@ func (n *Notifier) warnOfUnknownProducts(seen incident.Observation) {
 	}
 }
 
-// pollStatus keeps seen up to date with the leader's status until ctx ends. It runs apart, because a poll may be slow.
+// pollStatus keeps seen up to date with the leader's status until ctx ends. A signal on wanted makes it poll early, and it signals on
+// looked after each update. It needs its own goroutine, because a poll may be slow.
 func (n *Notifier) pollStatus(ctx context.Context, seen *atomic.Pointer[incident.Observation], wanted <-chan struct{},
 	looked chan<- struct{}) {
 	var once sync.Once

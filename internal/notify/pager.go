@@ -95,7 +95,7 @@ func (p *alertScheduler) schedule(incidents []journal.Incident, now time.Time) (
 	return a
 }
 
-// planRepeats chooses the firing alerts to resend: all when the interval is over, else those whose incident has ended meanwhile.
+// planRepeats adds to a the firing alerts to resend: all when the repeat interval is over, else those whose incident has ended meanwhile.
 func (p *alertScheduler) planRepeats(a *sendSchedule, firing []journal.Incident, now time.Time) {
 	if len(firing) == 0 {
 		return
@@ -117,8 +117,8 @@ func (p *alertScheduler) planRepeats(a *sendSchedule, firing []journal.Incident,
 	}
 }
 
-// adopt starts tracking an alert that an earlier leader sent. It assumes that the outcome was sent too, because another trigger would
-// reopen a PagerDuty incident that somebody has closed.
+// adopt starts tracking an alert that an earlier leader sent, as firing from the time since. If the incident has ended, it assumes that the
+// outcome was sent too, because another trigger would reopen a PagerDuty incident that somebody has closed.
 func (p *alertScheduler) adopt(i journal.Incident, since time.Time) {
 	if _, known := p.firing[i.ID]; !known {
 		p.firing[i.ID] = firingAlert{since: since, hasOutcome: i.Ended != nil}
@@ -143,11 +143,13 @@ func (p *alertScheduler) minFiringTime(i journal.Incident) time.Duration {
 	return shortFiringTime
 }
 
+// isPromotion reports whether the incident is a failover or a switchover.
 func isPromotion(i journal.Incident) bool {
 	return incident.Kind(i.Kind) == incident.Failover || incident.Kind(i.Kind) == incident.Switchover
 }
 
-// notice returns an incident's trigger (nth is 0) or resolve. An alert's trigger has the newest text, because people read it later.
+// notice returns the notification that an incident has begun (nth is 0) or ended, with the panel URL link. For PagerDuty and Alertmanager,
+// the first has the incident's newest text, because people read it later.
 func (p *alertScheduler) notice(i journal.Incident, nth int, link string, now time.Time) Notice {
 	if !p.keepsAlerts() || nth > 0 {
 		return newNotice(i, nth, link)

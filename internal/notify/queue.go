@@ -38,8 +38,9 @@ const (
 	maxMessageAge = 6 * time.Hour
 )
 
-// next returns the notification to send now. If there is none, wait says when to ask again; 0 means when the journal changes. An incident's
-// notifications go in order. Those with fewer attempts go first, so that a rejected one blocks no other.
+// next returns the notification to send now: the start (n is 0) or the end (1) of incident i. If there is none, wait says when to ask
+// again; 0 means when the journal changes. An incident's notifications go in order. Those with fewer attempts go first, so that a rejected
+// one blocks no other.
 func (q *retryQueue) next(incidents []journal.Incident, now time.Time) (i *journal.Incident, n int, wait time.Duration) {
 	type due struct {
 		i *journal.Incident
@@ -69,7 +70,8 @@ func (q *retryQueue) next(incidents []journal.Incident, now time.Time) (i *journ
 	return nil, 0, wait
 }
 
-// markFailed records a failed attempt and increases its backoff. asked is the receiver's Retry-After, which delays all messages.
+// markFailed records a failed attempt to send notification n (0 start, 1 end) of incident i, and increases its backoff. asked is the
+// receiver's Retry-After, which delays all messages.
 func (q *retryQueue) markFailed(i uint64, n int, asked time.Duration, now time.Time) {
 	t := q.tries[messageKey{i, n}]
 	pause := retry.Backoff{First: firstBackoff, Max: maxBackoff}.After(t.times + 1)
@@ -77,11 +79,14 @@ func (q *retryQueue) markFailed(i uint64, n int, asked time.Duration, now time.T
 	q.until = now.Add(min(asked, maxBackoff))
 }
 
-// markDelivered records that the receiver has a notification. It is not sent again, only recorded in the journal.
+// markDelivered records that the receiver has notification n (0 start, 1 end) of incident i. It is not sent again, only recorded in the
+// journal.
 func (q *retryQueue) markDelivered(i uint64, n int) { q.setState(i, n, retryState{sent: true}) }
 
+// isDelivered reports whether the receiver has notification n (0 start, 1 end) of incident i, which the journal has yet to record.
 func (q *retryQueue) isDelivered(i uint64, n int) bool { return q.tries[messageKey{i, n}].sent }
 
+// setState stores t as the retry state of notification n (0 start, 1 end) of incident i.
 func (q *retryQueue) setState(i uint64, n int, t retryState) {
 	if q.tries == nil {
 		q.tries = map[messageKey]retryState{}
@@ -89,5 +94,5 @@ func (q *retryQueue) setState(i uint64, n int, t retryState) {
 	q.tries[messageKey{i, n}] = t
 }
 
-// forget drops a notification's retry state, once the journal has recorded its delivery.
+// forget drops the retry state of notification n (0 start, 1 end) of incident i, once the journal has recorded its delivery.
 func (q *retryQueue) forget(i uint64, n int) { delete(q.tries, messageKey{i, n}) }

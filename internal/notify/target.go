@@ -56,7 +56,7 @@ func (t Target) deliveredCount(i journal.Incident) (messages int, ours bool) {
 const (
 	// TimestampHeader is the HTTP header with the time of sending, in Unix seconds.
 	TimestampHeader = "Failoverd-Timestamp"
-	// SignatureHeader is the HTTP header with the body's signature; see Sign.
+	// SignatureHeader is the HTTP header with the HMAC-SHA256 signature of the timestamp and the body.
 	SignatureHeader = "Failoverd-Signature"
 )
 
@@ -122,6 +122,8 @@ func (t Target) post(ctx context.Context, client *http.Client, n Notice, now tim
 	return t.postBody(ctx, client, t.body(n), now)
 }
 
+// postBody posts body to the target, signed with the time now if the target has a secret. It returns the response's status and text, with
+// secrets removed.
 func (t Target) postBody(ctx context.Context, client *http.Client, body []byte, now time.Time) (answer string, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL, bytes.NewReader(body))
 	if err != nil {

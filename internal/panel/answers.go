@@ -18,6 +18,7 @@ type summaryView struct {
 	Rest []summaryAnswer
 }
 
+// summaryEvent is one event in the "what happened" part of a product's summary.
 type summaryEvent struct {
 	summary.Happening
 	// Ago is the event's age as text, which changes at most once a minute. It is empty on pages that would not update it.
@@ -47,7 +48,8 @@ func newSummaryView(s *api.Summary, now time.Time) *summaryView {
 	return out
 }
 
-// newPlanSummaryView builds the summary view for the page of a finished plan. Only the answers about the present update live.
+// newPlanSummaryView builds the summary view for the page of a finished operation, such as a failover. Only the answers about the present
+// (whether writes work, and what to do) update live.
 func newPlanSummaryView(s api.Summary) *summaryView {
 	out := newSummaryView(&s, time.Time{})
 	for i := range out.Happened {

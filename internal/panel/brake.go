@@ -15,8 +15,8 @@ type brakeView struct {
 	Form    bool
 	Given   api.BrakeRequest
 	Modes   []selectOption
-	Lengths []selectOption
-	Problem *api.Error
+	Lengths []selectOption // the choices for how long the setting lasts
+	Problem *api.Error     // why the submitted form was refused, or nil
 }
 
 var brakePage = page{path: "/brake", template: "brake", title: "Brake", parts: brakeParts, view: func(v *pageRequest) (any, error) {
@@ -33,6 +33,7 @@ var brakeModes = []selectOption{
 	{string(journal.BrakeOff), "holds none"},
 }
 
+// brakeParts returns the live-updated elements of the page for the brake, which stops automatic failovers of all products.
 func brakeParts(v *pageRequest) []livePart {
 	if !v.person.Sees("") {
 		return nil

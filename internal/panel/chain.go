@@ -118,7 +118,8 @@ func seatAndLagText(s api.Server) string {
 	return fitBoxLine(string(s.Seat)+" · ", "lag", api.FormatLag(s.Behind.Ms))
 }
 
-// fitBoxLine formats one line of a diagram box. It omits the label if the line is too long, so that the end of the value stays visible.
+// fitBoxLine returns the prefix before, label and value as one line of a diagram box. It omits the label if the line is too long, so that
+// the end of the value stays visible.
 func fitBoxLine(before, label, value string) string {
 	if line := before + label + " " + value; value != "" && utf8.RuneCountInString(line) <= detailRunes {
 		return line
@@ -126,6 +127,7 @@ func fitBoxLine(before, label, value string) string {
 	return console.Truncate(before+value, detailRunes)
 }
 
+// sortedBySeat returns the servers sorted by role: master, candidate, slave, dump.
 func sortedBySeat(servers []api.Server) []api.Server {
 	return slices.SortedStableFunc(slices.Values(servers), func(a, b api.Server) int {
 		return slices.Index(seatOrder, a.Seat) - slices.Index(seatOrder, b.Seat)

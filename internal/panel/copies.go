@@ -28,6 +28,7 @@ type backupCard struct {
 	Commands []restoreCommand
 }
 
+// restoreCommand is an example command line (Line) that restores a backup, with its description (What).
 type restoreCommand struct{ What, Line string }
 
 // calendarWeek is one row of the backup calendar. Month is the month of its Monday, or empty if the row above has the same month.
@@ -36,7 +37,7 @@ type calendarWeek struct {
 	Days  []calendarDay
 }
 
-// calendarDay is one day of the backup calendar, with its snapshots and drills.
+// calendarDay is one day of the backup calendar, with its snapshots and drills (test restores).
 type calendarDay struct {
 	wire.Day
 	Number int
@@ -47,6 +48,7 @@ type calendarDay struct {
 // calendarWeeks is the number of weeks that the backup calendar shows.
 const calendarWeeks = 6
 
+// backupsPageParts returns the live-updated elements of the backups page.
 func backupsPageParts(v *pageRequest) []livePart {
 	var parts []livePart
 	products := slices.Clone(v.visibleProducts())
@@ -67,6 +69,7 @@ func backupsPageParts(v *pageRequest) []livePart {
 	return append(parts, pagerPart(v, pager))
 }
 
+// newBackupCard builds a product's card for the backups page, with the HTML ID id. Ages are rounded down to minutes.
 func newBackupCard(id string, p api.Product, now time.Time) backupCard {
 	card := backupCard{ID: id, Name: p.Name, Copies: p.Backups}
 	if p.Backups == nil {

@@ -11,9 +11,9 @@ import (
 // productTile is the data of one product's tile on the fleet page.
 type productTile struct {
 	ID, Name, Mode string
-	judgement
-	Rank  int
-	Chain chainDiagram
+	judgement          // the headline: health level, cause and advice
+	Rank           int // the sort key, the most urgent lowest
+	Chain          chainDiagram
 	// Wide is true if the tile takes a whole row. Answers, the product's summary, is set only then.
 	Answers *summaryView
 	Wide    bool
@@ -47,6 +47,7 @@ func (t *fleetTotals) addProduct(p product) {
 	}
 }
 
+// levelCount is the number N of products that have a health level.
 type levelCount struct {
 	Level level
 	N     int
@@ -55,6 +56,7 @@ type levelCount struct {
 // searchQueryView returns the search text of the request, as the view of a page.
 func searchQueryView(v *pageRequest) (any, error) { return v.URL.Query().Get("q"), nil }
 
+// fleetParts returns the live-updated elements of the overview of all products: the totals, the tiles and the pagination links.
 func fleetParts(v *pageRequest) []livePart {
 	products, query := v.visibleProducts(), v.URL.Query().Get("q")
 	parts := []livePart{{id: "tally", template: "tally", audience: strings.Join(v.person.Products, "\n") + "\n\n" + query, view: func() any {

@@ -28,7 +28,7 @@ type layoutData struct {
 	Content template.HTML
 }
 
-// newLayoutData returns the layout's data for a page whose rendered content is body.
+// newLayoutData returns the layout's data for the page one. body is its rendered content, and pieces are its live-updated elements.
 func (v *pageRequest) newLayoutData(one page, pieces []renderedPart, body string) layoutData {
 	title := one.title
 	if p, known := v.product(); known {
@@ -94,9 +94,10 @@ type problemBanner struct {
 	More     int
 	// Watchers tells which watchers answer. It is nil while all do.
 	Watchers *api.VoterPresence
-	Brake    bool
+	Brake    bool // true while the brake blocks automatic failovers
 }
 
+// bannerProduct is a product in the banner of problems. Title says in a few words what happened.
 type bannerProduct struct {
 	Name, Title string
 	FailedOver  bool

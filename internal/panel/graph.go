@@ -33,7 +33,8 @@ type promotionMark struct {
 // graph is the SVG chart of one time series. It is one unit wide for each time step, and graphHeight high.
 type graph struct {
 	Title string
-	// Now is the current value, Highest the peak, and Top the top of the scale. Highest is empty if it equals Now.
+	// Now is the current value, Highest the peak, and Top the top of the scale. HighestAgo is the peak's age. Highest is empty if it equals
+	// Now.
 	Now, Highest, HighestAgo, Top string
 	Width                         int
 	// Line, Area and Gaps are SVG paths. Gaps covers the steps without a value.
@@ -71,7 +72,8 @@ func productGraphs(v *pageRequest, p product) livePart {
 	}}
 }
 
-// newGraphsView builds the lag graph and the commit graph. If problem is not empty, their current values are shown as unknown.
+// newGraphsView builds the lag graph and the commit graph. problem is the reason why the data in t is missing or old. If it is set, the
+// current values are shown as unknown.
 func newGraphsView(t api.Trends, lagTitle, commitsTitle, problem string) graphsView {
 	out := graphsView{Problem: problem}
 	if problem != "" {
@@ -173,6 +175,7 @@ func roundUp(v float64) float64 {
 }
 
 // svgPaths returns the SVG paths of a series. Each run of known values is a staircase, so one value is visible and no line crosses a gap.
+// top is the value at the top of the scale.
 func svgPaths(values []*float64, top float64) (line, area, gaps string) {
 	y := func(i int) int { return graphHeight - int(math.Round(*values[i]/top*graphHeight)) }
 	for from, to := 0, 0; from < len(values); from = to {

@@ -21,6 +21,7 @@ type historyPage struct {
 	More bool
 }
 
+// historyRow is one row of the history page: an action, who did it and why.
 type historyRow struct {
 	At            time.Time
 	Product, What string
@@ -29,7 +30,7 @@ type historyRow struct {
 	// Result is the action's outcome, and Class its CSS class. Both are empty for an entry without an outcome.
 	Class, Result string
 	By, Why       string
-	Ms            int64
+	Ms            int64 // the duration in milliseconds
 	// Plan is the ID of the plan whose page the row links to, or 0.
 	Plan uint64
 }
@@ -85,6 +86,7 @@ func newHistoryRow(e journal.Entry) historyRow {
 	return row
 }
 
+// describeActor returns who caused a history entry and, if known, through which login.
 func describeActor(e journal.Entry) string {
 	switch {
 	case e.Via == "":

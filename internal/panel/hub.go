@@ -57,9 +57,9 @@ type statusPoller struct {
 
 	mu     sync.Mutex
 	latest *statusSnapshot
-	next   chan struct{} // closed when there is another snapshot
-	pages  int
-	stop   context.CancelFunc
+	next   chan struct{}      // closed when there is another snapshot
+	pages  int                // the number of open pages
+	stop   context.CancelFunc // ends the polling
 }
 
 const (
@@ -101,7 +101,8 @@ func (h *statusPoller) get(ctx context.Context, atMost time.Duration) *statusSna
 	return next
 }
 
-// fetchSnapshot builds the next snapshot from the leader's status, or from any watcher's if no leader answers.
+// fetchSnapshot builds the next snapshot from the leader's status, or from any watcher's if no leader answers. last is the previous
+// snapshot.
 func (h *statusPoller) fetchSnapshot(ctx context.Context, last statusSnapshot) *statusSnapshot {
 	next := last
 	next.number++
@@ -129,6 +130,7 @@ func (h *statusPoller) fetchSnapshot(ctx context.Context, last statusSnapshot) *
 	return &next
 }
 
+// fetchStatus fetches the status, with the timeout within. If local is true, any watcher may answer, and otherwise only the leader.
 func (h *statusPoller) fetchStatus(ctx context.Context, within time.Duration, local bool) (api.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

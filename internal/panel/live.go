@@ -21,7 +21,8 @@ const (
 // layoutStreamPath is the path below /live of the event stream for pages that have no live parts of their own.
 const layoutStreamPath = "/frame"
 
-// liveURL returns the URL of the event stream that updates a page, starting from the given snapshot and rendered parts.
+// liveURL returns the URL of the event stream that updates the page one. The stream starts from the snapshot now and the rendered elements
+// pieces. boot is the ID of this process.
 func liveURL(r *http.Request, one page, now *statusSnapshot, pieces []renderedPart, boot string) string {
 	query := url.Values{"since": {streamEventID(boot, now)}, "shape": {hashPartIDs(pieces)}}
 	if one.parts == nil {

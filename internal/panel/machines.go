@@ -17,6 +17,7 @@ type machine struct {
 	Servers  []machineServer
 }
 
+// machineServer is one MySQL server on the machines page. Seat is its role, such as master, and ZoneClass the CSS class of its zone.
 type machineServer struct {
 	Product, Name, Seat, Zone, ZoneClass, Version string
 	Port                                          int
@@ -36,6 +37,7 @@ type zoneSummary struct {
 // zoneLossRisk names a product that the loss of a zone would stop, and the reason.
 type zoneLossRisk struct{ Product, Why string }
 
+// machinesParts returns the live-updated elements of the page that lists the hosts.
 func machinesParts(v *pageRequest) []livePart {
 	audience := strings.Join(v.person.Products, "\n")
 	parts := []livePart{{id: "zones", template: "zones", audience: audience,

@@ -23,29 +23,30 @@ import (
 
 // requestForm is the data of the form with which an operator submits a request, such as a switchover.
 type requestForm struct {
+	// Back is the URL of the product's page.
 	Product, Back         string
-	Title, About          string
-	Question              string
+	Title, About          string // the request's name and description
+	Question              string // the label of the choice of a server
 	Choices               []serverOption
-	Possible, Lossy       bool
-	Reason, Length, Named bool
-	Later                 bool
-	Lengths               []selectOption
+	Possible, Lossy       bool           // whether the request can run, and whether it may lose data
+	Reason, Length, Named bool           // whether to ask for a reason, a duration and the product's name
+	Later                 bool           // whether to ask for a start time
+	Lengths               []selectOption // the durations to choose from
 	// Sent is true if the form is shown again after a submission. It then shows every field, even if the request is impossible.
 	Sent bool
 	// Problem is the reason why the request was refused or is impossible, or nil.
 	Problem *api.Error
-	// Given is the user's input. Epoch and Plan are the chain's epoch and the ID of its running plan when the page was rendered.
+	// Given is the user's input. Epoch and Plan are the chain's promotion counter and the ID of its running plan when the page was rendered.
 	Given       requestInput
 	Epoch, Plan uint64
 }
 
 // serverOption is a server that can be chosen in a request's form, with the result of its dry run.
 type serverOption struct {
-	Server, Seat, Zone, ZoneClass string
+	Server, Seat, Zone, ZoneClass string // Seat is its role; ZoneClass is the zone's CSS class
 	Chosen, Possible              bool
-	Reasons, Notes, Lost          []string
-	Help                          string
+	Reasons, Notes, Lost          []string // why it is refused, the dry run's remarks, and the data at risk
+	Help                          string   // advice after a refusal
 	// Before is the URL of the form for a request that must come first to make this one possible, or empty.
 	Before string
 	Steps  []stepView
@@ -78,7 +79,8 @@ func requestPage(o requestKind) page {
 	}}
 }
 
-// authorizeRequest returns an error if the user's role does not allow the request. Accepting data loss needs the role admin.
+// authorizeRequest returns an error if the user's role does not allow the request. Accepting data loss (accept is true) needs the role
+// admin.
 func (v *pageRequest) authorizeRequest(o requestKind, accept bool) error {
 	role := o.role
 	if accept {
@@ -145,7 +147,8 @@ func (v *pageRequest) dryRunServers(o requestKind, p product) []serverOption {
 	return out
 }
 
-// dryRun records whether the request is possible for this server. With loses, it also records which data would be lost.
+// dryRun tries the request o with the input a, and records in c whether it is possible for this server. If loses is true, it retries a
+// refused request with data loss accepted, and records which data would be lost.
 func (c *serverOption) dryRun(ctx context.Context, client *api.Client, o requestKind, loses bool, a requestInput) {
 	reply, err := o.plan(ctx, client, a)
 	if err != nil && loses {
@@ -203,7 +206,8 @@ func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// submitHandler returns the handler that executes a submitted request form. A refusal shows the form again, as it was sent.
+// submitHandler returns the handler that executes a submitted request form. A refusal shows the form again, as it was sent. one is the
+// form's page.
 func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		v := p.newPageRequest(r, p.hub.get(r.Context(), 0))

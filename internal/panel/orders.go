@@ -32,13 +32,13 @@ type requestKind struct {
 
 // requestInput holds the values that the user entered in a request's form.
 type requestInput struct {
-	Product, Server, Reason, Length string
+	Product, Server, Reason, Length string // Length is a duration, such as "30m"
 	// Name is the product's name as the user typed it to confirm. Time is the start time as typed.
 	Name, Time     string
-	Accept, DryRun bool
+	Accept, DryRun bool // Accept is true if the user accepts data loss
 	// At is the parsed start time, or zero for now.
 	At time.Time
-	// Epoch and Plan are the chain's epoch and the ID of its running plan when the user loaded the form.
+	// Epoch and Plan are the chain's promotion counter and the ID of its running plan when the user loaded the form.
 	Epoch, Plan uint64
 }
 
@@ -168,12 +168,14 @@ func canEnterMaintenance(s api.Server) bool {
 
 func inMaintenance(s api.Server) bool { return s.Standing == topology.Maintenance }
 
+// slaveInRotation reports whether s has the role slave, answers, and is in service.
 func slaveInRotation(s api.Server) bool {
 	return s.Seat == topology.Slave && s.Standing == topology.In && s.Up
 }
 
 func isUnreachableReplica(s api.Server) bool { return s.Seat != topology.Master && !s.Up }
 
+// needsRebuild reports whether s is a reachable replica that is quarantined, out of rotation, or has an SQL thread error.
 func needsRebuild(s api.Server) bool {
 	stopped := s.Facts != nil && s.Facts.Link != nil && s.Facts.Link.SQLError != ""
 	return s.Seat != topology.Master && s.Up && (s.Standing == topology.Quarantined || s.Standing == topology.Out || stopped)

@@ -11,7 +11,7 @@ const pageSize = 200
 
 // pager is the data of a long list's pagination links. It is the zero value when the list fits on one page.
 type pager struct {
-	From, To, Of int
+	From, To, Of int // the page shows the items From to To, of Of in all
 	// Back and Next are the URLs of the previous and the next page. Each is empty if there is no such page.
 	Back, Next string
 }

@@ -36,9 +36,9 @@ type Config struct {
 // panel holds the state that the HTTP handlers of all pages share.
 type panel struct {
 	Config
-	hub      *statusPoller
-	parts    *partCache
-	readings apiCaches
+	hub      *statusPoller // fetches the status for all open pages
+	parts    *partCache    // the rendered HTML of live-updated elements
+	readings apiCaches     // other cached API responses
 }
 
 // page defines one page of the panel: its route, its template and the functions that supply its data.
@@ -139,7 +139,7 @@ func (v *pageRequest) product() (product, bool) {
 	return v.now.product(name)
 }
 
-// partsOf returns the live parts of a page, including those of the layout.
+// partsOf returns the live-updated elements of a page, including those of the layout.
 func (v *pageRequest) partsOf(one page) []livePart {
 	parts := v.layoutParts()
 	if one.parts != nil {
@@ -173,7 +173,7 @@ type pageData struct {
 	pieces []renderedPart
 }
 
-// Part returns the concatenated HTML of all live parts that the named template rendered.
+// Part returns the concatenated HTML of all live-updated elements that the named template rendered.
 func (c pageData) Part(name string) template.HTML {
 	var out bytes.Buffer
 	for _, piece := range c.pieces {

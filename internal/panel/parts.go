@@ -27,15 +27,16 @@ type renderedPart struct {
 	changed uint64
 }
 
-// partCache caches the latest HTML of each live part, for all pages together.
+// partCache caches the latest HTML of each live-updated element, for all pages together.
 type partCache struct {
 	mu    sync.Mutex
 	known map[partKey]*cachedPart
-	swept uint64
+	swept uint64 // the number of the status snapshot at the last eviction
 }
 
 type partKey struct{ id, template, audience string }
 
+// cachedPart is the cached HTML of a live-updated element, with the data (view) from which it was rendered.
 type cachedPart struct {
 	renderedPart
 	view any
@@ -75,6 +76,7 @@ func (r *partCache) render(now *statusSnapshot, parts []livePart) []renderedPart
 	return out
 }
 
+// renderIfChanged renders the element again if its data, view, has changed. number is the current status snapshot's number.
 func (c *cachedPart) renderIfChanged(number uint64, view any) {
 	c.seen = number
 	if c.html != "" && reflect.DeepEqual(c.view, view) {
@@ -87,6 +89,7 @@ func (c *cachedPart) renderIfChanged(number uint64, view any) {
 	c.view, c.html, c.changed = view, html.String(), number
 }
 
+// evictUnused drops the elements that no page has shown for long. number is the current status snapshot's number.
 func (r *partCache) evictUnused(number uint64) {
 	if number < r.swept+maxUnusedSnapshots {
 		return
@@ -99,7 +102,7 @@ func (r *partCache) evictUnused(number uint64) {
 	}
 }
 
-// elementID returns a valid HTML ID for a name that may contain any character.
+// elementID returns a valid HTML ID for a name that may contain any character. kind is the ID's prefix.
 func elementID(kind, name string) string {
 	sum := sha256.Sum256([]byte(name))
 	return kind + "-" + hex.EncodeToString(sum[:6])

@@ -22,7 +22,7 @@ type productView struct {
 	verdict verdictView
 	plan    planView
 	chain   chainView
-	printed *shownSentences
+	printed *shownSentences // the sentences that the page shows already
 }
 
 // verdictView is the data at the top of a product's page: its state, the cause, and what happens next.
@@ -48,13 +48,13 @@ type chainView struct {
 	// Protected is true if each acknowledged write is on two servers. Otherwise ProtectedWhy gives the reason.
 	Protected    bool
 	ProtectedWhy string
-	Acks         int
-	Ackers       []string
+	Acks         int      // how many semi-sync acknowledgements a commit needs
+	Ackers       []string // the semi-sync replicas
 	// Readiness describes the effect of losing the master's host, or the host of each semi-sync replica.
 	Readiness []summaryAnswer
 	// Promise describes the durability of writes, and Throttle the commit delay from flow control. Each may be empty.
 	Promise, Throttle string
-	Versions          string
+	Versions          string // a remark on the servers' MySQL versions
 	// Last is the latest promotion. It is nil if the summary already mentions it.
 	Last *topology.Promotion
 	// Cautions are the unmet requirements and the warnings, as sentences.
@@ -64,16 +64,18 @@ type chainView struct {
 	Compared *api.Comparison
 }
 
+// serverRow is one row of the server table on a product's page. Seat is the server's role, such as master.
 type serverRow struct {
 	Name, Addr, Seat, Zone, ZoneClass, Version string
 	State                                      serverState
-	Acker                                      bool
-	Promote                                    topology.Preference
-	Delay                                      topology.Duration
+	Acker                                      bool                // true for a semi-sync replica
+	Promote                                    topology.Preference // the operator's preference for promoting it
+	Delay                                      topology.Duration   // the intended replication delay
 	// Lag is empty for the master.
 	Lag string
 }
 
+// productParts returns the live-updated elements of a product's page.
 func productParts(v *pageRequest) []livePart {
 	p, known := v.product()
 	if !known {
@@ -122,6 +124,7 @@ func newVerdictView(p product, now time.Time) verdictView {
 		Answers: newSummaryView(p.Summary, now)}
 }
 
+// newChainView builds the diagram and server table of a product. zones lists all zones. Sentences in above are not shown again.
 func newChainView(p api.Product, zones []string, above *shownSentences) chainView {
 	out := chainView{Chain: layoutChain(p.Name, p.Servers, zones), Protected: p.Protected, ProtectedWhy: above.dedupe(p.ProtectedWhy),
 		Acks:   p.Acks,
@@ -167,7 +170,8 @@ func productWarnings(p api.Product) []string {
 	return out
 }
 
-// explanationKey holds the values that a product's explanation depends on. The browser reloads the explanation when they change.
+// explanationKey holds the values that the explanation of a product's health verdict depends on. The browser reloads the explanation from
+// the URL Address when they change.
 type explanationKey struct {
 	Address, Rule, Server, Mode string
 	Plan                        uint64
@@ -192,7 +196,7 @@ type explanationPage struct {
 	Alone bool
 	// Examined is when the servers were probed for this explanation.
 	Examined time.Time
-	Fits     []topology.Fit
+	Fits     []topology.Fit // the health rules that match
 	Steps    []stepView
 	Seen     probeTable
 }
@@ -208,8 +212,10 @@ type probeTableRow struct {
 	Cells           []probeTableCell
 }
 
+// probeTableCell is one watcher's probe result for a server: a short label (Word) and its CSS class.
 type probeTableCell struct{ Watcher, Class, Word string }
 
+// explanationView fetches the data of the page that explains a product's health verdict.
 func explanationView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), explainTimeout)
 	defer cancel()

@@ -29,7 +29,7 @@ type recovery struct {
 	Answers *summaryView
 }
 
-// recoveryStep is a finished step in the timeline of a plan's page.
+// recoveryStep is a finished step on the page of an operation, such as a failover.
 type recoveryStep struct {
 	promote.Note
 	// After is when the step ended, in milliseconds since the plan began.
@@ -81,6 +81,7 @@ func recoveryParts(v *pageRequest) []livePart {
 	}
 }
 
+// recoveryView returns the data of the page of one operation, such as a failover.
 func recoveryView(v *pageRequest) (any, error) {
 	if p, runs := v.productRunningPlan(); runs {
 		return recovery{Running: true, Title: planTitle(p.Open.Plan),
@@ -106,7 +107,7 @@ func recoveryView(v *pageRequest) (any, error) {
 		WithHelp("The history keeps the latest entries of all products.")
 }
 
-// summaryOf returns the summary of the plan e, which points into entries.
+// summaryOf returns the summary of the finished operation e, such as a failover. e must point into entries, the history.
 func (v *pageRequest) summaryOf(e *journal.Entry, entries []journal.Entry) summary.Summary {
 	var past []*journal.Entry
 	for i := range entries {
@@ -121,6 +122,7 @@ func (v *pageRequest) summaryOf(e *journal.Entry, entries []journal.Entry) summa
 	return summary.OfPlan(e, past, present)
 }
 
+// newRecovery builds the page data for the finished operation e, such as a failover. later holds the history entries after e.
 func newRecovery(e journal.Entry, later []journal.Entry) recovery {
 	out := recovery{Entry: e, Title: e.Title(), By: describeActor(e),
 		Outage: promote.Outage(promote.Kind(e.What), e.Timeline(), e.Seen).Milliseconds()}

@@ -36,6 +36,7 @@ func (v *pageRequest) server() (product, api.Server, bool) {
 	return p, p.Servers[at], true
 }
 
+// serverParts returns the live-updated elements of a server's page.
 func serverParts(v *pageRequest) []livePart {
 	p, s, known := v.server()
 	if !known {
@@ -92,6 +93,7 @@ func newServerHeader(p product, s api.Server, zones []string) serverHeader {
 }
 
 // staleDetailsNotice returns a notice if a server's details are missing or old, else "". since is the API response's age in milliseconds.
+// problem, if set, is the reason why the response is missing or old, and is returned as the notice.
 func staleDetailsNotice(s api.Server, probe *api.Probe, problem string, since int64) string {
 	switch {
 	case problem != "":
@@ -106,7 +108,8 @@ func staleDetailsNotice(s api.Server, probe *api.Probe, problem string, since in
 	return ""
 }
 
-// serverGraphs builds a server's lag and commit graphs. It omits the lag of a master that was no replica in the last hour.
+// serverGraphs builds a server's lag and commit graphs. It omits the lag of a master that was no replica in the last hour. problem is the
+// reason why t is missing or old, or "".
 func serverGraphs(s api.Server, t api.Trends, promotions []topology.Promotion, now time.Time, problem string) graphsView {
 	out := newGraphsView(t, "Replication lag", "Commits", problem).withPromotions(promotions, now)
 	out.Problem = "" // the notice has it
@@ -134,20 +137,23 @@ type replicationView struct {
 	Replicas []string
 	Link     *linkView
 	SemiSync string
-	Current  bool
+	Current  bool // false if the data is from an old probe
 }
 
-// linkView is the data of a replica's connection to its source. Silence and Delay are empty unless they are significant.
+// linkView is the data of a replica's connection to its source. Silence is the time since the source last sent anything, and Delay the
+// intended replication delay. Both are empty unless they are significant.
 type linkView struct {
 	SourceAddr, Silence, Delay string
 	Threads                    []threadView
 }
 
+// threadView is a replication thread as a page shows it. Word is its state, such as "running", and Class the state's CSS class.
 type threadView struct{ Name, Class, Word, Error string }
 
 // minShownSilence is how long a replica must have received nothing from its source before the page mentions it.
 const minShownSilence = 3 * time.Second
 
+// newReplicationView builds the replication section of a server's page, or nil without a probe. current is false if the probe is old.
 func newReplicationView(p product, s api.Server, probe *api.Probe, current bool) *replicationView {
 	if probe == nil {
 		return nil
@@ -181,6 +187,7 @@ func newReplicationView(p product, s api.Server, probe *api.Probe, current bool)
 	return out
 }
 
+// newThreadView describes a replication thread, whose error text is failure. If current is false, the state is worded as past.
 func newThreadView(name string, state topology.ThreadState, failure string, current bool) threadView {
 	out := threadView{Name: name, Class: "down", Word: "stopped", Error: failure}
 	switch state {
@@ -249,6 +256,8 @@ type sessionsView struct {
 // sessionsStaleAfter is the age from which the page says how old the list of sessions is.
 const sessionsStaleAfter = 8 * time.Second
 
+// newSessionsView builds the list of a server's long-running sessions, or nil unless the API has answered. since is that response's age in
+// milliseconds, and current is false if its data is outdated.
 func newSessionsView(a api.ActivityReading, answered, current bool, since int64) *sessionsView {
 	if !answered {
 		return nil

@@ -15,14 +15,16 @@ type membersView struct {
 	// Needed is the number of watchers that make a majority.
 	Needed   int
 	Rows     []memberRow
-	Expiring []api.Certificate
+	Expiring []api.Certificate // the certificates that expire soon
 }
 
+// memberRow is one watcher in the table of the Raft cluster. Raft is its Raft address.
 type memberRow struct {
 	ID, Raft string
 	State    serverState
 }
 
+// watchersParts returns the live-updated elements of the watchers page.
 func watchersParts(v *pageRequest) []livePart {
 	return []livePart{{id: "members", template: "members", view: func() any {
 		out := membersView{Answering: v.now.Answering(), Expiring: v.now.Expiring}
@@ -90,10 +92,11 @@ func watchersView(v *pageRequest) (any, error) {
 // followersPage is the data of the page that lists the web servers (followers), the worst first.
 type followersPage struct {
 	api.Followers
-	Behind, All int
+	Behind, All int // how many have an outdated config, and how many there are
 	Pager       pager
 }
 
+// followersView fetches the data of the page that lists the web servers (followers).
 func followersView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()

@@ -5,14 +5,14 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// planView is the data of a running plan's progress display.
+// planView is the data of the progress display of a running plan, a multi-step operation such as a failover.
 type planView struct {
 	// Open is false if no plan is running.
 	Open           bool
 	ID             uint64
 	Title, Why, By string
-	Waiting        string
-	Undoing        bool
+	Waiting        string // why the plan makes no progress, or empty
+	Undoing        bool   // true while the plan is rolled back, for the reason AbortWhy
 	AbortWhy       string
 	Steps          []stepView
 }
@@ -30,6 +30,8 @@ type stepView struct {
 	Final bool
 }
 
+// newPlanView builds the progress display of the running operation open, which may be nil. waiting is what its current step waits for, or
+// "". underway is true if that step is making progress.
 func newPlanView(open *promote.Progress, waiting string, underway bool) planView {
 	if open == nil {
 		return planView{}

@@ -35,6 +35,7 @@ type productChange struct {
 	Fields  []fieldChange
 }
 
+// fieldChange is a changed field of the published config: its name (What), and its old and new value.
 type fieldChange struct{ What, Before, After string }
 
 const maxVersionsShown = 50
@@ -116,7 +117,8 @@ func diffConfigs(before, after publish.Document) []productChange {
 	return out
 }
 
-// comparedFields returns the fields of a published product as texts (in After), the most important first.
+// comparedFields returns the fields of a published product that the comparison of versions shows, the most important first. Each has its
+// name in What and its value in After; Before is empty.
 func comparedFields(p publish.Product) []fieldChange {
 	addr := func(s *publish.Server) string {
 		if s == nil {

@@ -14,14 +14,15 @@ const maxProbeAge = 5 * time.Second
 
 // Chain records the lag and the commit rate of one product and its servers over the last hour. The zero value is empty.
 type Chain struct {
-	commits gtidHistory
+	commits gtidHistory // the master's GTID set over time, from which lags are computed
 	servers map[string]*serverTrend
-	whole   Trend
+	whole   Trend // the series of the product as a whole
 }
 
 // Trend holds the last hour's time series of a server or a product: the lag in seconds, and the transactions per second.
 type Trend struct{ Lag, Commits Series }
 
+// serverTrend holds one server's time series, and the state that measures its commit rate.
 type serverTrend struct {
 	Trend
 	meter rateMeter

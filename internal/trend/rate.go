@@ -11,12 +11,12 @@ const minRateWindow = 700 * time.Millisecond
 
 // rateMeter measures how many transactions per second a server commits, from the growth of its GTID set.
 type rateMeter struct {
-	from   probe
-	member topology.Server
-	rate   reading
+	from   probe           // the probe at which the current measurement began
+	member topology.Server // the server's role and state when measuring began
+	rate   reading         // the latest result
 }
 
-// measure returns the commit rate, given the latest probe. That probe may be the same as in the previous call.
+// measure returns the commit rate of the server member, given its latest probe p. That probe may be the same as in the previous call.
 func (m *rateMeter) measure(member topology.Server, p probe) reading {
 	switch apart := p.at.Sub(m.from.at); {
 	case m.from.Facts == nil || apart > maxProbeAge || !isComparableRole(m.member, member) || !grewOnlyByCommits(m.from.Facts, p.Facts):

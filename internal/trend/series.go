@@ -26,6 +26,7 @@ type Series struct {
 	latestAt time.Time
 }
 
+// add records r as the latest reading, and raises the peak of the time step that contains now.
 func (s *Series) add(r reading, now time.Time) {
 	if s.start.IsZero() {
 		s.start = now
@@ -40,6 +41,7 @@ func (s *Series) add(r reading, now time.Time) {
 	}
 }
 
+// stepAt returns the number of the time step that contains now, counted from the start of the series.
 func (s *Series) stepAt(now time.Time) int { return int(now.Sub(s.start) / Step) }
 
 // Peaks returns the highest value of each step of the hour before now, the oldest first. A step without a reading is nil.

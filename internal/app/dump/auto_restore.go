@@ -14,8 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// autoRestore restores the newest backup into the empty server that request names, or continues an unfinished restore there.
-// The leader requests this when it has no donor to clone from. progress receives the phase, the bytes loaded and the total bytes.
+// autoRestore restores the newest backup into the empty server that request names, or continues an unfinished restore there. The leading
+// watcher requests this when it has no donor to clone from. progress receives the phase, the bytes loaded and the total bytes.
 func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository, request wire.Refill,
 	progress func(phase string, bytes, total int64)) (backup.RestoreResult, error) {
 	server, err := s.restoreLogin(request)

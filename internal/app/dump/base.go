@@ -47,13 +47,13 @@ func ThisMachine(mysqld string) restore.Machine {
 		Version: func(ctx context.Context) (string, error) { return scratch.Version(ctx, mysqld) }}
 }
 
-// UnusableBaseError means that a physical backup could not be restored to a working server. The directory is empty again.
+// UnusableBaseError means that a physical backup could not be restored to a working server. The restore's target directory is empty again.
 type UnusableBaseError struct{ error }
 
 // Unwrap returns the cause.
 func (e *UnusableBaseError) Unwrap() error { return e.error }
 
-// restorePhysical creates the server from a physical backup, replays the binary log and stops the server.
+// restorePhysical creates the server from a physical backup in choice, replays the binary log and stops the server.
 func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o restore.Options) (result restore.Result, err error) {
 	server, schema, err := n.startFromPhysical(ctx, choice, o, &result.Report)
 	if err != nil {
@@ -83,7 +83,8 @@ func isBaseOutdated(choice restore.Choice, err error) bool {
 	return differs
 }
 
-// startFromPhysical unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore.
+// startFromPhysical unpacks a physical backup and starts a server on it, or restarts the server of an unfinished restore. It adds sizes and
+// timings to report, and also returns the backup's schema.
 func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice, o restore.Options,
 	report *restore.Report) (server *scratch.Server, schema snapshot.Schema, err error) {
 	m, began, unpacked := choice.Manifest, time.Now(), false

@@ -56,7 +56,8 @@ Give each mysql the server and an account with all privileges, for example -h HO
 
 `
 
-// Write exports the chosen snapshot and the binary log after it. After an error, no file has its final name.
+// Write exports the chosen snapshot and the binary log after it. contents supplies the snapshot's schema and rows. Files get their final
+// names only if the whole export succeeds.
 func (e Export) Write(ctx context.Context, choice restore.Choice, contents restore.Contents) (done ExportResult, err error) {
 	dir, err := openExportDir(e.Dir, e.Progress)
 	if err != nil {
@@ -131,6 +132,7 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	return done, dir.finish()
 }
 
+// exportBinlog writes the binary log that follows the chosen snapshot into numbered files in dir.
 func exportBinlog(ctx context.Context, choice restore.Choice, dir *exportDir) error {
 	number := 0
 	files := changes.FileWriter{MaxBytes: logFileBytes, Next: func() (io.Writer, error) {

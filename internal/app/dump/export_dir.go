@@ -19,14 +19,15 @@ const unfinishedPrefix = "unfinished-"
 // exportDir is the output directory of an export. Its files have mode 0600, and get their final names only when all are synced.
 type exportDir struct {
 	path    string
-	made    bool // true if this export created the directory
-	names   []string
+	made    bool     // true if this export created the directory
+	names   []string // the final names of the files created so far
 	current *os.File
-	bytes   int64
-	wrote   func(bytes int64)
+	bytes   int64             // written so far, in all files
+	wrote   func(bytes int64) // progress callback, called with bytes
 }
 
-// openExportDir creates the directory, or accepts an existing one that is empty except for lost+found.
+// openExportDir creates the directory, or accepts an existing one that is empty except for lost+found. wrote is called with the bytes
+// written so far.
 func openExportDir(path string, wrote func(bytes int64)) (*exportDir, error) {
 	entries, err := os.ReadDir(path)
 	switch {
@@ -40,6 +41,7 @@ func openExportDir(path string, wrote func(bytes int64)) (*exportDir, error) {
 	return &exportDir{path: path, wrote: wrote}, nil
 }
 
+// unfinishedPath returns the temporary path that the named file has until the export is complete.
 func (d *exportDir) unfinishedPath(name string) string {
 	return filepath.Join(d.path, unfinishedPrefix+name)
 }

@@ -35,10 +35,10 @@ func newWatcherClient(cfg config.Dump) (*api.Client, error) {
 type leaderClient struct {
 	client   *api.Client
 	product  string
-	schedule wire.Schedule
+	schedule wire.Schedule // the intervals of binary log uploads and test restores
 	// encryption is the backups' encryption setting, or nil while it is unknown. The watchers use it for saved errant transactions too.
 	encryption *wire.Encryption
-	policy     *productPolicy
+	policy     *productPolicy // receives the failover policy that the leader sends
 	passwords  *passwordSaver
 }
 
@@ -66,9 +66,9 @@ func (l leaderClient) Note(ctx context.Context, e wire.Event) error {
 	return wrapRefusal(l.client.RecordBackupEvent(ctx, l.product, e))
 }
 
-// wrapRefusal wraps backup.ErrRefused around the leader's answers "refused", "bad request" and "revoked". That stops the backups, because a
-// replaced host would write stale backups that look like the newest. Other errors are returned unchanged, so that an expired certificate or
-// an unknown product does not stop the backups.
+// wrapRefusal wraps backup.ErrRefused around the leader's answers "refused", "bad request" and "revoked". ErrRefused stops the backups,
+// because a replaced host would write stale backups that look like the newest. Other errors are returned unchanged, so that an expired
+// certificate or an unknown product does not stop the backups.
 func wrapRefusal(err error) error {
 	if answer, ok := errors.AsType[*api.Error](err); ok && (answer.Code == api.Refused || answer.Code == api.BadRequest || answer.Revoked) {
 		return fmt.Errorf("%w: %s", backup.ErrRefused, strings.TrimSpace(answer.Message))

@@ -10,8 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/search"
 )
 
-// CascadeMarker marks the transactions of a stored binary log that may have cascaded through foreign keys. It takes the foreign keys from
-// the snapshot before each transaction.
+// CascadeMarker flags the transactions of a stored binary log that may have changed further rows through foreign key cascades, which the
+// log does not show. It takes the foreign keys from the snapshot before each transaction.
 type CascadeMarker struct {
 	// Err is set if the foreign keys could not be read for some transaction.
 	Err error
@@ -23,7 +23,8 @@ type CascadeMarker struct {
 	redefined, read time.Time
 }
 
-// NewCascadeMarker returns a marker that uses the snapshots of a backup timeline (0 for the current one). On failure, its Err is set.
+// NewCascadeMarker returns a CascadeMarker, which flags transactions that may have cascaded through foreign keys. It reads the snapshots of
+// timeline, a numbered branch of the backup history (0 for the current one). On failure, the result's Err is set.
 func NewCascadeMarker(ctx context.Context, repository *snapshot.Repository, timeline uint64) *CascadeMarker {
 	line, err := repository.Lineage(ctx, timeline)
 	if err != nil {
@@ -38,7 +39,7 @@ func NewCascadeMarker(ctx context.Context, repository *snapshot.Repository, time
 	return k
 }
 
-// Mark marks the foreign key cascades in t. Call it for each transaction in log order.
+// Mark flags the changes in t that may have cascaded through foreign keys. Call it for each transaction in log order.
 func (k *CascadeMarker) Mark(ctx context.Context, t search.Transaction) {
 	passed := 0
 	for passed < len(k.ahead) && !k.ahead[passed].Point.After(t.Committed) {

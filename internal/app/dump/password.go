@@ -33,6 +33,7 @@ func (f passwordFile) read() []string {
 	return strings.Fields(string(text))
 }
 
+// add stores password as the newest in the file, and drops the oldest ones beyond the limit.
 func (f passwordFile) add(password string) error {
 	all := append([]string{password}, slices.DeleteFunc(f.read(), func(p string) bool { return p == password })...)
 	text := strings.Join(all[:min(len(all), journal.MaxPasswordSets)], "\n") + "\n"
@@ -41,7 +42,7 @@ func (f passwordFile) add(password string) error {
 	return err
 }
 
-// dumpAccount returns the configured account, which tries the passwords from the leader before its own.
+// dumpAccount returns the MySQL account for backups. It tries the passwords that the leading watcher has sent before the configured one.
 func dumpAccount(cfg config.Dump) (mysql.Account, error) {
 	password, err := cfg.MySQL.Password.Read()
 	if err != nil {

@@ -58,8 +58,8 @@ func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error
 	return p, nil
 }
 
-// PolicyOf returns the backup policy of a repository, and writes nothing. If cfg is not nil, the result is the policy that a dump service
-// with that configuration would follow.
+// PolicyOf returns the backup policy (stores, retention, encryption) of a repository, and writes nothing. If cfg is not nil, the result is
+// the policy that a dump service with that configuration would follow.
 func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump) (policy snapshot.Continuation, err error) {
 	if cfg != nil {
 		p, err := newPolicyStores(ctx, *cfg)
@@ -87,7 +87,8 @@ func PolicyOf(ctx context.Context, repository *snapshot.Repository, cfg *config.
 	return policy, ctx.Err()
 }
 
-// effectivePolicy reads the stores, and combines their backup policy with the configured one.
+// effectivePolicy reads the backup policy in the stores, and combines it with the configured one. weaken lists the parts in which the
+// configuration may override a stricter stored value.
 func (p *policyStores) effectivePolicy(ctx context.Context, weaken []snapshot.PolicyPart) snapshot.Continuation {
 	configured := p.configured
 	configured.Weaken = weaken
@@ -164,7 +165,8 @@ func (p *policyStores) inferRetention(ctx context.Context) {
 	}
 }
 
-// write writes the policy to each reachable store whose copy differs. It returns how many stores have it now.
+// write writes the policy to each reachable store whose copy differs. It returns how many stores have the policy now, and the errors of the
+// others.
 func (p *policyStores) write(ctx context.Context, policy snapshot.Policy) (have int, failed error) {
 	if _, err := newCodec(policy.Recipients, p.cfg.Encryption.Identity); err != nil {
 		return 0, err // a mistyped recipient must not replace the stored ones

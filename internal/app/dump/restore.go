@@ -89,7 +89,8 @@ func (s restoreServer) Lock(ctx context.Context) (release func(), err error) {
 	return load.Lock(ctx, s.cfg)
 }
 
-// Open returns the loader of a snapshot. If a binary log replay follows, the restore stays resumable until the loader's Forget is called.
+// Open returns the loader that writes a snapshot into the server. With replayFollows, the loader keeps its record of the progress after
+// loading, so that the restore can still resume during the binary log replay.
 func (s restoreServer) Open(replayFollows bool) (restore.ResumableTarget, error) {
 	s.options.Keep = replayFollows
 	return load.New(s.cfg, s.options)
@@ -100,7 +101,7 @@ func (s restoreServer) Read(ctx context.Context, workers int) (snapshot.Point, e
 	return source.New(s.cfg).Open(ctx, workers)
 }
 
-// DisabledEvents returns notes on the scheduled events that the replay left disabled.
+// DisabledEvents returns messages for the operator about the MySQL scheduled events that the binary log replay left disabled.
 func (s restoreServer) DisabledEvents(ctx context.Context) ([]snapshot.Note, error) {
 	return load.DisabledEvents(ctx, s.cfg)
 }

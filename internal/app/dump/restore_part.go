@@ -18,7 +18,7 @@ import (
 
 // PartRestore describes a restore of single tables and databases.
 type PartRestore struct {
-	Part    restore.Selection
+	Part    restore.Selection   // the tables and databases to restore
 	TempDir string              // for the temporary server that replays the binary log; empty for the system's default
 	Mysqld  string              // the path of mysqld; empty for the default
 	Warn    func(snapshot.Note) // reports what cannot be restored (before any change) and what the restore waits for; may be nil
@@ -121,10 +121,10 @@ func (p PartRestore) loadNewServer(ctx context.Context, server *scratch.Server, 
 	return result, err
 }
 
-// tempServerFactory implements restore.Workshop: it starts the temporary mysqld in which a restore of single tables replays the log.
+// tempServerFactory starts the temporary mysqld in which a restore of single tables replays the binary log. It implements restore.Workshop.
 type tempServerFactory struct {
 	dir, mysqld string
-	workers     int
+	workers     int // how many connections load data in parallel
 }
 
 // Defines reports whether the binary log in h may change a definition (DDL) within scope.
@@ -132,7 +132,7 @@ func (tempServerFactory) Defines(ctx context.Context, h *binlog.History, scope b
 	return changes.HasDDL(ctx, h, scope)
 }
 
-// Start creates the directory, and starts an empty temporary MySQL server in it.
+// Start creates w.dir, and starts an empty temporary MySQL server in it, with the system variables in settings.
 func (w tempServerFactory) Start(ctx context.Context, settings map[string]string) (restore.TemporaryServer, error) {
 	if err := errors.Join(os.MkdirAll(filepath.Dir(w.dir), 0o700), os.Mkdir(w.dir, 0o700)); err != nil {
 		return nil, err

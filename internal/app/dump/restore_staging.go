@@ -25,7 +25,8 @@ func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, ch
 	return result, err
 }
 
-// Play replays the binary log. If accounts are omitted, it first creates the views' definers: a view on a view needs them.
+// Play replays the binary log in r, and returns warnings for the operator. In a restore without accounts, it first creates the views'
+// DEFINER accounts, because a view on a view cannot be created without them.
 func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.Note, error) {
 	if r.History.Omit.Accounts {
 		coming, err := changes.ViewDefiners(ctx, r.History)
@@ -40,7 +41,7 @@ func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.No
 }
 
 // addMissingAccounts creates the definer accounts that a server needs after a restore without accounts. If dir is set (a new server), it
-// also creates root, and writes root's client option file to dir.
+// also creates root, and writes root's client option file to dir. Messages for the operator are added to report.
 func addMissingAccounts(ctx context.Context, cfg mysql.Config, dir string, report *restore.Report) error {
 	if dir != "" {
 		password, file := rand.Text()+"a1!", filepath.Join(dir, "root.cnf") // the end is for a password policy

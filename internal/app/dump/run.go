@@ -145,10 +145,12 @@ type haltedBackups struct {
 	why error
 }
 
+// Take takes no snapshot, and returns the reason why backups are halted.
 func (h haltedBackups) Take(context.Context, backup.TakeOptions, func(snapshot.Progress)) (snapshot.Manifest, error) {
 	return snapshot.Manifest{}, h.why
 }
 
+// Ship uploads no binary log, and returns the reason why backups are halted.
 func (h haltedBackups) Ship(context.Context, string, func() binlog.Chain, func(backup.Shipped)) error {
 	return h.why
 }

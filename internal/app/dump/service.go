@@ -26,20 +26,21 @@ type Setup struct {
 	cfg    config.Dump
 	server mysql.Config // the server that is backed up
 	client *api.Client  // nil without watchers
-	began  time.Time
+	began  time.Time    // when this Setup was built
 
 	policies *policyStores
 	// policy is the backup policy in force. policyIncomplete is true if a store lacks it. stores are those of its stores that could be opened.
 	policy           snapshot.Continuation
 	policyIncomplete bool
 	stores           []snapshot.NamedStore
-	product          productPolicy
+	product          productPolicy // the product's failover policy, which is saved with the backups
 }
 
 // Server returns the connection settings of the MySQL server that is backed up.
 func (s *Setup) Server() mysql.Config { return s.server }
 
-// Prepare builds a Setup. It reads certificates and secrets and opens the stores, so that errors show before anything starts.
+// Prepare builds the parts of a dump (backup) service, which logs to logTo. It reads certificates and secrets and opens the stores, so that
+// errors show before anything starts.
 func Prepare(ctx context.Context, cfg config.Dump, logTo io.Writer) (s *Setup, err error) {
 	s = &Setup{cfg: cfg, began: time.Now()}
 	if s.Log, err = app.NewLogger(cfg.Log, logTo); err != nil {

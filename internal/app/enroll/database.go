@@ -17,16 +17,17 @@ import (
 // database holds the current facts and the wanted settings of the MySQL server that is being enrolled.
 type database struct {
 	*host
-	grant api.Grant
-	unit  unit
+	grant api.Grant // the watchers' reply to the enrollment
+	unit  unit      // mysqld's systemd unit
 	facts local.Facts
-	start joinMode
+	start joinMode // how the server joins its product
 	// settings are the MySQL settings to write to optionFile.
 	settings   local.Settings
 	optionFile string
 }
 
-// planDatabase adds the steps that bring the host's MySQL server into its product, and those of the dump service.
+// planDatabase adds to p the steps that bring the host's MySQL server into its product and, on a dump host, start the backup service. grant
+// is the watchers' reply to the enrollment.
 func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error {
 	grant = grant.ForProduct()
 	d := database{host: h, grant: grant}
@@ -106,8 +107,8 @@ func toConnAccount(a api.Account) conn.Account {
 	return conn.Account{User: a.User, Password: a.Password}
 }
 
-// needsHeartbeatTable reports whether to create the table for the write probe. That is done on the first server of a new product, or of a
-// restored product whose backup has the write probe.
+// needsHeartbeatTable reports whether to create the table that the watchers write to, to test that the master commits. The first server of
+// a new product needs it, and so does that of a restored product whose backup has this test enabled.
 func (d *database) needsHeartbeatTable() bool {
 	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
 }

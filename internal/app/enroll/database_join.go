@@ -18,7 +18,8 @@ const (
 	refusalTimeout = 20 * time.Second
 )
 
-// checkRootLogin verifies that root can still log in. A clone copies the master's accounts, and KeepLogins may have failed.
+// checkRootLogin verifies that root can still log in. A clone overwrites the accounts with the master's, and restoring this host's own root
+// login afterwards may have failed.
 func (d *database) checkRootLogin(ctx context.Context) error {
 	if _, err := d.mysql.Facts(ctx); err != nil {
 		return refusef("the server is in rotation, but root can no longer log in, so every stop would be a kill: %v", err).

@@ -46,7 +46,8 @@ func localServer() local.Server {
 	return local.Server{}
 }
 
-// decideJoinMode sets how the server joins its product, or fails if joining would overwrite data.
+// decideJoinMode sets how the server joins its product: as the first master, by a clone, or with its own data. It fails if joining would
+// overwrite data.
 func (d *database) decideJoinMode() (err error) {
 	switch begun := exists(restoreBegunMark); {
 	case begun && d.backup == nil && !exists(adoptedMark):
@@ -61,7 +62,8 @@ func (d *database) decideJoinMode() (err error) {
 	return err
 }
 
-// checkRestoreTarget returns an error unless the server is supported, empty and does not replicate.
+// checkRestoreTarget returns an error unless the server is supported, empty and does not replicate. name is the server's name, and users
+// are failoverd's own MySQL accounts.
 func checkRestoreTarget(f local.Facts, users []string, name string) error {
 	isRestorer := func(account string) bool { return strings.HasPrefix(account, local.RestoreUser+"@") }
 	f.Accounts = slices.DeleteFunc(slices.Clone(f.Accounts), isRestorer)

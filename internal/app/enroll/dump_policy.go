@@ -22,8 +22,9 @@ type backupStore struct {
 	encryption Encryption
 }
 
-// planBackups finds the product's backup store and policy, and adds the steps that record them for the next dump server. If they cannot be
-// read here, the dump service continues the policy by itself, and refuses plain backups after encrypted ones.
+// planBackups returns the product's backup store, and adds to p the steps that record the store and its policy for the next dump server. If
+// the policy cannot be read here, the dump service later reads and follows it by itself, and refuses unencrypted backups after encrypted
+// ones.
 func (h *host) planBackups(ctx context.Context, p *Plan, grant api.Grant) backupStore {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
@@ -97,8 +98,8 @@ func (h *host) planPolicyCopy(p *Plan, to backupStore, policy *snapshot.Policy) 
 	})
 }
 
-// planBackupAddress adds the step that records the backups' URL in the watchers' store. A failure is only reported: backups work without
-// it.
+// planBackupAddress adds the step that records url, the backups' location, in watchers, the watchers' own object store. A failure is only
+// reported, because backups work without the record.
 func (h *host) planBackupAddress(p *Plan, watchers backupStore, url string) {
 	p.addStep("record in the watchers' store where the backups are", func(ctx context.Context) error {
 		store, err := watchers.open(ctx)

@@ -61,7 +61,8 @@ func Enroll(ctx context.Context, token api.Token, o Options, console Console) (o
 type enrollment struct {
 	*host
 	token api.Token
-	// ca is the CA file that matches the token's pin. watchers is an API client that trusts this CA, and has no client certificate.
+	// ca is the CA file that matches the fingerprint in the token. watchers is an API client that trusts this CA, and has no client
+	// certificate.
 	ca       string
 	watchers *api.Client
 }
@@ -71,7 +72,8 @@ func (e *enrollment) statePath(name string) string {
 	return filepath.Join(stateDir, e.token.ID(), name)
 }
 
-// connect fetches the CA and checks it against the token's pin. The token's secret goes only to a watcher certified by that CA.
+// connect fetches the CA and checks it against the fingerprint in the token. The token's secret goes only to a watcher certified by that
+// CA.
 func (e *enrollment) connect(ctx context.Context) error {
 	// Nothing secret is sent on this connection, and its answer is checked against the pin.
 	stranger, err := api.NewClient(e.token.Endpoints, &tls.Config{MinVersion: tls.VersionTLS13, InsecureSkipVerify: true})
@@ -126,7 +128,8 @@ func (e *enrollment) run(ctx context.Context, approved Plan) error {
 	return errors.Join(e.saveRoles(), file{e.statePath("done"), "", private}.write())
 }
 
-// plan sends the enrollment request, and returns the set-up steps. A preview changes neither token nor host; its steps cannot run.
+// plan sends the enrollment request, and returns the set-up steps. With preview, it neither uses up the token nor changes the host, and the
+// steps are only for display.
 func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	var p Plan
 	e.outcome = nil
@@ -169,7 +172,7 @@ func (e *enrollment) plan(ctx context.Context, preview bool) (Plan, error) {
 	return p, nil
 }
 
-// planServices adds the steps of the host's roles other than watcher.
+// planServices adds the steps of the host's roles other than watcher. grant is the watchers' reply to the enrollment.
 func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error {
 	if h.hasMySQL() {
 		if err := h.planDatabase(ctx, p, grant); err != nil {
@@ -182,7 +185,7 @@ func (h *host) planServices(ctx context.Context, p *Plan, grant api.Grant) error
 	return nil
 }
 
-// keyMode returns the file mode of a role's private key. The guard and the follower run as root.
+// keyMode returns the file mode of a role's private key. The guard (MySQL host agent) and the follower (web server agent) run as root.
 func keyMode(role string) fs.FileMode {
 	if role == pki.RoleWatcher || role == pki.RoleDump {
 		return forService

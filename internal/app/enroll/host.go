@@ -67,7 +67,7 @@ func (h *host) hasRole(role journal.HostRole) bool { return slices.Contains(h.Ro
 
 func (h *host) hasMySQL() bool { return h.hasRole(journal.DatabaseHost) || h.hasRole(journal.DumpHost) }
 
-// refusef formats an api.Refused error, for a command that has changed nothing.
+// refusef returns an API error with the code Refused, which tells the operator that the command has changed nothing.
 func refusef(format string, args ...any) *api.Error { return api.Errorf(api.Refused, format, args...) }
 
 func usageErrorf(format string, args ...any) error {
@@ -110,7 +110,8 @@ func enrolledRoles() (roles []journal.HostRole) {
 	return roles
 }
 
-// newHost completes the options, and checks them. watcher is a watcher's host:port, or empty before there is one.
+// newHost returns the local host to set up for product, with the options in o checked and their defaults filled in. watcher is a watcher's
+// host:port, or empty before there is one.
 func newHost(o Options, product, watcher string, console Console) (*host, error) {
 	h := &host{Options: o, product: product, console: console, mysql: localServer(), finished: enrolledRoles()}
 	for _, role := range machineRoles {
@@ -213,7 +214,8 @@ func (h *host) saveRoles() error {
 	return file{enrolledFile, journal.JoinRoles(all, "\n") + "\n", public}.write()
 }
 
-// newAPIClient returns a client for the watchers' API, which authenticates with the host's certificate of this name.
+// newAPIClient returns a client for the watchers' API, which authenticates with the host's certificate file of this base name, such as
+// "guard".
 func newAPIClient(certificate string) (*api.Client, error) {
 	_, config, err := pki.LoadTLS(caFile, etcPath(certificate+".crt"), etcPath(certificate+".key"))
 	if err != nil {

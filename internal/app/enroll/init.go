@@ -40,7 +40,7 @@ const (
 	operator = "operator"
 )
 
-// Init makes this host the first watcher of a new installation. Like Enroll, it returns closing messages for the operator.
+// Init makes this host the first watcher of a new installation. It returns closing messages for the operator.
 func Init(ctx context.Context, in Installation, o Options, console Console) (outcome []string, err error) {
 	o.Roles = []journal.HostRole{journal.WatcherHost}
 	if in.Product != "" {
@@ -240,7 +240,8 @@ func (h *host) createWatcherPair(certPath, keyPath string) error {
 	return writeAll([]file{{keyPath, string(pem), forService}, {certPath, string(chain), public}})
 }
 
-// enrollSelf enrolls the first host's MySQL server, with a token that it creates and never prints.
+// enrollSelf enrolls the first host's MySQL server, with a token that it creates and never prints. approved is the plan that the operator
+// confirmed.
 func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	e := enrollment{host: h}
 	c, err := OperatorClient()
@@ -260,8 +261,9 @@ func (h *host) enrollSelf(ctx context.Context, approved Plan) error {
 	return e.run(ctx, approved)
 }
 
-// MissingHostTokens returns a token request for each host that an installation still lacks. It should have three watchers and, if product
-// is set, a candidate, a slave and a dump server. tokens lists the tokens that the watchers have issued.
+// MissingHostTokens returns a token request for each host that an installation still lacks. An installation should have three watchers and,
+// if product is set, a candidate, a slave and a dump server. watchers is the present number of watchers, and tokens lists the enrollment
+// tokens issued so far.
 func MissingHostTokens(watchers int, tokens []api.TokenInfo, product string) (requests []api.TokenRequest) {
 	for ; watchers < 3; watchers++ {
 		request := api.TokenRequest{Roles: []journal.HostRole{journal.WatcherHost}}

@@ -29,7 +29,8 @@ type leavingHost struct {
 	inUse []string
 }
 
-// Leave undoes Enroll and Init on this host. MySQL keeps running and replicating. It returns closing messages for the operator.
+// Leave removes failoverd's services and files from this host. MySQL keeps running and replicating. It returns closing messages for the
+// operator.
 func Leave(ctx context.Context, o LeaveOptions, console Console) (outcome []string, err error) {
 	unlock, err := lockHost()
 	if err != nil {
@@ -107,7 +108,7 @@ func (l *leavingHost) planWatcherLeave(ctx context.Context, p *Plan) error {
 	return nil
 }
 
-// describeRelease returns the text which says that the leader stops managing these products: observe mode, and semi-sync off.
+// describeRelease returns the text which tells the operator that these products lose automatic failover and semi-sync.
 func describeRelease(products []string) string {
 	return "it sets " + strings.Join(products, ", ") + " to mode observe, and switches semi-sync off"
 }

@@ -14,7 +14,8 @@ var enrolledFiles = []string{"guard.env", "watcher.yaml", "dump.yaml", "follow.y
 	"watcher.crt", "watcher.key", "guard.crt", "guard.key", "dump.crt", "dump.key", "follower.crt", "follower.key", "operator.crt",
 	"operator.key", "issuer.crt", "issuer.key", "publish.key", "publish.pub", "ca.crt"}
 
-// serviceStateFiles are the glob patterns of the services' state, as in packaging/deb/postrm. A store in their directories stays.
+// serviceStateFiles are the glob patterns of the services' state, as in packaging/deb/postrm. An object store kept in the same directories
+// does not match, and so is not removed.
 var serviceStateFiles = []string{watcherData + "/raft.db", watcherData + "/snapshots", watcherData + "/joining",
 	watcherData + "/disk.probe",
 	watcherData + "/bootstrap", watcherData + "-follow/config*.json", watcherData + "-follow/state.json", watcherData + "-dump/drill",

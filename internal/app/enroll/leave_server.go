@@ -26,8 +26,8 @@ type leavingServer struct {
 	users []string
 }
 
-// staysMaster decides whether a leaving server should start writable. word is the leader's reply or nil, and insists is --master. It
-// returns an error where a wrong guess could leave two servers writable, or none.
+// staysMaster decides whether a leaving server should start writable. f and name describe the server. word is the leading watcher's reply
+// or nil, and insists is the flag --master. It returns an error where a wrong guess could leave two servers writable, or none.
 func staysMaster(f local.Facts, word *api.LeaveReply, insists bool, name string) (bool, error) {
 	const ifMaster = "if it is the master, and no other server is writable: \"failoverd leave --master\". "
 	named, other := isConfirmedMaster(word), word != nil && word.Master != word.Server
@@ -105,7 +105,8 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 	return nil
 }
 
-// decideIfMaster reports whether the server stays the master. It fails if an unreachable leader could still fail it over.
+// decideIfMaster reports whether the server stays the master. It returns an error if a watcher that this host cannot reach could still fail
+// the server over.
 func (s *leavingServer) decideIfMaster(ctx context.Context) (master bool, err error) {
 	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || isConfirmedMaster(s.word) {
 		return master, err
@@ -149,7 +150,7 @@ func (s *leavingServer) planMaster(p *Plan) {
 
 // releaseMaster drops the watchers' accounts and switches semi-sync off. With semi-sync off, a former master would confirm commits that a
 // failover left waiting. So unless the leader or the operator has confirmed this master, its semi-sync replicas must first acknowledge a
-// commit. They then also receive the dropping of the accounts before the server starts writable, and no failover can do without these
+// commit. Those replicas then also receive the dropping of the accounts before the server starts writable, and every failover needs those
 // replicas.
 func (s *leavingServer) releaseMaster(ctx context.Context) error {
 	if s.insists || isConfirmedMaster(s.word) {

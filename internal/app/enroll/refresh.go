@@ -13,8 +13,9 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// Refresh renews this host's certificates when they are due, and keeps its list of watchers current. It returns what it has changed.
-// The services read the new files by themselves. A certificate that fails does not hold up the others.
+// Refresh renews this host's certificates when they are due, and keeps its list of watchers current. It returns what it has changed. The
+// services read the new files by themselves. A certificate that fails does not hold up the others. version is failoverd's version, which is
+// reported to the watchers.
 func Refresh(ctx context.Context, version string) (changed []string, err error) {
 	roles := slices.DeleteFunc(slices.Clone(machineRoles), func(role string) bool { return !exists(etcPath(role + ".crt")) })
 	if len(roles) == 0 || !exists(watchersFile) {
@@ -31,7 +32,8 @@ func Refresh(ctx context.Context, version string) (changed []string, err error) 
 	return changed, errors.Join(failures...)
 }
 
-// hostReport returns what this host reports to the watchers: failoverd's version, and which private keys from Init are still on the host.
+// hostReport returns what this host reports to the watchers: failoverd's version, and which private keys that "failoverd init" created are
+// still on the host.
 func hostReport(version string) api.HostReport {
 	report := api.HostReport{Version: version, HasCAKey: exists(etcPath("ca.key"))}
 	if c, err := pki.Inspect(etcPath(operator + ".crt")); err == nil && exists(etcPath(operator+".key")) {

@@ -25,7 +25,8 @@ func accountNames(g api.Grant) []string {
 	return []string{g.Probe.User, g.Control.User, g.Replication.User, g.Dump.User}
 }
 
-// chooseJoinMode decides how the named server joins the product. It refuses every server whose data would be overwritten.
+// chooseJoinMode decides how the named server joins the product: as the first master, by a clone, or with its own data. f is the server's
+// state, and g the watchers' reply to the enrollment. It refuses every server whose data would be overwritten.
 func chooseJoinMode(f local.Facts, g api.Grant, name, product string) (joinMode, error) {
 	contents, hasAccounts := f.Contents(accountNames(g)), f.HasAccount(g.Control.User)
 	switch {

@@ -13,11 +13,12 @@ import (
 	"github.com/failoverd/failoverd/internal/publish"
 )
 
-// storeMarkerPath returns the path of the marker file that identifies dir as the store of the installation with this CA pin. The file's
-// name is not a valid object key.
+// storeMarkerPath returns the path of the marker file that identifies dir as the store of the installation whose CA has the fingerprint
+// pin. The file's name is not a valid object key.
 func storeMarkerPath(dir, pin string) string { return filepath.Join(dir, ".installation-"+pin) }
 
-// planStoreMarker adds the step that writes the marker file into a directory store, which is empty until the first product exists.
+// planStoreMarker adds the step that writes a file into a directory store, by which other hosts recognize it as this installation's. The
+// store is otherwise empty until the first product exists.
 func (p *Plan) planStoreMarker(store string) {
 	dir := directoryOf(store)
 	if dir == "" {
@@ -42,7 +43,8 @@ func (p *Plan) planStoreMarker(store string) {
 	})
 }
 
-// sharesStore reports whether dir is the watchers' store: it holds the installation's marker file, or a config that they have signed.
+// sharesStore reports whether dir is the watchers' store: it holds the installation's marker file, or a config that they have signed. pin
+// is the fingerprint of the installation's CA, and publicKeys verify the signature.
 func sharesStore(dir, pin, publicKeys string) bool {
 	if _, err := os.Stat(storeMarkerPath(dir, pin)); err == nil {
 		return true
@@ -54,7 +56,7 @@ func sharesStore(dir, pin, publicKeys string) bool {
 }
 
 // checkStoreIsShared returns an error if this host would write to a directory store that it does not share with the watchers. A host that
-// only reads continues without the store, which is removed from grant.
+// only reads continues without the store, which is removed from grant. pin is the fingerprint of the installation's CA.
 func (h *host) checkStoreIsShared(grant *api.Grant, pin string) error {
 	dir := directoryOf(grant.Store)
 	switch {

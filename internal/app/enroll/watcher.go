@@ -57,8 +57,8 @@ func (h *host) planWatcher(p *Plan, grant api.Grant) {
 	}
 }
 
-// configureWatcher adds the steps that write and check a watcher's files, and reports whether the files change. cli names the certificate
-// that the command line uses on this host.
+// configureWatcher adds the steps that write and check a watcher's files, and reports whether the files change. cli is the base name of the
+// certificate that the command line uses on this host. keys are key files to write as well.
 func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher, cli string, keys ...file) (changed bool) {
 	storeKeys := cmp.Or(h.StoreKeys, s.StoreKeys)
 	hasKeys := isBucket(s.Store) && (s.StoreHasKeys || h.StoreKeys != api.StoreKeys{})
@@ -83,10 +83,12 @@ func (h *host) configureWatcher(p *Plan, s api.Settings, watchers []api.Watcher,
 	return changed
 }
 
+// secretFile returns the file secrets/name in /etc/failoverd, which holds value and which only its owner may read.
 func secretFile(name, value string) file {
 	return file{etcPath("secrets", name), value + "\n", private}
 }
 
+// isBucket reports whether store is the URL of an S3 bucket.
 func isBucket(store string) bool { return strings.HasPrefix(store, "s3:") }
 
 // directoryOf returns the path of a store that is a directory, and "" for any other.
@@ -126,7 +128,7 @@ func (p *Plan) planStoreDirectory(u unit, store string) []file {
 // quoteYAML returns a text as a YAML string.
 func quoteYAML(text string) string { return strconv.Quote(text) }
 
-// watcherYAML returns the configuration of the watcher self.
+// watcherYAML returns the configuration file of the watcher self, in a cluster of watchers. hasKeys adds S3 access keys.
 func watcherYAML(self api.Watcher, watchers []api.Watcher, s api.Settings, hasKeys bool) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }

@@ -67,8 +67,8 @@ func (b *backend) Watchers() []api.Watcher {
 	return out
 }
 
-// Live returns a product's current server facts and health verdict, which is "not-leading" on a non-leader. If look is true, it probes
-// first.
+// Live returns a product's current server facts and health verdict. On a watcher that does not lead, the verdict is "not-leading". If look
+// is true, it probes the servers first.
 func (b *backend) Live(ctx context.Context, product string, look bool) (control.Live, error) {
 	c, err := b.Case(ctx, product, look)
 	if err != nil {
@@ -97,7 +97,8 @@ func (b *backend) Views(ctx context.Context, product string, look bool) (topolog
 	return b.View(ctx, product, look), nil
 }
 
-// Propose commits a command to the journal through Raft. It returns the ID of the plan that the command opens, or 0 if it opens none.
+// Propose commits a command to the journal (the replicated state) through Raft. If the command starts a plan, a multi-step operation such
+// as a failover, it returns the plan's ID, and otherwise 0.
 func (b *backend) Propose(ctx context.Context, c journal.Command) (plan uint64, err error) {
 	plan, err = b.Watcher.Propose(ctx, c)
 	return plan, toAPIError(err)

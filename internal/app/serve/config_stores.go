@@ -74,7 +74,8 @@ func (all configStores) secondary() []object.Store {
 	return out
 }
 
-// mirrors returns one config writer for each secondary store. A writer is marked Refused if its store ignores write conditions.
+// mirrors returns one config writer for each secondary store. A writer is marked Refused if its store ignores write conditions. trust holds
+// the public keys that verify configs.
 func (all configStores) mirrors(trust publish.Trust) []watcher.MirrorStore {
 	var out []watcher.MirrorStore
 	for _, s := range all[1:] {
@@ -87,7 +88,8 @@ func (all configStores) mirrors(trust publish.Trust) []watcher.MirrorStore {
 	return out
 }
 
-// productFiles returns a writer of the per-product config files for each store, except those that ignore write conditions.
+// productFiles returns a writer of the per-product config files for each store, except those that ignore write conditions. key signs the
+// files, and trust verifies them.
 func (all configStores) productFiles(key publish.PrivateKey, trust publish.Trust) []watcher.ProductFiles {
 	var out []watcher.ProductFiles
 	for i, s := range all {

@@ -12,8 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there.
-// product and epoch label the copy. It only reads from s, so it does not check that this watcher still leads.
+// saveErrant copies the errant transactions in set from replica s to an object store, and returns their location there. product and epoch
+// (its promotion counter) label the copy. It only reads from s, so it does not check that this watcher still leads.
 func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, s topology.Server,
 	set topology.GTIDSet) (at string, err error) {
 	source, err := mysql.Open(p.controlConfig(s))
@@ -24,7 +24,8 @@ func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, 
 	return p.storeTransactions(ctx, source, errant.Request{Product: product, Server: s.Name, Epoch: epoch, Set: set})
 }
 
-// saveRewoundTimeout limits saveRewound, because the rewound MySQL server cannot start until saveRewound returns.
+// saveRewoundTimeout limits the saving of the transactions that "failoverd rewind" cuts off a server. That MySQL server cannot start until
+// the saving ends.
 const saveRewoundTimeout = 10 * time.Second
 
 // saveRewound saves the transactions in set, which "failoverd rewind" cuts off at server s, to an object store and returns their location.

@@ -15,21 +15,22 @@ import (
 // installation holds the CA, the certificate issuer and the settings that this watcher gives to enrolling hosts.
 type installation struct {
 	*pki.Issuer
-	ca       []byte
+	ca       []byte // the content of ca.crt
 	settings api.Settings
-	otherCA  bool
+	otherCA  bool // true if MySQL's certificates are verified with another CA file
 }
 
 // CA returns the content of ca.crt.
 func (i installation) CA() []byte { return i.ca }
 
-// VerifiesWithOtherCA reports whether mysql.ca names another file than tls.ca.
+// VerifiesWithOtherCA reports whether MySQL's certificates are verified with another CA file (mysql.ca) than failoverd's own (tls.ca).
 func (i installation) VerifiesWithOtherCA() bool { return i.otherCA }
 
 // Settings returns the settings for enrolling hosts, including the secrets.
 func (i installation) Settings() api.Settings { return i.settings }
 
-// readInstallation reads the issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none enroll.
+// readInstallation reads the certificate issuer and the secrets for hosts that enroll. It returns nil if the configuration lets none
+// enroll.
 func (p *Service) readInstallation() (control.Installation, error) {
 	cfg := p.cfg
 	if !cfg.Enroll.Given() {

@@ -53,6 +53,7 @@ func (a accountManager) UnawareWatchers() (outdated, unheard []string) {
 	return outdated, unheard
 }
 
+// loginAs returns the settings for logging in to the server at with the account as.
 func (a accountManager) loginAs(at topology.Server, as api.Account) conn.Login {
 	login := a.controlConfig(at).Login()
 	login.Account = mysql.Account{User: as.User, Password: as.Password}
@@ -79,7 +80,7 @@ func (a accountManager) NewConnectionID(ctx context.Context, at topology.Server)
 	return mysql.NewConnectionID(ctx, a.controlConfig(at).Login())
 }
 
-// EndSessions kills the users' sessions on the server whose connection ID is below before.
+// EndSessions kills the sessions of users on the server at, but only those with a connection ID less than before.
 func (a accountManager) EndSessions(ctx context.Context, at topology.Server, users []string, before uint64) error {
 	return mysql.EndSessions(ctx, a.controlConfig(at).Login(), users, before)
 }

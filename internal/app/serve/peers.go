@@ -32,13 +32,14 @@ type peerClient struct {
 
 	mu          sync.Mutex
 	answers     map[string]views.Baseline // by watcher: its latest response that covered all products
-	moreMarks   sync.Map                  // by watcher: whether it supports batched high-water marks
-	revocations sync.Map                  // by watcher: whether it obeys revocations
+	moreMarks   sync.Map                  // by watcher: whether it reads entries with several products' GTID sets
+	revocations sync.Map                  // by watcher: whether it rejects revoked certificates
 	passwords   sync.Map                  // by watcher: whether it uses the passwords in the journal
-	storage     diskReports
+	storage     diskReports               // the disk status that each watcher has reported
 }
 
-// newPeerClient returns a client for the other watchers. The caller must set its fields node, own and check before using it.
+// newPeerClient returns a client for the other watchers. The caller must set its fields node (Raft), own (local probe results) and check
+// (certificate revocation) before using it.
 func newPeerClient(cfg config.Config, clientTLS *tls.Config) *peerClient {
 	return &peerClient{cfg: cfg, answers: map[string]views.Baseline{}, client: &http.Client{Transport: &http.Transport{
 		TLSClientConfig:     pki.RequireRole(clientTLS, pki.RoleWatcher),
@@ -130,7 +131,8 @@ func (p *peerClient) Views(ctx context.Context, id string, products []string, lo
 	return seen, nil
 }
 
-// fetchViews does the work of Views in a single HTTP request. A request for all products transfers only the changes since the last one.
+// fetchViews fetches watcher id's probe results for the products (all if none is named) in one HTTP request. If look is true, that watcher
+// probes first. A request for all products transfers only the changes since the last one.
 func (p *peerClient) fetchViews(ctx context.Context, id string, products []string, look bool) ([]topology.View, error) {
 	p.mu.Lock()
 	last := p.answers[id]

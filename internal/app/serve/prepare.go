@@ -26,14 +26,14 @@ type Service struct {
 	cfg                  config.Config
 	log                  hclog.Logger
 	serverTLS, clientTLS *tls.Config
-	authorities          []string // the key IDs of the CAs in serverTLS
-	key                  publish.PrivateKey
-	trust                publish.Trust
+	authorities          []string           // the key IDs of the CAs in serverTLS
+	key                  publish.PrivateKey // signs the published config
+	trust                publish.Trust      // the public keys that verify it
 	stores               configStores
 	credentials          mysql.Credentials     // the MySQL accounts, with the passwords from the files
 	state                func() *journal.State // set by Run
-	targets              []notify.Target
-	installation         control.Installation
+	targets              []notify.Target       // the receivers of notifications
+	installation         control.Installation  // what enrolling hosts get; nil if none may enroll
 }
 
 // Prepare returns a Service that is ready to run. It reads keys and secrets and tests the stores, so that errors show before the start.

@@ -12,8 +12,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Recover makes this stopped watcher the only member of its Raft cluster, for use after the majority was lost.
-// In the local journal it drops open plans and sets every product to observe mode (no automatic actions). It returns the products' names.
+// Recover makes this stopped watcher the only member of its Raft cluster, for use after the majority was lost. In the local journal it
+// drops unfinished operations (such as failovers) and sets every product to observe mode (no automatic actions). It returns the products'
+// names.
 func Recover(cfg config.Config) (products []string, err error) {
 	machine := &recoveryMachine{}
 	err = cluster.Recover(cluster.Config{ID: cfg.ID, Advertise: cfg.Raft.Advertise, Dir: cfg.Data, Peers: initialPeers(cfg)}, machine)
@@ -39,7 +40,7 @@ func ReachablePeers(cfg config.Config) []string {
 // recoveryMachine is the Raft state machine with which Recover loads the journal from disk and writes it back.
 type recoveryMachine struct {
 	state *journal.State
-	names []string
+	names []string // the products that were set to observe mode
 }
 
 // Apply applies one entry of the Raft log to the journal's state. It returns the command's result, or an error if it cannot be parsed.
@@ -60,7 +61,8 @@ func (r *recoveryMachine) Restore(snapshot []byte) (err error) {
 	return err
 }
 
-// Snapshot sets every product to observe mode and drops its open plan, as the journal may be outdated. It returns the encoded journal.
+// Snapshot sets every product to observe mode (no automatic actions) and drops its unfinished operation, as the journal may be outdated. It
+// returns the encoded journal.
 func (r *recoveryMachine) Snapshot() ([]byte, error) {
 	if r.state == nil {
 		r.state = journal.New()

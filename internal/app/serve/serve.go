@@ -151,7 +151,7 @@ func (p *Service) controlConfig(s topology.Server) mysql.Config {
 		CloneDataRate: p.cfg.MySQL.Clone.DataRate, CloneNetworkRate: p.cfg.MySQL.Clone.NetworkRate}
 }
 
-// readActivity reads the long statements and transactions of a server with the probe account.
+// readActivity uses the probe account to read the statements and transactions on server s that have run for at least the duration long.
 func (p *Service) readActivity(ctx context.Context, s topology.Server, long time.Duration) (topology.Activity, error) {
 	return mysql.ReadActivity(ctx, p.probeConfig(s).Login(), long)
 }

@@ -18,6 +18,7 @@ type diskReports struct {
 	by map[string]diskReport
 }
 
+// diskReport is a watcher's disk status, and when it was received.
 type diskReport struct {
 	api.Storage
 	at time.Time
@@ -43,6 +44,7 @@ func (r *diskReports) latest(id string) api.Storage {
 	return api.Storage{}
 }
 
+// cannotStore reports whether watcher id has recently said that it cannot write Raft log entries to its disk.
 func (r *diskReports) cannotStore(id string) bool { return r.latest(id).CannotStore != "" }
 
 // ownStorage returns the state of this watcher's disk. It does not wait for the disk.

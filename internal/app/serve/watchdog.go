@@ -28,11 +28,11 @@ const (
 // Before the exit it logs and closes connections. It waits at most cleanupTimeout for that, because the disk or the log may hang too.
 type watchdog struct {
 	log     hclog.Logger
-	stalled func(ran time.Duration) (what string, age time.Duration)
+	stalled func(ran time.Duration) (what string, age time.Duration) // names the part that hangs, or ""
 	exit    func(code int)
-	notify  func(state string)
-	every   time.Duration
-	pings   bool
+	notify  func(state string) // sends a state to systemd (sd_notify)
+	every   time.Duration      // the interval between checks
+	pings   bool               // true if systemd expects watchdog pings
 
 	once       sync.Once
 	mu         sync.Mutex

@@ -16,7 +16,7 @@ const (
 	maxSummaryAge = 10 * time.Second
 )
 
-// AwaitsLook reports whether the latest call of Next held a notification back until the leader has a newer status.
+// AwaitsLook reports whether the tracker's latest pass (Next) held a notification back to wait for a newer status of the servers.
 func (f *Tracker) AwaitsLook() bool { return f.awaitsProbe }
 
 // summarySince returns the product's summary if it is recent and was not made before since, and nil otherwise.
@@ -41,8 +41,9 @@ func (f *Tracker) shouldAwaitProbe(seen Observation, product string, since, now 
 	return wait
 }
 
-// withSummary returns m with its time, and with the answers of the summary present (may be nil) on whether writes work and whether any were
-// lost. If withTask is true, the summary's advice replaces that of m.
+// withSummary returns m with the time at in its text, and with whether writes work and whether any were lost. Both answers come from
+// present, the product's current summary, and are unknown if present is nil. The summary's advice is used if m has none, or withTask is
+// true.
 func withSummary(m journal.Message, at time.Time, present *summary.Summary, withTask bool) journal.Message {
 	m.Happened = summary.Happening{At: at, Text: m.Happened}.Dated(time.Time{})
 	unknown := topology.Claimf(topology.Unknown, "The servers were not examined just now.")
@@ -56,7 +57,8 @@ func withSummary(m journal.Message, at time.Time, present *summary.Summary, with
 	return m
 }
 
-// withPlanSummary adds the summary of the finished failover or switchover e to a message: events, writes, loss and advice.
+// withPlanSummary adds the summary of the finished failover or switchover e to a message: events, writes, loss and advice. present is the
+// product's current summary, or nil.
 func withPlanSummary(m journal.Message, s *journal.State, e journal.Entry, present *summary.Summary) journal.Message {
 	past, own := s.HistoryByProduct()[e.Product], &e
 	for _, other := range past {

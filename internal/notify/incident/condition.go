@@ -13,10 +13,10 @@ import (
 
 // condition is a state, such as a quarantined server, that keeps an incident open for as long as it holds.
 type condition struct {
-	about   string
+	about   string // the key that identifies the incident
 	kind    Kind
 	product string
-	epoch   uint64
+	epoch   uint64 // the product's promotion counter, for a failover or switchover
 	// minor is true if writes are not affected. The incident's severity is then warning, whatever its kind.
 	minor bool
 	// covered is true if another condition reports the same fault. This condition then opens no incident, but keeps an existing one open.
@@ -126,8 +126,9 @@ func chainConditions(p journal.Product, seen Chain) []condition {
 	return out
 }
 
-// needsOwnIncident reports whether a verdict opens an Attention incident. A blocked failover has the kind Skipped instead, and a
-// quarantined server the kind Quarantine. Too few watchers' views make one incident for all products.
+// needsOwnIncident reports whether the health verdict v opens a general "needs an operator" incident. It is false for faults that are
+// reported otherwise: a due or blocked failover, a quarantined server that is not rebuilt automatically, and too few watchers that can
+// probe.
 func needsOwnIncident(chain topology.Chain, v topology.Verdict) bool {
 	switch {
 	case isFailoverDue(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined &&

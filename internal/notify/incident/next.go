@@ -17,7 +17,7 @@ type Tracker struct {
 	since map[string]time.Time // when a condition was first seen
 	gone  map[string]time.Time // when an open incident's condition was first seen to be gone
 
-	awaitsProbe bool
+	awaitsProbe bool // true if a notification waits for a newer status
 }
 
 const (
@@ -95,7 +95,8 @@ func findOpenIncident(s *journal.State, about string) *journal.Incident {
 	return &s.Incidents[i]
 }
 
-// openIncident returns the journal update that opens an incident for c, or nil if no target subscribes to it.
+// openIncident returns the journal update that opens an incident for c at the time at, or nil if no target subscribes to it. The update
+// also carries the changes that are already set in with.
 func (f *Tracker) openIncident(c condition, at time.Time, with journal.IncidentChange) []journal.IncidentChange {
 	targets := f.Targets(c.kind, c.product)
 	if len(targets) == 0 {

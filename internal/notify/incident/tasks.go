@@ -16,8 +16,8 @@ const (
 	maxSeparateTasks = 5
 )
 
-// openTaskConditions returns a condition for each product that needs an operator, so that no cause goes unreported. others are all other
-// conditions.
+// openTaskConditions returns a condition for each product that needs an operator, so that no cause goes unreported. A product that a
+// condition in others already reports opens no second incident.
 func openTaskConditions(s *journal.State, seen Observation, others []condition) (out []condition) {
 	told := map[string]bool{}
 	for _, c := range others {

@@ -101,6 +101,7 @@ func attentionMessage(product string, level summary.Level, v topology.Verdict) j
 	return journal.Message{Subject: subject, Happened: asSentence(v.Why) + " " + rule.Why, Do: fillPlaceholders(rule.Do, product, v.Server)}
 }
 
+// stuckPlanMessage returns the message for an operation, such as a failover, that makes no progress. waiting is the reason.
 func stuckPlanMessage(plan promote.Plan, waiting string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("%s needs you: the %s waits", plan.Product, plan.Name()),
 		Happened: asSentence(console.StepCause(waiting)), Does: "failoverd keeps retrying.",
@@ -118,6 +119,7 @@ func tooFewViewsMessage(products []string) journal.Message {
 // shortList formats product names for a message, and names at most ten.
 func shortList(products []string) string { return printable.List(products, 10) }
 
+// missingWatcherMessage returns the message that watcher id does not answer the leading watcher, leader.
 func missingWatcherMessage(leader, id string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("watcher %s does not answer", id),
 		Happened: fmt.Sprintf("%s leads and hears nothing from %s.", leader, id),
@@ -131,6 +133,7 @@ type backupProblem struct {
 	message journal.Message
 }
 
+// backupProblems returns the problems that d, the report of the product's backup service, shows.
 func backupProblems(product string, d Dump) []backupProblem {
 	var out []backupProblem
 	say := func(about, subject, happened, do string) {
@@ -192,7 +195,7 @@ func resolveMessage(s *journal.State, i journal.Incident, seen Observation, now 
 	return withSummary(m, now, present, false)
 }
 
-// fillPlaceholders replaces PRODUCT and SERVER in a rule's advice by the real names.
+// fillPlaceholders replaces PRODUCT and SERVER in do, an advice text, by the real names.
 func fillPlaceholders(do, product, server string) string {
 	do = strings.ReplaceAll(do, "PRODUCT", product)
 	if server != "" {

@@ -19,7 +19,8 @@ type LocalSessions struct {
 // Forever is the length of a session that lasts as long as the process.
 const Forever = 365 * 24 * time.Hour
 
-// NewLocalSessions returns a session store with one login link, and that link's path. The link opens session for the duration lasts.
+// NewLocalSessions returns a session store with one login link, and that link's path. The link logs the user in with the given session, and
+// lasts is how long that session is valid.
 func NewLocalSessions(session journal.Session, lasts time.Duration) (a *LocalSessions, path string) {
 	a = &LocalSessions{state: journal.New()}
 	secret := rand.Text()

@@ -38,7 +38,8 @@ func (c claims) values(name string) []string {
 	return nil
 }
 
-// verified returns the value of the claim name_verified, and whether it is present. Some providers send the boolean as a string.
+// verified reads the claim name+"_verified", such as email_verified. yes is its value, and said is whether it is present. Some providers
+// send the boolean as a string.
 func (c claims) verified(name string) (yes, said bool) {
 	value, said := c[name+"_verified"]
 	return value == true || value == "true", said
@@ -55,14 +56,15 @@ func (c claims) displayName(subject string) string {
 	return subject
 }
 
-// accessDeniedError explains to an authenticated user why access is denied. found is only for the log.
+// accessDeniedError explains to the authenticated user name why access is denied. found describes the user's claims, only for the log.
 type accessDeniedError struct{ name, why, found string }
 
 func (n accessDeniedError) message() string { return n.name + " may not use this panel: " + n.why }
 
 func (n accessDeniedError) Error() string { return n.message() + " " + n.found }
 
-// newSession returns a session with the role of the first grant that matches the user's claims, or an error if none matches.
+// newSession returns a session with the role of the first configured rule (Grant) that matches the user's claims, or an error if none
+// matches. subject is the user's ID at the provider.
 func (p *Provider) newSession(subject string, c claims, now time.Time) (journal.Session, error) {
 	name, values := c.displayName(subject), c.values(p.Claim)
 	verified, said := c.verified(p.Claim)

@@ -47,7 +47,7 @@ type Options struct {
 type handler struct {
 	Options
 	next   http.Handler
-	failed loginLimiter
+	failed loginLimiter // limits failed logins per client address
 }
 
 // New returns a handler that lets people use next after they logged in. PersonOf(request.Context()) names the person.
@@ -175,6 +175,7 @@ func cookieName(r *http.Request) string {
 	return "__Host-failoverd"
 }
 
+// setCookie sets the session cookie to value, with the expiry until. An empty value deletes the cookie.
 func setCookie(w http.ResponseWriter, r *http.Request, value string, until time.Time) {
 	cookie := &http.Cookie{Name: cookieName(r), Value: value, Path: "/", Expires: until, HttpOnly: true, Secure: r.TLS != nil,
 		SameSite: http.SameSiteLaxMode}
@@ -229,7 +230,7 @@ func (h *handler) openSession(w http.ResponseWriter, r *http.Request, ask api.Se
 // sessionSyncTimeout is how long this watcher waits for a new session to replicate from the leader.
 const sessionSyncTimeout = 3 * time.Second
 
-// awaitSession waits until this watcher's journal has the new session, because the browser uses it at once.
+// awaitSession waits until this watcher's journal has the new session, because the browser uses it at once. hash identifies the session.
 func (h *handler) awaitSession(ctx context.Context, hash string) {
 	ctx, cancel := context.WithTimeout(ctx, sessionSyncTimeout)
 	defer cancel()
@@ -240,6 +241,7 @@ func (h *handler) awaitSession(ctx context.Context, hash string) {
 	}
 }
 
+// refuseLogin shows the login page with the message why. err is only logged.
 func (h *handler) refuseLogin(w http.ResponseWriter, r *http.Request, status int, why string, err error) {
 	h.Logger.Warn("panel login refused", "from", r.RemoteAddr, "why", why, "error", err)
 	h.renderLoginPage(w, status, loginPageData{Problem: why})
@@ -274,10 +276,10 @@ var pageTemplate = template.Must(template.New("login").Parse(loginPageHTML))
 
 // loginPageData is the data of the login page's template.
 type loginPageData struct {
-	Problem, Link, Next string
+	Problem, Link, Next string // an error message, a one-time link's secret, and the page to open after login
 	// Provider is the label of the OpenID Connect login button, or empty if there is no provider.
 	Provider string
-	Kept     *savedForm
+	Kept     *savedForm // a form to send again after the login, or nil
 }
 
 func (h *handler) serveLoginPage(w http.ResponseWriter, r *http.Request) {
@@ -308,7 +310,7 @@ func (h *handler) renderLoginPage(w http.ResponseWriter, status int, c loginPage
 type loginLimiter struct {
 	mu     sync.Mutex
 	counts map[string]int
-	began  time.Time
+	began  time.Time // the start of the current one-minute window
 }
 
 // maxFailuresPerMinute is how many failed logins block a client address for the rest of the minute.

@@ -31,7 +31,7 @@ type Provider struct {
 	For time.Duration
 
 	mu    sync.Mutex
-	found *oidc.Provider
+	found *oidc.Provider // the cached result of OIDC discovery
 }
 
 // Grant gives a role, for some products or all, to the users whose claim contains Value.
@@ -167,7 +167,8 @@ func (h *handler) verifyOIDCCallback(ctx context.Context, r *http.Request) (jour
 	return session, nil
 }
 
-// addUserInfo adds the claims that the provider tells only at its UserInfo endpoint, as Okta may do with groups.
+// addUserInfo adds to said the claims that the provider, found, returns only at its UserInfo endpoint, as Okta may do with groups. It fails
+// if they are about another user than subject.
 func addUserInfo(ctx context.Context, found *oidc.Provider, token *oauth2.Token, subject string, said claims) error {
 	info, err := found.UserInfo(ctx, oauth2.StaticTokenSource(token))
 	if err != nil {
