@@ -52,7 +52,7 @@ type file struct {
 type product struct {
 	Durability   topology.Durability  `yaml:"durability"`
 	Ackers       []topology.Seat      `yaml:"ackers"`
-	Acks         *int                 `yaml:"acks"` // 0 is given on purpose, and wrong
+	Acks         *int                 `yaml:"acks"` // a pointer, so that an explicit 0 can be refused
 	Rebuild      topology.RebuildMode `yaml:"rebuild"`
 	SyncRelayLog bool                 `yaml:"syncRelayLog"`
 	// The durations are read as text, to tell an explicit zero from a missing value.
@@ -166,7 +166,7 @@ func hasDefaultTimeouts(p topology.Policy) bool {
 func productPath(name string) string { return fmt.Sprintf("$.products.'%s'", name) }
 
 // Parse reads a YAML inventory strictly, and returns its chains sorted by product. An error describes the first mistake and starts with
-// "NAME:LINE: ". A "products:" key with nothing under it gives an empty inventory.
+// "NAME:LINE: ", where NAME is name, the file's name. A "products:" key with nothing under it gives an empty inventory.
 func Parse(name string, source []byte) ([]topology.Chain, error) {
 	text, err := yamlfile.Parse(name, source)
 	if err != nil {
@@ -209,12 +209,13 @@ type fieldError struct {
 	why   string
 }
 
-// Names end up in commands, metric labels, URLs and the published file.
+// The patterns of valid names and hosts. They are narrow because names end up in commands, metric labels, URLs and the published file.
 var (
 	namePattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,62})$`)
 	hostPattern = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_.])?$`)
 )
 
+// nameRule is the error text for an invalid name.
 const nameRule = "is not a name: up to 63 letters, digits, '.', '_' or '-', the first a letter or digit"
 
 // validate returns the first invalid value of the chain with its YAML path, or nil.

@@ -14,7 +14,7 @@ import (
 )
 
 // Print formats chains as the YAML that Parse reads, sorted by name. It leaves out default values, and the state that failoverd keeps
-// itself: mode, epoch, current ackers and standing.
+// itself: mode, epoch, the current semi-sync replicas, and which servers are in rotation.
 func Print(chains []topology.Chain) string {
 	if len(chains) == 0 {
 		return "products: {}\n"
@@ -98,6 +98,7 @@ func printChain(b *strings.Builder, chain topology.Chain) {
 }
 
 var (
+	// strings that need no quotes in YAML, unless they are reserved
 	plainPattern = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9._-]*|[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+)$`)
 	// words that some YAML reader takes for something other than text
 	reserved = regexp.MustCompile(`^(?i:true|false|yes|no|on|off|y|n|null|nan|inf)$`)
@@ -111,6 +112,7 @@ func yamlScalar(s string) string {
 	return strconv.Quote(s)
 }
 
+// diffMarks has the prefix for each kind of line in a diff.
 var diffMarks = map[udiff.OpKind]string{udiff.Delete: "- ", udiff.Insert: "+ ", udiff.Equal: "  "}
 
 // Diff shows what changes between two inventories: the whole of each product

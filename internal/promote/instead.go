@@ -8,7 +8,7 @@ import (
 )
 
 // Alternative advises what to do when r is refused, or returns "". It suggests another request only if that would be accepted now. A
-// Refusal itself suggests none, because one planner does not know whether another would refuse. open is the running plan, or nil.
+// planner's Refusal suggests no request, because one planner does not know whether another would refuse. open is the running plan, or nil.
 func (r Request) Alternative(c topology.Case, open *Progress) string {
 	p := c.Digest()
 	for _, way := range r.alternatives(p) {
@@ -78,7 +78,8 @@ func (r Request) alternatives(p *topology.Assessment) (ways []alternative) {
 	return ways
 }
 
-// promotionOptions lists the requests that lead to a new master, the least disruptive first. to may be empty.
+// promotionOptions lists the requests that lead to a new master, the least disruptive first. to names the server to promote, or is empty
+// for any.
 func promotionOptions(p *topology.Assessment, to string) []alternative {
 	ways := []alternative{
 		{Request{Verb: VerbFailover, Server: to}, "%q promotes another server"},
@@ -93,7 +94,7 @@ func promotionOptions(p *topology.Assessment, to string) []alternative {
 	return append(ways, alternative{request: Request{Verb: VerbFailover, Server: to, AcceptLoss: true}})
 }
 
-// lossAdvice advises bringing the lost servers back, or a dry run of the failover that may lose writes.
+// lossAdvice advises bringing the lost servers back, or a dry run of r, a failover that may lose writes.
 func lossAdvice(c topology.Case, r Request) string {
 	back, them := c.Chain.Master(), "it"
 	if plan, _ := r.Plan(c, "", ""); plan.Loss != nil && len(plan.Loss.Absent) > 0 {

@@ -7,7 +7,8 @@ import (
 )
 
 // Outage estimates how long no client could write: from the first hung commit, or the master's last answer, until the new master was
-// writable and had a semi-sync replica. phases are the results of the plan's steps. It is 0 if they do not show both.
+// writable and had a semi-sync replica. phases are the results of the plan's steps, and seen is what the watchers saw of the old master.
+// The outage is 0 if the steps do not show its end.
 func Outage(kind Kind, phases []Note, seen []Witness) time.Duration {
 	sum := StoppedBefore(seen)
 	began := kind == Failover || sum > 0
@@ -43,8 +44,8 @@ func (p Plan) opensWithoutAcker() bool {
 		!slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Goal == Armed })
 }
 
-// StoppedBefore returns how long writes had already stopped when a plan was made, according to a majority of the watchers. A single
-// watcher may have been cut off from the master for much longer.
+// StoppedBefore returns how long writes had already stopped when a plan was made, according to a majority of the watchers' observations in
+// seen. A single watcher may have been cut off from the master for much longer.
 func StoppedBefore(seen []Witness) time.Duration {
 	if len(seen) == 0 {
 		return 0

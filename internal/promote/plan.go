@@ -19,15 +19,15 @@ type Kind string
 const (
 	Failover   Kind = "failover"   // the master is dead
 	Switchover Kind = "switchover" // the master is alive and hands over
-	Reopen     Kind = "reopen"     // the master is back, read-only: open it again
+	Reopen     Kind = "reopen"     // the master is back, read-only: make it writable again
 	Protect    Kind = "protect"    // semi-sync is not as it should be
-	Reform     Kind = "reform"     // other servers acknowledge
+	Reform     Kind = "reform"     // the set of semi-sync replicas changes
 	Mend       Kind = "mend"       // a replica follows the wrong source, or none
 	Rejoin     Kind = "rejoin"     // a server that was out comes back
 	Quarantine Kind = "quarantine" // a server holds what the chain does not
 	Fence      Kind = "fence"      // a server that is not the master is writable
-	Publish    Kind = "publish"    // the published file is behind
-	Raise      Kind = "raise"      // the slave and the candidate change places
+	Publish    Kind = "publish"    // the published topology file is out of date
+	Raise      Kind = "raise"      // a slave and the candidate (the standby master) swap roles
 	Rebuild    Kind = "rebuild"    // a server's data is replaced by a clone of another's
 	Maintain   Kind = "maintain"   // a server leaves rotation for a person's work
 )
@@ -41,13 +41,13 @@ type Goal string
 
 // The goals, each with the state in which it holds.
 const (
-	// Revoked: the target and N−W+1 of the N committed ackers have IO thread and semi-sync off: the old master can get too few
-	// acknowledgements. Others are stopped as well where they answer.
+	// Revoked: IO thread and semi-sync are off at the target and at N−W+1 of the N recorded ackers (semi-sync replicas), so the old master
+	// cannot get the W acknowledgements that it waits for. Others are stopped as well where they answer.
 	Revoked Goal = "revoked"
 	// Drained: the server has executed all that its relay log holds; its SQL thread runs.
 	Drained Goal = "drained"
 	// Fed: the server has fetched all that N−W+1 stopped ackers with intact relay logs hold, all that other reachable survivors hold, and the
-	// high-water mark.
+	// high-water mark (all that the old master was seen to commit).
 	Fed Goal = "fed"
 	// Armed: the server receives from its source and offers acknowledgements.
 	Armed Goal = "armed"
@@ -60,7 +60,7 @@ const (
 	CaughtUp Goal = "caught-up"
 	// Writable: the server waits for acknowledgements, where the policy says so, and is writable.
 	Writable Goal = "writable"
-	// Published: the watchers tell followers the chain as the journal has it; the object store follows.
+	// Published: the watchers serve the chain, as the journal has it, to topology subscribers; the object store is updated later.
 	Published Goal = "published"
 	// Detached: the server has no source and offers no acknowledgements.
 	Detached Goal = "detached"
@@ -70,9 +70,9 @@ const (
 	Fenced Goal = "fenced"
 	// Ackers: the journal's acker set is as given.
 	Ackers Goal = "ackers"
-	// Standing: the journal's standing of the server is as given.
+	// Standing: the journal's standing of the server (whether it is in rotation) is as given.
 	Standing Goal = "standing"
-	// Seats: the journal's seats are as given.
+	// Seats: the journal's seats (the servers' roles in the chain) are as given.
 	Seats Goal = "seats"
 	// Released: no commit at the master waits for an acknowledgement that a new acker is never asked for.
 	Released Goal = "released"
@@ -88,9 +88,10 @@ const (
 	Awake Goal = "awake"
 	// Confirmed: as many ackers as the master waits for have acknowledged a commit that was made just now, and so hold all before it.
 	Confirmed Goal = "confirmed"
-	// NotHeldElsewhere: no other server that can be asked holds what the rebuilt server held and its chain did not; the others are doubted.
+	// NotHeldElsewhere: no other server that can be asked holds what the rebuilt server held and its chain did not.
+	// Servers that cannot be asked are checked when they return.
 	NotHeldElsewhere Goal = "sole"
-	// Burned: the GTIDs of what the server held and its chain did not are taken, so that it cannot give them again.
+	// Burned: empty transactions are committed under a rebuilt server's old errant GTIDs, so that the server cannot assign them again.
 	Burned Goal = "burned"
 	// Harmless: it is known whether what the server holds and its chain does not changed rows or definitions: it was read from the binary
 	// log.
@@ -143,7 +144,8 @@ type Step struct {
 	Standing topology.Standing `json:"standing,omitempty"`
 	Why      string            `json:"why,omitempty"`
 	Until    time.Time         `json:"until,omitzero"`
-	// Restoring requests a restore from a backup in a Standing step: see topology.Server. Every other Standing step cancels that request.
+	// Restoring requests a restore from a backup in a Standing step: it is the server_uuid of the data directory to restore into.
+	// Every other Standing step cancels that request.
 	Restoring string `json:"restoring,omitempty"`
 	// Process identifies the run of mysqld that a Relaxed step is for. The journal records it when it accepts the plan.
 	Process string `json:"process,omitempty"`
@@ -224,7 +226,7 @@ type Plan struct {
 	After *topology.Chain `json:"after,omitempty"`
 }
 
-// Disarms reports whether the plan switches semi-sync off at the server before it changes the server's standing.
+// Disarms reports whether the plan switches semi-sync off at the server before it changes whether the server is in rotation.
 func (p Plan) Disarms(server string) bool {
 	for _, s := range p.Steps {
 		if s.Goal == Standing && s.Server == server {
@@ -308,7 +310,7 @@ func (p Progress) Steps() []Step {
 // Finished reports whether no step is left.
 func (p Progress) Finished() bool { return p.Next >= len(p.Steps()) }
 
-// MayHaveOpened reports whether the plan is at or past its point of no return.
+// MayHaveOpened reports whether the plan is at or past its point of no return, so that a new master may be writable.
 func (p Progress) MayHaveOpened() bool { return !p.Undoing && p.Next >= p.Plan.Commit }
 
 // Opened reports whether the plan has promoted its target.

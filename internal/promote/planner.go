@@ -48,6 +48,7 @@ func planFor(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
+// planners maps each action to the function that makes its plan.
 var planners = map[topology.Action]func(*topology.Assessment, topology.Verdict) Plan{
 	topology.Failover:   planFailover,
 	topology.Record:     planRecord,
@@ -182,6 +183,7 @@ func listServers(chain topology.Chain) string {
 	return strings.Join(out, ", ")
 }
 
+// union returns a copy of set with the names added that it lacks.
 func union(set []string, names ...string) []string {
 	out := append([]string(nil), set...)
 	for _, name := range names {

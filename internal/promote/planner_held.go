@@ -8,8 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withDelayResets adds steps that put back each SOURCE_DELAY that a failover may lift: at the other survivors once the target has fetched
-// what it lacks, and at all of them if the plan is aborted.
+// withDelayResets adds steps that put back each SOURCE_DELAY that a failover may remove for a while: at the other survivors once the target
+// has fetched what it lacks, and at all of them if the plan is aborted.
 func withDelayResets(p *topology.Assessment, plan Plan) Plan {
 	for _, s := range p.Chain.Servers {
 		facts, _ := p.Facts(s.Name)
@@ -63,7 +63,8 @@ func overrideWarnings(p *topology.Assessment, target string) (text string) {
 	return text
 }
 
-// moveDelayWarning returns a warning if changing the named acker's source lifts its delay for a while: see endLink.
+// moveDelayWarning returns a warning if repointing the named semi-sync replica removes its SOURCE_DELAY for a while, or "". Without
+// auto-position, the replica must execute its relay log first.
 func moveDelayWarning(p *topology.Assessment, name string) string {
 	facts, _ := p.Facts(name)
 	if facts == nil || facts.Link == nil || facts.Link.AutoPosition || facts.Link.Delay == 0 || !p.Chain.IsAcker(name) {
@@ -73,7 +74,7 @@ func moveDelayWarning(p *topology.Assessment, name string) string {
 		"and put back afterwards", name, facts.Link.Delay)
 }
 
-// mayFeed reports whether a failover to target may have to fetch transactions from the named server: see copyFrom.
+// mayFeed reports whether a failover to target may have to fetch transactions from the named server.
 func mayFeed(p *topology.Assessment, name, target string) bool {
 	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(target)

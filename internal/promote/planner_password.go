@@ -21,7 +21,7 @@ func ForNewPassword(p *topology.Assessment, source topology.Server, actor string
 		Why: "the replicas of " + source.Name + " log in with the new password", Steps: steps, Commit: len(steps)}
 }
 
-// ReceivesFrom reports whether the named server answers, and its receiver is connected to the source or tries to.
+// ReceivesFrom reports whether the named server answers, and its IO thread is connected to the source or is trying to connect.
 func ReceivesFrom(p *topology.Assessment, name string, source topology.Server) bool {
 	facts, _ := p.Facts(name)
 	if facts == nil || !p.Up(name) || facts.Link == nil || facts.Link.IO == topology.Off {

@@ -222,8 +222,8 @@ func lossyFailover(p *topology.Assessment, target string) Plan {
 	return plan
 }
 
-// follows reports whether the server replicates from source at the moment. The slaves under the candidate do not follow the old
-// master and are left alone: the next acker would need a second to be heard again after a reconnect.
+// follows reports whether the named server replicates from source at the moment. A promotion does not repoint slaves that do so already:
+// after a reconnect, the next semi-sync replica would need a second to be heard again.
 func follows(p *topology.Assessment, name, source string) bool {
 	facts, _ := p.Facts(name)
 	s, _ := p.Chain.Server(source)
@@ -239,7 +239,8 @@ func requiredGTIDs(chain topology.Chain) topology.GTIDSet {
 }
 
 // withOpenSteps adds the steps that failover and switchover share: set up the new semi-sync replica, make the target writable, publish,
-// repoint the replicas. The new master waits for one acknowledgement until more ackers are in sync, whatever the policy wants.
+// repoint the replicas. after is the chain once the target is promoted. The new master waits for one acknowledgement until more ackers are
+// in sync, whatever the policy wants.
 func withOpenSteps(p *topology.Assessment, plan Plan, after topology.Chain) Plan {
 	ackers, arm, adopt := newAckers(p, after)
 	if arm == "" && len(ackers) > 0 && plan.Kind == Switchover && len(plan.Steps) > 0 { // no third server can
@@ -311,9 +312,9 @@ func releaseAckerSteps(p *topology.Assessment, acker, target string) []Step {
 	return []Step{{Goal: Ackers, Others: chain.Ackers, Need: left}, {Goal: Acks, Server: chain.Master(), Need: left}}
 }
 
-// newAckers returns the set of semi-sync replicas after a promotion. arm is the one that will acknowledge at once, and adopt is true if
-// that one must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with semi-sync
-// on, and the set must cover every server that can acknowledge.
+// newAckers returns the set of semi-sync replicas of the chain after a promotion. arm names the replica that will acknowledge at once, and
+// adopt is true if arm must first be repointed to the new master. A silent slave stays in the set: it may be frozen but still attached with
+// semi-sync on, and the set must cover every server that can acknowledge.
 func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, arm string, adopt bool) {
 	if after.Policy.Durability != topology.SemiSync {
 		return nil, "", false
@@ -367,7 +368,8 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	return ackers, "", false
 }
 
-// isGoodAcker reports whether the server answers, meets an acker's requirements, and has no local writes that the next master lacks.
+// isGoodAcker reports whether the server answers, meets the requirements of a semi-sync replica, and has no local writes that the next
+// master lacks.
 func isGoodAcker(p *topology.Assessment, name, master string) bool {
 	return p.Up(name) && !p.BarredUnder(master, name, topology.AsAcker) && !hasOwnWrites(p, name, master)
 }
@@ -379,10 +381,10 @@ func hasOwnWrites(p *topology.Assessment, name, master string) bool {
 	return theirs != nil && ours != nil && !ours.Held().Contains(theirs.Held().Common(p.WrittenAtReplicas()))
 }
 
-// mayFollow reports whether a server without a recent probe might be a semi-sync replica of the next master. It might in three cases. It
-// should replicate from there, and a frozen server may execute that statement late. It may acknowledge, in rotation or not, and has that
-// link from an aborted switchover or from its time as master. Or it may still have semi-sync on (Chain.Armed). A replica of a server that
-// left rotation is repointed, but not while it is silent.
+// mayFollow reports whether a server without a recent probe might be a semi-sync replica of the next master. It might in three cases: (1)
+// the server should replicate from that master, and if frozen may execute the repointing statement late; (2) it may acknowledge, in
+// rotation or not, and has a link to that master from an aborted switchover or from its own time as master; (3) it may still have semi-sync
+// on (Chain.Armed). A replica of a server that left rotation is repointed, but not while it is silent.
 func mayFollow(chain topology.Chain, name, master string) bool {
 	s, _ := chain.Server(name)
 	heir, _ := chain.Server(master)
@@ -423,7 +425,7 @@ func ForSwitchover(c topology.Case, to, actor, reason string) (*Plan, error) {
 	return &plan, nil
 }
 
-// preflight lists all reasons against a switchover to target now.
+// preflight lists all reasons against a switchover to target now. candidate is the present standby master.
 func preflight(p *topology.Assessment, target, candidate topology.Server) []string {
 	chain := p.Chain
 	var reasons []string
@@ -486,8 +488,8 @@ func preflight(p *topology.Assessment, target, candidate topology.Server) []stri
 	return reasons
 }
 
-// switchoverBlockers lists the failed requirements that forbid a switchover. It is called for the plan, and again with new facts before
-// the master becomes read-only.
+// switchoverBlockers lists the failed requirements that forbid a switchover from the master old to target. It is called for the plan, and
+// again with new facts before the master becomes read-only.
 func switchoverBlockers(f *topology.Fitness, old, target string) (reasons []string) {
 	if u := f.Barred(target, topology.AsMaster); u != nil {
 		reasons = append(reasons, u.Refusal(target, topology.AsMaster))

@@ -67,14 +67,14 @@ func ForRebuild(c topology.Case, name, donor, actor, reason string, acceptLoss b
 	return &plan, nil
 }
 
-// hasSubstitute reports whether another server can take over from a semi-sync replica in rotation before that is rebuilt.
+// hasSubstitute reports whether another server can take over from acker, a semi-sync replica in rotation, before acker is rebuilt.
 func hasSubstitute(p *topology.Assessment, acker topology.Server) bool {
 	_, ok := p.DropAcker(acker.Name)
 	return ok && acker.Standing == topology.In
 }
 
-// neverAcknowledged reports whether the server is the empty candidate of a new product. The journal names it as the acker already,
-// but no commit waits for it: it has no source, and semi-sync is off at the master.
+// neverAcknowledged reports whether the server is the empty candidate (standby master) of a new product. The journal names it as the
+// semi-sync replica already, but no commit waits for it: it has no source, and semi-sync is off at the master.
 func neverAcknowledged(p *topology.Assessment, server topology.Server) bool {
 	facts, _ := p.Facts(server.Name)
 	master, _ := p.Facts(p.Chain.Master())
@@ -102,6 +102,7 @@ func acceptedLoss(against []topology.Objection, acceptLoss bool) (*Loss, *Refusa
 	return nil, &Refusal{reasons}
 }
 
+// applierFailed reports whether the replica's SQL thread has an error. facts may be nil.
 func applierFailed(facts *topology.Facts) bool {
 	return facts != nil && facts.Link != nil && facts.Link.SQLError != ""
 }
@@ -148,13 +149,15 @@ func resetDelaySteps(p *topology.Assessment, name string) []Step {
 }
 
 // planBurn plans committing empty transactions under the GTIDs of a rebuilt server's old errant transactions, so that it cannot reuse them.
-// It runs once the server is in rotation, because that may be the only possible semi-sync replica. The server is not promoted before that.
+// The plan runs once the server is in rotation, because the server may be the only possible semi-sync replica for those commits. The server
+// is not promoted until the plan is done.
 func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }
 
-// ForRestored plans the return of a server that an operator set up again from a backup. It was out of rotation
-// because of its old data. It rejoins after its GTIDs were checked, or is quarantined for its present data.
+// ForRestored plans the return of a server that an operator set up again from the backup named snapshot. was is the server's UUID before
+// the restore, if known. The server was out of rotation because of its old data. It rejoins after its GTIDs were checked, or is quarantined
+// for its present data.
 func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)

@@ -11,8 +11,9 @@ import (
 // Release is the kind of plan that switches semi-sync off at servers before they leave the inventory.
 const Release Kind = "release"
 
-// ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is in the acker
-// set. They go into maintenance, so that no repair switches it on again meanwhile. The plan is nil if none of them answers.
+// ForRelease plans switching semi-sync off at replicas that leave the inventory while their product stays. None of them is in the recorded
+// set of semi-sync replicas. They go into maintenance, so that no repair switches semi-sync on again meanwhile. The plan is nil if none of
+// them answers.
 func ForRelease(c topology.Case, leaving []string, actor string) *Plan {
 	p := c.Digest()
 	var steps []Step
@@ -53,8 +54,8 @@ func ForProductRelease(c topology.Case, leaving []string, actor string) *Plan {
 	return releasePlan(chain, steps, "product "+chain.Product, actor)
 }
 
-// releaseReplica returns the steps that switch both sides of semi-sync off at a replica. needed is true if the master depends on that
-// replica.
+// releaseReplica returns the steps that switch both sides of semi-sync off at a replica. There are no steps if needed is true, which says
+// that the master depends on that replica.
 func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	facts, _ := p.Facts(name)
 	if needed || isSecondWriter(p, name) {
@@ -72,14 +73,15 @@ func releaseReplica(p *topology.Assessment, name string, needed bool) []Step {
 	return steps
 }
 
-// isSecondWriter reports whether a server is writable with semi-sync although it is not the master. It is a former master, whose
-// commits must not get an OK, or one that an operator promoted, which must not be fenced. Only an operator can tell.
+// isSecondWriter reports whether a server is writable with semi-sync although it is not the master. Such a server is either a former
+// master, whose commits must not get an OK, or a server that an operator promoted, which must not be fenced. Only an operator can tell.
 func isSecondWriter(p *topology.Assessment, name string) bool {
 	facts, _ := p.Facts(name)
 	return name != p.Chain.Master() && p.Up(name) && facts != nil && facts.Open() && facts.Source.Enabled
 }
 
-// releasePlan wraps the steps in a plan for removing what from the inventory. It returns nil if there are no steps.
+// releasePlan wraps the steps in a plan for a removal from the inventory; what names the servers or the product. It returns nil if there
+// are no steps.
 func releasePlan(chain topology.Chain, steps []Step, what, actor string) *Plan {
 	if len(steps) == 0 {
 		return nil

@@ -14,8 +14,8 @@ type Removal struct {
 	Replaced bool
 }
 
-// Requests lists the requests that must run before ForRelease, so that the server is not needed in its role or as a semi-sync replica. Each
-// request is planned when the one before it is done.
+// Requests lists the requests that must run before the server's replication is ended (ForRelease), so that the server is not needed in its
+// role or as a semi-sync replica. Each request is planned when the one before it is done.
 func (r Removal) Requests(c topology.Case) (requests []Request) {
 	p, chain := c.Digest(), c.Chain
 	server, _ := chain.Server(r.Server)
@@ -66,7 +66,8 @@ func (r Removal) Sessions(c topology.Case) (sources []string, semiSync bool) {
 	return sources, semiSync
 }
 
-// ForDismissal plans killing the dump threads of a silent server. If the server is still running, it reconnects and so shows itself.
+// ForDismissal plans killing the dump threads that sources still have for an unreachable replica. If the server is still running, it
+// reconnects and so shows itself.
 func (r Removal) ForDismissal(c topology.Case, actor string) (*Plan, error) {
 	return r.newPlan(c, append(r.dismissSteps(c), Step{Goal: Published, Lenient: true}), actor), nil
 }

@@ -61,8 +61,9 @@ func ForRewind(c topology.Case, open *Progress, name string, held topology.GTIDS
 	return Rewind{Cut: foreign, Why: fmt.Sprintf("%s holds %d transactions that nobody acknowledged", name, foreign.Count())}
 }
 
-// cuttableGTIDs returns the only transactions that a rewind may cut: those of the server's own UUID that it was not seen to commit, and
-// that no other answering server has. Quarantined servers do not count: nothing is fetched from them.
+// cuttableGTIDs returns the only transactions of held (the server's binary log) that may be cut off that log: those of the server's own
+// UUID that it was not seen to commit, and that no other answering server has. Quarantined servers do not count: nothing is fetched from
+// them.
 func cuttableGTIDs(p *topology.Assessment, server topology.Server, held topology.GTIDSet) topology.GTIDSet {
 	own := held.OfServer(server.UUID).Minus(p.Chain.HighWater)
 	for _, other := range p.Chain.Servers {
@@ -79,8 +80,9 @@ func RewindNoted(chain topology.Chain, cut topology.GTIDSet) bool {
 	return chain.Retired.Union(chain.Burning).Union(chain.Burned).Contains(cut)
 }
 
-// RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. The master commits empty
-// transactions under those GTIDs once the server is back, as after a rebuild, so that it does not reuse them.
+// RewindPlan returns the plan that records in the journal what a server is about to cut from its binary log. where is the location at which
+// those transactions were saved. The master commits empty transactions under those GTIDs once the server is back, as after a rebuild, so
+// that it does not reuse them.
 func RewindPlan(chain topology.Chain, name string, r Rewind, where, actor string) *Plan {
 	return &Plan{Kind: Mend, Product: chain.Product, Epoch: chain.Epoch, Rule: "rewind", Why: r.Why + "; they are in " + where,
 		Actor: actor, Purpose: Rewinds, Commit: 1,

@@ -22,9 +22,9 @@ func planReform(p *topology.Assessment, v topology.Verdict) Plan {
 	return Plan{Kind: Reform, Target: v.Server, Steps: ackerChangeSteps(p, change)}
 }
 
-// planUnblockLogins plans ending the commits that block logins at the master, which stays read-only until the next acker connects. No
-// acker acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is reopened as after a
-// restart.
+// planUnblockLogins plans ending the commits that block logins at the master, which stays read-only until the next semi-sync replica
+// (acker) connects. No acker acknowledged those commits, and meanwhile the master waits for none. If the plan is aborted, the master is
+// reopened as after a restart.
 func planUnblockLogins(p *topology.Assessment, change topology.AckerChange) Plan {
 	master := p.Chain.Master()
 	free, open := Step{Goal: Freed, Server: master}, Step{Goal: Writable, Server: master}
@@ -106,9 +106,10 @@ func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Ste
 	return append(steps, Step{Goal: Ackers, Others: after, Need: change.Acks})
 }
 
-// confirmSteps returns the step that commits an empty transaction after an acker's semi-sync is switched off and before it leaves the
-// journal's set, if that is needed. A commit that waits for several acknowledgements still counts those of former ackers. A later commit
-// cannot, so it proves that enough of the others have the earlier ones.
+// confirmSteps returns the step that commits an empty transaction after semi-sync is switched off at a replica (an acker) and before the
+// replica leaves the journal's set, if the step is needed. need is how many acknowledgements the master waits for. A commit that waits for
+// several acknowledgements still counts those of former ackers. A later commit cannot, so it proves that enough of the others have the
+// earlier ones.
 func confirmSteps(chain topology.Chain, need int) []Step {
 	if need > 1 || chain.Alone() {
 		return []Step{{Goal: Confirmed, Server: chain.Master()}}
@@ -185,8 +186,8 @@ func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Raise, Target: name, Steps: append(steps, Step{Goal: Published})}
 }
 
-// ForMaintenance plans taking a server out of rotation until an operator ends the maintenance or its time is over. No other server depends
-// on it meanwhile.
+// ForMaintenance plans taking a server out of rotation until an operator ends the maintenance or the time until is reached (zero for no
+// limit). No other server depends on it meanwhile.
 func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
@@ -211,8 +212,8 @@ func ForMaintenance(c topology.Case, name, actor, reason string, until time.Time
 		Purpose: StartsMaintenance, Target: name, Steps: steps, Commit: len(steps)}, nil
 }
 
-// leaveRotationSteps returns the steps that take a server out of rotation; out is the one that changes its standing. Another acker
-// replaces it first, and no other server depends on it afterwards.
+// leaveRotationSteps returns the steps that take a server out of rotation; out is the step that records this in the journal. Another
+// semi-sync replica replaces the server first, and no other server depends on it afterwards.
 func leaveRotationSteps(p *topology.Assessment, out Step) ([]Step, error) {
 	chain, name := p.Chain, out.Server
 	var steps []Step

@@ -9,7 +9,7 @@ import (
 
 // ForStop returns the next plan that lets a server shut down without stopping writes, or nil if writes do not depend on it. A master is
 // switched over, to a slave if the candidate cannot take over. A semi-sync replica hands that duty to another server, and keeps its place
-// in the chain. Mode and pause forbid these plans like any automatic action. A Refusal says why there is no plan.
+// in the chain. Observe mode and a pause forbid these plans like any automatic action. A Refusal says why there is no plan.
 func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	switch {
@@ -21,7 +21,8 @@ func ForStop(c topology.Case, name, actor string) (*Plan, error) {
 	return nil, nil
 }
 
-// planMasterStop plans the switchover away from a master that is shutting down, or the change of candidate that must precede it.
+// planMasterStop plans the switchover away from a master that is shutting down, or the change of candidate (standby master) that must
+// precede it.
 func planMasterStop(p *topology.Assessment, actor string) (*Plan, error) {
 	if may, why := p.Chain.MayAct(p.Now, topology.Failover); !may {
 		return nil, Refusal{[]string{why}}

@@ -9,8 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ErrErrant says that a server holds transactions that its chain does not, so it
-// must not follow.
+// ErrErrant says that a server holds transactions that its chain does not, so it must not become a replica.
 var ErrErrant = errors.New("errant transactions")
 
 // How long steps wait within one try; a step that needs longer is tried again.
@@ -19,8 +18,8 @@ const (
 	// handoverTimeout limits the part of a switchover in which no client can write.
 	handoverTimeout = 3 * time.Second
 	catchUpTimeout  = 30 * time.Second
-	// nonAckerTimeout is what a survivor is given that may hold more than was
-	// acknowledged: without it, it will be rebuilt.
+	// nonAckerTimeout limits a fetch from a surviving replica that may hold more than was acknowledged. If the fetch fails, that replica
+	// will be rebuilt.
 	nonAckerTimeout = time.Second
 )
 
@@ -30,7 +29,7 @@ type stepContext struct {
 	chain topology.Chain
 	plan  Plan
 	step  Step
-	note  *Note
+	note  *Note // the step's result, which the handler fills in
 }
 
 // noteHighWater records in the step's result the GTIDs that the next master is proved to hold.
@@ -40,7 +39,7 @@ func (s stepContext) noteHighWater(set topology.GTIDSet) {
 	}
 }
 
-// GoalHandler pairs a step's goal with the function that reaches it. That function returns a message for the history, which may be empty.
+// GoalHandler pairs a step's goal with the function that reaches it. The function returns a message for the history, which may be empty.
 type GoalHandler struct {
 	Goal  Goal
 	reach func(context.Context, stepContext) (string, error)
@@ -88,7 +87,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 	}
 }
 
-// Reach executes one step of a plan, and returns a note of what it found or did. It may be called again after any error.
+// Reach executes one step of a plan, and returns a record of what it found or did. It may be called again after any error.
 func Reach(ctx context.Context, w World, chain topology.Chain, plan Plan, step Step) (Note, error) {
 	note := Note{Step: step.String()}
 	for _, g := range Goals {

@@ -26,7 +26,8 @@ const (
 )
 
 // catchUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
-// meanwhile. The Closed step ends the throttle, or else the controller does. It returns a history message.
+// meanwhile. The step that makes the master read-only ends the throttle, or else the leader's control loop does. It returns a history
+// message.
 func catchUp(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.probeSource(ctx)
 	if err != nil {
@@ -84,14 +85,14 @@ func nextThrottle(now, waited, still time.Duration) time.Duration {
 	return min(max(2*now, firstThrottle), max(now, limit))
 }
 
-// unthrottle removes failoverd's throttle, and restores the commit delay that the operator had set.
+// unthrottle removes failoverd's commit delay if facts show one, and restores the operator's, which info (the server's journal entry) has.
 func unthrottle(ctx context.Context, info topology.Server, server Server, facts topology.Facts) {
 	if facts.CommitDelay.Throttle() > 0 {
 		_ = server.SetCommitDelay(ctx, info.CommitDelay) // the controller does it again for as long as it sees the throttle
 	}
 }
 
-// relaxSyncs lets the server execute its relay log without a sync for each commit, but only in the run of mysqld that the journal has
+// relaxSyncs lets the server execute its relay log without a disk sync for each commit, but only in the run of mysqld that the journal has
 // recorded. It returns a history message.
 func relaxSyncs(ctx context.Context, s stepContext) (string, error) {
 	info, server, err := s.lookup(s.step.Server)

@@ -56,7 +56,8 @@ func revokeAll(ctx context.Context, s stepContext, names []string) (stopped int,
 	return stopped, left, failed[s.step.Server]
 }
 
-// answeringServers returns the step's server, ackers and others, each once, without those in Silent.
+// answeringServers returns the names in the step's Server, Ackers and Others, each once, without those that did not answer when the plan
+// was made (Silent).
 func (s Step) answeringServers() []string {
 	var out []string
 	for _, name := range slices.Concat([]string{s.Server}, s.Ackers, s.Others) {
@@ -80,7 +81,7 @@ func (s stepContext) returnedServers() []string {
 	return out
 }
 
-// revoke stops the server's IO thread. At a replica of the old master it also switches semi-sync off, because an operator may start the
+// revoke stops the server's IO thread. At a replica of the old master it also switches semi-sync off, because an operator may start the IO
 // thread again at any time.
 func revoke(ctx context.Context, s stepContext, server Server) error {
 	facts, err := server.Look(ctx)
@@ -190,8 +191,8 @@ func (s stepContext) checkPromotable(f *topology.Fitness) error {
 	return nil
 }
 
-// feedAll makes the target fetch what it lacks from each named server. in counts the semi-sync replicas among them whose relay log is known
-// to be intact, and whose transactions the target now has. notes are history messages.
+// feedAll makes the target fetch what it lacks from each named server. The result in counts the semi-sync replicas among them whose relay
+// log is known to be intact, and whose transactions the target now has. notes are history messages.
 func feedAll(ctx context.Context, s stepContext, target Server, names []string) (in int, notes []string, err error) {
 	seen := probeInParallel(ctx, s, append([]string{s.step.Server}, names...))
 	fitness := s.chain.Fitness(seen.facts())
@@ -226,14 +227,16 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 	return in, notes, nil
 }
 
-// errApplierStuck says that a survivor cannot apply what the target lacks.
+// errApplierStuck says that a surviving replica cannot apply the transactions that a failover's target lacks.
 var errApplierStuck = errors.New("its applier stopped")
 
-// errMissingRows says that a survivor has GTIDs without their rows. The target would count them as executed.
+// errMissingRows says that a surviving replica has GTIDs without their rows. A failover's target that fetched them would count them as
+// executed.
 var errMissingRows = errors.New("it does not hold everything")
 
 // feedFrom makes target fetch what it lacks from one surviving replica. vouches is true if that replica is sure to still have all that it
-// acknowledged. only is true if it alone may have what another cannot apply; it then gets as much time as a semi-sync replica.
+// acknowledged. only is true if the replica alone may have what another cannot apply; it then gets as much time as a semi-sync replica.
+// seen caches probes, and note is a history message.
 func feedFrom(ctx context.Context, s stepContext, target Server, name string, only bool, seen probeResults,
 	fitness *topology.Fitness) (note string,
 	vouches bool, err error) {
@@ -260,8 +263,9 @@ func feedFrom(ctx context.Context, s stepContext, target Server, name string, on
 	return note, info.Vouches(theirs), err
 }
 
-// copyFrom makes the target replicate from the survivor info until it has executed all that the survivor's probe (theirs) showed. only is
-// as in feedFrom. It returns a history message.
+// copyFrom makes the target replicate from a surviving replica (info) until the target has executed all that the replica's probe (theirs)
+// showed. only is true if that replica alone may have what another cannot apply, and so gets more time. seen caches probes. The string is a
+// history message.
 func copyFrom(ctx context.Context, s stepContext, target Server, info topology.Server, theirs topology.Facts, only bool,
 	seen probeResults, fitness *topology.Fitness) (string, error) {
 	name, survivor := info.Name, s.Server(info)
@@ -326,7 +330,7 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 }
 
 // awaitFetched waits until the target has executed the set. A wait shorter than drainTimeout is repeated while the target makes progress,
-// as over a slow network: a survivor that keeps more than the next master is errant, and must be rebuilt.
+// as over a slow network: a replica left with transactions that the next master lacks is errant, and must be rebuilt.
 func awaitFetched(ctx context.Context, target Server, set topology.GTIDSet, timeout time.Duration) error {
 	for missing, left := set, drainTimeout; ; {
 		err := forceExecuted(ctx, target, set, timeout) // a delay is kept when a server follows another
@@ -347,8 +351,8 @@ type probeResults map[string]struct {
 	err   error
 }
 
-// probeInParallel probes the named servers concurrently. In sequence, the probes would take most of the time of a failover that has
-// nothing to feed.
+// probeInParallel probes the named servers concurrently. In sequence, the probes would take most of the time of a failover whose target has
+// nothing to fetch.
 func probeInParallel(ctx context.Context, s stepContext, names []string) probeResults {
 	var servers []topology.Server
 	for _, name := range names {
@@ -408,8 +412,8 @@ func finishFeed(ctx context.Context, target Server) (topology.Facts, error) {
 }
 
 // awaitReceived waits until the server holds, executed or in its relay log, what its source has committed. It keeps waiting while more
-// arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for it too. It
-// returns a history message.
+// arrives: a former master must catch up on the second in which it changed its source. It gives up sooner if commits wait for the server
+// too. It returns a history message.
 func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.probeSource(ctx)
 	if err != nil {
@@ -445,8 +449,8 @@ func awaitReceived(ctx context.Context, s stepContext) (string, error) {
 	}
 }
 
-// How often awaitReceived probes within one try, how many probes without progress end it, and how many do in any case. A
-// failover does not wait for that: it breaks the plan off.
+// A wait for a replica to receive transactions probes every receivedEvery. One try ends after maxIdleProbes probes without progress, or
+// maxReceiveProbes in all. A failover does not wait for the try to end: it aborts the running plan.
 const (
 	receivedEvery    = 20 * time.Millisecond
 	maxIdleProbes    = 50

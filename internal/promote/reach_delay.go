@@ -24,7 +24,7 @@ func applyDelay(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("its delay of %s is put back", delay), server.SetDelay(ctx, delay)
 }
 
-// dueDelay returns the delay of the inventory if the step has to set it at a server with these facts, and 0 otherwise.
+// dueDelay returns the inventory's SOURCE_DELAY if the step has to set it at a server with these facts, and 0 otherwise.
 func (s stepContext) dueDelay(facts topology.Facts) time.Duration {
 	if info, _ := s.chain.Server(s.step.Server); s.chain.NeedsDelay(info, facts) && s.startsApplier(facts) {
 		return info.Delay.Std()

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// reconnectTime is how long a replica that runs is given to connect again. Its first try is at once.
+// reconnectTime is how long a running replica is given to reconnect after its dump thread was killed. A replica's first try is immediate.
 const reconnectTime = time.Second
 
 // killDumpThreads kills the dump threads of the replicas in Step.Others. A later probe shows which of them have reconnected. It returns a

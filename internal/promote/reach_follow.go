@@ -72,7 +72,7 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 	return note, resumeReceiver(ctx, server, facts, err)
 }
 
-// relink checks a read-only server for errant transactions, and points it at the source.
+// relink checks a read-only server for errant transactions, and points it at the source. note is a history message.
 func relink(ctx context.Context, s stepContext, server Server, facts topology.Facts, source topology.Server) (note string, err error) {
 	here := facts.Link != nil && facts.Link.SourceAddr == source.Addr() && facts.Link.AutoPosition
 	if facts.Link != nil && !here {
@@ -106,7 +106,7 @@ func relink(ctx context.Context, s stepContext, server Server, facts topology.Fa
 	return note, server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
-// repairLink corrects a replication link that already has the right source.
+// repairLink corrects a replication link that already has the right source. mayAck says whether semi-sync should be on at the replica.
 func repairLink(ctx context.Context, s stepContext, server Server, facts topology.Facts, mayAck bool) error {
 	if facts.Link.SQL != topology.On && s.startsApplier(facts) {
 		if err := server.StartApplier(ctx); err != nil {
@@ -175,7 +175,7 @@ func checkNoErrant(ctx context.Context, s stepContext, server Server) error {
 }
 
 // referenceServer returns the server whose GTID set defines the chain's: the master, or in a failover the target, which has fetched all
-// missing transactions by then.
+// missing transactions before it is used as the reference.
 func (s stepContext) referenceServer() string {
 	if s.plan.Kind == Failover {
 		return s.plan.Target

@@ -11,7 +11,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// donorTimeout is how long a donor gets to execute what its clone must hold. Under load even the best replica is always a little behind.
+// donorTimeout is how long a clone donor gets to execute what its clone must hold. Under load even the best replica is always a little
+// behind.
 const donorTimeout = 5 * time.Second
 
 // checkReplaceable is the last check before a server's data is replaced. It probes all servers again, and returns an error if anything
@@ -63,8 +64,8 @@ func checkReplaceable(ctx context.Context, s stepContext) error {
 	return fmt.Errorf("%w%w", err, ErrNeedsOperator) // the tables stay as they are
 }
 
-// refreshForeignTables rereads each server's non-InnoDB tables, which a clone would leave empty. A probe caches them for minutes, and may
-// miss a new one.
+// refreshForeignTables rereads each server's non-InnoDB tables, which a clone would leave empty. It updates looks, the probes by server
+// name. A probe caches the tables for minutes, and may miss a new one.
 func refreshForeignTables(ctx context.Context, s stepContext, looks map[string]topology.Facts) error {
 	for _, info := range s.chain.Servers {
 		facts, answers := looks[info.Name]
@@ -84,8 +85,8 @@ func refreshForeignTables(ctx context.Context, s stepContext, looks map[string]t
 // ErrNeedsOperator marks an error that only an operator can resolve, so that a retry is useless. It has no text of its own.
 var ErrNeedsOperator = errors.New("")
 
-// checkMasterData returns an error unless the master holds all that it had committed. It runs before a master is reopened or used as a
-// reference: after a power cut it may have come back with a new disk.
+// checkMasterData returns an error unless the master holds all that it had committed. It runs before a master is made writable again or
+// compared with other servers: after a power cut the master may have come back with a new disk.
 func checkMasterData(ctx context.Context, s stepContext, master string, facts topology.Facts) error {
 	info, _ := s.chain.Server(master)
 	looks := map[string]topology.Facts{info.Name: facts}

@@ -9,8 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// resumeReceiver restarts the receiver that a failed step had stopped, and returns the failure. The receiver stays stopped while the relay
-// log drains, so that the next try gets further, and if the server's semi-sync setting has changed: its old source must not see that.
+// resumeReceiver restarts the receiver (IO thread) that a failed step had stopped, and returns failure, the step's error. found is the
+// probe from before the step. The receiver stays stopped while the relay log drains, so that the next try gets further, and if the server's
+// semi-sync setting has changed: its old source must not see the new setting.
 func resumeReceiver(ctx context.Context, server Server, found topology.Facts, failure error) error {
 	if failure == nil || found.Link == nil || found.Link.IO == topology.Off || errors.Is(failure, ErrNotYet) || ctx.Err() != nil {
 		return failure
@@ -43,6 +44,7 @@ func reconnectReceiver(ctx context.Context, s stepContext) (string, error) {
 	return "", awaitConnected(ctx, s, server)
 }
 
+// restartReceiver stops and starts the server's IO thread.
 func restartReceiver(ctx context.Context, server Server) error {
 	if err := server.StopReceiver(ctx); err != nil {
 		return err
@@ -50,15 +52,17 @@ func restartReceiver(ctx context.Context, server Server) error {
 	return server.StartReceiver(ctx)
 }
 
+// errLinkRefused says that a replica's IO thread was started, and its source refused the connection.
 var errLinkRefused = errors.New("its source refuses the link")
 
-// awaitConnected waits briefly for a started receiver to connect. If even the configured password does not help, it fails, so that the
+// awaitConnected waits briefly for a started IO thread to connect. If even the configured password does not help, it fails, so that the
 // repair is retried with backoff.
 func awaitConnected(ctx context.Context, s stepContext, server Server) error {
 	return awaitConnectedUnless(ctx, s, server, func(topology.Link) bool { return false })
 }
 
-// awaitConnectedUnless waits briefly for a started receiver to connect, but returns errLinkRefused as soon as refused holds.
+// awaitConnectedUnless waits briefly for a started IO thread to connect, but returns errLinkRefused as soon as refused returns true for the
+// link.
 func awaitConnectedUnless(ctx context.Context, s stepContext, server Server, refused func(topology.Link) bool) error {
 	for look := 0; ; look++ {
 		facts, err := server.Look(ctx)

@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// endLink stops the IO thread before a change of source, and then checks for errant transactions: until it stops, the old link may bring in
-// what the new source never had. The check covers the relay log, which is kept for the new link. Only a relay log that fails the check, or
-// that MySQL cannot keep, is executed first. It returns a history message.
+// endLink stops the IO thread before a change of source, and then checks for errant transactions: until the thread stops, the old link may
+// bring in what the new source never had. The check covers the relay log, which is kept for the new link. Only a relay log that fails the
+// check, or that MySQL cannot keep, is executed first. found is the server's probe from before. It returns a history message.
 func endLink(ctx context.Context, s stepContext, server Server, found topology.Facts) (string, error) {
 	if err := server.StopReceiver(ctx); err != nil {
 		return "", err
@@ -102,7 +102,7 @@ func (s stepContext) startsApplier(facts topology.Facts) bool {
 		s.plan.Kind == Protect && facts.Link.IO == topology.Off
 }
 
-// needsReceiver reports whether the plan depends on the server's receiver.
+// needsReceiver reports whether the plan depends on the IO thread of the step's server.
 func (s stepContext) needsReceiver() bool {
 	return s.plan.Target == s.step.Server || s.plan.After != nil && s.plan.After.IsAcker(s.step.Server) || s.plan.arms(s.step.Server)
 }

@@ -134,7 +134,8 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	return announced, nil
 }
 
-// closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover.
+// closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover. old controls that
+// master, and info is its journal entry.
 func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) error {
 	seen := probeInParallel(ctx, s, []string{s.step.Server, s.step.Source})
 	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {

@@ -78,8 +78,8 @@ func saveErrant(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d errant transactions are in %s", errant.Count(), where), nil
 }
 
-// errantAt returns the transactions of a read-only server that the master lacks or has with other content. The master is probed
-// afterwards.
+// errantAt returns the transactions of a read-only server that the master lacks or has with other content. info and facts are the server's
+// journal entry and probe. The master is probed after the server.
 func errantAt(ctx context.Context, s stepContext, info topology.Server, facts topology.Facts) (topology.GTIDSet, error) {
 	_, master, err := s.lookup(s.chain.Master())
 	if err != nil {

@@ -45,8 +45,8 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
 }
 
-// checkBurnedAreEmpty returns an error if the next master has rows under the GTIDs in doubt, which are empty transactions on all other
-// servers. It does not need the old master. The string is a history message.
+// checkBurnedAreEmpty returns an error if the next master has rows under the GTIDs in the set doubt, which are empty transactions on all
+// other servers. It does not need the old master. The string is a history message.
 func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
 	if doubt.Empty() {
 		return "", nil
@@ -62,8 +62,8 @@ func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doub
 }
 
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty
-// transactions under them, the difference is invisible. An unreachable replica is taken to have what the step's server has, unless that
-// server used these GTIDs twice.
+// transactions under them, the difference is invisible. An unreachable replica is assumed to have the same content as the step's server,
+// unless the step's server used these GTIDs twice.
 func (s stepContext) changeElsewhere(ctx context.Context, set topology.GTIDSet) (string, error) {
 	for _, other := range s.chain.Servers {
 		if other.Name == s.step.Server || other.Name == s.chain.Master() {

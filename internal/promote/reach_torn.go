@@ -54,9 +54,9 @@ func checkNotPurged(ctx context.Context, s stepContext, facts topology.Facts) er
 	return nil
 }
 
-// dropSkippedRelayLog is called when a wait for the relay log to be executed has timed out. An applier skips events with its own server_id,
-// and then idles with transactions that it will never execute. Such a relay log is discarded if other servers hold its content. The step
-// still fails, so that the rules see whether a gap is left.
+// dropSkippedRelayLog is called when a wait for the relay log to be executed has timed out with the error failure. An applier skips events
+// with its own server_id, and then idles with transactions that it will never execute. Such a relay log is discarded if other servers hold
+// its content. The step still fails, so that the rules see whether a gap is left.
 func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, failure error) error {
 	if !errors.Is(failure, ErrNotYet) || s.plan.Kind.Promotes() {
 		return failure
@@ -81,8 +81,8 @@ func dropSkippedRelayLog(ctx context.Context, s stepContext, server Server, fail
 // the master in a chain of two.
 func (s stepContext) copiesNeeded() int { return min(2, len(s.chain.Servers)-1) }
 
-// awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus. It fails unless need servers, the master
-// among them, hold that too. It waits briefly for transactions in transit.
+// awaitHeldElsewhere returns the unexecuted part of the server's relay log, without surplus (transactions that the master lacks). It fails
+// unless need servers, the master among them, hold that part too. It waits briefly for transactions in transit.
 func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surplus topology.GTIDSet,
 	need int) (pending topology.GTIDSet, err error) {
 	facts, err := server.Look(ctx)

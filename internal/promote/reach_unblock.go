@@ -17,8 +17,8 @@ const (
 	unblockEvery = time.Second
 )
 
-// waitUnblocking repeats a wait that acknowledged writes depend on. Between tries it removes what blocks the applier: locks of any kind,
-// and a delay. It returns a description of what it removed.
+// waitUnblocking calls wait, a wait for the applier that acknowledged writes depend on, in short tries until timeout. Between tries it
+// removes what blocks the applier: locks of any kind, and a delay. It returns a description of what it removed.
 func waitUnblocking(ctx context.Context, server Server, timeout time.Duration, wait func(time.Duration) error) (string, error) {
 	var notes []string
 	var refused error

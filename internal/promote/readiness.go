@@ -33,7 +33,7 @@ type Obstacle string
 const (
 	ObstacleMode     Obstacle = "mode"      // the product is only observed
 	ObstaclePause    Obstacle = "pause"     // the product is paused
-	ObstacleBrake    Obstacle = "brake"     // the global brake holds
+	ObstacleBrake    Obstacle = "brake"     // the global brake (the limit on mass failovers) applies
 	ObstacleHoldDown Obstacle = "hold-down" // the last failover was a short time ago
 	ObstacleWatchers Obstacle = "watchers"  // no majority could store the plan
 	ObstacleServers  Obstacle = "servers"   // the rules make no plan, or one of its steps cannot finish
@@ -69,7 +69,7 @@ func (r Rehearsal) Against() string {
 // Watcher is a voting member of the Raft cluster, as input to the simulation of a host loss.
 type Watcher struct {
 	ID, Host string
-	Leads    bool
+	Leads    bool // it is the Raft leader
 	// Stores says whether the watcher would store a journal entry now. If not, Why is the reason, such as "does not answer".
 	Stores topology.Answer
 	Why    string
@@ -111,7 +111,7 @@ const (
 )
 
 // noticeTime estimates the delay between a rule matching and its plan being made: the first unanswered ping is sent up to one period after
-// the loss, and the leader judges once a period.
+// the loss, and the leader judges once a period. left lists the watchers that survive the loss of the host.
 func noticeTime(p *topology.Assessment, when Conditions, left []Watcher) topology.Duration {
 	took := 2 * p.Chain.Policy.ProbeEvery
 	if when.Open != nil || slices.ContainsFunc(p.Chain.Servers, func(s topology.Server) bool { return p.Stuck(s.Name) }) {
@@ -167,7 +167,7 @@ func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsa
 	return r
 }
 
-// changesAcks reports whether the plan changes how many acknowledgements the master waits for, or takes an acker away.
+// changesAcks reports whether the plan changes how many acknowledgements the master waits for, or takes a semi-sync replica away.
 func changesAcks(chain topology.Chain, plan Plan) bool {
 	return slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Acks || s.Goal == Disarmed && chain.IsAcker(s.Server) })
 }
@@ -191,8 +191,8 @@ func lossOfHost(p *topology.Assessment, when Conditions, server topology.Server)
 	return loss, left
 }
 
-// checkMayAct returns a result with the answer no if the mode, a pause or the global brake forbids automatic recovery. That is a failover
-// if ofMaster is true, and otherwise a change of semi-sync replicas.
+// checkMayAct returns a result with the answer no if the mode, a pause or the global brake (the limit on mass failovers) forbids automatic
+// recovery. The recovery is a failover if ofMaster is true, and otherwise a change of semi-sync replicas.
 func checkMayAct(chain topology.Chain, now time.Time, when Conditions, ofMaster bool) Rehearsal {
 	action := topology.Reform
 	if ofMaster {
@@ -211,7 +211,7 @@ func checkMayAct(chain topology.Chain, now time.Time, when Conditions, ofMaster 
 	return Rehearsal{Answer: topology.Yes}
 }
 
-// checkQuorum says whether the watchers that are left could commit a plan.
+// checkQuorum says whether the watchers that are left, out of all, could commit a plan after the host of the server named lost has failed.
 func checkQuorum(all, left []Watcher, lost string) Rehearsal {
 	need, store, may := len(all)/2+1, 0, 0
 	var reasons []string
@@ -258,7 +258,7 @@ func simulateRecovery(p *topology.Assessment, loss topology.HostLoss) (r Rehears
 	return r
 }
 
-// explainNoPlan explains a verdict that leaves writes stopped.
+// explainNoPlan returns the result of a simulated host loss whose verdict v leaves writes stopped. lost names the server on that host.
 func explainNoPlan(p *topology.Assessment, v topology.Verdict, lost string) Rehearsal {
 	switch {
 	case v.Rule == topology.RuleTooFewViews && p.TooFewViews():

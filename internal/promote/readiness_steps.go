@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ackerChangeTime is what it takes to give the master another acker (docs/figures.md).
+// ackerChangeTime is how long it takes to give the master another semi-sync replica (docs/figures.md).
 const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 
 // simulatePlan predicts whether the plan would bring writes back, and how soon. now is the present state, and after the state without the
@@ -49,8 +49,8 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 }
 
 // whyAckerCannotMove returns why the next semi-sync replica could not be repointed to the target if it had received more from the old
-// master, or "". Such a replica is delayed or stopped, so the target cannot fetch from it, and its relay log must be fetched again: see
-// refetch.
+// master, or "". Such a replica is delayed or stopped, so the target cannot fetch from it, and its relay log must be discarded and fetched
+// again.
 func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 	i := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Armed })
 	if i < 0 {
@@ -75,7 +75,7 @@ func whyAckerCannotMove(p *topology.Assessment, plan Plan) string {
 }
 
 // nextAckerTime returns the next master's semi-sync replica, if it replicates from the old master, and how long a failover may wait for it.
-// It must execute what only it has received before the target can fetch that.
+// That replica must execute the transactions that only it has received before the target can fetch them.
 func nextAckerTime(p *topology.Assessment, plan Plan) (server string, took topology.Duration) {
 	for _, s := range p.Chain.Servers {
 		if facts, _ := p.Facts(s.Name); plan.arms(s.Name) && follows(p, s.Name, plan.From) && !facts.Link.HoldsBack() {
@@ -150,7 +150,7 @@ func whySourcePurged(p *topology.Assessment, step Step) string {
 }
 
 // whyUnmovable returns why the step's server may be unable to change its source, or "": its applier cannot execute the relay log. MySQL
-// would drop that log, or it may hold what the next master never gets: see endLink.
+// would drop that log, or it may hold what the next master never gets.
 func whyUnmovable(p *topology.Assessment, step Step) string {
 	if !p.Stuck(step.Server) || follows(p, step.Server, step.Source) {
 		return ""

@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Request is an operator's command that changes something. Advice suggests a request only if FirstAccepted has passed it.
+// Request is an operator's command that changes something. A request is suggested to operators only if its dry run passes.
 type Request struct {
 	Verb    Verb   `json:"verb"`
 	Product string `json:"product"`

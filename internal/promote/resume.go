@@ -13,10 +13,11 @@ type Course string
 
 // The courses.
 const (
-	GoOn Course = "go-on"
+	GoOn Course = "go-on" // continue the plan
 	// Abort gives the plan up before any server was made writable, and runs its undo steps. During the undo, it gives those up too.
 	Abort Course = "abort"
-	// Supersede ends the plan and records its promotion as done, because it may be. The new master is then judged like any other.
+	// Supersede ends the plan and records its promotion as done, because the target may be writable.
+	// The new master is then judged like any other.
 	Supersede Course = "supersede"
 	// GiveWay aborts a rebuild in favour of another repair. Nothing failed, and the abort can wait for the end of a tick.
 	GiveWay Course = "give-way"
@@ -28,12 +29,13 @@ const (
 // rebuildTimeout is how long a server that restarts with its new data may be away.
 const rebuildTimeout = topology.Duration(time.Minute)
 
-// GivesWayPrefix starts the abort reason of a rebuild that yields to another repair. Programs of the first release tell by it that nothing
-// failed.
+// GivesWayPrefix starts the abort reason of a rebuild that yields to another repair. From this prefix, programs of failoverd's first
+// release know that nothing failed.
 const GivesWayPrefix = "gives way: "
 
 // Yields reports whether the running plan may be interrupted mid-step for something more urgent. It may not during an undo, during a
-// failover until its target is writable, or in a switchover's commit step. Repairs finish what an interrupted plan leaves.
+// failover until its target is writable, or in the step that is a switchover's point of no return. Repairs finish what an interrupted plan
+// leaves.
 func (p Progress) Yields() bool {
 	switch {
 	case p.Undoing:
@@ -66,7 +68,7 @@ func Resume(c topology.Case, open Progress, failed string) (Course, string) {
 }
 
 // resumeSwitchover decides whether a switchover whose target is not writable yet goes on, and says why. Aborting loses nothing, so a
-// failure, a failover or a repair that unblocks commits aborts it.
+// failure, a failover or a repair that unblocks commits aborts it. failed is the error of the next step's last try, or "".
 func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -81,7 +83,8 @@ func resumeSwitchover(c topology.Case, failed string) (Course, string) {
 }
 
 // resumeUndo decides whether the undo of a plan goes on, and says why. It aborts the undo if the old master died, lost its data or was
-// replaced by an operator, because waiting would never end. No other server was made writable, so the chain is judged as it is.
+// replaced by an operator, because waiting would never end. No other server was made writable, so the chain is judged as it is. failed is
+// the error of the next step's last try, or "".
 func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed == "" {
 		return GoOn, ""
@@ -97,7 +100,7 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 
 // resumeFailover decides whether a failover goes on after a step failed before the target became writable, and says why. If the target
 // cannot be made ready, an old master that is back is preferred, unless it came back with fewer transactions than its semi-sync replica. An
-// operator's failover goes on until its target is put into backoff.
+// operator's failover goes on until its target is recorded as having failed. failed is the step's error.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Digest(), open.Plan
 	switch {
@@ -133,7 +136,8 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 }
 
 // resumeFailedKill decides whether a failover goes on after its kill step failed, as when the guard (host agent) is lost with its host, and
-// says why. It goes on at the time when a failover without a kill would begin, so that hooks and operators see only one failover.
+// says why. It goes on at the time when a failover without a kill would begin, so that hooks and operators see only one failover. failed is
+// the step's error.
 func resumeFailedKill(c topology.Case, plan Plan, failed string) (Course, string) {
 	c.Guarded = nil
 	p := c.Digest()
@@ -154,7 +158,7 @@ func hasBetterTarget(p *topology.Assessment, plan Plan) bool {
 }
 
 // resumeRepair decides whether a plan that promotes no server goes on, and says why. A failed repair is dropped, and the rules ask again if
-// needed. A repair never blocks a failover.
+// needed. A repair never blocks a failover. failed is the error of the next step's last try, or "".
 func resumeRepair(c topology.Case, open Progress, failed string) (Course, string) {
 	if failed != "" {
 		return Abort, failed
@@ -205,8 +209,8 @@ func resumeRebuild(c topology.Case, open Progress) (Course, string) {
 	return GoOn, ""
 }
 
-// resumeOpened decides whether a promotion past its point of no return goes on, and says why. It judges the chain as it will be, and
-// supersedes the plan if the new master has died too.
+// resumeOpened decides whether a promotion past its point of no return goes on, and says why. It judges the chain as it will be, and ends
+// the plan, recorded as done, if the new master has died too. failed is the error of the next step's last try, or "".
 func resumeOpened(c topology.Case, open Progress, failed string) (Course, string) {
 	was := "was opened"
 	switch {

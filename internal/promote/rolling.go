@@ -60,7 +60,7 @@ type Restart struct {
 // RestartStage is how far a Restart is. The stages are a wire format: append, never rename.
 type RestartStage string
 
-// The stages, in their order.
+// The stages of one server's restart, in order. Its guard is the agent on its host.
 const (
 	RestartPending   RestartStage = "pending"
 	RestartOrdered   RestartStage = "ordered"    // its guard may ask for a confirmation

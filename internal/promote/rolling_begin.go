@@ -11,8 +11,8 @@ import (
 // GuardFaults maps a server name to the reason why its guard (host agent) cannot restart it. A server without an entry can be restarted.
 type GuardFaults map[string]string
 
-// ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last has stopped, the result resumes it and
-// skips servers that have restarted since. The notes are for the operator who confirms it.
+// ForRolling plans a rolling restart, or returns a Refusal with every reason against it. If last, the previous rolling restart, has
+// stopped, the result resumes it and skips servers that have restarted since. The notes are for the operator who confirms it.
 func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, notes []string, err error) {
 	p, chain := c.Digest(), c.Chain
 	r = Rolling{Began: c.Now.UTC()}
@@ -63,8 +63,8 @@ func ForRolling(c topology.Case, guards GuardFaults, last *Rolling) (r Rolling, 
 	return r, append(notes, rollingNotes(p, r)...), nil
 }
 
-// restartOrder returns the restarts in order: first those in known that are already done, then the slaves, the dump slaves, the candidate
-// and the master.
+// restartOrder returns the restarts in order: first the finished ones among known (those of an earlier attempt), then the slaves, the dump
+// slaves, the candidate and the master.
 func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	var happened, pending []Restart
 	for _, s := range known {
@@ -85,7 +85,8 @@ func restartOrder(p *topology.Assessment, known []Restart) []Restart {
 	return append(happened, pending...)
 }
 
-// switchoverTarget returns the target chosen earlier if that can still become the candidate, and otherwise the candidate.
+// switchoverTarget returns the server to which a rolling restart switches over: earlier, its previous choice, if that server can still
+// become the candidate (the standby master), and otherwise the present candidate.
 func switchoverTarget(p *topology.Assessment, earlier string) string {
 	if _, err := ForMakeCandidate(p.Case, earlier, "", ""); err == nil {
 		return earlier

@@ -14,7 +14,7 @@ type Move struct {
 	// Next is the new state of the rolling restart, to be stored in the journal.
 	Next *Rolling
 	Plan *Plan
-	// Waits names the server to wait for. Unlimited is true if this wait does not count towards the timeout.
+	// Waits says what is waited for, as text. Unlimited is true if this wait does not count towards the timeout.
 	Waits     string
 	Unlimited bool
 }
@@ -92,7 +92,8 @@ func (r Rolling) stopReasons(p *topology.Assessment, s Restart) []string {
 	return problems
 }
 
-// advance takes the current restart one stage further, or says what that waits for.
+// advance takes the current restart one stage further, or says what that waits for. waited is the time since the rolling restart last
+// changed.
 func (r Rolling) advance(p *topology.Assessment, s Restart, guards GuardFaults, waited time.Duration) Move {
 	switch {
 	case s.Stage == RestartConfirmed && p.Up(s.Server):
@@ -189,7 +190,8 @@ func (s Restart) hasNewProcess(p *topology.Assessment) bool {
 	return s.Stage != RestartSeen && s.Stage != RestartDone && now != "" && now != s.Process
 }
 
-// markRestarted returns the restart at stage RestartSeen, with the GTIDs that the server must catch up to.
+// markRestarted returns the restart at the stage where a new run of mysqld answers (RestartSeen), with the GTIDs that the server must catch
+// up to.
 func (s Restart) markRestarted(p *topology.Assessment) Restart {
 	s.Stage, s.Owes = RestartSeen, p.Chain.HighWater
 	if master, _ := p.Facts(p.Chain.Master()); master != nil {
@@ -206,7 +208,7 @@ func processOf(p *topology.Assessment, name string) string {
 	return ""
 }
 
-// runOrWait returns the next move: run the plan, or wait if it was refused.
+// runOrWait returns the next move: run the plan, or wait if err says that the plan was refused.
 func (r Rolling) runOrWait(plan *Plan, err error) Move {
 	if err != nil {
 		return Move{Waits: err.Error()}

@@ -20,7 +20,7 @@ type Server interface {
 	Look(ctx context.Context) (topology.Facts, error)
 	// Position returns the server's UUID and executed GTID set. It costs a twentieth of a full probe.
 	Position(ctx context.Context) (uuid string, executed topology.GTIDSet, err error)
-	// Logged is Position with the commits that are in the binary log and not finished: replicas may have them already.
+	// Logged returns the UUID and the executed GTIDs, plus unfinished commits that are in the binary log: replicas may have them already.
 	Logged(ctx context.Context) (uuid string, logged topology.GTIDSet, err error)
 	// SetCommitDelay holds each group of commits back, until the server restarts.
 	SetCommitDelay(ctx context.Context, d topology.CommitDelay) error
@@ -78,11 +78,11 @@ type Server interface {
 	// WakeEvents lets the scheduled events run that were asleep because they came
 	// by replication, and returns how many. Those named in leave, as schema.name, were
 	// disabled by a person: they become DISABLED here instead. The replicas learn of
-	// both by replication, and keep all of them asleep. ErrNotYet when some are left
-	// after the bound.
+	// both by replication, and keep all of them asleep. It returns ErrNotYet if
+	// some are left at the timeout.
 	WakeEvents(ctx context.Context, leave []string) (int, error)
 	// Burn commits an empty transaction for each GTID of the set that the server has
-	// not executed. The server is open. ErrNotYet when some are left after the bound.
+	// not executed. The server must be writable. It returns ErrNotYet if some are left at the timeout.
 	Burn(ctx context.Context, set topology.GTIDSet) error
 	// Change reads the transactions of the set from the server's binary log and names
 	// the first that may have changed rows or definitions, or that the log does not hold
@@ -114,7 +114,7 @@ type World interface {
 	// The result has an entry for each server, nil for success.
 	Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error
 	// Publish makes the chain known to the outside. It returns when watchers can
-	// tell followers; the object store catches up by itself when it is away.
+	// tell topology subscribers; an unreachable object store is updated later.
 	Publish(ctx context.Context, product string) error
 	// AnnounceSwitchover has proxies hold new connections for the master of this epoch, and gives their running work a second to end. It
 	// returns a sentence for the history, if there is any proxy. It cannot fail, because no guarantee depends on it.

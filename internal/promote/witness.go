@@ -32,7 +32,7 @@ func witnesses(c topology.Case) []Witness {
 	return out
 }
 
-// witnessesOfHang returns the witnesses if the master's commits hang, and none otherwise.
+// witnessesOfHang returns what each watcher saw of the master if the master's commits hang, and none otherwise.
 func witnessesOfHang(c topology.Case) []Witness {
 	if seen := witnesses(c); StoppedBefore(seen) > 0 {
 		return seen

@@ -18,8 +18,8 @@ type ProductSummary struct {
 
 // The limits that keep the answers for a large fleet on one screen.
 const (
-	maxAnswers = 4  // different ones to a question
-	maxNames   = 12 // of products with one answer
+	maxAnswers = 4  // different answers shown for one question
+	maxNames   = 12 // product names listed with one answer
 )
 
 // FleetLines returns the four status questions (see Summary) with their answers for several products, the most urgent products first. A
@@ -39,7 +39,7 @@ func FleetLines(products []ProductSummary, now time.Time) []Line {
 }
 
 // fleetAnswers returns the lines for one question, with all products that have the same answer on one line. Products with the usual answer
-// are only counted.
+// (the text usual) are only counted. answer returns one product's answer.
 func fleetAnswers(products []ProductSummary, question, usual string, answer func(Summary) (text string, isUsual bool)) []Line {
 	var texts, others []string
 	names, usuals := map[string][]string{}, 0

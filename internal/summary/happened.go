@@ -13,7 +13,7 @@ import (
 )
 
 // happened answers "What happened": trouble at the master first, then the latest event and the latest failover, then trouble at other
-// servers.
+// servers. past is the product's history, and recent its entries that are still reported.
 func (s Situation) happened(past, recent history) []Happening {
 	out := []Happening{}
 	open, serious := s.openPromotion(), s.Verdict.Row().Severity == topology.Critical
@@ -41,7 +41,8 @@ func (s Situation) happened(past, recent history) []Happening {
 	return out
 }
 
-// reportedEntries returns the history entries that Summary.Happened reports: the latest event, and the latest failover.
+// reportedEntries returns the history entries that Summary.Happened reports: the latest event, and the latest failover. past is the
+// product's history, and recent its entries that are still reported.
 func (s Situation) reportedEntries(past, recent history) (out history) {
 	news := slices.DeleteFunc(slices.Clone(recent), func(e *journal.Entry) bool {
 		// A failover that was not done is old news once one is due, under way or done.
@@ -57,7 +58,8 @@ func (s Situation) reportedEntries(past, recent history) (out history) {
 	return out
 }
 
-// repeatsFailover reports whether the verdict only says that the old master of a recent failover does not answer.
+// repeatsFailover reports whether the verdict only says that the old master of a recent failover does not answer. past is the product's
+// history, and recent its entries that are still reported.
 func (s Situation) repeatsFailover(v topology.Verdict, past, recent history) bool {
 	return v.Rule == topology.RuleServerMissing && slices.ContainsFunc(recent, func(e *journal.Entry) bool {
 		return e.FailedOver() && e.From == v.Server && past.rejoinEntry(e) == nil

@@ -5,7 +5,7 @@ type Level string
 
 // The levels.
 const (
-	NeedsYou   Level = "needs-you"   // a task is needed
+	NeedsYou   Level = "needs-you"   // an operator has to act
 	InProgress Level = "in-progress" // failoverd is at work, and needs nobody
 	AtRisk     Level = "at-risk"     // nothing has to be done now, but the product is weaker than it should be
 	Unknown    Level = "unknown"     // recent facts do not tell
@@ -15,6 +15,7 @@ const (
 // Levels has all levels, the worst first.
 var Levels = []Level{NeedsYou, InProgress, AtRisk, Unknown, Healthy}
 
+// levelWords has the display text of the levels.
 var levelWords = map[Level]string{NeedsYou: "Needs you", InProgress: "In progress", AtRisk: "At risk", Healthy: "Healthy"}
 
 // Word returns the level as people read it.

@@ -11,7 +11,8 @@ import (
 )
 
 // lost answers whether writes were lost. If the master is lost now, the answer is about that. Otherwise it is about the worst reported
-// history entry, preferably a failover. A loss in another entry of the last day is added as a sentence.
+// history entry, preferably a failover. A loss in another entry of the last day is added as a sentence. past is the product's history, and
+// recent its entries that are still reported.
 func (s Situation) lost(past, recent history) topology.Claim {
 	claim, about := s.lostInReported(past, s.reportedEntries(past, recent))
 	for _, e := range recent {
@@ -24,7 +25,8 @@ func (s Situation) lost(past, recent history) topology.Claim {
 	return claim
 }
 
-// lostInReported says whether the reported entries lost writes, and returns the entry that the answer is about, or nil.
+// lostInReported says whether the entries in told, which the summary reports, lost writes. past is the product's whole history. about is
+// the entry that the answer is about, or nil.
 func (s Situation) lostInReported(past, told history) (worst topology.Claim, about *journal.Entry) {
 	if now, found := s.lostNow(); found {
 		return now, nil
@@ -47,6 +49,7 @@ func (s Situation) lostInReported(past, told history) (worst topology.Claim, abo
 	return nothingLost, nil
 }
 
+// nothingLost is the plain answer that no writes were lost.
 var nothingLost = topology.Claim{Answer: topology.No, Text: "No."}
 
 // lossRank orders answers about lost writes from best to worst: no, unknown, yes.
@@ -103,6 +106,7 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 	return topology.Claimf(topology.No, "%s becomes the master only when it has every acknowledged write.", plan.Target)
 }
 
+// protectionNotRecorded explains why it is not known whether an old failover lost writes.
 const protectionNotRecorded = "The history does not say whether the product was protected: " +
 	"an earlier release of failoverd made the failover."
 

@@ -15,7 +15,7 @@ type history []*journal.Entry
 // shownFor is how long a summary keeps reporting an event that is over.
 const shownFor = 24 * time.Hour
 
-// history returns the product's journal entries, with what the open plan has done so far.
+// history returns the product's journal entries, with what the running plan has done so far.
 func (s Situation) history() history {
 	past := history(slices.Clip(s.Past))
 	if e := s.Product.OpenEntry(); e != nil && s.openPromotion() == nil {

@@ -43,7 +43,7 @@ const (
 	Failover   Kind = "failover"   // another server took over from a master that failed
 	Switchover Kind = "switchover" // a master handed over
 	NotDone    Kind = "not-done"   // a failover or a switchover was skipped, given up or taken back
-	Repair     Kind = "repair"     // the master was opened again, or a server's data was replaced
+	Repair     Kind = "repair"     // the master was made writable again, or a server's data was replaced
 )
 
 // Task is what the operator has to do about a product.
@@ -138,7 +138,7 @@ func (s Summary) Urgency() int {
 // maxProbeAge is the age after which no status probe counts any more.
 const maxProbeAge = 10 * time.Second
 
-// sincePromotion returns the situation without the status probes and the verdict that predate the latest promotion.
+// sincePromotion returns a copy of s without the status probes and the verdict that predate the latest promotion.
 func (s Situation) sincePromotion() Situation {
 	c, open := s.Seen.Case, s.Product.Open
 	if c.Chain.Last == nil || !s.hasLeaderVerdict() {
@@ -158,12 +158,12 @@ func (s Situation) sincePromotion() Situation {
 // hasLeaderVerdict reports whether s.Verdict comes from the leading watcher.
 func (s Situation) hasLeaderVerdict() bool { return s.Verdict.Row().Name != "" }
 
-// lacksViews reports whether the watchers cannot tell how the servers are.
+// lacksViews reports whether the state of the servers is unknown: there is no verdict from the leader, or too few watchers report.
 func (s Situation) lacksViews() bool {
 	return !s.hasLeaderVerdict() || s.Verdict.Rule == topology.RuleTooFewViews || s.Seen.TooFewViews()
 }
 
-// openPromotion returns the open failover or switchover while it has not made its target the master, and nil otherwise.
+// openPromotion returns the running failover or switchover while it has not made its target the master, and nil otherwise.
 func (s Situation) openPromotion() *promote.Progress {
 	if open := s.Product.Open; open != nil && open.Plan.Kind.Promotes() && !open.Opened() {
 		return open

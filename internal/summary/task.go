@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// task returns the operator's most urgent task: what is wrong now, then a data loss, then what weakens the next failover or restore.
+// task returns the operator's most urgent task: what is wrong now, then a data loss, then what weakens the next failover or restore. past
+// is the product's history, and recent its entries that are still reported.
 func (s Situation) task(past, recent history) Task {
 	now := s.taskNow(past, recent)
 	if now.Needed {
@@ -88,7 +89,8 @@ func commandTask(command, format string, args ...any) Task {
 // maxShortRepair is the longest that a plan takes if it neither waits nor copies data.
 const maxShortRepair = 10 * time.Second
 
-// taskNow returns the operator's task for what is wrong at present.
+// taskNow returns the operator's task for what is wrong at present. past is the product's history, and recent its entries that are still
+// reported.
 func (s Situation) taskNow(past, recent history) Task {
 	product, open := s.Seen.Chain.Product, s.Product.Open
 	switch {
@@ -117,7 +119,8 @@ func (s Situation) taskNow(past, recent history) Task {
 	return first
 }
 
-// taskFor returns what the operator has to do about verdict v.
+// taskFor returns what the operator has to do about verdict v. past is the product's history, and recent its entries that are still
+// reported.
 func (s Situation) taskFor(v topology.Verdict, past, recent history) Task {
 	chain := s.Seen.Chain
 	product, master := chain.Product, chain.Master()
@@ -200,7 +203,7 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 	return commandTask("explain "+product, "%[2]s %[1]s has the details.", sentence(v.Advice(product)))
 }
 
-// taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Needed is false if every rebuild would be
+// taskToRebuild returns the task of rebuilding a server, with why as its first sentence. Task.Needed is false if every rebuild would be
 // refused.
 func (s Situation) taskToRebuild(name, why string) Task {
 	r := s.firstAccepted(promote.Request{Verb: promote.VerbRebuild, Server: name},
@@ -215,8 +218,8 @@ func (s Situation) taskToRebuild(name, why string) Task {
 		Text: fmt.Sprintf("%s See what its rebuild puts at risk: %q. To go on: %q.", why, r.DryRun(), r.Command())}
 }
 
-// taskForMissing returns the task for a server that does not answer. It is not urgent while the chain would survive the loss of its
-// master.
+// taskForMissing returns the task for a server that does not answer. failed is true if that server is the old master of a recent failover.
+// The task is not urgent while the chain would survive the loss of its master.
 func (s Situation) taskForMissing(v topology.Verdict, failed bool) Task {
 	what := fmt.Sprintf("find out why %s does not answer", v.Server)
 	if failed {
@@ -240,7 +243,7 @@ func startServerTask(chain topology.Chain, name, why string) Task {
 	return t
 }
 
-// taskAfterLoss says how to get back writes that an entry lost, or may have.
+// taskAfterLoss says how to get back writes that history entry e lost, or may have lost. past is the product's whole history.
 func (s Situation) taskAfterLoss(e *journal.Entry, past history) Task {
 	chain, saving := s.Seen.Chain, e
 	if e.FailedOver() {

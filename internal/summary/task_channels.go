@@ -7,9 +7,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withChannels adds to a task the advice about replication channels from outside the chain that a promotion left at an old master. No other
-// task hides this advice, because the new master receives nothing from those sources until an operator acts. It is left out only while
-// there is no master.
+// withChannels adds to the task other the advice about replication channels from outside the chain that a promotion left at an old master.
+// No other task hides this advice, because the new master receives nothing from those sources until an operator acts. It is left out only
+// while there is no master.
 func (s Situation) withChannels(other Task) Task {
 	if s.lacksViews() || s.openPromotion() != nil || s.failoverDue() {
 		return other

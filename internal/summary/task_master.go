@@ -80,7 +80,7 @@ func (s Situation) taskForStall() Task {
 	return s.orUnprotected(startServerTask(chain, away, "Commits wait until a replica acknowledges."))
 }
 
-// taskToReturn advises bringing back a server that answers, is out of rotation and could acknowledge. Needed is false for any other
+// taskToReturn advises bringing back a server that answers, is out of rotation and could acknowledge. Task.Needed is false for any other
 // server.
 func (s Situation) taskToReturn(server topology.Server) Task {
 	switch {

@@ -68,7 +68,7 @@ func (s Situation) serversAtFault() bool {
 	})
 }
 
-// taskToAllow advises ending the pause or mode observe, so that failoverd may act. why is the sentence before the command.
+// taskToAllow advises ending the pause or observe mode, so that failoverd may act. why is the sentence before the command.
 func (s Situation) taskToAllow(why string) Task {
 	chain := s.Seen.Chain
 	if chain.Mode == topology.Auto {
@@ -111,7 +111,7 @@ type Backups struct {
 // BackupState says what is wrong with a product's backups.
 type BackupState int
 
-// The states.
+// The states of a product's backups. The dump service is the backup daemon.
 const (
 	BackupsNoFault    BackupState = iota // they work, or the leader is too new to have heard
 	BackupsFailing                       // the dump service is away, reports a failure or is behind

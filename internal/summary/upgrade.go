@@ -11,7 +11,7 @@ import (
 )
 
 // Versions describes an upgrade in progress: which MySQL series runs where, whether it can be rolled back, and the next step. It is empty
-// with one series.
+// if all servers run the same series.
 func Versions(p *topology.Assessment) string {
 	mix := p.VersionMix()
 	if mix == "" {
@@ -95,7 +95,8 @@ func describeUpgradeOf(p *topology.Assessment, s topology.Server) string {
 	return text
 }
 
-// taskForVersion returns the task for an alert that the server's MySQL version causes, or keeps a rebuild from fixing.
+// taskForVersion returns the task for an alert that the server's MySQL version causes, or that a rebuild cannot fix because of that
+// version.
 func (s Situation) taskForVersion(v topology.Verdict) Task {
 	p, name := s.Seen, v.Server
 	status := "status " + p.Chain.Product
@@ -118,8 +119,8 @@ func (s Situation) taskForVersion(v topology.Verdict) Task {
 	return Task{}
 }
 
-// taskForUpgradedReplica returns the task for a replica of a newer series than the master whose applier has stopped. Needed is false if the
-// general task for a stopped applier will do.
+// taskForUpgradedReplica returns the task for a replica of a newer series than the master whose applier has stopped. Task.Needed is false
+// if the general task for a stopped applier will do.
 func (s Situation) taskForUpgradedReplica(name string) Task {
 	status := "status " + s.Seen.Chain.Product
 	facts, _ := s.Seen.Facts(name)

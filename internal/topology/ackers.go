@@ -15,7 +15,7 @@ type AckerChange struct {
 	Acks int
 }
 
-// Apply returns the acker set after the change.
+// Apply returns the set of semi-sync replicas (ackers) that results from applying the change to the set before.
 func (r AckerChange) Apply(before []string) []string {
 	var out []string
 	for _, name := range before {
@@ -52,7 +52,7 @@ func (p *Assessment) eligibleAckers(set []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool { return !p.mayAck(name) })
 }
 
-// reliefAcker returns the server that replaces an acker which fails a requirement. It is empty if none is needed or available.
+// reliefAcker returns the server that replaces a semi-sync replica which fails a requirement. It is empty if none is needed or available.
 func (p *Assessment) reliefAcker() string {
 	fit := p.eligibleAckers(p.Chain.Ackers)
 	if len(fit) == len(p.Chain.Ackers) || len(p.ActiveAckers(fit, nil)) >= p.Chain.AcksNeeded() {
@@ -61,8 +61,8 @@ func (p *Assessment) reliefAcker() string {
 	return p.bestAcker(func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersAstray, name) })
 }
 
-// isLiveAcker reports whether the acker answers and is up to date, so that it acknowledges now or in a moment. Writes stall meanwhile, so
-// the timeout is short.
+// isLiveAcker reports whether the semi-sync replica answers and is up to date, so that it acknowledges now or in a moment. An unreachable
+// one counts as live only briefly, because writes stall while it is away.
 func (p *Assessment) isLiveAcker(name string) bool {
 	a := p.seen[name]
 	if a == nil || a.server.Standing != In || p.isFarBehind(a) || p.Unable(name, AsAcker) != nil && !p.acknowledges(name) {
@@ -80,8 +80,8 @@ func (p *Assessment) isReceiving(s *serverState) bool {
 		s.facts.Link.SourceAddr == p.master.Addr() && !p.isFarBehind(s)
 }
 
-// keepsUp reports whether the replica has all that the master had at some watcher's latest probe. A replica whose disk hangs still
-// answers, but falls behind.
+// keepsUp reports whether the replica has all transactions that the master had at the latest probe by one of the watchers. A replica whose
+// disk hangs still answers, but falls behind.
 func (p *Assessment) keepsUp(s *serverState) bool {
 	held := s.facts.Held()
 	for _, v := range p.fresh {
@@ -93,9 +93,9 @@ func (p *Assessment) keepsUp(s *serverState) bool {
 	return false
 }
 
-// isProvenDead reports whether an acker's mysqld is certainly dead: its host refuses a majority of the watchers, and the other replicas
-// account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd switches it
-// on again.
+// isProvenDead reports whether a semi-sync replica's mysqld is certainly dead: its host refuses a majority of the watchers, and the other
+// replicas account for all semi-sync clients of the master. Semi-sync is off after a restart, so it cannot acknowledge until failoverd
+// switches it on again.
 func (p *Assessment) isProvenDead(name string) bool {
 	a, mf := p.seen[name], p.masterFacts()
 	if a == nil || mf == nil || !p.refusedByMajority(a) || a.alive > 0 {
@@ -114,8 +114,8 @@ func (p *Assessment) isProvenDead(name string) bool {
 	return mf.Source.Clients <= others
 }
 
-// rescueChange returns the acker change that unblocks waiting commits: another server takes over, or the master waits for fewer. The
-// string is the reason, empty if no change is needed or possible.
+// rescueChange returns the change of semi-sync replicas that unblocks waiting commits: another server takes over, or the master waits for
+// fewer acknowledgements. The string is the reason, empty if no change is needed or possible.
 func (p *Assessment) rescueChange() (AckerChange, string) {
 	live, outsiders := 0, p.ackersOutOfRotation()
 	for _, acker := range p.Chain.Ackers {
@@ -170,8 +170,8 @@ func (p *Assessment) rescueChange() (AckerChange, string) {
 	return AckerChange{}, ""
 }
 
-// policyChange returns the change that brings the set of semi-sync replicas back to what the policy wants, as far as is possible now. It
-// also makes up for those that do not answer.
+// policyChange returns the change that brings the set of semi-sync replicas back to what the policy wants, as far as is possible now. The
+// change also compensates for semi-sync replicas that do not answer.
 func (p *Assessment) policyChange() AckerChange {
 	r := AckerChange{}
 	need, want, c := p.Chain.AcksNeeded(), max(p.Chain.Policy.Acks, 1), p.silentCover()
@@ -243,8 +243,8 @@ func (p *Assessment) countInSync(set, arming []string) int {
 	return n
 }
 
-// ActiveAckers returns the servers of the set that receive from the master with semi-sync on, or will once it is switched on (arming). They
-// need not keep up: under load a replica lacks a commit at most probes, until the master waits for it.
+// ActiveAckers returns the servers of the set that receive from the master with semi-sync on, and those in arming, where semi-sync is about
+// to be switched on. The servers need not keep up: under load a replica lacks a commit at most probes, until the master waits for it.
 func (p *Assessment) ActiveAckers(set, arming []string) []string {
 	return slices.DeleteFunc(slices.Clone(set), func(name string) bool {
 		s := p.seen[name]
@@ -252,7 +252,7 @@ func (p *Assessment) ActiveAckers(set, arming []string) []string {
 	})
 }
 
-// AckerChange returns the change of the acker set that a rule asks for.
+// AckerChange returns the change of the set of semi-sync replicas (ackers) that a rule asks for.
 func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	if rule == RuleAckersLost || rule == RuleLoginsBlocked {
 		change, _ := p.rescueChange()
@@ -261,7 +261,8 @@ func (p *Assessment) AckerChange(rule RuleName) AckerChange {
 	return p.policyChange()
 }
 
-// DropAcker returns the change that removes one acker, with a substitute if one is needed. It returns false if commits would then wait.
+// DropAcker returns the change that removes one semi-sync replica, with a substitute if one is needed. It returns false if commits would
+// then wait.
 func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	change := AckerChange{Drop: []string{name}, Acks: p.Chain.AcksNeeded()}
 	if s := p.seen[name]; !s.up() {
@@ -289,7 +290,7 @@ func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	return change, left > 0
 }
 
-// IsProvenDead reports whether an acker's mysqld is certainly dead.
+// IsProvenDead reports whether a semi-sync replica's mysqld is certainly dead.
 func (p *Assessment) IsProvenDead(name string) bool { return p.isProvenDead(name) }
 
 // InSync returns the servers of the set that acknowledge for the master and keep up with it.

@@ -7,7 +7,7 @@ import (
 )
 
 // AckerAdvice returns two texts. now describes what the loss of a semi-sync replica does to commits. better suggests a policy under which
-// they would not wait, given these servers and zones; it is empty if there is no such policy, or no need for one.
+// commits would not wait, given these servers and zones; it is empty if there is no such policy, or no need for one.
 func (c Chain) AckerAdvice() (now, better string) {
 	need := max(c.Policy.Acks, 1)
 	standing, _ := c.ackersInSeats(Candidate, Slave, Dump)
@@ -57,7 +57,7 @@ func (c Chain) ackersInSeats(seats ...Seat) (servers []Server, near int) {
 	return servers, near
 }
 
-// missingZonesHint returns the advice to give each server a zone, or "" if all have one.
+// missingZonesHint returns the advice to give each server a zone, or "" if all have one. acks is the advised number of acknowledgements.
 func (c Chain) missingZonesHint(acks int) string {
 	if !slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Zone == "" }) {
 		return ""

@@ -5,8 +5,8 @@ import "strings"
 // Spell rewrites the variable names in advice, such as SQL to run, to the names that this server uses (the old semi-sync plugins differ).
 func (f *Facts) Spell(text string) string { return applyAliases(text, f.Aliases) }
 
-// Spell is Facts.Spell for the named server as it was last seen. For a server that was never seen, the text keeps the new names: see
-// SpellingHint.
+// Spell rewrites the semi-sync variable names in text to those that the named server used when it was last seen. For a server that was
+// never seen, the text keeps the new names (source, replica).
 func (f *Fitness) Spell(server, text string) string {
 	if e := f.byName(server); e != nil {
 		return applyAliases(text, e.lasting.aliases)

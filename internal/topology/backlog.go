@@ -9,12 +9,13 @@ import (
 // Backlog measures the age of the oldest write that a replica has not received, by one watcher's clock. Its resolution is the time between
 // probes of the master, so a healthy replica shows a second or two.
 type Backlog struct {
-	mark     GTIDSet   // a state of the master that the replica did not hold all of yet
-	markedAt time.Time // when the master was in it
-	wholeAt  time.Time // the latest state that the replica held all of, or the first probe
+	mark     GTIDSet   // what the master had executed at markedAt; the replica did not have all of it yet
+	markedAt time.Time // when mark was read from the master
+	wholeAt  time.Time // the time of the latest master state that the replica has completely, or of the first probe
 }
 
-// Observe records what the master had executed at a time and what the replica holds now, and returns how far the replica is behind.
+// Observe returns how far the replica is behind. master is what the master had executed at the time at, and held is what the replica has
+// executed or received by now.
 func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
 	switch {
 	case b.markedAt.IsZero() || held.Contains(master):
@@ -28,11 +29,11 @@ func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
 // Backlogs tracks the Backlog of each replica of a chain. It does so only with async durability: with semi-sync a replica has every
 // acknowledged write.
 type Backlogs struct {
-	master string
-	of     map[string]*Backlog
+	master string              // the master's name; a new master resets the backlogs
+	of     map[string]*Backlog // by replica name
 }
 
-// Observe updates the backlogs from the view, and sets Sighting.Lacks for each replica in it.
+// Observe updates the backlogs from one watcher's probe results v, and stores each replica's backlog in v (Sighting.Lacks).
 func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
 	if chain.Policy.Durability != Async {
 		return
@@ -107,7 +108,7 @@ func (p *Assessment) Unreceived(target string) GTIDSet {
 // ExcessLoss describes the loss if a failover now would lose more than MaxLoss. Otherwise it is empty.
 func (p *Assessment) ExcessLoss() string { return p.excessLoss() }
 
-// targetFarBehind matches if an async failover would lose more than MaxLoss.
+// targetFarBehind matches if a failover with async replication would lose more recent writes than Policy.MaxLoss allows.
 func targetFarBehind(p *Assessment) (ruleMatch, bool) {
 	why := p.excessLoss()
 	if why == "" {

@@ -8,9 +8,9 @@ import (
 // ManualGrace is how long failoverd does not undo an operator's manual change: a master made read-only, or a replica stopped.
 const ManualGrace = Duration(5 * time.Minute)
 
-// ByHand reports whether an operator made this master read-only or stopped this replica. It compares f with the earlier probe before; apart
-// is the time between the two, and was is the previous result. A restart does not count, although it leaves a server read-only and may stop
-// replication.
+// ByHand reports whether an operator made this master read-only or stopped this replica. before is the probe that preceded f, apart the
+// time between the two, and was the result of ByHand for before. A restart does not count, although it leaves a server read-only and may
+// stop replication.
 func (f Facts) ByHand(before *Facts, apart Duration, was bool) bool {
 	const rounding = Duration(2 * time.Second)
 	if before == nil || f.Uptime == 0 || f.Uptime+rounding < before.Uptime+apart || f.UUID != before.UUID {
@@ -29,8 +29,8 @@ func (l Link) ApplierStopped() bool { return l.SQL == Off && l.SQLError == "" }
 // HoldsBack reports whether the replica is deliberately not executing its relay log: it is delayed, or its applier was stopped.
 func (l Link) HoldsBack() bool { return l.Delay > 0 || l.ApplierStopped() }
 
-// manualGraceEnd returns until when an operator's manual change at the server is respected. A master that failoverd made read-only does
-// not count: it was not seen writable after the last plan ended.
+// manualGraceEnd returns until when an operator's manual change at the server is left alone; ok is false if none is. A master that
+// failoverd made read-only does not count: it was not seen writable after the last plan ended.
 func (p *Assessment) manualGraceEnd(s *serverState) (until time.Time, ok bool) {
 	if s.byHand == 0 || s.byHand >= ManualGrace {
 		return time.Time{}, false
@@ -38,7 +38,7 @@ func (p *Assessment) manualGraceEnd(s *serverState) (until time.Time, ok bool) {
 	return p.Now.Add((ManualGrace - s.byHand).Std()).UTC().Round(time.Second), true
 }
 
-// masterClosedByHand matches a master that an operator made read-only, for as long as that is respected.
+// masterClosedByHand matches a master that an operator made read-only, for as long as failoverd leaves it read-only (ManualGrace).
 func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || mf.Open() || mf.Link != nil {

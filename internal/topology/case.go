@@ -21,8 +21,8 @@ type Case struct {
 	// Settled is the time since the chain was last changed by a plan, or since the leader was elected. Facts from before
 	// say nothing about the present chain and do not count. 0 means without limit.
 	Settled Duration `json:"settled,omitempty"`
-	// MarkAge is the time since the chain's high-water mark last grew: probes of the master
-	// from before may lack some of it. 0 means that all probes are younger.
+	// MarkAge is the time since the chain's high-water mark (the GTIDs that the master was seen to commit) last grew: probes of the
+	// master from before may lack some of it. 0 means that all probes are younger.
 	MarkAge Duration `json:"markAge,omitempty"`
 	// Published is true if the newest published topology document shows the present chain.
 	Published bool `json:"published"`
@@ -31,7 +31,7 @@ type Case struct {
 	// Refilling is the server into which the dump service is restoring a backup, or "". The service stops within seconds once another server
 	// can be cloned.
 	Refilling string `json:"refilling,omitempty"`
-	// Backups is what the leader knows of the product's dump service.
+	// Backups is what the leader knows of the product's dump service (its backup daemon).
 	Backups Backups `json:"backups,omitzero"`
 	// Guarded lists the servers whose guard (host agent) is waiting for the leader's orders, or was a moment ago.
 	Guarded []string `json:"guarded,omitempty"`
@@ -58,7 +58,7 @@ const MaxViewAge = Duration(1500 * time.Millisecond)
 type Assessment struct {
 	Case
 	*Fitness
-	fresh  []View
+	fresh  []View // the watchers' views that are recent enough to count
 	master Server
 	// seen has the state of every server, in rotation or not, by name.
 	seen map[string]*serverState
@@ -73,23 +73,23 @@ type serverState struct {
 	offline int
 	// unanswered is how long a majority of the watchers could not reach the server. Without a majority it is the shortest of misses.
 	unanswered Duration
-	misses     []Duration
+	misses     []Duration // per watcher that cannot reach the server: for how long
 	// hanging is how long the write probes of a majority have hung.
 	hanging Duration
-	hangs   []Duration
+	hangs   []Duration // the same per watcher
 	// lacks is the age of the oldest write that the server has not received from the master, according to a majority.
 	lacks   Duration
-	lacking []Duration
+	lacking []Duration // the same per watcher
 	// stalled is how long commits have waited at the server: the shortest time that any watcher reports.
 	stalled      Duration
 	stalledKnown bool
 	// facts is the newest status probe of all watchers, and factsAge is its age.
 	facts    *Facts
 	factsAge Duration
-	lasting  stableFacts
+	lasting  stableFacts // version and accounts, from probes of any age
 	// examined is the age of the newest status probe, even one from before the chain last changed. It is 0 if there was none.
 	examined Duration
-	lastErr  string
+	lastErr  string // the error of a failed probe
 	// byHand is at most how long ago an operator made the server read-only or stopped its replication, or 0.
 	byHand Duration
 	// ran is true if the server has not restarted since it was last seen writable.
@@ -151,7 +151,8 @@ func (c Case) Digest() *Assessment {
 	return p
 }
 
-// addView merges one watcher's view of the server into s. Status probes older than settled (Case.Settled) are not used as facts.
+// addView merges one watcher's view of the server into s. settled is the time since the last plan or leader election; older status probes
+// are not used as facts.
 func (s *serverState) addView(v View, settled Duration) {
 	sighting, ok := v.Sightings[s.server.Name]
 	if !ok {
@@ -271,8 +272,8 @@ func (p *Assessment) follows(s *serverState, source Server) bool {
 	return s.facts != nil && s.facts.Link != nil && s.facts.Link.SourceAddr == source.Addr()
 }
 
-// hearsSinceOutage reports whether the replica received from the master after the watchers lost the master. known is false without a probe
-// since then.
+// hearsSinceOutage reports whether the replica received from the master after the watchers lost the master. A link that was silent for
+// timeout does not count. known is false if the replica was not probed since the outage began.
 func (p *Assessment) hearsSinceOutage(r *serverState, timeout Duration) (hears, known bool) {
 	if !r.up() || r.facts == nil || r.factsAge >= p.seen[p.master.Name].unanswered {
 		return false, false
@@ -285,13 +286,14 @@ func (p *Assessment) hearsSinceOutage(r *serverState, timeout Duration) (hears, 
 }
 
 // heartbeatTooRare reports whether the replica's heartbeat period is so long that its silence proves nothing yet. MySQL's default is 30 s.
+// timeout is the silence after which a source normally counts as lost.
 func (s *serverState) heartbeatTooRare(timeout Duration) bool {
 	link := s.facts.Link
 	return link != nil && link.IO == On && (link.Heartbeat == 0 || link.Heartbeat > timeout && link.Silence < link.Heartbeat+timeout)
 }
 
-// replicasLostMaster reports whether all reachable direct replicas, and at least one, have lost the master too. The string gives the
-// evidence.
+// replicasLostMaster reports whether all reachable direct replicas, and at least one, have lost the master too: their link is down, or
+// silent for timeout. The string gives the evidence.
 func (p *Assessment) replicasLostMaster(timeout Duration) (bool, string) {
 	agreed := 0
 	late := ""
@@ -337,7 +339,8 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 // rotation holds.
 func (p *Assessment) MissingEverywhere() GTIDSet { return p.missingEverywhere() }
 
-// HeldNowhere is like MissingEverywhere, but also counts what is held by servers whose data may be incomplete.
+// HeldNowhere returns the transactions that the master was seen to commit and that no reachable server in rotation holds, not even a server
+// whose data may be incomplete.
 func (p *Assessment) HeldNowhere() GTIDSet {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
@@ -357,7 +360,7 @@ func (p *Assessment) masterFacts() *Facts {
 	return m.facts
 }
 
-// describeContacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers".
+// describeContacts summarises the watchers' probe results, as in "refused for 2 of 3 watchers". watchers is the total number of watchers.
 func (s *serverState) describeContacts(watchers int) string {
 	var parts []string
 	for _, part := range []struct {
@@ -383,7 +386,7 @@ func (s *serverState) describeContacts(watchers int) string {
 // Up reports whether some watcher can talk to the named server.
 func (p *Assessment) Up(name string) bool { return p.seen[name].up() }
 
-// Answers reports whether no watcher has just lost the named server, so that a statement for it is not likely to hang.
+// Answers reports whether no watcher has just lost the named server, so that an SQL statement for it is not likely to hang.
 func (p *Assessment) Answers(name string) bool {
 	s := p.seen[name]
 	return s.up() && (s.missed() == 0 || s.missed() < p.quorum() && s.unanswered > 2*p.Chain.Policy.DeadAfter)

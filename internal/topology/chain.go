@@ -38,8 +38,8 @@ type Server struct {
 	Host     string   `json:"host" yaml:"host"`
 	Port     int      `json:"port" yaml:"port"`
 	Zone     string   `json:"zone" yaml:"zone"`
-	Seat     Seat     `json:"seat" yaml:"seat"`
-	Standing Standing `json:"standing,omitempty" yaml:"-"`
+	Seat     Seat     `json:"seat" yaml:"seat"`            // role in the chain
+	Standing Standing `json:"standing,omitempty" yaml:"-"` // whether it is in rotation
 	// Why is the reason why the server left rotation. It is empty while the server is in rotation.
 	Why string `json:"why,omitempty" yaml:"-"`
 	// Until is when the maintenance ends by itself. If it is zero, an operator must end it.
@@ -69,7 +69,7 @@ type Server struct {
 	// LinkTLS has the options of the server's last encrypted link. A master or a fresh clone has no link that could keep them.
 	LinkTLS LinkTLS `json:"linkTLS,omitzero" yaml:"-"`
 	// Process identifies the run of mysqld that has all that this server acknowledged. Unsynced is true if some of that may be only in memory.
-	// See Vouches.
+	// Together they tell whether a restart may have lost acknowledged writes.
 	Process  string `json:"process,omitempty" yaml:"-"`
 	Unsynced bool   `json:"unsynced,omitempty" yaml:"-"`
 	// Relaxed is the run of mysqld that a failover lets commit without syncs, empty when all that it executed is on disk.
@@ -81,14 +81,15 @@ type Server struct {
 // Preference is the operator's setting for whether a server should be promoted.
 type Preference string
 
-// The preferences. A server that is never promoted never acknowledges either.
+// The preferences. A server that is never promoted is never a semi-sync replica either.
 const (
 	PromotePrefer  Preference = "prefer"
 	PromoteNeutral Preference = "neutral"
 	PromoteNever   Preference = "never"
 )
 
-// WithFindingsOf returns a copy of s that has known's recorded findings about the server's data and replication link.
+// WithFindingsOf returns a copy of s with what failoverd has recorded about the server's data and replication link, taken from known, an
+// earlier record of that server.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
 	s.Restoring = known.Restoring
@@ -114,7 +115,7 @@ const (
 type Durability string
 
 const (
-	// SemiSync: an acknowledged commit is on the master and on at least one acker.
+	// SemiSync: an acknowledged commit is on the master and on at least one semi-sync replica.
 	SemiSync Durability = "semi-sync"
 	// Async: an acknowledged commit may be on the master alone. Shown everywhere as unprotected.
 	Async Durability = "async"
@@ -187,7 +188,7 @@ func DefaultPolicy() Policy {
 	}
 }
 
-// Pause is an operator's order to suspend failovers and other role changes in one chain. See Action.runsWhilePaused.
+// Pause is an operator's order to suspend failovers and other role changes in one chain. Semi-sync repairs and publishing go on.
 type Pause struct {
 	Actor  string    `json:"actor"`
 	Reason string    `json:"reason"`
@@ -196,8 +197,8 @@ type Pause struct {
 
 // Promotion records the latest change of master.
 type Promotion struct {
-	Epoch uint64    `json:"epoch"`
-	Kind  string    `json:"kind"` // failover or switchover
+	Epoch uint64    `json:"epoch"` // the chain's promotion count afterwards
+	Kind  string    `json:"kind"`  // failover or switchover
 	From  string    `json:"from"`
 	To    string    `json:"to"`
 	At    time.Time `json:"at"`
@@ -312,8 +313,8 @@ func (c Chain) AcksAtMaster() int {
 	return c.AcksNeeded()
 }
 
-// NextAcker returns the server that will be the candidate's semi-sync replica once the candidate is master, or "". It is a slave in
-// rotation, if possible in another zone. Semi-sync is switched on there early, so that a promotion need not wait for it.
+// NextAcker returns the server that will be the semi-sync replica once the candidate (the standby master) is promoted, or "". It is a slave
+// in rotation, if possible in another zone. Semi-sync is switched on there early, so that a promotion need not wait for it.
 func (c Chain) NextAcker() string {
 	candidate, _ := c.At(Candidate)
 	next, _ := c.candidateFor(candidate)
@@ -334,8 +335,8 @@ func (c Chain) SourceOf(name string) string {
 	return c.Master()
 }
 
-// MayAckUnder reports whether the named server should have semi-sync on while it replicates from source. That holds for the committed
-// ackers, and for the next acker unless source is the master.
+// MayAckUnder reports whether the named server should have semi-sync on while it replicates from source. That holds for the recorded
+// semi-sync replicas. It also holds for the future semi-sync replica of the candidate (the standby master), unless source is the master.
 func (c Chain) MayAckUnder(name, source string) bool {
 	if c.Policy.Durability != SemiSync {
 		return false
@@ -343,8 +344,8 @@ func (c Chain) MayAckUnder(name, source string) bool {
 	return c.IsAcker(name) || (name == c.NextAcker() && source != c.Master())
 }
 
-// Promoted returns the chain as it is after target became master. The slaves move up, and the old master goes to the end with the standing
-// oldMaster: out of rotation if it failed.
+// Promoted returns the chain as it is after target became master. The slaves move up, and the old master goes to the end of the chain.
+// oldMaster is its new standing, such as out of rotation if it failed, and why the reason.
 func (c Chain) Promoted(target string, oldMaster Standing, why string) Chain {
 	out := c
 	out.Servers = nil

@@ -15,13 +15,13 @@ type Channel struct {
 	Setup string `json:"setup"`
 }
 
-// ChannelState is a channel as a status probe finds it.
+// ChannelState is a replication channel as a status probe finds it.
 type ChannelState struct {
 	Channel
-	Receives bool `json:"receives,omitempty"`
+	Receives bool `json:"receives,omitempty"` // its IO thread is connected
 }
 
-// OutsideChannel is a channel by which a master replicated from outside its chain. The journal keeps it, because nobody can ask
+// OutsideChannel is a replication channel by which a master replicated from outside its chain. The journal keeps it, because nobody can ask
 // a dead master.
 type OutsideChannel struct {
 	Channel
@@ -42,6 +42,7 @@ func (c Channel) RemoveSQL() string {
 	return "STOP REPLICA" + c.forChannelClause() + "; RESET REPLICA ALL" + c.forChannelClause()
 }
 
+// forChannelClause returns " FOR CHANNEL 'name'", with the name escaped for SQL.
 func (c Channel) forChannelClause() string {
 	return " FOR CHANNEL '" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(c.Name) + "'"
 }

@@ -2,8 +2,8 @@ package topology
 
 import "time"
 
-// coverTimeout is how long an acker must be silent before others compensate for it. It is longer than a short freeze, because each change
-// of the acker set reconnects a replica.
+// coverTimeout is how long a semi-sync replica (acker) must be unreachable before other replicas compensate for it. It is longer than a
+// short freeze, because each change of the acker set reconnects a replica.
 const coverTimeout = Duration(5 * time.Second)
 
 // ackerCover describes how to compensate for silent ackers (semi-sync replicas). They cannot leave the acker set: they may be cut off from

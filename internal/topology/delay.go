@@ -22,14 +22,15 @@ func (s Server) validDelay() bool {
 	return s.Delay >= 0 && s.Delay <= maxDelay && s.Delay.Std()%time.Second == 0
 }
 
-// NeedsDelay reports whether the server's SOURCE_DELAY must be set to the inventory's. An acker gets it only after another has taken
-// over, because a failover would wait for it. Setting a delay starts the applier, so an applier error is handled first.
+// NeedsDelay reports whether the server's SOURCE_DELAY must be set to the inventory's. A semi-sync replica gets the delay only after
+// another has taken over, because a failover would wait for the delay. Setting a delay starts the applier, so an applier error is handled
+// first.
 func (c Chain) NeedsDelay(s Server, f Facts) bool {
 	return s.Delay > 0 && s.Seat != Master && !c.IsAcker(s.Name) && f.Link != nil && f.Link.Delay != s.Delay && f.Link.SQLError == ""
 }
 
-// delayAstray matches a replica whose SOURCE_DELAY differs from the inventory's. A stopped applier is left to replicaAstray, whose plan
-// sets the delay before it starts the applier.
+// delayAstray matches a replica whose SOURCE_DELAY differs from the inventory's. A stopped applier is left to the rule that repairs links
+// (replicaAstray), whose plan sets the delay before it starts the applier.
 func delayAstray(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		seen := p.seen[s.Name]

@@ -1,9 +1,10 @@
 package topology
 
-// Errant returns the transactions that a server has and the master will never have, or has with other content. The two may have been probed
-// in either order, so these do not count: the master's own transactions, which may be waiting for an acknowledgement; those received over
-// the link that a new master still has; and the GTIDs in Chain.Burning. The last holds at a server of the chain or a fresh copy of its
-// data, unless it has reused a retired GTID of its own. Transactions that were read and found to change nothing do not count either.
+// Errant returns the transactions that server s, probed as facts, has and the master will never have, or has with other content. The two
+// may have been probed in either order, so these do not count: the master's own transactions, which may be waiting for an acknowledgement;
+// those received over the link that a new master still has; and the GTIDs that the master is filling with empty transactions
+// (Chain.Burning). That last exception applies to a server in rotation or freshly cloned, unless the server has reused an old errant GTID
+// of its own. Transactions that were read and found to change nothing do not count either.
 func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	errant := c.withoutImported(facts.Executed.WithoutServer(master.UUID).Minus(master.Held()), master)
 	copied := s.Replaced(facts)
@@ -16,7 +17,8 @@ func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 	return errant.Union(facts.Executed.Common(s.ReusedGTIDs)).Minus(s.Harmless)
 }
 
-// Surplus returns the transactions in the server's relay log that would be errant once executed.
+// Surplus returns the transactions in the server's relay log that would be errant once executed. facts and master are the probes of s and
+// of the master.
 func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
 	drained := facts
 	drained.Executed = facts.Held()

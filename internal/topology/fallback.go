@@ -9,7 +9,7 @@ import (
 // it alone has acknowledged could then reach no other server. So it takes no duty that a server of the master's series can take.
 
 // fallbackBars are the roles denied to a fallback, a replica with an older MySQL series than the master. AsMaster is not among them: a
-// fallback is promoted as a last resort (see drawback), or to roll an upgrade back.
+// fallback is promoted as a last resort, or to roll an upgrade back.
 const fallbackBars = AsAcker | AsSource
 
 // olderThanMaster is the check of ReqOlderSeries: it fails for a server of an older MySQL series than the master's.
@@ -23,8 +23,8 @@ var olderThanMaster = check{
 	},
 }
 
-// masterVersion returns the master's MySQL version, or "" if unknown. Watchers that started after the master's death infer it from the
-// barred roles in the journal.
+// masterVersion returns the master's MySQL version, or "" if unknown. Watchers that started after the master's death infer it: if the
+// journal denies this server the roles of an outdated replica, the master has the chain's newest series.
 func (s checkTarget) masterVersion() string {
 	version := s.fitness.master.version
 	if version != "" || s.server.Seat == Master || s.server.Barred&fallbackBars != fallbackBars {
@@ -46,7 +46,8 @@ func (f *Fitness) barredIgnoringSeries(name string, roles Role) bool {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.Requirement != ReqOlderSeries }) != nil
 }
 
-// Promoted is Chain.Promoted, and also works out which servers run an older MySQL series than the new master.
+// Promoted returns the chain as it is after target became master, with the roles denied to servers of an older MySQL series than target.
+// oldMaster is the old master's new standing, such as out of rotation, and why the reason.
 func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Chain {
 	chain := p.Chain
 	chain.Servers = slices.Clone(chain.Servers)
@@ -63,8 +64,8 @@ func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Cha
 	return chain.Promoted(target, oldMaster, why)
 }
 
-// FallbackAcker returns a server of an older series that can acknowledge for master as a last resort, or "". It prefers one that already
-// replicates from master.
+// FallbackAcker returns a server of an older MySQL series that can be master's semi-sync replica as a last resort, or "". may filters the
+// servers. It prefers one that already replicates from master.
 func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (best string) {
 	source, _ := p.Chain.Server(master)
 	for _, s := range p.Chain.Servers {
@@ -86,8 +87,9 @@ func (p *Assessment) spareFallback() string {
 	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersLost, name) })
 }
 
-// intendedSource is Chain.SourceOf, with one exception: a replica of an older MySQL series whose applier has stopped replicates from the
-// candidate. Under the master it could receive transactions that it cannot pass on, and then could not acknowledge for the next master.
+// intendedSource returns the server that the named one should replicate from. That is its usual source, with one exception: a replica of an
+// older MySQL series whose applier has stopped replicates from the candidate. Under the master it could receive transactions that it cannot
+// pass on, and then could not acknowledge for the next master.
 func (p *Assessment) intendedSource(name string) string {
 	candidate, ok := p.Chain.At(Candidate)
 	s := p.seen[name]

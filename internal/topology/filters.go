@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// filters returns the replication filters that can drop data: Partial, without the entries that other requirements cover.
+// filters returns the replication filters that can drop data, except binary log filters and settings, which other requirements cover.
 func (f *Facts) filters() []string {
 	return slices.DeleteFunc(without(f.Partial, f.Unlogged), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, " ")

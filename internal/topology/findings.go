@@ -7,20 +7,20 @@ import "slices"
 type Findings struct {
 	// Servers has an entry for each server with a new finding, by name.
 	Servers       map[string]ServerFindings `json:"servers,omitempty"`
-	UnknownAckers []string                  `json:"unknownAckers,omitempty"`
-	Outsiders     []string                  `json:"outsiders,omitempty"`
+	UnknownAckers []string                  `json:"unknownAckers,omitempty"` // hosts of the Outsiders that acknowledge
+	Outsiders     []string                  `json:"outsiders,omitempty"`     // replicas that are not in the inventory
 	// Channels replaces Chain.Channels unless it is nil, as it is from leaders of earlier releases.
 	Channels []OutsideChannel `json:"channels,omitzero"`
 }
 
-// ServerFindings holds new values for the fields of Server with the same names. Doubt is set only if it is new.
+// ServerFindings holds what probes found out about one server, as new values for the fields of Server with the same names.
 type ServerFindings struct {
-	Barred  Role       `json:"barred,omitempty"`
-	Doubt   *Suspicion `json:"suspect,omitempty"`
+	Barred  Role       `json:"barred,omitempty"`  // the roles that the server is denied
+	Doubt   *Suspicion `json:"suspect,omitempty"` // why it may lack rows; set only if that is new
 	LinkTLS LinkTLS    `json:"linkTLS,omitzero"`
 
-	Process     string      `json:"process,omitempty"`
-	Unsynced    bool        `json:"unsynced,omitempty"`
+	Process     string      `json:"process,omitempty"`  // the run of mysqld that has all that it acknowledged
+	Unsynced    bool        `json:"unsynced,omitempty"` // some of that may be only in memory
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 }
 

@@ -11,7 +11,7 @@ import (
 type Fitness struct {
 	chain   *Chain
 	servers []checkedServer
-	master  stableFacts
+	master  stableFacts // the master's version and accounts
 }
 
 // checkedServer is a server with the requirements that it fails.
@@ -23,12 +23,12 @@ type checkedServer struct {
 // Unmet is a requirement that a server fails: the value found, how to fix it (Mend), and the roles that it forbids (Bars) or makes unsafe
 // (Weakens).
 type Unmet struct {
-	Requirement string `json:"requirement"`
-	Found       string `json:"found"`
-	Mend        string `json:"mend"`
-	Bars        Role   `json:"bars,omitempty"`
-	Weakens     Role   `json:"weakens,omitempty"`
-	row         *Requirement
+	Requirement string       `json:"requirement"`
+	Found       string       `json:"found"`
+	Mend        string       `json:"mend"`
+	Bars        Role         `json:"bars,omitempty"`
+	Weakens     Role         `json:"weakens,omitempty"`
+	row         *Requirement // the entry of Requirements
 }
 
 // String names the requirement and what was found.
@@ -44,10 +44,10 @@ type Suspicion struct {
 	Requirement string    `json:"requirement,omitempty"`
 	Why         string    `json:"why"`
 	Since       time.Time `json:"since,omitzero"`
-	Differs     bool      `json:"differs,omitempty"`
+	Differs     bool      `json:"differs,omitempty"` // a comparison proved the difference
 }
 
-// Inherited returns the Suspicion for a server that got its data from the suspect server. how names the way, such as replication.
+// Inherited returns the Suspicion for a server that got its data from the suspect server. how is a phrase such as "it replicated from db2".
 func (s *Suspicion) Inherited(how string) *Suspicion {
 	if s == nil {
 		return nil
@@ -113,8 +113,8 @@ func (r Requirement) MendAt(product, server string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(r.Mend, " SERVER", " "+server), "PRODUCT", product)
 }
 
-// suspicion returns why the server may lack rows, or nil. It follows the replication links upstream for at most hops. The master's data is
-// right by definition.
+// suspicion returns why the server may lack rows, or nil. It follows the replication links upstream for at most hops links. The master's
+// data is right by definition.
 func (f *Fitness) suspicion(e *checkedServer, hops int) *Suspicion {
 	switch {
 	case e.server.Seat == Master || hops == 0:
@@ -214,13 +214,14 @@ func (f *Fitness) Barred(name string, roles Role) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) })
 }
 
-// Unable is Barred for strict requirements only: those that are not waived even as a last resort.
+// Unable returns the failed strict requirement that denies the named server one of these roles, or nil. A strict requirement is not waived
+// even as a last resort.
 func (f *Fitness) Unable(name string, roles Role) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
 }
 
-// ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. It is not switched on at a
-// server that fails a strict requirement; if it is on already, another server takes over first.
+// ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. Semi-sync is not switched on
+// at a server that fails a strict (never waived) requirement; if semi-sync is on there already, another server takes over first.
 func (f *Fitness) ShouldOfferAcks(name, source string) bool {
 	return f.chain.MayAckUnder(name, source) && (f.Unable(name, AsAcker) == nil || f.byName(name).facts.ReplicaSemiSync)
 }
@@ -238,13 +239,14 @@ func (f *Fitness) weakness(name string, roles Role) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return (u.Bars | u.Weakens).Has(roles) && !u.Chosen() })
 }
 
-// Skipping returns the requirement by which the named server leaves rows out of its data or its binary log, nil for none.
+// Skipping returns the failed requirement, such as a filter, that makes the named server leave rows out of its data or its binary log, or
+// nil.
 func (f *Fitness) Skipping(name string) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
 }
 
-// Untrusted returns why no transaction may be fetched from the named server, even in a failover, or nil. It may have GTIDs without their
-// rows, or not log them. A delay is no reason.
+// Untrusted returns why no transaction may be fetched from the named server, even in a failover, or nil. Such a server may have GTIDs
+// without their rows, or not log them. A delay is no reason.
 func (f *Fitness) Untrusted(name string) *Unmet {
 	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars&relayRoles == relayRoles && !u.Chosen() })
 }

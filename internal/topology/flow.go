@@ -12,8 +12,8 @@ type CommitDelay struct {
 	Count  int `json:"count,omitempty"`
 }
 
-// throttleMark is the last two digits, in microseconds, of every commit delay that failoverd sets. Any leader recognises a throttle by it,
-// whichever leader set it and whenever, and does not mistake it for an operator's setting.
+// throttleMark is the last two digits, in microseconds, of every commit delay that failoverd sets. By these digits any leader tells
+// failoverd's throttle from an operator's setting, whichever leader set the delay and whenever.
 const throttleMark = 37
 
 // MaxThrottle bounds the delay of a commit. It is well below every timeout that judges a master.
@@ -38,12 +38,12 @@ type ThrottleWatch struct {
 	// Own is the latest commit delay that an operator set, as opposed to failoverd.
 	Own CommitDelay
 
-	last  CommitDelay
-	since time.Time
+	last  CommitDelay // the commit delay that was last seen
+	since time.Time   // when last was first seen
 }
 
-// abandonedAfter is how long a throttle may stay unchanged before it counts as abandoned. It is longer than an election. A leader that
-// only the observer cannot reach changes its throttle sooner.
+// abandonedAfter is how long a commit delay set by failoverd may stay unchanged before it counts as left behind. It is longer than a leader
+// election. A leader that still works, and that only the observer cannot reach, changes the delay sooner.
 const abandonedAfter = 5 * time.Second
 
 // Abandoned records the present commit delay, and reports whether it is a throttle that no leader controls any more.
@@ -58,8 +58,9 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// PacedCandidate returns the candidate's status probe and its age, if flow control should keep its lag within MaxApplyLag. The facts are
-// nil if slower commits would not help, or failoverd may not act.
+// PacedCandidate returns the status probe of the candidate (the standby master) and the probe's age, if the master's commits should be
+// delayed as needed to keep the candidate's lag within MaxApplyLag. The facts are nil if slower commits would not help, or failoverd may
+// not act.
 func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()
@@ -82,9 +83,10 @@ type Flow struct {
 	Stuck bool
 
 	samples []flowSample // of the last flowWindow, oldest first
-	movedAt time.Time
+	movedAt time.Time    // when the candidate last made progress or was idle
 }
 
+// flowSample is the number of transactions that the standby master had received and executed at one probe.
 type flowSample struct {
 	at                 time.Time
 	received, executed int64
@@ -101,7 +103,8 @@ const (
 	flowHorizon = 2 * time.Second
 )
 
-// Observe updates Delay from a probe of the candidate, taken at that time. It aims at half of the lag limit, which leaves room for bursts.
+// Observe updates Delay from a probe of the candidate (the standby master), taken at the time at. It aims at half of the lag limit, which
+// leaves room for bursts.
 func (f *Flow) Observe(candidate *Facts, at time.Time, limit time.Duration) {
 	now := flowSample{at, candidate.Held().Count(), candidate.Executed.Count()}
 	if len(f.samples) == 0 || now.executed < f.samples[0].executed {

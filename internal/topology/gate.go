@@ -63,8 +63,8 @@ func softObjection(format string, args ...any) Objection {
 }
 
 // MasterMustHold returns the GTIDs that the master must have before other servers are compared with it: all that it was seen to commit, and
-// all that it had at its promotion. If its UUID has changed, so that its data directory is new, it also needs what other servers hold of
-// its old UUID: only it can have created those.
+// all that it had at its promotion. A master with a new UUID, and so a new data directory, also needs the GTIDs of its old UUID that other
+// servers hold: only the master can have created those. facts has the probes by server name.
 func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
 	master, _ := c.At(Master)
 	owed := c.knownOnMaster()
@@ -82,8 +82,8 @@ func (c Chain) MasterMustHold(facts map[string]Facts) GTIDSet {
 // knownOnMaster returns the GTIDs that the master has according to the journal.
 func (c Chain) knownOnMaster() GTIDSet { return c.Mark().Union(c.Opened) }
 
-// HasNothing reports whether a server holds no transaction of the chain, because its data directory is new. Its own transactions, such as
-// a script's CREATE USER, do not count: the others may have copied them.
+// HasNothing reports whether a server holds no transaction of the chain, because its data directory is new. Its own transactions, such as a
+// script's CREATE USER, do not count: other servers may have copied them.
 func (c Chain) HasNothing(name string, f Facts) bool {
 	known, held := c.knownOnMaster(), f.Held()
 	if s, _ := c.Server(name); s.UUID != "" && s.UUID != f.UUID {
@@ -92,7 +92,7 @@ func (c Chain) HasNothing(name string, f Facts) bool {
 	return !known.Empty() && held.Common(known).Empty()
 }
 
-// Emptied reports whether a server of the chain was started on a new data directory. The journal keeps its old UUID until it has
+// Emptied reports whether a server of the chain was started on a new data directory. The journal keeps its old UUID until the server has
 // the chain's data again.
 func (c Chain) Emptied(s Server, f Facts) bool {
 	return s.UUID != "" && s.UUID != f.UUID && f.Held().WithoutServer(f.UUID).Empty() && !s.Replaced(f)
@@ -107,8 +107,8 @@ func (c Chain) Mark() GTIDSet {
 	return c.HighWater
 }
 
-// masterObjections returns objections unless the master answers and has all that the chain committed. Without that, errant transactions
-// cannot be identified.
+// masterObjections returns reasons against replacing the target's data unless the master answers and has all that the chain committed.
+// Without that, errant transactions cannot be identified.
 func (r Replacement) masterObjections() []Objection {
 	name := r.Chain.Master()
 	facts, answers := r.Facts[name]
@@ -128,8 +128,8 @@ func (r Replacement) masterObjections() []Objection {
 	return nil
 }
 
-// Needed returns the GTIDs that the donor must have executed: the high-water mark, and all that both the target and the master hold. The
-// master resends what it has not committed yet.
+// Needed returns the GTIDs that the clone donor must have executed: all that the master was seen to commit, and all that both the target
+// and the master hold. The master resends what it has not committed yet.
 func (r Replacement) Needed() GTIDSet {
 	if r.targetEmptied() {
 		return r.Chain.Mark()
@@ -228,8 +228,8 @@ func (r Replacement) targetObjections() []Objection {
 	return out
 }
 
-// redundancyObjections objects unless this is the only rebuild under way, and two other servers hold the target's share of the chain's
-// data.
+// redundancyObjections objects unless this is the only rebuild under way, and two other servers hold the chain's transactions that the
+// target has.
 func (r Replacement) redundancyObjections() []Objection {
 	if target, _ := r.Chain.Server(r.Target); r.targetEmptied() || target.Replaced(r.Facts[r.Target]) {
 		return nil // there is nothing more to lose at it, and others may wait for it to come back
@@ -263,7 +263,8 @@ func (r Replacement) redundancyObjections() []Objection {
 }
 
 // holdsCopy reports whether s reliably holds goes, the transactions that the rebuild erases. s must be in rotation, or quarantined for
-// extra transactions. The latter counts only if the journal knows the master's GTIDs: otherwise the master may be the one that lacks some.
+// extra transactions. A quarantined server counts only if the journal knows the master's GTIDs: otherwise the master may be the one that
+// lacks some.
 func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
 	if s.Name == r.Chain.Master() {
 		return true
@@ -289,4 +290,5 @@ func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
+// union returns a, followed by the names of b that are not in a.
 func union(a, b []string) []string { return slices.Concat(a, without(b, a)) }

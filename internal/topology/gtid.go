@@ -93,6 +93,7 @@ func appendGTIDItem(lines []gtidLine, item string) ([]gtidLine, error) {
 	return lines, nil
 }
 
+// parseGTIDSpan parses a range of transaction numbers, such as "1-5" or "7".
 func parseGTIDSpan(field string) (gtidSpan, error) {
 	from, to, ranged := strings.Cut(field, "-")
 	first, err := strconv.ParseInt(strings.TrimSpace(from), 10, 64)
@@ -140,7 +141,8 @@ func isGTIDTag(s string) bool {
 	return true
 }
 
-// gtidSetOf builds a set from lines in any order, also several of one origin. It takes ownership of lines.
+// gtidSetOf builds a set from lines (number ranges per server UUID), which may be in any order and repeat a UUID. It takes ownership of
+// lines.
 func gtidSetOf(lines []gtidLine) GTIDSet {
 	slices.SortFunc(lines, func(a, b gtidLine) int { return strings.Compare(a.origin, b.origin) })
 	out := lines[:0]
@@ -236,7 +238,7 @@ func (s GTIDSet) Each() iter.Seq[string] {
 	}
 }
 
-// Last returns the highest transaction number of one origin, 0 when there is none.
+// Last returns the highest transaction number of one origin ("uuid" or "uuid:tag"), 0 when there is none.
 func (s GTIDSet) Last(origin string) int64 {
 	runs := s.spansOf(origin)
 	if len(runs) == 0 {
@@ -245,6 +247,7 @@ func (s GTIDSet) Last(origin string) int64 {
 	return runs[len(runs)-1].last
 }
 
+// spansOf returns the ranges of transaction numbers that the set has for origin, which is "uuid" or "uuid:tag".
 func (s GTIDSet) spansOf(origin string) []gtidSpan {
 	for _, line := range s.lines {
 		if line.origin == origin {

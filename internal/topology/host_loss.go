@@ -58,7 +58,7 @@ func (p *Assessment) After(loss HostLoss) *Assessment {
 	return c.Digest()
 }
 
-// replicaAfter returns what a probe of the replica would show after the simulated loss of a host.
+// replicaAfter returns what a probe of the replica would show after the simulated loss of a host. f is the replica's present probe.
 func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 	source := p.byAddr(f.Link.SourceAddr)
 	if source == nil || !slices.Contains(loss.Servers, source.server.Name) {
@@ -76,13 +76,13 @@ func (p *Assessment) replicaAfter(loss HostLoss, name string, f *Facts) *Facts {
 	return &facts
 }
 
-// AcksLeft returns how many ackers would still acknowledge after the loss of these servers.
+// AcksLeft returns how many semi-sync replicas would still acknowledge after the loss of these servers.
 func (p *Assessment) AcksLeft(lost []string) int {
 	return len(p.ActiveAckers(without(p.Chain.Ackers, lost), nil))
 }
 
-// ReceiveTime estimates how long the named replica needs to receive what the master has committed, as over a slow network. It acknowledges
-// nothing before that. It is assumed to receive at least as fast as it executes.
+// ReceiveTime estimates how long the named replica needs to receive what the master has committed, as over a slow network. The replica
+// acknowledges nothing until it has caught up, and is assumed to receive at least as fast as it executes.
 func (p *Assessment) ReceiveTime(name string) Duration {
 	s, m := p.seen[name], p.seen[p.master.Name]
 	if !s.up() || s == m || s.facts == nil || m.facts == nil {
@@ -96,7 +96,8 @@ func (p *Assessment) ReceiveTime(name string) Duration {
 	return Duration(min((missing-between)/float64(max(s.facts.Rate, 1)), maxMeasured.Seconds()) * float64(time.Second))
 }
 
-// queueTime estimates how long the named acker needs to receive the commits that wait at the master, as when the whole network is slow.
+// queueTime estimates how long the named semi-sync replica needs to receive the commits that wait at the master, as when the whole network
+// is slow.
 func (p *Assessment) queueTime(name string) Duration {
 	acker, master := p.seen[name].facts, p.masterFacts()
 	if master == nil || acker.Rate == 0 || master.Source.Waiting <= 1+acker.Rate/4 {
@@ -105,8 +106,8 @@ func (p *Assessment) queueTime(name string) Duration {
 	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate))
 }
 
-// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. Enough must remain: see
-// AcksLeft.
+// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. The caller must check with
+// AcksLeft that as many remain as the master waits for.
 func (p *Assessment) AckTime(lost []string) Duration {
 	times := []Duration{0}
 	for _, acker := range p.ActiveAckers(without(p.Chain.Ackers, lost), nil) {
@@ -166,7 +167,7 @@ func (p *Assessment) Unprobed() string {
 	return ""
 }
 
-// Denied says which accounts the named server refuses to any watcher.
+// Denied says which of failoverd's MySQL accounts the named server refuses to any watcher.
 func (p *Assessment) Denied(name string) Denials {
 	if s := p.seen[name]; s != nil {
 		return s.denied

@@ -11,21 +11,21 @@ type Action string
 // The actions. All but None, Wait and Alert are carried out by a plan.
 const (
 	None       Action = "none"
-	Wait       Action = "wait"  // look again soon
-	Alert      Action = "alert" // a person is needed
-	Failover   Action = "failover"
-	Reopen     Action = "reopen"
-	Protect    Action = "protect"
-	Reform     Action = "reform"
-	Mend       Action = "mend"
-	Rejoin     Action = "rejoin"
-	Quarantine Action = "quarantine"
-	Fence      Action = "fence"
-	Publish    Action = "publish"
-	Raise      Action = "raise"
-	Rebuild    Action = "rebuild"
-	Restore    Action = "restore"
-	Record     Action = "record" // another server is the master already
+	Wait       Action = "wait"       // look again soon
+	Alert      Action = "alert"      // a person is needed
+	Failover   Action = "failover"   // replace a lost master
+	Reopen     Action = "reopen"     // make the master writable again
+	Protect    Action = "protect"    // restore semi-sync or disk sync settings
+	Reform     Action = "reform"     // change the set of semi-sync replicas
+	Mend       Action = "mend"       // a repair that changes no role, as of a replication link
+	Rejoin     Action = "rejoin"     // bring a server back into rotation
+	Quarantine Action = "quarantine" // take a server with bad data out of rotation
+	Fence      Action = "fence"      // stop writes at a server that is not the master
+	Publish    Action = "publish"    // publish the present topology
+	Raise      Action = "raise"      // make a slave the candidate (the standby master)
+	Rebuild    Action = "rebuild"    // replace a server's data by a clone
+	Restore    Action = "restore"    // restore a backup into an empty server
+	Record     Action = "record"     // record that an operator made another server the master
 )
 
 // Verdict is the result of judging a chain: the first rule that matches, its action, and the reason.
@@ -42,7 +42,7 @@ type Verdict struct {
 	Errant GTIDSet `json:"errant,omitzero"`
 }
 
-// Row returns the rule that gave the verdict, or the zero Rule if this release does not know it.
+// Row returns the entry of the table Rules that gave the verdict, or the zero Rule if this release does not know it.
 func (v Verdict) Row() Rule {
 	for _, rule := range Rules {
 		if rule.Name == v.Rule {
@@ -93,14 +93,14 @@ func (p *Assessment) WritesAtRisk(v Verdict) bool {
 type ruleMatch struct {
 	server string
 	why    string
-	cause  string
-	errant GTIDSet
+	cause  string  // why a lost master is not replaced, without advice
+	errant GTIDSet // the transactions that a quarantine is about
 }
 
 // Judge returns the verdict of the first rule that fits. The last rule always does.
 func Judge(c Case) Verdict { return c.Digest().Judge() }
 
-// Judge returns the verdict of an existing assessment. Making the assessment costs more than judging it.
+// Judge returns the verdict of the first rule that matches this assessment. Making an assessment costs more than judging it.
 func (p *Assessment) Judge() Verdict {
 	for _, rule := range Rules {
 		if f, ok := rule.when(p); ok && !p.inBackoff(rule.Name, f.server) {

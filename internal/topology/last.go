@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// isLastAcker reports whether commits would wait without this server's acknowledgements. It then stays a semi-sync replica, even if errant,
-// until another takes over. Of several such servers out of rotation, only as many stay as are needed.
+// isLastAcker reports whether commits would wait without this server's acknowledgements. The server then stays a semi-sync replica, even if
+// errant, until another takes over. Of several such servers out of rotation, only as many stay as are needed.
 func (p *Assessment) isLastAcker(name string) bool {
 	if p.Chain.Policy.Durability != SemiSync || p.Chain.Alone() || !p.acknowledges(name) {
 		return false
@@ -44,9 +44,9 @@ func (p *Assessment) ackersOutOfRotation() int {
 // IsLastAcker reports whether commits at the master would wait without this server's acknowledgements.
 func (p *Assessment) IsLastAcker(name string) bool { return p.isLastAcker(name) }
 
-// quarantinedAcker returns a quarantined server that can acknowledge when no server in rotation can, or "". Otherwise commits would wait
-// for its rebuild, and its clone for the commits. It prefers one that already receives from the master. It returns "" if the master has
-// lost commits: the two would then continue without that data.
+// quarantinedAcker returns a quarantined server that can acknowledge when no server in rotation can, or "". Without it, commits would wait
+// for that server's rebuild, and its clone for the commits. It prefers a server that already receives from the master. It returns "" if the
+// master has lost commits: master and replica would then continue without that data.
 func (p *Assessment) quarantinedAcker() string {
 	if p.referenceFacts() == nil {
 		return ""
@@ -75,8 +75,8 @@ func (p *Assessment) uselessAcker(name string) bool {
 	}) != nil
 }
 
-// barredAcker returns a server in rotation that fails a requirement but can still acknowledge, or "". Unprotected writes are better than
-// none.
+// barredAcker returns a server in rotation that fails a requirement but can still acknowledge, or "". It is a last resort: unprotected
+// writes are better than none.
 func (p *Assessment) barredAcker() string {
 	if fallback := p.spareFallback(); fallback != "" { // it lacks no rows
 		return fallback
@@ -90,8 +90,8 @@ func (p *Assessment) barredAcker() string {
 	return ""
 }
 
-// lateAcker returns a replica that could acknowledge once it has caught up, or "". It cannot catch up by itself: its replication was
-// stopped, or its source lagged and is lost.
+// lateAcker returns a replica that could acknowledge once it has caught up, or "". That replica cannot catch up by itself: its replication
+// was stopped, or its source lagged and is lost.
 func (p *Assessment) lateAcker() string {
 	mf := p.masterFacts()
 	for _, s := range p.Chain.Servers {

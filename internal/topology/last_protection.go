@@ -27,8 +27,8 @@ func (p *Assessment) LastProtection() (protection LastProtection, committed GTID
 	return LastProtection{Held: why == "", Why: why}, committed
 }
 
-// gapAtLastProbe returns why the chain was unprotected at the master's last probe, or "". Unlike Protection it needs neither an answer
-// from the master nor live replication links.
+// gapAtLastProbe returns why, at the master's last probe, an acknowledged write might not have survived the master's loss, or "". Unlike
+// Protection it needs neither an answer from the master nor live replication links.
 func (p *Assessment) gapAtLastProbe() string {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	switch f := m.facts; {

@@ -4,12 +4,12 @@ package topology
 // them.
 type stableFacts struct {
 	version               string
-	aliases               map[string]string
-	logins                *Logins // watchers of earlier releases do not tell them
-	versionAge, loginsAge Duration
+	aliases               map[string]string // this server's own names for the semi-sync variables
+	logins                *Logins           // the accounts; watchers of earlier releases do not report them
+	versionAge, loginsAge Duration          // the ages of the probes that gave version and logins
 }
 
-// add merges in the facts of a probe of this age, where they are newer.
+// add merges f, a probe result that is age old, into l. Values that l has from a later probe are kept. f may be nil.
 func (l *stableFacts) add(f *Facts, age Duration) {
 	if f == nil {
 		return

@@ -24,7 +24,8 @@ type Logins struct {
 	Until GTIDSet `json:"until,omitzero"`
 }
 
-// After returns l, which was just read, with Since set. before is the previous reading, or nil.
+// After returns l, which was just read, with Since set to the GTID position at which the account lists last changed. before is the previous
+// reading, or nil.
 func (l Logins) After(before *Logins) *Logins {
 	switch {
 	case before == nil:
@@ -81,11 +82,13 @@ func (f *Fitness) describeMissing(name string, accounts []string) string {
 		joinFirstFew(accounts))
 }
 
+// isLocalAccount reports whether the account, given as user@host, can log in only from the server's own host.
 func isLocalAccount(account string) bool {
 	return slices.Contains([]string{"localhost", "127.0.0.1", "::1"}, account[strings.LastIndex(account, "@")+1:])
 }
 
-// lockedOut names the master's accounts that cannot log in at the server. Unknown accounts do not count against the server.
+// lockedOut names the master's accounts that cannot log in at the server. It returns "" if there are none, or if the accounts are not
+// known.
 func (s checkTarget) lockedOut() string {
 	here, master := s.lasting.logins, s.fitness.master.logins
 	if here == nil || master == nil || s.server.Seat == Master {

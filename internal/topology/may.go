@@ -40,7 +40,8 @@ func (c Chain) Paused(now time.Time) bool {
 // or another server is writable: an operator may be moving the master.
 func (p *Assessment) Due() Verdict { return p.DueAfter(p.Judge()) }
 
-// DueAfter is Due for a caller that already has the result of Judge, which halves the cost.
+// DueAfter returns the verdict to act on: first, which is the result of Judge, or the next allowed one if a pause forbids first's action.
+// Passing first in halves the cost of Due.
 func (p *Assessment) DueAfter(first Verdict) Verdict {
 	mf := p.masterFacts()
 	if may, _ := p.Chain.MayAct(p.Now, first.Action); may || p.Chain.Mode != Auto || mf == nil || !mf.Open() {

@@ -16,6 +16,7 @@ type Outsider struct {
 // String names the replica and its source.
 func (o Outsider) String() string { return fmt.Sprintf("%s (replica of %s)", o.Host, o.Source) }
 
+// disarmSQL stops a replica from sending semi-sync acknowledgements.
 const disarmSQL = "SET PERSIST rpl_semi_sync_replica_enabled = OFF; STOP REPLICA IO_THREAD; START REPLICA IO_THREAD"
 
 // Remedy tells the operator how to stop this replica from acknowledging.
@@ -130,8 +131,8 @@ func (p *Assessment) unknownAckers() []string {
 	return hosts
 }
 
-// armedInMaintenance returns the servers in maintenance that have semi-sync on, which an operator did. At any other server the rules switch
-// it off.
+// armedInMaintenance returns the servers in maintenance at which an operator has switched semi-sync on. At any other server the rules
+// switch semi-sync off.
 func (p *Assessment) armedInMaintenance() (names []string) {
 	for _, s := range p.Chain.Servers {
 		if seen := p.seen[s.Name]; s.Standing == Maintenance && !p.Chain.IsAcker(s.Name) && seen.up() && p.follows(seen, p.master) &&

@@ -7,12 +7,12 @@ import (
 
 // Pace measures how fast a server executes transactions, from one watcher's probes and by that watcher's clock.
 type Pace struct {
-	at       time.Time // of the probe that the next rate is measured from
-	executed int64
-	held     GTIDSet
-	rate     float64   // transactions a second, of late
+	at       time.Time // the time of the probe that the next rate is measured from
+	executed int64     // how many transactions were executed at that probe
+	held     GTIDSet   // what was executed or in the relay log at that probe
+	rate     float64   // transactions per second, recently
 	flatOut  float64   // the same, over the latest probes between which the applier always had work
-	movedAt  time.Time // of the latest probe that saw the applier get on, or have nothing to do
+	movedAt  time.Time // when a probe last saw the applier make progress, or idle
 }
 
 // paceWindow is the shortest time that a rate is measured over: commits come in groups.
@@ -48,7 +48,7 @@ const standstillAfter = 2 * time.Second
 func (p *Pace) Standstill(at time.Time) bool { return at.Sub(p.movedAt) >= standstillAfter }
 
 // drainTime estimates how long the applier needs for the pending transactions, from its rate under full load. An applier that keeps up
-// could go faster than measured, and needs about as long as the master did.
+// could go faster than measured, and needs about as long as the master did. behind is the applier's present lag.
 func (p *Pace) drainTime(pending int64, behind Duration) Duration {
 	rate := p.flatOut
 	if rate == 0 || behind < Duration(paceWindow) {
@@ -64,7 +64,7 @@ func (p *Pace) drainTime(pending int64, behind Duration) Duration {
 	return drain
 }
 
-// movingAverage returns the average was, updated with the sample now at a weight of one third.
+// movingAverage returns the previous average (was), updated with a new sample (now) at a weight of one third.
 func movingAverage(was, now float64) float64 {
 	if was == 0 {
 		return now
@@ -75,8 +75,8 @@ func movingAverage(was, now float64) float64 {
 // promotionTime is what a failover takes besides executing the relay log, from the death of mysqld to the first write (docs/figures.md).
 const promotionTime = Duration(200 * time.Millisecond)
 
-// PromotionTime estimates how long writes would stop if the master's mysqld died now and target were promoted. server is the one that
-// accounts for most of that time.
+// PromotionTime estimates how long writes would stop if the master's mysqld died now and target were promoted. server names the replica
+// that causes most of the wait.
 func (p *Assessment) PromotionTime(target string) (took Duration, server string) {
 	heir := p.seen[target]
 	if heir.facts == nil || heir.facts.Link == nil {
@@ -105,8 +105,8 @@ func (p *Assessment) AtLongTransaction(name string) bool {
 	return f != nil && f.Link != nil && f.Link.SQL == On && f.Link.Delay == 0 && f.WritesHeldBy == "" && f.Link.Standstill
 }
 
-// FailoverTime is PromotionTime for the server that would be promoted. The server is empty when there is none, or when its facts are
-// not recent.
+// FailoverTime estimates how long writes would stop if the master's mysqld died now, and names the server that causes most of the wait.
+// server is empty if no server can be promoted, or its facts are not recent.
 func (p *Assessment) FailoverTime() (took Duration, server string) {
 	heir, _ := p.bestHeir()
 	if heir == nil || !heir.hasRecentFacts() || heir.facts.Link == nil || p.masterFacts() == nil {
@@ -115,7 +115,7 @@ func (p *Assessment) FailoverTime() (took Duration, server string) {
 	return p.PromotionTime(heir.server.Name)
 }
 
-// slowFailover returns the estimated failover time from which the operator is alerted.
+// slowFailover returns the estimated failover time at which the operator is alerted.
 func (p Policy) slowFailover() Duration {
 	if p.MaxApplyLag > 0 {
 		return max(2*p.MaxApplyLag, Duration(10*time.Second))
@@ -150,16 +150,16 @@ func (p *Assessment) Draining(target string) string {
 	return target
 }
 
-// KeepsTarget reports whether a failover that waits for a relay log to be executed should keep its target instead of switching to other. It
-// should if other ranks no better, and has not executed those transactions either.
+// KeepsTarget reports whether a failover that waits for a relay log to be executed should keep its target instead of switching to other.
+// The target is kept if the server other ranks no better, and has not executed those transactions either.
 func (p *Assessment) KeepsTarget(target, other string) bool {
 	draining := p.Draining(target)
 	return p.WhyNotHeir(target) == "" && p.drawback(p.seen[target]) <= p.drawback(p.seen[other]) &&
 		!p.seen[other].facts.Executed.Contains(p.seen[draining].facts.Held())
 }
 
-// Advances reports whether a failover should keep waiting for the named server to execute its relay log: its applier makes progress, or is
-// in a long transaction that no other survivor has finished. before is what it had executed a while ago.
+// Advances reports whether a failover should keep waiting for the server named draining to execute its relay log: its applier makes
+// progress, or is in a long transaction that no other survivor has finished. before is what the server had executed a while ago.
 func (p *Assessment) Advances(draining string, before GTIDSet) bool {
 	s := p.seen[draining]
 	if !s.up() || s.facts == nil || s.facts.Link == nil || s.facts.Link.SQL != On {

@@ -2,8 +2,8 @@ package topology
 
 import "fmt"
 
-// Protection says whether every write that is acknowledged now would survive the loss of the master, and if not, what
-// is missing. It is a proof from recent facts: what is unknown or old does not count.
+// Protection says whether every write that is acknowledged now would survive the loss of the master, and if not, what is missing. protected
+// is true only if recent probes prove it.
 func (p *Assessment) Protection() (protected bool, why string) {
 	for _, gap := range []func() string{p.masterSemiSyncGap, p.unknownAckerGap, p.ackerLinkGap, p.restartedAckerGap, p.requirementGap} {
 		if why := gap(); why != "" {
@@ -75,7 +75,7 @@ func (p *Assessment) acksOutsideSet(name string) bool {
 	return false
 }
 
-// ackerLinkGap returns why too few ackers are proved to receive from the master, or "".
+// ackerLinkGap returns why too few semi-sync replicas are proved to receive from the master, or "".
 func (p *Assessment) ackerLinkGap() string {
 	proved := 0
 	for _, name := range p.Chain.Ackers {
@@ -91,7 +91,8 @@ func (p *Assessment) ackerLinkGap() string {
 	return ""
 }
 
-// requirementGap describes a requirement that the master, an acker or the candidate fails for its role, or returns "".
+// requirementGap describes a requirement that the master, a semi-sync replica or the candidate (the standby master) fails for its role, or
+// returns "".
 func (p *Assessment) requirementGap() string {
 	if u := p.weakness(p.master.Name, AsMaster); u != nil {
 		return fmt.Sprintf("%s: %s", p.master.Name, u)

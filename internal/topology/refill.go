@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Refill describes a server that needs new data while no server can be cloned. Once it is empty, a backup can be restored into it.
+// Refill describes a server that needs new data while no server can be cloned. Once the server is empty, a backup can be restored into it.
 type Refill struct {
 	Server string `json:"server"`
 	// Why is the reason why no server can be cloned.
@@ -73,18 +73,18 @@ const (
 	// restoreAfter is how long there must have been no donor before a backup, which is older, takes its place. A failover
 	// and most restarts are over by then.
 	restoreAfter = Duration(15 * time.Second)
-	// RestoreRequestTTL is longer than a dump service goes on with a restore after it last heard the order.
+	// RestoreRequestTTL exceeds the time for which a dump service (backup daemon) continues a restore after it last heard the request.
 	RestoreRequestTTL = Duration(8 * time.Second)
 )
 
 // RestoreStage is how far an automatic restore is.
 type RestoreStage int
 
-// The stages, in their order. The rule server-refill fits at RestoreDue and at RestoreDone.
+// The stages of an automatic restore from a backup, in order. The rule server-refill makes a plan at RestoreDue and at RestoreDone.
 const (
 	RestoreNone      RestoreStage = iota
 	RestoreDue                    // a plan takes the server out of rotation and puts the order into the journal
-	RestoreRequested              // the dump service gets the order
+	RestoreRequested              // the dump service (the backup daemon) gets the order
 	RestoreDone                   // a plan ends the quarantine, and the server rejoins like any that was away
 )
 
@@ -115,7 +115,8 @@ func (p *Assessment) RestoreStage() (Refill, RestoreStage) {
 	return Refill{}, RestoreNone
 }
 
-// restoreReported reports whether the dump service reports on the present data directory of this quarantined server.
+// restoreReported reports whether the dump service (the backup daemon) reports a restore into the present data directory of this
+// quarantined server.
 func (p *Assessment) restoreReported(name string) bool {
 	seen := p.seen[name]
 	return name == p.Backups.Server && seen.up() && seen.facts != nil && seen.facts.UUID == p.Backups.UUID &&
@@ -138,8 +139,9 @@ func (c Chain) RequestsRestore() bool {
 	return slices.ContainsFunc(c.Servers, func(s Server) bool { return s.Restoring != "" })
 }
 
-// BeingRestored returns the server that the dump service may be restoring, for Case.Refilling. A returning donor cancels the request, but
-// the service learns that late and may have begun without reporting it. A clone waits that long.
+// BeingRestored returns the server into which the dump service (the backup daemon) may be restoring a backup, or "". A clone donor that
+// comes back cancels the restore request, but the service learns that late and may have begun without reporting it. No clone starts while
+// the service may still act on the request.
 func (c Case) BeingRestored() string {
 	if c.Backups.Running {
 		return c.Backups.Server

@@ -9,12 +9,12 @@ import (
 // happens (Server.Relaxed), and forgets it once all is on disk again. A power loss in between can leave rows and binary
 // log at odds, so a server that restarts meanwhile is doubted.
 
-// minDrainToRelax is how long executing a relay log must take before per-commit syncs are switched off to speed it up. Switching them on
-// again also takes some milliseconds.
+// minDrainToRelax is how long executing a relay log must take before per-commit disk syncs are switched off to speed the applier up.
+// Switching them on again also takes some milliseconds.
 const minDrainToRelax = Duration(500 * time.Millisecond)
 
-// MayRelax reports whether the server may execute its relay log without a sync for each commit, and would gain by it. It may not if its
-// relay log is synced: those writes must survive a power loss, and MySQL deletes the log as it is executed.
+// MayRelax reports whether the server may execute its relay log without a disk sync for each commit, and would gain by that. The server may
+// not if its relay log is synced: those writes must survive a power loss, and MySQL deletes the log as it is executed.
 func (p *Assessment) MayRelax(name string) bool {
 	f, _ := p.Facts(name)
 	return f != nil && f.Link != nil && f.Link.Drain >= minDrainToRelax && f.Process != "" && !f.SyncsRelayLog() &&
@@ -31,7 +31,7 @@ func (s Server) RelaxedDoubt(process string) *Suspicion {
 	return &Suspicion{Why: "it restarted while a failover had relaxed its syncs"}
 }
 
-// serverRelaxed matches a server that an aborted failover left without a sync for each commit.
+// serverRelaxed matches a server that an aborted failover left without a disk sync for each commit.
 func serverRelaxed(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {
 		if s.Relaxed != "" && p.Up(s.Name) && !p.inBackoff(RuleServerRelaxed, s.Name) {

@@ -14,8 +14,8 @@ type RepairKind int
 
 // The kinds of repair.
 const (
-	Manual RepairKind = iota
-	Persist
+	Manual  RepairKind = iota // left to the operator
+	Persist                   // SET PERSIST
 	PersistWithApplierStopped
 	PersistForNextStart
 	KeepRelayLog
@@ -25,6 +25,7 @@ const (
 	CreateHeartbeatTable
 )
 
+// needsRestart is the Repair of a setting that only an operator can change, in my.cnf.
 var needsRestart = manualRepair("it needs my.cnf and a restart")
 
 // manualRepair returns a Repair that is left to the operator, for the given reason.

@@ -10,20 +10,21 @@ import (
 
 // check tests one requirement at a server. It runs at every tick, so the description is a separate function, called only when needed.
 type check struct {
-	met   func(checkTarget) bool
-	found func(checkTarget) string
+	met   func(checkTarget) bool   // reports whether the server meets the requirement
+	found func(checkTarget) string // describes the value that the server has
 }
 
 // checkTarget is the server that a check examines, with its facts.
 type checkTarget struct {
-	fitness *Fitness
+	fitness *Fitness // the results for the whole chain
 	server  *Server
 	facts   *Facts
-	lasting stableFacts
-	suspect *Suspicion
+	lasting stableFacts // version and accounts, from probes of any age
+	suspect *Suspicion  // why the server may lack rows, or nil
 }
 
-// hasSettings reports whether the facts have all variables that exist at the server.
+// hasSettings reports whether the probe has read the system variables, so that a variable missing from the facts does not exist at the
+// server.
 func (s checkTarget) hasSettings() bool { return s.facts.Settings["gtid_mode"] != "" }
 
 // variableCheck returns a check of a system variable's value. It passes if the facts do not have the variable.
@@ -65,7 +66,7 @@ func failsIf(fault string, has func(*Facts) bool) check {
 	})
 }
 
-// ifPolicy returns a check that applies c only if the policy asks for it.
+// ifPolicy returns a check that applies c only if by returns true for the chain's policy.
 func ifPolicy(by func(Policy) bool, c check) check {
 	return check{func(s checkTarget) bool { return !by(s.fitness.chain.Policy) || c.met(s) }, c.found}
 }
@@ -96,7 +97,8 @@ func pluginCheck(name string) check {
 	}}
 }
 
-// linkCheck returns a check of the replication link. It passes for a server without a source.
+// linkCheck returns a check of the replication link. met tests the link, and found describes it. The check passes for a server without a
+// source.
 func linkCheck(met func(*Link) bool, found func(*Link) string) check {
 	return check{func(s checkTarget) bool { return s.facts.Link == nil || met(s.facts.Link) }, func(s checkTarget) string {
 		if s.facts.Link == nil {
@@ -106,7 +108,8 @@ func linkCheck(met func(*Link) bool, found func(*Link) string) check {
 	}}
 }
 
-// uniqueCheck returns a check that no two servers have the same value. Of two that do, the less important one fails.
+// uniqueCheck returns a check that no two servers have the same value of a setting. name is the setting's name, and the function of reads
+// its value. Of two servers that do, the less important one fails.
 func uniqueCheck[T comparable](name string, of func(*Facts) T) check {
 	rank := func(s *Server) int {
 		if s.Standing != In {
@@ -129,6 +132,7 @@ func uniqueCheck[T comparable](name string, of func(*Facts) T) check {
 	})
 }
 
+// seatOrder lists the seats (roles in the chain), the most important first.
 var seatOrder = []Seat{Master, Candidate, Slave, Dump}
 
 // notDoubted returns a check of the server's data. If differs is true, it fails for data that is proved to differ from the master's.
@@ -161,7 +165,7 @@ func (s checkTarget) describeLostData() string {
 }
 
 // gtidGaps returns the transactions that a replica lacks although it has later ones of the master, as when it had the master's server_id
-// for a while. Fetched again, they would be applied out of order.
+// for a while. Fetched again, they would be applied out of order. held is all that the replica has executed or received.
 func (c *Chain) gtidGaps(held GTIDSet) (gaps GTIDSet) {
 	master, _ := c.At(Master)
 	runs := held.spansOf(master.UUID)

@@ -27,13 +27,13 @@ type Requirement struct {
 	Essential bool
 	// ByRestart is true if my.cnf and a restart fix a failure, so that it does not block a rolling restart.
 	ByRestart bool
-	// Skips is where a failing server drops rows without a trace in the GTIDs. Each server that may lack them is suspect from then on.
+	// Skips is where a failing server drops rows without a trace in the GTIDs. Each server that may lack those rows is suspect from then on.
 	Skips SkipPoint
 	// check is zero if the watchers' probes cannot test the requirement. Then only doctor tests it, and no role depends on it.
 	check check
 }
 
-// RequirementNamed returns that row of Requirements, or an empty one with the name.
+// RequirementNamed returns the requirement with this name. For an unknown name it returns a Requirement that has only the name.
 func RequirementNamed(name string) Requirement {
 	for i := range Requirements {
 		if Requirements[i].Name == name {
@@ -46,10 +46,10 @@ func RequirementNamed(name string) Requirement {
 // SkipPoint is where a server can silently drop rows: in its applier, or in its binary log.
 type SkipPoint int
 
-// The places.
+// The places at which rows can be dropped.
 const (
-	InApplier   SkipPoint = iota + 1 // the server lacks them, once it replicates
-	InBinaryLog                      // its replicas lack them
+	InApplier   SkipPoint = iota + 1 // the server itself lacks the rows, once it replicates
+	InBinaryLog                      // its replicas lack the rows
 )
 
 // The requirements that code refers to.

@@ -24,7 +24,8 @@ func (p *Assessment) AfterRestarts(restarting []string) *Assessment {
 	return c.Digest()
 }
 
-// JudgeAfterRestarts is Judge without the alerts that restarting these servers can fix. Repairs still go by the servers' present state.
+// JudgeAfterRestarts returns the verdict of the first matching rule, skipping the alerts that restarting these servers can fix. Repairs
+// still go by the servers' present state.
 func (p *Assessment) JudgeAfterRestarts(restarting []string) Verdict {
 	v := p.Judge()
 	if v.Rule != RuleDurabilityWeak && v.Rule != RuleServerUnfit && v.Rule != RuleProtectionUnproved {

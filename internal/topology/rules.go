@@ -308,7 +308,7 @@ func tooFewViews(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{why: fmt.Sprintf("%d of %d watchers have a fresh view, %d are needed", views, p.Watchers, p.quorum())}, true
 }
 
-// publishBehind matches if the published file does not show the present chain.
+// publishBehind matches if the published topology file does not show the present chain.
 func publishBehind(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{why: fmt.Sprintf("the published file does not show epoch %d as it is", p.Chain.Epoch)}, !p.Published
 }

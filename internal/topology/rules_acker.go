@@ -48,7 +48,7 @@ func (p *Assessment) hearsMaster(s *serverState) bool {
 	return p.follows(s, p.master) && link.IO == On && (link.Silence < timeout || s.heartbeatTooRare(timeout) || p.receivesLargeTx(s))
 }
 
-// canAck reports whether the server could acknowledge for the master once it follows it.
+// canAck reports whether the server could acknowledge for the master once it replicates from the master.
 func (p *Assessment) canAck(s Server) bool { return p.isReadyReplica(s) && p.mayAck(s.Name) }
 
 // isReadyReplica reports whether the server is a replica in rotation that answers, is up to date and is not about to stop. A majority
@@ -75,8 +75,8 @@ func ackersLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: p.master.Name, why: why}, true
 }
 
-// describeAckerLoss returns the reason text of ackersLost. live and need count the working and the required ackers; then describes the
-// remedy.
+// describeAckerLoss returns the reason text for the rule that too few semi-sync replicas work. live and need count the working and the
+// required ones, stalled is true if commits are waiting, and then describes the remedy.
 func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string) string {
 	if live >= need && stalled {
 		return fmt.Sprintf("commits at %s wait for %s, although the ackers {%s} answer: %s",
@@ -90,8 +90,8 @@ func (p *Assessment) describeAckerLoss(live, need int, stalled bool, then string
 		then)
 }
 
-// MaxAckerBacklog is how many transactions an acker may still have to receive before it counts as lost: new commits queue behind all of
-// them.
+// MaxAckerBacklog is how many transactions a semi-sync replica may still have to receive before it counts as lost: new commits queue behind
+// all of them.
 const MaxAckerBacklog = 1000
 
 // isFarBehind reports whether the server has yet to receive more than MaxAckerBacklog of the master's transactions.
@@ -99,8 +99,8 @@ func (p *Assessment) isFarBehind(s *serverState) bool {
 	return p.masterFacts() != nil && p.Lags(s.server.Name, p.master.Name)
 }
 
-// Lags reports whether the named server is so far behind other in receiving that semi-sync commits at other would wait for it. What a busy
-// server executes between the two probes does not count.
+// Lags reports whether the named server has received so much less than the server other that, with other as master, commits would wait for
+// the named server. What a busy server executes between the two probes does not count.
 func (p *Assessment) Lags(name, other string) bool {
 	s, o := p.seen[name], p.seen[other]
 	if s == nil || o == nil || s.facts == nil || o.facts == nil {
@@ -110,12 +110,12 @@ func (p *Assessment) Lags(name, other string) bool {
 	return o.facts.Executed.Minus(s.facts.Held()).Count() > MaxAckerBacklog+int64(between)
 }
 
-// ackerTimeout is how long failoverd waits for a silent acker. It is much shorter than DeadAfter, because writes stall
-// meanwhile and another acker does no harm.
+// ackerTimeout is how long failoverd waits for an unreachable semi-sync replica (acker). It is much shorter than the master's timeout,
+// DeadAfter, because writes stall meanwhile and another acker does no harm.
 const ackerTimeout = Duration(900 * time.Millisecond)
 
-// stallTimeout is how long commits may wait for ackers that seem well. A disk
-// that hangs under an acker shows only in this.
+// stallTimeout is how long commits may wait for semi-sync replicas that seem well. Such a wait is the only sign that a replica's disk
+// hangs.
 const stallTimeout = Duration(1200 * time.Millisecond)
 
 // refusedByMajority reports whether the server refuses the connections of a majority of the watchers, and answers none.
@@ -199,7 +199,8 @@ func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// durabilityWeak matches if the master, an acker or a server that may automatically become one fails a requirement that protects writes.
+// durabilityWeak matches if the master, a semi-sync replica or a server that may automatically become one fails a requirement that protects
+// writes.
 func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync {
 		return ruleMatch{}, false
@@ -261,7 +262,8 @@ func commitsStalled(p *Assessment) (ruleMatch, bool) {
 			p.master.Name, p.Stalled().Std().Round(100*time.Millisecond), joinNames(p.Chain.Ackers))}, true
 }
 
-// ackerBehind matches if commits wait for an acker that is far behind. It does not while enough other ackers keep up.
+// ackerBehind matches if commits wait for a semi-sync replica (acker) that is far behind. It does not match while enough other ackers keep
+// up.
 func ackerBehind(p *Assessment) (ruleMatch, bool) {
 	late, enough := "", 0
 	for _, acker := range p.Chain.Ackers {

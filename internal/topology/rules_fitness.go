@@ -73,7 +73,8 @@ func serverUnfit(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// protectionUnproved matches if recent facts do not prove protection. It comes before healthy: the absence of known faults is not enough.
+// protectionUnproved matches if recent facts do not prove that acknowledged writes would survive the master's loss. It comes before the
+// rule for a healthy chain: the absence of known faults is not enough.
 func protectionUnproved(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.AcksAtMaster() == 0 {
 		return ruleMatch{}, false

@@ -13,8 +13,8 @@ const (
 	heldDownKillAfter = Duration(10 * time.Second)
 )
 
-// killTimeout returns how long a master may be silent before its guard (host agent) kills it. 0 means that it gets all of DeadAfter.
-// Timeouts that an operator set win over the default.
+// killTimeout returns how long a master may be silent before its guard (host agent) kills it. 0 means no early kill: the master gets all of
+// DeadAfter. Timeouts that an operator set win over the default.
 func (p Policy) killTimeout() Duration {
 	usual := DefaultPolicy()
 	switch {

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// markMargin is how much newer than the high-water mark a probe of the master must be before the two are compared. It allows for the time
-// that a view takes to reach the leader, which no age includes.
+// markMargin is how much later than the last growth of the high-water mark (the GTIDs that the master was seen to commit) a probe of the
+// master must be before the two are compared. It allows for the time that a watcher's report takes to reach the leader, which no age
+// includes.
 const markMargin = Duration(time.Second)
 
 // referenceFacts returns the master's facts if other servers can be compared with them. It is nil if the master does not answer, or lacks
@@ -19,8 +20,8 @@ func (p *Assessment) referenceFacts() *Facts {
 	return mf
 }
 
-// SameMaster reports whether the master has the same data as before, whatever its UUID is now. It has the transactions of its
-// known UUID, or no server has any of them.
+// SameMaster reports whether the master has the same data as before, whatever its UUID is now. That holds if the master has the
+// transactions of its recorded UUID, or no server has any of them.
 func (p *Assessment) SameMaster() bool {
 	mf := p.referenceFacts()
 	if mf == nil || p.master.UUID == "" || mf.UUID == p.master.UUID || !mf.Executed.OfServer(p.master.UUID).Empty() {
@@ -40,7 +41,8 @@ func (p *Assessment) unprobedServers() []string {
 	return out
 }
 
-// masterMustHold returns the GTIDs that the master must have unless it has lost data: see Chain.MasterMustHold.
+// masterMustHold returns the GTIDs that the master must have unless it has lost data: all that it was seen to commit or had at its
+// promotion. With a new UUID, it also needs what other servers hold of its old one.
 func (p *Assessment) masterMustHold() GTIDSet {
 	if mf := p.masterFacts(); mf == nil || mf.UUID == p.master.UUID {
 		return p.Chain.knownOnMaster()
@@ -48,8 +50,8 @@ func (p *Assessment) masterMustHold() GTIDSet {
 	return p.Chain.MasterMustHold(p.allFacts())
 }
 
-// lostByMaster returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the high-water
-// mark are ignored.
+// lostByMaster returns the transactions that the master must hold and lacks in every probe. Probes that may be older than the latest
+// recorded commit (the high-water mark) are ignored.
 func (p *Assessment) lostByMaster() GTIDSet {
 	var lost GTIDSet
 	owed := p.masterMustHold()

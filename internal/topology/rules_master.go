@@ -20,8 +20,8 @@ func secondMaster(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// fenceUnfinished matches a server that a fence left in offline mode. It comes before the rules for a dead master, because a failover may
-// need that server. A failover that does not need it goes first.
+// fenceUnfinished matches a server that an unfinished fencing (cutting off its clients) left in offline mode. It comes before the rules for
+// a dead master, because a failover may need that server. A failover that does not need it goes first.
 func fenceUnfinished(p *Assessment) (ruleMatch, bool) {
 	f, ok := p.findHalfFenced()
 	if _, _, dead := p.masterDeath(); ok && dead {
@@ -49,10 +49,10 @@ func (p *Assessment) findHalfFenced() (ruleMatch, bool) {
 }
 
 // refusedTimeout is how recently a replica must have heard the master to contradict watchers whose connections are refused: a little over
-// two heartbeats. A link breaks when mysqld dies, so a live one means that only the watchers are locked out.
+// two heartbeats. A link breaks when mysqld dies, so a live link means that only the watchers are locked out.
 const refusedTimeout = Duration(1200 * time.Millisecond)
 
-// masterDeath reports in ok whether the master counts as dead, with the evidence. certain is true if it refuses connections, false if it
+// masterDeath reports in ok whether the master counts as dead. why is the evidence. certain is true if it refuses connections, false if it
 // is only silent.
 func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 	m := p.seen[p.master.Name]
@@ -71,8 +71,8 @@ func (p *Assessment) masterDeath() (certain bool, why string, ok bool) {
 }
 
 // masterCutOff reports whether the replicas confirm that a silent master is lost: either all of them lost it, or so many semi-sync replicas
-// did that it cannot commit. The string gives the evidence. An acker with semi-sync off, such as one that was being dropped, acknowledges
-// nothing.
+// did that the master cannot commit. The string gives the evidence. An acker with semi-sync off, such as one that was being dropped,
+// acknowledges nothing.
 func (p *Assessment) masterCutOff() (bool, string) {
 	timeout := p.Chain.Policy.LinkDeadAfter
 	agree, how := p.replicasLostMaster(timeout)
@@ -222,8 +222,9 @@ func (p *Assessment) masterHangs() (string, bool) {
 		m.hanging.Std().Round(100*time.Millisecond)), true
 }
 
-// hangsWithoutAckWait reports whether the writable master's commits are not waiting for ackers. A stuck disk can block status probes too,
-// as at a new master whose old link is being stopped. Then it is enough that all ackers receive from it.
+// hangsWithoutAckWait reports whether the writable master's commits are not waiting for ackers (semi-sync replicas). A stuck disk can block
+// status probes too, as at a new master whose old link is being stopped. Without a probe, it is enough that all ackers receive from the
+// master.
 func (p *Assessment) hangsWithoutAckWait() bool {
 	if mf := p.masterFacts(); mf != nil {
 		return mf.Open() && mf.Source.Waiting == 0
@@ -258,7 +259,7 @@ func commitsHanging(p *Assessment) (ruleMatch, bool) {
 const maxWriteProbeTime = Duration(2 * time.Second)
 
 // CommitsHang returns the evidence that commits hang at the master although none waits for an acknowledgement, or "". One session is
-// enough, of a client or a write probe: it stays in its commit after its client has gone.
+// enough, of a client or a write probe: a session stays in its commit after its client has gone.
 func (p *Assessment) CommitsHang() string {
 	m, mf := p.seen[p.master.Name], p.masterFacts()
 	switch {
@@ -339,7 +340,7 @@ func (p *Assessment) ackerAhead() (*serverState, GTIDSet) {
 	return nil, GTIDSet{}
 }
 
-// masterBehindAcker matches a restarted, read-only master that lacks transactions which an acker holds.
+// masterBehindAcker matches a restarted, read-only master that lacks transactions which a semi-sync replica holds.
 func masterBehindAcker(p *Assessment) (ruleMatch, bool) {
 	a, more := p.ackerAhead()
 	if a == nil || p.seen[p.master.Name].ran { // a statement closed it, and it lacks nothing that it had

@@ -50,6 +50,7 @@ func (p *Assessment) isDownstreamOf(s, x *serverState) bool {
 	return false
 }
 
+// byAddr returns the state of the chain's server at addr (host:port), or nil.
 func (p *Assessment) byAddr(addr string) *serverState {
 	for _, s := range p.Chain.Servers {
 		if s.Addr() == addr {
@@ -104,8 +105,8 @@ func (p *Assessment) whyNotSoleWriter(x *serverState) string {
 	return ""
 }
 
-// whyMayLackWrites returns which acknowledged writes x may lack, or "". It needs the evidence of as many semi-sync replicas as a failover
-// does.
+// whyMayLackWrites returns which acknowledged writes x, a manually promoted master, may lack, or "". It needs the evidence of as many
+// semi-sync replicas as a failover does.
 func (p *Assessment) whyMayLackWrites(x *serverState) string {
 	if missing := p.Chain.HighWater.Minus(x.facts.Executed); !missing.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that %s had committed: %s", missing.Count(), p.master.Name, missing)

@@ -61,10 +61,10 @@ func (p *Assessment) Donor(name string) (donor, why string) {
 	return "", cmp.Or(p.NoDonorOfItsVersion(name), "no server in rotation is healthy")
 }
 
-// maxDonorDrain is about how long a rebuild waits for its donor to execute what the clone must have.
+// maxDonorDrain is about how long a rebuild waits for its clone donor to execute the transactions that the clone must have.
 const maxDonorDrain = Duration(5 * time.Second)
 
-// poorDonor reports whether a replica, or its source, lags too much to have in time the transactions that a clone of it must contain.
+// poorDonor reports whether a replica is a poor clone donor: it or its source lags too much to execute in time what the clone must contain.
 func (p *Assessment) poorDonor(s *serverState) bool {
 	source := p.byAddr(s.facts.Link.SourceAddr)
 	return s.applierLags() || source != nil && source.server.Name != p.master.Name && source.applierLags()

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// errantAt returns the server's errant transactions by the newest probes of it and the master. Waiting for a probe of the server that is
-// older than the master's would find them late, or never.
+// errantAt returns the server's errant transactions by the newest probes of it and the master. The probes may be in either order: insisting
+// that the server's be the older one would find the transactions late, or never.
 func (p *Assessment) errantAt(s *serverState) GTIDSet {
 	mf := p.referenceFacts()
 	if mf == nil || !s.up() || s.facts == nil {
@@ -70,8 +70,8 @@ func serverLeftBehind(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// keptOnMove returns the GTIDs that a replica still has after a change of source. A delayed or stopped replica loses its relay log if that
-// has more than the master.
+// keptOnMove returns the GTIDs that a replica still has after a change of source. A delayed or stopped replica loses its relay log if the
+// log has transactions that the master lacks.
 func (p *Assessment) keptOnMove(s *serverState) GTIDSet {
 	if link := s.facts.Link; link != nil && link.HoldsBack() {
 		if mf := p.referenceFacts(); mf != nil && !p.Chain.Surplus(s.server, *s.facts, *mf).Empty() {

@@ -10,12 +10,14 @@ import (
 // restart.
 const candidateTimeout = Duration(time.Minute)
 
-// nextCandidate returns the best slave that could become the candidate (the standby master) now.
+// nextCandidate returns the best slave that could become the candidate (the standby master) now. It skips slaves at which this rule's
+// repair failed a moment ago.
 func (p *Assessment) nextCandidate(rule RuleName) (Server, bool) {
 	return p.Chain.bestSlave(p.master, func(s Server) bool { return p.mayBeCandidate(s) && !p.inBackoff(rule, s.Name) })
 }
 
-// candidateLost matches if a slave should replace the candidate (the standby master), as when that is out of rotation or long unreachable.
+// candidateLost matches if a slave should replace the candidate (the standby master), as when the candidate is out of rotation or long
+// unreachable.
 func candidateLost(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil {
@@ -45,7 +47,7 @@ func candidateLost(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{server: slave.Name, why: fmt.Sprintf("%s: slave %s takes its seat", why, slave.Name)}, ok
 }
 
-// candidateSameZone matches if the candidate is in the master's zone, and a slave in another zone could replace it.
+// candidateSameZone matches if the candidate (the standby master) is in the master's zone, and a slave in another zone could replace it.
 func candidateSameZone(p *Assessment) (ruleMatch, bool) {
 	candidate, ok := p.Chain.At(Candidate)
 	if !ok || p.masterFacts() == nil || candidate.Zone == "" || candidate.Zone != p.master.Zone || !p.isReceiving(p.seen[candidate.Name]) {

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// A link that was silent for longer, or an applier that is further behind, is told to
-// people, and readers are sent elsewhere. They are sent there again when it is no more
-// than readerReturnLag behind.
+// A replica whose link is silent for more than maxLinkSilence, or whose applier lags by more than maxReaderLag, raises an alert and gets
+// no reads. It gets reads again once it lags by no more than readerReturnLag.
 const (
 	maxLinkSilence  = Duration(time.Minute)
 	maxReaderLag    = Duration(5 * time.Minute)
@@ -72,8 +71,8 @@ func replicaBehind(p *Assessment) (ruleMatch, bool) {
 	return ruleMatch{}, false
 }
 
-// Stale returns the servers in rotation that must not serve reads: their data is too old, or they are barred. known is false unless the
-// master answers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
+// Stale returns the servers in rotation that must not serve reads: their data is too old, or they fail a requirement for readers. known is
+// false unless the master answers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
 func (p *Assessment) Stale() (names []string, known bool) {
 	if p.masterFacts() == nil {
 		return nil, false

@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// How long commits may wait before an operator is paged, before ackers that look well are reconnected, and before the master is
-// given up. A reconnect makes a large transaction start over, so it does not come sooner.
+// How long commits may wait before an operator is paged, before semi-sync replicas that look well are reconnected, and before the
+// master is given up. A reconnect makes a large transaction start over, so it does not come sooner.
 const (
 	pageAfter      = Duration(10 * time.Second)
 	reconnectAfter = Duration(30 * time.Second)
 	stuckAfter     = Duration(time.Minute)
 )
 
-// Headline returns the verdict to show to operators: v, or writes-stalled if commits have waited for pageAfter, whatever failoverd is still
-// trying. waiting is the running plan's present wait or error.
+// Headline returns the verdict to show to operators: v, or the alert writes-stalled if commits have waited for 10 s (pageAfter), whatever
+// failoverd is still trying. waiting is the running plan's present wait or error.
 func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	f, ok := writesStalled(p)
 	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" {
@@ -27,7 +27,7 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
 }
 
-// writesStalled matches if commits have waited for acknowledgements for pageAfter or longer.
+// writesStalled matches if commits have waited for acknowledgements for 10 s (pageAfter) or longer.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
 	if mf == nil || p.Stalled() < pageAfter {
@@ -68,7 +68,8 @@ func (p *Assessment) FailoverHelps() bool {
 	return p.canFailOver() && slices.ContainsFunc(p.Chain.Servers, func(s Server) bool { return s.Name != target && p.canAck(s) })
 }
 
-// ackersStuck matches if commits keep waiting although the ackers are connected, so that they must be reconnected.
+// ackersStuck matches if commits keep waiting although the semi-sync replicas (ackers) are connected, so that the ackers must be
+// reconnected.
 func ackersStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < reconnectAfter || slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) {
 		return ruleMatch{}, false
@@ -79,8 +80,8 @@ func ackersStuck(p *Assessment) (ruleMatch, bool) {
 		p.master.Name, formatLong(p.Stalled()), joinNames(connected))}, len(connected) > 0 && !slices.ContainsFunc(connected, p.ackerAdvances)
 }
 
-// masterStuck matches if commits still wait after the ackers were reconnected. An acker that is receiving a large transaction hears
-// nothing else meanwhile, and is given time.
+// masterStuck matches if commits still wait after the semi-sync replicas (ackers) were reconnected. An acker that is receiving a large
+// transaction hears nothing else meanwhile, and is given time.
 func masterStuck(p *Assessment) (ruleMatch, bool) {
 	if p.Stalled() < stuckAfter || !slices.Contains(p.Backoffs.AckersReconnected, p.master.Name) || p.inHoldDown() || !p.FailoverHelps() {
 		return ruleMatch{}, false
@@ -96,7 +97,8 @@ func masterStuck(p *Assessment) (ruleMatch, bool) {
 }
 
 // onlyAckerCloning returns the server that is being cloned from the master while no other can acknowledge, or "". CLONE waits for the
-// master's open commits, and they would wait for the clone. works says which ackers still count.
+// master's open commits, and those commits would wait for the clone. works reports whether a present semi-sync replica can still
+// acknowledge.
 func (p *Assessment) onlyAckerCloning(works func(acker *serverState) bool) string {
 	name, donor := p.OtherClone(p.master.Name)
 	if name == "" || donor != p.master.Addr() || p.Chain.AcksAtMaster() == 0 || p.absentPeer() != "" {
@@ -128,13 +130,14 @@ func (p *Assessment) AwaitsRebuild() string {
 	return name
 }
 
-// closedForClone reports whether the master is kept read-only until the clone of its only possible acker is done.
+// closedForClone reports whether the master is kept read-only until the clone of its only possible semi-sync replica is done.
 func (p *Assessment) closedForClone() bool {
 	mf := p.masterFacts()
 	return mf != nil && !mf.Open() && p.onlyAckerCloning(p.keepsUp) != ""
 }
 
-// cloneBlocked matches a deadlock: the clone of the only possible acker waits for the master's commits, which wait for that acker.
+// cloneBlocked matches a deadlock: the clone of the only possible semi-sync replica (acker) waits for the master's commits, which wait for
+// that acker.
 func cloneBlocked(p *Assessment) (ruleMatch, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallTimeout {
 		return ruleMatch{}, false

@@ -38,7 +38,7 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 	return never
 }
 
-// describeUnlogged describes the transactions that missingUnlogged finds, or returns "".
+// describeUnlogged describes the transactions that the replica will never get because the master has them in no binary log, or returns "".
 func (s checkTarget) describeUnlogged() string {
 	if set := s.missingUnlogged(); !set.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that master %s has in no binary log: %s", set.Count(), s.fitness.chain.Master(), set)
@@ -46,8 +46,8 @@ func (s checkTarget) describeUnlogged() string {
 	return ""
 }
 
-// masterUnlogged matches replicas that lack transactions which the master has in no binary log. It lists the ackers last: only a rebuilt
-// server can connect to the master and take over from them.
+// masterUnlogged matches replicas that lack transactions which the master has in no binary log. Its message lists the semi-sync replicas
+// last: only a rebuilt server can connect to the master and take over from them.
 func masterUnlogged(p *Assessment) (ruleMatch, bool) {
 	var others, ackers []string
 	for _, s := range p.Chain.Servers {

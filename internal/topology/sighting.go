@@ -16,7 +16,7 @@ const (
 	Answered Contact = "answered"
 	// Refused: connection refused or reset. The host's kernel itself said that no process listens.
 	Refused Contact = "refused"
-	// Silent: no answer within the deadline, or no route. Doubtful.
+	// Silent: no answer within the deadline, or no route. The server may be dead or alive.
 	Silent Contact = "silent"
 	// Busy: too many connections. Alive.
 	Busy Contact = "busy"
@@ -50,7 +50,7 @@ type Sighting struct {
 	// Hanging is the time since the oldest write probe that is not committed was
 	// sent; 0 while they are committed, and without write probes.
 	Hanging Duration `json:"hanging,omitempty"`
-	// BeatRefused is the text of the latest write probe's ErrWriteProbeUnusable, and empty after any other answer.
+	// BeatRefused is the error text if the latest write probe could not use its heartbeat table, and empty after any other answer.
 	BeatRefused string `json:"beatRefused,omitempty"`
 	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It keeps counting when the server is
 	// read-only or lost. It is only displayed.
@@ -59,7 +59,7 @@ type Sighting struct {
 	ByHand Duration `json:"byHand,omitempty"`
 	// ProbesHang is true if the server answers pings, but the latest status probes all timed out.
 	ProbesHang bool `json:"probesHang,omitempty"`
-	// Lacks is how far this replica is behind the master in receiving. It is set only with async durability: see Backlog.
+	// Lacks is how far this replica is behind the master in receiving. It is set only with async durability.
 	Lacks Duration `json:"lacks,omitempty"`
 }
 
@@ -109,7 +109,7 @@ type Facts struct {
 	Uptime Duration `json:"uptime,omitempty"`
 	// Process tells this run of mysqld from every other. It is only compared for equality.
 	Process string `json:"process,omitempty"`
-	// Rate is how many transactions a second the server has executed of late: see Pace.
+	// Rate is how many transactions a second the server has executed recently.
 	Rate int `json:"rate,omitempty"`
 	// CommitDelay is the server's present commit delay, set by an operator or by failoverd's throttle.
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
@@ -165,7 +165,7 @@ type Replica struct {
 // LinkTLS are the TLS options of a replication link. The paths are on the replica's host.
 type LinkTLS struct {
 	On     bool   `json:"on,omitempty"`
-	Verify bool   `json:"verify,omitempty"` // the source's name
+	Verify bool   `json:"verify,omitempty"` // check the source's host name against its certificate
 	CA     string `json:"ca,omitempty"`
 	Cert   string `json:"cert,omitempty"`
 	Key    string `json:"key,omitempty"`
@@ -173,12 +173,12 @@ type LinkTLS struct {
 	Optional bool `json:"optional,omitempty"`
 }
 
-// OwnCA is the CA file that failoverd uses on its own initiative to verify a link's source, as long as that works. It is in the replica's
-// data directory.
+// OwnCA is the CA file that failoverd uses on its own initiative to verify a link's source, as long as that works. The file is in the
+// replica's data directory.
 const OwnCA = "./ca.pem"
 
 // Required returns the TLS options that an operator or the configuration asked for, without those that failoverd tried by itself. A link
-// never loses them.
+// never loses the required options.
 func (t LinkTLS) Required() LinkTLS {
 	if t.CA == OwnCA && !t.Verify {
 		t.CA = ""
@@ -282,9 +282,9 @@ type Link struct {
 	// Behind is how much older the transaction that is being executed is than the newest
 	// that was received, both by the clock of the server that committed them.
 	Behind Duration `json:"behind,omitempty"`
-	// Drain is the estimated time that the applier needs to execute the relay log: see Pace.
+	// Drain is the estimated time that the applier needs to execute the relay log.
 	Drain Duration `json:"drain,omitempty"`
-	// Standstill is true if the applier has had work for a while and finished no transaction: see Pace.
+	// Standstill is true if the applier has had work for a while and finished no transaction.
 	Standstill bool    `json:"standstill,omitempty"`
 	TLS        LinkTLS `json:"tls,omitzero"`
 	// UntriedTLS is true if the link runs in plain text and has never tried TLS. StartReceiver tries it.
@@ -308,14 +308,14 @@ func (l Link) HeartbeatTooLong() bool {
 // Drifted reports whether the link differs from the configuration and can be corrected now, which needs a running applier.
 func (l Link) Drifted() bool { return l.Drift != "" && l.SQL == On }
 
-// Movable reports whether the link can change its source and keep its relay log, whether or not the applier can execute that.
+// Movable reports whether the link can change its source and keep its relay log, whether or not the applier can execute that log.
 func (l Link) Movable() bool { return l.AutoPosition && !l.Torn }
 
 // View is what one watcher sees of one chain at one moment.
 type View struct {
 	Watcher   string              `json:"watcher"`
 	Product   string              `json:"product"`
-	Sightings map[string]Sighting `json:"sightings"`
+	Sightings map[string]Sighting `json:"sightings"` // probe results by server name
 	// Age is the time since the view was taken, as estimated by the watcher that reads it.
 	Age Duration `json:"age"`
 }

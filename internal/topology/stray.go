@@ -2,12 +2,13 @@ package topology
 
 import "fmt"
 
-// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. An operator who works on a
-// read-only server leaves more.
+// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. More than that suggest an
+// operator's work on a read-only server.
 const maxErrantToRead = 1000
 
 // unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is empty
-// once a read found such a change. A read judges a whole set: if the master has part of that set by now, the rest may be harmless.
+// once a read found such a change. A read gives one result for a whole set: if the master has part of that set by now, the rest may be
+// harmless.
 func (p *Assessment) unreadErrant(s *serverState) GTIDSet {
 	errant, known := p.errantAt(s), s.server.Real
 	if errant.Count() > maxErrantToRead || !errant.Common(known).Empty() && known.Minus(errant).Empty() {

@@ -13,7 +13,7 @@ import (
 // relayWriteTimeout is how long one write to the relay log may take.
 const relayWriteTimeout = Duration(3 * time.Second)
 
-// hideStuck hides the replicas in rotation whose receiver is stuck. The rules see them as alive but unreachable.
+// hideStuck hides the replicas in rotation whose receiver (IO thread) is stuck. The rules see them as alive but unreachable.
 func (p *Assessment) hideStuck() {
 	for _, server := range p.Chain.Servers {
 		s := p.seen[server.Name]
@@ -34,10 +34,10 @@ func (p *Assessment) hideStuck() {
 	}
 }
 
-// isReceiverStuck reports whether the server's receiver is stuck, as hideStuck found.
+// isReceiverStuck reports whether the server's IO thread was found stuck, because its disk is full or hangs.
 func (s *serverState) isReceiverStuck() bool { return s != nil && s.jam != "" }
 
-// ReceiverStuck reports whether the named server answers, and its receiver is stuck.
+// ReceiverStuck reports whether the named server answers, and its IO thread is stuck because its disk is full or hangs.
 func (p *Assessment) ReceiverStuck(name string) bool { return p.seen[name].isReceiverStuck() }
 
 // receiverStuck matches a replica whose IO thread is stuck, because its disk is full or hangs.

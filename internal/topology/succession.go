@@ -127,24 +127,24 @@ func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
 }
 
 // hasReusedGTIDs reports whether the server holds unchecked GTIDs that the chain filled with empty transactions while it was unreachable.
-// If they have rows there, it would as master have data that no other server has.
+// If those GTIDs have rows at the server, it would as master have data that no other server has.
 func (s *serverState) hasReusedGTIDs() bool {
 	return !s.facts.Held().Common(s.server.ReusedGTIDs).Empty()
 }
 
-// HasReusedGTIDs reports whether the named server holds GTIDs that the chain filled with empty transactions while it was unreachable. They
-// must be checked for rows before it becomes writable.
+// HasReusedGTIDs reports whether the named server holds GTIDs that the chain filled with empty transactions while it was unreachable. Those
+// GTIDs must be checked for rows before the server becomes writable.
 func (p *Assessment) HasReusedGTIDs(name string) bool {
 	s := p.seen[name]
 	return s != nil && s.facts != nil && s.hasReusedGTIDs()
 }
 
-// tooFewToRevoke returns why acknowledged writes may be out of a failover's reach, empty when they are not.
+// tooFewToRevoke returns why a failover could not stop enough semi-sync replicas to be sure of every acknowledged write, or "" if it could.
 func (p *Assessment) tooFewToRevoke() string {
 	return cmp.Or(p.whyAcksUnreachable(), p.missingAckers())
 }
 
-// missingAckers names the ackers that a promotion has to wait for if too few answer, or returns "".
+// missingAckers names the semi-sync replicas that a promotion has to wait for if too few answer, or returns "".
 func (p *Assessment) missingAckers() string {
 	need := p.Chain.RevokeNeeded()
 	var absent []string
@@ -255,7 +255,7 @@ func (s *serverState) unappliable() int64 {
 	return s.facts.Held().Minus(s.facts.Executed).Count()
 }
 
-// pinnedToSource reports whether the server would lose its relay log if it changed its source: it can neither execute nor keep it.
+// pinnedToSource reports whether the server would lose its relay log if it changed its source: it can neither execute nor keep that log.
 func (s *serverState) pinnedToSource() bool { return s.unappliable() > 0 && !s.facts.Link.Movable() }
 
 // delayed reports whether the replica has a SOURCE_DELAY.
@@ -298,7 +298,7 @@ func (p *Assessment) MostCompleteHeir() string {
 	return best
 }
 
-// candidateFor returns the slave that should be the candidate for this master, by what the journal knows.
+// candidateFor returns the slave that should be the candidate (the standby master) for this master, by what the journal knows.
 func (c Chain) candidateFor(master Server) (Server, bool) {
 	return c.bestSlave(master, func(s Server) bool {
 		return !s.Barred.Has(commitRoles) && s.Doubt == nil && s.Promote != PromoteNever

@@ -48,6 +48,7 @@ func (c Chain) Validate() error {
 	return wrong
 }
 
+// validateServers returns the first mistake in the chain's servers, or in how the policy fits them, or nil.
 func (c Chain) validateServers() *ValidationError {
 	seats, names, addrs := map[Seat]int{}, map[string]bool{}, map[string]string{}
 	for i, s := range c.Servers {
@@ -123,6 +124,7 @@ func isHost(s string) bool {
 	return IsName(s) && s[0] != '-' && s[0] != '.' && s[len(s)-1] != '-'
 }
 
+// validateFields returns the first invalid value of the policy, or nil.
 func (p Policy) validateFields() *ValidationError {
 	switch {
 	case p.Durability != SemiSync && p.Durability != Async:

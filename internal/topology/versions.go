@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// olderSeries is Version.OlderSeries for results of VERSION(). It runs at every tick, and most chains have one version.
+// olderSeries reports whether version a is of an earlier MySQL series than b; both are results of VERSION(). It runs at every tick, so it
+// is quick for the usual case of equal versions.
 func olderSeries(a, b string) bool { return a != b && ParseVersion(a).OlderSeries(ParseVersion(b)) }
 
 // version returns what the named server ran when it was last seen, empty if it never was.
@@ -33,14 +34,15 @@ func (f *Fitness) Older(name, source string) bool {
 	return olderSeries(f.version(name), f.version(source))
 }
 
-// wouldStrand reports whether promoting heir would leave replicas with an older MySQL series than their master that do not have one now.
+// wouldStrand reports whether promoting the server heir would put replicas under a master of a newer MySQL series, which they are not under
+// now.
 func (p *Assessment) wouldStrand(heir string) bool {
 	return slices.ContainsFunc(p.Chain.Servers, func(s Server) bool {
 		return p.Older(s.Name, heir) && !p.IsFallback(s.Name)
 	})
 }
 
-// Stranded names, in a sentence, the servers that run an older MySQL than the next master; empty when there are none.
+// Stranded names, in a sentence, the servers that run an older MySQL than master, the server to be promoted; empty when there are none.
 func (p *Assessment) Stranded(master string) string {
 	var old []string
 	for _, s := range p.Chain.Servers {

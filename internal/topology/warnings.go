@@ -7,7 +7,7 @@ import (
 
 // Warning is a weakness in a chain's layout that an operator should know of, and may have chosen. It triggers no action.
 type Warning struct {
-	Check  string `json:"check"`
+	Check  string `json:"check"` // the name of the check that warns
 	Server string `json:"server,omitempty"`
 	Text   string `json:"text"`
 }

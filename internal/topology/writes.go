@@ -29,7 +29,8 @@ func Claimf(answer Answer, format string, args ...any) Claim {
 	return Claim{Answer: answer, Text: word + ". " + fmt.Sprintf(format, args...)}
 }
 
-// Writes says whether the master commits its clients' writes now. Yes needs a majority of fresh views and a recent status probe.
+// Writes says whether the master commits its clients' writes now. The answer yes needs fresh reports from a majority of the watchers and a
+// recent status probe.
 func (p *Assessment) Writes() Claim {
 	master, m := p.master.Name, p.seen[p.master.Name]
 	if m == nil {
@@ -97,8 +98,8 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 	return Claimf(Yes, "%s is the master.", master)
 }
 
-// enoughAckersAnswer reports whether enough ackers answer and keep up. The master's own count of semi-sync clients is not used: it
-// includes one that is far behind, or that froze while nobody wrote.
+// enoughAckersAnswer reports whether enough semi-sync replicas answer and keep up. The master's own count of semi-sync clients is not used:
+// it includes one that is far behind, or that froze while nobody wrote.
 func (p *Assessment) enoughAckersAnswer(master *Facts) bool {
 	able := 0
 	for _, s := range p.seen {
