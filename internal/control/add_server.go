@@ -9,7 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// AddServer adds a server to a product's inventory, or refuses if it fails the requirements. If it is already there, nothing changes.
+// AddServer adds a server to a product's inventory, or refuses if it fails the requirements. If it is already there, nothing changes. The
+// inventory is the stored list of each product's MySQL servers.
 func (s *Service) AddServer(ctx context.Context, by Caller, product string, ask api.AddServerRequest) (api.AddServerReply, error) {
 	if ask.Seat == topology.Master || ask.Seat == topology.Candidate {
 		return api.AddServerReply{}, api.BadRequestf("a new server cannot come as the %s: add it as a slave, "+
@@ -84,8 +85,8 @@ func isOwnDataError(f api.Finding) bool {
 	return f.Level == api.LevelError && (f.Check == topology.ReqForeignData || f.Check == topology.ReqErrant)
 }
 
-// blockingFindings returns Doctor's errors that prevent adding the server ask.Name. With ask.ReplaceData it ignores errors about data that
-// only this server has. With ask.FromBackup it ignores the error that there is no clone donor.
+// blockingFindings returns those errors of the requirement checks (findings) that prevent adding the server ask.Name. With ask.ReplaceData
+// it ignores errors about data that only this server has. With ask.FromBackup it ignores the error that there is no clone donor.
 func blockingFindings(findings []api.Finding, ask api.AddServerRequest) []api.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(f api.Finding) bool {
 		return f.Server != ask.Name || f.Level != api.LevelError ||
@@ -93,7 +94,7 @@ func blockingFindings(findings []api.Finding, ask api.AddServerRequest) []api.Fi
 	})
 }
 
-// refuseNewServer returns a Refused error that lists the given findings, or nil if there are none.
+// refuseNewServer returns a Refused error that lists the failed requirement checks (obstacles), or nil if there are none.
 func refuseNewServer(product string, server topology.Server, obstacles []api.Finding) *api.Error {
 	if len(obstacles) == 0 {
 		return nil

@@ -29,7 +29,8 @@ type admission struct {
 	needsClone bool
 }
 
-// admission reads the product's status, and returns the result of decideAdmission for server name together with that status.
+// admission reads the product's status, and decides whether the newly added server name is in service, waiting, blocked or needs a clone.
+// It also returns the status. If replaceData is true, the server's data may be overwritten.
 func (s *Service) admission(ctx context.Context, product, name string, replaceData bool) (admission, api.Product, error) {
 	products := s.Status(ctx, api.Filter{Products: []string{product}}).Products
 	if len(products) == 0 {

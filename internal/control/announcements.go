@@ -31,16 +31,16 @@ type Announcements struct {
 	clock Clock
 
 	mu        sync.Mutex
-	number    uint64                          // the number of the latest announcement
-	latest    map[string]*pendingAnnouncement // by product
-	listeners map[FollowerID]*announcementPoller
-	announced chan struct{} // closed at the next announcement
+	number    uint64                             // the number of the latest announcement
+	latest    map[string]*pendingAnnouncement    // by product
+	listeners map[FollowerID]*announcementPoller // the web servers that poll
+	announced chan struct{}                      // closed at the next announcement
 }
 
 // pendingAnnouncement is a switchover announcement, with the web servers that have not yet drained their connections.
 type pendingAnnouncement struct {
 	wire.Announcement
-	at       time.Time
+	at       time.Time             // when the switchover was announced
 	awaited  map[FollowerID]string // the display names of the web servers that have not answered
 	answered chan struct{}         // closed when awaited has become empty
 }
@@ -48,11 +48,12 @@ type pendingAnnouncement struct {
 // announcementPoller is a web server that polls for switchover announcements.
 type announcementPoller struct {
 	name  string
-	wants func(product string) bool
-	polls int       // the number of open polls
-	seen  time.Time // when a poll was last open
+	wants func(product string) bool // reports whether the web server uses the product
+	polls int                       // the number of open polls
+	seen  time.Time                 // when a poll was last open
 }
 
+// newAnnouncements returns an empty registry of switchover warnings for web servers.
 func newAnnouncements(clock Clock) *Announcements {
 	return &Announcements{clock: clock, latest: map[string]*pendingAnnouncement{}, listeners: map[FollowerID]*announcementPoller{},
 		announced: make(chan struct{})}
@@ -83,8 +84,8 @@ func (a *Announcements) AnnounceSwitchover(ctx context.Context, product string, 
 	return describeDrain(told, slices.Sorted(maps.Values(made.awaited)), a.clock.Now().Sub(made.at))
 }
 
-// describeDrain returns a sentence for the history: how many of the notified web servers became idle before a switchover, and which were
-// late.
+// describeDrain returns a sentence for the history: how many of the notified web servers (told) became idle before a switchover, and which
+// were late. took is how long the switchover waited for them.
 func describeDrain(told int, late []string, took time.Duration) string {
 	const named = 3
 	text := fmt.Sprintf("%d of %d web servers held new connections and were idle after %s", told-len(late), told, took.Round(time.Millisecond))
@@ -126,7 +127,7 @@ func (a *Announcements) dropExpired(now time.Time) {
 }
 
 // poll records which switchovers a web server has drained its connections for, then waits up to wire.AnnouncementsPoll for a new
-// announcement.
+// announcement. wants selects the products that the web server hears about.
 func (a *Announcements) poll(ctx context.Context, who FollowerID, wants func(string) bool,
 	ask wire.AnnouncementsRequest) (reply wire.AnnouncementsReply) {
 	a.mu.Lock()

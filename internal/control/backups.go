@@ -74,8 +74,8 @@ func (s *Service) masterForBackupCheck(ctx context.Context, p *journal.Product, 
 	return m
 }
 
-// backupDoubt returns why backups of the server may lack rows, or "" if there is no such reason. ms is for how many milliseconds the reason
-// has been known.
+// backupDoubt returns why backups of the server may lack rows, or "" if there is no such reason. ms is the age of the reason in
+// milliseconds, or 0 if unknown.
 func (s *Service) backupDoubt(ctx context.Context, product string, server topology.Server) (why string, ms int64) {
 	switch doubt := server.Doubt; {
 	case doubt != nil && !doubt.Since.IsZero():
@@ -93,7 +93,8 @@ func (s *Service) backupDoubt(ctx context.Context, product string, server topolo
 	return "", 0
 }
 
-// instructionsFor returns the instructions for server's dump service. ordered is the number of the pending snapshot request, or 0 if none.
+// instructionsFor returns the instructions for the dump service (backup daemon) of server. ordered is the number of the pending request for
+// a backup, or 0 if there is none.
 func instructionsFor(p journal.Product, server topology.Server, ordered uint64) wire.Orders {
 	o := wire.Orders{Epoch: p.Chain.Epoch, Seat: server.Seat, Acks: p.Chain.IsAcker(server.Name), Take: ordered,
 		Quarantined:    server.Standing == topology.Quarantined,
@@ -131,7 +132,7 @@ func (s *Service) RecordBackupEvent(ctx context.Context, by Caller, product stri
 		Outcome: printable.Reason(e.Outcome), Why: printable.Reason(e.Why), Ms: e.Ms}})
 }
 
-// dumpStartTimeout is how long a newly started dump service may take to send its first report.
+// dumpStartTimeout is how long a newly started dump service (backup daemon) may take to send its first report.
 const dumpStartTimeout = 4 * time.Second
 
 // RequestSnapshot asks the product's dump service for a backup now, without waiting for it. It refuses if no dump service is reporting.

@@ -15,7 +15,7 @@ type Clock interface {
 // Condition reports whether a wait is over. It also returns a channel that is closed when the answer may have changed.
 type Condition func() (holds bool, changed <-chan struct{})
 
-// pollInterval is the time between two checks in pollUntil.
+// pollInterval is the time between two checks of a condition that a request waits for.
 const pollInterval = 100 * time.Millisecond
 
 // pollUntil calls holds every pollInterval until it returns true, the timeout passes or ctx ends.

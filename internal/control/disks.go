@@ -50,6 +50,7 @@ func (g *Guards) reportedDisks(addr string, now time.Time) api.Disks {
 	return nil
 }
 
+// lowDiskWarning returns the status warning for a server that is short of space on the disks in low.
 func lowDiskWarning(server string, low api.Disks) topology.Warning {
 	words := map[api.FileKind]string{api.DataFiles: "data", api.BinaryLog: "binary log", api.RelayLog: "relay log"}
 	var parts []string

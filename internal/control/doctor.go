@@ -34,7 +34,8 @@ func (s *Service) Doctor(ctx context.Context, product string) ([]api.Finding, er
 	return found, nil
 }
 
-// Adopt discovers the chain of the server at ask.Addr, and returns a proposed inventory and the doctor's findings. It changes nothing.
+// Adopt discovers the chain of the server at ask.Addr, and returns a proposed inventory and the requirements that its servers fail. It
+// changes nothing. An operator uses it to bring existing servers under failoverd.
 func (s *Service) Adopt(ctx context.Context, ask api.AdoptRequest) (api.AdoptReply, error) {
 	if ask.Addr == "" {
 		return api.AdoptReply{}, api.BadRequestf("addr is missing: host:port of one server of the chain")

@@ -8,10 +8,11 @@ import (
 	"github.com/failoverd/failoverd/internal/backup/wire"
 )
 
-// maxDrillAge is the age of the last test restore at which Doctor warns. It applies if the dump service reports no schedule.
+// maxDrillAge is the age of the last test restore at which Doctor warns. It applies if the backup daemon reports no schedule.
 const maxDrillAge = 10 * 24 * time.Hour
 
-// drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled.
+// drillFinding returns Doctor's finding about a product's drills (test restores): passed, failed, overdue or not scheduled. r is the latest
+// report of the product's backup daemon.
 func drillFinding(product string, r wire.Report) api.Finding {
 	f := api.Finding{Product: product, Server: r.Server, Check: "drill", Level: api.LevelWarn}
 	schedule := "drill: {every: 168h, dir: /var/lib/failoverd-dump/drill} in dump.yaml, then systemctl restart failoverd-dump"

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// guardSilentAfter is the silence after which a guard counts as disconnected. It exceeds a guard's pause between two polls.
+	// guardSilentAfter is the silence after which a guard (host agent) counts as disconnected. It exceeds the pause between two polls.
 	guardSilentAfter = 1500 * time.Millisecond
 	// guardDiscoveryTimeout is how long guards may take to find a new leader: a poll at the old one has to end first.
 	guardDiscoveryTimeout = GuardPoll + guardSilentAfter
@@ -70,7 +70,7 @@ type termTimer struct {
 	since time.Time
 }
 
-// age returns the time since the first call with this term.
+// age returns how long the Raft term has lasted, counted from the first call with that term.
 func (t *termTimer) age(term uint64, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// installationFindings returns Doctor's warnings about too few watchers, low disk space, and failing or missing backups.
+// installationFindings returns the warnings of "failoverd doctor" about too few watchers, low disk space, and failing or missing backups.
 func (s *Service) installationFindings(chain topology.Chain) (found []api.Finding) {
 	product := chain.Product
 	warn := func(check, what, why, fix string) {

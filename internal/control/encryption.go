@@ -8,7 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// recordEncryption stores the encryption recipients of a product's backups in the journal, so that every leader knows them.
+// recordEncryption stores the public keys that a product's backups are encrypted for in the journal, so that every leader knows them.
 func (s *Service) recordEncryption(ctx context.Context, p *journal.Product, report wire.Report) {
 	if now, changed := mergeEncryption(p.Encryption, report); changed {
 		// After an error the next report tries again. The dump service needs its instructions in any case.
@@ -17,8 +17,8 @@ func (s *Service) recordEncryption(ctx context.Context, p *journal.Product, repo
 	}
 }
 
-// mergeEncryption returns the backup encryption setting to store after a dump service's report, and whether it differs from was. A report
-// that does not mention encryption never removes the stored recipients.
+// mergeEncryption returns the backup encryption setting to store after a backup daemon's report, and whether it differs from the stored one
+// (was). A report that does not mention encryption never removes the stored public keys.
 func mergeEncryption(was *journal.Encryption, report wire.Report) (now journal.Encryption, changed bool) {
 	switch {
 	case report.Encryption != nil:

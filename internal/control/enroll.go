@@ -36,9 +36,11 @@ type Installation interface {
 	Settings() api.Settings
 }
 
+// errNoIssuer refuses an enrollment because the leader has no issuer, the CA key that signs hosts' certificates.
 var errNoIssuer = api.Errorf(api.Refused, "the leading watcher has no issuer, so no host can enroll").
 	WithHelp("\"failoverd tls issuer\" makes one, and the key \"enroll\" of watcher.yaml names it: see docs/enroll.md")
 
+// helpNewToken is the advice for a host whose enrollment token cannot be used.
 const helpNewToken = "\"failoverd token create\" on a watcher makes a new one"
 
 // CA returns the CA certificate to a host that enrolls. It refuses if the host's token has the fingerprint of another CA.
@@ -172,7 +174,7 @@ func (s *Service) whyNotEnroll(hash, product string, host journal.EnrolledHost) 
 	return nil
 }
 
-// isHostRevoked reports whether one of the certificates that the host has got for the product is revoked.
+// isHostRevoked reports whether one of the certificates issued to the host for the product is revoked.
 func isHostRevoked(state *journal.State, product string, host journal.EnrolledHost) bool {
 	for role, key := range host.Keys {
 		products := api.CertificateFor(role, product, host.Name, host.Address).Products
@@ -183,8 +185,8 @@ func isHostRevoked(state *journal.State, product string, host journal.EnrolledHo
 	return false
 }
 
-// findNameConflict finds a watcher or server that has the host's name at another address, or its address under another name. other is its
-// name and text describes the conflict; both are "" if there is none. The same name and address is a replacement, not a conflict.
+// findNameConflict finds a watcher or server that has the host's name at another address, or its address under another name. other is the
+// found name, and text describes the conflict; both are "" if there is none. The same name and address is a replacement, not a conflict.
 func findNameConflict(state *journal.State, watchers []api.Watcher, token journal.Token, host journal.EnrolledHost) (other, text string) {
 	product := token.Product
 	if slices.Contains(host.Roles, journal.WatcherHost) {
@@ -271,16 +273,16 @@ func (s *Service) refuseEnrollment(ctx context.Context, by Caller, refusal *api.
 // refusalLimiter limits how many refused enrollments are recorded, so that anonymous callers cannot fill the journal. The log has all.
 type refusalLimiter struct {
 	mu     sync.Mutex
-	recent map[string]time.Time
+	recent map[string]time.Time // when each reason was recorded
 }
 
 const (
-	// Each reason is recorded once in refusalWindow, and at most maxRefusals reasons.
+	// Within refusalWindow, the history records each reason for a refused enrollment once, and at most maxRefusals reasons.
 	refusalWindow = time.Hour
 	maxRefusals   = 20
 )
 
-// allow reports whether a refusal with this reason may be recorded now, and counts it if so.
+// allow reports whether an enrollment refused for this reason may be recorded in the history now, and counts it if so.
 func (l *refusalLimiter) allow(reason string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -303,7 +305,7 @@ func (l *refusalLimiter) allow(reason string, now time.Time) bool {
 const renewWithin = 183 * 24 * time.Hour
 
 // Refresh returns the current list of watchers, and renews the caller's certificate (shown) once half of its lifetime is over. It renews
-// only what the current issuer has signed: a former issuer may have been replaced because its key leaked.
+// only what the current issuer (signing CA) has signed: a former issuer may have been replaced because its key leaked.
 func (s *Service) Refresh(by Caller, shown *x509.Certificate) (api.RefreshReply, error) {
 	reply, id := api.RefreshReply{Watchers: s.cluster.Watchers()}, by.Identity
 	switch {

@@ -48,7 +48,8 @@ func (s *Service) EnrollServer(ctx context.Context, by Caller, ask api.EnrollSer
 	return s.enrollStepReply(token.Product, server.Name+" is in the inventory", err)
 }
 
-// addToInventory stores the chain in the inventory. It fails if the inventory has changed since state, or veto rejects Doctor's findings.
+// addToInventory stores the chain in the inventory. It fails if the inventory differs from the one in state, or if veto returns an error
+// for the results of the servers' requirement checks.
 func (s *Service) addToInventory(ctx context.Context, by Caller, state *journal.State, chain topology.Chain,
 	veto func([]api.Finding) error) error {
 	request := api.InventoryRequest{Inventory: inventory.Print([]topology.Chain{chain}), Was: inventoryYAML(state)}
@@ -56,8 +57,8 @@ func (s *Service) addToInventory(ctx context.Context, by Caller, state *journal.
 	return err
 }
 
-// enrollStepReply builds the reply to one step of EnrollServer. After success the reply is "waiting" with the text done, and after a
-// retryable error it is "waiting" with that error's text. Other errors are returned.
+// enrollStepReply builds the reply after one step of adding an enrolled host's server; err is the step's result. The reply says "waiting",
+// with the message done after success, or with err's text if err is retryable. Other errors are returned.
 func (s *Service) enrollStepReply(product, done string, err error) (api.Admission, error) {
 	if err == nil {
 		return api.Admission{State: api.AdmissionWaiting, Text: done}, nil
@@ -109,7 +110,8 @@ func (s *Service) recordFirstServer(ctx context.Context, by Caller, token journa
 }
 
 // chainWithServer returns the product's chain with the server added. A product is created when its second server enrolls, which becomes the
-// failover candidate. If another server must enroll first, waits is a message that says so.
+// failover candidate. If another server must enroll first, waits is a message that says so. empty means that the server has no data, so a
+// new candidate starts out of rotation.
 func chainWithServer(state *journal.State, product string, server topology.Server, empty bool) (chain topology.Chain, waits string) {
 	if p := state.Products[product]; p != nil {
 		chain = p.Chain

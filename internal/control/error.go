@@ -11,7 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// AsError converts any error to an *api.Error with the matching code. An error of an unknown kind gets the code Refused.
+// AsError converts any error to an *api.Error with the matching code. An error of an unknown kind gets the code api.Refused.
 func AsError(err error) *api.Error {
 	var wire *api.Error
 	var refusal promote.Refusal

@@ -50,7 +50,7 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 	return e, nil
 }
 
-// statusFromProbes builds a product's status from the given probe results.
+// statusFromProbes builds a product's status from its probe results (live), their evaluation and the plan in progress (open, or nil).
 func (s *Service) statusFromProbes(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
 	now, p := s.clock.Now(), productStatus(live, assessment, open)
 	watchers := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Watchers: s.cluster.Watchers()}

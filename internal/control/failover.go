@@ -24,8 +24,8 @@ func (s *Service) Failover(ctx context.Context, by Caller, product string, ask a
 		}})
 }
 
-// checkOverride returns an error if a request may not abort the plan in progress. No plan may be aborted once its new master may be
-// writable. An operator's plan may be aborted only if the caller names its ID in seen, except in a dry run.
+// checkOverride returns an error if a request may not abort the plan in progress (open). No plan may be aborted once its new master may be
+// writable. An operator's plan may be aborted only if the caller passes that plan's ID as seen, except in a dry run.
 func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 	plan := open.Plan
 	switch {
@@ -44,7 +44,7 @@ func checkOverride(open promote.Progress, seen uint64, dryRun bool) error {
 }
 
 // manualFailover returns the CLI command for a manual failover, and what that failover may lose, or nil. command is "" if the failover
-// would be refused even with --accept-data-loss.
+// would be refused even with --accept-data-loss. open is the plan in progress, or nil.
 func manualFailover(live topology.Case, open *promote.Progress) (command string, loss *promote.Loss) {
 	r := promote.FirstAccepted(live, open, promote.Request{Verb: promote.VerbFailover, AcceptLoss: true})
 	if r == nil {

@@ -13,7 +13,7 @@ import (
 // followerLagLimit is how long a web server may take to load a new config before it counts as behind.
 const followerLagLimit = time.Minute
 
-// follows reports whether product is in a web server's list of products. An empty list means all.
+// follows reports whether a web server that subscribes to products gets the config of product. An empty list means all.
 func follows(products []string, product string) bool {
 	return len(products) == 0 || slices.Contains(products, product)
 }
@@ -34,8 +34,8 @@ func (w *WebServers) followers(now time.Time) api.Followers {
 	return out
 }
 
-// followerStatus builds a web server's API status from its polls and latest report (r). versions, the published config versions, is used to
-// compute how long the web server has been out of date.
+// followerStatus builds a web server's API status from its polls and latest report (r). versions lists the published configs, and tells how
+// long the web server has been out of date.
 func followerStatus(who FollowerID, r followerState, versions []configVersion, now time.Time) api.Follower {
 	f := api.Follower{Name: who.Name, Host: who.Host, ID: who.ID, Targets: []string{}, Epochs: map[string]uint64{},
 		Refusing: r.unconfirmed.isRejected(now)}
@@ -104,7 +104,7 @@ func (w *WebServers) Count(now time.Time) *api.FollowersCount {
 	return out
 }
 
-// maxReportedTargets limits how many names of config targets are stored from a web server's report.
+// maxReportedTargets limits how many names of targets (the files, programs and proxies that it updates) a web server may report.
 const maxReportedTargets = 100
 
 // Report stores a web server's periodic report of the config that it uses. It returns an error if the report has no ID.
@@ -123,8 +123,8 @@ func (w *WebServers) Report(who FollowerID, report wire.Report, now time.Time) e
 	return nil
 }
 
-// List returns the status of all web servers. If product is set, it returns only the web servers and epochs of that product. brief omits
-// the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
+// List returns the status of all web servers. If product is set, it returns only the web servers and epochs (promotion counts) of that
+// product. brief omits the up-to-date epochs of each web server that has more than maxBriefEpochs products. Call it only on the leader.
 func (w *WebServers) List(product string, brief bool, now time.Time) api.Followers {
 	out := w.followers(now)
 	out.Complete = w.setLeading(true, now) >= allReportedAfter
@@ -143,10 +143,11 @@ func (w *WebServers) List(product string, brief bool, now time.Time) api.Followe
 	return out
 }
 
-// maxBriefEpochs is the number of products above which a brief WebServers.List omits a web server's up-to-date epochs.
+// maxBriefEpochs is the number of products above which a brief listing of a web server omits those whose master it has up to date.
 const maxBriefEpochs = 50
 
-// dropCurrentEpochs shortens f: a web server with over maxBriefEpochs products keeps only the epochs that differ from newest[product].
+// dropCurrentEpochs shortens f: a web server with over maxBriefEpochs products keeps only its outdated epochs (promotion counts). newest
+// has each product's current epoch.
 func dropCurrentEpochs(f api.Followers, newest map[string]uint64) {
 	for i, one := range f.Followers {
 		if len(one.Epochs) <= maxBriefEpochs {

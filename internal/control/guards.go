@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// GuardPoll is the longest time that a guard's poll stays open. It is short, so that a guard reconnects soon after a network fault.
+	// GuardPoll limits one long poll of a guard (host agent). It is short, so that a guard reconnects soon after a network fault.
 	GuardPoll = 3 * time.Second
 	// maxPollGap is how long a guard may take from an answer to its next request.
 	maxPollGap = 200 * time.Millisecond
@@ -70,9 +70,9 @@ type guardState struct {
 
 // killRequest is the progress of one call of Guards.Kill: whether the guard has received it, confirmed it and killed mysqld.
 type killRequest struct {
-	why                     string
+	why                     string // the reason for the kill
 	sent, confirmed, killed bool
-	failed                  string
+	failed                  string // why mysqld was not killed, or ""
 }
 
 // newGuards returns an empty registry of guards (host agents).
@@ -96,7 +96,7 @@ func (g *Guards) Guarded(chain topology.Chain) []string {
 	return names
 }
 
-// timeout returns how long Kill waits for this guard, or 0 if the guard is not reachable.
+// timeout returns how long to wait for this guard (host agent) to kill the server's mysqld, or 0 if the guard is not reachable.
 func (s *guardState) timeout(server topology.Server, now time.Time) time.Duration {
 	switch {
 	case s == nil:
@@ -109,7 +109,7 @@ func (s *guardState) timeout(server topology.Server, now time.Time) time.Duratio
 	return 0
 }
 
-// Kill asks the server's guard to kill mysqld, and returns nil once the guard reports the kill. why is passed on to the guard.
+// Kill asks the server's guard (host agent) to kill mysqld, and returns nil once the guard reports the kill. why is passed on to the guard.
 // It fails at once without a guard. After a timeout it withdraws the request, and the error says whether mysqld may have been killed.
 func (g *Guards) Kill(ctx context.Context, s topology.Server, why string) error {
 	g.mu.Lock()
@@ -135,8 +135,9 @@ func (g *Guards) Kill(ctx context.Context, s topology.Server, why string) error 
 	return fmt.Errorf("the guard of %s has not answered in time: mysqld was not killed", s.Name)
 }
 
-// poll records the result of a kill that the guard of the server at addr reports, then waits up to GuardPoll for a kill request.
-// With ask.Confirm it answers at once. semiSync says whether the product uses semi-sync, which affects how long Kill waits.
+// poll answers the long poll of the guard (host agent) at addr: it records any reported kill, then waits up to GuardPoll for a kill
+// request. If the guard only asks whether a request still stands (ask.Confirm), poll answers at once. semiSync says whether the product
+// uses semi-sync, which affects how long Kill waits.
 func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.GuardRequest) api.GuardReply {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -167,7 +168,7 @@ func (g *Guards) poll(ctx context.Context, addr string, semiSync bool, ask api.G
 	return api.GuardReply{End: true, Why: request.why}
 }
 
-// setPending replaces the pending kill request and wakes all waiters.
+// setPending replaces the pending request to kill mysqld (nil for none), and wakes all waiters.
 func (s *guardState) setPending(request *killRequest) {
 	s.pending = request
 	close(s.changed)
@@ -175,6 +176,7 @@ func (s *guardState) setPending(request *killRequest) {
 }
 
 // await waits up to timeout for done to return true, and reports whether it did. The caller holds g.mu, which is released during the wait.
+// done is checked again whenever the pending kill request of guard, a host agent, changes.
 func (g *Guards) await(ctx context.Context, guard *guardState, timeout time.Duration, done func() bool) bool {
 	g.mu.Unlock()
 	defer g.mu.Lock()

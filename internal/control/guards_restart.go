@@ -15,20 +15,20 @@ import (
 )
 
 const (
-	// restartReportTTL is how long a guard's restart report stays valid. Guards report every three seconds.
+	// restartReportTTL is how long a guard's (host agent's) report on restarting mysqld is valid. Guards report every three seconds.
 	restartReportTTL = 8 * time.Second
 	// firstReportTimeout is how long a request waits for guards that have not reported, as to a new leader.
 	firstReportTimeout = 4 * time.Second
 )
 
-// restartReport is a guard's latest report on whether it can restart mysqld. unable is the reason if it cannot.
+// restartReport is the latest report of a guard (host agent) on whether it can restart mysqld. unable is the reason if it cannot.
 type restartReport struct {
 	at     time.Time
 	unable string
 }
 
-// ReportRestart records a guard's report, and replies with any pending request to restart its mysqld. It confirms a restart only after a
-// fresh probe and a journal commit, so a deposed leader confirms nothing.
+// ReportRestart records the report of a guard (host agent), and replies with any pending request to restart its mysqld. The reply confirms
+// a restart only after a fresh probe and a journal commit, so a deposed leader confirms nothing.
 func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.RestartReport) (api.RestartOrder, error) {
 	p, server, err := s.callingServer(by, report.UUID)
 	if err != nil {
@@ -71,6 +71,7 @@ func (s *Service) ReportRestart(ctx context.Context, by Caller, report api.Resta
 	return reply, nil
 }
 
+// recordRestartReport records whether the server's guard (host agent) can restart mysqld. unable is the reason if it cannot, or "".
 func (g *Guards) recordRestartReport(server topology.Server, unable string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -98,7 +99,7 @@ func (g *Guards) GuardFaults(chain topology.Chain) promote.GuardFaults {
 	return faults
 }
 
-// awaitRestartReports waits up to firstReportTimeout until every server's guard has sent a recent restart report.
+// awaitRestartReports waits up to firstReportTimeout until every server's guard (host agent) has reported whether it can restart mysqld.
 func (g *Guards) awaitRestartReports(ctx context.Context, chain topology.Chain) {
 	const every = 100 * time.Millisecond
 	silent := func(s topology.Server) bool {

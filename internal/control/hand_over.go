@@ -53,10 +53,11 @@ type handOver struct {
 	by              Caller
 	product, server string
 	deadline        time.Time
-	done            []string
-	retries         int
+	done            []string // descriptions of the finished plans
+	retries         int      // how often a failed plan was tried again
 }
 
+// timeLeft returns how much longer the server's shutdown may be delayed.
 func (h *handOver) timeLeft() time.Duration { return h.deadline.Sub(h.clock.Now()) }
 
 // run runs plans until the stopping server is neither master nor semi-sync replica. It returns a promote.Refusal if that fails.
@@ -134,8 +135,8 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 	return nil
 }
 
-// makePlan returns the next plan that moves a role away from the stopping server. The global failover brake blocks a switchover only if an
-// operator set it. The automatic brake guards against false failure detection, and here the server itself reports its shutdown.
+// makePlan returns the next plan that moves a role away from the stopping server. The brake (a fleet-wide block on failovers) stops a
+// switchover only if an operator set it. The automatic brake is for false failure detection, and here the server itself says it stops.
 func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 	if state := h.watcher.State(); live.Chain.Master() == h.server && state.BrakeAt(h.clock.Now()) == journal.BrakeOn {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)

@@ -48,7 +48,8 @@ type ReaderLimits struct {
 	Zone   *string
 }
 
-// CheckReader is like CheckWriter, but for reads. It fails with NotInRole unless the server is a readable replica within the limits.
+// CheckReader is a load balancer's health check for reads from a server, given by name, host or host:port. Call it only on the leader. It
+// fails with NotInRole unless the server is a readable replica within the limits.
 func (s *Service) CheckReader(ctx context.Context, product, name string, limits ReaderLimits) (api.InRole, error) {
 	p, server, assessment, err := s.findServer(ctx, product, name, false)
 	if err != nil {
@@ -69,8 +70,8 @@ func (s *Service) CheckReader(ctx context.Context, product, name string, limits 
 		Text: fmt.Sprintf("%s may be read from", server.Name)}, nil
 }
 
-// CheckThrottle tells an online schema change, such as gh-ost's, whether it may go on. Call it only on the leader. It probes nothing.
-// It fails with Throttled unless the master is writable, no plan is open, and the replicas' lag is known to be at most maxLag.
+// CheckThrottle tells an online schema change, such as gh-ost's, whether it may go on. Call it only on the leader. It probes nothing. It
+// fails with Throttled unless the master is writable, no plan is in progress, and the replicas' lag is known to be at most maxLag.
 func (s *Service) CheckThrottle(ctx context.Context, product string, maxLag time.Duration) (api.Ack, error) {
 	p, assessment, err := s.assessProduct(ctx, product, false)
 	if err != nil {
@@ -98,7 +99,8 @@ func (s *Service) assessProduct(ctx context.Context, product string, look bool) 
 	return p, live.Case.Digest(), nil
 }
 
-// findServer is like assessProduct, and also returns the server whose name, host or host:port is given, or a NotFound error.
+// findServer returns a product, its server whose name, host or host:port equals given, and its evaluated probe results. If look is true, it
+// probes the servers first. An unknown product or server is a NotFound error.
 func (s *Service) findServer(ctx context.Context, product, given string, look bool) (*journal.Product, topology.Server,
 	*topology.Assessment, error) {
 	p, assessment, err := s.assessProduct(ctx, product, look)

@@ -29,7 +29,8 @@ func (s *Service) History(by Caller, product string, n int) ([]journal.Entry, er
 	return entries[max(0, len(entries)-n):], nil
 }
 
-// Plan returns the state of the plan with this ID as soon as it has ended, or when wait has passed. An unknown ID is a NotFound error.
+// Plan returns the state of the plan (such as a failover) with this ID as soon as the plan has ended, or after wait. An unknown ID is a
+// NotFound error.
 func (s *Service) Plan(ctx context.Context, by Caller, id uint64, wait time.Duration) (found api.PlanState, err error) {
 	ended := s.clock.Await(ctx, wait, func() (bool, <-chan struct{}) {
 		changed := s.watcher.Changed()
@@ -51,7 +52,7 @@ func (s *Service) Plan(ctx context.Context, by Caller, id uint64, wait time.Dura
 	return found, nil
 }
 
-// planState finds a plan among the open ones or in the history.
+// planState returns the state of the plan with this ID, whether it is in progress or in the history.
 func planState(state *journal.State, id uint64) (api.PlanState, error) {
 	for _, name := range state.Names() {
 		if open := state.Products[name].Open; open != nil && open.Plan.ID == id {

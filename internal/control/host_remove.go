@@ -75,7 +75,7 @@ func (s *Service) RemoveHost(ctx context.Context, by Caller, ask api.RemoveHostR
 	return r.reply, nil
 }
 
-// planSteps builds the steps that remove the host, or returns why it cannot be removed.
+// planSteps builds the steps that remove the host, or returns why it cannot be removed. hosts lists all known hosts.
 func (r *hostRemoval) planSteps(ctx context.Context, state *journal.State, hosts hostList) error {
 	host := r.reply.Host
 	var token *api.TokenRequest
@@ -130,10 +130,11 @@ func (r *hostRemoval) planWatcherRemoval() (member bool, err error) {
 	return true, nil
 }
 
-// revokeTimeout limits the last step of a host's removal, which continues even after it has revoked the caller's certificate.
+// revokeTimeout limits the last step of a host's removal, the revocation. That step goes on even if it revokes the caller's certificate.
 const revokeTimeout = 10 * time.Second
 
-// planRevocation adds the last step: revoke the host's certificates and, if token is not nil, create a token for its replacement.
+// planRevocation adds the last step: revoke the host's certificates and, if token is not nil, create a token for its replacement. hosts
+// lists all known hosts, so that others of the same name keep their certificates.
 func (r *hostRemoval) planRevocation(hosts hostList, token *api.TokenRequest) {
 	host := r.reply.Host
 	var revocations []journal.Revocation

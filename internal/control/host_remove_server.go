@@ -106,6 +106,7 @@ func asRetryable(err error) error {
 	return &api.Error{Code: api.Stale, Message: "not possible now", Reasons: refusal.Reasons, Help: refusal.Help}
 }
 
+// chainWithout returns a copy of the chain without the named server.
 func chainWithout(chain topology.Chain, name string) topology.Chain {
 	chain.Servers = slices.DeleteFunc(slices.Clone(chain.Servers), func(s topology.Server) bool { return s.Name == name })
 	return chain
@@ -126,7 +127,8 @@ func (r *hostRemoval) addRequestStep(request promote.Request) {
 	})
 }
 
-// stopReplication runs a plan that stops the removed server's replication, then checks that it no longer acknowledges commits.
+// stopReplication runs a plan that stops the removed server's replication, then checks that it no longer acknowledges commits. plan makes
+// the plan from the chain's state and the actor's name. If waits is not empty, it says what is unfinished, and the caller must retry.
 func (r *hostRemoval) stopReplication(ctx context.Context, product string, removal promote.Removal,
 	plan func(topology.Case, string) (*promote.Plan, error)) (waits string, err error) {
 	started, err := r.runRequest(ctx, r.by, product,

@@ -9,8 +9,8 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
-// hostRevocations returns the revocations that cover all certificates of a host, including those that the journal has never seen. They do
-// not affect other hosts of the same name, or an operator's other keys.
+// hostRevocations returns the revocations that cover all certificates of a host, including those that the journal has never seen. The
+// revocations spare other machines in hosts that have the same name, and an operator's other keys.
 func hostRevocations(host journal.HostRecord, hosts hostList, now time.Time) (all []journal.Revocation) {
 	roles := api.CertificateRoles(host.Roles)
 	if len(host.Certificates) == 0 && !host.Has(journal.WebHost) { // only its calls would have shown that role

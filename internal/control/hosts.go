@@ -21,7 +21,7 @@ import (
 type hostList []journal.HostRecord
 
 // allHosts returns all known hosts: the journal's records, plus those known only from tokens, the Raft cluster or the inventory. So it
-// includes hosts that have not refreshed since an upgrade, and hosts that were set up by hand.
+// includes hosts that have not contacted a watcher since an upgrade, and hosts that were set up by hand.
 func allHosts(state *journal.State, watchers []api.Watcher) hostList {
 	hosts := hostList(slices.Clone(state.Hosts))
 	for _, token := range state.Tokens {
@@ -41,7 +41,7 @@ func allHosts(state *journal.State, watchers []api.Watcher) hostList {
 	return hosts
 }
 
-// merge merges part into the record of the same machine, or appends it. It returns the resulting record.
+// merge merges part, a partial host record, into the record of the same machine, or appends it. It returns the resulting record.
 func (l *hostList) merge(part journal.HostRecord) *journal.HostRecord {
 	at := slices.IndexFunc(*l, part.SameMachine)
 	if at < 0 {
@@ -51,7 +51,8 @@ func (l *hostList) merge(part journal.HostRecord) *journal.HostRecord {
 	return &(*l)[at]
 }
 
-// mergeActive merges part into the list as a host in use: it first drops any record of the same machine that is marked as removed.
+// mergeActive merges part, a partial host record, into the list as a host in use: it first drops any record of the same machine that is
+// marked as removed.
 func (l *hostList) mergeActive(part journal.HostRecord) *journal.HostRecord {
 	*l = slices.DeleteFunc(*l, func(h journal.HostRecord) bool { return !h.Removed.IsZero() && h.SameMachine(part) })
 	return l.merge(part)

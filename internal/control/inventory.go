@@ -24,7 +24,7 @@ type inventoryEdit struct {
 	// ReplaceData lists the servers, as PRODUCT/SERVER, whose data may be overwritten.
 	ReplaceData []string
 
-	wanted journal.SetInventory
+	wanted journal.SetInventory // the requested change
 	// published are the products in the published config. A product stays there once it was in mode auto.
 	published []string
 }
@@ -88,7 +88,8 @@ func (c inventoryEdit) validate() error {
 	return nil
 }
 
-// whyRefused returns why a server that is new or has a new address is refused, or "" if it is accepted.
+// whyRefused returns why a server that is new or has a new address is refused, or "" if it is accepted. owners tells which entries already
+// use an address or UUID.
 func (c inventoryEdit) whyRefused(owners serverOwners, product string, s topology.Server) string {
 	const once = "A server can be in the inventory only once: correct the address, or remove the other entry"
 	self, uuid := serverOwner{product, s.Name}, c.Facts[s.Addr()].UUID
@@ -114,7 +115,8 @@ func (c inventoryEdit) whyRefused(owners serverOwners, product string, s topolog
 	return ""
 }
 
-// foreignData lists the databases of a new or moved server whose data does not come from its chain. It returns "" if there are none.
+// foreignData lists the databases of a server that is new or has a new address, and whose data does not come from its chain. It returns ""
+// if there are none.
 func (c inventoryEdit) foreignData(product string, s topology.Server) string {
 	if found := c.ForeignData[s.Addr()]; found != "" {
 		return found
@@ -180,7 +182,7 @@ func (c inventoryEdit) owners(wanted func(product string, s topology.Server) boo
 	return out
 }
 
-// other returns the first inventory entry, other than self, that has one of the given addresses or UUIDs.
+// other returns the first inventory entry, other than self, that has one of the addresses or server UUIDs in keys.
 func (o serverOwners) other(self serverOwner, keys ...string) (serverOwner, bool) {
 	for _, key := range keys {
 		for _, owner := range o[key] {

@@ -26,22 +26,22 @@ const (
 	dryRunTTL = time.Minute
 )
 
-// dryRunCache keeps the findings of the latest dry run, so that the real request need not examine the servers again.
+// dryRunCache keeps the findings of the latest dry run of an inventory change, so that the real request need not examine the servers again.
 type dryRunCache struct {
 	mu        sync.Mutex
-	inventory string
+	inventory string // the inventory text that the dry run checked
 	at        time.Time
 	found     examination
 }
 
-// put stores the findings for an inventory.
+// put stores what a dry run found at the servers. inventory is the inventory text that was checked, and at is the time of the check.
 func (e *dryRunCache) put(inventory string, at time.Time, found examination) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.inventory, e.at, e.found = inventory, at, found
 }
 
-// take returns the stored findings if they are recent and for this inventory. It always empties the cache.
+// take returns what the last dry run found at the servers, if that run is recent and checked this inventory text. It empties the cache.
 func (e *dryRunCache) take(inventory string, now time.Time) (found examination, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -52,7 +52,7 @@ func (e *dryRunCache) take(inventory string, now time.Time) (found examination, 
 	return found, ok
 }
 
-// examination holds the problems and server facts that Doctor found while checking a change of the inventory.
+// examination holds the problems and server facts that the requirement checks (Doctor) found while checking a change of the inventory.
 type examination struct {
 	// problems are Doctor's findings for the products that change. Only data unrelated to the chain stops the change. With any other fault,
 	// the failover rules keep the server out of the roles that it is unfit for.
@@ -62,8 +62,8 @@ type examination struct {
 	foreignData map[string]string
 }
 
-// examine runs Doctor on each product that the edit adds or changes. After examineTimeout it may skip products, and adds a warning.
-// If any server is new or moved, it also collects the probe results of all existing servers, so that duplicate UUIDs can be found.
+// examine checks the server requirements of each product that the edit adds or changes. After examineTimeout it may skip products, and adds
+// a warning. If any server is new or moved, it also collects the probe results of all existing servers, to find duplicate UUIDs.
 func (s *Service) examine(ctx context.Context, edit inventoryEdit) examination {
 	// Known products come first, for failoverd may act on their new servers at once.
 	names := edit.Before.Names()

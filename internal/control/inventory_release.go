@@ -61,8 +61,8 @@ func (c inventoryEdit) removalNotes() []string {
 	return notes
 }
 
-// plan returns the plan that switches semi-sync off at d's servers, or nil if none is needed. It also returns the names of those servers.
-// Both results leave out servers whose data is unrelated to the chain, because failoverd never changed them.
+// plan returns the plan that switches semi-sync off at the servers being removed, or nil if none is needed. It also returns the names of
+// those servers. Both results leave out servers whose data is unrelated to the chain, because failoverd never changed them.
 func (d serverRemoval) plan(c topology.Case, actor string) (*promote.Plan, []string) {
 	servers := slices.DeleteFunc(slices.Clone(d.servers), c.Digest().Foreign)
 	if d.whole {
@@ -128,8 +128,8 @@ func forEachRemoval(departures []serverRemoval, do func(serverRemoval) ([]string
 	return slices.Concat(left...), err
 }
 
-// switchSemiSyncOff runs the plan that switches semi-sync off at d's servers, and waits for it. left is the manual work that remains.
-// If the whole product is removed, it first sets mode observe, so that the repair rules do not switch semi-sync on again.
+// switchSemiSyncOff runs the plan that switches semi-sync off at the servers being removed (d), and waits for it. left is the manual work
+// that remains. If the whole product is removed, it first sets mode observe, so that the repair rules do not switch semi-sync on again.
 func (s *Service) switchSemiSyncOff(ctx context.Context, by Caller, d serverRemoval) (left []string, err error) {
 	if d.whole { // or the rules would switch semi-sync on again
 		if err := s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: d.product, Mode: topology.Observe}}); err != nil {
@@ -182,7 +182,7 @@ func (s *Service) checkStillRemovable(d serverRemoval) error {
 	return nil
 }
 
-// commitInventory waits until the affected products have no open plan, then commits the inventory to the journal.
+// commitInventory waits until the affected products have no plan in progress, then commits the inventory to the journal.
 func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal.SetInventory) error {
 	products := slices.Clone(wanted.Remove)
 	for _, chain := range wanted.Chains {
@@ -200,7 +200,7 @@ func (s *Service) commitInventory(ctx context.Context, by Caller, wanted journal
 	}
 }
 
-// awaitIdle waits until none of the products has an open plan, and returns the journal's state at that moment.
+// awaitIdle waits until none of the products has a plan in progress, and returns the journal's state at that moment.
 func (s *Service) awaitIdle(ctx context.Context, products ...string) (*journal.State, error) {
 	for {
 		changed, state := s.watcher.Changed(), s.watcher.State()

@@ -46,7 +46,8 @@ func (s *Service) ChangeInventory(ctx context.Context, by Caller, ask api.Invent
 	return s.changeInventoryWithVeto(ctx, by, ask, func([]api.Finding) error { return nil })
 }
 
-// changeInventoryWithVeto is ChangeInventory with one more check: veto gets Doctor's findings, and an error from it stops the change.
+// changeInventoryWithVeto checks and applies a change of the inventory. veto gets the results of the servers' requirement checks, and an
+// error from it stops the change.
 func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask api.InventoryRequest,
 	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	wanted, err := inventory.Parse("inventory", []byte(ask.Inventory))
@@ -56,7 +57,8 @@ func (s *Service) changeInventoryWithVeto(ctx context.Context, by Caller, ask ap
 	return s.changeChains(ctx, by, wanted, ask, veto)
 }
 
-// changeChains validates and applies an inventory change; wanted is ask.Inventory, parsed. An error from veto stops the change.
+// changeChains validates and applies an inventory change; wanted is ask.Inventory, parsed. veto gets the results of the servers'
+// requirement checks, and an error from it stops the change.
 func (s *Service) changeChains(ctx context.Context, by Caller, wanted []topology.Chain, ask api.InventoryRequest,
 	veto func([]api.Finding) error) (api.InventoryChange, error) {
 	state := s.watcher.State()
@@ -168,7 +170,8 @@ func (s *Service) diffInventory(ctx context.Context, state *journal.State, wante
 }
 
 // warnOfSideEffects calls say with a warning for each new server, changed address, ignored change of role, and switch to async replication.
-// known is the current chain, want is the requested one, and merged is the result of applying the request.
+// known is the current chain, want is the requested one, and merged is the result of applying the request. advise returns the text that
+// tells an operator how to make a request, such as a switchover.
 func warnOfSideEffects(say func(string, ...any), advise func(promote.Request) string, known, want, merged topology.Chain) {
 	for _, server := range want.Servers {
 		was, ok := known.Server(server.Name)
@@ -195,7 +198,8 @@ func warnOfSideEffects(say func(string, ...any), advise func(promote.Request) st
 	}
 }
 
-// seatChangeHint tells an operator how to change a server's role from now.Seat to want.Seat, which editing the inventory cannot do.
+// seatChangeHint tells an operator how to change a server's role (seat) from that of now to that of want, which editing the inventory
+// cannot do. advise returns the text that says how to make a request, such as a switchover.
 func seatChangeHint(advise func(promote.Request) string, now, want topology.Server) string {
 	switch {
 	case want.Seat == topology.Master:

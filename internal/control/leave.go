@@ -10,9 +10,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Leave prepares for a host to leave the installation. It sets mode observe and switches semi-sync off for the product of the host's MySQL
-// server. If the Raft majority depends on the host's watcher, it does so for all products. The products stay in the inventory, so web
-// servers keep their master. When Leave succeeds, none of them has a plan in progress.
+// Leave prepares for a host to leave the installation. It sets mode observe (no automatic changes) and switches semi-sync off for the
+// product of the host's MySQL server. If the Raft majority depends on the host's watcher, it does so for all products. The products stay in
+// the inventory, so web servers keep their master. When Leave succeeds, none of these products has a plan in progress.
 func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (api.LeaveReply, error) {
 	if err := s.watcher.Confirm(ctx); err != nil { // a deposed leader may name a former master
 		return api.LeaveReply{}, InternalError(err)
@@ -43,7 +43,8 @@ func (s *Service) Leave(ctx context.Context, by Caller, ask api.LeaveRequest) (a
 	return reply, nil
 }
 
-// dependentProducts returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher.
+// dependentProducts returns the products that depend on the MySQL server with this UUID or, if uuid is empty, on the calling watcher. reply
+// has only the server's name.
 func (s *Service) dependentProducts(ctx context.Context, by Caller, uuid string) (reply api.LeaveReply, products []*journal.Product,
 	err error) {
 	if uuid != "" {
@@ -75,6 +76,7 @@ func needsRelease(state *journal.State, p *journal.Product) bool {
 	return waits || p.Chain.Mode == topology.Auto || p.Open != nil
 }
 
+// removalOfAllServers returns the removal of the whole product, with all its servers.
 func removalOfAllServers(p *journal.Product) serverRemoval {
 	d := serverRemoval{product: p.Chain.Product, whole: true}
 	for _, server := range p.Chain.Servers {

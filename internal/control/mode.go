@@ -30,7 +30,8 @@ func (s *Service) SetMode(ctx context.Context, by Caller, product string, ask ap
 	return s.commit(ctx, by, journal.Command{Mode: &journal.SetMode{Product: product, Mode: ask.Mode}})
 }
 
-// checkManageable returns an error if the chain is unfit for auto mode: its master is unusable, or no replica can acknowledge commits.
+// checkManageable returns an error if the chain is unfit for auto mode (automatic failovers and repairs): its master is unusable, or no
+// replica can acknowledge commits.
 func (s *Service) checkManageable(ctx context.Context, product string) error {
 	live, err := s.watcher.Live(ctx, product, true)
 	if err != nil {

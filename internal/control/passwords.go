@@ -45,8 +45,8 @@ func (s *Service) createPasswords(ctx context.Context, by Caller, product string
 	return s.commit(ctx, by, journal.Command{Passwords: &journal.PasswordChange{Product: product, New: newPasswordSet()}})
 }
 
-// withPasswords adds the product's own MySQL passwords, if any, to an enrollment reply. The dump account's password is included only if the
-// host takes the backups, or may have to create that account.
+// withPasswords adds the product's own MySQL passwords (own), if any, to an enrollment reply (grant). The backup account's password is
+// included only if the host takes the backups, or may have to create that account.
 func withPasswords(grant api.Grant, own journal.Passwords, roles []journal.HostRole) api.Grant {
 	if !hasMySQL(roles) {
 		return grant
@@ -78,7 +78,7 @@ func (s *Service) MayHaveDumpPassword(by Caller, product string) bool {
 	return known
 }
 
-// dumpPassword returns the dump account's new MySQL password if the reporting dump service does not have it yet, or nil.
+// dumpPassword returns the backup account's new MySQL password if the backup daemon that sent report does not have it yet, or nil.
 func (s *Service) dumpPassword(product string, report wire.Report) *wire.Password {
 	own := s.watcher.State().Passwords[product]
 	if own.ID == 0 || s.installation == nil || report.Password == nil || *report.Password == wire.PasswordID(own.ID) {

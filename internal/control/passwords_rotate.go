@@ -79,8 +79,8 @@ type passwordRotation struct {
 	product  string
 	settings api.Settings
 
-	own  journal.Passwords
-	seen *topology.Assessment
+	own  journal.Passwords    // the product's passwords in the journal
+	seen *topology.Assessment // the latest evaluated probe results
 	// present are the accounts that the master has. A product without backups may lack the dump account.
 	present []journal.Account
 }
@@ -159,7 +159,7 @@ func (r *passwordRotation) probe(ctx context.Context) (master topology.Server, e
 	return master, nil
 }
 
-// storeNewPasswords generates passwords and commits them to the journal. It fails if a watcher or the dump service could not use them.
+// storeNewPasswords generates passwords and commits them to the journal. It fails if a watcher or the backup daemon could not use them.
 func (r *passwordRotation) storeNewPasswords(ctx context.Context, master topology.Server) error {
 	switch outdated, unheard := r.accounts.UnawareWatchers(); {
 	case len(outdated) > 0:
@@ -192,6 +192,7 @@ func (r *passwordRotation) storeNewPasswords(ctx context.Context, master topolog
 	return nil
 }
 
+// credentials returns the account's MySQL user name together with the given password.
 func (r *passwordRotation) credentials(account journal.Account, password string) api.Account {
 	return api.Account{User: r.settings.Account(account).User, Password: password}
 }

@@ -78,8 +78,8 @@ func whyNotConnected(seen *topology.Assessment, server topology.Server) string {
 	return why
 }
 
-// whyNotCaughtUp returns why a replica has not applied the master's transactions, as a suffix for a message that starts with a colon. It
-// returns "" if the replica only lags.
+// whyNotCaughtUp returns why a replica has not applied the master's transactions, or "" if the replica only lags. The text starts with a
+// colon, so that it can be appended to a message.
 func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 	switch facts, _ := seen.Facts(server.Name); {
 	case facts == nil || server.Seat == topology.Master:
@@ -94,7 +94,7 @@ func whyNotCaughtUp(seen *topology.Assessment, server topology.Server) string {
 	return ""
 }
 
-// dumpService returns the latest report of the product's dump service, or nil if none runs.
+// dumpService returns the latest report of the product's dump service (backup daemon), or nil if none runs.
 func (r *passwordRotation) dumpService() *api.Copies {
 	if copies := r.DumpServices.BackupStatus(r.product, r.clock.Now()); copies != nil && !copies.Away {
 		return copies
@@ -102,7 +102,7 @@ func (r *passwordRotation) dumpService() *api.Copies {
 	return nil
 }
 
-// whyDumpNotReady returns a message if a running dump service has not stored the new password yet, or "".
+// whyDumpNotReady returns a message if a running dump service (backup daemon) has not stored the new password yet, or "".
 func (r *passwordRotation) whyDumpNotReady() string {
 	dump := r.dumpService()
 	if dump == nil || dump.Password != nil && *dump.Password == wire.PasswordID(r.ID) {

@@ -34,7 +34,7 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 	return s.clone(ctx, by, product, ask, examined)
 }
 
-// clone plans a rebuild by CLONE and starts it, except in a dry run. examined has Doctor's probe results by server name, and is used to
+// clone plans a rebuild by CLONE and starts it, except in a dry run. examined has the detailed probe results by server name, and is used to
 // find the tables that CLONE would not copy.
 func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.RebuildRequest,
 	examined map[string]topology.Facts) (api.PlanReply, error) {
@@ -47,7 +47,8 @@ func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.
 		}})
 }
 
-// withForeignTables returns a copy of live with each server's ForeignTables (tables that CLONE does not copy) filled in from examined.
+// withForeignTables returns a copy of live with each server's ForeignTables (tables that CLONE does not copy) filled in from examined, the
+// detailed probe results by server name.
 func withForeignTables(live topology.Case, examined map[string]topology.Facts) topology.Case {
 	live.Views = slices.Clone(live.Views)
 	for i, v := range live.Views {

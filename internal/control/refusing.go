@@ -24,7 +24,8 @@ func (o unconfirmedVersion) isRejected(now time.Time) bool {
 	return o.version > 0 && o.at.Sub(o.since) >= rejectingAfter && now.Sub(o.at) <= rejectingAfter
 }
 
-// RecordPoll notes a web server's poll for the config of these products, to detect a rejected config. has is the version that it uses.
+// RecordPoll notes a web server's poll for the config of these products, to detect a rejected config. has is the config version that the
+// web server uses.
 func (w *WebServers) RecordPoll(who FollowerID, products []string, has uint64, now time.Time) {
 	if w.feed == nil {
 		return

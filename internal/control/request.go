@@ -13,13 +13,13 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// planRequest says how to make the plan that a caller asks for, and whether it may replace an open plan.
+// planRequest says how to make the plan that a caller asks for, and whether it may replace a plan in progress.
 type planRequest struct {
 	// asks is the operator's request. It is used for the help text of a refusal.
 	asks   promote.Request
 	epoch  uint64 // the chain's epoch that the operator saw, or 0 if not given
 	dryRun bool
-	plan   func(topology.Case) (*promote.Plan, error)
+	plan   func(topology.Case) (*promote.Plan, error) // makes the plan from the chain's current state
 	// mayOverride returns nil if the new plan may replace the open one, and the reason otherwise.
 	mayOverride func(promote.Progress) error
 	// because is the outcome to record for a replaced plan. givesWay is true if that plan is recorded as displaced, not as failed.
@@ -36,7 +36,7 @@ const (
 	repairTimeout = 3 * time.Second
 )
 
-// runRequest probes the servers, makes the plan and starts it, except in a dry run. It plans again if the chain changes meanwhile.
+// runRequest probes the servers, then makes and starts o's plan; a dry run starts nothing. It plans again if the chain changes meanwhile.
 func (s *Service) runRequest(ctx context.Context, by Caller, product string, o planRequest) (api.PlanReply, error) {
 	if o.mayOverride == nil {
 		o.mayOverride, o.givesWay, o.because = overrideOnlyRebuild, true, promote.GivesWayPrefix+"to "+by.Actor
@@ -102,7 +102,8 @@ func (s *Service) requestAdvice(ctx context.Context, p *journal.Product, r promo
 	return r.Advice(live.Case, p.Open)
 }
 
-// awaitRepair waits up to timeout if open is an automatic repair, and reports whether it ended. For any other plan it returns false.
+// awaitRepair waits up to timeout for the plan in progress (open) to end, and reports whether it did. It returns false at once unless that
+// plan is an automatic repair.
 func (s *Service) awaitRepair(ctx context.Context, product string, open promote.Progress, timeout time.Duration) bool {
 	return !open.Plan.Kind.Promotes() && open.Plan.Rule != topology.RuleOperator && s.awaitPlan(ctx, product, open.Plan.ID, timeout)
 }
@@ -125,8 +126,8 @@ func checkEpoch(epoch uint64, chain topology.Chain) error {
 		Help: api.HelpStale}
 }
 
-// commitPlan commits the new plan (made) to the journal and returns its ID. If over is not nil, it first aborts that running plan. planned
-// is the chain that the plan was made for. If the chain has changed since, commitPlan returns a stale error.
+// commitPlan commits the new plan (made) to the journal and returns its ID. If over, a running plan, is not nil, it is aborted first with
+// the reason in o. planned is the chain that the new plan was made for; if the chain has changed since, the error is a stale one.
 func (s *Service) commitPlan(ctx context.Context, by Caller, o planRequest, planned topology.Chain, over *promote.Progress,
 	made *promote.Plan) (id uint64, err error) {
 	if err := s.checkChainUnchanged(planned, over); err != nil {
@@ -145,7 +146,8 @@ func (s *Service) commitPlan(ctx context.Context, by Caller, o planRequest, plan
 	return s.propose(ctx, by, journal.Command{Accept: made})
 }
 
-// checkChainUnchanged returns a stale error if the journal's chain differs from planned, or has an open plan other than open (nil: none).
+// checkChainUnchanged returns a stale error if the journal's chain differs from planned, the chain that a plan was made for. It also does
+// so if the plan in progress is not the expected one (open, or nil for none).
 func (s *Service) checkChainUnchanged(planned topology.Chain, open *promote.Progress) error {
 	p, ok := s.watcher.State().Products[planned.Product]
 	switch {
@@ -175,13 +177,13 @@ func normalizeChain(c topology.Chain) topology.Chain {
 	return c
 }
 
-// planOpenError returns the Stale error for a request that has to wait for an open plan.
+// planOpenError returns the Stale error for a request that has to wait for the plan in progress (open).
 func planOpenError(open promote.Progress) error {
 	return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d (%s) is open", open.Plan.ID, describePlan(open.Plan)), Plan: open.Plan.ID,
 		Help: fmt.Sprintf("wait for its end: \"failoverd wait %d\"", open.Plan.ID)}
 }
 
-// overrideOnlyRebuild is the default for planRequest.mayOverride. It returns nil if the open plan is a rebuild, and an error otherwise.
+// overrideOnlyRebuild is the default rule for whether a request may abort the plan in progress (open): it returns nil only for a rebuild.
 func overrideOnlyRebuild(open promote.Progress) error {
 	if (promote.Request{Verb: promote.VerbSwitchover}).Replaces(open) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// restoreState records when a dump service was asked for an automatic restore, and the progress that it last reported.
+// restoreState records when a dump service (backup daemon) was asked for an automatic restore, and the progress that it last reported.
 type restoreState struct {
 	// requestedSince is when the current restore request was first sent to the service, or zero if there is no request. requestedAt is when
 	// any restore request was last sent.
@@ -22,7 +22,7 @@ type restoreState struct {
 	progressAt                  time.Time
 }
 
-// restoreRequest returns the automatic restore that a product's dump service must run, or nil. It also records that answer in DumpServices.
+// restoreRequest returns the automatic restore that a product's backup daemon must run, or nil. It also records whether one was requested.
 func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.Refill {
 	var order *wire.Refill
 	if p.Chain.RequestsRestore() { // rare, so most reports skip the call of Live
@@ -35,7 +35,7 @@ func (s *Service) restoreRequest(ctx context.Context, p *journal.Product) *wire.
 }
 
 // dueRestore returns the automatic restore that the journal has ordered. It returns nil if no restore is ordered, or if a rebuild or
-// promotion must finish first.
+// promotion must finish first. open is the plan in progress, or nil.
 func dueRestore(live Live, open *promote.Progress) *wire.Refill {
 	if open != nil && (open.Plan.Kind == promote.Rebuild || open.Plan.Kind.Promotes() && live.Waiting == "") {
 		return nil // a clone goes first, and so does a promotion that advances
@@ -48,7 +48,7 @@ func dueRestore(live Live, open *promote.Progress) *wire.Refill {
 	return &wire.Refill{Server: server.Name, Addr: server.Addr(), UUID: server.Restoring, Resume: due.Resumes}
 }
 
-// recordRestoreRequest records when a product's dump service was asked to restore. given is false if the latest reply to it had no restore.
+// recordRestoreRequest records when a product's backup daemon was asked to restore. given says whether the latest reply asked for that.
 func (d *DumpServices) recordRestoreRequest(product string, given bool, now time.Time) {
 	d.changeRestore(product, func(r *restoreState) {
 		if given {
@@ -72,7 +72,7 @@ func (s *Service) ReportRestore(product string, progress wire.Refilling) error {
 	return nil
 }
 
-// changeRestore calls change on a product's restore state. It does nothing before the dump service's first report.
+// changeRestore calls change on a product's restore state. It does nothing before the backup daemon's first report.
 func (d *DumpServices) changeRestore(product string, change func(*restoreState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,7 +81,7 @@ func (d *DumpServices) changeRestore(product string, change func(*restoreState))
 	}
 }
 
-// restoreOf returns a product's restore state, without progress that is out of date. ready means the dump service is up and has a backup.
+// restoreOf returns a product's restore state, without progress that is out of date. ready means the backup daemon is up and has a backup.
 func (d *DumpServices) restoreOf(product string, now time.Time) (r restoreState, ready bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

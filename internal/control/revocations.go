@@ -44,8 +44,8 @@ func (s *Service) Revocations() []journal.Revocation {
 	return append([]journal.Revocation{}, s.watcher.State().Revocations...)
 }
 
-// Revoke revokes certificates, and ends the panel sessions and login links that they issued. seen lists the certificates that clients have
-// presented to this watcher.
+// Revoke revokes certificates, and ends the web panel sessions and login links issued with them. seen lists the certificates that clients
+// have presented to this watcher.
 func (s *Service) Revoke(ctx context.Context, by Caller, ask api.RevokeRequest, seen []CertificateUse) (api.RevokeReply, error) {
 	if err := checkRevokeRequest(ask); err != nil {
 		return api.RevokeReply{}, err
@@ -120,7 +120,8 @@ func knownCredentials(state *journal.State, seen []CertificateUse) []journal.Cre
 	return known
 }
 
-// revokeReply builds the reply to a revocation: the panel sessions that it ends, and whether it matches a known certificate.
+// revokeReply builds the reply to a revocation: the panel sessions that it ends, and whether it matches a known certificate. known lists
+// the certificates seen so far, and sessions the current panel sessions.
 func revokeReply(r journal.Revocation, known []journal.Credential, sessions []journal.Session) api.RevokeReply {
 	reply := api.RevokeReply{Sessions: []api.PanelSession{}, Seen: slices.ContainsFunc(known, r.Covers)}
 	for _, session := range sessions {

@@ -13,7 +13,7 @@ import (
 )
 
 // SaveBinlogFunc saves the transactions (set) that the stopped server s will discard, and returns their location. log is a binary log file
-// with them, and version is the MySQL version of s. The function must time out early, so that s still has time to save the file itself.
+// with them, and version is the MySQL version of s. The function must time out early, so that s has time to save the file itself.
 type SaveBinlogFunc func(ctx context.Context, product string, epoch uint64, s topology.Server, set topology.GTIDSet,
 	version string, log []byte) (where string, err error)
 
@@ -95,8 +95,8 @@ func (s *Service) awaitRewindRecorded(ctx context.Context, product string, plan 
 	return &api.Error{Code: api.Stale, Message: fmt.Sprintf("plan %d, which notes what is cut off, has not ended", plan), Plan: plan}
 }
 
-// callingServer returns the server with this UUID and its product. The product is nil if there is no such server.
-// It returns a Forbidden error if the caller is the guard of another server, or is bound to other products.
+// callingServer returns the server with this UUID and its product. The product is nil if there is no such server. It returns a Forbidden
+// error if the caller is another server's guard (host agent), or its certificate is for other products.
 func (s *Service) callingServer(by Caller, uuid string) (*journal.Product, topology.Server, error) {
 	state := s.watcher.State()
 	for _, name := range state.Names() {

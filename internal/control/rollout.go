@@ -29,8 +29,8 @@ const (
 
 // webServerSwitch says whether and when one web server switched to the new master.
 type webServerSwitch struct {
-	label string
-	moved bool
+	label string        // the web server's display name
+	moved bool          // true if it uses the new master
 	after time.Duration // the time from the promotion until the web server used the new master
 }
 
@@ -99,7 +99,7 @@ func (w *WebServers) forgetPromotions(now time.Time) {
 	w.promotions = slices.DeleteFunc(w.promotions, func(p promotion) bool { return now.Sub(p.at) > 2*rolloutTimeout })
 }
 
-// markRecorded forgets the promotion that m summarizes. Call it after m was written to the history.
+// markRecorded stops tracking a promotion. Call it after m, the summary of how fast web servers switched, was written to the history.
 func (w *WebServers) markRecorded(m journal.Moved) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -117,7 +117,7 @@ func (s *Service) RecordRollouts(term context.Context) {
 	}
 }
 
-// commitRollouts writes each summary from finishedRollouts to the history.
+// commitRollouts writes to the history how fast the web servers switched to each new master, once that is known.
 func (s *Service) commitRollouts(ctx context.Context, now time.Time) {
 	for _, m := range s.WebServers.finishedRollouts(now) {
 		if m.Known > 0 {

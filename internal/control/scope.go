@@ -56,14 +56,15 @@ func (s *Service) StatusFor(ctx context.Context, by Caller, wanted api.Filter) a
 	return status
 }
 
-// BrakeFor returns the state of the global failover brake, naming only the products that the caller may see.
+// BrakeFor returns the state of the brake (a fleet-wide block on automatic failovers), naming only the products that the caller may see.
 func (s *Service) BrakeFor(by Caller) api.Brake {
 	brake := s.Brake()
 	brake.Failed = by.visibleProducts(brake.Failed)
 	return brake
 }
 
-// FollowersFor returns the status of the web servers, limited to the products that the caller may see.
+// FollowersFor returns the status of the web servers, limited to the products that the caller may see. If product is set, only its web
+// servers are listed. brief omits the up-to-date products of a web server that has many.
 func (s *Service) FollowersFor(by Caller, product string, brief bool) api.Followers {
 	out := s.WebServers.List(product, brief, s.clock.Now())
 	if !by.isProductScoped() {

@@ -8,7 +8,7 @@ import (
 )
 
 // keepServerOrder returns the wanted chains with known servers in their current order. A promotion moves the old master to the end, and an
-// older inventory file must not move it back. A file that has the servers' current roles may still reorder the slaves.
+// older inventory file must not move it back. A file with the servers' current roles may still reorder the slaves.
 func keepServerOrder(state *journal.State, wanted []topology.Chain) []topology.Chain {
 	wanted = slices.Clone(wanted)
 	for i, want := range wanted {
@@ -19,7 +19,7 @@ func keepServerOrder(state *journal.State, wanted []topology.Chain) []topology.C
 	return wanted
 }
 
-// reordersSlaves reports whether want gives each server the same role as known does, but lists the slaves in another order.
+// reordersSlaves reports whether the requested chain (want) has the same roles as the stored one (known), but its slaves in another order.
 func reordersSlaves(known, want topology.Chain) bool {
 	var places []int
 	for _, s := range want.Servers {
@@ -34,7 +34,7 @@ func reordersSlaves(known, want topology.Chain) bool {
 	return !slices.IsSorted(places)
 }
 
-// orderedLike returns the servers of want in the order of known. A new server keeps its place.
+// orderedLike returns the servers of the requested chain (want) in the order of the stored one (known). A new server keeps its place.
 func orderedLike(known, want topology.Chain) []topology.Server {
 	servers := slices.Clone(want.Servers)
 	old := slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool { return serverIndex(known, s) < 0 })

@@ -24,13 +24,13 @@ type Service struct {
 
 	watcher     Watcher
 	clock       Clock
-	keepLog     SaveBinlogFunc
+	keepLog     SaveBinlogFunc // saves transactions that a server removes from its binary log
 	cluster     Cluster
 	doctor      Doctor
 	verifier    *verify.Service
-	publishable func([]topology.Chain) error
+	publishable func([]topology.Chain) error // fails if the config for web servers would be too large
 	members     Members
-	authorities []string
+	authorities []string // the key IDs of the trusted CAs
 
 	trends       trendStore
 	activity     *memo.Cache[topology.Activity]
@@ -39,8 +39,8 @@ type Service struct {
 
 	// inventoryMu is held from the last read of the inventory until its change is in the journal.
 	inventoryMu sync.Mutex
-	dryRun      dryRunCache
-	term        termTimer
+	dryRun      dryRunCache // the findings of the latest dry run of an inventory change
+	term        termTimer   // how long the current Raft term has lasted
 
 	installation Installation
 	// enrollMu is held from the check of a token until its use is in the journal.
@@ -72,7 +72,7 @@ type Config struct {
 	Clients ClientsFunc
 	// Verifier is needed for data comparisons.
 	Verifier *verify.Service
-	// Installation is needed for tokens and enrollments; nil when the watcher has no issuer.
+	// Installation is needed for tokens and enrollments; nil when the watcher has no CA key to sign certificates.
 	Installation Installation
 	// Voters is needed to remove a watcher's host.
 	Voters Voters
@@ -140,7 +140,7 @@ type Caller struct {
 	Identity pki.Identity
 }
 
-// reason returns the given reason for the history, or a default that names the caller.
+// reason returns the reason to record in the history: given, or if that is empty a default that names the caller.
 func (c Caller) reason(given string) string {
 	if strings.TrimSpace(given) == "" {
 		return "asked for by " + c.Actor

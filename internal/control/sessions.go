@@ -22,7 +22,7 @@ const (
 	maxSessionLength = 30 * 24 * time.Hour
 )
 
-// CreateLink returns a link that logs one person in to the panel, once.
+// CreateLink returns a link that logs one person in to the web panel, once.
 func (s *Service) CreateLink(ctx context.Context, by Caller, ask api.LinkRequest) (api.LinkReply, error) {
 	session, lasts, err := SessionForLink(by, ask, s.watcher.State().Names())
 	if err != nil {
@@ -73,7 +73,7 @@ func SessionForLink(by Caller, ask api.LinkRequest, products []string) (session 
 	return session, lasts, nil
 }
 
-// LiveSessions returns the panel sessions that have not expired, and whose issuers are still trusted.
+// LiveSessions returns the panel sessions that have not expired, and whose issuing certificates are still trusted.
 func (s *Service) LiveSessions() []journal.Session {
 	return slices.DeleteFunc(slices.Clone(s.watcher.State().Sessions), func(session journal.Session) bool {
 		return !s.clock.Now().Before(session.Until) || !s.isTrusted(session.Issuer)

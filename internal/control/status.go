@@ -154,8 +154,8 @@ func isExcluded(a *topology.Assessment, name string) bool {
 	})
 }
 
-// otherAlerts returns the alerts to list in addition to the main verdict (shown). It omits alerts from the same rule as shown, and most
-// alerts about the same server.
+// otherAlerts returns the alerts to list besides the problem that the status shows first (shown). It omits alerts from the same rule as
+// shown, and most alerts about the same server.
 func otherAlerts(a *topology.Assessment, shown topology.Verdict) []topology.Verdict {
 	return slices.DeleteFunc(a.Alerts(), func(v topology.Verdict) bool {
 		row := v.Row()
@@ -172,7 +172,7 @@ func verifySummary(v *journal.Verification) *api.Comparison {
 	return &api.Comparison{Result: v.Reported().Result(), Ended: v.Ended, Summary: v.Summary()}
 }
 
-// brakeStatus computes the state of the global brake from the journal.
+// brakeStatus computes the state of the brake (a fleet-wide block on automatic failovers) from the journal.
 func brakeStatus(state *journal.State, now time.Time) api.Brake {
 	b := api.Brake{Mode: state.BrakeAt(now), Products: len(state.Products)}
 	b.Failed, b.Most = state.RecentFailovers(now)

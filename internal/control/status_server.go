@@ -44,6 +44,7 @@ func (s *Service) ServerDetails(ctx context.Context, product, name string) (api.
 	return out, nil
 }
 
+// noServerError returns the NotFound error for an unknown server name. Its help text lists the chain's servers.
 func noServerError(chain topology.Chain, name string) error {
 	var names []string
 	for _, member := range chain.Servers {
@@ -64,6 +65,7 @@ func lastFacts(c topology.Case, name string) (facts *topology.Facts, age time.Du
 	return facts, age
 }
 
+// toAPIProbe converts a server's probe result, which is age old, for the API.
 func toAPIProbe(f *topology.Facts, age time.Duration) *api.Probe {
 	p := &api.Probe{AgeMs: age.Milliseconds(), Version: f.Version, UUID: f.UUID, ServerID: f.ServerID,
 		UptimeMs: f.Uptime.Std().Milliseconds(), Executed: f.Executed.String(), Purged: f.Purged.String(),
@@ -77,11 +79,13 @@ func toAPIProbe(f *topology.Facts, age time.Duration) *api.Probe {
 	return p
 }
 
+// toAPILink converts the state of a replica's connection to its source for the API.
 func toAPILink(link *topology.Link) *api.Link {
 	return &api.Link{SourceAddr: link.SourceAddr, IO: link.IO, SQL: link.SQL, SilenceMs: link.Silence.Std().Milliseconds(),
 		IOError: link.IOError, SQLError: link.SQLError}
 }
 
+// onOrOff formats a boolean MySQL setting.
 func onOrOff(on bool) string {
 	if on {
 		return "ON"

@@ -22,7 +22,7 @@ type trendStore struct {
 	chains map[string]*trend.Chain
 }
 
-// KeepTrends calls RecordTrends once a second until ctx ends. Every watcher runs it, so that a new leader has the last hour too.
+// KeepTrends samples lag and commit rate once a second until ctx ends. Every watcher runs it, so that a new leader has the last hour too.
 func (s *Service) KeepTrends(ctx context.Context, view ViewFunc) {
 	for retry.Sleep(ctx, time.Second) {
 		s.RecordTrends(view)
@@ -80,6 +80,7 @@ func (t *trendStore) addLags(product string, chain topology.Chain, servers []api
 	})
 }
 
+// toAPITrends converts a server's lag and commit rate history for the API.
 func toAPITrends(t trend.Trend, now time.Time) api.Trends {
 	return api.Trends{LagSeconds: toAPISeries(&t.Lag, now), CommitsPerSecond: toAPISeries(&t.Commits, now)}
 }

@@ -32,7 +32,7 @@ type productStops struct {
 
 // stopNotice records that one mysqld process has announced its shutdown.
 type stopNotice struct {
-	process  string
+	process  string    // identifies this run of mysqld
 	answered time.Time // zero while the server waits for the answer
 }
 
@@ -41,7 +41,7 @@ func newStops(clock Clock) *Stops {
 	return &Stops{clock: clock, byProduct: map[string]*productStops{}, changed: make(chan struct{})}
 }
 
-// Stopping returns the mysqld processes of a product that are about to stop, by server name.
+// Stopping returns the product's servers whose mysqld is about to stop. The map gives the ID of that mysqld process, by server name.
 func (s *Stops) Stopping(product string) map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,8 +61,8 @@ func (s *Stops) Stopping(product string) map[string]string {
 	return processes
 }
 
-// announce records that a mysqld is about to stop, and waits up to timeout until no other server of the product is handing over its roles.
-// alone is false after a timeout. In either case, the caller must call answered when it has answered the server.
+// announce records that a server's mysqld (process is its ID) is about to stop. It waits up to timeout until no other server of the product
+// is handing over its roles; alone is false after a timeout. Either way, call answered after replying to the server.
 func (s *Stops) announce(ctx context.Context, product, server, process string, timeout time.Duration) (alone bool, answered func()) {
 	s.mu.Lock()
 	of := s.byProduct[product]
@@ -90,8 +90,8 @@ func (s *Stops) announce(ctx context.Context, product, server, process string, t
 	}
 }
 
-// anyStillStopping reports whether a server other than except was just allowed to stop and still answers. A plan that relied on it would
-// fail.
+// anyStillStopping reports whether a server other than except was just allowed to stop and still answers. A plan that relied on such a
+// server would fail.
 func (s *Stops) anyStillStopping(p *topology.Assessment, except string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,17 +15,17 @@ import (
 // summarizer builds the plain-language summary in each product's status. It reads the history once for all products.
 type summarizer struct {
 	state          *journal.State
-	pasts          map[string][]*journal.Entry
-	silentWatchers string
+	pasts          map[string][]*journal.Entry // the history entries, by product
+	silentWatchers string                      // describes the watchers that do not answer
 	voters         []promote.Watcher
-	braked         func(product string) bool
-	brakedBy       string
-	leads          bool
+	braked         func(product string) bool // reports whether the fleet-wide brake blocks the product's failover
+	brakedBy       string                    // the operator who switched that brake on, or ""
+	leads          bool                      // true if this watcher is the leader
 	// heardDumps is true if this watcher has been the leader long enough for every running dump service to have reported to it.
 	heardDumps bool
 }
 
-// newSummarizer returns a summarizer for the journal's state. From status it reads only the watchers, so its products may be unset.
+// newSummarizer returns the builder of the products' plain-language summaries. Of status, only the fields about watchers must be set.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
 	out := summarizer{state: state, pasts: state.HistoryByProduct(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
@@ -70,7 +70,7 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment) *api.Sum
 	return new(summary.Of(situation))
 }
 
-// backupHealth classifies a product's backups as working, missing or failing. c is nil if no dump service has reported to this watcher.
+// backupHealth classifies a product's backups as working, missing or failing. c is the backup daemon's report, or nil if none has arrived.
 func (s summarizer) backupHealth(c *api.Copies) summary.Backups {
 	if c == nil && s.heardDumps {
 		return summary.Backups{State: summary.BackupsNoService}

@@ -24,7 +24,7 @@ func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask
 	return reply, err
 }
 
-// switchoverRequest converts an API request for a switchover to a planRequest.
+// switchoverRequest converts an API request for a switchover to the instructions for planning it. actor and reason go into the plan.
 func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) planRequest {
 	r := promote.Request{Verb: promote.VerbSwitchover, Server: ask.To}
 	return planRequest{asks: r, epoch: ask.Epoch, dryRun: ask.DryRun,

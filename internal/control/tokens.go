@@ -95,6 +95,7 @@ func (s *Service) RevokeToken(ctx context.Context, by Caller, id string) error {
 	return s.commit(ctx, by, journal.Command{TokenChange: &journal.TokenChange{Hash: tokens[at].Hash, Revoke: true}})
 }
 
+// tokenInfo describes an enrollment token for the API, without its secret.
 func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
 	info := api.TokenInfo{ID: t.ID(), Roles: t.Roles, Product: t.Product, By: t.By, Until: t.Until, State: s.tokenState(t)}
 	if t.Host != nil {
@@ -103,6 +104,7 @@ func (s *Service) tokenInfo(t journal.Token) api.TokenInfo {
 	return info
 }
 
+// tokenState returns whether an enrollment token is unused, used, expired or revoked, or its host waits for a second server.
 func (s *Service) tokenState(t journal.Token) api.TokenState {
 	switch {
 	case t.Revoked, t.Host == nil && !s.isTrusted(t.Creator):

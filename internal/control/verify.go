@@ -62,7 +62,7 @@ func (s *Service) CancelVerify(by Caller, product string) error {
 	return nil
 }
 
-// verifyState combines the running comparison with the latest result in the journal.
+// verifyState combines the running comparison of the replicas' data with the master's (nil if none) and the latest result in the journal.
 func verifyState(p *journal.Product, running *verify.Running) api.VerifyState {
 	state := api.VerifyState{Running: running, Last: p.Verification.Reported(), Result: journal.DataUnknown}
 	if state.Last != nil {

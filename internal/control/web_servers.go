@@ -34,7 +34,7 @@ type FollowerID struct{ Name, Host, ID string }
 
 // followerState is what the leader knows of one web server.
 type followerState struct {
-	unconfirmed unconfirmedVersion
+	unconfirmed unconfirmedVersion  // a config version that was sent to it and is not in use yet
 	report      *wire.Report        // nil for a web server that runs the first release
 	reportedAt  time.Time           // when the report arrived
 	certificate *journal.Credential // the certificate that the web server reports with; nil without TLS
@@ -44,7 +44,7 @@ type followerState struct {
 type configVersion struct {
 	number uint64
 	at     time.Time
-	epochs map[string]uint64
+	epochs map[string]uint64 // each product's promotion count
 	// changed has the products that changed in this version. It is nil when they are unknown.
 	changed map[string]bool
 }
@@ -59,18 +59,19 @@ const (
 	maxWebServers = 10_000
 	// maxVersions limits the remembered versions. A web server that lacks them all counts as behind since the oldest.
 	maxVersions = 100
-	// followerSilenceTimeout is the silence after which a follower counts as away: three of its reports are missing.
+	// followerSilenceTimeout is the silence after which a web server counts as away: three of its reports are missing.
 	followerSilenceTimeout = 3 * wire.ReportInterval
 	// forgetFollowerAfter is the silence after which a web server is dropped. One that is stopped normally says so in its last
 	// report.
 	forgetFollowerAfter = time.Hour
 )
 
+// newWebServers returns an empty tracker of the config that each web server uses. feed provides the published config, and may be nil.
 func newWebServers(feed Feed) *WebServers {
 	return &WebServers{feed: feed, states: map[FollowerID]*followerState{}}
 }
 
-// recordNewVersion records the feed's newest config version if it is new, and queues its promotions so that their rollout is tracked.
+// recordNewVersion records the newest published config if it is new, and starts to track how fast web servers adopt its new masters.
 func (w *WebServers) recordNewVersion(now time.Time) {
 	if w.feed == nil {
 		return
@@ -101,7 +102,7 @@ func (w *WebServers) recordNewVersion(now time.Time) {
 	w.versions = append(w.versions[max(0, len(w.versions)+1-maxVersions):], v)
 }
 
-// rolloutStart returns when a config was generated. If that is not within the last two seconds, as after a clock jump, it returns now.
+// rolloutStart returns when the config head was generated. If that is not within the last two seconds (a clock jump), it returns now.
 func rolloutStart(head *publish.Head, now time.Time) time.Time {
 	if age := now.Sub(head.Document.GeneratedAt); age >= 0 && age < rolloutCheckInterval+time.Second {
 		return head.Document.GeneratedAt
@@ -123,7 +124,7 @@ func (w *WebServers) setLeading(leading bool, now time.Time) time.Duration {
 	return now.Sub(w.leader)
 }
 
-// epochs returns each product's epoch in the newest recorded config version.
+// epoch (promotion count)s returns each product's epoch in the newest recorded config version.
 func (w *WebServers) epochs() map[string]uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// ErrBraked is wrapped when a failover is refused by the global brake. Nothing changed.
+// ErrBraked is wrapped when the brake, a fleet-wide block on automatic failovers, refuses a failover. Nothing changed.
 var ErrBraked = errors.New("the global brake holds")
 
 // BrakeMode is an operator's setting of the global brake, which blocks automatic failovers: on, off or watch.
@@ -32,7 +32,7 @@ type Brake struct {
 	Until  time.Time `json:"until,omitzero"` // zero if the setting does not expire
 }
 
-// brakeWindow is how long a failover counts toward the global brake's limit.
+// brakeWindow is how long a failover counts toward the limit at which the global brake blocks further automatic failovers.
 const brakeWindow = 10 * time.Minute
 
 // BrakeAt returns the mode of the global failover brake at the given time. It is BrakeWatch if none is set or the setting has expired.
@@ -50,7 +50,8 @@ const maxRecentFailovers = 50
 // failoverLimit returns how many of the products may fail over within brakeWindow: a fifth, but at least two (docs/design.md, rule 11).
 func failoverLimit(products int) int { return max(2, products/5) }
 
-// RecentFailovers returns the products that are failing over or did so within brakeWindow, and the number at which the brake engages.
+// RecentFailovers returns the products that are failing over or did so within brakeWindow (failed). most is the number of such products at
+// which further automatic failovers are blocked.
 func (s *State) RecentFailovers(now time.Time) (failed []string, most int) {
 	for _, name := range s.Names() {
 		p := s.Products[name]
@@ -65,8 +66,8 @@ func (s *State) RecentFailovers(now time.Time) (failed []string, most int) {
 	return failed, min(failoverLimit(len(s.Products)), maxRecentFailovers)
 }
 
-// CheckBrake returns ErrBraked if the global brake blocks this automatic failover. Many failovers at once more likely mean a fault of the
-// watchers than of the masters. The leader calls it before it proposes a failover.
+// CheckBrake returns ErrBraked if the global brake blocks this automatic failover. If many masters seem to fail at once, the watchers are
+// more likely at fault. The leader calls CheckBrake before it proposes a failover.
 func (s *State) CheckBrake(plan promote.Plan, now time.Time) error {
 	failed, most := s.RecentFailovers(now)
 	return s.checkBrakeGivenFailed(failed, plan, now, most)
@@ -90,7 +91,8 @@ func (s *State) checkBrakeWithLimit(plan promote.Plan, now time.Time, most int) 
 	return s.checkBrakeGivenFailed(failed, plan, now, most)
 }
 
-// checkBrakeGivenFailed is checkBrakeWithLimit with the list of products that failed over recently already computed.
+// checkBrakeGivenFailed returns ErrBraked if the plan is an automatic failover that the global brake blocks. failed lists the products that
+// failed over recently, and most is the number of other such products at which the brake blocks.
 func (s *State) checkBrakeGivenFailed(failed []string, plan promote.Plan, now time.Time, most int) error {
 	if plan.Kind != promote.Failover || plan.Rule == topology.RuleOperator {
 		return nil
@@ -116,7 +118,7 @@ func (s *State) checkBrakeGivenFailed(failed []string, plan promote.Plan, now ti
 		plan.Product, ErrBraked, others, len(s.Products), brakeWindow, plan.Product)
 }
 
-// applyBrake stores an operator's setting of the global brake, and records it in the history.
+// applyBrake stores an operator's setting of the global brake on automatic failovers, and records it in the history.
 func (s *State) applyBrake(index uint64, c Command) error {
 	b := *c.Brake
 	if b.Mode != BrakeOn && b.Mode != BrakeOff && b.Mode != BrakeWatch {
@@ -131,7 +133,7 @@ func (s *State) applyBrake(index uint64, c Command) error {
 	return nil
 }
 
-// applySkipped records in the history that a due recovery was not run, and why.
+// applySkipped records in the history that a needed recovery, such as a failover, was not run, and why. index is c's Raft log index.
 func (s *State) applySkipped(p *Product, index uint64, c Command) error {
 	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Skipped.Product, What: string(c.Skipped.Action), Result: ResultSkipped,
 		Rule: c.Skipped.Rule, Outcome: "skipped: " + c.Skipped.Because, Actor: c.Actor, Via: c.Via, Why: c.Skipped.Why, Epoch: p.Chain.Epoch})

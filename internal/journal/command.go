@@ -26,12 +26,12 @@ type Command struct {
 	Inventory     *SetInventory      `json:"inventory,omitempty"`
 	Mode          *SetMode           `json:"mode,omitempty"`
 	Pause         *SetPause          `json:"pause,omitempty"`
-	Accept        *promote.Plan      `json:"accept,omitempty"`
+	Accept        *promote.Plan      `json:"accept,omitempty"` // starts a plan, such as a failover
 	Done          *StepDone          `json:"done,omitempty"`
 	Abort         *EndPlan           `json:"abort,omitempty"`
-	Supersede     *EndPlan           `json:"supersede,omitempty"`
+	Supersede     *EndPlan           `json:"supersede,omitempty"` // ends a promotion whose new master may be writable
 	HighWater     *RaiseHighWater    `json:"highWater,omitempty"`
-	Publish       *Head              `json:"publish,omitempty"`
+	Publish       *Head              `json:"publish,omitempty"` // stores a new config for web servers
 	UUIDs         *SetUUIDs          `json:"uuids,omitempty"`
 	Events        *SetDisabledEvents `json:"events,omitempty"`
 	Brake         *Brake             `json:"brake,omitempty"`
@@ -40,11 +40,11 @@ type Command struct {
 	Stale         *SetStaleReplicas  `json:"stale,omitempty"`
 	SessionChange *SessionChange     `json:"visit,omitempty"`
 	Revoke        *Revocation        `json:"revoke,omitempty"`
-	Refusal       *Refusal           `json:"refusal,omitempty"`
+	Refusal       *Refusal           `json:"refusal,omitempty"` // records a refused use of a revoked certificate
 	TokenChange   *TokenChange       `json:"token,omitempty"`
 	Hooked        *HooksDone         `json:"hooked,omitempty"`
 	News          *IncidentChange    `json:"news,omitempty"`
-	Moved         *Moved             `json:"moved,omitempty"`
+	Moved         *Moved             `json:"moved,omitempty"` // records how fast web servers switched masters
 	Schedule      *Schedule          `json:"schedule,omitempty"`
 	Roll          *SetRollingRestart `json:"roll,omitempty"`
 	Found         *SetFindings       `json:"found,omitempty"`
@@ -60,28 +60,29 @@ type SetInventory struct {
 	Remove []string         `json:"remove,omitempty"`
 }
 
-// SetMode changes a product's mode.
+// SetMode changes a product's mode: observe (only watch) or auto (fail over and repair).
 type SetMode struct {
 	Product string        `json:"product"`
 	Mode    topology.Mode `json:"mode"`
 }
 
-// SetPause pauses a product, or resumes it when Pause is nil.
+// SetPause suspends a product's automatic failovers and repairs, or resumes them when Pause is nil.
 type SetPause struct {
 	Product string          `json:"product"`
 	Pause   *topology.Pause `json:"pause,omitempty"`
 }
 
-// StepDone is the command that records a finished step of an open plan.
+// StepDone is the command that records a finished step of the plan in progress, such as a failover.
 type StepDone struct {
 	Product string       `json:"product"`
 	Plan    uint64       `json:"plan"`
-	Index   int          `json:"index"`
-	Undoing bool         `json:"undoing,omitempty"`
-	Note    promote.Note `json:"note"`
+	Index   int          `json:"index"`             // the position of the step
+	Undoing bool         `json:"undoing,omitempty"` // true for a step that rolls the plan back
+	Note    promote.Note `json:"note"`              // the step's result
 }
 
-// EndPlan is the command that aborts or supersedes an open plan before its last step.
+// EndPlan is the command that ends the plan in progress before its last step. The plan is aborted or, if its new master may be writable,
+// superseded: the promotion counts as done.
 type EndPlan struct {
 	Product string `json:"product"`
 	Plan    uint64 `json:"plan"`
@@ -122,7 +123,8 @@ type SetStaleReplicas struct {
 	Servers []string `json:"servers"`
 }
 
-// ErrStale means that a command refers to a plan or epoch that is no longer current, because another command came first. Nothing changed.
+// ErrStale means that a command refers to a plan or epoch (promotion count) that is no longer current, because another command came first.
+// Nothing changed.
 var ErrStale = errors.New("out of date")
 
 // Encode serializes the command for the Raft log.
@@ -225,7 +227,7 @@ func (s *State) ApplyCommand(index uint64, c Command) error {
 	return nil
 }
 
-// dispatch calls the apply method for the kind of command that c is.
+// dispatch applies c, the command at this Raft log index, with the method for its kind.
 func (s *State) dispatch(index uint64, c Command) error {
 	switch {
 	case c.Inventory != nil:
@@ -299,6 +301,7 @@ func (s *State) applyToProduct(index uint64, c Command, apply func(*Product, uin
 	return apply(p, index, c)
 }
 
+// product returns the named product, or an error if there is none.
 func (s *State) product(name string) (*Product, error) {
 	p, ok := s.Products[name]
 	if !ok {
@@ -307,6 +310,7 @@ func (s *State) product(name string) (*Product, error) {
 	return p, nil
 }
 
+// applyMode sets whether failoverd only observes the product or acts on it, and records a change in the history. index is c's log index.
 func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	if c.Mode.Mode != topology.Observe && c.Mode.Mode != topology.Auto {
 		return fmt.Errorf("mode %q is not observe or auto", c.Mode.Mode)
@@ -320,6 +324,7 @@ func (s *State) applyMode(p *Product, index uint64, c Command) error {
 	return nil
 }
 
+// applyPause suspends or resumes the product's automatic actions, and records that in the history. index is c's Raft log index.
 func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	p.Chain.Pause = c.Pause.Pause
 	entry := Entry{ID: index, At: c.At, Product: c.Pause.Product, What: "resume", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
@@ -330,8 +335,8 @@ func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	return nil
 }
 
-// applyHighWater raises the high-water mark (the known committed GTIDs) of each chain in h whose epoch is current. It fails only if it
-// raises none.
+// applyHighWater raises the high-water mark (the known committed GTIDs) of each chain in h whose epoch (promotion count) is current. It
+// fails only if no mark is raised.
 func (s *State) applyHighWater(h RaiseHighWater) error {
 	err := s.raiseHighWater(h)
 	for _, more := range h.More {
@@ -364,6 +369,7 @@ func (s *State) applyPublish(h Head) error {
 	return nil
 }
 
+// applyDisabledEvents stores which MySQL scheduled events an operator has disabled. It returns ErrStale during a plan or for an old epoch.
 func (s *State) applyDisabledEvents(p *Product, _ uint64, c Command) error {
 	e := c.Events
 	if p.Chain.Epoch != e.Epoch || p.Open != nil {
@@ -373,11 +379,13 @@ func (s *State) applyDisabledEvents(p *Product, _ uint64, c Command) error {
 	return nil
 }
 
+// applyStaleReplicas stores which replicas lag too much for reads.
 func (s *State) applyStaleReplicas(p *Product, _ uint64, c Command) error {
 	p.Chain.Stale = c.Stale.Servers
 	return nil
 }
 
+// applyUUIDs stores the server_uuid of the product's servers.
 func (s *State) applyUUIDs(p *Product, _ uint64, c Command) error {
 	servers := append([]topology.Server(nil), p.Chain.Servers...)
 	for i, server := range servers {

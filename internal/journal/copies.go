@@ -13,8 +13,7 @@ type Copies struct {
 	Ms      int64  `json:"ms,omitempty"` // the duration in milliseconds
 }
 
-// duplicateWindow is how many history entries are searched for a duplicate backup event. A dump service repeats an event after a lost
-// reply.
+// duplicateWindow is how many history entries are searched for a duplicate backup event. Backup daemons resend after a lost reply.
 const duplicateWindow = 20
 
 // applyBackupEvent records a backup event in the history, unless it is a duplicate. Nothing else changes.

@@ -64,8 +64,8 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	})
 }
 
-// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. It keeps an earlier record, because a server that
-// has restarted since then may have lost data.
+// recordRelaxedSync records which mysqld processes the plan lets commit without fsync. A server's earlier record is kept, because the
+// server may have lost data if it has restarted since.
 func (p *Product) recordRelaxedSync(plan promote.Plan) {
 	for _, step := range plan.Steps {
 		if step.Goal != promote.Relaxed {
@@ -79,8 +79,8 @@ func (p *Product) recordRelaxedSync(plan promote.Plan) {
 	}
 }
 
-// recordDurableSync records that a server syncs each commit again. process identifies its current mysqld. If mysqld has restarted while it
-// did not sync, the server's data is flagged as possibly wrong.
+// recordDurableSync records that a server syncs each commit again. process identifies its current mysqld. If mysqld has restarted while
+// commits were not synced, the server's data is flagged as possibly wrong.
 func (p *Product) recordDurableSync(name, process string, at time.Time) {
 	p.updateServers(func(s *topology.Server) {
 		if s.Name != name {

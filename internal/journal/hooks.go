@@ -54,7 +54,8 @@ func FindHooks(all []Hooks, moment HookPoint) (Hooks, bool) {
 	return all[i], true
 }
 
-// applyHooksDone adds hook results to the open plan, or to its history entry if it has ended. It copies on write, for concurrent readers.
+// applyHooksDone adds hook results to the plan in progress, or to its history entry if the plan has ended. It copies on write, for
+// concurrent readers.
 func (s *State) applyHooksDone(p *Product, _ uint64, c Command) error {
 	h := *c.Hooked
 	add := func(all []Hooks) ([]Hooks, error) {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// HostRecord describes one machine: its roles, products and certificates. Watchers up to 0.3.0 drop it; the host's next refresh restores
-// it.
+// HostRecord describes one machine: its roles, products and certificates. Watchers up to 0.3.0 drop the record, and the host's next
+// periodic report restores it.
 type HostRecord struct {
 	Name    string     `json:"name"`
 	Address string     `json:"address"`
@@ -36,7 +36,7 @@ func (h HostRecord) SameMachine(other HostRecord) bool {
 // Has reports whether the host has the role.
 func (h HostRecord) Has(role HostRole) bool { return slices.Contains(h.Roles, role) }
 
-// HasKey reports whether one of the host's certificates is for the key.
+// HasKey reports whether one of the host's certificates is for the public key with this ID.
 func (h HostRecord) HasKey(key string) bool {
 	return slices.ContainsFunc(h.Certificates, func(c Credential) bool { return c.Key == key })
 }

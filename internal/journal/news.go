@@ -22,8 +22,8 @@ type Incident struct {
 	Product  string `json:"product,omitempty"`
 	// Epoch is the chain's new epoch, if the incident is about a promotion.
 	Epoch uint64   `json:"epoch,omitempty"`
-	Began Message  `json:"began"`
-	Ended *Message `json:"ended,omitempty"`
+	Began Message  `json:"began"`           // the message about the start
+	Ended *Message `json:"ended,omitempty"` // the message about the end; nil while the incident lasts
 	// Targets are the receivers to notify.
 	Targets []NotifyTarget `json:"targets"`
 }
@@ -65,7 +65,7 @@ func (m Message) Lines() []string {
 	return slices.DeleteFunc(append(lines, m.Does), func(line string) bool { return line == "" })
 }
 
-// NotifyTarget is a receiver of notifications, with the number of an incident's messages that were delivered to it or dropped as too old.
+// NotifyTarget is a receiver of notifications, and Got the number of an incident's messages that were delivered or dropped as too old.
 type NotifyTarget struct {
 	Name string `json:"name"`
 	Got  int    `json:"got"`
@@ -96,6 +96,7 @@ type IncidentDelivery struct {
 // maxIncidents limits the stored incidents. The oldest are dropped first.
 const maxIncidents = 1000
 
+// applyIncidentChange opens or closes an incident, or records a delivered notification. The Raft log index becomes a new incident's ID.
 func (s *State) applyIncidentChange(index uint64, n IncidentChange) error {
 	incidents := slices.Clone(s.Incidents)
 	at := func(id uint64) (*Incident, error) {

@@ -26,8 +26,8 @@ type PasswordSet map[Account]string
 // String hides the passwords, so that printing a state or a command does not leak them.
 func (PasswordSet) String() string { return "(passwords)" }
 
-// Passwords holds one product's own MySQL passwords. They outlive its inventory, because its servers keep them. Watchers up to 0.3.0
-// ignore them.
+// Passwords holds one product's own MySQL passwords. They stay after the product is removed, because its servers still use them. Watchers
+// up to 0.3.0 ignore them.
 type Passwords struct {
 	// ID is the index of the journal entry that made the newest set. It is 0 if the product uses the passwords in the watchers' files.
 	ID uint64 `json:"id"`
@@ -51,13 +51,14 @@ func (p Passwords) Of(account Account) (all []string) {
 // PasswordChange is the command that gives a product new MySQL passwords. If New is nil, it ends the password rotation.
 type PasswordChange struct {
 	Product string `json:"product"`
-	// After is the Passwords.ID that the leader saw. The command is refused if that ID has changed.
+	// After is the ID of the stored passwords that this change is based on. The command is refused if that ID has changed.
 	After uint64      `json:"after,omitempty"`
 	New   PasswordSet `json:"new,omitempty"`
 	// Files has the shared passwords from the watchers' files. It is set in the first rotation of a product whose servers still use them.
 	Files PasswordSet `json:"files,omitempty"`
 }
 
+// applyPasswords stores a product's new MySQL passwords, or ends their rotation. It returns ErrStale if they have changed meanwhile.
 func (s *State) applyPasswords(index uint64, c Command) error {
 	change := c.Passwords
 	now := s.Passwords[change.Product]

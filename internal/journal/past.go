@@ -59,7 +59,7 @@ func (e Entry) Title() string {
 	return name
 }
 
-// OpenEntry returns the history entry that the open plan would get if it ended now, without ID and result, or nil if no plan is open.
+// OpenEntry returns the history entry that the running plan would get if it ended now, without ID and result, or nil if no plan runs.
 func (p *Product) OpenEntry() *Entry {
 	if p.Open == nil {
 		return nil
@@ -88,8 +88,8 @@ func (p *Product) OpenEntry() *Entry {
 // earlierRetention is how long State.Earlier keeps an entry that has left the history. A failed master may be down for weeks.
 const earlierRetention = 30 * 24 * time.Hour
 
-// archiveEntry moves an entry that drops out of History to Earlier, if it concerns a failover or lost, saved or restored writes. In a
-// large fleet, History may cover less than a day.
+// archiveEntry keeps e, which drops out of the history, in the archive (State.Earlier) if it concerns a failover or lost, saved or restored
+// writes. In a large fleet, the history may cover less than a day.
 func (s *State) archiveEntry(e Entry, now time.Time) {
 	keep := e.FailedOver() || e.Saved() != nil || e.Loss != nil || e.Purpose == promote.TakesInRestored || s.endsEarlierFailover(e)
 	over := func(old Entry) bool {
@@ -105,7 +105,7 @@ func (s *State) archiveEntry(e Entry, now time.Time) {
 	s.Earlier = earlier[max(0, len(earlier)-MaxHistory):]
 }
 
-// endsEarlierFailover reports whether e records that a failed master is back for the first time since a failover in State.Earlier.
+// endsEarlierFailover reports whether e records the first return of the failed master of an archived failover (State.Earlier).
 func (s *State) endsEarlierFailover(e Entry) bool {
 	if e.Returned == "" {
 		return false

@@ -60,7 +60,7 @@ func (s *State) productWithOpenPlan(product string, id uint64) (*Product, error)
 	return p, nil
 }
 
-// applyStepDone records a finished step of the open plan, and closes the plan after its last step. A repeat changes nothing.
+// applyStepDone records a finished step of the plan in progress, and closes the plan after its last step. A repeat changes nothing.
 func (s *State) applyStepDone(index uint64, c Command) error {
 	d := *c.Done
 	p, err := s.productWithOpenPlan(d.Product, d.Plan)
@@ -89,7 +89,8 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 	return nil
 }
 
-// applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of semi-sync replicas.
+// applyStepEffect updates the stored chain for a finished plan step, such as a new master, role or set of semi-sync replicas. note is the
+// step's result.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
 	switch step.Goal {
@@ -205,7 +206,7 @@ func (p *Product) updateServers(change func(*topology.Server)) {
 	}
 }
 
-// assignSeats replaces the chain's servers and their roles with the list from a plan. It keeps the newer findings about each server.
+// assignSeats replaces the chain's servers and their roles with a plan's list. It keeps what probes have since found about each server.
 func (p *Product) assignSeats(servers []topology.Server) {
 	servers = slices.Clone(servers)
 	for i, s := range servers {
@@ -217,8 +218,8 @@ func (p *Product) assignSeats(servers []topology.Server) {
 	p.Chain.Servers = servers
 }
 
-// recordPromotion copies the new master, roles, semi-sync replicas and epoch from after to the chain. It keeps what operators have changed
-// meanwhile.
+// recordPromotion copies the new master, roles, semi-sync replicas and epoch from after, the chain as the plan leaves it, to the stored
+// chain. It keeps what operators have changed meanwhile.
 func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)
@@ -254,7 +255,7 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	}
 }
 
-// closePlan ends the open plan and writes its history entry. end supplies only the result.
+// closePlan ends the plan in progress and writes its history entry, with the Raft log index as ID. Only the result fields of end are used.
 func (s *State) closePlan(index uint64, p *Product, at time.Time, end Entry) {
 	e := p.OpenEntry()
 	e.ID, e.At, e.Result, e.Outcome, e.GaveWay = index, at, end.Result, end.Outcome, end.GaveWay
@@ -264,7 +265,7 @@ func (s *State) closePlan(index uint64, p *Product, at time.Time, end Entry) {
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil
 }
 
-// applyAbort aborts the open plan, or starts its undo steps. It is refused once the new master may be writable.
+// applyAbort aborts the plan in progress, or starts its undo steps. It is refused once the new master may be writable.
 func (s *State) applyAbort(index uint64, c Command) error {
 	p, err := s.productWithOpenPlan(c.Abort.Product, c.Abort.Plan)
 	if err != nil {

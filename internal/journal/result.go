@@ -7,7 +7,8 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
-// Result is how a plan or event in the history ended. Programs branch on it, never on the text of Entry.Outcome. Append, never rename.
+// Result is how a plan or event in the history ended. Programs branch on it, never on the text of Entry.Outcome. Values are stored: add new
+// ones, never rename.
 type Result string
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Credential identifies a TLS certificate in the journal: its role, name, products and key. See pki.Identity.
+// Credential identifies a TLS certificate in the journal: its role, name, products and public key ID.
 type Credential struct {
 	Role     string    `json:"role"`
 	Name     string    `json:"name"`
@@ -43,14 +43,14 @@ type Revocation struct {
 
 // Refusal is the command that records that a watcher refused a caller with a revoked certificate.
 type Refusal struct {
-	Revocation uint64 `json:"revocation"`
+	Revocation uint64 `json:"revocation"` // the ID of the revocation that applied
 	Watcher    string `json:"watcher"`
 	// From is the caller's address, and Request what it asked for.
 	From    string `json:"from"`
 	Request string `json:"request"`
 }
 
-// The values of Entry.What that are about access.
+// The event names (Entry.What) of history entries about access: a revocation, a refused certificate and a login link.
 const (
 	WhatRevoke  = "revoke"
 	WhatRefused = "refuse revoked"
@@ -62,7 +62,7 @@ const (
 	maxRevocations = 2000
 	// refusalRecordInterval is the minimum time between two history entries about refused callers of one revocation.
 	refusalRecordInterval = time.Hour
-	// maxEntriesPerKind is how many entries of one kind recordBounded keeps.
+	// maxEntriesPerKind limits each kind of history entry that unprivileged callers can cause.
 	maxEntriesPerKind = 50
 )
 
@@ -113,6 +113,7 @@ func (s *State) IsRevoked(c Credential) bool {
 	return revoked
 }
 
+// applyRevoke stores a certificate revocation, with the Raft log index as its ID. It ends the panel sessions and login links affected.
 func (s *State) applyRevoke(index uint64, c Command) error {
 	r := *c.Revoke
 	if len(r.Keys) == 0 && r.Before.IsZero() {
@@ -129,6 +130,7 @@ func (s *State) applyRevoke(index uint64, c Command) error {
 	return nil
 }
 
+// applyRefusal records in the history that a revoked certificate was refused, at most once in refusalRecordInterval for each revocation.
 func (s *State) applyRefusal(index uint64, c Command) error {
 	at := slices.IndexFunc(s.Revocations, func(r Revocation) bool { return r.ID == c.Refusal.Revocation })
 	if at < 0 {
@@ -145,8 +147,8 @@ func (s *State) applyRefusal(index uint64, c Command) error {
 	return nil
 }
 
-// recordBounded adds a history entry that unprivileged callers can cause. It keeps only maxEntriesPerKind of each kind, so they cannot push
-// out failovers.
+// recordBounded adds a history entry that unprivileged callers can cause. It keeps only maxEntriesPerKind of each kind, so that such
+// entries cannot push failovers out of the history.
 func (s *State) recordBounded(e Entry) {
 	count := 0
 	for i, old := range slices.Backward(s.History) {

@@ -16,6 +16,8 @@ type SetRollingRestart struct {
 	Next    promote.Rolling `json:"next"`
 }
 
+// applyRollingRestart stores the next state of a product's rolling restart. It returns ErrStale if the stored state has changed meanwhile,
+// or if the new state confirms a restart that is not allowed now.
 func (s *State) applyRollingRestart(p *Product, index uint64, c Command) error {
 	next, was := c.Roll.Next, promote.Rolling{}
 	if p.Rolling != nil {
@@ -98,7 +100,7 @@ func (s *State) trackRollingStep(index uint64, p *Product, step promote.Step) {
 }
 
 // rollingPlanEnded updates a rolling restart when one of its plans ends. If the plan did not succeed, the rolling restart stops. After a
-// successful switchover it records the new epoch.
+// successful switchover it records the new epoch. end has the plan's result.
 func (s *State) rollingPlanEnded(index uint64, p *Product, at time.Time, end Entry) {
 	plan := p.Open.Plan
 	if plan.Rolling == 0 || p.Rolling == nil || p.Rolling.State != promote.RollingRunning {

@@ -25,7 +25,8 @@ type Scheduled struct {
 // or a watcher has to be elected.
 const ScheduledTimeout = 2 * time.Minute
 
-// Due reports whether the scheduled switchover should start now. If it can never start any more, missed says why.
+// Due reports whether the scheduled switchover should start now. epoch is the chain's current promotion count. If the switchover can never
+// start any more, missed says why.
 func (s Scheduled) Due(epoch uint64, now time.Time) (due bool, missed string) {
 	switch {
 	case epoch != s.Epoch:
@@ -48,6 +49,7 @@ type Schedule struct {
 	Ordered time.Time `json:"ordered,omitzero"`
 }
 
+// applySchedule schedules a switchover, cancels it or records that it was missed, and adds a history entry.
 func (s *State) applySchedule(p *Product, index uint64, c Command) error {
 	entry := Entry{ID: index, At: c.At, Product: c.Schedule.Product, Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	was := p.Scheduled

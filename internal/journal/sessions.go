@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Role is what a person may do in the panel. Each role includes the one before it.
+// Role is what a person may do in the web panel. Each role has all rights of the lower ones.
 type Role string
 
 // The panel roles.
@@ -40,8 +40,8 @@ type Session struct {
 	Way   string    `json:"way"`
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Issuer is the certificate that requested the login link. The session ends if that certificate does. Issuer is nil for single sign-on,
-	// without TLS, and before 0.3.0.
+	// Issuer is the certificate that requested the login link. The session ends when it expires or is revoked. Issuer is nil for single
+	// sign-on, without TLS, and before 0.3.0.
 	Issuer *Credential `json:"issuer,omitempty"`
 }
 
@@ -82,6 +82,7 @@ type SessionChange struct {
 // maxSessions limits the login links, and the panel sessions. The oldest are dropped first.
 const maxSessions = 1000
 
+// applySessionChange stores a login link, or opens or ends a web panel session. It also drops the expired links and sessions.
 func (s *State) applySessionChange(index uint64, c Command) error {
 	over := func(until time.Time) bool { return !c.At.Before(until) }
 	links := slices.DeleteFunc(slices.Clone(s.Links), func(l Link) bool { return over(l.Until) })
@@ -127,8 +128,8 @@ func (s *State) applySessionChange(index uint64, c Command) error {
 	return nil
 }
 
-// setIssuedBy copies c.IssuedBy, the issuer of the actor's panel session, to the history entries that c has just made. The entry of a plan
-// gets it when the plan ends.
+// setIssuedBy copies c.IssuedBy (who issued the actor's panel session) to the history entries that c, at this Raft log index, has just
+// made. A plan's entry gets the name when the plan ends.
 func (s *State) setIssuedBy(index uint64, c Command) {
 	if c.Accept != nil {
 		s.Products[c.Accept.Product].IssuedBy = c.IssuedBy

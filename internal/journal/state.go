@@ -50,7 +50,7 @@ type Product struct {
 	Open  *promote.Progress `json:"open,omitempty"`
 	// OpenedAt is when the open plan was accepted, by the leader's clock.
 	OpenedAt time.Time `json:"openedAt,omitzero"`
-	// IssuedBy names who issued the panel session in which the latest plan was requested. See Entry.IssuedBy.
+	// IssuedBy names who issued the panel session in which the latest plan was requested, if not the actor.
 	IssuedBy string `json:"issuedBy,omitempty"`
 	// Cuts has the GTID sets at which the latest maxCuts new masters took over, oldest first. A promotion that was superseded before it
 	// recorded its set is missing.
@@ -80,7 +80,7 @@ type Entry struct {
 	ID      uint64    `json:"id"` // the index of the journal entry that made this entry
 	At      time.Time `json:"at"`
 	Product string    `json:"product"`
-	What    string    `json:"what"`
+	What    string    `json:"what"` // the name of the event, such as "pause"
 	// Result is how the event ended, and Outcome is the same as text for people. Result is empty for events such as a pause.
 	Result  Result `json:"result,omitempty"`
 	Outcome string `json:"outcome,omitempty"`
@@ -96,8 +96,8 @@ type Entry struct {
 	Why      string `json:"why,omitempty"`
 	Epoch    uint64 `json:"epoch"`
 	Plan     uint64 `json:"plan,omitempty"`
-	From     string `json:"from,omitempty"`
-	To       string `json:"to,omitempty"`
+	From     string `json:"from,omitempty"` // for a promotion, the old master
+	To       string `json:"to,omitempty"`   // the event's target, such as the new master
 	// Seen is what the watchers saw of the master when a failover was planned.
 	Seen []promote.Witness `json:"seen,omitempty"`
 	// Until is when the recorded setting, such as a pause, expires. It is zero if the setting does not expire.
@@ -126,7 +126,7 @@ type Entry struct {
 // MaxHistory limits the history's entries, because the whole state must fit in one Raft snapshot.
 const MaxHistory = 500
 
-// maxCuts limits the stored promotion points (Product.Cuts). The dump services have recorded older ones by then.
+// maxCuts limits the stored GTID sets at which new masters took over (Product.Cuts). The backup daemons have recorded older ones by then.
 const maxCuts = 50
 
 // New returns an empty state.
@@ -165,6 +165,7 @@ func (s *State) Clone() *State {
 	return out
 }
 
+// appendHistory adds e to the history. Beyond MaxHistory, the oldest entries are archived or dropped.
 func (s *State) appendHistory(e Entry) {
 	s.History = append(s.History, e) // copies those that stay now and then
 	for len(s.History) > MaxHistory {

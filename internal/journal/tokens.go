@@ -18,7 +18,7 @@ type HostRole string
 const (
 	WatcherHost  HostRole = "watcher"
 	DatabaseHost HostRole = "database"
-	DumpHost     HostRole = "dump" // a dump slave with its dump service
+	DumpHost     HostRole = "dump" // the replica that is backed up, with its backup daemon
 	WebHost      HostRole = "web"
 )
 
@@ -88,7 +88,7 @@ type TokenChange struct {
 	Create *Token `json:"create,omitempty"`
 	// Hash identifies the token for all changes other than Create.
 	Hash string        `json:"hash,omitempty"`
-	Use  *EnrolledHost `json:"use,omitempty"`
+	Use  *EnrolledHost `json:"use,omitempty"` // the host that redeems the token
 	// Port is the MySQL port of a new product's first server, sent once that server is prepared. Policy is its restored policy, if any.
 	Port   int              `json:"port,omitempty"`
 	Policy *topology.Policy `json:"policy,omitempty"`
@@ -100,11 +100,11 @@ type TokenChange struct {
 const (
 	// TokenRetention is how long a token is remembered after it has expired. A host that used it can repeat its enrollment for so long.
 	TokenRetention = 7 * 24 * time.Hour
-	// maxTokens bounds the tokens, for the whole state is one Raft snapshot.
+	// maxTokens limits the stored enrollment tokens, because the whole state must fit in one Raft snapshot.
 	maxTokens = 10_000
 )
 
-// Token returns the token with this hash.
+// Token returns the enrollment token whose secret has this hash.
 func (s *State) Token(hash string) (Token, bool) {
 	at := slices.IndexFunc(s.Tokens, func(t Token) bool { return t.Hash == hash })
 	if at < 0 {
@@ -170,6 +170,7 @@ func (s *State) applyTokenChange(index uint64, c Command) error {
 	return nil
 }
 
+// createToken stores a new enrollment token, and drops long-expired ones. It completes entry and adds it to the history.
 func (s *State) createToken(entry Entry, token Token) error {
 	kept := slices.DeleteFunc(slices.Clone(s.Tokens),
 		func(t Token) bool { return !t.awaitsSecondServer() && entry.At.After(t.Until.Add(TokenRetention)) })
@@ -183,8 +184,8 @@ func (s *State) createToken(entry Entry, token Token) error {
 	return nil
 }
 
-// WouldBeFirst reports whether the host's MySQL server would be the first of a new product.
-// A host that enrolls again under its name and address keeps that place.
+// WouldBeFirst reports whether the host's MySQL server would be the first of a new product. A host that enrolls again under its name and
+// address still counts as the first.
 func (s *State) WouldBeFirst(product string, host EnrolledHost) bool {
 	if s.Products[product] != nil || !slices.Contains(host.Roles, DatabaseHost) {
 		return false
@@ -193,8 +194,8 @@ func (s *State) WouldBeFirst(product string, host EnrolledHost) bool {
 	return !taken || first.Host.Name == host.Name && first.Host.Address == host.Address
 }
 
-// claimFirstServer reports whether the host has a new product's first MySQL server. If so, it clears EnrolledHost.First in any token that
-// the host used earlier.
+// claimFirstServer reports whether the host has a new product's first MySQL server. If so, it takes that status (EnrolledHost.First) from
+// any token that the host used earlier.
 func (s *State) claimFirstServer(product string, host EnrolledHost) bool {
 	first := s.WouldBeFirst(product, host)
 	if first {

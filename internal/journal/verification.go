@@ -32,8 +32,8 @@ const (
 	DataEqual   Equality = "equal"
 	DataDiffers Equality = "differs"
 	DataUnknown Equality = "unknown"
-	// DataDiffersAlike means that all replicas differ from the master in the same way. No release changes a server because of it. The API
-	// shows it as DataDiffers: see Verification.Reported.
+	// DataDiffersAlike means that all replicas differ from the master in the same way. No version of failoverd changes a server because of
+	// it. The API shows it as DataDiffers.
 	DataDiffersAlike Equality = "differs-alike"
 )
 
@@ -121,7 +121,7 @@ func (v Verification) Result() Equality {
 	return result
 }
 
-// Reported returns a copy for the API, with DataDiffersAlike replaced by DataDiffers. It returns nil for nil.
+// Reported returns a copy for the API, in which "all replicas differ in the same way" is shown as plain DataDiffers. It is nil for nil.
 func (v *Verification) Reported() *Verification {
 	if v == nil {
 		return nil
@@ -136,8 +136,8 @@ func (v *Verification) Reported() *Verification {
 	return &out
 }
 
-// Difference returns how the master's data differs if all replicas differ from it in the same way, or nil. After a promotion, the result
-// names the former master as the server that differs, as long as that server is in the chain.
+// Difference describes the case that all replicas differ from the master in the same way, and is nil otherwise. After a promotion, the
+// result names the former master as the server that differs. It is nil once that server has left the chain.
 func (v *Verification) Difference(chain topology.Chain) (d *topology.Difference) {
 	if v == nil {
 		return nil

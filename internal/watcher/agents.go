@@ -35,14 +35,14 @@ type Stops interface {
 	Stopping(product string) map[string]string
 }
 
-// Followers warns web servers of a switchover, or withdraws the warning. See promote.World.
+// Followers warns web servers of a switchover, or withdraws the warning.
 type Followers interface {
 	// AnnounceSwitchover waits briefly for the web servers to drain their connections, and returns a sentence for the history.
 	AnnounceSwitchover(ctx context.Context, product string, epoch uint64) string
 	WithdrawSwitchover(product string, epoch uint64)
 }
 
-// noAgents is the no-op Guards, DumpServices, Stops and Followers that a watcher uses until SetAgents is called.
+// noAgents stands in for the host agents, backup daemons, shutdown notices and web servers until SetAgents is called. It reports nothing.
 type noAgents struct{}
 
 func (noAgents) Guarded(topology.Chain) []string { return nil }
@@ -61,7 +61,8 @@ func (noAgents) AnnounceSwitchover(context.Context, string, uint64) string { ret
 
 func (noAgents) WithdrawSwitchover(string, uint64) {}
 
-// SetAgents connects the watcher to its guards, dump services, stop notices and web servers. Call it before Run and Case.
+// SetAgents connects the watcher to its host agents (guards), backup daemons (dumps), mysqld shutdown notices (stops) and web servers
+// (followers). Call it before Run and Case.
 func (w *Watcher) SetAgents(guards Guards, dumps DumpServices, stops Stops, followers Followers) {
 	w.guards, w.dumps, w.stops, w.followers = guards, dumps, stops, followers
 }
@@ -90,8 +91,8 @@ func (a *leaderEnv) Backups(product string) topology.Backups {
 // frozenCheckInterval is the controller's tick interval while a master may be frozen: it does not answer, and has a guard (host agent).
 const frozenCheckInterval = 50 * time.Millisecond
 
-// trackMasterSilence speeds up probes and ticks when a master with a guard (host agent) stops answering, until the policy's DeadAfter. The
-// rule master-frozen needs current probe results from the replicas.
+// trackMasterSilence speeds up probes and ticks when a master with a guard (host agent) stops answering, for at most Policy.DeadAfter.
+// Detecting a frozen master needs current probe results from the replicas. v is the failover rules' verdict on c.
 func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
@@ -102,8 +103,8 @@ func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdi
 	m.hurries = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
 }
 
-// NextTick returns the time until the next tick. That is the usual interval, or less while the master does not answer or is throttled. Only
-// Tick's goroutine may call it.
+// NextTick returns the time until the control loop's next run (tick): the usual interval, or less while the master does not answer or is
+// throttled. Only Tick's goroutine may call it.
 func (m *Controller) NextTick(usual time.Duration) time.Duration {
 	if m.hurries {
 		return min(usual, frozenCheckInterval)

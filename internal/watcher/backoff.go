@@ -9,6 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+// The retry delays for a failed repair, and for raising the number of semi-sync acknowledgements that a master waits for.
 var (
 	repairBackoff    = retry.Backoff{First: time.Second, Max: 30 * time.Second}
 	raiseAcksBackoff = retry.Backoff{First: 5 * time.Second, Max: time.Minute}
@@ -26,14 +27,15 @@ const (
 // backoff records until when a failed action is not retried, and why it failed.
 type backoff struct {
 	until time.Time
-	pause time.Duration
-	why   string // the error of the failed action
+	pause time.Duration // the length of this delay, from which the next one grows
+	why   string        // the error of the failed action
 }
 
-// backoffs holds a controller's retry delays for repairs, failover targets and semi-sync replicas. See topology.Backoffs.
+// backoffs holds a controller's retry delays for repairs, failover targets and semi-sync replicas.
 type backoffs struct {
 	repairs map[topology.Backoff]backoff
-	// These maps are keyed by server name.
+	// These maps are keyed by server name. In order: servers that could not be promoted, masters that wait for fewer acknowledgements,
+	// replicas whose SQL thread keeps failing, and masters whose semi-sync replicas were just reconnected or swapped for a faster one.
 	failedTargets, acksLowered, failingAppliers, ackersReconnected, ackerTried map[string]backoff
 }
 
@@ -50,7 +52,7 @@ func (b backoffs) activeAt(now time.Time) topology.Backoffs {
 	return all
 }
 
-// findingsAt is like activeAt, but returns only the backoffs that describe a server's state, not those that delay a repair. With these, the
+// findingsAt returns the backoffs in force that describe a server's state, without those that delay a repair. Given only these, the
 // failover rules still report a fault whose repair is waiting for its retry.
 func (b backoffs) findingsAt(now time.Time) topology.Backoffs {
 	return topology.Backoffs{FailingAppliers: activeKeys(b.failingAppliers, now), AckersReconnected: activeKeys(b.ackersReconnected, now),
@@ -67,7 +69,7 @@ func activeKeys[K comparable](all map[K]backoff, now time.Time) (keys []K) {
 	return keys
 }
 
-// backOffFailed delays the next try of a plan that failed, for twice as long each time.
+// backOffFailed delays the next try of a plan that failed, for twice as long each time. why is the plan's error.
 func (m *Controller) backOffFailed(plan promote.Plan, why string) {
 	if len(plan.Steps) == 0 {
 		return

@@ -7,18 +7,18 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// catchUpTarget is the GTID set (owed) that a restarted semi-sync replica must receive before it is trusted again. It is the master's
-// binary log, read after the restart was seen. That includes commits that the replica acknowledged earlier and the master has not finished.
+// catchUpTarget is the GTID set (owed) that a restarted semi-sync replica must receive before it is trusted again. The set is the master's
+// binary log, read after the restart was seen. So it includes commits that the replica acknowledged and the master has not finished.
 type catchUpTarget struct {
-	process string
+	process string // identifies the replica's current run of mysqld
 	epoch   uint64
 	owed    topology.GTIDSet
-	known   bool
-	askedAt time.Time
+	known   bool      // true once owed has been read from the master
+	askedAt time.Time // when the master was last asked
 }
 
-// catchUpQueryInterval is how often a restarted replica's catch-up target is reread from the master, which may lose unsynced commits in a
-// crash.
+// catchUpQueryInterval is how often the GTIDs that a restarted semi-sync replica must receive are reread from the master, which may lose
+// unsynced commits in a crash.
 const catchUpQueryInterval = 2 * time.Second
 
 // caughtUpAckers returns the restarted semi-sync replicas that again have every transaction that they may have acknowledged. The map has
@@ -44,7 +44,8 @@ func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment)
 	return paid
 }
 
-// readCatchUpTarget returns d updated with the GTIDs in the master's binary log. A target that is already known can only shrink.
+// readCatchUpTarget returns d, the GTIDs that a restarted semi-sync replica must receive, updated from the master's binary log. A set that
+// is already known can only shrink.
 func (m *Controller) readCatchUpTarget(ctx context.Context, c *topology.Assessment, d catchUpTarget) catchUpTarget {
 	master, _ := c.Chain.At(topology.Master)
 	if master.UUID == "" { // the journal hears of it in this tick

@@ -6,7 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// hangingAfter is how long a session must have been committing to count in Facts.HangingCommits.
+// hangingAfter is how long a session must have been committing before its commit counts as hanging.
 const hangingAfter = 5 * time.Second
 
 // ignoreFalseHangs clears the hanging commits in the latest probe (is) if the server has committed since the previous probe (was). MySQL
@@ -28,7 +28,8 @@ type commitHangTracker struct {
 	movedAt time.Time
 }
 
-// recordProbe updates the start of the hang from the latest probe (is) and the previous one (was), which is nil at first.
+// recordProbe updates when commits began to hang. is and at are the latest probe's result and time; was and wasAt are those of the previous
+// probe. was is nil at first.
 func (h *commitHangTracker) recordProbe(was, is *topology.Facts, wasAt, at time.Time) {
 	moved := was != nil && !was.Executed.Equal(is.Executed)
 	if moved {
@@ -50,6 +51,7 @@ func (h *commitHangTracker) recordProbe(was, is *topology.Facts, wasAt, at time.
 	}
 }
 
+// duration returns how long commits have been hanging, or 0.
 func (h *commitHangTracker) duration(now time.Time) time.Duration {
 	if h.since.IsZero() {
 		return 0

@@ -21,7 +21,7 @@ type Environment interface {
 	Product(name string) (journal.Product, bool)
 	// Watchers returns the number of voting watchers.
 	Watchers() int
-	// Views returns the latest view of each watcher that can be asked. With look, all of them probe the servers again
+	// Views returns the latest probe results of each watcher that can be asked. With look, all of them probe the servers again
 	// first, at the same time.
 	Views(ctx context.Context, product string, look bool) []topology.View
 	// Published reports whether the newest published config shows the chain's current state.
@@ -70,23 +70,23 @@ type Controller struct {
 	quietUntil  time.Time        // routine work on a healthy chain waits until then
 	status      atomic.Pointer[Status]
 	mark        atomic.Pointer[highWaterMark] // highWater, for other goroutines
-	guarded     atomic.Pointer[planBaseline]
+	guarded     atomic.Pointer[planBaseline]  // what the running tick judges its plan by
 
-	began         time.Time
+	began         time.Time                 // when this controller was created
 	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
-	donorSoughtAt time.Time
-	silentSince   time.Time // when a master with a guard stopped answering; zero while it answers
-	hurries       bool      // see trackMasterSilence
-	gaveUp        bool      // true just after an abort, so that more urgent work need not wait for the next status probes
+	donorSoughtAt time.Time                 // when a clone donor was last looked for
+	silentSince   time.Time                 // when a master with a guard stopped answering; zero while it answers
+	hurries       bool                      // true while ticks are sped up because the master may be frozen
+	gaveUp        bool                      // true just after an abort, so that more urgent work need not wait for the next status probes
 
-	debts   map[string]catchUpTarget // what each restarted semi-sync replica must still receive
-	flow    flowControl
+	debts   map[string]catchUpTarget    // what each restarted semi-sync replica must still receive
+	flow    flowControl                 // the state of the master's commit throttle
 	drained map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
 	rolling rollingWait
 }
 
-// planBaseline holds the backoffs and the time of the chain's last change, as the running tick used them to evaluate the open plan.
-// Controller.Urgent uses the same values.
+// planBaseline holds the retry delays and the time of the chain's last change (settledAt) that the controller used to evaluate the running
+// plan. The concurrent check for more urgent work must use the same values.
 type planBaseline struct {
 	backoffs  topology.Backoffs
 	settledAt time.Time
@@ -100,8 +100,8 @@ type highWaterMark struct {
 
 // Event is one log line about what a controller does.
 type Event struct {
-	Phrase string
-	Fields []any // key, value, key, value
+	Phrase string // the log message
+	Fields []any  // key, value, key, value
 	Warn   bool
 }
 
@@ -117,7 +117,7 @@ type Status struct {
 	At       time.Time `json:"at"`
 }
 
-// NewController returns a controller for one product.
+// NewController returns a controller for one product. around gives it the clock, the journal and the servers; say logs its events.
 func NewController(product string, around Environment, say func(Event)) *Controller {
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(), settled: map[string]bool{},
 		debts: map[string]catchUpTarget{}}
@@ -127,16 +127,16 @@ func NewController(product string, around Environment, say func(Event)) *Control
 	return m
 }
 
-// SetLastChange tells a new controller when the chain last changed, so that later probe results count. It is ignored while a plan is open,
-// because an earlier leader may have changed the chain at any time.
+// SetLastChange tells a new controller when the chain last changed, so that probe results since then are trusted. The call is ignored while
+// a plan is in progress, because an earlier leader may have changed the chain at any time.
 func (m *Controller) SetLastChange(at time.Time) {
 	if p, ok := m.env.Product(m.product); ok && p.Open == nil {
 		m.settledAt = at
 	}
 }
 
-// DeferRoutineWork postpones a new controller's work on a healthy chain: opening sessions and storing the high-water mark. Hundreds of
-// controllers doing so at once would make the leader lose its leadership.
+// DeferRoutineWork postpones a new controller's work on a healthy chain: opening sessions and storing the master's committed GTIDs.
+// Hundreds of controllers doing so at once would make the leader lose its leadership.
 func (m *Controller) DeferRoutineWork(until time.Time) {
 	m.quietUntil, m.highWaterAt = until, until.Add(-highWaterEvery)
 }
@@ -157,7 +157,8 @@ func (m *Controller) Tick(ctx context.Context) (again bool, err error) {
 	return m.advanceRollingRestart(ctx)
 }
 
-// reconcile continues the open plan, or evaluates the rules and starts the plan that they call for.
+// reconcile continues the plan in progress, or evaluates the rules and starts the plan that they call for. again is true if the next tick
+// should follow at once.
 func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok {
@@ -232,7 +233,8 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 // brakeBackoff is the delay before a failover that the global brake blocked is proposed again. Each try costs a journal entry.
 const brakeBackoff = 2 * time.Second
 
-// recordSkippedFailover records in the history why a due failover was not run, once for each kind of reason.
+// recordSkippedFailover records in the history why the failover that verdict v calls for was not run. because is the reason's text. kind
+// identifies the reason, so that consecutive ticks record it only once.
 func (m *Controller) recordSkippedFailover(ctx context.Context, c *topology.Assessment, v topology.Verdict, kind, because string) error {
 	switch {
 	case v.Row().BlocksFailover != "":
@@ -265,8 +267,9 @@ func (m *Controller) commitPlan(ctx context.Context, plan promote.Plan) error {
 	return nil
 }
 
-// statusVerdict returns c unchanged, the verdict to display, and a message. Usually those are v and "". While v's repair waits for a retry,
-// the verdict is the next matching rule, which may explain the failure, and the message describes the failure.
+// statusVerdict returns c unchanged, the verdict to display, and a message. Usually the verdict is v, the rules' decision, and the message
+// is "". While v's repair waits for a retry, the message describes the failure, and the verdict is that of the next matching rule, which
+// may explain the failure.
 func (m *Controller) statusVerdict(c *topology.Assessment, v topology.Verdict) (*topology.Assessment, topology.Verdict, string) {
 	r, ok := m.backoffs.repairs[topology.Backoff{Rule: v.Rule, Server: v.Server}]
 	if !ok || !c.Now.Before(r.until) {
@@ -302,13 +305,15 @@ func GatherCase(ctx context.Context, around Environment, p journal.Product, anew
 }
 
 // gatherCaseSince collects what the failover rules need to judge a product, including the time since settledAt, the chain's last change.
+// With anew, the watchers probe the servers first.
 func gatherCaseSince(ctx context.Context, around Environment, p journal.Product, anew bool, settledAt time.Time) topology.Case {
 	c := GatherCase(ctx, around, p, anew)
 	c.Settled = topology.Duration(max(c.Now.Sub(settledAt), 1))
 	return c
 }
 
-// assess collects and evaluates the chain's probe results, with this controller's high-water mark. With anew, it probes first.
+// assess collects and evaluates the chain's probe results, with this controller's high-water mark (GTIDs known to be committed). With anew,
+// it probes first.
 func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *topology.Assessment {
 	gathered := gatherCaseSince(ctx, m.env, p, anew, m.settledAt)
 	gathered.Backoffs = m.backoffs.findingsAt(gathered.Now)
@@ -320,8 +325,8 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 }
 
 // Urgent reports whether a new problem outranks the plan that the current tick is running. It must decide exactly as a tick does, or the
-// interrupted tick would never abort the plan. Any goroutine may call it. Do not pass the controller's own Environment: it reports each
-// call to the stall detector as progress.
+// interrupted tick would never abort the plan. Any goroutine may call it. around must not be the controller's own Environment, which
+// reports each call to the stall detector as progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	with := m.guarded.Load()
 	p, ok := around.Product(m.product)
@@ -335,8 +340,8 @@ func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
 	return course != promote.GoOn && course != promote.GiveWay
 }
 
-// learnHighWater raises the high-water mark to the master's executed GTIDs: they are acknowledged, so no later master may lack them. It
-// ignores a master that lacks part of the mark, or may have lost data while no other server can be asked.
+// learnHighWater adds the master's executed GTIDs to the high-water mark, the GTIDs that no later master may lack because they are
+// acknowledged. It ignores a master that lacks part of the mark, or may have lost data while no other server can be asked.
 func (m *Controller) learnHighWater(c *topology.Assessment) {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || !facts.Source.On || m.highWater.Contains(facts.Executed) {
@@ -347,12 +352,13 @@ func (m *Controller) learnHighWater(c *topology.Assessment) {
 	}
 }
 
+// setHighWater replaces the GTIDs known to be committed, and shares them with other goroutines.
 func (m *Controller) setHighWater(set topology.GTIDSet) {
 	m.highWater = set
 	m.mark.Store(&highWaterMark{set, m.env.Now()})
 }
 
-// AddOwnState adds to c what only the controller knows: its newer high-water mark, that mark's age, and the state of restores. Any
+// AddOwnState adds to c what only the controller knows: the latest GTIDs known to be committed, their age, and the state of restores. Any
 // goroutine may call it.
 func (m *Controller) AddOwnState(c *topology.Case) {
 	m.mark.Load().addTo(c)
@@ -382,7 +388,7 @@ func (m *Controller) storeHighWater(ctx context.Context, c *topology.Assessment)
 	return nil
 }
 
-// updateStatus stores the controller's status, and logs the verdict if it has changed.
+// updateStatus stores the controller's status, and logs the verdict if it has changed. waiting is what the controller waits for.
 func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, waiting string) {
 	would := ""
 	if may, why := c.Chain.MayAct(c.Now, v.Action); !may && v.Action != topology.None && v.Action != topology.Alert &&
@@ -399,6 +405,7 @@ func (m *Controller) updateStatus(c *topology.Assessment, v topology.Verdict, wa
 	}
 }
 
+// logEvent logs the message phrase for this product, as a warning if warn is set. fields are key-value pairs; empty values are left out.
 func (m *Controller) logEvent(phrase string, warn bool, fields ...any) {
 	var kept []any
 	for i := 0; i+1 < len(fields); i += 2 {

@@ -21,22 +21,22 @@ type Peers interface {
 
 // viewExchange polls the other watchers for their views (probe results) while this one leads, and keeps the latest.
 type viewExchange struct {
-	id    string
+	id    string // this watcher's name
 	peers Peers
-	pace  *pacer
+	pace  *pacer // slows the polling under CPU overload
 
 	mu    sync.Mutex
 	heard map[string]map[string]receivedView // by product and watcher
-	looks map[string]*probeQueue             // by watcher
+	looks map[string]*probeQueue             // the queued requests for fresh probes, by watcher
 }
 
-// receivedView is another watcher's view, with the time at which it arrived.
+// receivedView is another watcher's view (its probe results for one chain), with the time at which it arrived.
 type receivedView struct {
 	view topology.View
 	at   time.Time
 }
 
-// createdAt returns when the other watcher made the view, by the local clock.
+// createdAt returns when the other watcher collected these probe results, by the local clock.
 func (h receivedView) createdAt() time.Time { return h.at.Add(-h.view.Age.Std()) }
 
 const (
@@ -49,12 +49,13 @@ const (
 	viewReadTimeout = 3 * AnswerTimeout
 )
 
+// newExchange returns the poller of the other watchers' probe results. id is this watcher's name.
 func newExchange(id string, peers Peers) *viewExchange {
 	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{}, looks: map[string]*probeQueue{}}
 }
 
-// awaitViews polls all other watchers once for their probe results. It returns when the number of watchers with results, including this
-// one, reaches enough, or when no more can answer. No chain can be judged before that.
+// awaitViews polls all other watchers once for their probe results, without which no chain can be judged. It returns when enough watchers,
+// counting this one, have results, when no more can answer, or after AnswerTimeout.
 func (e *viewExchange) awaitViews(ctx context.Context, enough int) {
 	others := e.peers.Others()
 	answers := make(chan bool, len(others))
@@ -78,7 +79,7 @@ func (e *viewExchange) awaitViews(ctx context.Context, enough int) {
 	}
 }
 
-// run polls each other watcher for all its views until ctx ends. A watcher that hangs does not delay the others.
+// run polls each other watcher for all its probe results until ctx ends. A watcher that hangs does not delay the others.
 func (e *viewExchange) run(ctx context.Context) {
 	var mu sync.Mutex
 	asking := map[string]bool{}
@@ -151,7 +152,7 @@ func (e *viewExchange) fetchViews(ctx context.Context, other string, products []
 	return true
 }
 
-// views returns the latest view of each other watcher, with its age as of now.
+// views returns each other watcher's latest probe results for the product, with their age as of now.
 func (e *viewExchange) views(product string) []topology.View {
 	others := e.peers.Others()
 	e.mu.Lock()
@@ -167,7 +168,7 @@ func (e *viewExchange) views(product string) []topology.View {
 	return out
 }
 
-// countFreshViews returns how many other watchers have a view of the product that is recent enough to use.
+// countFreshViews returns how many other watchers have probe results for the product that are recent enough to use.
 func (e *viewExchange) countFreshViews(product string) int {
 	n := 0
 	for _, v := range e.views(product) {
@@ -178,7 +179,7 @@ func (e *viewExchange) countFreshViews(product string) int {
 	return n
 }
 
-// silentPeers returns the other watchers that have no recent view of the product.
+// silentPeers returns the other watchers that have no recent probe results for the product.
 func (e *viewExchange) silentPeers(product string) []string {
 	views := e.views(product)
 	return slices.DeleteFunc(slices.Clone(e.peers.Others()), func(other string) bool {

@@ -12,13 +12,14 @@ import (
 // starts again.
 type flowControl struct {
 	topology.Flow
-	epoch  uint64
-	server string // the server that this controller has throttled, or ""
-	set    topology.CommitDelay
+	epoch  uint64               // the chain's promotion count when Flow was started
+	server string               // the server that this controller has throttled, or ""
+	set    topology.CommitDelay // the commit delay that was set there
 }
 
-// applyFlowControl throttles the master's commits so that the candidate keeps up. In any mode, it removes throttles that are not needed.
-// During a switchover it does not touch the throttle until the master is read-only, because the switchover controls it.
+// applyFlowControl throttles the master's commits so that the failover candidate keeps up. Even in observe mode, it removes throttles that
+// are not needed. During a switchover it does not touch the throttle until the master is read-only, because the switchover controls it.
+// open is the plan in progress, or nil.
 func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessment, open *promote.Progress) {
 	if open != nil && open.Plan.Kind.Promotes() && !open.Opened() && !open.Undoing {
 		m.flow.Flow = topology.Flow{}
@@ -62,7 +63,7 @@ func (m *Controller) throttle(ctx context.Context, chain topology.Chain, master 
 	}
 }
 
-// unthrottle restores the operator's own commit delay on a server.
+// unthrottle ends failoverd's throttling of a server's commits: it restores the group commit delay that the operator configured.
 func (m *Controller) unthrottle(ctx context.Context, chain topology.Chain, s topology.Server) {
 	if m.env.World(chain).Server(s).SetCommitDelay(ctx, s.CommitDelay) == nil && m.flow.server == s.Name {
 		m.flow.server = ""

@@ -10,7 +10,8 @@ import (
 )
 
 // EndAbandonedThrottles removes commit throttles that a lost leader has left, while no new one can be elected. It restores the operator's
-// own setting, and is the only change that a watcher makes without leading. It runs until ctx ends.
+// own setting, and is the only change that a watcher makes without leading. It runs until ctx ends. hearsLeader reports whether this
+// watcher is in contact with a leader.
 func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() bool) {
 	var watches map[string]*topology.ThrottleWatch // by address; nil before the first leader, when the journal may be old
 	for retry.Sleep(ctx, StatusProbeInterval) {
@@ -22,7 +23,8 @@ func (w *Watcher) EndAbandonedThrottles(ctx context.Context, hearsLeader func() 
 	}
 }
 
-// endAbandonedOnce checks each master once, and removes a commit throttle that a lost leader has left. watches is keyed by address.
+// endAbandonedOnce checks each master once, and removes a commit throttle that a lost leader has left. watches tracks each master's commit
+// delay between calls, by address.
 func (w *Watcher) endAbandonedOnce(ctx context.Context, watches map[string]*topology.ThrottleWatch) {
 	for product, p := range w.State().Products {
 		master, _ := p.Chain.At(topology.Master)
@@ -44,7 +46,8 @@ func (w *Watcher) endAbandonedOnce(ctx context.Context, watches map[string]*topo
 	}
 }
 
-// endThrottle removes an abandoned commit throttle from the master. It rereads the setting first: an operator may have changed it.
+// endThrottle removes a commit throttle that a lost leader has left at the master. watch has the commit delay seen so far, and the one to
+// restore. The setting is read again first, because an operator may have changed it.
 func (w *Watcher) endThrottle(ctx context.Context, master topology.Server, watch *topology.ThrottleWatch) error {
 	server := w.cfg.Open(master, nil)
 	if c, ok := server.(io.Closer); ok {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// heartbeat is the state of one watcher's heartbeat writes to its row at the master, one at a time. The prober's lock guards it.
+// heartbeat is the state of a watcher's periodic test writes to its own row at the master, one at a time. The prober's lock guards it.
 type heartbeat struct {
 	over  bool          // true once heartbeats have stopped for good
 	every time.Duration // the interval; 0 while heartbeats are off
@@ -69,7 +69,8 @@ func (s *serverProber) runHeartbeats(ctx context.Context, every time.Duration) {
 	}
 }
 
-// recordHeartbeatSent records that a heartbeat write is in flight. It returns false if heartbeats were stopped.
+// recordHeartbeatSent records that a heartbeat write is in flight. It returns false if heartbeats were stopped. again cancels that write,
+// so that it is sent anew.
 func (s *serverProber) recordHeartbeatSent(ctx context.Context, again context.CancelFunc) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

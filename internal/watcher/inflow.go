@@ -9,19 +9,19 @@ import (
 // receiveRateMeter measures how fast a large transaction arrives at a replica. MySQL records only its start and end and sends no heartbeat
 // in between, so the replica itself reports a silent source.
 type receiveRateMeter struct {
-	source   string
-	bytes    int64 // Link.Bytes at the latest probe, 0 between large transactions
-	movedAt  time.Time
-	from     int64 // Link.Bytes at the probe that the next rate is measured from
+	source   string    // the address of the replica's source
+	bytes    int64     // the I/O thread's byte count at the latest probe, 0 between large transactions
+	movedAt  time.Time // when bytes last grew
+	from     int64     // the byte count at fromTime, from which the next rate is measured
 	fromTime time.Time
-	rate     int64
+	rate     int64 // bytes per second
 }
 
 // minRateWindow is the shortest time over which a replica's receive rate is measured, after the first measurement.
 const minRateWindow = time.Second
 
-// update takes a new probe of the replication link. It returns the link with its receive rate, and with Silence counted from the last
-// byte.
+// update takes the state of a replica's connection to its source (link), as probed at the given time. It returns the link with its receive
+// rate, and with Silence counted from the last received byte.
 func (f *receiveRateMeter) update(link *topology.Link, at time.Time) *topology.Link {
 	if link == nil || link.IO != topology.On {
 		*f = receiveRateMeter{}

@@ -72,7 +72,7 @@ func (w *Watcher) lead(term context.Context) {
 }
 
 // announceChain makes the published config show the chain's current state. Each config covers all products, so when many chains change at
-// once, most are already shown and need no new one.
+// once, most of them are already published and need no new config.
 func (w *Watcher) announceChain(ctx context.Context, product string) error {
 	if err := w.announcing.Acquire(ctx, 1); err != nil {
 		return err
@@ -92,8 +92,8 @@ func (w *Watcher) hasNewProduct(products []string) bool {
 	return slices.ContainsFunc(products, func(name string) bool { return w.controllers[name] == nil })
 }
 
-// leadershipCheck returns a check, for each new MySQL session, that this watcher still leads in this term. A watcher that was frozen may
-// resume before it learns that it was deposed. The next leader has ended its sessions, and it must not open new ones.
+// leadershipCheck returns a function that checks, before each new MySQL session, that this watcher still leads in this term. A frozen
+// watcher may resume before it learns that it was deposed. The next leader has ended its sessions, and it must not open new ones.
 func (w *Watcher) leadershipCheck(term context.Context) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if err := w.node.Barrier(ctx); err != nil {
@@ -103,6 +103,7 @@ func (w *Watcher) leadershipCheck(term context.Context) func(context.Context) er
 	}
 }
 
+// setLeading records whether this watcher is the leader.
 func (w *Watcher) setLeading(leading bool) {
 	w.mu.Lock()
 	w.leading = leading
@@ -118,7 +119,8 @@ const (
 	controllerStagger = 20 * time.Millisecond
 )
 
-// runController ticks one controller at the probe rate, and at once when woken. It returns when the term ends or the product is removed.
+// runController runs one product's control loop at the probe rate, and at once on a signal from wake. It reports its progress to loop, the
+// stall detector's handle. It returns when the leadership term ends or the product is removed.
 func (w *Watcher) runController(term context.Context, controller *Controller, wake chan struct{}, loop *stall.Loop) {
 	defer loop.End()
 	defer controller.Resign(context.WithoutCancel(term))
@@ -154,7 +156,8 @@ func (w *Watcher) runController(term context.Context, controller *Controller, wa
 // errUrgent interrupts a repair or a switchover in favour of a failover, or of a repair that commits are waiting for.
 var errUrgent = errors.New("something more urgent came up")
 
-// tick runs one tick of a controller, and interrupts it if something more urgent than its plan comes up, such as a failover.
+// tick runs one pass of a controller, and interrupts it if something more urgent than its plan comes up, such as a failover. again is true
+// if the next pass should follow at once.
 func (w *Watcher) tick(term context.Context, controller *Controller) (again bool, err error) {
 	ctx, cancel := context.WithCancelCause(term)
 	defer cancel(nil)
@@ -169,9 +172,10 @@ func (w *Watcher) tick(term context.Context, controller *Controller) (again bool
 	return controller.Tick(ctx)
 }
 
-// urgentEvery is how often a long-running tick is checked for something more urgent.
+// urgentEvery is how often the leader checks whether a running plan must yield to something more urgent, such as a failover.
 const urgentEvery = 250 * time.Millisecond
 
+// logEvent writes a controller's event to the watcher's log.
 func (w *Watcher) logEvent(e Event) {
 	if e.Warn {
 		w.log.Warn(e.Phrase, e.Fields...)
@@ -180,14 +184,15 @@ func (w *Watcher) logEvent(e Event) {
 	w.log.Info(e.Phrase, e.Fields...)
 }
 
-// leaderEnv is the Environment of a real watcher, as opposed to the simulator's.
+// leaderEnv gives a controller the clock, journal and servers of a real watcher, as opposed to the simulator's. It implements Environment.
 type leaderEnv struct {
 	w     *Watcher
-	world *serverPool
+	world *serverPool // the leader's MySQL connections
 }
 
 func (a *leaderEnv) Now() time.Time { return time.Now() }
 
+// Product returns a copy of the named product from the journal, and false if there is none.
 func (a *leaderEnv) Product(name string) (journal.Product, bool) { return a.w.machine.product(name) }
 
 // Watchers returns the number of voting watchers.
@@ -198,7 +203,8 @@ func (a *leaderEnv) Published(chain topology.Chain) bool {
 	return configMatches(a.w.feed.Head(), chain)
 }
 
-// Propose commits a command to the journal. A high-water mark is only queued for a batch. A failover must pass the global brake.
+// Propose commits a command to the journal. One that raises a high-water mark (committed GTIDs) is only queued for a batch. A failover
+// fails with journal.ErrBraked if the fleet-wide brake on failovers blocks it.
 func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
 	if a.w.marks.enqueue(c) {
 		return nil
@@ -214,7 +220,7 @@ func (a *leaderEnv) Propose(ctx context.Context, c journal.Command) error {
 	return err
 }
 
-// Before runs Config.Before, if set, before a promotion changes anything. An error aborts the promotion.
+// Before runs the configured hook, if any, before a promotion changes anything. An error aborts the promotion.
 func (a *leaderEnv) Before(ctx context.Context, p journal.Product) error {
 	if a.w.cfg.Before == nil {
 		return nil
@@ -227,8 +233,8 @@ func (a *leaderEnv) World(chain topology.Chain) promote.World {
 	return chainWorld{a.world, a.w.guards, a.w.followers, chain.Epoch}
 }
 
-// Views returns each watcher's latest view of the product. With look, all probe the servers first, unless no majority answers the routine
-// polls: then nothing can be judged, and probes for hundreds of chains would only prolong the overload.
+// Views returns each watcher's latest probe results for the product. With look, all probe the servers first, unless no majority answers the
+// routine polls: then nothing can be judged, and probes for hundreds of chains would only prolong the overload.
 func (a *leaderEnv) Views(ctx context.Context, product string, look bool) []topology.View {
 	if !look || a.w.exchange.countFreshViews(product)+1 <= a.Watchers()/2 {
 		return append([]topology.View{a.w.probers.view(ctx, product, false)}, a.w.exchange.views(product)...)

@@ -14,7 +14,7 @@ type probeQueue struct {
 
 // probeRequest is one request to another watcher for fresh probes of a batch of chains.
 type probeRequest struct {
-	of       *probeQueue
+	of       *probeQueue // the queue that the request belongs to
 	products []string
 	done     chan struct{}
 	waiting  int                // the number of callers that wait for the request
@@ -22,13 +22,14 @@ type probeRequest struct {
 }
 
 const (
+	// maxProbeRequests limits the concurrent requests for fresh probes to one watcher.
 	maxProbeRequests = 4
 	// maxChainsPerRequest keeps the URL of a request for fresh probes short enough for any HTTP server.
 	maxChainsPerRequest = 200
 )
 
-// requestProbes makes the other watchers probe one chain again, except the silent ones. Waiting for a watcher that died with the master's
-// host would delay the failover until the replicas' I/O threads reconnect, and then they take seconds to stop.
+// requestProbes makes the other watchers probe one chain again, except those named in silent, which do not answer. Waiting for a watcher
+// that died with the master's host would delay the failover until the replicas' I/O threads reconnect, and then they take seconds to stop.
 func (e *viewExchange) requestProbes(ctx context.Context, product string, silent ...string) {
 	ctx, cancel := context.WithTimeout(ctx, AnswerTimeout)
 	defer cancel()
@@ -41,7 +42,7 @@ func (e *viewExchange) requestProbes(ctx context.Context, product string, silent
 	}
 }
 
-// stopWaiting records that one caller no longer waits for the probe request, and cancels the request if that was the last caller.
+// stopWaiting records that one caller no longer waits for the probe request (errand), and cancels the request if that was the last caller.
 func (e *viewExchange) stopWaiting(errand *probeRequest) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -58,7 +59,7 @@ func (e *probeRequest) closeBatch() {
 	}
 }
 
-// enqueueProbe adds the product to the next probe request to each other watcher that is not silent, and returns those requests.
+// enqueueProbe adds the product to the next probe request to each other watcher except those in silent, and returns those requests.
 func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent []string) (sent []*probeRequest) {
 	others := e.peers.Others()
 	e.mu.Lock()
@@ -86,7 +87,7 @@ func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent 
 	return sent
 }
 
-// sendProbeRequest waits for a free slot, then sends the probe request to the other watcher.
+// sendProbeRequest waits for a free slot, then sends the request for fresh probes (errand) to the watcher named other.
 func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, errand *probeRequest) {
 	defer close(errand.done)
 	select {

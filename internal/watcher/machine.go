@@ -22,11 +22,14 @@ type Machine struct {
 	copied *journal.State // the cached result of stateCopy; nil after each command
 }
 
+// newMachine returns a Raft state machine with an empty journal. It calls published with each new signed config for web servers, and moved
+// after each command.
 func newMachine(published func(journal.Head), moved func(journal.Command)) *Machine {
 	return &Machine{state: journal.New(), published: published, moved: moved}
 }
 
-// Apply applies one Raft log entry to the journal. It returns the journal's error, the ID of the plan that the entry starts, or nil.
+// Apply applies one Raft log entry to the journal. The result is an error if the journal refuses the entry, the plan's ID if the entry
+// starts a plan, and otherwise nil.
 func (m *Machine) Apply(index uint64, command []byte) any {
 	c, err := journal.Parse(index, command)
 	if err != nil {
@@ -85,7 +88,7 @@ func (m *Machine) product(name string) (journal.Product, bool) {
 	return *p, true
 }
 
-// checkBrake returns journal.ErrBraked if the global brake blocks the plan's failover.
+// checkBrake returns journal.ErrBraked if the fleet-wide brake on automatic failovers blocks the plan's failover.
 func (m *Machine) checkBrake(plan promote.Plan, at time.Time) error {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

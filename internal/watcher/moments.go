@@ -9,7 +9,7 @@ import (
 // sharedTimers lets callers with nearly equal deadlines share one timer. Otherwise thousands of servers would each set two for every ping.
 type sharedTimers struct {
 	mu     sync.Mutex
-	first  time.Time
+	first  time.Time                         // when the first timer was requested
 	coming map[time.Duration]context.Context // the pending timers, by deadline as an offset from first
 }
 

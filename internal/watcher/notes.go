@@ -12,7 +12,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// recordFindings stores in the journal those probe findings that must outlast the probes, and reports whether the chain changed.
+// recordFindings stores in the journal what the probes found and must be remembered, such as a server's restart. noted is true if the
+// stored chain changed. open is the plan in progress, or nil.
 func (m *Controller) recordFindings(ctx context.Context, c *topology.Assessment, open *promote.Progress) (noted bool, err error) {
 	if c.Promoting = open != nil && open.Plan.Kind.Promotes() && open.MayHaveOpened() && !open.Opened(); !c.Promoting {
 		c.CaughtUp = m.caughtUpAckers(ctx, c)
@@ -60,8 +61,8 @@ func (m *Controller) recordUUIDs(ctx context.Context, c *topology.Assessment) er
 	return nil
 }
 
-// recordDisabledEvents stores which MySQL scheduled events an operator has disabled, for the next master. It does nothing while any event
-// is still disabled from the server's time as a replica, because the two kinds cannot be told apart.
+// recordDisabledEvents stores which MySQL scheduled events an operator has disabled, so that the next master keeps them disabled. It does
+// nothing while any event is still disabled from the server's time as a replica, because the two kinds cannot be told apart.
 func (m *Controller) recordDisabledEvents(ctx context.Context, c *topology.Assessment) error {
 	facts, _ := c.Facts(c.Chain.Master())
 	if facts == nil || !facts.Open() || facts.DisabledEvents == nil || facts.AsleepEvents > 0 ||

@@ -10,11 +10,11 @@ import (
 // Observation is what one watcher knows of one server, derived from pings, status probes and heartbeats. It does no I/O and has no clock,
 // so the prober and the simulator run the same code.
 type Observation struct {
-	contact     topology.Contact
+	contact     topology.Contact // how the server answered the latest ping
 	err         string
-	pinged      bool      // false if a status probe replaced the latest ping
-	missedSince time.Time // when the first unanswered ping was sent; zero while the server answers
-	facts       *topology.Facts
+	pinged      bool            // false if a status probe replaced the latest ping
+	missedSince time.Time       // when the first unanswered ping was sent; zero while the server answers
+	facts       *topology.Facts // the latest status probe's result
 	factsAt     time.Time
 	lookless    int       // the number of consecutive status probes that failed
 	lookedAt    time.Time // when the latest status probe began or, if it failed, ended
@@ -22,11 +22,11 @@ type Observation struct {
 	handSince   time.Time // the last probe before an operator made the server read-only or stopped it; else zero
 	movedAt     time.Time // the latest probe that saw commits advance or wait for an acknowledgement
 	hang        commitHangTracker
-	hearing     sourceSilenceMeter
+	hearing     sourceSilenceMeter // how long the replica has heard nothing from its source
 	inflow      receiveRateMeter
-	answeredAt  time.Time // when the latest ping ended
-	timeouts    int       // the number of consecutive status probes that timed out
-	pace        topology.Pace
+	answeredAt  time.Time     // when the latest ping ended
+	timeouts    int           // the number of consecutive status probes that timed out
+	pace        topology.Pace // how fast the server executes transactions
 	beatEvery   time.Duration // the heartbeat interval; 0 while heartbeats are off
 	beatSince   time.Time     // when the oldest uncommitted heartbeat was sent; zero if there is none
 	beatRefused string        // the error text if the server cannot take heartbeat writes
@@ -35,7 +35,8 @@ type Observation struct {
 // Contact returns how the server answered the latest ping, or "" before the first one has ended.
 func (o *Observation) Contact() topology.Contact { return o.contact }
 
-// RecordPing records the result of a ping, and reports whether the contact state changed.
+// RecordPing records the result of a ping, and reports whether the contact state changed. err is the ping's error text, and sent is when
+// the ping was sent.
 func (o *Observation) RecordPing(contact topology.Contact, err string, sent, now time.Time) (changed bool) {
 	was := o.contact
 	o.contact, o.err, o.pinged, o.answeredAt = contact, err, true, now
@@ -54,8 +55,8 @@ func (o *Observation) RecordPing(contact topology.Contact, err string, sent, now
 	return was != contact
 }
 
-// ProbeDue reports whether the next status probe is due. It is due sooner while commits wait for an acknowledgement or a large transaction
-// arrives.
+// ProbeDue reports whether the next status probe is due; every is the normal interval. The probe is due sooner while commits wait for an
+// acknowledgement or a large transaction arrives.
 func (o *Observation) ProbeDue(now time.Time, every time.Duration) bool {
 	if f := o.facts; f != nil && (f.Source.Waiting > 0 || f.Link != nil && f.Link.Bytes > 0 && f.Link.Silence < topology.TransferPause) {
 		every = stalledProbeInterval
@@ -64,7 +65,7 @@ func (o *Observation) ProbeDue(now time.Time, every time.Duration) bool {
 }
 
 // TrySkipPing reports whether a due status probe may replace the next ping, and records the attempt. A reply within QuickProbeTimeout shows
-// that the server is alive; otherwise the ping is sent after all. So only pings change the contact, and no two in a row are skipped.
+// that the server is alive; otherwise the ping is sent after all. So only pings change the reachability, and no two in a row are skipped.
 func (o *Observation) TrySkipPing() bool {
 	spare := o.pinged && o.contact == topology.Answered && o.lookless == 0
 	o.pinged = false
@@ -123,7 +124,7 @@ func (o *Observation) RecordProbeFailure(err string, now time.Time) {
 // probes go on.
 func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent || o.lookless >= 3 }
 
-// ResetHeartbeats restarts the tracking of heartbeat writes with this interval. 0 ends it.
+// ResetHeartbeats restarts the tracking of heartbeat writes, which are sent at the interval every. An interval of 0 ends the tracking.
 func (o *Observation) ResetHeartbeats(every time.Duration) {
 	o.beatEvery, o.beatSince, o.beatRefused = every, time.Time{}, ""
 }
@@ -158,8 +159,8 @@ func (o *Observation) heartbeatHangTime(now time.Time) time.Duration {
 	return age
 }
 
-// Sighting returns the server's current state as this watcher sees it. Contact is empty before the first ping ends, and an unanswered ping
-// changes it only when it times out.
+// Sighting returns the server's current state as this watcher sees it. Its Contact (reachability) is empty before the first ping ends. An
+// unanswered ping changes Contact only after the ping's timeout.
 func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts,
 		Hanging: topology.Duration(o.heartbeatHangTime(now))}

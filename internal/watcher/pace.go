@@ -15,12 +15,12 @@ import (
 // pacer slows routine probes and ticks down while this process is short of CPU. Otherwise Raft's heartbeats would queue behind hundreds of
 // probes, and the leader would repeatedly lose its leadership. Probes on demand, as of a suspect chain, are never delayed.
 type pacer struct {
-	tempo  atomic.Pointer[scaledClock]
-	many   atomic.Bool  // true if there are more than smallFleetSize servers
-	rushed atomic.Int64 // when routine work was last paused for a possible failover, in nanoseconds
+	tempo  atomic.Pointer[scaledClock] // the slowed clock that routine work follows
+	many   atomic.Bool                 // true if there are more than smallFleetSize servers
+	rushed atomic.Int64                // when routine work was last paused for a possible failover, in nanoseconds
 	// told is called when the slowdown begins and when it ends.
 	told func(slow bool)
-	slow bool
+	slow bool // true during a slowdown
 	sharedTimers
 }
 
@@ -32,10 +32,12 @@ type scaledClock struct {
 	began   time.Duration // this clock's reading at the time since
 }
 
+// read returns the slowed clock's reading at the real time now.
 func (t *scaledClock) read(now time.Time) time.Duration {
 	return t.began + now.Sub(t.since)/time.Duration(t.percent)*100
 }
 
+// clock returns the clock for routine work, which runs slower under overload. The first call creates it at normal speed.
 func (p *pacer) clock() *scaledClock {
 	if t := p.tempo.Load(); t != nil {
 		return t
@@ -44,6 +46,7 @@ func (p *pacer) clock() *scaledClock {
 	return p.tempo.Load()
 }
 
+// The pacer measures how late this process wakes from sleep. Routine probes slow down above slowDownDelay, and speed up below speedUpDelay.
 const (
 	sampleEvery        = 25 * time.Millisecond
 	delaySamples       = 16 // samples in one measurement of the scheduling delay
@@ -55,7 +58,8 @@ const (
 	smallFleetSize = 50
 )
 
-// run measures the scheduling delay and adjusts the slowdown until ctx ends.
+// run measures how late this process is scheduled, and slows routine probes down or speeds them up, until ctx ends. servers returns the
+// number of probed servers.
 func (p *pacer) run(ctx context.Context, servers func() int) {
 	for ctx.Err() == nil {
 		n := servers()
@@ -83,8 +87,8 @@ func measureSchedulingDelay(ctx context.Context) time.Duration {
 	return late[delaySamples*3/4]
 }
 
-// adjust updates the slowdown from the measured scheduling delay (late). Each step up lengthens the intervals by 50 %. The return to the
-// full rate takes most of a minute, because that rate may cause the overload again.
+// adjust updates the slowdown of routine probes from the measured scheduling delay (late) and the number of probed servers. Each step up
+// lengthens the intervals by 50 %. The return to the full rate takes most of a minute, because that rate may cause the overload again.
 func (p *pacer) adjust(late time.Duration, servers int) {
 	now := time.Now()
 	was := p.clock()
@@ -109,7 +113,8 @@ func (p *pacer) adjust(late time.Duration, servers int) {
 // much CPU.
 const timerGranularity = 5 * time.Millisecond
 
-// nextDelay returns the wait until a periodic task's next run: about d, longer under overload, and rounded so that tasks wake together.
+// nextDelay returns the wait until a periodic task's next run: about d, longer under overload, and rounded so that tasks wake together. t
+// is the task's offset within its interval.
 func (p *pacer) nextDelay(t phase, d time.Duration) time.Duration {
 	now, tempo := time.Now(), p.clock()
 	wait := t.untilNext(tempo.read(now), d) * time.Duration(tempo.percent) / 100
@@ -124,7 +129,7 @@ func (p *pacer) withTimeout(ctx context.Context, d time.Duration) (context.Conte
 	return context.WithTimeout(ctx, d)
 }
 
-// roundNumber returns the number of the current period for a task with phase t and the given interval.
+// roundNumber returns the number of the current period of a periodic task. every is the task's interval, and t its offset within it.
 func (p *pacer) roundNumber(t phase, every time.Duration) int64 {
 	n, _ := t.round(p.clock().read(time.Now()), every)
 	return n
@@ -169,8 +174,8 @@ func (p *pacer) sleep(ctx context.Context, wake <-chan struct{}, d time.Duration
 	}
 }
 
-// idleTickInterval returns the tick interval of a chain without an open plan. In a large fleet healthy chains tick less often, because any
-// important change wakes their controllers.
+// idleTickInterval returns the tick interval of a chain with no plan in progress. every is the normal interval, and v the chain's latest
+// verdict. In a large fleet healthy chains tick less often, because any important change wakes their controllers.
 func (p *pacer) idleTickInterval(v topology.Verdict, every time.Duration) time.Duration {
 	if v.Action == topology.None && p.many.Load() {
 		return max(every, StatusProbeInterval)
@@ -184,8 +189,8 @@ type suspectBackoff time.Duration
 // firstSuspectDelay is the first delay between two ticks once a master is suspected to be down.
 const firstSuspectDelay = 20 * time.Millisecond
 
-// next returns the delay until the next tick. While the master is suspect it starts short, because late evidence comes within moments, and
-// doubles up to every.
+// next returns the delay until the controller's next tick; every is the normal interval. While verdict v suspects that the master is down,
+// the delay starts short and doubles up to every, because the missing evidence usually arrives within moments.
 func (w *suspectBackoff) next(v topology.Verdict, every time.Duration) time.Duration {
 	if v.Rule != topology.RuleMasterSuspect {
 		*w = 0

@@ -13,7 +13,7 @@ import (
 
 // proberSet runs one prober for each server of the inventory.
 type proberSet struct {
-	id   string
+	id   string // this watcher's name
 	dial func(topology.Server) Probe
 	// changed is called with the product when the contact with one of its servers changed.
 	changed func(product string)
@@ -23,7 +23,7 @@ type proberSet struct {
 
 	mu     sync.Mutex
 	chains map[string]map[string]*runningProber // by product and server
-	lacks  map[string]*chainBacklogs            // by product
+	lacks  map[string]*chainBacklogs            // what each replica has not yet received, by product
 	wg     sync.WaitGroup
 }
 
@@ -39,6 +39,8 @@ type runningProber struct {
 	stop context.CancelFunc
 }
 
+// newProbers returns an empty set of server probers for the watcher named id. dial connects to a server. changed is called with the product
+// when the reachability or state of one of its servers changes.
 func newProbers(id string, dial func(topology.Server) Probe, changed func(string)) *proberSet {
 	return &proberSet{id: id, dial: dial, changed: changed, pace: &pacer{}, firsts: semaphore.NewWeighted(maxFirstProbes),
 		chains: map[string]map[string]*runningProber{}, lacks: map[string]*chainBacklogs{}}
@@ -145,6 +147,7 @@ func (s *proberSet) count() int {
 	return n
 }
 
+// ofProduct returns the probers of the product's servers, in no order.
 func (s *proberSet) ofProduct(product string) []*runningProber {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,7 +171,7 @@ func (s *proberSet) facts(product, server string) *topology.Facts {
 	return prober.seen.facts
 }
 
-// view returns this watcher's view of a chain. With look, it probes the servers first.
+// view returns this watcher's probe results for a chain. With look, it probes the servers first.
 func (s *proberSet) view(ctx context.Context, product string, look bool) topology.View {
 	all := s.ofProduct(product)
 	if look {
@@ -188,7 +191,7 @@ func (s *proberSet) view(ctx context.Context, product string, look bool) topolog
 	return v
 }
 
-// probeNow probes the given servers at once, and waits up to FreshProbeTimeout for the results.
+// probeNow makes all the given probers probe their servers at once, and waits up to FreshProbeTimeout for the results.
 func (s *proberSet) probeNow(ctx context.Context, all []*runningProber) {
 	ctx, cancel := context.WithTimeout(ctx, FreshProbeTimeout)
 	defer cancel()

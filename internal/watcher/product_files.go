@@ -56,6 +56,7 @@ func (w *Watcher) syncProductFiles(ctx context.Context, s *productFileSync) {
 	}
 }
 
+// recordProductFilesError stores the result (err) of writing the per-product config files to one store, and logs an error if it is new.
 func (w *Watcher) recordProductFilesError(ctx context.Context, s *productFileSync, err error) {
 	w.mu.Lock()
 	was := s.err

@@ -9,7 +9,7 @@ import (
 // donorEvery is how often a controller checks an unhealthy chain for a clone donor.
 const donorEvery = time.Second
 
-// trackDonor records when a clone donor was last available. An automatic restore from a backup starts only some time after that.
+// trackDonor records when a clone donor was last available. An automatic restore from a backup starts only after some time without a donor.
 func (m *Controller) trackDonor(c *topology.Assessment) {
 	now := c.Now
 	if now.Sub(m.donorSoughtAt).Abs() < donorEvery {

@@ -47,8 +47,8 @@ func renderProduct(c topology.Chain) publish.Product {
 	return p
 }
 
-// publishInput returns what must be published: the products that failoverd manages. An observed product is included only after a
-// promotion.
+// publishInput returns what the config for web servers must contain: the products that failoverd manages. A product in observe mode is
+// included only after a promotion. head is the newest published config, or nil.
 func publishInput(s *journal.State, head *publish.Head) publish.Input {
 	in := publish.Input{Products: make(map[string]publish.Product, len(s.Products)), LastVersion: s.Head.Version, Last: head,
 		Zones: []string{}}
@@ -93,7 +93,7 @@ func CheckConfigSize(chains []topology.Chain) error {
 	return nil
 }
 
-// configMatches reports whether the published config shows the chain's current state.
+// configMatches reports whether the published config (head) shows the chain's current state.
 func configMatches(head *publish.Head, c topology.Chain) bool {
 	if head == nil {
 		return false

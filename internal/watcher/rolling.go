@@ -17,7 +17,8 @@ type rollingWait struct {
 	since   time.Time
 }
 
-// advanceRollingRestart takes the next step of the product's rolling restart. It runs when a tick has found nothing else to do.
+// advanceRollingRestart takes the next step of the product's rolling restart. It runs when the controller has nothing else to do. again is
+// true if the next tick should follow at once.
 func (m *Controller) advanceRollingRestart(ctx context.Context) (again bool, err error) {
 	p, ok := m.env.Product(m.product)
 	if !ok || p.Open != nil || p.Rolling == nil || !p.Rolling.Unfinished() && p.Rolling.Out == "" {
@@ -51,6 +52,7 @@ func (m *Controller) advanceRollingRestart(ctx context.Context) (again bool, err
 	return err == nil, err
 }
 
+// commitRolling stores next as the state of the product's rolling restart in the journal, and logs it.
 func (m *Controller) commitRolling(ctx context.Context, next promote.Rolling) error {
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: "failoverd",
 		Roll: &journal.SetRollingRestart{Product: m.product, Next: next}})

@@ -14,7 +14,8 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// resumePlan decides whether the open plan continues, and runs its next steps. Any leader can do so, whichever accepted the plan.
+// resumePlan decides whether the plan in progress continues, and runs its next steps, even if an earlier leader started it. again is true
+// if the next tick should follow at once.
 func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again bool, err error) {
 	open := *p.Open
 	failed := ""
@@ -86,8 +87,8 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 	return true, nil
 }
 
-// runStep runs the open plan's next step and commits its result. done is false if the step must be tried again later. An error means that
-// this leader cannot go on.
+// runStep runs the next step of the plan in progress and commits its result. done is false if the step must be tried again later. An error
+// means that this leader cannot go on.
 func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool, err error) {
 	open := *p.Open
 	step := open.Steps()[open.Next]
@@ -117,7 +118,8 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 	return m.commitStepDone(ctx, open, note)
 }
 
-// commitStepDone records in the journal that the plan's next step has finished. The bool is true unless there is an error.
+// commitStepDone records in the journal that the next step of the plan in progress (open) has finished, with the result note. The bool
+// means "step done", and is true unless there is an error.
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedAt = "", ""
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{
@@ -150,7 +152,7 @@ func (m *Controller) explainBlockedLogins(ctx context.Context, p journal.Product
 // KillAdvice returns the text that tells an operator to kill mysqld on the server.
 func KillAdvice(server string) string { return "kill mysqld on " + server }
 
-// resetAfterPromotion discards probe results from before a promotion, and the high-water mark if the plan accepted data loss.
+// resetAfterPromotion discards probe results from before a promotion, and the known committed GTIDs if the plan accepted data loss.
 func (m *Controller) resetAfterPromotion(plan promote.Plan) {
 	m.settledAt = m.env.Now()
 	m.guarded.Store(&planBaseline{m.backoffs.activeAt(m.settledAt), m.settledAt})
@@ -172,7 +174,8 @@ func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step,
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), At: m.env.Now()})
 }
 
-// recordStepUnderway records that a step is still running normally, and shows its progress in the status.
+// recordStepUnderway records that a step of the plan in progress (open) is still running normally. err is no failure: its text describes
+// the progress, and is shown in the status.
 func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step, err error) {
 	if m.underway != stepKey(open) {
 		m.logEvent("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
@@ -181,7 +184,8 @@ func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), Underway: true, At: m.env.Now()})
 }
 
-// endPlanEarly aborts or supersedes the open plan, as course says.
+// endPlanEarly ends the plan in progress (open) for the reason why. course says whether to abort the plan, or to count its promotion as
+// done (supersede). again is true if the next tick should follow at once.
 func (m *Controller) endPlanEarly(ctx context.Context, open promote.Progress, course promote.Course, why string) (again bool, err error) {
 	end := &journal.EndPlan{Product: m.product, Plan: open.Plan.ID, Why: why, Outright: open.Undoing, GivesWay: course == promote.GiveWay}
 	c := journal.Command{At: m.env.Now(), Actor: open.Plan.Actor}
@@ -212,8 +216,9 @@ func (m *Controller) endPlanEarly(ctx context.Context, open promote.Progress, co
 // failoverTargetTimeout is how long a failover tries to prepare its target before another server, if there is one, is promoted instead.
 const failoverTargetTimeout = 10 * time.Second
 
-// backOffStuckTarget makes a failover prefer other servers once its target has failed for failoverTargetTimeout. The time restarts whenever
-// the target, or a semi-sync replica that it must catch up from, applies more relay log: another server would wait at least as long.
+// backOffStuckTarget makes a failover prefer other servers once preparing its target has failed for failoverTargetTimeout. That timer
+// restarts whenever the target, or a semi-sync replica that it must catch up from, applies more relay log: another server would have to
+// wait at least as long.
 func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Plan) {
 	if plan.Kind != promote.Failover {
 		return

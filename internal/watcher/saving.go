@@ -25,7 +25,7 @@ type SaveFunc func(ctx context.Context, product string, epoch uint64, s topology
 // between the step's tries. It ends with the leadership.
 type errantSaver struct {
 	save SaveFunc
-	term context.Context
+	term context.Context // ends with this watcher's leadership
 
 	mu      sync.Mutex
 	running map[string]*saveJob // by product and server
@@ -34,15 +34,16 @@ type errantSaver struct {
 
 // saveJob is one background save of a server's errant transactions.
 type saveJob struct {
-	set    topology.GTIDSet
+	set    topology.GTIDSet // the transactions to save
 	since  time.Time
 	cancel context.CancelFunc
 
 	done  chan struct{} // closed when where and err are known
-	where string
+	where string        // their location in the object store
 	err   error
 }
 
+// newErrantSaver returns a saver that stores errant transactions with save in the background, until the leadership term ends.
 func newErrantSaver(term context.Context, save SaveFunc) *errantSaver {
 	return &errantSaver{save: save, term: term, running: map[string]*saveJob{}}
 }
@@ -69,6 +70,8 @@ func (s *errantSaver) await(ctx context.Context, product string, epoch uint64, s
 	}
 }
 
+// begin starts to save the server's errant transactions (set) in the background, or returns the existing job for the same set. It cancels
+// that server's job for any other set.
 func (s *errantSaver) begin(product string, epoch uint64, server topology.Server, set topology.GTIDSet) *saveJob {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +93,7 @@ func (s *errantSaver) begin(product string, epoch uint64, server topology.Server
 	return one
 }
 
-// forget drops a finished save, so that the next caller starts a new one, which finds the saved data in the store.
+// forget drops a finished save of errant transactions (one). The next caller starts a new job, which finds the saved data in the store.
 func (s *errantSaver) forget(product string, server topology.Server, one *saveJob) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +102,8 @@ func (s *errantSaver) forget(product string, server topology.Server, one *saveJo
 	}
 }
 
-// wait blocks until all saves have ended. Call it after the leadership term has ended.
+// wait blocks until all background saves of errant transactions have ended. Call it after the leadership term has ended.
 func (s *errantSaver) wait() { s.work.Wait() }
 
+// saveJobKey returns the map key of the job that saves a server's errant transactions.
 func saveJobKey(product string, server topology.Server) string { return product + "/" + server.Name }

@@ -13,7 +13,7 @@ import (
 )
 
 // runScheduledSwitchover starts a scheduled switchover once it is due. While the chain is unhealthy it retries until
-// journal.ScheduledTimeout, then records in the history why the switchover was skipped.
+// journal.ScheduledTimeout, then records in the history why the switchover was skipped. accepted is true if its plan was committed.
 func (m *Controller) runScheduledSwitchover(ctx context.Context, p journal.Product, c *topology.Assessment) (accepted bool, err error) {
 	s := *p.Scheduled
 	due, missed := s.Due(p.Chain.Epoch, c.Now)

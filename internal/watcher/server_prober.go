@@ -11,8 +11,8 @@ import (
 
 // Probe is one watcher's connection to one MySQL server, for pings, status probes and heartbeat writes.
 type Probe interface {
-	// Ping connects if needed, runs a query, and returns how the server answered. The error is nil only with topology.Answered, and contains
-	// no secret.
+	// Ping connects if needed, runs a query, and returns how the server answered. The error is nil only with topology.Answered, and never
+	// contains a secret.
 	Ping(ctx context.Context) (topology.Contact, error)
 	// Lost returns a channel that signals when the server closes the ping connection between two pings.
 	Lost() <-chan struct{}
@@ -49,11 +49,11 @@ type serverProber struct {
 	watcher string // this watcher's name
 	server  topology.Server
 	probe   Probe
-	every   time.Duration
+	every   time.Duration // the ping interval
 	after   time.Duration // the delay before the first ping
-	pace    *pacer
-	pings   phase
-	looks   probeSchedule
+	pace    *pacer        // slows probing under CPU overload
+	pings   phase         // the offset of the pings within their interval
+	looks   probeSchedule // which pings are followed by a status probe
 	// changed is called when the server's reachability or state changes, so that the leader need not wait for its next tick.
 	changed func()
 	wanted  chan chan struct{} // requests an immediate status probe
@@ -68,6 +68,8 @@ type serverProber struct {
 	beats    heartbeat
 }
 
+// newServerProber returns the named watcher's prober of one server. It pings through the connection probe at the interval every, and calls
+// changed when the server's reachability or state changes.
 func newServerProber(watcher string, server topology.Server, probe Probe, every time.Duration, changed func()) *serverProber {
 	pings := randomPhase()
 	return &serverProber{pings: pings, looks: newProbeSchedule(pings, every), watcher: watcher, server: server, probe: probe, every: every,
@@ -114,7 +116,7 @@ func (s *serverProber) run(ctx context.Context) {
 	}
 }
 
-// probeInsteadOfPing runs a due status probe in place of the next ping, and reports whether that worked. With many servers it saves a
+// probeInsteadOfPing runs a due status probe in place of the next ping, and reports whether that worked. With many servers this saves a
 // fifth of the pings.
 func (s *serverProber) probeInsteadOfPing(ctx context.Context) bool {
 	if !s.quick || !s.pace.many.Load() {
@@ -130,7 +132,7 @@ func (s *serverProber) probeInsteadOfPing(ctx context.Context) bool {
 	return true
 }
 
-// pingAndProbe pings the server, then runs a status probe if one is due, was asked for, or the contact has changed.
+// pingAndProbe pings the server, then runs a status probe if one is due, was requested (asked), or the server's reachability has changed.
 func (s *serverProber) pingAndProbe(ctx context.Context, asked bool) {
 	sent := time.Now()
 	s.mu.Lock()
@@ -172,6 +174,7 @@ func (s *serverProber) pingAndProbe(ctx context.Context, asked bool) {
 	}
 }
 
+// runStatusProbe reads the server's status, with the timeout within, and records the result.
 func (s *serverProber) runStatusProbe(ctx context.Context, within time.Duration) error {
 	look, cancel := s.pace.withTimeout(ctx, within)
 	defer cancel()
@@ -212,7 +215,7 @@ func needsImmediateTick(was, now *topology.Facts) bool {
 		now.Source.Waiting > 0
 }
 
-// setMeasuresLag sets whether this server's replication lag is read from the heartbeat table.
+// setMeasuresLag sets whether this server's replication lag is read from the heartbeat table (shows) or not.
 func (s *serverProber) setMeasuresLag(shows bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -253,6 +256,7 @@ func (s *serverProber) isNew() bool {
 	return s.seen.Contact() == ""
 }
 
+// sighting returns the server's current state as this watcher sees it: its reachability and latest probe result.
 func (s *serverProber) sighting() topology.Sighting {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 // sourceSilenceMeter measures, by the watcher's monotonic clock, how long a replica has heard nothing from its source. The replica's own
 // figure uses its wall clock. If that clock is set back, the figure hides a frozen source until the clock has caught up.
 type sourceSilenceMeter struct {
-	source, signs string
-	since         time.Time
+	source, signs string    // the source's address, and a value that changes whenever it sends anything
+	since         time.Time // when either of them last changed
 }
 
 // These bound how far the silence that a replica reports may differ from the measured one: it may be longer by

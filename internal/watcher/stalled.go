@@ -28,7 +28,7 @@ func (w *Watcher) Stalled(ran time.Duration) (what string, age time.Duration) {
 	return w.stalls.Stalled()
 }
 
-// monitoredEnv wraps a controller's Environment, and reports its calls to the stall detector as progress.
+// monitoredEnv wraps a controller's Environment, and reports its calls as progress to the stall detector, which finds stuck loops.
 type monitoredEnv struct {
 	Environment
 	loop *stall.Loop
@@ -64,7 +64,7 @@ func (b *monitoredEnv) World(chain topology.Chain) promote.World {
 	return b.Environment.World(chain)
 }
 
-// monitoredProbes wraps dial, so that the stall detector sees a prober that hangs in a ping or probe.
+// monitoredProbes wraps dial, which connects to a server, so that the detector of stuck loops (stalls) sees a hanging ping or probe.
 func monitoredProbes(stalls *stall.Detector, dial func(topology.Server) Probe) func(topology.Server) Probe {
 	return func(s topology.Server) Probe {
 		return &monitoredProbe{dial(s), stalls.Loop("the prober of "+s.Name, proberStallTimeout)}
@@ -77,6 +77,7 @@ type monitoredProbe struct {
 	loop *stall.Loop
 }
 
+// Ping pings the server while the detector of stuck loops times the call.
 func (b *monitoredProbe) Ping(ctx context.Context) (topology.Contact, error) {
 	b.loop.Beat()
 	defer b.loop.Idle()

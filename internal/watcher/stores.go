@@ -27,7 +27,8 @@ type StoreStatus struct {
 	Behind time.Time
 }
 
-// afterWrite returns the status after an attempt to write the newest config. version is what the store holds now.
+// afterWrite returns the store's status after an attempt to write the config version newest. version is what the store holds now, and err
+// is the attempt's error.
 func (s StoreStatus) afterWrite(version, newest uint64, err error, now time.Time) StoreStatus {
 	s.Version, s.Err, s.At = version, err, now
 	switch {
@@ -39,8 +40,8 @@ func (s StoreStatus) afterWrite(version, newest uint64, err error, now time.Time
 	return s
 }
 
-// newestSince returns the newest config version. read is the version that the caller fetched before it took w.mu; the journal may have a
-// later one by now.
+// newestSince returns the newest config version: the journal's current one, or read if that is higher. read is the version that the caller
+// fetched before it took w.mu.
 func (w *Watcher) newestSince(read uint64) uint64 { return max(read, w.refused.version) }
 
 // Stores returns the status of each object store of the published config, the primary first.
@@ -121,7 +122,8 @@ func (w *Watcher) syncMirror(ctx context.Context, s *mirrorSync) {
 	}
 }
 
-// writeMirror writes the newest config to a mirror store. wrong is the error from reading that store just before, if any.
+// writeMirror writes the newest config to a mirror store. try limits this attempt, and ctx is the whole loop's context. wrong is the error
+// from reading that store just before, if any.
 func (w *Watcher) writeMirror(ctx, try context.Context, s *mirrorSync, wrong error) {
 	switch {
 	case errors.Is(wrong, publish.ErrDamaged): // and is replaced now
@@ -141,7 +143,8 @@ func (w *Watcher) writeMirror(ctx, try context.Context, s *mirrorSync, wrong err
 	w.recordMirrorStatus(ctx, s, has, err)
 }
 
-// recordMirrorStatus records which config a mirror store holds. has is nil if the store has no valid one or does not answer.
+// recordMirrorStatus records which config a mirror store holds. has is that config, or nil if the store has no valid one or does not
+// answer. err is the error of the latest attempt.
 func (w *Watcher) recordMirrorStatus(ctx context.Context, s *mirrorSync, has *publish.Head, err error) {
 	newest := w.machine.head().Version
 	w.mu.Lock()

@@ -33,7 +33,9 @@ type Node interface {
 	Voters() int
 }
 
-// Publisher signs the config for web servers, announces it to the watchers and writes it to the object store. See publish.Publisher.
+// Publisher signs the config for web servers, commits it to the journal (Announce) and writes it to the object store (Publish). Read reads
+// the store. Supersede makes the next config newer than head, one found in a mirror store. Resign drops unstored configs when the
+// leadership ends.
 type Publisher interface {
 	Announce(ctx context.Context, in publish.Input) (publish.Result, error)
 	Publish(ctx context.Context, in publish.Input) (publish.Result, error)
@@ -48,12 +50,12 @@ type Config struct {
 	Logger hclog.Logger
 	// Dial connects a prober to a server.
 	Dial func(topology.Server) Probe
-	// Open returns the connection that plans use to change a server. It calls admit before it uses each new MySQL session.
+	// Open returns the connection that plans use to change a server. It calls admit, a leadership check, before using a new MySQL session.
 	Open func(s topology.Server, admit func(context.Context) error) promote.Server
-	// Peers asks the other watchers for their views.
+	// Peers asks the other watchers for their probe results.
 	Peers Peers
-	// MarksTogether reports whether the named watchers can all read batched high-water marks (journal.RaiseHighWater.More). If it is nil,
-	// marks are not batched.
+	// MarksTogether reports whether the named watchers can all read a journal entry with the high-water marks (committed GTIDs) of several
+	// chains. If it is nil, marks are not batched.
 	MarksTogether func(others []string) bool
 	// NewPublisher creates the publisher. announce commits a config to the journal and serves it.
 	NewPublisher func(announce func(context.Context, *publish.Head) error) Publisher
@@ -88,8 +90,8 @@ type Watcher struct {
 	dumps     DumpServices
 	stops     Stops
 
-	failovers  sync.Mutex // held while a failover is proposed
-	announcing *semaphore.Weighted
+	failovers  sync.Mutex                   // held while a failover is proposed
+	announcing *semaphore.Weighted          // held while a new config is announced
 	announced  atomic.Pointer[publish.Head] // this watcher's latest config, which needs no verifying when the journal applies it
 
 	moved     chan struct{} // the journal changed
@@ -101,22 +103,22 @@ type Watcher struct {
 	touched      map[string]bool // products that the journal changed since the probers were adapted; "" stands for all
 	marks        highWaterBatcher
 	controllers  map[string]*Controller
-	wakes        map[string]chan struct{}
-	settled      map[string]time.Time // when the journal last recorded a change of each chain; "" stands for all
-	stored       StoreStatus
-	further      []*mirrorSync
+	wakes        map[string]chan struct{} // makes a product's controller tick at once
+	settled      map[string]time.Time     // when the journal last recorded a change of each chain; "" stands for all
+	stored       StoreStatus              // the status of the primary object store
+	further      []*mirrorSync            // the mirror stores
 	productSyncs []*productFileSync
-	refused      rejectedConfig
+	refused      rejectedConfig // the latest config's version, and any error in its signature
 }
 
-// rejectedConfig records a published config in the journal that no trusted key has signed.
+// rejectedConfig records the journal's latest published config, and why its signature was rejected. why is nil if it was accepted.
 type rejectedConfig struct {
 	version uint64
 	why     error
 	at      time.Time
 }
 
-// New returns a watcher. Pass its Machine to the Raft node that Run is given.
+// New returns a watcher. Create a Raft node with the watcher's state machine (Machine), then pass that node to Run.
 func New(cfg Config) *Watcher {
 	w := &Watcher{cfg: cfg, log: cfg.Logger, feed: publish.NewFeed(), announcing: semaphore.NewWeighted(1),
 		moved: make(chan struct{}, 1), storeSoon: make(chan struct{}, 1),
@@ -190,7 +192,7 @@ func (w *Watcher) onJournalChange(c journal.Command) {
 	}
 }
 
-// lastChangeAt returns when the journal last recorded a change of the chain. Later probe results are valid, whichever watcher leads.
+// lastChangeAt returns when the journal last recorded a change of the chain. Probe results since then are valid under any leader.
 func (w *Watcher) lastChangeAt(product string) time.Time {
 	if all := w.settled[""]; all.After(w.settled[product]) {
 		return all
@@ -220,8 +222,8 @@ func (w *Watcher) Controller(product string) (Status, bool) {
 	return m.Status(), true
 }
 
-// Case collects what the failover rules need to judge a product; with look, it probes first. The leader adds its controller's high-water
-// mark, which is seconds ahead of the journal's.
+// Case collects what the failover rules need to judge a product; with look, it probes first. The leader adds the committed GTIDs that its
+// controller knows, which are seconds ahead of the journal's.
 func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology.Case, error) {
 	p, ok := w.machine.product(product)
 	if !ok {
@@ -308,6 +310,7 @@ func (w *Watcher) syncProbers(ctx context.Context) {
 	}
 }
 
+// logSlowdown logs that probing has slowed down for lack of CPU (slow), or is back at its normal rate.
 func (w *Watcher) logSlowdown(slow bool) {
 	if slow {
 		w.log.Warn("servers are probed less often: this machine is too busy to keep up", "help",
@@ -355,12 +358,13 @@ func (w *Watcher) announce(ctx context.Context, head *publish.Head) error {
 	return err
 }
 
+// publishInput returns what the config for web servers must contain, according to the journal.
 func (w *Watcher) publishInput() publish.Input {
 	return publishInput(w.machine.stateCopy(), w.feed.Head())
 }
 
 // logRejectedConfig logs an error if the newest config has stayed unverifiable for rejectedConfigGrace. At startup the journal first
-// replays old ones, whose key may be gone.
+// replays old configs, whose signing key may be gone.
 func (w *Watcher) logRejectedConfig() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -12,19 +12,22 @@ import (
 
 // serverPool holds the leader's MySQL connections for one term. They are kept between plans, because connecting would lengthen an outage.
 type serverPool struct {
-	open    func(topology.Server) promote.Server
-	publish func(ctx context.Context, product string) error
-	savings *errantSaver
+	open    func(topology.Server) promote.Server            // connects to a server
+	publish func(ctx context.Context, product string) error // updates the config for web servers
+	savings *errantSaver                                    // saves errant transactions in the background
 
 	mu      sync.Mutex
 	servers map[string]promote.Server // by address
 }
 
+// newServerPool returns an empty pool of the leader's MySQL connections. open connects to a server, publish updates a product's config for
+// web servers, and s saves errant transactions.
 func newServerPool(open func(topology.Server) promote.Server, publish func(context.Context, string) error, s *errantSaver) *serverPool {
 	return &serverPool{open: open, publish: publish, savings: s, servers: map[string]promote.Server{}}
 }
 
-// chainWorld implements promote.World for one chain's plans: servers, guards, web servers and saving of errant transactions.
+// chainWorld gives one chain's plans access to the outside (promote.World): MySQL servers, host agents (Guards), web servers (Followers)
+// and the store for errant transactions.
 type chainWorld struct {
 	*serverPool
 	Guards
@@ -32,7 +35,8 @@ type chainWorld struct {
 	epoch uint64
 }
 
-// Save copies a server's errant transactions (set) to the object store, and returns their location. See errantSaver.await.
+// Save copies a server's errant transactions (set) to the object store, and returns their location. If that takes too long, it returns
+// promote.ErrUnderway and the copy goes on in the background.
 func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (string, error) {
 	return w.savings.await(ctx, product, w.epoch, s, set)
 }
@@ -77,7 +81,7 @@ func (w *serverPool) Pause(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// close waits for running saves and closes all MySQL connections, at the end of a term.
+// close waits for running saves of errant transactions and closes all MySQL connections, at the end of a leadership term.
 func (w *serverPool) close() {
 	w.savings.wait()
 	w.mu.Lock()

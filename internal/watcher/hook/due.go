@@ -20,6 +20,7 @@ type promotion struct {
 	fromAt, toAt  string // their addresses, as host:port
 }
 
+// promotionOfPlan describes the product's running failover or switchover for a hook.
 func promotionOfPlan(p journal.Product) promotion {
 	plan := p.Open.Plan
 	return promotion{product: plan.Product, kind: plan.Kind, plan: plan.ID, epoch: plan.Epoch, reason: plan.Why, actor: plan.Actor,
@@ -37,6 +38,7 @@ func promotionOfEntry(e journal.Entry, chain topology.Chain) promotion {
 	return out
 }
 
+// withAddresses returns p with the addresses of the old and the new master filled in from the chain.
 func (p promotion) withAddresses(chain topology.Chain) promotion {
 	for _, s := range chain.Servers {
 		switch s.Name {
@@ -49,7 +51,8 @@ func (p promotion) withAddresses(chain topology.Chain) promotion {
 	return p
 }
 
-// environment returns the FAILOVERD_* environment variables that describe the promotion to a hook.
+// environment returns the FAILOVERD_* environment variables that describe the promotion to a hook. moment says when the hook runs: before
+// the promotion, after it, or on its failure.
 func (p promotion) environment(moment journal.HookPoint) []string {
 	reason := strings.ReplaceAll(p.reason, "\x00", "") // no variable can hold it
 	if len(reason) > maxReasonBytes {
@@ -71,7 +74,7 @@ func (p promotion) environment(moment journal.HookPoint) []string {
 // maxReasonBytes limits FAILOVERD_REASON, because the kernel refuses environment variables that are too long.
 const maxReasonBytes = 4 << 10
 
-// dueHooks identifies hooks that must still run: a promotion, and the point in it.
+// dueHooks identifies hooks that must still run: their promotion (about), and whether they follow its success or its failure (moment).
 type dueHooks struct {
 	moment journal.HookPoint
 	about  promotion
@@ -107,7 +110,7 @@ func findDueHooks(s *journal.State) []dueHooks {
 	return out
 }
 
-// isPublished reports whether a promotion's new master is writable and in the published config.
+// isPublished reports whether the new master of a promotion in progress (open) is writable and in the published config.
 func isPublished(open promote.Progress) bool {
 	i := slices.IndexFunc(open.Plan.Steps, func(s promote.Step) bool { return s.Goal == promote.Published })
 	return open.Opened() && i >= 0 && open.Next > i

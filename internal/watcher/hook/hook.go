@@ -22,7 +22,7 @@ import (
 // Hook is an operator's command that runs before or after a promotion, or when one fails.
 type Hook struct {
 	Name   string
-	Moment journal.HookPoint
+	Moment journal.HookPoint // before, after or failed
 	// Kinds lists the kinds of promotion that the hook runs for.
 	Kinds []promote.Kind
 	// Command is the program and its arguments; no shell reads them.
@@ -77,8 +77,8 @@ func (r *Runner) Before(ctx context.Context, p journal.Product) error {
 	return nil
 }
 
-// runBeforeOnce runs a promotion's "before" hooks and returns their results. If this process has already run them, it only retries
-// recording the results in the journal.
+// runBeforeOnce runs the "before" hooks of the promotion about, and returns their results. If this process has already run them, it only
+// retries recording the results in the journal.
 func (r *Runner) runBeforeOnce(ctx context.Context, about promotion) journal.Hooks {
 	r.mu.Lock()
 	last := r.before[about.product]
@@ -135,7 +135,7 @@ func (r *Runner) Run(ctx context.Context) {
 // minScanInterval limits how often the journal is scanned for due hooks.
 const minScanInterval = 20 * time.Millisecond
 
-// runHooks runs the hooks of one point in a promotion in parallel, and records their results.
+// runHooks runs the hooks for one point (moment) of a promotion (about) in parallel, and records their results.
 func (r *Runner) runHooks(ctx context.Context, moment journal.HookPoint, about promotion) journal.Hooks {
 	var wg sync.WaitGroup
 	var hooks []Hook
@@ -173,6 +173,7 @@ func (r *Runner) runHooks(ctx context.Context, moment journal.HookPoint, about p
 	return ran
 }
 
+// recordResults commits the results of a promotion's hooks (ran) to the journal. A failure is only logged.
 func (r *Runner) recordResults(ctx context.Context, about promotion, ran journal.Hooks) {
 	_, err := r.Journal.Propose(ctx,
 		journal.Command{At: time.Now(), Actor: "failoverd", Hooked: &journal.HooksDone{Product: about.product, Plan: about.plan, Hooks: ran}})

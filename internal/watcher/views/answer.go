@@ -9,14 +9,15 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Baseline is the leader's copy of another watcher's latest views, to which the next delta reply is applied.
+// Baseline is the leader's copy of another watcher's latest views (probe results). The next reply may contain only the changes to it.
 type Baseline struct {
-	ID        string
+	ID        string                                  // the ID of the reply that the copy is from
 	sightings map[string]map[string]topology.Sighting // by product and server; read-only
 }
 
-// Read decodes a reply that is relative to the baseline a, and returns the full views and the next baseline. After an error the next
-// baseline is empty, so that everything is requested again. own returns this watcher's own probe result for a server, or nil.
+// Read decodes a reply that may hold only the changes since the baseline a. It returns the full views (probe results) and the next
+// baseline. After an error the next baseline is empty, so that everything is requested again. own returns this watcher's own probe result
+// for a server, or nil.
 func (a Baseline) Read(reply Reply, own func(product, server string) *topology.Facts) ([]topology.View, Baseline, error) {
 	if reply.Passed != "" {
 		all := make([]serverDelta, 0, 2*len(a.sightings))
@@ -37,8 +38,9 @@ func (a Baseline) Read(reply Reply, own func(product, server string) *topology.F
 	return views, a.fillOmitted(reply.ID, views, own), nil
 }
 
-// fillOmitted fills in the facts and settings that a reply omitted as unchanged, and returns the next baseline. A sighting without facts
-// has no FactsAge. Settings equal to this watcher's own (own, which may return nil) are shared, to save memory.
+// fillOmitted fills into views the probe results and settings that the reply with this id omitted as unchanged, and returns the next
+// baseline. own returns this watcher's probe result for a server, or nil; equal settings are shared with it to save memory. A server
+// without a probe result has no FactsAge.
 func (a Baseline) fillOmitted(id string, views []topology.View, own func(product, server string) *topology.Facts) Baseline {
 	next := Baseline{ID: id, sightings: make(map[string]map[string]topology.Sighting, len(views))}
 	for _, v := range views {
@@ -65,7 +67,7 @@ func (a Baseline) fillOmitted(id string, views []topology.View, own func(product
 	return next
 }
 
-// shareSettings makes read use other's settings map if the two are equal, to save memory.
+// shareSettings makes the probe result read use the MySQL settings map of other if the two maps are equal, to save memory.
 func shareSettings(read, other *topology.Facts) {
 	if other != nil && maps.Equal(other.Settings, read.Settings) {
 		read.Settings = other.Settings

@@ -13,27 +13,27 @@ import (
 type serverDelta struct {
 	Product  string             `json:"product"`
 	Server   string             `json:"server"`
-	Sighting *topology.Sighting `json:"sighting,omitempty"` // without its Facts; nil if the server is healthy
+	Sighting *topology.Sighting `json:"sighting,omitempty"` // reachability, without the probe result; nil if the server is healthy
 	FactsAge topology.Duration  `json:"factsAge,omitempty"` // the age of the new probe result, if there is one
-	Advance  *factsDelta        `json:"advance,omitempty"`
-	Facts    *topology.Facts    `json:"facts,omitempty"` // the full probe result, if Advance cannot express the change
+	Advance  *factsDelta        `json:"advance,omitempty"`  // the routine changes since the previous probe result
+	Facts    *topology.Facts    `json:"facts,omitempty"`    // the full probe result, if Advance cannot express the change
 }
 
 // factsDelta holds the facts that change with every probe of a healthy server, such as new GTIDs and uptime.
 type factsDelta struct {
 	Executed     topology.GTIDSet  `json:"executed,omitzero"` // the GTIDs executed since the previous probe
 	Received     topology.GTIDSet  `json:"received,omitzero"` // the GTIDs received since the previous probe
-	Silence      topology.Duration `json:"silence,omitempty"`
-	Signs        string            `json:"signs,omitempty"`
-	Behind       topology.Duration `json:"behind,omitempty"`
-	Drain        topology.Duration `json:"drain,omitempty"`
-	Rate         int               `json:"rate,omitempty"`
-	Waiting      int               `json:"waiting,omitempty"`
+	Silence      topology.Duration `json:"silence,omitempty"` // the time since the source last sent anything
+	Signs        string            `json:"signs,omitempty"`   // changes whenever the source sends anything
+	Behind       topology.Duration `json:"behind,omitempty"`  // the applier's lag
+	Drain        topology.Duration `json:"drain,omitempty"`   // the estimated time to apply the relay log
+	Rate         int               `json:"rate,omitempty"`    // transactions per second
+	Waiting      int               `json:"waiting,omitempty"` // sessions that wait for a semi-sync acknowledgement
 	HeartbeatLag topology.Duration `json:"heartbeatLag,omitempty"`
 	Uptime       topology.Duration `json:"uptime,omitempty"`
 }
 
-// diffViews returns the changes in views since the reply last. It returns false if a full reply is needed.
+// diffViews returns how the probe results (views) have changed since an earlier reply (last). It returns false if a full reply is needed.
 func diffViews(views []topology.View, last sentReply) ([]serverDelta, bool) {
 	known := 0 // of what was told last. A server may be new: at the start some are in each answer
 	out := make([]serverDelta, 0, 2*len(views))
@@ -71,7 +71,7 @@ func diffViews(views []topology.View, last sentReply) ([]serverDelta, bool) {
 	return out, last.id != "" && known == len(last.facts)
 }
 
-// healthySighting returns the sighting of a server that answers and shows no problem.
+// healthySighting returns the state of a server that answers and shows no problem. facts is its probe result, which is age old.
 func healthySighting(server string, facts *topology.Facts, age topology.Duration) topology.Sighting {
 	if facts == nil {
 		age = 0
@@ -96,7 +96,7 @@ func diffFacts(was, now *topology.Facts) *factsDelta {
 	return p
 }
 
-// applyTo returns a copy of was with the delta applied.
+// applyTo returns a copy of the earlier probe result was, with the delta applied.
 func (p *factsDelta) applyTo(was *topology.Facts) *topology.Facts {
 	now := *was
 	now.Executed, now.Source.Waiting, now.HeartbeatLag, now.Uptime = was.Executed.Union(p.Executed), p.Waiting, p.HeartbeatLag, p.Uptime
@@ -110,8 +110,8 @@ func (p *factsDelta) applyTo(was *topology.Facts) *topology.Facts {
 	return &now
 }
 
-// applyDeltas applies the deltas to the baseline's views, and returns the new views and the next baseline. passed is the time since the
-// baseline's reply was made.
+// applyDeltas applies the per-server changes (all) in the reply with this id to the baseline, and returns the full probe results and the
+// next baseline. passed is the time since the baseline's reply was made. own returns this watcher's probe result for a server, or nil.
 func (a Baseline) applyDeltas(id string, all []serverDelta, passed time.Duration,
 	own func(product, server string) *topology.Facts) ([]topology.View,
 	Baseline, error) {

@@ -20,7 +20,7 @@ type Request struct {
 	News  bool   // true if the requester can read a delta reply
 }
 
-// Reply is a watcher's encoded views of all products: in full, or as a delta.
+// Reply is a watcher's encoded views (probe results) of all products: in full, or as a delta.
 type Reply struct {
 	// ID identifies this reply. If a later request passes it as After, the reply to that request omits what has not changed.
 	ID string
@@ -36,7 +36,8 @@ type Encoder struct {
 	latest map[string][]sentReply // by the asking watcher
 }
 
-// Reply encodes the current views, as a delta if possible, and may modify their sightings. id must be unique, even across restarts.
+// Reply encodes the current probe results (views) for request q, as a delta if possible. It may modify views. id names the reply, and must
+// be unique even across restarts.
 func (t *Encoder) Reply(q Request, views []topology.View, id string, now time.Time) (reply Reply, err error) {
 	last := t.record(q.By, q.After, newSentReply(views, id, now))
 	reply.ID = id
@@ -59,8 +60,10 @@ type sentReply struct {
 	facts map[serverKey]*topology.Facts // nil for a server without a probe result, and for each product's own key
 }
 
+// serverKey identifies a server in a map. With an empty server, it stands for the product itself.
 type serverKey struct{ product, server string }
 
+// newSentReply records which probe results (views) the reply with this id contains, so that a later reply can be a delta.
 func newSentReply(views []topology.View, id string, now time.Time) sentReply {
 	a := sentReply{id: id, at: now, facts: make(map[serverKey]*topology.Facts, 5*len(views))}
 	for _, v := range views {
@@ -75,7 +78,7 @@ func newSentReply(views []topology.View, id string, now time.Time) sentReply {
 // maxSentReplies is how many replies to each watcher are remembered as bases for deltas.
 const maxSentReplies = 3
 
-// record remembers next as the latest reply to caller. It returns the earlier reply with the ID after, or a zero one if that is unknown.
+// record remembers next as the latest reply to caller. It returns the earlier reply whose ID equals after, or else a zero value.
 func (t *Encoder) record(caller, after string, next sentReply) (last sentReply) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -90,7 +93,7 @@ func (t *Encoder) record(caller, after string, next sentReply) (last sentReply) 
 	return last
 }
 
-// omitUnchanged removes from views the facts that the earlier reply contained and, with brief, also unchanged settings.
+// omitUnchanged removes from views the probe results that the earlier reply (last) contained and, with brief, unchanged settings.
 func (last sentReply) omitUnchanged(brief bool, views []topology.View) {
 	for _, v := range views {
 		for name, s := range v.Sightings {
