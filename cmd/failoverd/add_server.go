@@ -27,11 +27,11 @@ type addServerFlags struct {
 	replace bool
 	// config is the path of a watcher's configuration file. Its MySQL accounts are used to repair settings.
 	config      string
-	reason      string
+	reason      string // recorded in the history
 	dryRun, yes bool
-	wait        time.Duration
+	wait        time.Duration // how long to wait until the server is in rotation
 	output      format
-	copy        restoreFlags
+	copy        restoreFlags // the backup to restore into the server, with --snapshot
 }
 
 // addServerOutput is what "server add" prints with -o json or -o yaml.
@@ -39,10 +39,10 @@ type addServerOutput struct {
 	Product string        `json:"product"`
 	Server  string        `json:"server"`
 	Addr    string        `json:"addr"`
-	Seat    topology.Seat `json:"seat"`
+	Seat    topology.Seat `json:"seat"` // the server's role in its replica set
 	// Changed is false when the server was in rotation already.
 	Changed bool  `json:"changed"`
-	Ms      int64 `json:"ms"`
+	Ms      int64 `json:"ms"` // how long the command took
 }
 
 func (c *cli) addServerCommand() *cobra.Command {
@@ -113,6 +113,7 @@ func (a *addServerFlags) parseAddress(address string) error {
 	return nil
 }
 
+// addServer runs "server add": it adds a MySQL server to the inventory, and waits until the server is in rotation.
 func (c *cli) addServer(ctx context.Context, a addServerFlags) error {
 	if err := c.checkCanAsk(a.yes || a.dryRun, yesOrDryRun); err != nil {
 		return err
@@ -161,7 +162,7 @@ func (c *cli) encodeAdded(a addServerFlags, done addServerOutput) error {
 	return c.encode(a.output, done)
 }
 
-// addToInventory shows the result of the dry run, asks for confirmation and adds the server to the inventory.
+// addToInventory shows preview, the result of the dry run, asks for confirmation and adds the server to the inventory.
 func (c *cli) addToInventory(ctx context.Context, client *api.Client, a addServerFlags, preview api.AddServerReply) error {
 	if preview.Refusal != nil {
 		repaired, err := c.repairNewServer(ctx, a)
@@ -219,6 +220,7 @@ func (c *cli) requestAddition(ctx context.Context, client *api.Client, a addServ
 	return reply, err
 }
 
+// confirmAddition asks whether to add the server. If its data will be overwritten (losesData), the user must type its name.
 func (c *cli) confirmAddition(ctx context.Context, a addServerFlags, losesData bool) error {
 	switch {
 	case a.yes:

@@ -14,10 +14,10 @@ import (
 	"github.com/failoverd/failoverd/internal/inventory"
 )
 
-// applyFlags holds the flags of "apply".
+// applyFlags holds the flags of "apply", which changes the inventory of products and servers.
 type applyFlags struct {
-	file                       string
-	dryRun, prune, yes, detail bool
+	file                       string // the inventory file, or "-" for standard input
+	dryRun, prune, yes, detail bool   // prune removes products that the file lacks; detail is --detailed-exitcode
 	output                     format
 }
 
@@ -62,6 +62,7 @@ Before a server or a product is removed, failoverd switches semi-sync off there.
 	return c.withConnectionFlags(cmd)
 }
 
+// apply runs "failoverd apply": it adds and changes products as an inventory file describes them.
 func (c *cli) apply(ctx context.Context, a applyFlags) error {
 	source, err := c.readInventory(ctx, a.file)
 	if err != nil {
@@ -114,6 +115,7 @@ func (c *cli) apply(ctx context.Context, a applyFlags) error {
 	return nil
 }
 
+// confirmAndApply asks for confirmation, and then sends the inventory change to the leader.
 func (c *cli) confirmAndApply(ctx context.Context, client *api.Client, a applyFlags, ask api.InventoryRequest) (api.InventoryChange,
 	error) {
 	if err := c.checkCanAsk(a.yes, yesOrDryRun); err != nil {
@@ -133,6 +135,7 @@ func (c *cli) confirmAndApply(ctx context.Context, client *api.Client, a applyFl
 	return change, err
 }
 
+// readInventory reads an inventory file, or standard input if path is "-".
 func (c *cli) readInventory(ctx context.Context, path string) ([]byte, error) {
 	if path == "-" {
 		return textfile.ReadFrom("standard input", c.input(ctx))

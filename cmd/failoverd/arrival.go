@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api/console"
 )
 
-// awaitInRotation asks the leader to admit the server until it is in rotation, and prints what it waits for.
+// awaitInRotation polls the leader until a newly added server is in rotation (serves clients), and prints what the server waits for.
 func (c *cli) awaitInRotation(ctx context.Context, client *api.Client, a addServerFlags) error {
 	w := &leaderWait{work: "the addition of " + a.server.Name, every: pollEvery, limit: a.wait,
 		hint: a.server.Name + " is in the inventory, and a leader goes on with it: the same command again follows it"}

@@ -45,7 +45,7 @@ func (c *cli) checkAsUnit(cmd *cobra.Command, name, config string) (checked bool
 	return true, nil
 }
 
-// readsConfig reports whether a systemd unit's command line uses the configuration file config, explicitly or as the default.
+// readsConfig reports whether line, a systemd unit's command line, uses the configuration file config, explicitly or as cmd's default.
 func readsConfig(line []string, cmd *cobra.Command, config string) bool {
 	if len(line) == 0 || filepath.Base(line[0]) != cmd.Root().Name() {
 		return false

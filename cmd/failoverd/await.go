@@ -29,8 +29,8 @@ type leaderWait struct {
 
 	// waitsFor is what the work waits for, as the last poll has set it.
 	waitsFor string
-	line     *progressLine
-	progress *idleTimeout
+	line     *progressLine // displays waitsFor
+	progress *idleTimeout  // expires after limit
 }
 
 // pollResult tells await how to go on after a poll.
@@ -136,7 +136,7 @@ func (c *cli) retryUpTo(ctx context.Context, limit time.Duration, try func(*prog
 	}
 }
 
-// hasCode reports whether err is a watcher's answer with one of the codes.
+// hasCode reports whether err is an API error with one of the codes.
 func hasCode(err error, codes ...api.Code) bool {
 	answer, is := errors.AsType[*api.Error](err)
 	return is && slices.Contains(codes, answer.Code)

@@ -14,7 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// takeBase takes one physical base backup, and shows its progress.
+// takeBase takes one physical base backup (a copy of the data directory), and shows its progress.
 func (c *cli) takeBase(ctx context.Context, service *backup.Service) error {
 	line := c.newProgressLine()
 	m, err := service.OnceBase(ctx, func(p snapshot.Progress) { line.show(progressText(p.Bytes, p.Estimate, p.Elapsed)) })

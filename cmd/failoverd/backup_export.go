@@ -16,10 +16,10 @@ import (
 
 // exportFlags holds the flags of "backup export". The flags that choose the backup are shared with "backup restore".
 type exportFlags struct {
-	point             restoreFlags
-	dir               string
+	point             restoreFlags // the snapshot and the point in time to export
+	dir               string       // where the files are written
 	tables, databases []string
-	only              []snapshot.TableID
+	only              []snapshot.TableID // tables, parsed
 }
 
 func (c *cli) backupExportCommand() *cobra.Command {
@@ -92,8 +92,8 @@ func (e *exportFlags) parse() (err error) {
 type exportOutput struct {
 	Snapshot     string    `json:"snapshot"`
 	Store        string    `json:"store"`
-	Timeline     uint64    `json:"timeline"`
-	Point        time.Time `json:"point"`
+	Timeline     uint64    `json:"timeline"` // the branch of the backup history
+	Point        time.Time `json:"point"`    // the time that the snapshot's data is from
 	Transactions int64     `json:"transactions"`
 	Last         time.Time `json:"last,omitzero"` // commit time of the last exported transaction
 	Warnings     []string  `json:"warnings,omitempty"`
@@ -157,6 +157,7 @@ func (c *cli) exportBackup(ctx context.Context, product string, e exportFlags) e
 	return differs
 }
 
+// printExported prints what was exported and how to load it. partial is true if only some tables or databases were exported.
 func (c *cli) printExported(done exportOutput, partial bool) {
 	what := fmt.Sprintf("%s, %s rows", plural(done.Tables, "table"), thousands(done.Rows))
 	if done.Transactions > 0 {

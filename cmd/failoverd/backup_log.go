@@ -27,14 +27,14 @@ const (
 
 // logFlags holds the flags of "backup log", and the values that are parsed from them.
 type logFlags struct {
-	from                             repositoryFlags
+	from                             repositoryFlags // the stores to search
 	sinceText, untilText, aroundText string
-	tables, kinds                    []string
-	all                              bool
+	tables, kinds                    []string // kinds are the kinds of change to list (--kind)
+	all                              bool     // list every match, without a limit
 	output                           format
 	request                          binlog.ScanRequest
 	filter                           search.Filter
-	around                           time.Time
+	around                           time.Time // the middle of the searched time range (--around)
 }
 
 func (c *cli) backupLogCommand() *cobra.Command {
@@ -123,14 +123,14 @@ func (l *logFlags) parse(now time.Time) (err error) {
 type logSearchResult struct {
 	// Complete is false if the search was interrupted or failed.
 	Complete bool      `json:"complete"`
-	Timeline uint64    `json:"timeline"`
+	Timeline uint64    `json:"timeline"` // the branch of the backup history that was searched
 	Begins   time.Time `json:"begins,omitzero"`
 	Ends     time.Time `json:"ends,omitzero"`
 	Gaps     []string  `json:"gaps"`
 	LeftOut  string    `json:"leftOut,omitempty"` // GTIDs that did not survive a promotion
-	Read     int64     `json:"read"`
+	Read     int64     `json:"read"`              // number of transactions read
 	Matched  int64     `json:"matched"`
-	Undo     []logUndo `json:"undo"`
+	Undo     []logUndo `json:"undo"` // matches that the user may want to undo
 	// KeysUnknown is the reason why the foreign keys could not be read. Changes by foreign key cascades may then be missing.
 	KeysUnknown string `json:"keysUnknown,omitempty"`
 }
@@ -197,8 +197,8 @@ func (c *cli) searchLog(ctx context.Context, l logFlags) error {
 	return errors.Join(err, printer.finish(found, l))
 }
 
-// undoCommand returns the "backup restore" command that restores the data that t destroyed, from the stores and the backup timeline that
-// were searched.
+// undoCommand returns the "backup restore" command that brings back the data that t destroyed. The command uses the stores and the timeline
+// (branch of the backup history) that were searched.
 func (l logFlags) undoCommand(t search.Transaction) string {
 	var chosen []string
 	undo := l.filter.Undo(t)

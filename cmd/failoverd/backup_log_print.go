@@ -17,7 +17,7 @@ import (
 type logPrinter struct {
 	*cli
 	output format
-	count  int64
+	count  int64 // transactions printed so far
 }
 
 func (c *cli) newLogPrinter(output format) *logPrinter { return &logPrinter{cli: c, output: output} }
@@ -117,6 +117,7 @@ func (p *logPrinter) finishYAML(object string) error {
 	return err
 }
 
+// printSummary prints the summary of a binary log search as text.
 func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	if p.count > 0 {
 		p.println()

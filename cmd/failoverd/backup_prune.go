@@ -73,7 +73,7 @@ restored. Shorten it only while no snapshot of the product runs ("failoverd stat
 	return cmd
 }
 
-// retentionToPrune returns the stored retention policy, overridden by the periods given as flags (named). cfg is nil with --store.
+// retentionToPrune returns the stored retention policy, overridden by named, the periods given as flags. cfg is nil with --store.
 func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Repository, cfg *config.Dump,
 	named snapshot.PartialRetention) (snapshot.Retention, error) {
 	if named.All != nil && named.Hourly != nil && named.Daily != nil {
@@ -100,11 +100,11 @@ func (c *cli) retentionToPrune(ctx context.Context, repository *snapshot.Reposit
 type pruneOutput struct {
 	Store   string          `json:"store"`
 	DryRun  bool            `json:"dryRun"`
-	Kept    []snapshot.Kept `json:"kept"`
-	Expired []string        `json:"expired"`
-	Objects int             `json:"objects"`
+	Kept    []snapshot.Kept `json:"kept"`    // the snapshots that stay
+	Expired []string        `json:"expired"` // IDs of the removed snapshots
+	Objects int             `json:"objects"` // number of removed objects
 	Uploads int             `json:"uploads"` // number of unfinished uploads
-	Bytes   int64           `json:"bytes"`
+	Bytes   int64           `json:"bytes"`   // size of the removed objects
 	// Left and LeftSize measure the objects that remain in the store.
 	Left     int   `json:"left"`
 	LeftSize int64 `json:"leftBytes"`
@@ -113,6 +113,7 @@ type pruneOutput struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
+// prune removes expired backups from every store, and prints the results. It goes on after a store fails, and joins the errors.
 func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, request snapshot.SweepRequest, output format) (failed error) {
 	all := []pruneOutput{}
 	for _, p := range repository.Stores {
@@ -139,6 +140,7 @@ func (c *cli) prune(ctx context.Context, repository *snapshot.Repository, reques
 	return failed
 }
 
+// printPruned prints what "backup prune" removed from one store, or would remove.
 func (c *cli) printPruned(r pruneOutput) {
 	verb := "removed"
 	if r.DryRun {

@@ -115,6 +115,7 @@ until you run this command once with --weaken. That stores the policy and exits:
 	return cmd
 }
 
+// parsePolicyParts parses the values of --weaken: the backup protections, such as retention or encryption, that may be reduced.
 func parsePolicyParts(names []string) (parts []snapshot.PolicyPart, err error) {
 	for _, name := range names {
 		if !slices.Contains(snapshot.PolicyParts, snapshot.PolicyPart(name)) {
@@ -133,6 +134,7 @@ func refuseUnencrypted(err error) error {
 	return err
 }
 
+// printDumpCheck prints the result of checking the backup service's configuration, server and stores. It fails if there is a problem.
 func (c *cli) printDumpCheck(found dump.Findings) error {
 	for _, text := range found.Notes {
 		c.say("note: ", text)

@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
+// brakeCommand returns the command for the global brake, which stops automatic failovers when many products fail at once.
 func (c *cli) brakeCommand() *cobra.Command {
 	var output format
 	var reason string
@@ -104,7 +105,7 @@ func joinSome(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// untilText returns "until " followed by the time t. If t is zero, the text otherwise takes the place of the time.
+// untilText returns "until " followed by the time t or, if t is zero, by the text in the parameter otherwise.
 func untilText(t time.Time, otherwise string) string {
 	if t.IsZero() {
 		return "until " + otherwise

@@ -24,6 +24,7 @@ const (
 	checkUnknown
 )
 
+// checkWords are the names of the Nagios states, indexed by exit code.
 var checkWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
 // checkValue is one measured value of a Nagios check, with its thresholds.
@@ -40,6 +41,7 @@ type checkValue struct {
 	text string
 }
 
+// checkCommand returns "failoverd check", a Nagios plugin.
 func (c *cli) checkCommand() *cobra.Command {
 	var warning, critical string
 	var timeout time.Duration
@@ -81,7 +83,7 @@ or 3 (UNKNOWN), as Nagios, Icinga and others expect.
 	return c.withConnectionFlags(cmd)
 }
 
-// checkIndex returns the index in checks of the check with this name, or -1.
+// checkIndex returns the index of the named Nagios check in the list of all checks, or -1.
 func checkIndex(name string) int {
 	return slices.IndexFunc(checks, func(k nagiosCheck) bool { return k.name == name })
 }
@@ -120,7 +122,8 @@ func (c *cli) fetchCheckStatus(ctx context.Context, args []string, timeout time.
 	return status, nil
 }
 
-// runCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first.
+// runCheck compares the check's values with the thresholds and prints the Nagios line, the worst problem first. warning and critical are
+// the user's threshold ranges, or "" for the defaults.
 func (c *cli) runCheck(args []string, status api.Status, warning, critical string) error {
 	name := args[0]
 	readings, summary := checks[checkIndex(name)].read(status, len(args) == 2)
@@ -165,7 +168,7 @@ func (c *cli) runCheck(args []string, status api.Status, warning, critical strin
 	return c.printCheckLine(name, state, summary, strings.Join(data, " "))
 }
 
-// reportUnknown prints the Nagios state UNKNOWN with err as its reason.
+// reportUnknown prints the Nagios state UNKNOWN with err as its reason. args[0], if present, is the name of the check.
 func (c *cli) reportUnknown(args []string, err error) error {
 	name := "check"
 	if len(args) > 0 {
@@ -179,8 +182,8 @@ func (c *cli) reportUnknown(args []string, err error) error {
 	return c.printCheckLine(name, checkUnknown, text, "")
 }
 
-// printCheckLine prints a Nagios plugin's output line, and returns its exit code as an error. It replaces line breaks and "|" in the text,
-// because Nagios takes them for its end.
+// printCheckLine prints a Nagios plugin's output line, with data as its performance data, and returns the exit code state as an error. It
+// replaces line breaks and "|" in text, because Nagios takes them for the end of the text.
 func (c *cli) printCheckLine(name string, state int, text, data string) error {
 	text = strings.NewReplacer("\n", " ", "|", "/").Replace(text)
 	if data != "" {
@@ -193,6 +196,7 @@ func (c *cli) printCheckLine(name string, state int, text, data string) error {
 	return &exitError{code: state}
 }
 
+// plainLabel matches a label of Nagios performance data that needs no quotes.
 var plainLabel = regexp.MustCompile(`^[\w./:-]+$`)
 
 // perfData formats the value as Nagios performance data: 'label'=value[unit];warning;critical;minimum.

@@ -12,11 +12,12 @@ import (
 
 // nagiosCheck is one check of "failoverd check". If read can measure nothing, it returns no readings, and the reason as summary.
 type nagiosCheck struct {
-	name, about string
-	ofProducts  bool
-	read        func(s api.Status, one bool) (readings []checkValue, summary string)
+	name, about string                                                               // about is the description in the help
+	ofProducts  bool                                                                 // the check accepts a product's name
+	read        func(s api.Status, one bool) (readings []checkValue, summary string) // one: the user named a single product
 }
 
+// checks lists the Nagios checks of "failoverd check". Numbers in parentheses are the default warning and critical thresholds.
 var checks = []nagiosCheck{
 	{"state", "the state of status: Needs you is CRITICAL, At risk and In progress are WARNING", true, checkState},
 	{"writer", "each product has a master that takes writes", true, checkWriter},
@@ -30,7 +31,7 @@ var checks = []nagiosCheck{
 	{"config-age", "for how long a store has lacked the published config (60, 300)", false, checkConfigAge},
 }
 
-// boolValue returns a check value of 1 if the condition holds. If not, the value is 0 and CRITICAL, and otherwise is its message.
+// boolValue returns a Nagios check value: 1 if the condition (is) holds, else 0 and CRITICAL. The last argument is the message for 0.
 func boolValue(label string, is bool, otherwise string) checkValue {
 	r := checkValue{label: label, critical: "1:", text: otherwise}
 	if is {
@@ -84,7 +85,8 @@ func checkWriter(s api.Status, _ bool) (out []checkValue, summary string) {
 	return out, summary
 }
 
-// checkProtection is the Nagios check that every acknowledged write is on two servers.
+// checkProtection is the Nagios check that every acknowledged write is on two servers. It skips products without semi-sync, unless the user
+// named a single product (one).
 func checkProtection(s api.Status, one bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
 		if p.Policy.Durability == topology.SemiSync || one { // elsewhere it is as somebody wants it
@@ -137,6 +139,7 @@ func checkQuorum(s api.Status, _ bool) ([]checkValue, string) {
 	return []checkValue{leads, r}, fmt.Sprintf("%s leads, %s", s.Leader.ID, a)
 }
 
+// checkSnapshotAge is the Nagios check of the age of each product's newest backup.
 func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
@@ -160,6 +163,7 @@ func checkSnapshotAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	return out, backupCheckSummary(out, summary, "each product has a recent backup")
 }
 
+// checkRecoveryPoint is the Nagios check of how many seconds of writes a restore from backup would lose.
 func checkRecoveryPoint(s api.Status, _ bool) (out []checkValue, summary string) {
 	for _, p := range s.Products {
 		if p.Backups == nil {
@@ -203,7 +207,7 @@ func checkDrillAge(s api.Status, _ bool) (out []checkValue, summary string) {
 	return out, backupCheckSummary(out, summary, "restore drills pass")
 }
 
-// backupCheckSummary returns the summary of a backup check: ofOne for one product, ofAll for several, and a fixed text for none.
+// backupCheckSummary returns the summary of a Nagios backup check: ofOne if out has one value, ofAll for several, a fixed text for none.
 func backupCheckSummary(out []checkValue, ofOne, ofAll string) string {
 	products := 0
 	for _, r := range out {

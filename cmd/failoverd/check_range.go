@@ -12,7 +12,7 @@ import (
 type alertRange struct {
 	text       string // as it was given, for the performance data
 	start, end float64
-	inside     bool
+	inside     bool // the range began with @
 }
 
 // parseRange parses a Nagios threshold range. An empty text is a range that never alerts.

@@ -18,6 +18,7 @@ const (
 )
 
 // checkCanAsk returns a usage error with hint if a confirmation is needed (no --yes) and there is no terminal. Call it before any change.
+// yes is the value of --yes.
 func (c *cli) checkCanAsk(yes bool, hint string) error {
 	if yes || c.inTerminal {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
+// markDeadCommand returns the command "mark-dead", which declares that a server's host is lost for good.
 func (c *cli) markDeadCommand() *cobra.Command {
 	var o planFlags
 	cmd := &cobra.Command{

@@ -80,7 +80,7 @@ when anything still does.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// warnOfExpiringCerts prints the certificates that expire soon. It does nothing if installed is false (doctor --addr).
+// warnOfExpiringCerts prints the certificates that expire soon. installed is false for "doctor --addr", and nothing is printed then.
 func (c *cli) warnOfExpiringCerts(ctx context.Context, installed bool) {
 	if !installed {
 		return
@@ -92,6 +92,7 @@ func (c *cli) warnOfExpiringCerts(ctx context.Context, installed bool) {
 	}
 }
 
+// examineProducts has the watchers run the doctor's checks on the products' servers. An empty list means all products.
 func (c *cli) examineProducts(ctx context.Context, products []string) ([]api.Finding, error) {
 	client, err := c.client()
 	if err != nil {
@@ -153,6 +154,7 @@ func countAtLevel(findings []api.Finding, level string) int {
 	return n
 }
 
+// adoptCommand returns "failoverd adopt", which describes a running replica set as an inventory.
 func (c *cli) adoptCommand() *cobra.Command {
 	var product string
 	cmd := &cobra.Command{

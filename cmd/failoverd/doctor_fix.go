@@ -23,7 +23,7 @@ import (
 // doctorFixFlags holds the arguments and flags of "doctor --fix".
 type doctorFixFlags struct {
 	products    []string
-	addr        string
+	addr        string // one server to repair, instead of products
 	config      string // path of a watcher's configuration file, which has the MySQL accounts
 	yes, dryRun bool
 }
@@ -65,7 +65,7 @@ func (c *cli) doctorFix(ctx context.Context, f doctorFixFlags) error {
 	return c.printFixSummary(remedies, plural(changed, "setting")+" changed")
 }
 
-// chainsToFix returns the chains of the chosen products from the watchers' inventory, or a chain of one server for --addr.
+// chainsToFix returns the replica sets (chains) of the chosen products from the inventory, or a chain of one server for --addr.
 func (c *cli) chainsToFix(ctx context.Context, f doctorFixFlags) ([]topology.Chain, error) {
 	if f.addr != "" {
 		server, err := parseServerAddr(f.addr)
@@ -135,7 +135,8 @@ func (c *cli) applyRemedy(ctx context.Context, r doctor.Remedy, credentials mysq
 	return changed
 }
 
-// printFixSummary prints how many errors and warnings remain after "doctor --fix", and fails if an error remains.
+// printFixSummary prints how many errors and warnings remain after "doctor --fix", and fails if an error remains. The line begins with did,
+// such as "2 settings changed".
 func (c *cli) printFixSummary(remedies []doctor.Remedy, did string) error {
 	wrong := doctor.CountByLevel(remedies)
 	c.printf("%s: %s, %s left\n", did, plural(wrong[doctor.Fail], "error"), plural(wrong[doctor.Warn], "warning"))

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
+// drillCommand returns the command that runs a drill (a test restore).
 func (c *cli) drillCommand() *cobra.Command {
 	var output format
 	var from repositoryFlags
@@ -76,6 +77,7 @@ Exits with 1 when anything differs, and says what and where.`,
 	return cmd
 }
 
+// printDrill prints the report of a drill (a test restore).
 func (c *cli) printDrill(r snapshot.DrillReport, output format) error {
 	if output != asTable {
 		return c.encode(output, r)

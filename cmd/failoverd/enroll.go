@@ -28,6 +28,7 @@ type hostSetup struct {
 	waitedAt time.Time
 }
 
+// flags adds the flags that "init" and "enroll" share to cmd.
 func (s *hostSetup) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.options.Name, "name", "", "this host's `name` in failoverd (default: its short host name)")
@@ -55,7 +56,7 @@ func (s *hostSetup) run(ctx context.Context, do func(enroll.Options) ([]string, 
 	return s.report(ctx, outcome, err)
 }
 
-// report prints the outcome of a command, or explains at which step it stopped.
+// report prints outcome, the closing sentences of "init" or "enroll". If a set-up step failed, it returns an error that names the step.
 func (s *hostSetup) report(ctx context.Context, outcome []string, err error) error {
 	if failed, begun := errors.AsType[*enroll.StepError](err); begun {
 		cause := toExitError(ctx, failed.Err)
@@ -113,6 +114,7 @@ func (s *hostSetup) Done(text string) {
 	s.printf("  %s %s\n", s.paint(console.Good, "✓"), console.Truncate(text, pageWidth-4))
 }
 
+// enrollCommand returns "failoverd enroll", which sets a host up with a one-time token.
 func (c *cli) enrollCommand() *cobra.Command {
 	s := hostSetup{cli: c}
 	var tokenFile, identity string
@@ -166,7 +168,7 @@ AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, if the host is to have its own.`,
 // maxTokenSize limits how many bytes are read for an enrollment token. Real tokens are much shorter.
 const maxTokenSize = 64 << 10
 
-// readToken returns the token from the argument, from standard input if that is "-", or from the file.
+// readToken returns the enrollment token from args, from standard input if the argument is "-", or from the file at path.
 func (c *cli) readToken(ctx context.Context, args []string, path string) (api.Token, error) {
 	if (len(args) == 0) == (path == "") {
 		return api.Token{}, errors.New("give the token once: as the argument, with --token-file, or with \"-\" on standard input")

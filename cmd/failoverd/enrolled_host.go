@@ -34,7 +34,8 @@ func (c *cli) hostConnection() connection {
 	return connection{}
 }
 
-// watchersRepository opens a product's backups with the object store keys of the watcher whose configuration is at path.
+// watchersRepository opens a product's backups with the object store keys of the watcher whose configuration is at path. identity is the
+// age key file for encrypted backups.
 func (c *cli) watchersRepository(ctx context.Context, path, product, identity string) (*snapshot.Repository, error) {
 	watcher, err := config.Load(path)
 	if err != nil {

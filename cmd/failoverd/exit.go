@@ -38,8 +38,8 @@ const exitHelp = `Exit codes:
 // exitError is an error with its exit code and what to do about it.
 type exitError struct {
 	code    int
-	message string // empty if the command has already printed everything
-	reasons []string
+	message string   // empty if the command has already printed everything
+	reasons []string // one sentence for each reason of the failure
 	hint    string
 	cause   error
 }

@@ -36,6 +36,7 @@ asks for. It changes nothing.`,
 	return c.withConnectionFlags(cmd)
 }
 
+// printExplanation prints failoverd's diagnosis of a product for "failoverd explain". With all, it also lists rules that do not match.
 func (c *cli) printExplanation(e api.Explanation, all bool) {
 	style := levelStyles[e.Level]
 	if e.Summary != nil {
@@ -96,7 +97,7 @@ func (c *cli) printExplanation(e api.Explanation, all bool) {
 	}
 }
 
-// printFitness prints why a chain is not protected, the requirements that its servers fail, and its warnings.
+// printFitness prints why acknowledged writes may not be on two servers, the requirements that servers fail, and the warnings.
 func (c *cli) printFitness(f api.Fitness) {
 	if f.ProtectedWhy != "" {
 		c.say("  ", "not protected: "+f.ProtectedWhy)
@@ -154,7 +155,7 @@ func sightingCell(s topology.Sighting) cell {
 	return cell{string(s.Contact), console.Warn}
 }
 
-// printSteps lists a plan's steps and its point of no return.
+// printSteps lists the steps of a plan, such as a failover, and marks the point after which it cannot be undone.
 func (c *cli) printSteps(plan promote.Plan) {
 	t := table{indent: "  "}
 	lenient := false

@@ -72,7 +72,7 @@ func (c *cli) requireReason(ctx context.Context, o *planFlags, command string) e
 	return nil
 }
 
-// printLossAndFencing prints what a failover may lose, and which server must be fenced by hand first.
+// printLossAndFencing prints what a failover may lose, and which server must be fenced by hand first. from is the old master.
 func (c *cli) printLossAndFencing(indent, from string, loss *promote.Loss) {
 	c.printLoss(indent, from, loss)
 	if fence := console.SplitBrainWarning(from, loss); fence != "" {
@@ -80,7 +80,7 @@ func (c *cli) printLossAndFencing(indent, from string, loss *promote.Loss) {
 	}
 }
 
-// printLoss prints what a failover may have lost.
+// printLoss prints what a failover may have lost. from is the old master.
 func (c *cli) printLoss(indent, from string, loss *promote.Loss) {
 	for _, sentence := range console.DescribeLoss(from, loss) {
 		c.say(indent+"- ", sentence)

@@ -36,6 +36,7 @@ var reportLevels = []string{levelFix, api.LevelError, api.LevelWarn, api.LevelOK
 var reportStyles = map[string]console.Style{levelFix: console.Good, api.LevelError: console.Bad, api.LevelWarn: console.Warn,
 	api.LevelOK: console.Good}
 
+// reportItemOf converts a finding of the doctor to its printable form.
 func reportItemOf(f api.Finding) reportItem {
 	found, why := f.Text, ""
 	if rest, ok := strings.CutPrefix(f.Text, f.Found+": "); ok { // what was found may differ by server, and the reason seldom does

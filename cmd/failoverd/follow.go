@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/object/s3"
 )
 
+// followCommand returns "failoverd follow", which keeps a web server's database config up to date.
 func (c *cli) followCommand() *cobra.Command {
 	var path, level string
 	var once, noop, asJSONLog bool

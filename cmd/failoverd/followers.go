@@ -17,6 +17,7 @@ import (
 	"github.com/failoverd/failoverd/internal/promote"
 )
 
+// followersCommand returns "failoverd followers", which lists the web servers and the config that each uses.
 func (c *cli) followersCommand() *cobra.Command {
 	var output format
 	cmd := &cobra.Command{
@@ -37,6 +38,7 @@ the object store alone, without endpoints, are not here.`,
 	return c.withConnectionFlags(cmd)
 }
 
+// printFollowers prints the web servers (followers) and the config that each uses.
 func (c *cli) printFollowers(all api.Followers) {
 	if len(all.Followers) == 0 {
 		c.println("no web server reports: \"failoverd follow\" does once its config names the watchers under endpoints")
@@ -69,6 +71,7 @@ func (c *cli) printFollowers(all api.Followers) {
 	}
 }
 
+// reloadCell formats a web server's latest config reload as a table cell. r is nil if there was none.
 func (c *cli) reloadCell(r *api.Reload) cell {
 	if r == nil {
 		return cell{"none", console.Dim}
@@ -118,11 +121,12 @@ func (s *percentFlag) Set(text string) error {
 	return nil
 }
 
-// reached reports whether moved is at least this percentage of all.
+// reached reports whether moved, the number of web servers on the new master, is at least s percent of all.
 func (s percentFlag) reached(moved, all int) bool { return moved*100 >= int(s)*all }
 
-// splitFollowers counts the web servers that have loaded the product's config of this epoch (moved), and lists the others (missing).
-// missing includes those that a new leader has not heard from. It omits those that are silent and were so before the switchover.
+// splitFollowers counts the web servers that have loaded the product's config of this epoch (moved), and lists the others (missing). now
+// and before are the leader's lists after and before the switchover. missing includes web servers that a new leader has not heard from, and
+// omits those that are silent in both lists.
 func splitFollowers(now, before api.Followers, product string, epoch uint64) (moved int, missing []api.Follower) {
 	type key struct{ name, host, id string }
 	counted := map[key]api.Follower{}
@@ -147,11 +151,11 @@ func splitFollowers(now, before api.Followers, product string, epoch uint64) (mo
 	return moved, missing
 }
 
-// followerReportTime is the time after a switchover within which every web server that uses the new master has reported that, even to a new
-// leader.
+// followerReportTime is how long after a switchover a web server may take to report that it uses the new master, even to a new leader.
 const followerReportTime = 15 * time.Second
 
-// followersWaiter records the web servers before a switchover, and returns a function that waits for them to use the new master.
+// followersWaiter records the web servers before a switchover, and returns a function that waits for them to use the new master. The wait
+// ends once the percentage enough is reached.
 func (c *cli) followersWaiter(ctx context.Context, product string, enough percentFlag,
 	o planFlags) (func(context.Context, promote.Plan) error, error) {
 	if o.wait <= 0 {
@@ -202,7 +206,8 @@ func (c *cli) followersWaiter(ctx context.Context, product string, enough percen
 // maxNamesShown is the maximum number of web servers that a message names.
 const maxNamesShown = 20
 
-// followersBehindError returns the error (exit code 7) for a finished switchover that too few web servers have picked up.
+// followersBehindError returns the error (exit code 7) for a finished switchover that too few web servers have picked up. moved counts
+// those that have, and missing lists the rest. err is set if the leader did not answer.
 func followersBehindError(plan promote.Plan, moved int, missing []api.Follower, err error) error {
 	out := &exitError{code: exitBehind, hint: "\"failoverd followers\" says why; they take the config as soon as they can", cause: err,
 		message: fmt.Sprintf("%s is the master of %s, but %d of %s do not run on epoch %d yet", plan.Target, plan.Product, len(missing),

@@ -15,13 +15,13 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/load"
 )
 
-// grantsFlags holds the flags of "grants".
+// grantsFlags holds the flags of "grants", which prints the SQL that creates failoverd's MySQL accounts.
 type grantsFlags struct {
-	config, initFile, host string
-	writeProbe, withDump   bool
-	withRestore            bool
+	config, initFile, host string // host is the host part of the accounts, such as %
+	writeProbe, withDump   bool   // add the heartbeat table, and the backup account
+	withRestore            bool   // add the account that restores backups
 	users                  mysql.Credentials
-	dumper, filler         mysql.Account
+	dumper, filler         mysql.Account // the accounts that take and restore backups
 }
 
 func (c *cli) grantsCommand() *cobra.Command {
@@ -104,6 +104,7 @@ func (c *cli) printGrants(g grantsFlags) error {
 	return err
 }
 
+// statements returns the SQL that grants generates for the watchers' accounts, plus the SQL for the extras that the flags ask for.
 func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
 	statements := grants(g.users.Accounts())
 	if g.writeProbe {

@@ -13,6 +13,7 @@ import (
 // guardPollTimeout limits the long poll of a guard (the agent beside mysqld). It is a little longer than the leader takes to answer.
 const guardPollTimeout = 5 * time.Second
 
+// guardCommand returns "failoverd guard", the agent beside mysqld that kills a hung or replaced master at the watchers' request.
 func (c *cli) guardCommand() *cobra.Command {
 	dataDir, restartCommand, syncEvery := "", "", time.Duration(0)
 	cmd := &cobra.Command{

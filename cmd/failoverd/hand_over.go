@@ -18,6 +18,7 @@ const (
 	handOverRetry = 3 * time.Second
 )
 
+// handOverCommand returns the command "hand-over", which moves a stopping server's duties to other servers.
 func (c *cli) handOverCommand() *cobra.Command {
 	var dataDir string
 	cmd := &cobra.Command{

@@ -14,11 +14,12 @@ import (
 // sinceFlag is the flag --since of "history".
 type sinceFlag struct {
 	text string
-	at   time.Time
+	at   time.Time // text, parsed
 }
 
 const sinceHelp = "2h for two hours ago, 2026-11-28, " + pastTimeHelp
 
+// flag adds --since to cmd.
 func (s *sinceFlag) flag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&s.text, "since", "", "all entries from this `time` on: "+sinceHelp)
 }

@@ -62,6 +62,7 @@ type hostRemoval struct {
 	yes bool
 }
 
+// flags adds the flags of a host's removal to cmd.
 func (r *hostRemoval) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.DryRun, "dry-run", false, "only show how the host would be taken out")
 	addYesFlag(cmd, &r.yes)
@@ -135,7 +136,7 @@ func (c *cli) removeHost(ctx context.Context, client *api.Client, r hostRemoval)
 	return done, nil
 }
 
-// printNewNotes prints the notes that are not in said, the list of those already printed.
+// printNewNotes prints the remarks about a host's removal (notes), except those in said, which were printed before.
 func (c *cli) printNewNotes(notes, said []string) {
 	for _, note := range notes {
 		if !slices.Contains(said, note) {
@@ -154,10 +155,11 @@ func (c *cli) printExposedSecrets(r api.HostRemoval) {
 	}
 }
 
-// removalTimeout is how long the plans of a removal may take.
+// removalTimeout is how long the removal of a host may take, including any switchover that it needs.
 const removalTimeout = 5 * time.Minute
 
-// awaitRemoval repeats the request to remove a host until it is done. It retries after a stale refusal and during an election.
+// awaitRemoval repeats the request to remove a host until the host is removed. It retries during an election, and after a refusal because
+// the state has changed meanwhile.
 func (c *cli) awaitRemoval(ctx context.Context, client *api.Client, name string, ask api.RemoveHostRequest) (api.HostRemoval, error) {
 	w := &leaderWait{work: "the removal of " + name, hint: "the same command continues from here", every: pollEvery,
 		limit: c.limit(removalTimeout), silence: c.refusalTimeout()}

@@ -61,8 +61,8 @@ watchers use the IAM role of their hosts.`,
 	return cmd
 }
 
-// printNextCommands creates a token for each host that the installation lacks, and prints what to run where.
-// dumpFlags are added to the command of the dump server.
+// printNextCommands creates an enrollment token for each host that the installation lacks, and prints what to run where. dumpFlags are
+// added to the command for the backup host.
 func (c *cli) printNextCommands(ctx context.Context, product, dumpFlags string) error {
 	client, err := enroll.OperatorClient()
 	if err != nil {

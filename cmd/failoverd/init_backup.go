@@ -24,12 +24,13 @@ import (
 // initBackup holds the flags of "init --from-backup" and restores the backup that they select. It implements enroll.Backup.
 type initBackup struct {
 	*cli
-	chosen bool
+	chosen bool // --from-backup is set
 	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
 	product, store string
 	restoreFlags
 }
 
+// flags adds --from-backup and its related flags to cmd.
 func (b *initBackup) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&b.chosen, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
@@ -84,7 +85,7 @@ func (b *initBackup) Describe(ctx context.Context) (string, error) {
 	return text, nil
 }
 
-// Policy returns the product's policy as the dump service stored it.
+// Policy returns the product's failover policy, which is stored with its backups.
 func (b *initBackup) Policy(ctx context.Context) (topology.Policy, error) {
 	repository, _, err := b.openAllStores(ctx, b.from, b.product) // a slow store is waited for, or the product would get the default policy
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app/enroll"
 )
 
+// leaveCommand returns "failoverd leave", which takes failoverd off this host.
 func (c *cli) leaveCommand() *cobra.Command {
 	s := hostSetup{cli: c}
 	var options enroll.LeaveOptions

@@ -53,7 +53,7 @@ is confirmed to have no errant transactions.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// completeServers is the shell completion for a product's name, followed by one of its servers.
+// completeServers is the shell completion for a product's name, followed by one of its servers. to is the word typed so far.
 func (c *cli) completeServers(cmd *cobra.Command, args []string, to string) ([]string, cobra.ShellCompDirective) {
 	if len(args) != 1 {
 		return c.completeProducts(cmd, args, to)

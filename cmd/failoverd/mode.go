@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+// modeCommand returns "failoverd mode", which sets whether failoverd may act by itself (auto) or only watches (observe).
 func (c *cli) modeCommand() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
@@ -47,7 +48,7 @@ servers' data is affected, and asks at a terminal. Run "failoverd doctor" first.
 	return c.withConnectionFlags(cmd)
 }
 
-// confirmAutoMode prints what failoverd will do at once in mode auto, and asks for confirmation on a terminal. Scripts are not asked.
+// confirmAutoMode prints what failoverd will do once it may act by itself. It asks for confirmation on a terminal, unless yes is set.
 func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product string, yes bool) error {
 	e, err := client.Explain(ctx, product)
 	if err != nil {

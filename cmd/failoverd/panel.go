@@ -18,6 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/pki"
 )
 
+// panelCommand returns "failoverd panel", which gives access to the web UI.
 func (c *cli) panelCommand() *cobra.Command {
 	var ask api.LinkRequest
 	var role, listen, end string
@@ -114,7 +115,7 @@ func (c *cli) printPanelSessions(ctx context.Context, client *api.Client, output
 	return nil
 }
 
-// serveLocalPanel serves the panel on this machine, as a client of the watchers.
+// serveLocalPanel serves the panel (the web UI) at addr on this machine, as a client of the watchers. ask describes the login link.
 func (c *cli) serveLocalPanel(ctx context.Context, client *api.Client, addr string, ask api.LinkRequest) error {
 	if ask.Name != "" {
 		return usagef("--listen and --name do not go together: the watchers record what this panel does under your certificate's name")

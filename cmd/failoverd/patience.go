@@ -47,12 +47,14 @@ type idleWaitFlag struct {
 	wait time.Duration
 }
 
+// flag adds --wait to cmd.
 func (s *idleWaitFlag) flag(cmd *cobra.Command) {
 	s.cmd = cmd
 	cmd.Flags().DurationVar(&s.wait, "wait", 30*time.Minute,
 		"how long to follow it while it gets no further; at least twice --timeout by default")
 }
 
+// check validates the value of --wait.
 func (s *idleWaitFlag) check() error {
 	if s.wait <= 0 {
 		return usagef("--wait must be above 0")

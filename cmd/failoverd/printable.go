@@ -25,6 +25,7 @@ func printableJSON(text string) string {
 	})
 }
 
+// bareWord matches text that a shell takes as one word without quotes.
 var bareWord = regexp.MustCompile(`^[A-Za-z0-9._/:-]+$`)
 
 // shellArg quotes text as one shell word that is safe to print on a terminal and to copy from there.

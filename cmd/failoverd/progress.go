@@ -18,8 +18,8 @@ type progressLine struct {
 	mu       sync.Mutex
 	out      io.Writer
 	terminal bool
-	width    int // length of the text now on the line
-	said     string
+	width    int    // length of the text now on the line
+	said     string // the text last printed, if out is not a terminal
 	saidAt   time.Time
 }
 
@@ -65,7 +65,7 @@ func (p *progressLine) end() {
 	p.width = 0
 }
 
-// progressText formats the bytes done, the total, the rate and the time left. The argument of is the total, or 0 if it is unknown.
+// progressText formats the bytes done, the total (of; 0 if unknown), the rate and the time left. spent is the time so far.
 func progressText(bytes, of int64, spent time.Duration) string {
 	rate := int64(0)
 	if spent > 0 {

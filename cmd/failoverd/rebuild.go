@@ -17,6 +17,7 @@ import (
 // newestSnapshot is the value of --snapshot that selects the newest complete snapshot and the binary log after it.
 const newestSnapshot = "newest"
 
+// rebuildCommand returns the command "rebuild", which replaces a server's data by a clone or a backup.
 func (c *cli) rebuildCommand() *cobra.Command {
 	var o planFlags
 	var from string
@@ -123,7 +124,7 @@ func donorOf(plan promote.Plan) string {
 	return "a server"
 }
 
-// restoreAndRejoin restores a backup into a server of a chain, and asks the watchers to take it back.
+// restoreAndRejoin restores a backup into the server that to names, and asks the watchers to take the server back into service.
 func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyInstead, o planFlags, r restoreFlags) error {
 	which := "snapshot " + r.id
 	if r.id == newestSnapshot {
@@ -144,7 +145,7 @@ func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyI
 	return c.rejoin(ctx, product, to, id, o)
 }
 
-// printRestorePlan prints what would be restored into the server.
+// printRestorePlan prints what would be restored into the server that to names.
 func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyInstead, r restoreFlags) error {
 	repository, _, err := c.openRepository(ctx, r.from, product)
 	if err != nil {
@@ -161,8 +162,8 @@ func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyI
 	return nil
 }
 
-// rejoin tells the watchers that the server was restored, and waits for them to bring it back into service. If they refuse, it stays out of
-// rotation.
+// rejoin tells the watchers that the snapshot id was restored into the server that to names, and waits for them to bring the server back
+// into service. If they refuse, it stays out of rotation.
 func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id string, o planFlags) error {
 	client, err := c.client()
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 // rebuildResumeTimeout is how long the leader may take to resume an interrupted rebuild once no other plan is open.
 const rebuildResumeTimeout = 15 * time.Second
 
-// nextRebuild waits for the plan that resumes a rebuild which another repair interrupted. It returns the plan's ID, or 0 if none comes by
-// end.
+// nextRebuild waits for the plan that resumes a rebuild which another repair interrupted. gaveWay is the history entry of the interrupted
+// rebuild. It returns the new plan's ID, or 0 if none starts before the deadline end.
 func (c *cli) nextRebuild(ctx context.Context, client *api.Client, gaveWay *journal.Entry, end time.Time) (next uint64) {
 	idle := newIdleTimeout(c.limit(rebuildResumeTimeout))
 	_ = c.retryUpTo(ctx, time.Until(end), func(*progressLine) (again bool, _ error) { // after Ctrl-C there is no next plan

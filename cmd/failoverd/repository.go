@@ -18,7 +18,7 @@ import (
 // repositoryFlags select the object stores with the backups: those in a dump service's configuration, or those given by --store. With
 // --store, a restore needs nothing but the store.
 type repositoryFlags struct {
-	config, identity string
+	config, identity string // paths of the dump service's configuration and the age key file
 	stores           []string
 	// orWatchers allows a fallback to the watchers' store, on a watcher's host that has no dump service for the product.
 	orWatchers bool
@@ -27,6 +27,7 @@ type repositoryFlags struct {
 // defaultDumpConfig is the default path of the dump service's configuration file.
 const defaultDumpConfig = "/etc/failoverd/dump.yaml"
 
+// flags adds the flags that select the backup stores to cmd.
 func (d *repositoryFlags) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVarP(&d.config, "config", "c", "", "a dump service's configuration `file` (FAILOVERD_DUMP_CONFIG, else "+defaultDumpConfig+")")

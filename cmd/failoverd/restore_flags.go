@@ -18,21 +18,21 @@ import (
 
 // restoreFlags holds the flags of a restore, and the values that are parsed from them.
 type restoreFlags struct {
-	from               repositoryFlags
-	id, toTime, toGTID string
-	into, dir, mysqld  string
-	user, password, ca string
-	part               partFlags
-	without            restore.Without
+	from               repositoryFlags // the stores with the backups
+	id, toTime, toGTID string          // id names the snapshot; the others say where the replay stops
+	into, dir, mysqld  string          // the target: host:port of a running server, or a new server's directory and binary
+	user, password, ca string          // password and ca are file paths
+	part               partFlags       // single tables or databases to restore
+	without            restore.Without // leaves out accounts or scheduled events
 	workers            int
 	workersGiven       bool
-	method             string
-	diverged           bool
-	until              time.Time
-	gtids              topology.GTIDSet
-	before             string
+	method             string           // physical, logical or auto
+	diverged           bool             // also restore transactions that a failover lost
+	until              time.Time        // toTime, parsed
+	gtids              topology.GTIDSet // toGTID, parsed
+	before             string           // stop before the transaction with this GTID
 	stop               topology.GTIDSet // the GTID of --before, parsed
-	timeline           uint64
+	timeline           uint64           // branch of the backup history; 0 is the current one
 	output             format
 	member             bool // the target belongs to a managed chain, and the watchers will take it back
 }

@@ -19,7 +19,7 @@ func (r restoreFlags) makesWholeServer() bool {
 	return r.dir != "" && r.part.Empty() && r.without == restore.Without{}
 }
 
-// checkMethod checks --method.
+// checkMethod validates --method, which chooses between a physical and a logical restore.
 func (r restoreFlags) checkMethod() error {
 	switch method := restore.Method(r.method); {
 	case !slices.Contains([]restore.Method{"", restore.Faster, restore.Physical, restore.Logical}, method):
@@ -39,7 +39,7 @@ func planRestore(ctx context.Context, repository *snapshot.Repository, wanted re
 	return restore.Plan{Choice: choice}, err
 }
 
-// runRestorePlan runs a restore. If the physical base is unusable, it falls back to a logical snapshot, and updates plan and done.
+// runRestorePlan runs a restore. If the physical backup is unusable, it falls back to a logical one, and updates plan and the result, done.
 func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreFlags, done *restoreOutput) (err error) {
 	for {
 		done.Snapshot, done.Store, done.Point = plan.Manifest.ID, plan.From.Name, plan.Manifest.Point
@@ -80,7 +80,8 @@ func contentsText(m snapshot.Manifest) string {
 	return thousands(m.Totals.Rows) + " rows"
 }
 
-// newServerOptions returns the restore options for --new: workers by CPU count unless --workers is given, and progress by phase.
+// newServerOptions returns the restore options for --new: workers by CPU count unless --workers is given, and progress by phase. stop ends
+// the progress reports.
 func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, line *progressLine) (_ restore.Options, stop func()) {
 	processors := dump.ThisMachine(r.mysqld).Processors
 	if !r.workersGiven {
@@ -103,7 +104,7 @@ func newServerOptions(choice restore.Choice, r restoreFlags, o restore.Options, 
 	return o, stop
 }
 
-// showNow is like show, but prints the line at once even if the output is not a terminal.
+// showNow replaces the text of the progress line, and prints it at once even if the output is not a terminal.
 func (p *progressLine) showNow(text string) {
 	p.mu.Lock()
 	p.saidAt = time.Now().Add(-progressInterval)

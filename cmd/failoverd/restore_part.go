@@ -32,10 +32,11 @@ tables, it needs disk for the whole database. After an interruption the part sta
 // partFlags holds the flags that restore single tables or databases.
 type partFlags struct {
 	tables      []string
-	as, tempDir string
+	as, tempDir string // as is the name for a restored copy; tempDir is for the temporary server
 	restore.Selection
 }
 
+// flags adds the flags that select tables or databases to cmd.
 func (p *partFlags) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringSliceVar(&p.tables, "table", nil, "only this table, `database.table`, with its keys and triggers; can be repeated")

@@ -13,13 +13,13 @@ import (
 type restoreOutput struct {
 	Snapshot string    `json:"snapshot"`
 	Store    string    `json:"store"`
-	Point    time.Time `json:"point"`
-	Timeline uint64    `json:"timeline"`
+	Point    time.Time `json:"point"`    // the time that the snapshot's data is from
+	Timeline uint64    `json:"timeline"` // the branch of the backup history
 	// Method is physical or logical. Why is the reason for it, where there was a choice.
 	Method restore.Method `json:"method,omitempty"`
 	Why    string         `json:"why,omitempty"`
 	restore.Result
-	Ms     int64  `json:"ms"`
+	Ms     int64  `json:"ms"`     // how long the restore took
 	Server string `json:"server"` // host:port, or the directory
 }
 
@@ -59,6 +59,7 @@ func (c *cli) printChoice(choice restore.Choice, until time.Time) {
 	}
 }
 
+// printRestored prints the result of a restore and what to do next. h is the binary log that was replayed, or nil.
 func (c *cli) printRestored(done restoreOutput, h *binlog.History, r restoreFlags) error {
 	if r.output != asTable {
 		return c.encode(r.output, done)

@@ -14,6 +14,7 @@ import (
 	"github.com/failoverd/failoverd/internal/rewind"
 )
 
+// rewindCommand returns the command "rewind", which cuts unacknowledged transactions off the binary log before MySQL starts.
 func (c *cli) rewindCommand() *cobra.Command {
 	o, stamp := rewind.Options{}, ""
 	cmd := &cobra.Command{
@@ -49,8 +50,8 @@ unless it could read the binary log and a watcher answered.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// rewind runs "failoverd rewind", which cuts unacknowledged transactions off a stopped server's binary log. If stamp is set, it creates
-// that file once a watcher has answered.
+// rewind runs "failoverd rewind", which cuts unacknowledged transactions off a stopped server's binary log. stamp, if set, is the path of a
+// file to create once a watcher has answered.
 func (c *cli) rewind(ctx context.Context, o rewind.Options, stamp string) error {
 	client, err := c.guardClient()
 	if err != nil {

@@ -72,6 +72,7 @@ func (c *cli) withConnectionFlags(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
+// runFunc is the type of a cobra command's RunE.
 type runFunc = func(*cobra.Command, []string) error
 
 // withClient returns the RunE of a command that begins by connecting to the watchers.

@@ -8,7 +8,8 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// scheduleSwitchover sets the request's time from text, the value of --at. It does nothing if text is empty.
+// scheduleSwitchover sets the request's time from text, the value of --at. It does nothing if text is empty. webs is the value of
+// --wait-followers, which conflicts with --at.
 func (c *cli) scheduleSwitchover(ask *api.SwitchoverRequest, text string, webs percentFlag) error {
 	if text == "" {
 		return nil
@@ -27,6 +28,7 @@ func (c *cli) scheduleSwitchover(ask *api.SwitchoverRequest, text string, webs p
 	return nil
 }
 
+// scheduledText describes a scheduled switchover, and how to cancel it.
 func (c *cli) scheduledText(product string, s journal.Scheduled) string {
 	return fmt.Sprintf("%s becomes the master at %s, requested by %s (%s); \"failoverd switchover %s --cancel\" cancels it",
 		s.To, c.timeText(s.At), s.Actor, s.Why, product)

@@ -54,8 +54,8 @@ Exits with 4 when the watchers or the dump service stay silent meanwhile.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// followSnapshot waits until the snapshot request with the number order is done. It gives up if no work is done on the request for the
-// duration silence.
+// followSnapshot waits up to limit for a requested snapshot; order is the request's number. It gives up earlier if no work is done on the
+// request for the duration silence.
 func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product string, order uint64, limit, silence time.Duration,
 	output format) error {
 	w := &leaderWait{work: "the snapshot", every: pollEvery, limit: limit, silence: max(silence, 1),
@@ -84,7 +84,7 @@ func (c *cli) followSnapshot(ctx context.Context, client *api.Client, product st
 	})
 }
 
-// snapshotStalled returns why a requested snapshot makes no progress, or nil. err is the error of the status request.
+// snapshotStalled returns why a requested snapshot makes no progress, or nil. copies is the backup status, err its fetch error.
 func snapshotStalled(product string, copies *api.Copies, err error) *exitError {
 	service := "\"systemctl status failoverd-dump\" on the dump machine says why"
 	switch {

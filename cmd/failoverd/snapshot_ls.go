@@ -86,16 +86,16 @@ type snapshotListEntry struct {
 	GTIDs     string   `json:"gtids"`
 	Server    string   `json:"server"`
 	Stores    []string `json:"stores"`
-	Timeline  uint64   `json:"timeline"`
+	Timeline  uint64   `json:"timeline"` // the branch of the backup history
 	Physical  bool     `json:"physical,omitempty"`
 	Encrypted bool     `json:"encrypted"`
-	Damage    string   `json:"damage,omitempty"`
+	Damage    string   `json:"damage,omitempty"` // what verification found wrong, or ""
 	// RestorableUntil is the latest time that can be restored from this snapshot. It is zero if that is unknown, or if no restore of the
 	// current backup history would start from this snapshot.
 	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
 }
 
-// printTimelines lists the snapshots of each backup timeline (branch of the backup history), the current one last.
+// printTimelines lists the stored snapshots (held) by backup timeline (branch of the backup history), the current timeline last.
 func (c *cli) printTimelines(timelines snapshot.Timelines, held []snapshot.StoredSnapshot) {
 	if len(timelines) == 1 {
 		c.printSnapshotTable(held)
@@ -181,7 +181,7 @@ func (c *cli) snapshotShowCommand() *cobra.Command {
 	return cmd
 }
 
-// findToShow finds the snapshot for "backup show". Unlike Repository.Find, it also returns a damaged snapshot if the user names it.
+// findToShow returns the snapshot for "backup show", even a damaged one if the user names it. held lists all stored snapshots.
 func findToShow(ctx context.Context, repository *snapshot.Repository, held []snapshot.StoredSnapshot,
 	name string) (snapshot.NamedStore, snapshot.Manifest, error) {
 	place, m, err := repository.Find(ctx, name, time.Time{})
@@ -196,11 +196,11 @@ func findToShow(ctx context.Context, repository *snapshot.Repository, held []sna
 	return place, m, err
 }
 
-// snapshotShowOutput is what "backup show" prints with -o json or -o yaml. Its other fields are as in snapshotListEntry.
+// snapshotShowOutput is what "backup show" prints with -o json or -o yaml.
 type snapshotShowOutput struct {
 	snapshot.Manifest
 	Encrypted       bool      `json:"encrypted"`
-	RestorableUntil time.Time `json:"restorableUntil,omitzero"`
+	RestorableUntil time.Time `json:"restorableUntil,omitzero"` // the latest time restorable from this snapshot, or zero
 }
 
 // hintIfNoSnapshot turns snapshot.ErrNoSnapshot into a usage error that suggests "backup ls". Other errors pass unchanged.
@@ -211,6 +211,7 @@ func (c *cli) hintIfNoSnapshot(err error, product string) error {
 	return err
 }
 
+// printManifest prints the details of snapshot m in the store place. until is the latest time that can be restored from m, or zero.
 func (c *cli) printManifest(place snapshot.NamedStore, m snapshot.Manifest, until time.Time) {
 	kind := "full"
 	if !m.Full {

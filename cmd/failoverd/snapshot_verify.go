@@ -58,8 +58,8 @@ Exits with 1 when something is not as it was written, and says what and where.`,
 type verifyOutput struct {
 	Store   string   `json:"store"`
 	ID      string   `json:"id"`
-	Deep    bool     `json:"deep"`
-	Pieces  int      `json:"pieces"`
+	Deep    bool     `json:"deep"`   // the data was also decoded, and its rows counted
+	Pieces  int      `json:"pieces"` // number of stored data pieces read
 	Bytes   int64    `json:"bytes"`
 	Rows    int64    `json:"rows"`
 	Damages []string `json:"damages"`
@@ -73,7 +73,8 @@ type verifyLogOutput struct {
 	Damages  []string `json:"damages"`
 }
 
-// verifyBackup verifies snapshot m in every store and prints the results. withLog adds the binary log and the newest physical base.
+// verifyBackup verifies snapshot m in every store and prints the results. deep also decodes the rows. withLog adds the binary log and the
+// newest physical backup.
 func (c *cli) verifyBackup(ctx context.Context, repository *snapshot.Repository, m snapshot.Manifest, deep, withLog bool,
 	output format) error {
 	found, damaged := []verifyOutput{}, false
@@ -108,7 +109,7 @@ func (c *cli) verifyBackup(ctx context.Context, repository *snapshot.Repository,
 	return failures
 }
 
-// verifySnapshot verifies a snapshot in one store. has is false if the store lacks it.
+// verifySnapshot verifies a snapshot in one store. has is false if the store lacks it. deep also decodes the rows.
 func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
 	deep bool) (v verifyOutput, has bool, err error) {
 	report, err := backup.VerifySnapshot(ctx, repository, p, id, deep)
@@ -122,6 +123,7 @@ func verifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 	return v, true, err
 }
 
+// verifyLog verifies all binary log segments in store p.
 func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore) (*verifyLogOutput, error) {
 	found, err := backup.VerifyLog(ctx, repository, p, func(binlog.SegmentID) bool { return true })
 	if err != nil {
@@ -140,6 +142,7 @@ func verifyLog(ctx context.Context, repository *snapshot.Repository, p snapshot.
 	return log, nil
 }
 
+// printVerified prints the result of "backup verify" for one store. has is false if the store lacks the snapshot; spent is the time taken.
 func (c *cli) printVerified(v verifyOutput, has bool, spent time.Duration) {
 	say := func(what, amount string, damages []string) {
 		verdict := c.paint(console.Good, "as it was written")

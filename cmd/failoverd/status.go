@@ -57,7 +57,8 @@ have each of the words in their name, verdict, servers, hosts or zones.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// watchStatus prints the status every second. It keeps going while no watcher answers, because the status matters most then.
+// watchStatus prints the status every second. It keeps going while no watcher answers, because the status matters most then. If local is
+// true, the contacted watcher answers, not the leader.
 func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Filter, local bool, output format) error {
 	client.RetryFor = 0
 	for {
@@ -82,6 +83,7 @@ func (c *cli) watchStatus(ctx context.Context, client *api.Client, wanted api.Fi
 	}
 }
 
+// printStatus fetches and prints the status of the wanted products. If local is true, the contacted watcher answers, not the leader.
 func (c *cli) printStatus(ctx context.Context, client *api.Client, wanted api.Filter, local bool, output format) error {
 	status, err := client.StatusOf(ctx, local, wanted)
 	if err != nil {
@@ -228,7 +230,7 @@ func (c *cli) printStatusHeader(s api.Status) {
 	c.printExpiring(s.Expiring)
 }
 
-// printStoreProblem prints a line if a secondary store of the published config is behind or failing.
+// printStoreProblem prints a line if a secondary store of the published config is behind or failing. newest is the latest config version.
 func (c *cli) printStoreProblem(store api.ConfigStore, newest uint64) {
 	var wrong []string
 	if store.Version < newest {
@@ -389,7 +391,7 @@ func standingText(product string, s topology.Server) string {
 	return ""
 }
 
-// rebuildText tells the operator how to bring back a quarantined server that the policy does not rebuild automatically.
+// rebuildText tells the operator how to bring back a quarantined server (one with diverged data) that is not rebuilt automatically.
 func rebuildText(p api.Product, s topology.Server) string {
 	rebuilt := p.Open != nil && p.Open.Plan.Kind == promote.Rebuild && p.Open.Plan.Target == s.Name
 	switch {
@@ -403,7 +405,7 @@ func rebuildText(p api.Product, s topology.Server) string {
 	return ""
 }
 
-// acksText says how many acknowledgements each commit needs, and from which servers.
+// acksText says how many acknowledgements (acks) each commit needs, and from which semi-sync replicas (ackers).
 func acksText(durability topology.Durability, acks int, ackers []string) string {
 	if durability != topology.SemiSync || acks == 0 {
 		return ""
@@ -415,7 +417,7 @@ func acksText(durability topology.Durability, acks int, ackers []string) string 
 	return "each commit is acknowledged by " + who
 }
 
-// hasDefaultAcks reports whether the candidate is the only semi-sync replica, which is the default.
+// hasDefaultAcks reports whether the candidate (the replica promoted first) is the only semi-sync replica, which is the default.
 func hasDefaultAcks(p api.Product) bool {
 	return p.Acks == 1 && len(p.Ackers) == 1 && p.IsCandidate(p.Ackers[0])
 }

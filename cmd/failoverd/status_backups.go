@@ -73,6 +73,7 @@ func (c *cli) printRestorable(products []api.Product) {
 	}
 }
 
+// restorableText says whether the backups are encrypted, and which times can be restored.
 func restorableText(r *wire.Restorable) string { return r.EncryptionText() + "; " + r.RangeText() }
 
 // printBackupProblems prints a line for each problem with the backups of a product.

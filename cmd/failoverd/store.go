@@ -60,18 +60,18 @@ func (c *cli) storePolicyCommand() *cobra.Command {
 	return cmd
 }
 
-// storeCheckOutput is the result of "store check" for one store, as -o json prints it.
+// storeCheckOutput is the result of "store check" for one store, as -o json prints it. Each Finding says whether an S3 feature works.
 type storeCheckOutput struct {
 	Name string `json:"name,omitempty"`
 	URL  string `json:"url"`
 	// Unusable is the reason why the store could not be tested at all.
 	Unusable   string     `json:"unusable,omitempty"`
-	Conditions s3.Finding `json:"conditionalWrites"`
+	Conditions s3.Finding `json:"conditionalWrites"` // conditional writes
 	List       s3.Finding `json:"list"`
 	Delete     s3.Finding `json:"delete"`
-	Ranges     s3.Finding `json:"ranges"`
-	Parts      s3.Finding `json:"uploadsInParts"`
-	Versions   s3.Finding `json:"versions"`
+	Ranges     s3.Finding `json:"ranges"`         // ranged reads
+	Parts      s3.Finding `json:"uploadsInParts"` // multipart uploads
+	Versions   s3.Finding `json:"versions"`       // bucket versioning
 	Lock       s3.Finding `json:"objectLock"`
 	Lifecycle  s3.Finding `json:"lifecycle"`
 	// LifecycleRules is the JSON text of the lifecycle rules that the bucket lacks or may lack.
@@ -249,7 +249,7 @@ func storesInConfig(path string) (role string, stores []config.DumpStore, err er
 	return "follower", toDumpStores(cfg.Stores), nil
 }
 
-// toDumpStores converts stores to config.DumpStore values without an object lock.
+// toDumpStores converts stores to the form that the backup service's configuration uses, without S3 Object Lock.
 func toDumpStores(stores []config.Store) []config.DumpStore {
 	var out []config.DumpStore
 	for _, s := range stores {

@@ -16,7 +16,7 @@ import (
 type planFlags struct {
 	reason      string
 	dryRun, yes bool
-	wait        time.Duration
+	wait        time.Duration // how long to follow the plan; 0 returns once it is accepted
 	output      format
 	// confirm asks the user before the plan runs. If it is nil, the question is "Go ahead?".
 	confirm func(context.Context, api.PlanReply) error
@@ -28,6 +28,7 @@ type planFlags struct {
 // two operators cannot do the same thing twice.
 type dryRunState struct{ epoch, plan uint64 }
 
+// flags adds the flags that all plan commands share, such as --dry-run and --wait, to cmd.
 func (o *planFlags) flags(cmd *cobra.Command) {
 	addFormatFlag(cmd, &o.output)
 	cmd.Flags().StringVar(&o.reason, "reason", "", "why, for the history")
@@ -107,6 +108,7 @@ it stops and prints the command that does. --wait applies to each step.`,
 	return c.withConnectionFlags(cmd)
 }
 
+// makeCandidateCommand returns the command "make-candidate", which chooses the replica that is promoted first.
 func (c *cli) makeCandidateCommand() *cobra.Command {
 	var o planFlags
 	cmd := &cobra.Command{
@@ -127,7 +129,8 @@ is the step before a switchover to that server.`,
 	return c.withConnectionFlags(cmd)
 }
 
-// requestPlan shows a dry run of a plan, asks for confirmation, submits the request and follows the plan to its end.
+// requestPlan shows a dry run of a plan, asks for confirmation, submits the request and follows the plan to its end. ask sends the request;
+// its bool is true for the dry run.
 func (c *cli) requestPlan(ctx context.Context, o planFlags,
 	ask func(context.Context, *api.Client, bool, dryRunState) (api.PlanReply, error)) error {
 	if err := c.checkCanAsk(o.yes || o.dryRun, yesOrDryRun); err != nil {
@@ -226,6 +229,7 @@ func (c *cli) printPlan(plan promote.Plan) {
 	c.printSteps(plan)
 }
 
+// waitCommand returns the command "wait", which follows a running plan, such as a switchover, to its end.
 func (c *cli) waitCommand() *cobra.Command {
 	var output format
 	var wait time.Duration
@@ -251,7 +255,7 @@ func (c *cli) waitCommand() *cobra.Command {
 	return c.withConnectionFlags(cmd)
 }
 
-// followPlan prints a plan's steps as they end, and turns its outcome into an exit code.
+// followPlan prints the steps of plan id, such as a switchover, as they end, for up to limit. Its error has the outcome's exit code.
 func (c *cli) followPlan(ctx context.Context, client *api.Client, id uint64, limit time.Duration, output format) error {
 	w, end := &leaderWait{limit: limit}, time.Now().Add(limit)
 	var seen printedProgress
@@ -291,10 +295,11 @@ func (c *cli) followPlan(ctx context.Context, client *api.Client, id uint64, lim
 
 // printedProgress records how much of a plan's progress has been printed.
 type printedProgress struct {
-	notes   int
-	waiting string
+	notes   int    // number of finished steps printed
+	waiting string // the last "waiting for" text
 }
 
+// printProgress prints the finished steps of a plan and what it waits for, unless seen has them already. It updates seen.
 func (c *cli) printProgress(seen *printedProgress, state api.PlanState) {
 	var notes []promote.Note
 	if state.Open != nil {

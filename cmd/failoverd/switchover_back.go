@@ -92,7 +92,8 @@ func outageCell(outage time.Duration) cell {
 	return cell{console.Took(outage.Milliseconds()), console.Bold}
 }
 
-// switchTo makes the server the master, and returns for how long no server took writes.
+// switchTo makes the server named to the master, and returns for how long no server took writes. epoch is the promotion count that the
+// caller saw: the request is refused if it has changed.
 func (r *roundTrip) switchTo(ctx context.Context, to string, epoch uint64) (time.Duration, error) {
 	accepted, err := r.client.Switchover(ctx, r.product, api.SwitchoverRequest{To: to, Reason: r.fullReason(), Epoch: epoch})
 	if err != nil {
@@ -168,7 +169,8 @@ func (r *roundTrip) makeCandidate(ctx context.Context, name string) error {
 	return r.followPlan(ctx, r.client, accepted.Plan.ID, r.wait, asTable)
 }
 
-// switchBackError returns the error for a failed switch back. Its hint has the command that switches back.
+// switchBackError returns the error for a failed switch back. Its hint has the command that switches back. from is the original master, and
+// to the present one.
 func (r *roundTrip) switchBackError(ctx context.Context, from, to string, err error) error {
 	why := toExitError(ctx, err)
 	command := fmt.Sprintf("failoverd switchover %s --to %s", r.product, from)

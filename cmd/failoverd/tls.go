@@ -62,6 +62,7 @@ func (c *cli) tlsCACommand() *cobra.Command {
 	return cmd
 }
 
+// tlsIssuerCommand returns "tls issuer", which creates the intermediate CA that signs the certificates of enrolling hosts.
 func (c *cli) tlsIssuerCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{

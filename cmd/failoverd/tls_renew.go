@@ -106,6 +106,7 @@ func certsToRenew(dir string, names []string) ([]pki.Pair, error) {
 	return pairs, nil
 }
 
+// printRenewed lists the renewed certificates and where to copy them. It warns if the CA in by expires soon.
 func (c *cli) printRenewed(pairs []pki.Pair, by pki.Renewal) error {
 	t := table{}
 	t.head("RENEWED", "VALID UNTIL", "COPY IT TO")

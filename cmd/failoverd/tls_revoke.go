@@ -73,6 +73,7 @@ func setRevokeTarget(ask *api.RevokeRequest, files []string) error {
 	return nil
 }
 
+// revoke revokes certificates, after confirmation unless yes (--yes) is set.
 func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequest, yes bool) error {
 	preview := ask
 	preview.DryRun = true
@@ -103,7 +104,7 @@ func (c *cli) revoke(ctx context.Context, client *api.Client, ask api.RevokeRequ
 	return nil
 }
 
-// printRevocation prints which access ends with a certificate's revocation, and which remains.
+// printRevocation prints which access ends with a certificate's revocation, and which remains. what describes the certificates.
 func (c *cli) printRevocation(what string, ask api.RevokeRequest, reply api.RevokeReply) {
 	c.sayf("", "This revokes %s.", what)
 	for _, s := range reply.Sessions {

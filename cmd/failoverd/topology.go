@@ -106,6 +106,7 @@ func (b *replicationTree) add(s api.Server, mark, below string) {
 	}
 }
 
+// serverCells returns a server's table cells for "failoverd topology". source names the server that it really replicates from.
 func serverCells(p api.Product, s api.Server, source string) []cell {
 	zone, lag := "", ""
 	if s.Zone != "" {
@@ -124,7 +125,8 @@ func serverCells(p api.Product, s api.Server, source string) []cell {
 	return []cell{plain(string(s.Seat)), plain(s.Addr()), plain(zone), up, plain(lag), {remarks, style}}
 }
 
-// serverNotes returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour.
+// serverNotes returns the last column of "failoverd topology" for a server, such as "writable" or "acks", and its colour. source names the
+// server that s really replicates from.
 func serverNotes(s api.Server, source string) (string, console.Style) {
 	var words []string
 	look := console.Plain

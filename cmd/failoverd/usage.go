@@ -60,6 +60,7 @@ func checkFlagRules(cmd *cobra.Command) error {
 	return usageLineError(cmd, strings.Join(flags, " and ")+" cannot be given together")
 }
 
+// brokenFlagRule matches cobra's errors about missing or conflicting flags, and captures the flags' names.
 var brokenFlagRule = regexp.MustCompile(`["\[]([^\[\]]+)["\]] (not set|is required|were all set)$`)
 
 func missingText(names []string) string {

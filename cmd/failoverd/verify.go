@@ -123,6 +123,7 @@ func (c *cli) compareData(ctx context.Context, client *api.Client, product strin
 	return state, err
 }
 
+// comparisonProgress formats the progress of a running comparison of the replicas' data with the master's.
 func comparisonProgress(r *verify.Running) string {
 	text := fmt.Sprintf("%d of %d tables, %d of about %d rows", r.Tables, r.OfTables, r.Rows, max(r.Rows, r.OfRows))
 	if r.WaitsFor != "" {

@@ -25,6 +25,7 @@ func (c *cli) printWatchers(s api.Status) {
 	}
 }
 
+// roleCell returns a table cell with a watcher's Raft role, or with its problem if it has one.
 func roleCell(s api.Status, w api.Watcher) cell {
 	switch presence := s.PresenceOf(w); {
 	case w.CannotStore != "":
@@ -41,6 +42,7 @@ func roleCell(s api.Status, w api.Watcher) cell {
 	return plain("follower")
 }
 
+// freeCell returns a table cell with the free disk space. disk is nil if that is unknown.
 func freeCell(disk *api.Space) cell {
 	switch {
 	case disk == nil:

@@ -15,7 +15,7 @@ type AddServerRequest struct {
 	Port    int                 `json:"port"`
 	Seat    topology.Seat       `json:"seat"`
 	Zone    string              `json:"zone,omitempty"`
-	Promote topology.Preference `json:"promote,omitempty"`
+	Promote topology.Preference `json:"promote,omitempty"` // whether it should become master: prefer, neutral or never
 	// ReplaceData accepts a server that holds foreign data or errant transactions.
 	ReplaceData bool `json:"replaceData,omitempty"`
 	// FromBackup is true if the caller restores a backup into the server between the dry run and the real request. The server then needs no

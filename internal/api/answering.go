@@ -44,8 +44,8 @@ func (s Status) WithPresence() Status {
 type VoterPresence struct {
 	// SeenBy is the ID of the watcher that made these observations.
 	SeenBy  string
-	Answer  []string
-	Silent  []string
+	Answer  []string // reachable
+	Silent  []string // unreachable
 	Unknown []string
 	// CannotStore are the voting watchers that cannot store journal entries, whether they answer or not.
 	CannotStore []Watcher
@@ -72,7 +72,7 @@ func (s Status) Answering() VoterPresence {
 	return a
 }
 
-// Storing returns the number of voting watchers that answer and can store journal entries. A failover needs a majority of them.
+// Storing returns the number of voting watchers that answer and can write to their Raft log. A failover needs a majority of them.
 func (a VoterPresence) Storing() int {
 	n := len(a.Answer)
 	for _, w := range a.CannotStore {

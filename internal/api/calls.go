@@ -17,7 +17,7 @@ func (c *Client) Status(ctx context.Context, local bool) (Status, error) {
 	return c.StatusOf(ctx, local, Filter{})
 }
 
-// StatusOf is like Status, but returns only the products that match the filter.
+// StatusOf returns the status of the products that match wanted. If local is true, the contacted watcher answers, not the leader.
 func (c *Client) StatusOf(ctx context.Context, local bool, wanted Filter) (Status, error) {
 	query := wanted.query()
 	if local {
@@ -156,7 +156,7 @@ func (c *Client) SetMode(ctx context.Context, product string, mode topology.Mode
 	return c.ChangeMode(ctx, product, ModeRequest{Mode: mode})
 }
 
-// ChangeMode is like SetMode, but returns a Stale error if ask.Epoch is set and is not the product's current epoch.
+// ChangeMode sets a product's mode: observe or auto. It fails with Stale if ask.Epoch is set and is not the product's current epoch.
 func (c *Client) ChangeMode(ctx context.Context, product string, ask ModeRequest) error {
 	return c.post(ctx, productPath(product, "mode"), ask)
 }
@@ -201,6 +201,7 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 	return c.post(ctx, "/v1/leader", TransferRequest{To: to})
 }
 
+// productPath returns the API path /v1/products/PRODUCT/WHAT.
 func productPath(product, what string) string {
 	return "/v1/products/" + url.PathEscape(product) + "/" + what
 }

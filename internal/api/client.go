@@ -26,8 +26,8 @@ import (
 // watcher answered. If a change was sent and its answer was lost, the error matches ErrUnknownOutcome instead.
 type Client struct {
 	watchers       func() []string // returns the watchers' current base URLs
-	reads, changes *http.Client
-	first          atomic.Int32 // the endpoint that answered last
+	reads, changes *http.Client    // for requests that are safe to repeat, and for those that are not
+	first          atomic.Int32    // the endpoint that answered last
 
 	// Actor is the caller's name when there is no client certificate.
 	Actor string
@@ -134,7 +134,7 @@ type reply struct {
 	next    string
 	refusal error
 	body    []byte
-	// leaderless and peers are the values of LeaderlessHeader and PeersHeader.
+	// leaderless is the watcher's ID if it cannot redirect to a leader. peers are then the URLs of the other watchers that it knows.
 	leaderless string
 	peers      []string
 }
@@ -163,7 +163,7 @@ func (c *Client) delete(ctx context.Context, path string) error {
 	return c.do(ctx, exchange{method: http.MethodDelete, path: path, changes: true})
 }
 
-// send is like call, but decodes the reply into out, which may be nil. Set changes if the POST must not be repeated after a lost answer.
+// send posts body and decodes the reply into out, which may be nil. Set changes if the request must not be repeated after a lost answer.
 func (c *Client) send(ctx context.Context, path string, body, out any, changes bool) error {
 	data, err := json.Marshal(body)
 	if err != nil {

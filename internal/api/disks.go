@@ -18,9 +18,10 @@ func (s Space) Low() bool { return s.FreeBytes < s.SizeBytes/10 }
 // Full reports whether so little is free that writes are likely to fail. Some file systems refuse them before the last block is used.
 func (s Space) Full() bool { return s.FreeBytes < 1<<20 && s.Low() }
 
+// encode returns s as "FREE/SIZE", in bytes.
 func (s Space) encode() string { return fmt.Sprintf("%d/%d", s.FreeBytes, s.SizeBytes) }
 
-// parseSpace is the inverse of encode. It returns nil for anything else.
+// parseSpace parses "FREE/SIZE", in bytes. It returns nil for anything else.
 func parseSpace(text string) *Space {
 	var s Space
 	if _, err := fmt.Sscanf(text, "%d/%d", &s.FreeBytes, &s.SizeBytes); err != nil || s.FreeBytes < 0 || s.SizeBytes < max(s.FreeBytes, 1) {
@@ -99,6 +100,7 @@ func (d Disks) Low() Disks {
 const CheckDiskSpace = "disk-space"
 
 // DiskWarning returns a warning if the watcher is low on disk space. It returns "" otherwise, and once the watcher cannot store entries.
+// size formats a number of bytes.
 func (w Watcher) DiskWarning(size func(bytes int64) string) string {
 	if w.Disk == nil || !w.Disk.Low() || w.CannotStore != "" {
 		return ""

@@ -10,10 +10,10 @@ import (
 
 // CARequest asks for the CA file whose hash is in an enrollment token. A host sends it before it trusts the watcher, so it has no secret.
 type CARequest struct {
-	Pin string `json:"pin"`
+	Pin string `json:"pin"` // the hash of the CA file
 }
 
-// CAReply has the installation's ca.crt. The host must check that the file's hash (see Pin) matches the hash in its token.
+// CAReply has the installation's ca.crt. The host must check that the file's hash matches the hash in its enrollment token.
 type CAReply struct {
 	CA string `json:"ca"`
 }

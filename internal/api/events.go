@@ -23,11 +23,11 @@ type Event struct {
 	// Missed is true if events were lost, because the history does not reach back to the requested position.
 	Missed bool              `json:"missed,omitempty"`
 	Entry  *journal.Entry    `json:"entry,omitempty"`
-	Open   *promote.Progress `json:"open,omitempty"`
+	Open   *promote.Progress `json:"open,omitempty"` // the progress of a running plan, such as a failover
 }
 
-// Events streams a watcher's events and calls heard for each. It resumes behind the Event.Position after; 0 means new events only.
-// It always ends with an error: when ctx is done, heard fails, the connection breaks or the watcher falls silent.
+// Events streams a watcher's events and calls heard for each. after is the Event.Position to resume from; 0 means new events only. It
+// always ends with an error: when ctx is done, heard fails, the connection breaks or the watcher falls silent.
 func (c *Client) Events(ctx context.Context, after uint64, heard func(Event) error) error {
 	path := "/v1/events"
 	if after > 0 {

@@ -14,7 +14,7 @@ import (
 // Explanation is failoverd's diagnosis of a product, with the reasons for it and what failoverd would do.
 type Explanation struct {
 	Product string           `json:"product"`
-	Verdict topology.Verdict `json:"verdict"`
+	Verdict topology.Verdict `json:"verdict"` // the diagnosis, and the action that it calls for
 	// Summary is nil from a watcher of an earlier release.
 	Summary *Summary `json:"summary,omitempty"`
 	// Level is the product's health level (see Product.Level). Level and Readiness are empty from a watcher of an earlier release.
@@ -23,7 +23,7 @@ type Explanation struct {
 	// MayAct is true when failoverd may act by itself. Otherwise Why has the reason.
 	MayAct   bool              `json:"mayAct"`
 	Why      string            `json:"why,omitempty"`
-	Waiting  string            `json:"waiting,omitempty"`
+	Waiting  string            `json:"waiting,omitempty"`  // what the running plan waits for
 	Underway bool              `json:"underway,omitempty"` // the awaited step only takes time
 	Fits     []topology.Fit    `json:"fits"`               // the result of every rule, in order
 	Views    []topology.View   `json:"views"`              // the probe results of each reachable watcher
@@ -33,7 +33,7 @@ type Explanation struct {
 	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit.
 	Ackers []string `json:"ackers"`
 	Acks   int      `json:"acks"`
-	// NoFailover is the reason why writes would not return by themselves if the master were lost, as in Product.
+	// NoFailover is the reason why writes would not return by themselves if the master were lost.
 	NoFailover string `json:"noFailover,omitempty"`
 	// Override is the command for a manual failover, when failoverd does not fail over by itself. Loss is the data that it may lose.
 	Override string        `json:"override,omitempty"`
@@ -45,7 +45,7 @@ type Explanation struct {
 	Restore *Refill `json:"refill,omitempty"`
 }
 
-// Fitness says whether a chain's acknowledged writes are on two servers, and which requirements its servers fail.
+// Fitness says whether a replica set's acknowledged writes are on two servers, and which requirements its servers fail.
 type Fitness struct {
 	// Protected is true if recent probes prove every acknowledged write to be on two servers. Otherwise ProtectedWhy has the reason.
 	Protected    bool   `json:"protected"`

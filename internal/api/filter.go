@@ -58,7 +58,7 @@ func (f Filter) MatchesName(name string) bool {
 	return name > f.After && (len(f.Products) == 0 || slices.Contains(f.Products, name))
 }
 
-// MatchesState reports whether p.Words contain every word of f.Find and, if f.Attention is set, whether p also is not healthy.
+// MatchesState reports whether p's searchable texts contain every word of f.Find. If f.Attention is set, p must also be unhealthy.
 func (f Filter) MatchesState(p Product) bool {
 	return (!f.Attention || p.Level() != summary.Healthy) && ContainsWords(p.Words(), f.Find)
 }

@@ -30,12 +30,12 @@ type Follower struct {
 	Machine string `json:"machine,omitempty"`
 	// Products lists the products that it follows. It is empty when it follows all.
 	Products []string `json:"products,omitempty"`
-	Targets  []string `json:"targets"`
+	Targets  []string `json:"targets"` // where it applies the config, such as files
 	// Version is the config version that all its targets use, 0 when unknown. Epochs has the epoch that it uses for each
 	// product.
 	Version uint64            `json:"version"`
 	Epochs  map[string]uint64 `json:"epochs"`
-	Reload  *Reload           `json:"reload,omitempty"` // the latest
+	Reload  *Reload           `json:"reload,omitempty"` // its latest attempt to load a config
 	// BehindSince is when a config newer than Version was published, zero when there is none.
 	BehindSince time.Time `json:"behindSince,omitzero"`
 	// Refusing is true when it receives a newer config and rejects it. Refused is the reason that it reports.
@@ -48,7 +48,7 @@ type Follower struct {
 
 // Reload is a web server's latest attempt to load a config.
 type Reload struct {
-	Target  string    `json:"target"`
+	Target  string    `json:"target"`  // where the config was applied, such as a file
 	Version uint64    `json:"version"` // the version of the config
 	At      time.Time `json:"at"`
 	TookMs  int64     `json:"tookMs"`
@@ -63,7 +63,7 @@ type FollowersCount struct {
 	Silent int `json:"silent,omitempty"`
 }
 
-// Runs reports whether the web server has loaded the product's config of the given epoch, or of a later epoch.
+// Runs reports whether the web server has loaded the product's config of the given epoch (promotion count), or of a later one.
 func (f Follower) Runs(product string, epoch uint64) bool { return f.Epochs[product] >= epoch }
 
 // Label returns the web server's display name, as "certificate name (machine)". The machine is there because certificates may be shared.
@@ -82,7 +82,8 @@ type Refusing struct {
 	Since time.Time `json:"since"`
 }
 
-// FollowersInBrief lists all web servers. To keep the reply small, it omits the up-to-date Epochs of those with over 50 products.
+// FollowersInBrief lists all web servers. To keep the reply small, it omits up-to-date entries from Follower.Epochs if a web server follows
+// over 50 products.
 func (c *Client) FollowersInBrief(ctx context.Context) (Followers, error) {
 	return get[Followers](ctx, c, wire.ReportPath, url.Values{"brief": {"1"}})
 }

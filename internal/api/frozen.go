@@ -14,7 +14,7 @@ import (
 // errSilent is the cause with which a request to a frozen watcher is cancelled.
 var errSilent = errors.New("it gives no sign of life")
 
-// changeTimeoutFactor multiplies FrozenAfter for a request that changes something, because giving up leaves its outcome unknown.
+// changeTimeoutFactor lengthens the wait for a silent watcher if the request changes something: giving up leaves its outcome unknown.
 const changeTimeoutFactor = 4
 
 // cancelIfFrozen returns a context that ends when the watcher at address has given no sign of life for limit. It asks /livez meanwhile,

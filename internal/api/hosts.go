@@ -40,7 +40,7 @@ type HostRemoval struct {
 	// Waits describes what the removal waits for, unless it is Done.
 	Waits string   `json:"waits,omitempty"`
 	Done  bool     `json:"done"`
-	Notes []string `json:"notes,omitempty"`
+	Notes []string `json:"notes,omitempty"` // remarks for the operator
 	// Secrets lists the secrets that the host knew.
 	Secrets []KnownSecret `json:"secrets,omitempty"`
 	// Token is the enrollment token for the replacement host.

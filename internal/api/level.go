@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Level returns the product's overall health level. Status, panel, checks, metrics and notifications only map it to their own words.
+// Level returns the product's overall health level. The CLI, the web UI, checks, metrics and notifications all derive theirs from it.
 func (p Product) Level() summary.Level {
 	answers, ready, v := p.SummaryOrFallback(), p.FailoverReadiness().Worst(), p.Verdict
 	switch {

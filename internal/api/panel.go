@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 )
 
-// LinkRequest asks for a one-time login link for the panel.
+// LinkRequest asks for a one-time login link for the panel (the web UI).
 type LinkRequest struct {
 	// Name is the person whom the link is for, the caller when empty.
 	Name string `json:"name,omitempty"`
@@ -20,7 +20,7 @@ type LinkRequest struct {
 	For string `json:"for,omitempty"`
 }
 
-// LinkReply is a one-time login link for the panel.
+// LinkReply is a one-time login link for the panel (the web UI).
 type LinkReply struct {
 	// URL points to the leader. Path is the same link without the address, and works at any watcher.
 	URL  string `json:"url"`
@@ -36,13 +36,13 @@ type SessionRequest struct {
 	Used string `json:"used,omitempty"`
 }
 
-// PanelSession is one session in the panel.
+// PanelSession is one login session in the panel (the web UI).
 type PanelSession struct {
 	ID       string       `json:"id"`
 	Name     string       `json:"name"`
 	Role     journal.Role `json:"role"`
 	Products []string     `json:"products"` // empty for all
-	Way      string       `json:"way"`
+	Way      string       `json:"way"`      // how the user logged in, such as by link or single sign-on
 	Since    time.Time    `json:"since"`
 	Until    time.Time    `json:"until"`
 	// IssuedBy is the name in the certificate that asked for the link, empty when none did.
@@ -82,7 +82,7 @@ func (c *Client) OpenSession(ctx context.Context, ask SessionRequest) (PanelSess
 	return call[PanelSession](ctx, c, "/v1/panel/sessions", ask, true)
 }
 
-// Sessions lists the sessions in the panel.
+// Sessions lists the login sessions of the panel (the web UI).
 func (c *Client) Sessions(ctx context.Context) ([]PanelSession, error) {
 	return get[[]PanelSession](ctx, c, "/v1/panel/sessions", nil)
 }

@@ -48,7 +48,7 @@ func (c *Client) Passwords(ctx context.Context, product string) (PasswordsReply,
 	return get[PasswordsReply](ctx, c, productPath(product, "passwords"), nil)
 }
 
-// RotatePasswords takes the next step of a product's password rotation. It is safe to retry.
+// RotatePasswords takes the next step of a product's password rotation. It is safe to retry. sofar is the previous reply, or zero at first.
 func (c *Client) RotatePasswords(ctx context.Context, product string, sofar Rotation) (Rotation, error) {
 	return call[Rotation](ctx, c, productPath(product, "passwords"), sofar, false)
 }

@@ -28,7 +28,7 @@ type RaiseRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // FailoverRequest asks for a manual failover.
@@ -40,7 +40,7 @@ type FailoverRequest struct {
 	// AcceptDataLoss allows the failover without the unreachable servers. The plan's Loss describes how much may be lost.
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
-	Epoch          uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
+	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 	// Overrides is the ID of the open plan that the caller saw. It is required to override another person's plan, but not an
 	// automatic one.
 	Overrides uint64 `json:"overrides,omitempty"`
@@ -51,7 +51,7 @@ type DeadRequest struct {
 	Server string `json:"server"`
 	Reason string `json:"reason,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // MaintenanceRequest asks to take a server out of service for maintenance. If End is set, it lets the server return instead.
@@ -62,7 +62,7 @@ type MaintenanceRequest struct {
 	For    string `json:"for,omitempty"`
 	End    bool   `json:"end,omitempty"`
 	DryRun bool   `json:"dryRun,omitempty"`
-	Epoch  uint64 `json:"epoch,omitempty"`
+	Epoch  uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // RebuildRequest asks to replace a server's data by a clone, or to let a server rejoin after a restore from backup.
@@ -78,13 +78,13 @@ type RebuildRequest struct {
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	Reason         string `json:"reason,omitempty"`
 	DryRun         bool   `json:"dryRun,omitempty"`
-	Epoch          uint64 `json:"epoch,omitempty"`
+	Epoch          uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // ModeRequest sets a product's mode: observe (failoverd only watches) or auto (it acts by itself).
 type ModeRequest struct {
 	Mode  topology.Mode `json:"mode"`
-	Epoch uint64        `json:"epoch,omitempty"` // as in SwitchoverRequest
+	Epoch uint64        `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // PauseRequest asks to suspend automatic failovers and repairs of a product. Repairs that keep commits from waiting go on.
@@ -92,7 +92,7 @@ type PauseRequest struct {
 	Reason string `json:"reason"`
 	// For is the duration of the pause, such as "1h". When it is empty, the pause lasts until a person resumes the product.
 	For   string `json:"for,omitempty"`
-	Epoch uint64 `json:"epoch,omitempty"` // as in SwitchoverRequest
+	Epoch uint64 `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
 }
 
 // BrakeRequest sets the global brake on automatic failovers to on, off or watch (on when many products fail at once).
@@ -116,7 +116,7 @@ type PlanReply struct {
 	Notes []string `json:"notes"`
 }
 
-// PlanState is the progress of a plan. Open is set while it runs, and Outcome after it has ended.
+// PlanState is the progress of a plan (the steps of a switchover, failover or repair). Open is set while it runs, and Outcome afterwards.
 type PlanState struct {
 	Open *promote.Progress `json:"open,omitempty"`
 	// Waiting names the server that the running plan waits for. Underway is true if nothing is wrong and the step only takes time.

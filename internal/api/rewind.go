@@ -26,7 +26,7 @@ type RewindReply struct {
 	Cut topology.GTIDSet `json:"cut,omitzero"`
 	// Again is true if the answer is not known yet. The server should ask again soon.
 	Again bool   `json:"again,omitempty"`
-	Why   string `json:"why"`
+	Why   string `json:"why"` // the reason for the answer
 	// Saved is where a copy of the transactions was stored. They may be removed once it is set.
 	Saved string `json:"saved,omitempty"`
 	// Unsaved is the reason why no object store took the transactions. The server must then save them itself.

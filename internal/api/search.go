@@ -96,7 +96,7 @@ func (s *leaderSearch) tryEachWatcher(ctx context.Context) error {
 	return cmp.Or(noQuorum, fmt.Errorf("%w: %s", ErrUnreachable, strings.Join(failures, "; ")))
 }
 
-// addPeers adds the peers that a leaderless watcher has named to the watchers to try.
+// addPeers adds peers, which a leaderless watcher has named, to the watchers to try. It skips those in given, the configured addresses.
 func (s *leaderSearch) addPeers(peers, given []string) {
 	for _, peer := range peers {
 		isNew := !slices.Contains(given, peer) && !slices.Contains(s.named, peer)

@@ -13,14 +13,14 @@ import (
 // ServerDetails is what the watchers know of one server.
 type ServerDetails struct {
 	Product string `json:"product"`
-	// Server is the same as in the status.
+	// Server is the server's entry in the product's status.
 	Server Server `json:"server"`
 	// Probe is the latest status probe that succeeded, however old. It is nil when there was none.
 	Probe *Probe `json:"probe"`
 	// Unmet lists all requirements that the server failed in this probe, including those that are only advice.
 	Unmet    []UnmetRequirement `json:"unmet"`
-	Activity ActivityReading    `json:"activity"`
-	Trends   Trends             `json:"trends"`
+	Activity ActivityReading    `json:"activity"` // long statements and open transactions
+	Trends   Trends             `json:"trends"`   // lag and commit rate over the last hour
 }
 
 // Probe is the replication state and the settings of a server at one moment.

@@ -16,7 +16,7 @@ type Status struct {
 	Watcher string `json:"watcher"`
 	Leads   bool   `json:"leads"`
 	Leader  Leader `json:"leader"`
-	Term    uint64 `json:"term"`
+	Term    uint64 `json:"term"` // the Raft term
 	// Entries is the number of entries that were ever written to the Raft journal.
 	Entries  uint64    `json:"entries"`
 	Watchers []Watcher `json:"watchers"`
@@ -24,8 +24,8 @@ type Status struct {
 	// Total is the number of all products. More is true when there is another page: ask again with Filter.After.
 	Total int   `json:"total"`
 	More  bool  `json:"more,omitempty"`
-	Brake Brake `json:"brake"`
-	Head  Head  `json:"head"`
+	Brake Brake `json:"brake"` // the global stop on automatic failovers
+	Head  Head  `json:"head"`  // the state of the web servers' published config
 	// Expiring lists the certificates seen by this watcher that expire within a month.
 	Expiring []Certificate `json:"expiring,omitempty"`
 	// Refusing lists the web servers that reject the newest config from this watcher.
@@ -37,7 +37,7 @@ type Status struct {
 // Leader is the leading watcher. Both fields are empty when no leader is known.
 type Leader struct {
 	ID  string `json:"id"`
-	API string `json:"api"`
+	API string `json:"api"` // the base URL of its API
 }
 
 // Head is the publication state of the web servers' config: the newest version, and the version in each object store.
@@ -60,20 +60,20 @@ type Product struct {
 	Name   string          `json:"name"`
 	Mode   topology.Mode   `json:"mode"`
 	Pause  *topology.Pause `json:"pause,omitempty"` // nil unless the product is paused now
-	Epoch  uint64          `json:"epoch"`
+	Epoch  uint64          `json:"epoch"`           // counts the promotions
 	Policy topology.Policy `json:"policy"`
 	// Summary is nil from a watcher of an earlier release.
 	Summary *Summary `json:"summary,omitempty"`
 	// Ackers are the semi-sync replicas. Acks is how many of them must acknowledge each commit, 0 without semi-sync.
 	Ackers  []string         `json:"ackers"`
 	Acks    int              `json:"acks"`
-	Verdict topology.Verdict `json:"verdict"`
+	Verdict topology.Verdict `json:"verdict"` // the diagnosis, and the action that it calls for
 	// Also lists the alerts that apply besides the verdict.
 	Also     []topology.Verdict `json:"also,omitempty"`
-	Would    string             `json:"would,omitempty"`
-	Waiting  string             `json:"waiting,omitempty"`
-	Underway bool               `json:"underway,omitempty"`
-	Open     *promote.Progress  `json:"open,omitempty"` // the open plan
+	Would    string             `json:"would,omitempty"`    // what failoverd would do if it were allowed to, and why it is not
+	Waiting  string             `json:"waiting,omitempty"`  // what the running plan waits for
+	Underway bool               `json:"underway,omitempty"` // nothing is wrong: the awaited step only takes time
+	Open     *promote.Progress  `json:"open,omitempty"`     // the running plan, such as a failover
 	// Protected is true if every acknowledged write is measured to be on two servers now. ProtectedWhy says what is missing.
 	Protected    bool   `json:"protected"`
 	ProtectedWhy string `json:"protectedWhy,omitempty"`
@@ -95,7 +95,7 @@ type Product struct {
 	// Versions describes an upgrade in progress: the MySQL versions, the way back and the next step. It is empty if all run one series.
 	Versions string              `json:"versions,omitempty"`
 	Servers  []Server            `json:"servers"`
-	Last     *topology.Promotion `json:"lastPromotion,omitempty"`
+	Last     *topology.Promotion `json:"lastPromotion,omitempty"` // the latest promotion
 	// Verification is nil while the data of the servers was never compared.
 	Verification *Comparison `json:"verification,omitempty"`
 	// Scheduled is a switchover that is scheduled for a later time.
@@ -121,7 +121,7 @@ type Server struct {
 	Excluded bool             `json:"excluded,omitempty"`
 	// Source is the name of the server it should replicate from.
 	Source string `json:"source,omitempty"`
-	Acker  bool   `json:"acker"`
+	Acker  bool   `json:"acker"` // it is a semi-sync replica
 	// Lag is how many transactions of the master it has not executed, nil when that is not known.
 	Lag *int64 `json:"lagTransactions"`
 	// LagMs is an upper bound of its replication lag in milliseconds, nil when unknown.

@@ -23,11 +23,12 @@ type Token struct {
 	Product string
 	// Endpoints are the watchers, as host:port.
 	Endpoints []string
-	// Pin is the hash of the installation's ca.crt. See the function Pin.
+	// Pin is the hash of the installation's ca.crt, by which the host recognizes the CA.
 	Pin    string
 	Secret string
 }
 
+// tokenFormat is the first part of an enrollment token, and names the version of its format.
 const tokenFormat = "fd1"
 
 // Pin returns the hash by which an enrollment token identifies a CA file.
@@ -115,8 +116,8 @@ type TokenInfo struct {
 	ID      string             `json:"id"`
 	Roles   []journal.HostRole `json:"roles"`
 	Product string             `json:"product,omitempty"`
-	By      string             `json:"by"`
-	Until   time.Time          `json:"until"`
+	By      string             `json:"by"`    // who created the token
+	Until   time.Time          `json:"until"` // when the token expires
 	State   TokenState         `json:"state"`
 	// Host is the name of the host that used it.
 	Host string `json:"host,omitempty"`

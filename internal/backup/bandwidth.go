@@ -22,7 +22,7 @@ type bandwidths map[string]bandwidth
 // bandwidth is the measured write speed of one store.
 type bandwidth struct {
 	rate float64 // bytes a second
-	low  bool
+	low  bool    // writes waited long, at a rate below lowBandwidthRate
 }
 
 // isMuchSlower reports whether a store is so much slower than another that a snapshot should go there first, and be copied.

@@ -79,7 +79,7 @@ func (s *Service) baseLoop(ctx context.Context) {
 	}
 }
 
-// takeBase takes one physical base backup. If a failover cancels it, the error is a cancelledError.
+// takeBase takes one physical base backup and reports its progress to tell. If a failover cancels it, the error is a cancelledError.
 func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	task := s.takeOptions()
 	task.Physical = true
@@ -96,11 +96,11 @@ func (s *Service) takeBase(ctx context.Context, tell func(snapshot.Progress)) (s
 
 // runningBase describes the physical base backup that is being taken. It is zero while there is none.
 type runningBase struct {
-	epoch  uint64
+	epoch  uint64 // the promotion count when the backup began
 	cancel context.CancelCauseFunc
 }
 
-// OnceBase takes one physical base backup now and copies it to all stores.
+// OnceBase takes one physical base backup (a copy of the data directory) now and copies it to all stores. tell gets the progress.
 func (s *Service) OnceBase(ctx context.Context, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	s.surveyStores(ctx)
 	if s.config.Leader != nil {

@@ -30,6 +30,7 @@ func (s *Service) drillAndScrubLoop(ctx context.Context) {
 	}
 }
 
+// isDrillDue reports whether a drill (a test restore) should start now.
 func (s *Service) isDrillDue(now time.Time) bool {
 	if s.config.DrillEvery <= 0 || s.whyWait() != "" {
 		return false

@@ -11,7 +11,7 @@ import (
 // Timing holds the facts that decide whether a snapshot is due.
 type Timing struct {
 	Product string
-	Every   time.Duration
+	Every   time.Duration // the interval between snapshots
 	Now     time.Time
 	// Newest is when the newest snapshot began, zero without one.
 	Newest time.Time
@@ -60,7 +60,7 @@ type RestoreTiming struct {
 // maxRestoreBackoff is the longest backoff after failed automatic restores.
 const maxRestoreBackoff = 5 * time.Minute
 
-// RestoreDue reports whether an automatic restore is to start now.
+// RestoreDue reports whether a restore into an empty server, which the leader has requested, should start now.
 func RestoreDue(t RestoreTiming) bool {
 	switch {
 	case t.Request == nil || t.Now.Sub(t.Heard) >= restoreLeaderTimeout:
@@ -73,7 +73,7 @@ func RestoreDue(t RestoreTiming) bool {
 	return !t.Now.Before(t.Failed.Add(backoffAfter(t.Failures, maxRestoreBackoff)))
 }
 
-// isUrgent reports whether a snapshot is needed at once, and none has started since that was noticed.
+// isUrgent reports whether restores are incomplete without a new snapshot, and no snapshot has started since this was noticed.
 func (t Timing) isUrgent() bool { return t.Newest.Before(t.Needed) }
 
 // lacksSnapshot reports whether the current interval has no snapshot yet. A snapshot from the future does not count: a clock was wrong

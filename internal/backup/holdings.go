@@ -22,15 +22,15 @@ type Holdings struct {
 	unknown string
 }
 
-// ReadHoldings lists the binary log in each store, and combines it with the snapshots (held) and errors (unread) from Repository.List.
+// ReadHoldings lists the binary log in each store. The result also has held, the stored snapshots, and unread, the errors of listing them.
 func ReadHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error) Holdings {
 	return readHoldings(ctx, r, held, unread, binlog.ReadExtent)
 }
 
-// extentReader lists the binary log in one store, as binlog.ReadExtent does.
+// extentReader returns which parts of the binary log one store holds, for the given branches of the backup history.
 type extentReader func(context.Context, *snapshot.Repository, snapshot.NamedStore, snapshot.Lineage) (binlog.Extent, error)
 
-// readHoldings is ReadHoldings with the function that lists a store's binary log as an argument.
+// readHoldings lists each store's binary log with read. The result also has held, the snapshots, and unread, the errors of listing them.
 func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.StoredSnapshot, unread []error, read extentReader) Holdings {
 	h := Holdings{snapshots: held, logs: map[string]binlog.Extent{}}
 	line, err := r.Lineage(ctx, 0)
@@ -54,8 +54,8 @@ func readHoldings(ctx context.Context, r *snapshot.Repository, held []snapshot.S
 	return h
 }
 
-// Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero for a snapshot that is restored only if
-// the user explicitly asks for it.
+// Reach returns the latest time that can be restored from snapshot m and the binary log. It is zero if a restore would not choose m by
+// default, for example because m is damaged or holds transactions that a failover lost.
 func (h Holdings) Reach(m snapshot.Manifest) time.Time {
 	if h.line == nil || h.line.Last().Doubt != "" || m.Damage != "" || !m.Diverged.Empty() || !h.line.Holds(m) {
 		return time.Time{}

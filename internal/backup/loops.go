@@ -115,7 +115,8 @@ func (s *Service) takeSnapshot(ctx context.Context, order uint64) {
 	}
 }
 
-// recordSnapshot logs a successful snapshot, clears the failure state and wakes the maintenance of the stores.
+// recordSnapshot logs a successful snapshot, clears the failure state and wakes the maintenance of the stores. order is the number of the
+// operator's request, or 0.
 func (s *Service) recordSnapshot(m snapshot.Manifest, order uint64) {
 	s.config.Logger.Info("snapshot taken", "id", m.ID, "rows", m.Totals.Rows, "bytes", m.Totals.Bytes, "read", m.Totals.ReadBytes,
 		"stored", m.Totals.StoredBytes,
@@ -142,7 +143,8 @@ func (s *Service) recordSnapshot(m snapshot.Manifest, order uint64) {
 	s.wakeMaintenance()
 }
 
-// recordFailure records a failed snapshot. Of consecutive failures, only the first goes into the history.
+// recordFailure records a failed snapshot. Of consecutive failures, only the first goes into the history. order is the number of the
+// operator's request, or 0.
 func (s *Service) recordFailure(err error, order uint64) {
 	s.config.Logger.Error("snapshot failed", "error", err)
 	now := time.Now()
@@ -160,7 +162,7 @@ func (s *Service) recordFailure(err error, order uint64) {
 	}
 }
 
-// finishRequestLocked marks an operator's snapshot request as done. why is its error, or "". Number 0 is ignored.
+// finishRequestLocked marks the operator's snapshot request with the number order as done; 0 is ignored. why is its error, or "".
 func (s *Service) finishRequestLocked(order uint64, why string) {
 	if order != 0 {
 		s.done, s.doneWhy = order, why
@@ -202,7 +204,7 @@ func (s *Service) surveyStores(ctx context.Context) {
 // shipFailureGrace is how long binary log shipping may fail before that is recorded in the history.
 const shipFailureGrace = time.Minute
 
-// shipLoop ships the binary log to a store, and retries after a failure.
+// shipLoop continuously copies (ships) the binary log to a store, and retries after a failure.
 func (s *Service) shipLoop(ctx context.Context, store string) {
 	for ; ctx.Err() == nil; retry.Sleep(ctx, 5*tickInterval) {
 		err := s.config.Work.Ship(ctx, store, s.chain, func(now Shipped) { s.recordShipped(store, now) })

@@ -21,8 +21,8 @@ const (
 	cleanupTimeout = 12 * time.Second
 )
 
-// takeWithFallback tries to take a snapshot into each store in turn. It stops at the first success, or at an error that is not the
-// store's fault.
+// takeWithFallback calls take, which takes a snapshot, for each store in turn. It stops at the first success, or at an error that is not
+// the store's fault.
 func (c *Runner) takeWithFallback(ctx context.Context,
 	take func(context.Context, snapshot.NamedStore) (snapshot.Manifest, error)) (snapshot.Manifest, error) {
 	if len(c.Repository.Stores) == 1 {

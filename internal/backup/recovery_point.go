@@ -18,7 +18,7 @@ type Shipped struct {
 // RestoreStart describes the snapshot that a restore from one store would start with.
 type RestoreStart struct {
 	GTIDs topology.GTIDSet
-	Point time.Time
+	Point time.Time // the time that the snapshot's data is from
 	// Damage describes the damage that verification has found in the binary log after the snapshot, or is empty.
 	Damage string
 }
@@ -43,14 +43,14 @@ func recoveryPoint(base *RestoreStart, log Shipped) (at time.Time, gap string) {
 	return log.Run.Until, log.Run.Gap
 }
 
-// damagedLog records the damage that a scrub found in a store's binary log, and when.
+// damagedLog records the damage that a scrub (a periodic checksum check) found in a store's binary log, and when.
 type damagedLog struct {
 	at  time.Time
 	why string
 }
 
-// recordLogDamage records that a restore from a store's newest snapshot would fail in the binary log. That stops the store's recovery
-// point from advancing, and starts a new snapshot.
+// recordLogDamage records that a restore from the newest snapshot in the store named place would fail in the binary log. The store's latest
+// restorable time then stops advancing, and a new snapshot starts.
 func (c *Runner) recordLogDamage(place string, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -60,7 +60,7 @@ func (c *Runner) recordLogDamage(place string, err error) {
 	c.logDamage[place] = damagedLog{time.Now(), err.Error()}
 }
 
-// restoreStartOf describes snapshot m in a store as the start of a restore, with any known damage to the log after it.
+// restoreStartOf describes snapshot m in the store named place as the start of a restore, with any known damage to the log after m.
 func (c *Runner) restoreStartOf(place string, m snapshot.Manifest) *RestoreStart {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -22,9 +22,9 @@ type restoreState struct {
 	status    wire.Refilling // its Server is empty before the first request
 	began     time.Time
 	cancel    context.CancelCauseFunc // nil while no restore runs
-	failures  int
-	failed    time.Time
-	requested time.Time // when the leader last asked for the restore
+	failures  int                     // consecutive failed attempts
+	failed    time.Time               // time of the latest failure
+	requested time.Time               // when the leader last asked for the restore
 }
 
 // ErrNothingToResume means that the target server holds transactions that are not from an unfinished restore. It is left untouched.
@@ -125,7 +125,7 @@ func (s *Service) reconcileRestoreLocked(now time.Time) {
 	}
 }
 
-// reportRestore reports the progress of the restore to the leader, if it has asked for one.
+// reportRestore reports the progress of the restore to the leader, if it has asked for one. instance identifies this process.
 func (s *Service) reportRestore(ctx context.Context, instance string) {
 	s.mu.Lock()
 	told := s.restore.status

@@ -18,7 +18,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Runner implements Operations with a real MySQL server and real stores.
+// Runner does a backup service's work, such as snapshots and binary log copying, with a real MySQL server and real stores.
 type Runner struct {
 	Repository *snapshot.Repository
 	// Server is the name of the server that is backed up.
@@ -39,19 +39,19 @@ type Runner struct {
 	Workers        int
 	BytesPerSecond int64
 	Retention      snapshot.Retention
-	ShipEvery      time.Duration
+	ShipEvery      time.Duration // how often the binary log is uploaded
 	ShipBytes      int
 	Logger         hclog.Logger
 
-	placing timelineState
-	extents extentCache
+	placing timelineState // the branch of the backup history that the server is on
+	extents extentCache   // cached listings of the stored binary log
 	stores  slowStores
 
 	mu         sync.Mutex
-	logDamage  map[string]damagedLog // by store
-	swept      map[string]time.Time
-	marks      map[string]*snapshot.RefCache
-	refused    map[string]bool // by store: true if it refused a snapshot, and none was copied to it since
+	logDamage  map[string]damagedLog         // by store
+	swept      map[string]time.Time          // by store: when expired backups were last removed
+	marks      map[string]*snapshot.RefCache // by store: caches which objects the snapshots refer to
+	refused    map[string]bool               // by store: true if it refused a snapshot, and none was copied to it since
 	bandwidths bandwidths
 	scrubs     map[string]logScrubState // by store
 }
@@ -59,7 +59,7 @@ type Runner struct {
 // sweepEvery is how often expired backups are removed from a store. Each sweep lists the whole store.
 const sweepEvery = time.Hour
 
-// Take takes a snapshot into the first store that accepts it.
+// Take takes a snapshot into the first store that accepts it. It reports its progress to tell.
 func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	release, err := c.lockFor(ctx, t)
 	if err != nil {
@@ -75,7 +75,8 @@ func (c *Runner) Take(ctx context.Context, t TakeOptions, tell func(snapshot.Pro
 	})
 }
 
-// takeInto takes one snapshot or physical base backup into store p. placed gives the backup timeline that it belongs to.
+// takeInto takes one snapshot or physical base backup into store p, and reports its progress to tell. placed gives the branch of the backup
+// history that it belongs to.
 func (c *Runner) takeInto(ctx context.Context, p snapshot.NamedStore, t TakeOptions, placed binlog.Placement,
 	tell func(snapshot.Progress)) (snapshot.Manifest, error) {
 	manifests, errs := c.Repository.ListIn(ctx, p)
@@ -123,8 +124,8 @@ func chooseParent(manifests []snapshot.Manifest) *snapshot.Manifest {
 	return nil
 }
 
-// loadParent reads the full manifest of the snapshot that an incremental one builds on. It returns nil if that fails, for example without
-// the private key. The next snapshot is then a full one.
+// loadParent reads the full manifest of listed, the snapshot that an incremental one builds on. It returns nil if that fails, for example
+// without the private key. The next snapshot is then a full one.
 func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *snapshot.Manifest) *snapshot.Manifest {
 	if listed == nil || listed.Sealed() || c.Repository.Codec.OnlyEncrypts() {
 		return nil
@@ -137,7 +138,7 @@ func (c *Runner) loadParent(ctx context.Context, p snapshot.NamedStore, listed *
 	return &m
 }
 
-// Tend maintains one store: it writes the list of backup timelines, copies the missing snapshots, and removes expired backups.
+// Tend maintains one store: it records the branches of the backup history, copies missing snapshots, and removes expired backups.
 func (c *Runner) Tend(ctx context.Context, store string, chain binlog.Chain) error {
 	timelines, err := c.timelines(ctx, chain)
 	if err != nil {

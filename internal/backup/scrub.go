@@ -81,7 +81,7 @@ func (c *Runner) findDamage(ctx context.Context, p snapshot.NamedStore, m snapsh
 
 // logScrubState records how far the scrubs (periodic checksum checks) of one store's binary log have got.
 type logScrubState struct {
-	rounds uint64
+	rounds uint64            // number of scrubs so far
 	last   map[uint64]uint64 // the number of the newest segment that was read, by timeline
 }
 

@@ -30,7 +30,7 @@ type Service struct {
 	asked  time.Time // when the report that the leader answered was sent
 	// refused is why the leader refuses this service.
 	refused string
-	survey  Survey
+	survey  Survey // the latest listing of the stores
 	// surveyed is true once the stores have been listed. No backup is due before that.
 	surveyed bool
 	// The snapshot being taken.
@@ -38,7 +38,7 @@ type Service struct {
 	taking   uint64 // the chain's epoch at the start of the snapshot
 	progress snapshot.Progress
 	cancel   context.CancelCauseFunc
-	waiting  string
+	waiting  string // why a snapshot that is due has not started
 	// The physical base being taken, and whether a person has asked for one.
 	base          runningBase
 	baseRequested bool
@@ -46,13 +46,13 @@ type Service struct {
 	failures              int
 	failedFirst, failedAt time.Time
 	failing               string
-	done                  uint64
-	doneWhy               string
-	drilling              bool
+	done                  uint64 // number of the operator's latest finished snapshot request
+	doneWhy               string // the error of that request, or ""
+	drilling              bool   // a test restore is running
 	restore               restoreState
-	ships                 map[string]*shipState
-	events                []wire.Event
-	cuts                  []snapshot.Cut // as the leader told them
+	ships                 map[string]*shipState // by store: the state of binary log shipping
+	events                []wire.Event          // history events not yet sent to the leader
+	cuts                  []snapshot.Cut        // the GTID sets at past promotions, as the leader told them
 	// needed is when the service noticed that a restore needs a new snapshot (see Timing.Needed), and need is the reason.
 	needed time.Time
 	need   string
@@ -64,7 +64,7 @@ type Service struct {
 // ServiceConfig holds the schedule of a Service and its dependencies.
 type ServiceConfig struct {
 	Product, Server string
-	Every           time.Duration
+	Every           time.Duration // the interval between snapshots
 	// The intervals of test restores, checksum checks and physical base backups. 0 means never.
 	DrillEvery, ScrubEvery, BaseEvery time.Duration
 	// Stores lists the names of the object stores, the preferred store first.
@@ -138,9 +138,9 @@ type Survey struct {
 	Stores        []wire.StoreReport // their ages are as of At
 	// Bases has, for each store, the snapshot that a restore would start from: the newest good one of the current backup history.
 	Bases    map[string]*RestoreStart
-	Holdings Holdings
-	Drill    *wire.DrillNote
-	Days     []wire.Day
+	Holdings Holdings        // the stored snapshots and binary log
+	Drill    *wire.DrillNote // the latest test restore
+	Days     []wire.Day      // snapshots and test restores per day
 	At       time.Time
 }
 
@@ -229,7 +229,7 @@ func (s *Service) Once(ctx context.Context) (snapshot.Manifest, error) {
 	return m, s.maintainStores(ctx)
 }
 
-// reportLoop sends the service's status to the leader once a second.
+// reportLoop sends the service's status to the leader once a second. instance identifies this process.
 func (s *Service) reportLoop(ctx context.Context, instance string) {
 	if s.config.Leader == nil {
 		return
@@ -254,8 +254,8 @@ func (s *Service) reportLoop(ctx context.Context, instance string) {
 	s.reportShutdown(ctx, instance)
 }
 
-// reportShutdown tells the leader that this service ends, so that a new one can start at once. It ignores a failure:
-// the leader then notices the silence later.
+// reportShutdown tells the leader that this process (instance) ends, so that a new one can start at once. It ignores a failure: the leader
+// then notices the silence later.
 func (s *Service) reportShutdown(ctx context.Context, instance string) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportTimeout)
 	defer cancel()
@@ -264,7 +264,7 @@ func (s *Service) reportShutdown(ctx context.Context, instance string) {
 	_, _ = s.config.Leader.Report(ctx, report)
 }
 
-// sendReport sends one report to the leader and stores the requests in its answer.
+// sendReport sends one report to the leader and stores the requests in its answer. instance identifies this process.
 func (s *Service) sendReport(ctx context.Context, instance string) error {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
@@ -299,8 +299,8 @@ func (s *Service) sendReport(ctx context.Context, instance string) error {
 	return err
 }
 
-// whyCancelLocked returns why a snapshot that began in this epoch must be cancelled, or "". If the leader's epoch is higher, a promotion
-// happened between two of its answers.
+// whyCancelLocked returns why a snapshot that began at epoch, the promotion count, must be cancelled, or "". If the leader's epoch is
+// higher, a promotion happened between two of its answers.
 func (s *Service) whyCancelLocked(epoch uint64) string {
 	if why := s.whyWaitLocked(); why != "" || epoch == 0 || s.orders.Epoch <= epoch {
 		return why
@@ -406,6 +406,7 @@ func (s *Service) queueEvent(e wire.Event) {
 	}
 }
 
+// sendEvents sends the queued history events to the leader. It stops when the leader is unreachable, and keeps the rest.
 func (s *Service) sendEvents(ctx context.Context) {
 	for {
 		s.mu.Lock()

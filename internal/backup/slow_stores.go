@@ -20,8 +20,8 @@ const (
 
 // slowStores caches which stores were slow at the last probe. If no store answers in time, none counts as slow, and all are waited for.
 type slowStores struct {
-	once   sync.Once
-	prompt *snapshot.Repository
+	once   sync.Once            // creates prompt
+	prompt *snapshot.Repository // the repository in which slow stores fail at once
 
 	mu      sync.Mutex
 	slow    []string
@@ -80,8 +80,8 @@ func (c *Runner) wasSlow(store string) bool {
 	return slices.Contains(c.stores.slow, store)
 }
 
-// cancelWhenSlow returns a context that is cancelled with snapshot.ErrSlow if the store stays slow. It checks once per interval, and looks
-// is the number of consecutive slow results that cancels.
+// cancelWhenSlow returns a context that is cancelled with snapshot.ErrSlow if the store stays slow. It checks once per interval. The
+// argument looks is the number of consecutive slow results after which it cancels.
 func (c *Runner) cancelWhenSlow(ctx context.Context, store string, interval time.Duration, looks int) (context.Context,
 	context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)

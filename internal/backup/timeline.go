@@ -16,20 +16,20 @@ import (
 type timelineState struct {
 	turn sync.Mutex // held while the timeline is determined, so that only one caller does it
 
-	witness binlog.Witness
+	witness binlog.Witness // compares the server with its master
 
 	mu   sync.Mutex
-	last binlog.Placement
+	last binlog.Placement // the timeline that was last determined
 	// shippers has, by store, the function that stops binary log shipping on this timeline. While a shipper runs, the server's history cannot
 	// have changed.
 	shippers map[string]context.CancelCauseFunc
 }
 
-// errNewTimeline stops binary log shipping on a backup timeline that is no longer the current one.
+// errNewTimeline stops binary log shipping on a timeline (branch of the backup history) that is no longer the current one.
 var errNewTimeline = errors.New("a new timeline has begun")
 
-// resolveTimeline returns the backup timeline that the server is on, and starts a new one if its history continues none. Unless again is
-// set, it reuses the last result while binary log shipping runs, which proves that the history is unchanged.
+// resolveTimeline returns the timeline (branch of the backup history) that the server is on, and starts a new one if the server's history
+// continues none. While binary log shipping runs, the history cannot have changed, so the last result is reused unless again is set.
 func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again bool) (binlog.Placement, error) {
 	if placed, proved := c.cachedPlacement(ctx, chain); proved && !again {
 		return placed, nil
@@ -61,8 +61,8 @@ func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again 
 // the others.
 const timelineListTimeout = 5 * time.Second
 
-// cachedPlacement returns the server's last known backup timeline, with the chain's latest promotions added. The bool is true if that
-// timeline is still valid.
+// cachedPlacement returns the server's last known timeline (branch of the backup history), with the chain's latest promotions added. The
+// bool is true if that timeline is still valid.
 func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
 	c.placing.mu.Lock()
 	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
@@ -78,7 +78,7 @@ func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlo
 		all.Current().Number == placed.Timelines.Current().Number
 }
 
-// timelines returns the backup timelines and promotions that every store should record.
+// timelines returns the timelines (branches of the backup history) and promotions that every store should record.
 func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Timelines, error) {
 	stored, err := c.failFastRepository().Timelines(ctx)
 	if err != nil || len(chain.AddPromotions(stored).Current().Cuts) == len(stored.Current().Cuts) && !chain.DoubtChanged(stored.Current()) {
@@ -91,8 +91,8 @@ func (c *Runner) timelines(ctx context.Context, chain binlog.Chain) (snapshot.Ti
 	return stored, nil
 }
 
-// writeTimelines records the backup timelines in a store, which must happen before their backups are written. It returns the server's
-// timeline with its ancestors.
+// writeTimelines records the timelines (branches of the backup history) of placed in store p, which must happen before their backups are
+// written. It returns the server's timeline with its ancestors.
 func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, placed binlog.Placement) (snapshot.Lineage, error) {
 	if err := snapshot.PutTimelines(ctx, p.Store, c.Repository.Product, placed.Timelines); err != nil {
 		return nil, err
@@ -100,8 +100,9 @@ func (c *Runner) writeTimelines(ctx context.Context, p snapshot.NamedStore, plac
 	return placed.Timelines.Lineage(0)
 }
 
-// divergedGTIDs returns the transactions of a snapshot that its chain lost in a promotion. It leaves out empty, the GTIDs that the leader
-// reports as filled with empty transactions. In case the leader is down, it also leaves out those in good snapshots of this epoch.
+// divergedGTIDs returns the transactions of the snapshot at point that the replica set lost in a promotion. It leaves out empty, the GTIDs
+// that the leader reports as filled with empty transactions. In case the leader is down, it also leaves out the GTIDs of the good earlier
+// snapshots (before) that have the same timeline t and epoch.
 func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, empty topology.GTIDSet,
 	before []snapshot.Manifest) topology.GTIDSet {
 	lost := snapshot.Diverged(t.Cuts, snapshot.Sighting{Epoch: epoch, At: point.At, UUID: point.UUID}, point.GTIDs).Minus(empty)
@@ -113,7 +114,7 @@ func divergedGTIDs(t snapshot.Timeline, epoch uint64, point snapshot.PointInfo, 
 	return lost
 }
 
-// Ship continuously copies the binary log to a store, and starts over when a new backup timeline begins.
+// Ship continuously copies the binary log to a store, and starts over when the backup history branches. tell gets the progress.
 func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Chain, tell func(Shipped)) error {
 	for again := false; ; {
 		err := c.shipTimeline(ctx, c.Repository.StoreNamed(store), chain, again, tell)
@@ -125,7 +126,8 @@ func (c *Runner) Ship(ctx context.Context, store string, chain func() binlog.Cha
 	}
 }
 
-// shipTimeline copies the binary log to store p until an error occurs or a new backup timeline begins.
+// shipTimeline copies the binary log to store p until an error occurs or a new timeline (branch of the backup history) begins. again forces
+// a new check of which timeline the server is on. tell gets the progress.
 func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain func() binlog.Chain, again bool, tell func(Shipped)) error {
 	start, err := c.awaitFirstSnapshot(ctx, p)
 	if err != nil {
@@ -167,8 +169,8 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	return err
 }
 
-// registerShipper records that binary log shipping to a store has started or, if stop is nil, has ended. It reports whether t is the
-// current backup timeline.
+// registerShipper records stop, which cancels the binary log shipping to a store; nil means that shipping has ended. It reports whether t
+// is the current timeline (branch of the backup history).
 func (c *Runner) registerShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
 	c.placing.mu.Lock()
 	defer c.placing.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// VerifySnapshot reads a snapshot from one store alone, beginning with its manifest. Damage is in the report, and the error says
-// why not all could be read: object.ErrNotFound if the store lacks the snapshot. "backup verify" and the scrub both make this check.
-// It marks a damaged snapshot in the store, so that it is shown as damaged and nothing builds on it.
+// VerifySnapshot reads a snapshot from store p alone, beginning with its manifest; deep also decodes the rows. Damage is in the report. The
+// error says why not all could be read: object.ErrNotFound if the store lacks the snapshot. "backup verify" and the periodic check both use
+// it. It marks a damaged snapshot in the store, so that the snapshot is shown as damaged and nothing builds on it.
 func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
 	deep bool) (report snapshot.VerifyReport, err error) {
 	defer func() {

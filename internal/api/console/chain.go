@@ -9,7 +9,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Verdict formats a verdict as the name of its rule, followed by its server if it has one.
+// Verdict formats a verdict (failoverd's diagnosis of a product) as the name of the matching rule, followed by the server if it names one.
 func Verdict(v topology.Verdict) string {
 	if v.Server == "" {
 		return string(v.Rule)
@@ -17,7 +17,7 @@ func Verdict(v topology.Verdict) string {
 	return string(v.Rule) + " " + v.Server
 }
 
-// Action returns the display name of a rule's action, which is the name of its plan in the history.
+// Action returns the display name of an automatic action, such as a failover. The history uses the same name.
 func Action(a topology.Action) string { return promote.Plan{Kind: promote.Kind(a)}.Name() }
 
 // VerdictStyle returns the colour of a verdict: good if no action is needed, bad for a failover, alert, fence or quarantine, else warn.
@@ -31,7 +31,7 @@ func VerdictStyle(v topology.Verdict) Style {
 	return Warn
 }
 
-// Progress describes an open plan and its current step in one line.
+// Progress describes a running plan, such as a failover, and its current step in one line.
 func Progress(open promote.Progress) string {
 	text := fmt.Sprintf("plan %d, %s", open.Plan.ID, open.Plan.Name())
 	if open.Plan.From != "" {
@@ -47,8 +47,8 @@ func Progress(open promote.Progress) string {
 	return text
 }
 
-// Waiting formats what a plan waits for, with the prefix "waiting: ". It omits the prefix for a step that only takes time. Such a step is
-// recognized by underway or, from a watcher of the first release, by its text.
+// Waiting formats what a running plan waits for, with the prefix "waiting: ". It omits the prefix if nothing is wrong and the step only
+// takes time. underway says so; for a watcher of the first release, which sends no such flag, the text decides.
 func Waiting(waiting string, underway bool) string {
 	// What follows is why the server cannot be asked, which goes by itself.
 	text, _, ok := strings.Cut(waiting, ": "+promote.ErrUnderway.Error())

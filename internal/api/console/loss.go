@@ -38,7 +38,8 @@ func DescribeLoss(from string, loss *promote.Loss) []string {
 	return append(out, fmt.Sprintf("%s was not probed since this watcher leads: how much it committed is not known", from))
 }
 
-// SplitBrainWarning returns a warning that names the server to fence by hand before a forced failover, or "" if there is none.
+// SplitBrainWarning returns a warning that names the server to fence by hand before a forced failover, or "" if there is none. from is the
+// old master.
 func SplitBrainWarning(from string, loss *promote.Loss) string {
 	switch {
 	case slices.Contains(loss.Absent, from):

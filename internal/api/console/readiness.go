@@ -9,8 +9,8 @@ import (
 
 // HostLossEffect describes what the loss of one host would do to writes.
 type HostLossEffect struct {
-	Answer   topology.Answer
-	OfMaster bool
+	Answer   topology.Answer // whether writes would return by themselves
+	OfMaster bool            // the lost host is the master's, not a semi-sync replica's
 	// Text describes the effect, without a full stop.
 	Text string
 }
@@ -31,6 +31,7 @@ func DescribeReadiness(ready promote.Readiness, v topology.Verdict) (out []HostL
 	return out
 }
 
+// describeMasterLoss says whether and how soon writes would return after the simulated loss of the master's host.
 func describeMasterLoss(r promote.Rehearsal) string {
 	switch {
 	case r.Answer == topology.Yes:
@@ -44,6 +45,7 @@ func describeMasterLoss(r promote.Rehearsal) string {
 	return "No automatic failover: " + r.Why
 }
 
+// describeAckerLoss says whether and how soon writes would return after the simulated loss of a semi-sync replica's host.
 func describeAckerLoss(r promote.Rehearsal) string {
 	lost := "without the host of acker " + r.Server
 	switch stop := r.Detection + r.Repair; {

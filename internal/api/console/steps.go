@@ -41,16 +41,18 @@ func StepFailure(stepError string) string {
 	return cause + " (step: " + DescribeStep(line) + ")"
 }
 
-// loggedStep is a plan step parsed from its log line.
+// loggedStep is one step of a plan, such as a failover, parsed from its log line.
 type loggedStep struct {
-	goal                         promote.Goal
-	server, source, others, need string
-	standing                     topology.Standing
+	goal                         promote.Goal      // the kind of step
+	server, source, others, need string            // others lists further servers; need is a number of acknowledgements
+	standing                     topology.Standing // in rotation, out, in maintenance or quarantined
 }
 
+// stepLine matches the log line of a plan's step.
 var stepLine = regexp.MustCompile(`^([a-z-]+)(?: ([\w.-]+))?(?: (?:←|with) ([\w.-]+))?` + // goal, server, source
 	`(?: \{(\S+)\})?(?:, \d+ of \{\S+\}| (\d+))?(?: (in|out|maintenance|quarantined))?$`) // others, need, standing
 
+// parseStepLine parses the log line of a plan's step. known is false if the line is malformed or there is no description for the step.
 func parseStepLine(line string) (s loggedStep, known bool) {
 	m := stepLine.FindStringSubmatch(line)
 	if m == nil {
@@ -116,6 +118,7 @@ var stepTemplates = map[promote.Goal]string{
 	promote.Freed:            "clients can log in at SERVER again",
 }
 
+// standingTemplates describe a step that puts a server into rotation or takes it out, by the server's new state.
 var standingTemplates = map[topology.Standing]string{
 	topology.In:          "SERVER is in rotation",
 	topology.Out:         "SERVER is out of rotation",

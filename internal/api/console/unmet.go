@@ -44,6 +44,7 @@ func skipsRows(u topology.Unmet) bool {
 	})
 }
 
+// describeConsequence says which roles an unmet requirement bars a server from, or in which roles the server leaves writes unprotected.
 func describeConsequence(u topology.Unmet) string {
 	if u.Bars != 0 {
 		return "Such a server may not be " + joinRolesWithOr(u.Bars)

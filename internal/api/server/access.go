@@ -61,7 +61,7 @@ func (h *handler) authorize(who access, next http.Handler) http.Handler {
 	})
 }
 
-// check returns a Forbidden error if the caller may not make the request, and nil otherwise.
+// check returns a Forbidden error if the caller may not make the request, and nil otherwise. caller comes from the client certificate.
 func (a access) check(caller pki.Identity, r *http.Request) *api.Error {
 	switch {
 	case a.roles == nil:

@@ -23,7 +23,7 @@ type handlerFunc func(ctx context.Context, c *call) (any, error)
 type call struct {
 	request *http.Request
 	writer  http.ResponseWriter
-	actor   string
+	actor   string // the caller's name for the history
 	via     string // the tool that sent the request
 }
 
@@ -41,7 +41,7 @@ func (c *call) product() string { return c.request.PathValue("product") }
 // maxBody is the default size limit of a request body.
 const maxBody = 1 << 20
 
-// decode decodes the JSON body into out and rejects unknown fields. It does nothing if the body is empty.
+// decode decodes the JSON body, of up to atMost bytes, into out and rejects unknown fields. It does nothing if the body is empty.
 func (c *call) decode(out any, atMost int64) error {
 	decoder := json.NewDecoder(http.MaxBytesReader(c.writer, c.request.Body, atMost))
 	decoder.DisallowUnknownFields()

@@ -34,7 +34,7 @@ func withBody[Out, In any](do func(context.Context, *call, In) (any, error)) end
 	return withBodyUpTo[Out](maxBody, do)
 }
 
-// withBodyUpTo is like withBody, with another size limit.
+// withBodyUpTo returns an endpoint that decodes a request body of up to limit bytes and passes it to do, which answers with an Out.
 func withBodyUpTo[Out, In any](limit int64, do func(context.Context, *call, In) (any, error)) endpoint {
 	return endpoint{in: reflect.TypeFor[In](), out: reflect.TypeFor[Out](), handle: func(ctx context.Context, c *call) (any, error) {
 		var ask In
@@ -55,14 +55,14 @@ func withProductMethod[In, Out any](do func(context.Context, control.Caller, str
 	return withBody[Out](func(ctx context.Context, c *call, ask In) (any, error) { return do(ctx, c.caller(), c.product(), ask) })
 }
 
-// withAck is like withProductMethod, for a method that returns only an error. On success the endpoint answers with an api.Ack.
+// withAck adapts a control.Service method that takes a product name and a request, and returns only an error. Success gives an api.Ack.
 func withAck[In any](do func(context.Context, control.Caller, string, In) error) endpoint {
 	return withBody[api.Ack](func(ctx context.Context, c *call, ask In) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.product(), ask)
 	})
 }
 
-// withPathAck adapts a control.Service method that takes the named path parameter, and returns only an error.
+// withPathAck adapts a control.Service method that takes the path parameter named part, and returns only an error.
 func withPathAck(part string, do func(context.Context, control.Caller, string) error) endpoint {
 	return noBody[api.Ack](func(ctx context.Context, c *call) (any, error) {
 		return api.Ack{OK: true}, do(ctx, c.caller(), c.request.PathValue(part))

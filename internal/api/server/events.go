@@ -24,17 +24,17 @@ type Journal interface {
 // minEventInterval is the shortest time between two reads of the journal for one client.
 const minEventInterval = 50 * time.Millisecond
 
-// planPosition identifies the current step of an open plan.
+// planPosition identifies the current step of a running plan, such as a failover.
 type planPosition struct {
 	plan    uint64
-	next    int
-	undoing bool
+	next    int  // index of the next step
+	undoing bool // the plan is being rolled back
 }
 
 // eventCursor remembers which events one client has received.
 type eventCursor struct {
-	position uint64
-	sent     map[string]planPosition
+	position uint64                  // ID of the last history entry received
+	sent     map[string]planPosition // by product: the last plan progress sent
 	// sees reports whether the client may receive events about a product.
 	sees func(product string) bool
 }
@@ -123,6 +123,7 @@ func (h *handler) streamEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// writeEvent writes e to out as a server-sent event.
 func writeEvent(out *bytes.Buffer, e api.Event) {
 	data, err := json.Marshal(e)
 	if err != nil {

@@ -15,10 +15,12 @@ import (
 // maxReport is the size limit of a web server's report.
 const maxReport = 256 << 10
 
+// reportFollower takes a web server's report of the config that it uses.
 func (h *handler) reportFollower(_ context.Context, c *call, ask wire.Report) (any, error) {
 	return api.Ack{OK: true}, h.Control.ReportFollower(c.caller(), followerID(c.request, ask.ID), ask)
 }
 
+// listFollowers lists the web servers (followers) and the config that each uses.
 func (h *handler) listFollowers(_ context.Context, c *call) (any, error) {
 	query := c.request.URL.Query()
 	return h.Control.FollowersFor(c.caller(), query.Get("product"), query.Get("brief") == "1"), nil

@@ -21,11 +21,11 @@ import (
 type Config struct {
 	// Control validates and carries out the requests.
 	Control *control.Service
-	Node    Node
+	Node    Node // this watcher's Raft state
 	Journal Journal
-	Members Members
-	Views   Views
-	Archive ConfigArchive
+	Members Members       // lists and changes the Raft cluster's members
+	Views   Views         // this watcher's own probe results
+	Archive ConfigArchive // earlier versions of the published config
 	// Now returns the current time.
 	Now func() time.Time
 
@@ -70,7 +70,7 @@ type handler struct {
 	Config
 	// sentViews remembers what was sent to each other watcher, so that the next answer has only the changes.
 	sentViews views.Encoder
-	reported  refusalRateLimit
+	reported  refusalRateLimit // limits the reports of revoked certificates
 }
 
 // NewHandler returns the API's handler. With TLS, the client certificate's role decides access. Without, loopback callers have full access.
@@ -123,7 +123,7 @@ func drainBody(next http.Handler) http.Handler {
 // serve returns the HTTP handler of a route, with the check of the caller's role.
 func (h *handler) serve(r route) http.Handler { return h.authorize(r.who, h.serveWithoutAuth(r)) }
 
-// serveWithoutAuth is like serve, but does not check the caller's role.
+// serveWithoutAuth returns the HTTP handler of a route, without the check of the caller's role.
 func (h *handler) serveWithoutAuth(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		if !h.handleOrRedirect(w, req, r.answeredBy) {

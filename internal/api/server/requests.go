@@ -12,6 +12,7 @@ func (h *handler) resume(ctx context.Context, by control.Caller, product string,
 	return h.Control.Resume(ctx, by, product)
 }
 
+// setBrake sets the global brake, which stops automatic failovers.
 func (h *handler) setBrake(ctx context.Context, c *call, ask api.BrakeRequest) (any, error) {
 	if err := h.Control.SetBrake(ctx, c.caller(), ask); err != nil {
 		return nil, err
@@ -24,6 +25,7 @@ func (h *handler) rewind(ctx context.Context, c *call, ask api.RewindRequest) (a
 	return h.Control.Rewind(ctx, c.caller(), ask)
 }
 
+// getVerifyState returns the state of the comparison of a product's replicas with its master.
 func (h *handler) getVerifyState(_ context.Context, c *call) (any, error) {
 	return h.Control.Verification(c.product())
 }

@@ -128,7 +128,7 @@ func (h *handler) reportRefusal(r *http.Request, revocation journal.Revocation) 
 // refusalRateLimit limits how often the use of each revoked certificate is logged and reported.
 type refusalRateLimit struct {
 	mu sync.Mutex
-	at map[uint64]time.Time
+	at map[uint64]time.Time // time of the last report, by revocation
 }
 
 // isDue reports whether reportEvery has passed since it last returned true for this revocation.

@@ -51,6 +51,7 @@ func checkScope(who pki.Identity, r *http.Request) *api.Error {
 	return nil
 }
 
+// outOfScopeError returns the Forbidden error for a request beyond the products that who's certificate allows. what gives the detail.
 func outOfScopeError(who pki.Identity, what string) *api.Error {
 	return api.Errorf(api.Forbidden, "the certificate of %q is for %s only: %s", who.Name, strings.Join(who.Products, ", "), what).
 		WithHelp("it takes a certificate with another --product, or without one: \"failoverd tls cert\"")

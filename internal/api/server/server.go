@@ -22,7 +22,7 @@ func New(addr string, handler http.Handler, tlsConfig *tls.Config, logger hclog.
 	return newServer(addr, handler, tlsConfig, logger), nil
 }
 
-// NewForChecks returns a plain-text HTTP server that serves only the load balancers' health checks. See Handler.Checks.
+// NewForChecks returns a plain-text HTTP server for the routes of a that need no certificate, such as the load balancers' health checks.
 func NewForChecks(addr string, a Handler, logger hclog.Logger) *http.Server {
 	return newServer(addr, a.Checks(), nil, logger)
 }

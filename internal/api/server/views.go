@@ -35,11 +35,11 @@ const (
 
 // The response headers of GET /v1/peer/views.
 const (
-	answerHeader      = "Failoverd-Answer"      // views.Reply.ID
-	passedHeader      = "Failoverd-Passed"      // views.Reply.Passed
-	marksHeader       = "Failoverd-More-Marks"  // 1: see ReadsMoreMarks
-	revocationsHeader = "Failoverd-Revocations" // 1: see EnforcesRevocations
-	storageHeader     = "Failoverd-Storage"     // see StorageOf
+	answerHeader      = "Failoverd-Answer"      // identifies this answer, so that the next one can have only the changes
+	passedHeader      = "Failoverd-Passed"      // the time since the previous answer, if this one has only changes
+	marksHeader       = "Failoverd-More-Marks"  // 1: it can read journal entries with the GTID sets of several masters
+	revocationsHeader = "Failoverd-Revocations" // 1: it refuses revoked certificates
+	storageHeader     = "Failoverd-Storage"     // the state of the watcher's disk
 )
 
 // getViews returns this watcher's own probe results for the products in the query, or for all products.
@@ -104,7 +104,7 @@ func (h *handler) collectViews(ctx context.Context, names []string, look bool) (
 }
 
 // ViewsQuery returns the query string that asks another watcher for its probe results for products. With look, that watcher probes first.
-// If products is empty, it asks about all products, but only for changes since the reply with the ID after ("" asks for everything).
+// Empty products means all products; after is then the ID of the previous reply, so that only changes are sent, or "" for everything.
 func ViewsQuery(products []string, look bool, after string) string {
 	query := url.Values{}
 	if len(products) > 0 {

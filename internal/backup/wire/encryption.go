@@ -14,7 +14,7 @@ type Encryption struct {
 // AddTo adds the recipients to the URL query of a report. Older watchers ignore a query parameter, but refuse an unknown field.
 func (e Encryption) AddTo(query url.Values) { query.Set("recipients", strings.Join(e.Recipients, " ")) }
 
-// ParseEncryption is the inverse of Encryption.AddTo. It returns nil if the query lacks the parameter.
+// ParseEncryption reads the backups' encryption keys from the URL query of a report. It returns nil if the query lacks the parameter.
 func ParseEncryption(query url.Values) *Encryption {
 	if !query.Has("recipients") {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Password is the newest password of a product's dump account. Only a service that is known to belong to the product gets it.
+// Password is the newest password of a product's MySQL backup account. Only a service that is known to belong to the product gets it.
 type Password struct {
 	ID       PasswordID `json:"id"`
 	User     string     `json:"user"`
@@ -20,7 +20,7 @@ func (id PasswordID) AddTo(query url.Values) {
 	query.Set("passwordID", strconv.FormatUint(uint64(id), 10))
 }
 
-// ParsePasswordID is the inverse of PasswordID.AddTo. It returns nil if the query has no valid ID.
+// ParsePasswordID reads the version of the backup account's password from a report's URL query. It returns nil if there is no valid ID.
 func ParsePasswordID(query url.Values) *PasswordID {
 	id, err := strconv.ParseUint(query.Get("passwordID"), 10, 64)
 	if err != nil {

@@ -12,10 +12,10 @@ type RecoveryPoint struct {
 	Store string `json:"store,omitempty"`
 }
 
-// recoverySlackMs is what the dump slave's lag, a slow store or a running snapshot may add to the age of a recovery point.
+// recoverySlackMs is what the backed-up replica's lag, a slow store or a running snapshot may add to the age of the latest restorable time.
 const recoverySlackMs = 60_000
 
-// RecoveryPoint derives the product's recovery point. Status, panel, checks, metrics and notifications all show this one.
+// RecoveryPoint returns the last moment that a restore would reach. The CLI, web UI, checks, metrics and notifications all use it.
 func (r Report) RecoveryPoint() RecoveryPoint {
 	point := RecoveryPoint{AgeMs: -1, LimitMs: r.recoveryLimitMs()}
 	for _, s := range r.Stores {
@@ -28,10 +28,10 @@ func (r Report) RecoveryPoint() RecoveryPoint {
 	return point
 }
 
-// stalledAfterMs is how old the recovery point must be before Stalled reports a reason. A failover is over by then.
+// stalledAfterMs is how old the latest restorable time must be before it counts as stalled. A failover is over by then.
 const stalledAfterMs = 15_000
 
-// Stalled returns the problem at the dump slave that keeps the recovery point from advancing, or "".
+// Stalled returns the problem at the backed-up replica that keeps the latest restorable time from advancing, or "".
 func (r Report) Stalled() string {
 	if point := r.RecoveryPoint(); r.Restorable == nil || point.Known() && point.AgeMs < stalledAfterMs {
 		return ""

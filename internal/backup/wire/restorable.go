@@ -99,7 +99,7 @@ func (r Restorable) AddTo(query url.Values) {
 	query.Set("restorable", string(text))
 }
 
-// ParseRestorable is the inverse of Restorable.AddTo. It returns nil for a query without that parameter.
+// ParseRestorable reads the restorable time ranges from the URL query of a report. It returns nil if the query lacks the parameter.
 func ParseRestorable(query url.Values) (*Restorable, error) {
 	if !query.Has("restorable") {
 		return nil, nil

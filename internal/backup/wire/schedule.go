@@ -17,7 +17,7 @@ func (s Schedule) Query() url.Values {
 	return url.Values{"shipEveryMs": {strconv.FormatInt(s.ShipEveryMs, 10)}, "drillEveryMs": {strconv.FormatInt(s.DrillEveryMs, 10)}}
 }
 
-// ParseSchedule is the inverse of Schedule.Query. It returns nil for a query without a schedule.
+// ParseSchedule reads a backup service's intervals from the URL query of a report. It returns nil for a query without a schedule.
 func ParseSchedule(query url.Values) (*Schedule, error) {
 	if !query.Has("shipEveryMs") && !query.Has("drillEveryMs") {
 		return nil, nil

@@ -31,11 +31,11 @@ type Report struct {
 	Failing   string        `json:"failing,omitempty"`
 	FailingMs int64         `json:"failingMs,omitempty"`
 	Stores    []StoreReport `json:"stores"`
-	Drill     *DrillNote    `json:"drill,omitempty"` // the latest test restore
-	Drilling  bool          `json:"drilling,omitempty"`
+	Drill     *DrillNote    `json:"drill,omitempty"`    // the latest test restore
+	Drilling  bool          `json:"drilling,omitempty"` // a test restore is running
 	// Days lists the days of the last weeks that had a snapshot or a test restore, the oldest first.
 	Days []Day `json:"days,omitempty"`
-	// Cut is the highest epoch whose starting point the leader has sent to this process. See Orders.Cuts.
+	// Cut is the highest epoch (promotion count) whose starting GTID set the leader has sent to this process.
 	Cut uint64 `json:"cut,omitempty"`
 	// Done is the number of the latest snapshot request that was carried out. DoneWhy is its error, if it failed.
 	Done    uint64 `json:"done,omitempty"`
@@ -65,14 +65,14 @@ type Copy struct {
 	// Point is the time that the snapshot's data is from, by the dump machine's clock. AgeMs is the time since then.
 	Point       time.Time `json:"point"`
 	AgeMs       int64     `json:"ageMs"`
-	Epoch       uint64    `json:"epoch"`
-	Full        bool      `json:"full"`
+	Epoch       uint64    `json:"epoch"` // the promotion count at the time
+	Full        bool      `json:"full"`  // not incremental
 	Rows        int64     `json:"rows"`
-	Bytes       int64     `json:"bytes"`
-	ReadBytes   int64     `json:"readBytes"`
-	StoredBytes int64     `json:"storedBytes"`
+	Bytes       int64     `json:"bytes"`       // uncompressed size of the rows
+	ReadBytes   int64     `json:"readBytes"`   // read from the server
+	StoredBytes int64     `json:"storedBytes"` // written to the store
 	TookMs      int64     `json:"tookMs"`
-	StallMs     int64     `json:"stallMs"`
+	StallMs     int64     `json:"stallMs"` // how long the replication applier was stopped
 	// Diverged is true if the snapshot holds transactions that its chain does not have.
 	Diverged bool `json:"diverged,omitempty"`
 }
@@ -131,7 +131,7 @@ type Orders struct {
 	Acks bool `json:"acks,omitempty"`
 	// Cuts lists where each earlier epoch's history ended, for the epochs that the service does not know yet.
 	Cuts []topology.Cut `json:"cuts,omitempty"`
-	// Empty holds the GTIDs that a master filled with empty transactions, as after a rewind. They do not make a snapshot diverged.
+	// Empty holds the GTIDs that a master filled with empty transactions. A snapshot that has them does not count as diverged.
 	Empty topology.GTIDSet `json:"empty,omitzero"`
 	// Doubt is the reason to suspect that the server or its binary log lacks rows. DoubtMs is how long that has been known.
 	Doubt   string `json:"doubt,omitempty"`
@@ -176,9 +176,9 @@ type Refill struct {
 // Refilling is the progress of an automatic restore. It is sent separately and not in a Report: watchers of earlier releases
 // take no report with a field that they do not know.
 type Refilling struct {
-	Instance string `json:"instance"`
+	Instance string `json:"instance"` // identifies the reporting process
 	Server   string `json:"server"`
-	UUID     string `json:"uuid"`
+	UUID     string `json:"uuid"` // the server_uuid of Server, the restore's target
 	// Phase is the current phase of the restore, empty while none runs. ForMs is the time since the restore began. Bytes is how much of Total
 	// has been restored.
 	Phase string `json:"phase,omitempty"`
