@@ -16,9 +16,9 @@ import (
 
 // applyFlags holds the flags of "apply", which changes the inventory of products and servers.
 type applyFlags struct {
-	file                       string // the inventory file, or "-" for standard input
-	dryRun, prune, yes, detail bool   // prune removes products that the file lacks; detail is --detailed-exitcode
-	output                     format
+	file                                 string // the inventory file, or "-" for standard input
+	dryRun, prune, yes, detailedExitCode bool   // prune removes products that the file lacks; detail is --detailed-exitcode
+	output                               format
 }
 
 func (c *cli) applyCommand() *cobra.Command {
@@ -56,7 +56,7 @@ Before a server or a product is removed, failoverd switches semi-sync off there.
 	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would change")
 	f.BoolVar(&a.prune, "prune", false, "forget the products that are not in the file")
 	addYesFlag(cmd, &a.yes)
-	f.BoolVar(&a.detail, "detailed-exitcode", false, "exit with 2 when something changed, or would with --dry-run")
+	f.BoolVar(&a.detailedExitCode, "detailed-exitcode", false, "exit with 2 when something changed, or would with --dry-run")
 	addFormatFlag(cmd, &a.output)
 	_ = cmd.MarkFlagRequired("file")
 	return c.withConnectionFlags(cmd)
@@ -109,7 +109,7 @@ func (c *cli) apply(ctx context.Context, a applyFlags) error {
 			return err
 		}
 	}
-	if change.Changed && a.detail {
+	if change.Changed && a.detailedExitCode {
 		return &exitError{code: exitUsage} // terraform's and puppet's convention; everything was said
 	}
 	return nil

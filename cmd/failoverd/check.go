@@ -24,8 +24,8 @@ const (
 	checkUnknown
 )
 
-// checkWords are the names of the Nagios states, indexed by exit code.
-var checkWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
+// checkStateNames are the names of the Nagios states, indexed by exit code.
+var checkStateNames = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
 // checkValue is one measured value of a Nagios check, with its thresholds.
 type checkValue struct {
@@ -189,7 +189,7 @@ func (c *cli) printCheckLine(name string, state int, text, data string) error {
 	if data != "" {
 		text += " | " + data
 	}
-	c.printf("%s %s: %s\n", strings.ToUpper(name), checkWords[state], text)
+	c.printf("%s %s: %s\n", strings.ToUpper(name), checkStateNames[state], text)
 	if state == checkOK {
 		return nil
 	}

@@ -130,7 +130,7 @@ func (c *cli) printViews(views []topology.View) {
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		row := []cell{plain(name)}
 		for _, v := range views {
-			row = append(row, sightingCell(v.Sightings[name]))
+			row = append(row, probeResultCell(v.Sightings[name]))
 		}
 		t.row(row...)
 	}
@@ -142,8 +142,8 @@ func (c *cli) printViews(views []topology.View) {
 	c.printTable(t)
 }
 
-// sightingCell formats one watcher's probe result for one server as a table cell.
-func sightingCell(s topology.Sighting) cell {
+// probeResultCell formats one watcher's probe result for one server as a table cell.
+func probeResultCell(s topology.Sighting) cell {
 	switch {
 	case s.Contact == "":
 		return cell{"not seen", console.Warn}

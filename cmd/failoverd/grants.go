@@ -17,15 +17,15 @@ import (
 
 // grantsFlags holds the flags of "grants", which prints the SQL that creates failoverd's MySQL accounts.
 type grantsFlags struct {
-	config, initFile, host string // host is the host part of the accounts, such as %
-	writeProbe, withDump   bool   // add the heartbeat table, and the backup account
-	withRestore            bool   // add the account that restores backups
-	users                  mysql.Credentials
-	dumper, filler         mysql.Account // the accounts that take and restore backups
+	config, initFile, host      string // host is the host part of the accounts, such as %
+	writeProbe, withDump        bool   // add the heartbeat table, and the backup account
+	withRestore                 bool   // add the account that restores backups
+	users                       mysql.Credentials
+	dumpAccount, restoreAccount mysql.Account // the accounts that take and restore backups
 }
 
 func (c *cli) grantsCommand() *cobra.Command {
-	g := grantsFlags{dumper: mysql.Account{User: "failoverd_dump"}, filler: mysql.Account{User: "failoverd_fill"},
+	g := grantsFlags{dumpAccount: mysql.Account{User: "failoverd_dump"}, restoreAccount: mysql.Account{User: "failoverd_fill"},
 		users: mysql.Credentials{Probe: mysql.Account{User: "failoverd_probe"},
 			Control: mysql.Account{User: "failoverd"}, Replication: mysql.Replication{Account: mysql.Account{User: "failoverd_repl"}}}}
 	cmd := &cobra.Command{
@@ -66,9 +66,9 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	f.StringVar(&g.host, "host", "%", "the host part of the accounts: a `pattern` such as 10.0.0.0/24")
 	f.BoolVar(&g.writeProbe, "write-probe", false, "also the table that write probes need")
 	f.BoolVar(&g.withDump, "dump", false, "also the account of the dump service")
-	f.StringVar(&g.dumper.User, "dump-user", g.dumper.User, "the account of the dump service")
+	f.StringVar(&g.dumpAccount.User, "dump-user", g.dumpAccount.User, "the account of the dump service")
 	f.BoolVar(&g.withRestore, "restore", false, "with --init-file: also the account that restores a backup into the server")
-	f.StringVar(&g.filler.User, "restore-user", g.filler.User, "the account that restores a backup into the server")
+	f.StringVar(&g.restoreAccount.User, "restore-user", g.restoreAccount.User, "the account that restores a backup into the server")
 	f.StringVar(&g.users.Probe.User, "probe-user", g.users.Probe.User, "the account that probes")
 	f.StringVar(&g.users.Control.User, "control-user", g.users.Control.User, "the account that controls")
 	f.StringVar(&g.users.Replication.Account.User, "replication-user", g.users.Replication.Account.User, "the account that replicates")
@@ -93,7 +93,7 @@ func (c *cli) printGrants(g grantsFlags) error {
 	if g.withRestore {
 		return usagef("--restore is for a new server, because the account may do everything: give --init-file too")
 	}
-	for _, a := range []*mysql.Account{&g.users.Probe, &g.users.Control, &g.users.Replication.Account, &g.dumper} {
+	for _, a := range []*mysql.Account{&g.users.Probe, &g.users.Control, &g.users.Replication.Account, &g.dumpAccount} {
 		a.Password = "<password of " + a.User + ">"
 	}
 	accounts := g.users.Accounts()
@@ -111,10 +111,10 @@ func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
 		statements = append(statements, mysql.HeartbeatTableSQL(g.users)...)
 	}
 	if g.withDump {
-		statements = append(statements, dump.Grants(g.dumper)...)
+		statements = append(statements, dump.Grants(g.dumpAccount)...)
 	}
 	if g.withRestore {
-		statements = append(statements, load.Grants(g.filler)...)
+		statements = append(statements, load.Grants(g.restoreAccount)...)
 	}
 	return conn.ForHost(statements, g.host)
 }
@@ -133,7 +133,7 @@ func (c *cli) writeInitFile(g grantsFlags) error {
 		name    string
 		needed  bool
 	}{{&g.users.Probe, "PROBE", true}, {&g.users.Control, "CONTROL", true}, {&g.users.Replication.Account, "REPLICATION", true},
-		{&g.dumper, "DUMP", g.withDump}, {&g.filler, "RESTORE", g.withRestore}} {
+		{&g.dumpAccount, "DUMP", g.withDump}, {&g.restoreAccount, "RESTORE", g.withRestore}} {
 		a.account.Password = cmp.Or(a.account.Password, c.env("FAILOVERD_"+a.name+"_PASSWORD"))
 		if a.needed && a.account.Password == "" {
 			return usagef("the password of %s is missing: give --config, or set FAILOVERD_%s_PASSWORD", a.account.User, a.name)

@@ -24,7 +24,7 @@ import (
 // initBackup holds the flags of "init --from-backup" and restores the backup that they select. It implements enroll.Backup.
 type initBackup struct {
 	*cli
-	chosen bool // --from-backup is set
+	fromBackup bool // --from-backup is set
 	// product is the product to restore, and store has its backups. An empty store means the watchers' own.
 	product, store string
 	restoreFlags
@@ -33,7 +33,7 @@ type initBackup struct {
 // flags adds --from-backup and its related flags to cmd.
 func (b *initBackup) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.BoolVar(&b.chosen, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
+	f.BoolVar(&b.fromBackup, "from-backup", false, "restore the product into this host's empty MySQL server, and take the store over")
 	f.StringVar(&b.store, "backup-store", "", "with --from-backup: the `URL` of the store with the backups (default: --store)")
 	f.StringVar(&b.from.identity, "identity", "", "with --from-backup: the `file` with the age identity of encrypted backups")
 	f.StringVar(&b.toTime, "to-time", "", "with --from-backup: stop before changes that were committed after this `time`: "+pastTimeHelp)
@@ -46,9 +46,9 @@ func (b *initBackup) flags(cmd *cobra.Command) {
 // addTo validates the flags and, if --from-backup is set, makes b the backup that the new installation starts from.
 func (b *initBackup) addTo(in *enroll.Installation) error {
 	switch {
-	case !b.chosen && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
+	case !b.fromBackup && (b.store+b.from.identity+b.toTime+b.before+b.id != "" || b.timeline != 0):
 		return usagef("--backup-store, --identity, --to-time, --before, --timeline and --snapshot need --from-backup")
-	case !b.chosen:
+	case !b.fromBackup:
 		return nil
 	case in.Product == "":
 		return usagef("--from-backup needs --product, the name under which the backups were made")

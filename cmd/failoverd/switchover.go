@@ -295,7 +295,7 @@ func (c *cli) followPlan(ctx context.Context, client *api.Client, id uint64, lim
 
 // printedProgress records how much of a plan's progress has been printed.
 type printedProgress struct {
-	notes   int    // number of finished steps printed
+	steps   int    // number of finished steps printed
 	waiting string // the last "waiting for" text
 }
 
@@ -307,8 +307,8 @@ func (c *cli) printProgress(seen *printedProgress, state api.PlanState) {
 	} else {
 		notes = state.Outcome.Phases
 	}
-	for ; seen.notes < len(notes); seen.notes++ {
-		c.printStepResult("  ", notes[seen.notes])
+	for ; seen.steps < len(notes); seen.steps++ {
+		c.printStepResult("  ", notes[seen.steps])
 	}
 	if state.Waiting != seen.waiting {
 		seen.waiting = state.Waiting

@@ -99,7 +99,9 @@ func (s *Service) takeSnapshot(ctx context.Context, order uint64) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	task := s.takeOptions()
-	s.withLock(func() { s.began, s.taking, s.progress, s.cancel = time.Now(), task.Epoch, snapshot.Progress{}, cancel })
+	s.withLock(func() {
+		s.began, s.snapshotEpoch, s.progress, s.cancel = time.Now(), task.Epoch, snapshot.Progress{}, cancel
+	})
 	s.config.Logger.Info("snapshot begun", "product", s.config.Product, "full", task.Full)
 	m, err := s.config.Work.Take(ctx, task, func(p snapshot.Progress) { s.withLock(func() { s.progress = p }) })
 	s.withLock(func() { s.began, s.cancel = time.Time{}, nil })

@@ -43,14 +43,14 @@ type Runner struct {
 	ShipBytes      int
 	Logger         hclog.Logger
 
-	placing timelineState // the branch of the backup history that the server is on
-	extents extentCache   // cached listings of the stored binary log
-	stores  slowStores
+	timeline timelineState // the branch of the backup history that the server is on
+	extents  extentCache   // cached listings of the stored binary log
+	stores   slowStores
 
 	mu         sync.Mutex
 	logDamage  map[string]damagedLog         // by store
 	swept      map[string]time.Time          // by store: when expired backups were last removed
-	marks      map[string]*snapshot.RefCache // by store: caches which objects the snapshots refer to
+	refCaches  map[string]*snapshot.RefCache // by store: caches which objects the snapshots refer to
 	refused    map[string]bool               // by store: true if it refused a snapshot, and none was copied to it since
 	bandwidths bandwidths
 	scrubs     map[string]logScrubState // by store
@@ -172,13 +172,13 @@ func (c *Runner) copyMissing(ctx context.Context, p snapshot.NamedStore) error {
 func (c *Runner) sweepIfDue(ctx context.Context, p snapshot.NamedStore) error {
 	c.mu.Lock()
 	if c.swept == nil {
-		c.swept, c.marks = map[string]time.Time{}, map[string]*snapshot.RefCache{}
+		c.swept, c.refCaches = map[string]time.Time{}, map[string]*snapshot.RefCache{}
 	}
 	due := time.Since(c.swept[p.Name]) >= sweepEvery
-	if c.marks[p.Name] == nil {
-		c.marks[p.Name] = &snapshot.RefCache{}
+	if c.refCaches[p.Name] == nil {
+		c.refCaches[p.Name] = &snapshot.RefCache{}
 	}
-	marks := c.marks[p.Name]
+	marks := c.refCaches[p.Name]
 	if due {
 		c.swept[p.Name] = time.Now()
 	}

@@ -34,11 +34,11 @@ type Service struct {
 	// surveyed is true once the stores have been listed. No backup is due before that.
 	surveyed bool
 	// The snapshot being taken.
-	began    time.Time
-	taking   uint64 // the chain's epoch at the start of the snapshot
-	progress snapshot.Progress
-	cancel   context.CancelCauseFunc
-	waiting  string // why a snapshot that is due has not started
+	began         time.Time
+	snapshotEpoch uint64 // the chain's epoch at the start of the snapshot
+	progress      snapshot.Progress
+	cancel        context.CancelCauseFunc
+	waiting       string // why a snapshot that is due has not started
 	// The physical base being taken, and whether a person has asked for one.
 	base          runningBase
 	baseRequested bool
@@ -290,7 +290,7 @@ func (s *Service) sendReport(ctx context.Context, instance string) error {
 		s.refused, s.orders, s.heard, s.cuts = "", orders, time.Now(), snapshot.MergeCuts(s.cuts, orders.Cuts)
 		s.asked = asked
 	}
-	if why := s.whyCancelLocked(s.taking); why != "" && s.cancel != nil {
+	if why := s.whyCancelLocked(s.snapshotEpoch); why != "" && s.cancel != nil {
 		s.cancel(cancelledError{why})
 	}
 	if why := s.whyCancelLocked(s.base.epoch); why != "" && s.base.cancel != nil {

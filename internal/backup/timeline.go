@@ -34,26 +34,26 @@ func (c *Runner) resolveTimeline(ctx context.Context, chain binlog.Chain, again 
 	if placed, proved := c.cachedPlacement(ctx, chain); proved && !again {
 		return placed, nil
 	}
-	c.placing.turn.Lock()
-	defer c.placing.turn.Unlock()
+	c.timeline.turn.Lock()
+	defer c.timeline.turn.Unlock()
 	placed, err := binlog.ResolveTimeline(ctx, c.failFastRepository(), c.Log, chain, time.Now())
 	if placed.Timelines == nil {
 		return placed, err
 	}
-	c.placing.witness.Recall(placed.Past)
+	c.timeline.witness.Recall(placed.Past)
 	t := placed.Timelines.Current()
 	if placed.Forked {
 		c.Logger.Warn("a new timeline begins", "timeline", t.Number, "parent", t.Parent, "fork", t.Fork.String(), "why", t.Why)
 	}
-	c.placing.mu.Lock()
-	defer c.placing.mu.Unlock()
-	if old := c.placing.last.Timelines; old != nil && old.Current().Number != t.Number {
-		for _, stop := range c.placing.shippers {
+	c.timeline.mu.Lock()
+	defer c.timeline.mu.Unlock()
+	if old := c.timeline.last.Timelines; old != nil && old.Current().Number != t.Number {
+		for _, stop := range c.timeline.shippers {
 			stop(errNewTimeline)
 		}
-		clear(c.placing.shippers)
+		clear(c.timeline.shippers)
 	}
-	c.placing.last = placed
+	c.timeline.last = placed
 	return placed, err
 }
 
@@ -64,9 +64,9 @@ const timelineListTimeout = 5 * time.Second
 // cachedPlacement returns the server's last known timeline (branch of the backup history), with the chain's latest promotions added. The
 // bool is true if that timeline is still valid.
 func (c *Runner) cachedPlacement(ctx context.Context, chain binlog.Chain) (binlog.Placement, bool) {
-	c.placing.mu.Lock()
-	placed, shipping := c.placing.last, len(c.placing.shippers) > 0
-	c.placing.mu.Unlock()
+	c.timeline.mu.Lock()
+	placed, shipping := c.timeline.last, len(c.timeline.shippers) > 0
+	c.timeline.mu.Unlock()
 	if !shipping || chain.DoubtChanged(placed.Timelines.Current()) || chain.Contradicts(placed.Timelines.Current(), placed.Epoch) {
 		return placed, false
 	}
@@ -144,7 +144,7 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	defer c.registerShipper(p.Name, line.Last(), nil)
-	r := binlog.ShipRequest{Log: c.placing.witness.Log(c.Log, chain), Store: p.Store, Codec: c.Repository.Codec,
+	r := binlog.ShipRequest{Log: c.timeline.witness.Log(c.Log, chain), Store: p.Store, Codec: c.Repository.Codec,
 		Product: c.Repository.Product, Lineage: line,
 		Epoch: func() uint64 { return max(placed.Epoch, chain().Epoch) }, Every: c.ShipEvery, Bytes: c.ShipBytes,
 		Report: func(s binlog.Shipped) {
@@ -172,15 +172,15 @@ func (c *Runner) shipTimeline(ctx context.Context, p snapshot.NamedStore, chain 
 // registerShipper records stop, which cancels the binary log shipping to a store; nil means that shipping has ended. It reports whether t
 // is the current timeline (branch of the backup history).
 func (c *Runner) registerShipper(store string, t snapshot.Timeline, stop context.CancelCauseFunc) bool {
-	c.placing.mu.Lock()
-	defer c.placing.mu.Unlock()
-	delete(c.placing.shippers, store)
-	current := c.placing.last.Timelines.Current().Number == t.Number
+	c.timeline.mu.Lock()
+	defer c.timeline.mu.Unlock()
+	delete(c.timeline.shippers, store)
+	current := c.timeline.last.Timelines.Current().Number == t.Number
 	if stop != nil && current {
-		if c.placing.shippers == nil {
-			c.placing.shippers = map[string]context.CancelCauseFunc{}
+		if c.timeline.shippers == nil {
+			c.timeline.shippers = map[string]context.CancelCauseFunc{}
 		}
-		c.placing.shippers[store] = stop
+		c.timeline.shippers[store] = stop
 	}
 	return current
 }

@@ -28,7 +28,7 @@ func (c *Runner) newCheckedSource(t TakeOptions, before []snapshot.Manifest) *ch
 	if chain == nil {
 		chain = func() binlog.Chain { return t.Chain }
 	}
-	return &checkedSource{Source: c.Source, log: c.placing.witness.Log(c.Log, chain), before: before}
+	return &checkedSource{Source: c.Source, log: c.timeline.witness.Log(c.Log, chain), before: before}
 }
 
 // Open opens a consistent read view of the server, and measures how far its data is behind the master.

@@ -28,15 +28,15 @@ type guardedTransport struct {
 	raft     atomic.Pointer[raft.Raft] // nil until raft runs
 	refusals rejectedAppends           // the appends that followers have rejected
 
-	mu     sync.Mutex
-	silent bool                                   // true while the node must not vote
-	joined func()                                 // called once, when voting is enabled
-	yields func(*raft.RequestPreVoteRequest) bool // whether to grant a pre-vote although Raft still knows a leader
+	mu          sync.Mutex
+	mustNotVote bool                                   // true while the node must not vote
+	joined      func()                                 // called once, when voting is enabled
+	yields      func(*raft.RequestPreVoteRequest) bool // whether to grant a pre-vote although Raft still knows a leader
 }
 
 func newGuardedTransport(inner raft.Transport) *guardedTransport {
 	g := &guardedTransport{Transport: inner, consumer: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{}),
-		silent: true}
+		mustNotVote: true}
 	g.worker.Go(g.forwardRPCs)
 	return g
 }
@@ -47,20 +47,20 @@ func (g *guardedTransport) attachRaft(r *raft.Raft, joining bool, joined func(),
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.raft.Store(r)
-	g.silent, g.joined, g.yields = joining, joined, yields
+	g.mustNotVote, g.joined, g.yields = joining, joined, yields
 }
 
 // enableVoting allows this node to vote, after it has bootstrapped the cluster while running.
 func (g *guardedTransport) enableVoting() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.silent = false
+	g.mustNotVote = false
 }
 
 func (g *guardedTransport) isVotingDisabled() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.silent
+	return g.mustNotVote
 }
 
 // Consumer returns the channel on which Raft receives the incoming RPCs that this transport has not intercepted.
@@ -119,7 +119,7 @@ func (g *guardedTransport) injectRPC(command any) {
 func (g *guardedTransport) intercept(rpc raft.RPC) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.silent {
+	if !g.mustNotVote {
 		return g.grantEarlyPreVote(rpc)
 	}
 	switch cmd := rpc.Command.(type) {
@@ -133,7 +133,7 @@ func (g *guardedTransport) intercept(rpc raft.RPC) bool {
 		// The leader's commit index covers all that this node ever helped to commit: the leader counted
 		// those receipts before it lost sight of us.
 		if r := g.raft.Load(); r != nil && cmd.LeaderCommitIndex > 0 && r.AppliedIndex() >= cmd.LeaderCommitIndex {
-			g.silent = false
+			g.mustNotVote = false
 			g.joined()
 		}
 	}

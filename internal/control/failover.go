@@ -16,9 +16,9 @@ func (s *Service) Failover(ctx context.Context, by Caller, product string, ask a
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why a server was promoted by hand")
 	}
 	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: failoverNotes,
-		asks:        promote.Request{Verb: promote.VerbFailover, Server: ask.To},
+		request:     promote.Request{Verb: promote.VerbFailover, Server: ask.To},
 		mayOverride: func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) },
-		because:     fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
+		abortReason: fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
 		plan: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForFailover(live, ask.To, by.Actor, ask.Reason, ask.AcceptDataLoss)
 		}})
@@ -78,9 +78,9 @@ func (s *Service) Dead(ctx context.Context, by Caller, product string, ask api.D
 		return api.PlanReply{}, api.BadRequestf("reason is missing: the history must say why %s was declared dead", ask.Server)
 	}
 	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: deadNotes,
-		asks:        promote.Request{Verb: promote.VerbMarkDead, Server: ask.Server},
+		request:     promote.Request{Verb: promote.VerbMarkDead, Server: ask.Server},
 		mayOverride: func(open promote.Progress) error { return checkOverride(open, 0, ask.DryRun) },
-		because:     fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
+		abortReason: fmt.Sprintf("%s declared %s dead: %s", by.Actor, ask.Server, ask.Reason),
 		plan: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForMarkDead(live, ask.Server, by.Actor, ask.Reason)
 		}})

@@ -120,7 +120,7 @@ func (r *hostRemoval) addRequestStep(request promote.Request) {
 		promote.VerbMarkDead:      "declare %s dead, so that no failover of %s waits for it",
 	}[request.Verb], request.Server, request.Product)
 	r.addStep(text, func(ctx context.Context) (string, error) {
-		_, err := r.runRequest(ctx, r.by, request.Product, planRequest{asks: request, plan: func(c topology.Case) (*promote.Plan, error) {
+		_, err := r.runRequest(ctx, r.by, request.Product, planRequest{request: request, plan: func(c topology.Case) (*promote.Plan, error) {
 			return request.Plan(c, r.by.Actor, "the host "+r.reply.Host.Name+" is removed")
 		}})
 		return text, asRetryable(err)

@@ -113,8 +113,8 @@ func (s *Service) buildInventoryEdit(state *journal.State, wanted []topology.Cha
 	if edit, err = s.newInventoryEdit(state, journal.SetInventory{Chains: wanted, Remove: ask.Remove}); err != nil {
 		return edit, err
 	}
-	if s.publishable != nil && len(wanted) > 0 {
-		if err := s.publishable(slices.Collect(maps.Values(edit.After))); err != nil {
+	if s.checkConfigSize != nil && len(wanted) > 0 {
+		if err := s.checkConfigSize(slices.Collect(maps.Values(edit.After))); err != nil {
 			return edit, &api.Error{Code: api.Refused, Message: err.Error(), Help: "give some of the products to other watchers"}
 		}
 	}

@@ -30,7 +30,7 @@ func (s *Service) Maintenance(ctx context.Context, by Caller, product string, as
 		return api.PlanReply{}, api.BadRequestf("reason is missing: others must see why %s is out of rotation", ask.Server)
 	}
 	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: maintenanceNotes,
-		asks: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server},
+		request: promote.Request{Verb: promote.VerbMaintenance, Server: ask.Server},
 		plan: func(live topology.Case) (*promote.Plan, error) {
 			return promote.ForMaintenance(live, ask.Server, by.Actor, ask.Reason, until)
 		}})

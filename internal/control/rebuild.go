@@ -39,7 +39,7 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 func (s *Service) clone(ctx context.Context, by Caller, product string, ask api.RebuildRequest,
 	examined map[string]topology.Facts) (api.PlanReply, error) {
 	return s.runRequest(ctx, by, product, planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, notes: rebuildNotes, mayOverride: planOpenError,
-		asks: promote.Request{Verb: promote.VerbRebuild, Server: ask.Server},
+		request: promote.Request{Verb: promote.VerbRebuild, Server: ask.Server},
 		plan: func(live topology.Case) (*promote.Plan, error) {
 			live = withForeignTables(live, examined)
 			made, err := promote.ForRebuild(live, ask.Server, ask.From, by.Actor, by.reason(ask.Reason), ask.AcceptDataLoss)

@@ -15,16 +15,16 @@ import (
 
 // planRequest says how to make the plan that a caller asks for, and whether it may replace a plan in progress.
 type planRequest struct {
-	// asks is the operator's request. It is used for the help text of a refusal.
-	asks   promote.Request
-	epoch  uint64 // the chain's epoch that the operator saw, or 0 if not given
-	dryRun bool
-	plan   func(topology.Case) (*promote.Plan, error) // makes the plan from the chain's current state
+	// request is the operator's request. It is used for the help text of a refusal.
+	request promote.Request
+	epoch   uint64 // the chain's epoch that the operator saw, or 0 if not given
+	dryRun  bool
+	plan    func(topology.Case) (*promote.Plan, error) // makes the plan from the chain's current state
 	// mayOverride returns nil if the new plan may replace the open one, and the reason otherwise.
 	mayOverride func(promote.Progress) error
-	// because is the outcome to record for a replaced plan. givesWay is true if that plan is recorded as displaced, not as failed.
-	because  string
-	givesWay bool
+	// abortReason is the outcome to record for a replaced plan. givesWay is true if that plan is recorded as displaced, not as failed.
+	abortReason string
+	givesWay    bool
 	// notes returns warnings for the person who confirms the plan.
 	notes func(topology.Case, promote.Plan) []string
 }
@@ -39,7 +39,7 @@ const (
 // runRequest probes the servers, then makes and starts o's plan; a dry run starts nothing. It plans again if the chain changes meanwhile.
 func (s *Service) runRequest(ctx context.Context, by Caller, product string, o planRequest) (api.PlanReply, error) {
 	if o.mayOverride == nil {
-		o.mayOverride, o.givesWay, o.because = overrideOnlyRebuild, true, promote.GivesWayPrefix+"to "+by.Actor
+		o.mayOverride, o.givesWay, o.abortReason = overrideOnlyRebuild, true, promote.GivesWayPrefix+"to "+by.Actor
 	}
 	deadline := s.clock.Now().Add(repairTimeout)
 	for try := 1; ; try++ {
@@ -66,8 +66,8 @@ func (s *Service) runRequest(ctx context.Context, by Caller, product string, o p
 			return api.PlanReply{}, err
 		}
 		made, err := o.plan(live.Case)
-		if refusal, refused := errors.AsType[promote.Refusal](err); refused && o.asks.Verb != "" {
-			return api.PlanReply{}, refusedError(refusal.Reasons).WithHelp("%s", o.asks.Alternative(live.Case, p.Open))
+		if refusal, refused := errors.AsType[promote.Refusal](err); refused && o.request.Verb != "" {
+			return api.PlanReply{}, refusedError(refusal.Reasons).WithHelp("%s", o.request.Alternative(live.Case, p.Open))
 		} else if err != nil {
 			return api.PlanReply{}, err
 		}
@@ -134,7 +134,7 @@ func (s *Service) commitPlan(ctx context.Context, by Caller, o planRequest, plan
 		return 0, err
 	}
 	if over != nil {
-		end := journal.EndPlan{Product: planned.Product, Plan: over.Plan.ID, Why: o.because, Outright: true, GivesWay: o.givesWay}
+		end := journal.EndPlan{Product: planned.Product, Plan: over.Plan.ID, Why: o.abortReason, Outright: true, GivesWay: o.givesWay}
 		if err := s.commit(ctx, by, journal.Command{Abort: &end}); err != nil {
 			return 0, err
 		}

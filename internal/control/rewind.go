@@ -76,10 +76,10 @@ func (s *Service) Rewind(ctx context.Context, by Caller, ask api.RewindRequest) 
 
 // saveRewound saves the transactions that a server will remove from its binary log to an object store, and returns their location.
 func (s *Service) saveRewound(ctx context.Context, chain topology.Chain, server topology.Server, ask api.RewindRequest) (string, error) {
-	if s.keepLog == nil || len(ask.Log) == 0 {
+	if s.saveBinlog == nil || len(ask.Log) == 0 {
 		return "", errors.New("no store takes them")
 	}
-	return s.keepLog(ctx, chain.Product, chain.Epoch, server, ask.Cut, ask.Version, ask.Log)
+	return s.saveBinlog(ctx, chain.Product, chain.Epoch, server, ask.Cut, ask.Version, ask.Log)
 }
 
 // awaitRewindRecorded waits up to rewindTimeout for the plan that records cut, the GTIDs that a server will remove from its binary log. It

@@ -29,9 +29,9 @@ const (
 
 // webServerSwitch says whether and when one web server switched to the new master.
 type webServerSwitch struct {
-	label string        // the web server's display name
-	moved bool          // true if it uses the new master
-	after time.Duration // the time from the promotion until the web server used the new master
+	label    string        // the web server's display name
+	switched bool          // true if it uses the new master
+	after    time.Duration // the time from the promotion until the web server used the new master
 }
 
 // rollout summarizes how fast the web servers switched to the new master. final is true once all did, or after rolloutTimeout.
@@ -39,7 +39,7 @@ func (p promotion) rollout(switches []webServerSwitch, now time.Time) (rollout j
 	rollout = journal.Moved{Product: p.product, Epoch: p.epoch, Known: len(switches)}
 	var took []time.Duration
 	for _, a := range switches {
-		if a.moved {
+		if a.switched {
 			took = append(took, a.after)
 		} else {
 			rollout.Missing = append(rollout.Missing, a.label)
@@ -67,10 +67,10 @@ func (w *WebServers) webServerSwitches(p promotion) []webServerSwitch {
 		if r.report == nil || p.at.Sub(r.reportedAt) > followerSilenceTimeout || !follows(r.report.Products, p.product) {
 			continue
 		}
-		one := webServerSwitch{label: followerStatus(who, *r, nil, r.reportedAt).Label(), moved: r.report.Epochs[p.product] >= p.epoch}
+		one := webServerSwitch{label: followerStatus(who, *r, nil, r.reportedAt).Label(), switched: r.report.Epochs[p.product] >= p.epoch}
 		if ms, known := r.report.MovedMs[p.product]; known {
 			one.after = max(0, msBefore(r.reportedAt, ms).Sub(p.at))
-		} else if one.moved {
+		} else if one.switched {
 			continue // it was started after the promotion
 		}
 		out = append(out, one)

@@ -23,7 +23,7 @@ func TestRolloutSummaryShowsHowFastWebServersSwitchedToNewMaster(t *testing.T) {
 	assert.Equal(t, journal.Moved{Product: "shop", Epoch: 2, Known: 40, Moved: 40, HalfMs: 200, MostMs: 380, AllMs: 400}, got)
 
 	for i := range 30 {
-		switches[i].moved = false
+		switches[i].switched = false
 	}
 	_, final = p.rollout(switches, at.Add(59*time.Second))
 	assert.False(t, final, "they have a minute")

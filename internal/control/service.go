@@ -22,15 +22,15 @@ type Service struct {
 	Stops         *Stops
 	Announcements *Announcements
 
-	watcher     Watcher
-	clock       Clock
-	keepLog     SaveBinlogFunc // saves transactions that a server removes from its binary log
-	cluster     Cluster
-	doctor      Doctor
-	verifier    *verify.Service
-	publishable func([]topology.Chain) error // fails if the config for web servers would be too large
-	members     Members
-	authorities []string // the key IDs of the trusted CAs
+	watcher         Watcher
+	clock           Clock
+	saveBinlog      SaveBinlogFunc // saves transactions that a server removes from its binary log
+	cluster         Cluster
+	doctor          Doctor
+	verifier        *verify.Service
+	checkConfigSize func([]topology.Chain) error // fails if the config for web servers would be too large
+	members         Members
+	authorities     []string // the key IDs of the trusted CAs
 
 	trends       trendStore
 	activity     *memo.Cache[topology.Activity]
@@ -89,8 +89,8 @@ type Config struct {
 // New returns the Service of a watcher.
 func New(w Watcher, cfg Config) *Service {
 	return &Service{Guards: newGuards(cfg.Clock), DumpServices: newDumpServices(), WebServers: newWebServers(cfg.Feed),
-		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, keepLog: cfg.KeepLog,
-		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, publishable: cfg.Publishable,
+		Stops: newStops(cfg.Clock), Announcements: newAnnouncements(cfg.Clock), watcher: w, clock: cfg.Clock, saveBinlog: cfg.KeepLog,
+		cluster: cfg.Cluster, doctor: cfg.Doctor, verifier: cfg.Verifier, checkConfigSize: cfg.Publishable,
 		members: cfg.Members, voters: cfg.Voters, authorities: cfg.Authorities, installation: cfg.Installation, accounts: cfg.Accounts,
 		activity: newActivityCache(), readActivity: cfg.Activity, readClients: cfg.Clients}
 }

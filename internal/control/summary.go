@@ -15,7 +15,7 @@ import (
 // summarizer builds the plain-language summary in each product's status. It reads the history once for all products.
 type summarizer struct {
 	state          *journal.State
-	pasts          map[string][]*journal.Entry // the history entries, by product
+	histories      map[string][]*journal.Entry // the history entries, by product
 	silentWatchers string                      // describes the watchers that do not answer
 	voters         []promote.Watcher
 	braked         func(product string) bool // reports whether the fleet-wide brake blocks the product's failover
@@ -27,7 +27,7 @@ type summarizer struct {
 
 // newSummarizer returns the builder of the products' plain-language summaries. Of status, only the fields about watchers must be set.
 func (s *Service) newSummarizer(state *journal.State, status api.Status, now time.Time) summarizer {
-	out := summarizer{state: state, pasts: state.HistoryByProduct(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
+	out := summarizer{state: state, histories: state.HistoryByProduct(), silentWatchers: status.Answering().Missing(), voters: status.Voters(),
 		leads: status.Leads, braked: state.BrakedProducts(now),
 		heardDumps: status.Leads && s.WebServers.setLeading(true, now) > dumpSilenceTimeout}
 	if state.BrakeAt(now) == journal.BrakeOn {
@@ -56,7 +56,7 @@ func (s summarizer) summarize(p api.Product, seen *topology.Assessment) *api.Sum
 	if product == nil {
 		return nil
 	}
-	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Also: p.Also, Product: product, Past: s.pasts[p.Name],
+	situation := summary.Situation{Seen: seen, Verdict: p.Verdict, Also: p.Also, Product: product, Past: s.histories[p.Name],
 		Readiness: p.Readiness, Braked: s.braked(p.Name), BrakedBy: s.brakedBy, SilentWatchers: s.silentWatchers, Voters: len(s.voters),
 		Backups: s.backupHealth(p.Backups)}
 	for _, server := range p.Servers {

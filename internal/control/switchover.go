@@ -27,7 +27,7 @@ func (s *Service) Switchover(ctx context.Context, by Caller, product string, ask
 // switchoverRequest converts an API request for a switchover to the instructions for planning it. actor and reason go into the plan.
 func switchoverRequest(ask api.SwitchoverRequest, actor, reason string) planRequest {
 	r := promote.Request{Verb: promote.VerbSwitchover, Server: ask.To}
-	return planRequest{asks: r, epoch: ask.Epoch, dryRun: ask.DryRun,
+	return planRequest{request: r, epoch: ask.Epoch, dryRun: ask.DryRun,
 		plan: func(live topology.Case) (*promote.Plan, error) { return r.Plan(live, actor, reason) }}
 }
 
@@ -92,7 +92,7 @@ func (s *Service) Raise(ctx context.Context, by Caller, product string, ask api.
 	}
 	reason := by.reason(ask.Reason)
 	return s.runRequest(ctx, by, product,
-		planRequest{asks: promote.Request{Verb: promote.VerbMakeCandidate, Server: ask.Server}, epoch: ask.Epoch, dryRun: ask.DryRun,
+		planRequest{request: promote.Request{Verb: promote.VerbMakeCandidate, Server: ask.Server}, epoch: ask.Epoch, dryRun: ask.DryRun,
 			plan: func(live topology.Case) (*promote.Plan, error) {
 				return promote.ForMakeCandidate(live, ask.Server, by.Actor, reason)
 			}})

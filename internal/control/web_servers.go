@@ -19,8 +19,8 @@ type WebServers struct {
 	states   map[FollowerID]*followerState
 	versions []configVersion // the latest config versions, oldest first
 	// promotions lists the promotions whose rollout to the web servers is not in the history yet.
-	promotions []promotion
-	leader     time.Time // when this watcher became the leader; zero if it is not
+	promotions  []promotion
+	leaderSince time.Time // when this watcher became the leader; zero if it is not
 }
 
 // Feed gives the newest published config (Head), and the last version that changed any of the products (Since). See publish.Feed.
@@ -116,12 +116,12 @@ func (w *WebServers) setLeading(leading bool, now time.Time) time.Duration {
 	defer w.mu.Unlock()
 	switch {
 	case !leading:
-		w.leader = time.Time{}
+		w.leaderSince = time.Time{}
 		return 0
-	case w.leader.IsZero():
-		w.leader = now
+	case w.leaderSince.IsZero():
+		w.leaderSince = now
 	}
-	return now.Sub(w.leader)
+	return now.Sub(w.leaderSince)
 }
 
 // epoch (promotion count)s returns each product's epoch in the newest recorded config version.

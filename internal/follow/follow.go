@@ -81,7 +81,7 @@ func Run(ctx context.Context, cfg Config, logger hclog.Logger) error {
 		served.Go(func() { runProxy(serving, configs, c, proxies.all[i], known, logger) })
 	}
 	if len(holders) > 0 && len(cfg.Endpoints) > 0 {
-		h := &holdSet{holders: holders, running: known, logger: logger, latest: map[string]*hold{}}
+		h := &holdSet{holders: holders, applied: known, logger: logger, latest: map[string]*hold{}}
 		served.Go(func() { listenForSwitchovers(serving, cfg, configs, h) })
 	}
 	if cfg.OnChange != nil {

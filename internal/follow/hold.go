@@ -27,7 +27,7 @@ const releaseTimeout = 2 * time.Second
 // time.
 type holdSet struct {
 	holders map[string]Holder // by the target's name
-	running *appliedConfigs   // tells which config each target uses
+	applied *appliedConfigs   // tells which config each target uses
 	logger  hclog.Logger
 
 	mu     sync.Mutex
@@ -62,7 +62,7 @@ func (h *holdSet) apply(ctx context.Context, a wire.Announcement) (ready <-chan 
 		}
 		var draining, holding sync.WaitGroup
 		for target, holder := range h.holders {
-			if head := h.running.headOf(target); !a.Withdrawn && head != nil && predatesSwitchover(a, head.Document) {
+			if head := h.applied.headOf(target); !a.Withdrawn && head != nil && predatesSwitchover(a, head.Document) {
 				draining.Add(1)
 				holding.Go(func() { h.runHolder(ctx, target, holder, head.Document, a, drainEnds, draining.Done) })
 			}
@@ -89,7 +89,7 @@ func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d
 	held, moved := context.WithCancel(ctx)
 	defer moved()
 	go func() {
-		h.running.await(held, target, func(d *publish.Document) bool { return !predatesSwitchover(a, d) })
+		h.applied.await(held, target, func(d *publish.Document) bool { return !predatesSwitchover(a, d) })
 		moved()
 	}()
 	draining, cancel := context.WithDeadline(held, drainEnds)
@@ -111,7 +111,7 @@ func (h *holdSet) runHolder(ctx context.Context, target string, holder Holder, d
 		return
 	}
 	logger.Info("connections held for a switchover", "drained", idleAfter.Round(time.Millisecond), "held",
-		time.Since(began).Round(time.Millisecond), "moved", !predatesSwitchover(a, h.running.headOf(target).Document))
+		time.Since(began).Round(time.Millisecond), "moved", !predatesSwitchover(a, h.applied.headOf(target).Document))
 }
 
 // wait blocks until all holds (pauses of client connections) are released. A hold ends at the latest with the context that started it.

@@ -42,11 +42,11 @@ func (f *fakeHolder) holds() int32 {
 
 // holdsOf returns the holds of one target that runs on epoch 1 of shop, and a function that moves it to another epoch.
 func holdsOf(f *fakeHolder) (*holdSet, func(epoch uint64)) {
-	h := &holdSet{holders: map[string]Holder{"proxy": f}, running: newAppliedConfigs([]string{"proxy"}), logger: hclog.NewNullLogger(),
+	h := &holdSet{holders: map[string]Holder{"proxy": f}, applied: newAppliedConfigs([]string{"proxy"}), logger: hclog.NewNullLogger(),
 		latest: map[string]*hold{}}
 	runOn := func(epoch uint64) {
 		head := &publish.Head{Document: &publish.Document{Version: epoch, Products: map[string]publish.Product{"shop": {Epoch: epoch}}}}
-		h.running.recordResult("proxy", head, 0, true, nil, time.Now())
+		h.applied.recordResult("proxy", head, 0, true, nil, time.Now())
 	}
 	runOn(1)
 	return h, runOn

@@ -31,24 +31,24 @@ const (
 
 // reporter tells the watchers which config this web server has applied. It has its own goroutine, and blocks nothing else.
 type reporter struct {
-	running      *appliedConfigs // the source of the reports' content
-	logger       hclog.Logger
-	client       *http.Client
-	refused      func() string // returns why the latest config was refused
-	id           string
-	machine      string // the host name
-	products     []string
-	every        time.Duration   // the interval of periodic reports
-	present      func() []string // returns the current URLs of the watchers
-	endpoints    []string        // the last result of currentEndpoints
-	backoffUntil []time.Time     // by endpoint
-	leader       int             // the index of the endpoint that accepted the last report
-	reported     bool            // true once a watcher has accepted a report
+	applied          *appliedConfigs // the source of the reports' content
+	logger           hclog.Logger
+	client           *http.Client
+	refused          func() string // returns why the latest config was refused
+	id               string
+	machine          string // the host name
+	products         []string
+	every            time.Duration   // the interval of periodic reports
+	currentEndpoints func() []string // returns the current URLs of the watchers
+	endpoints        []string        // the last result of currentEndpoints
+	backoffUntil     []time.Time     // by endpoint
+	leader           int             // the index of the endpoint that accepted the last report
+	reported         bool            // true once a watcher has accepted a report
 }
 
 func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, logger hclog.Logger) *reporter {
-	r := &reporter{running: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
-		present: configs.Endpoints}
+	r := &reporter{applied: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
+		currentEndpoints: configs.Endpoints}
 	r.id, r.machine = followerID(cfg)
 	r.products = cfg.Products
 	r.every = cmp.Or(r.every, wire.ReportInterval)
@@ -60,17 +60,17 @@ func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, lo
 func (r *reporter) run(ctx context.Context) {
 	defer r.client.CloseIdleConnections()
 	select {
-	case <-r.running.news: // before that there is nothing to tell
+	case <-r.applied.reportDue: // before that there is nothing to tell
 	case <-ctx.Done():
 		return
 	}
 	for {
 		retry.Sleep(ctx, rand.N(r.every/10+1))
 		if ctx.Err() == nil {
-			r.send(ctx, r.running.report)
+			r.send(ctx, r.applied.report)
 		}
 		select {
-		case <-r.running.news:
+		case <-r.applied.reportDue:
 		case <-time.After(retry.Jitter(r.every)):
 		case <-ctx.Done():
 			if r.reported {
@@ -86,7 +86,7 @@ func (r *reporter) run(ctx context.Context) {
 // send delivers a report to the leading watcher. It tries each endpoint at most once. report builds the report for the time of each
 // attempt.
 func (r *reporter) send(ctx context.Context, report func(time.Time) wire.Report) {
-	if now := r.present(); !slices.Equal(now, r.endpoints) {
+	if now := r.currentEndpoints(); !slices.Equal(now, r.endpoints) {
 		r.endpoints, r.backoffUntil, r.leader = now, make([]time.Time, len(now)), 0
 	}
 	var left []int // the one that took the last report first

@@ -19,8 +19,8 @@ const epochReportWindow = 2 * time.Minute
 
 // appliedConfigs tracks which config each target has applied, for the reports to the watchers and to end switchover holds.
 type appliedConfigs struct {
-	targets []string
-	news    chan struct{} // signals that a report is due
+	targets   []string
+	reportDue chan struct{} // signals that a report is due
 
 	mu       sync.Mutex
 	on       map[string]*publish.Head // by target: the last config that was applied without error
@@ -33,7 +33,7 @@ type appliedConfigs struct {
 }
 
 func newAppliedConfigs(targets []string) *appliedConfigs {
-	return &appliedConfigs{targets: targets, news: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
+	return &appliedConfigs{targets: targets, reportDue: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
 		serves: map[string]*publish.Head{}, changed: make(chan struct{})}
 }
 
@@ -55,7 +55,7 @@ func (r *appliedConfigs) recordResult(target string, head *publish.Head, took ti
 		r.setServed(target, head)
 	}
 	select {
-	case r.news <- struct{}{}:
+	case r.reportDue <- struct{}{}:
 	default:
 	}
 }

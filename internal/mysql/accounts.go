@@ -18,7 +18,7 @@ const (
  FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema') AND plugin <> 'mysql_no_login'
  ORDER BY plugin = 'caching_sha2_password', User, Host LIMIT 5000`
 
-	accountsAtSQL = `SELECT @@GLOBAL.gtid_executed`
+	accountsPositionSQL = `SELECT @@GLOBAL.gtid_executed`
 )
 
 // readLogins records in s which accounts can log in. s.logins becomes nil (unknown) if cn's account may not read mysql.user.
@@ -54,7 +54,7 @@ func queryLogins(ctx context.Context, cn *sql.Conn) (l topology.Logins, err erro
 		*list = slices.Sorted(slices.Values((*list)[:min(len(*list), topology.MaxAccounts)]))
 	}
 	var executed string
-	if err := cn.QueryRowContext(ctx, accountsAtSQL).Scan(&executed); err != nil {
+	if err := cn.QueryRowContext(ctx, accountsPositionSQL).Scan(&executed); err != nil {
 		return l, err
 	}
 	l.Until, err = topology.ParseGTIDSet(executed)

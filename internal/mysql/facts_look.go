@@ -19,10 +19,10 @@ type statusConn struct {
 	turn    *semaphore.Weighted // held by the one query that may run
 	session *session            // nil until connected; guarded by turn
 
-	mu       sync.Mutex
-	underway bool   // a query is running
-	givenUp  bool   // the running query was aborted
-	hangUp   func() // closes the connection, or cancels the attempt to connect
+	mu      sync.Mutex
+	running bool   // a query is running
+	aborted bool   // the running query was aborted
+	hangUp  func() // closes the connection, or cancels the attempt to connect
 }
 
 func newStatusConn() *statusConn {
@@ -51,7 +51,7 @@ func (p *Probe) withStatusConn(ctx context.Context, f func(context.Context, quer
 		ctx, cancel = context.WithTimeout(ctx, p.cfg.LookTimeout)
 		defer cancel()
 	}
-	l := p.looks
+	l := p.status
 	if err := l.turn.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("an earlier one is still waiting: %w", err)
 	}
@@ -120,14 +120,14 @@ func (l *statusConn) disconnect() {
 func (l *statusConn) setRunning(underway bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.underway, l.givenUp = underway, false
+	l.running, l.aborted = underway, false
 }
 
 // setAbortFunc sets the function that aborts the running query. It calls it at once if an abort was already requested.
 func (l *statusConn) setAbortFunc(hangUp func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.hangUp = hangUp; l.givenUp {
+	if l.hangUp = hangUp; l.aborted {
 		hangUp()
 	}
 }
@@ -136,8 +136,8 @@ func (l *statusConn) setAbortFunc(hangUp func()) {
 func (l *statusConn) abort() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.underway {
-		l.givenUp = true
+	if l.running {
+		l.aborted = true
 		l.hangUp()
 	}
 }

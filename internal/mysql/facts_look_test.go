@@ -32,7 +32,7 @@ func TestProbeReusesStatusConnectionUntilItBreaks(t *testing.T) {
 	}
 	first := session()
 	require.EqualValues(t, conn.CodeTableDenied, conn.ErrorNumber(ask(ctx, "SELECT 1 FROM mysql.db")))
-	p.looks.abort()
+	p.status.abort()
 	assert.Equal(t, first, session(), "neither a refusal nor a lost ping ends it: another login may be impossible")
 
 	require.NoError(t, a.Exec(ctx, fmt.Sprintf(killSQL, first)))
@@ -43,7 +43,7 @@ func TestProbeReusesStatusConnectionUntilItBreaks(t *testing.T) {
 	defer cancel()
 	require.ErrorIs(t, ask(soon, "SELECT /*+ MAX_EXECUTION_TIME(60000) */ SLEEP(60)"), context.DeadlineExceeded)
 	assert.ErrorContains(t, ask(soon, "SELECT 1"), "an earlier one is still waiting")
-	p.looks.abort()
+	p.status.abort()
 	assert.NotEqual(t, second, session(), "one that hangs is given up, and its query is not sent again")
 	_ = a.Exec(ctx, fmt.Sprintf(killSQL, second)) // it may have ended
 }

@@ -59,9 +59,9 @@ type parsedSettings struct {
 	values  map[string]string
 	aliases map[string]string // the old names of semi-sync variables, by new name
 	// source is the semi-sync state as a source. offers is true if replica semi-sync is enabled.
-	source topology.SourceSemiSync
-	offers bool
-	delay  topology.CommitDelay
+	source          topology.SourceSemiSync
+	replicaSemiSync bool
+	delay           topology.CommitDelay
 }
 
 // internedValues lets all servers share one copy of frequent variable values.
@@ -74,7 +74,7 @@ func (g *factsQuery) scanSettings(text []byte, f *topology.Facts) error {
 		return err
 	}
 	addPartial(f, known.partial)
-	f.Settings, f.Source, f.ReplicaSemiSync, f.CommitDelay = known.values, known.source, known.offers, known.delay
+	f.Settings, f.Source, f.ReplicaSemiSync, f.CommitDelay = known.values, known.source, known.replicaSemiSync, known.delay
 	f.Aliases = known.aliases
 	return nil
 }
@@ -94,7 +94,7 @@ func parseSettings(text []byte) (*parsedSettings, error) {
 	enabled, installed := read["rpl_semi_sync_source_enabled"]
 	s.source.Installed, s.source.Enabled = installed, enabled == "ON"
 	s.source.Acks, _ = strconv.Atoi(read["rpl_semi_sync_source_wait_for_replica_count"])
-	s.offers = read["rpl_semi_sync_replica_enabled"] == "ON"
+	s.replicaSemiSync = read["rpl_semi_sync_replica_enabled"] == "ON"
 	s.delay.Micros, _ = strconv.Atoi(read["binlog_group_commit_sync_delay"])
 	s.delay.Count, _ = strconv.Atoi(read["binlog_group_commit_sync_no_delay_count"])
 	s.partial = partialSettings(s.values)

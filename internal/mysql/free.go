@@ -65,7 +65,7 @@ func (s *Server) FreeLogins(ctx context.Context) error {
 func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	if first, err = acquireSession(ctx, s.standing.db, s.pool); err != nil {
+	if first, err = acquireSession(ctx, s.spares.db, s.pool); err != nil {
 		return nil, nil, err
 	}
 	if second, err = s.secondSession(ctx, first); err != nil {
@@ -79,7 +79,7 @@ func (s *Server) acquireTwoSessions(ctx context.Context) (first, second *sql.Con
 func (s *Server) reenableSemiSync(ctx context.Context, op string) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	cn, err := acquireSession(ctx, s.standing.db, s.pool)
+	cn, err := acquireSession(ctx, s.spares.db, s.pool)
 	if err != nil {
 		return conn.WrapError(op, err)
 	}

@@ -37,10 +37,10 @@ func newHeartbeatSession() heartbeatSession { return heartbeatSession{turn: sema
 // allows, also for an earlier Beat. answered is true if the server committed or refused the write (read-only, table missing or locked),
 // which a dead or hung server never does. It is false if ctx ended or the connection was lost first.
 func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err error) {
-	if err := p.heart.turn.Acquire(ctx, 1); err != nil {
+	if err := p.heartbeat.turn.Acquire(ctx, 1); err != nil {
 		return false, fmt.Errorf("heartbeat: an earlier one is still waiting: %w", err)
 	}
-	defer p.heart.turn.Release(1)
+	defer p.heartbeat.turn.Release(1)
 	// A session that was ended meanwhile says nothing of the server: a new one does.
 	for try := 0; try < 2; try++ {
 		if err = p.writeHeartbeat(ctx, watcher); err == nil || conn.ErrorNumber(err) != 0 || ctx.Err() != nil {
@@ -48,20 +48,20 @@ func (p *Probe) Beat(ctx context.Context, watcher string) (answered bool, err er
 		}
 	}
 	if err == nil {
-		p.heart.doubtful = false
+		p.heartbeat.doubtful = false
 		return true, nil
 	}
 	if conn.NoSuchTable(err) || conn.ErrorNumber(err) == conn.CodeTableDenied {
 		return true, fmt.Errorf("%w: %w", topology.ErrWriteProbeUnusable, err)
 	}
 	// A row that is locked is so by our own lost write, which then still hangs.
-	hangs := conn.ErrorNumber(err) == conn.CodeLockWait && p.heart.doubtful
+	hangs := conn.ErrorNumber(err) == conn.CodeLockWait && p.heartbeat.doubtful
 	return conn.ErrorNumber(err) != 0 && !hangs, fmt.Errorf("heartbeat: %w", err)
 }
 
 // writeHeartbeat sends one heartbeat write, on the open session or a new one.
 func (p *Probe) writeHeartbeat(ctx context.Context, watcher string) error {
-	h := &p.heart
+	h := &p.heartbeat
 	if h.cn == nil {
 		cn, err := p.connectForHeartbeats(ctx)
 		if err != nil {

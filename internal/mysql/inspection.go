@@ -33,7 +33,7 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 // Survey adds to i the server's databases, non-InnoDB tables, accounts and prepared XA transactions. It may wait for a lock, so call it
 // last. What it cannot read stays unknown. cn is the connection of session s.
 func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) {
-	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsAtSQL)
+	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsPositionSQL)
 	var found surveyResult
 	if found.readDatabases(ctx, cn) == nil {
 		i.TablesKnown = found.readNonInnoDBTables(ctx, cn) == nil

@@ -85,11 +85,11 @@ type gatedConn struct {
 	*net.TCPConn
 	failure error // the network's error from Read
 
-	mu    sync.Mutex
-	holds bool   // writes are being buffered
-	held  []byte // the buffered bytes
-	asked bool   // a caller waits for the next answer
-	over  bool   // this side has begun to close the connection
+	mu      sync.Mutex
+	holds   bool   // writes are being buffered
+	held    []byte // the buffered bytes
+	asked   bool   // a caller waits for the next answer
+	closing bool   // this side has begun to close the connection
 }
 
 // Read reads from the connection, and remembers a network error.
@@ -116,7 +116,7 @@ func (s *gatedConn) Write(b []byte) (int, error) {
 func (s *gatedConn) holdWrites() (asked bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	asked, s.asked, s.holds, s.held = s.asked, false, !s.over, s.held[:0]
+	asked, s.asked, s.holds, s.held = s.asked, false, !s.closing, s.held[:0]
 	return asked
 }
 
@@ -141,7 +141,7 @@ func (s *gatedConn) flush() error {
 func (s *gatedConn) beginClose() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.holds, s.over = false, true
+	s.holds, s.closing = false, true
 	_ = s.flush() // else the reading ends
 }
 
@@ -149,7 +149,7 @@ func (s *gatedConn) beginClose() {
 func (s *gatedConn) abort() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.over = true
+	s.closing = true
 	s.TCPConn.Close()
 }
 
@@ -157,5 +157,5 @@ func (s *gatedConn) abort() {
 func (s *gatedConn) isClosing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.over
+	return s.closing
 }

@@ -17,14 +17,14 @@ import (
 // Probe checks one server's liveness and status, with the probe account. Ping, Look (status query) and Beat (test write) use separate
 // connections, so that a slow Look or a write that hangs never makes a server look dead. They may be called from several goroutines.
 type Probe struct {
-	cfg      Config
-	pingConn *pingConn           // nil until connected; guarded by turn
-	lost     chan struct{}       // signals that the server closed the ping connection
-	greeting *pendingHandshake   // a handshake that outlived the Ping that began it; guarded by turn
-	turn     *semaphore.Weighted // held by the one Ping that may run
-	heart    heartbeatSession    // the session for test writes
-	looks    *statusConn         // the connection for status queries
-	query    factsQuery
+	cfg       Config
+	pingConn  *pingConn           // nil until connected; guarded by turn
+	lost      chan struct{}       // signals that the server closed the ping connection
+	handshake *pendingHandshake   // a handshake that outlived the Ping that began it; guarded by turn
+	turn      *semaphore.Weighted // held by the one Ping that may run
+	heartbeat heartbeatSession    // the session for test writes
+	status    *statusConn         // the connection for status queries
+	query     factsQuery
 }
 
 // NewProbe prepares a probe; it connects when it is first used.
@@ -33,18 +33,19 @@ func NewProbe(cfg Config) (*Probe, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heart: newHeartbeatSession(), looks: newStatusConn(),
-		query: factsQuery{often: true}}
+	p := &Probe{cfg: cfg, lost: make(chan struct{}, 1), turn: semaphore.NewWeighted(1), heartbeat: newHeartbeatSession(),
+		status: newStatusConn(),
+		query:  factsQuery{often: true}}
 	p.query.survey.cfg, p.query.replication = &p.cfg, cfg.Replication
 	return p, nil
 }
 
 // Close ends the probe's connections, once no call uses them any more.
 func (p *Probe) Close() error {
-	_ = p.heart.turn.Acquire(context.Background(), 1)
-	p.heart.disconnect()
-	p.heart.turn.Release(1)
-	p.looks.shutdown()
+	_ = p.heartbeat.turn.Acquire(context.Background(), 1)
+	p.heartbeat.disconnect()
+	p.heartbeat.turn.Release(1)
+	p.status.shutdown()
 	p.query.survey.stop()
 	_ = p.turn.Acquire(context.Background(), 1)
 	defer p.turn.Release(1)
@@ -52,9 +53,9 @@ func (p *Probe) Close() error {
 		p.pingConn.close()
 		p.pingConn = nil
 	}
-	if p.greeting != nil {
-		p.greeting.abandon()
-		p.greeting = nil
+	if p.handshake != nil {
+		p.handshake.abandon()
+		p.handshake = nil
 	}
 	return nil
 }
@@ -109,7 +110,7 @@ func (p *Probe) pingOnce(ctx context.Context) error {
 	}
 	p.pingConn.abort()
 	p.pingConn = nil
-	p.looks.abort() // what it waits for will not come either
+	p.status.abort() // what it waits for will not come either
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -122,13 +123,13 @@ func (p *Probe) pingOnce(ctx context.Context) error {
 // connect makes a connection, or goes on waiting for the handshake that an
 // earlier Ping began.
 func (p *Probe) connect(ctx context.Context) (*pingConn, error) {
-	if p.greeting == nil {
-		p.greeting = p.startHandshake(ctx)
+	if p.handshake == nil {
+		p.handshake = p.startHandshake(ctx)
 	}
-	g := p.greeting
+	g := p.handshake
 	select {
 	case <-g.done:
-		p.greeting = nil
+		p.handshake = nil
 		if g.err != nil {
 			return nil, g.err
 		}
@@ -139,7 +140,7 @@ func (p *Probe) connect(ctx context.Context) (*pingConn, error) {
 	case <-g.connected: // the kernel answered, the server has not greeted yet
 	default:
 		g.abandon()
-		p.greeting = nil
+		p.handshake = nil
 	}
 	return nil, ctx.Err()
 }

@@ -67,10 +67,10 @@ func TestProbeReportsEachStateOfRealServerCorrectly(t *testing.T) {
 			contact, _ := pingedBriefly(t, p)
 			assert.Equal(t, topology.Silent, contact)
 		}
-		p.turnHeld(func() { assert.NotNil(t, p.greeting, "one handshake outlives the pings") })
+		p.turnHeld(func() { assert.NotNil(t, p.handshake, "one handshake outlives the pings") })
 		require.NoError(t, s.Thaw())
 		require.Eventually(t, func() bool { contact, _ := pinged(t, p); return contact == topology.Answered }, 5*time.Second, time.Millisecond)
-		p.turnHeld(func() { assert.Nil(t, p.greeting) })
+		p.turnHeld(func() { assert.Nil(t, p.handshake) })
 	})
 	t.Run("a killed session is replaced within the same ping", func(t *testing.T) {
 		require.NoError(t, control(t, s).KillOlderSessions(ctx)) // other account: must not touch the probe

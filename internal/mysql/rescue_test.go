@@ -73,7 +73,7 @@ func TestBlockedLoginRescueWorksWhenWaitingCommitsUseAllConnections(t *testing.T
 			freed := mysqltest.AwaitFacts(t, leader, "there is room", func(f topology.Facts) bool { return !f.ConnectionsFull })
 			assert.True(t, freed.SuperReadOnly)
 			var limit int
-			require.NoError(t, leader.standing.db().QueryRowContext(ctx, maxConnectionsSQL).Scan(&limit))
+			require.NoError(t, leader.spares.db().QueryRowContext(ctx, maxConnectionsSQL).Scan(&limit))
 			assert.Equal(t, 40, limit)
 		})
 	}

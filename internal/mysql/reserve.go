@@ -43,7 +43,7 @@ func acquireSession(ctx context.Context, pools ...func() *sql.DB) (*sql.Conn, er
 // secondSession gets one more session, even if the first one occupies MySQL's extra connection for administrators. For that login it raises
 // max_connections to the number of connections in use: that frees the extra connection again, and gives clients no room.
 func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sql.Conn, err error) {
-	if second, err = s.standing.db().Conn(ctx); !isTooManyConnections(err) {
+	if second, err = s.spares.db().Conn(ctx); !isTooManyConnections(err) {
 		return second, err
 	}
 	// The end of ctx must not break the session that has to restore the limit.
@@ -56,7 +56,7 @@ func (s *Server) secondSession(ctx context.Context, first *sql.Conn) (second *sq
 	for isTooManyConnections(err) {
 		if err = exec(lasting, first, moveReserveSQL); err == nil {
 			time.Sleep(reserveRetry)
-			second, err = s.standing.db().Conn(ctx)
+			second, err = s.spares.db().Conn(ctx)
 		}
 	}
 	if _, failed := first.ExecContext(lasting, setMaxConnectionsSQL, limit); failed != nil {

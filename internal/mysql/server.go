@@ -25,8 +25,8 @@ type Server struct {
 	clones   sync.WaitGroup // the goroutines that run and monitor a CLONE
 	query    factsQuery
 	nudged   atomic.Bool    // a no-op commit (Nudge) still waits for its semi-sync acknowledgement
-	open     atomic.Bool    // the server is writable, as this process last set or saw it
-	standing *spareSessions // idle sessions for when all logins are blocked
+	writable atomic.Bool    // the server is writable, as this process last set or saw it
+	spares   *spareSessions // idle sessions for when all logins are blocked
 }
 
 var _ promote.Server = (*Server)(nil)
@@ -43,7 +43,7 @@ func Open(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, sessions: pool, closing: make(chan struct{})}
 	s.query.survey.cfg, s.query.replication = &s.cfg, cfg.Replication
-	s.standing = &spareSessions{of: pool}
+	s.spares = &spareSessions{mainPool: pool}
 	pool.lost = s.keepSpareSessions
 	return s, nil
 }
@@ -53,7 +53,7 @@ func (s *Server) Close() error {
 	s.close.Do(func() { close(s.closing) })
 	s.clones.Wait()
 	s.query.survey.stop()
-	s.standing.close()
+	s.spares.close()
 	return s.sessions.db.Close()
 }
 
@@ -203,7 +203,7 @@ func drainAndStopReplica(ctx context.Context, cn *sql.Conn, applierStopped bool)
 // running statements and commits, then fails with a lock wait timeout (1205) and names them.
 func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
-		s.open.Store(false)
+		s.writable.Store(false)
 		return s.makeReadOnly(ctx)
 	}
 	err := s.withWriteSession(ctx, "writable", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
@@ -226,7 +226,7 @@ func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 		return nil
 	})
 	if err == nil {
-		s.open.Store(true)
+		s.writable.Store(true)
 		time.AfterFunc(spareSessionsDelay, s.keepSpareSessions)
 	}
 	return err
@@ -264,10 +264,10 @@ func (s *Server) KillOlderSessions(ctx context.Context) error {
 				if err := cn.QueryRowContext(ctx, closedSQL).Scan(&closed); err != nil {
 					return err
 				}
-				if s.open.Store(!closed); closed {
+				if s.writable.Store(!closed); closed {
 					return nil
 				}
-				s.standing.connectAndPing(ctx)
+				s.spares.connectAndPing(ctx)
 				return nil
 			}
 			for _, id := range others {

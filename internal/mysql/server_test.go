@@ -91,7 +91,7 @@ func TestOtherLeadersSessionsAreKilledAndReplaced(t *testing.T) {
 func TestWritableServerKeepsTwoSpareSessions(t *testing.T) {
 	server, ctx := mysqltest.Chain(t).Server("a"), t.Context()
 	s := control(t, server)
-	standing := func() bool { return s.standing.db().Stats().Idle == 2 }
+	standing := func() bool { return s.spares.db().Stats().Idle == 2 }
 	require.NoError(t, s.SetSuperReadOnly(ctx, true))
 	require.NoError(t, s.KillOlderSessions(ctx))
 	_, err := s.Look(ctx)

@@ -87,9 +87,9 @@ type session struct {
 	conn.Wire
 	id     uint64
 	forget func() // removes the session from its pool's records
-	// usual is the prepared status query. Parsing it each time would be half of the server's work for a probe.
-	usual     driver.Stmt
-	usualText string
+	// statusStmt is the prepared status query. Parsing it each time would be half of the server's work for a probe.
+	statusStmt    driver.Stmt
+	statusStmtSQL string
 }
 
 // QueryContext runs the status query as a prepared statement, and any other as text. It implements driver.QueryerContext.
@@ -107,22 +107,22 @@ func (s *session) QueryContext(ctx context.Context, query string, args []driver.
 }
 
 func (s *session) queryPrepared(ctx context.Context, query string) (driver.Rows, error) {
-	if s.usualText != query {
+	if s.statusStmtSQL != query {
 		s.unprepare()
 		statement, err := s.Wire.PrepareContext(ctx, query)
 		if err != nil {
 			return nil, err
 		}
-		s.usual, s.usualText = statement, query
+		s.statusStmt, s.statusStmtSQL = statement, query
 	}
-	return s.usual.(driver.StmtQueryContext).QueryContext(ctx, nil)
+	return s.statusStmt.(driver.StmtQueryContext).QueryContext(ctx, nil)
 }
 
 // unprepare closes the prepared status query, if there is one.
 func (s *session) unprepare() {
-	if s.usual != nil {
-		s.usual.Close() // a broken connection is found by its next use
-		s.usual, s.usualText = nil, ""
+	if s.statusStmt != nil {
+		s.statusStmt.Close() // a broken connection is found by its next use
+		s.statusStmt, s.statusStmtSQL = nil, ""
 	}
 }
 

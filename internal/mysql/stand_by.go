@@ -20,17 +20,17 @@ const sparePingInterval = time.Minute
 // spareSessions holds two idle sessions for rescuing a master (FreeLogins). When a statement blocks all logins, only an existing session
 // helps, and those of the status probes may be busy or have timed out.
 type spareSessions struct {
-	of    *sessionPool // the main pool
-	once  sync.Once
-	pool  *sql.DB // two sessions; created on first use, because most servers never need them
-	busy  atomic.Bool
-	tried atomic.Int64 // the time of the last connect or ping, in Unix nanoseconds
+	mainPool *sessionPool // the main pool
+	once     sync.Once
+	pool     *sql.DB // two sessions; created on first use, because most servers never need them
+	busy     atomic.Bool
+	tried    atomic.Int64 // the time of the last connect or ping, in Unix nanoseconds
 }
 
 // db returns the pool of the spare sessions, and creates it on first use.
 func (s *spareSessions) db() *sql.DB {
 	s.once.Do(func() {
-		s.pool = sql.OpenDB(s.of)
+		s.pool = sql.OpenDB(s.mainPool)
 		s.pool.SetMaxOpenConns(2)
 	})
 	return s.pool
@@ -54,7 +54,7 @@ func (s *spareSessions) close() { s.db().Close() }
 // spareOrMainPool returns the pool of spare (emergency) sessions if one is idle, and otherwise the main pool. A new login belongs in the
 // main pool: it may get the server's one reserved connection, which writes need.
 func (s *Server) spareOrMainPool() *sql.DB {
-	if standing := s.standing.db(); standing.Stats().Idle > 0 {
+	if standing := s.spares.db(); standing.Stats().Idle > 0 {
 		return standing
 	}
 	return s.pool()
@@ -68,20 +68,20 @@ func (s *Server) keepSpareSessions() {
 		return
 	default:
 	}
-	if !s.open.Load() || !s.standing.busy.CompareAndSwap(false, true) {
+	if !s.writable.Load() || !s.spares.busy.CompareAndSwap(false, true) {
 		return
 	}
 	go func() {
-		defer s.standing.busy.Store(false)
+		defer s.spares.busy.Store(false)
 		ctx, cancel := context.WithTimeout(context.Background(), spareLoginTimeout)
 		defer cancel()
-		s.standing.connectAndPing(ctx)
+		s.spares.connectAndPing(ctx)
 	}()
 }
 
 // pingSparesIfDue pings the idle emergency sessions from time to time, because a firewall may have dropped them.
 func (s *Server) pingSparesIfDue() {
-	if time.Since(time.Unix(0, s.standing.tried.Load())) > sparePingInterval {
+	if time.Since(time.Unix(0, s.spares.tried.Load())) > sparePingInterval {
 		s.keepSpareSessions()
 	}
 }

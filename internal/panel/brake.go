@@ -57,7 +57,7 @@ func describeBrake(v *pageRequest) string {
 }
 
 func (p *panel) handleSetBrake(w http.ResponseWriter, r *http.Request) {
-	v := p.newPageRequest(r, p.hub.get(r.Context(), 0))
+	v := p.newPageRequest(r, p.poller.get(r.Context(), 0))
 	if err := p.parseForm(w, r); err != nil {
 		p.Logger.Warn("panel request refused", "person", v.person.Name, "order", "brake", "from", r.RemoteAddr, "error", err)
 		return
@@ -79,6 +79,6 @@ func (p *panel) handleSetBrake(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.Logger.Info("panel request accepted", "person", v.person.Name, "order", "brake")
-	p.hub.get(r.Context(), 0) // the next page is to show it
+	p.poller.get(r.Context(), 0) // the next page is to show it
 	http.Redirect(w, r, "/brake", http.StatusSeeOther)
 }

@@ -35,7 +35,7 @@ func (v *pageRequest) newLayoutData(one page, pieces []renderedPart, body string
 		title = strings.TrimSuffix(strings.TrimSpace(p.Name+" "+v.PathValue("server"))+": "+title, ": ")
 	}
 	return layoutData{Title: title, Nav: navItems(one.path), Person: v.person, Parts: pageData{pieces: pieces},
-		Stream: liveURL(v.Request, one, v.now, pieces, v.hub.boot), Updates: len(pieces) > len(v.layoutParts()),
+		Stream: liveURL(v.Request, one, v.now, pieces, v.poller.boot), Updates: len(pieces) > len(v.layoutParts()),
 		At: v.now.at, AgeMs: max(v.now.ageMs(v.Now()), 0), Stale: v.now.lost != "" || !v.now.Leads,
 		Content: template.HTML(body)} // made by our own templates
 }

@@ -56,13 +56,13 @@ func hashPartIDs(pieces []renderedPart) string {
 // a snapshot are sent, so a page whose rendering hangs receives none.
 func (p *panel) streamHandler(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		defer p.hub.subscribe()()
+		defer p.poller.subscribe()()
 		from := r.URL.Query().Get("since")
 		if last := r.Header.Get("Last-Event-ID"); last != "" {
 			from = last // a page of an earlier release connects again
 		}
 		since := uint64(0)
-		if boot, number, _ := strings.Cut(from, "-"); boot == p.hub.boot {
+		if boot, number, _ := strings.Cut(from, "-"); boot == p.poller.boot {
 			since, _ = strconv.ParseUint(number, 10, 64) // what is no number gets everything
 		}
 		w.Header().Set("Content-Type", "text/event-stream")
@@ -73,14 +73,14 @@ func (p *panel) streamHandler(one page) http.Handler {
 		defer beat.Stop()
 		began, reload := time.Now(), false
 		for {
-			now, next := p.hub.current()
+			now, next := p.poller.current()
 			pieces := p.parts.render(now, p.newPageRequest(r, now).partsOf(one))
 			if hashPartIDs(pieces) != r.URL.Query().Get("shape") && now.lost == "" && !reload {
 				reload = true
 				text = append(text, "event: reload\ndata: \n\n"...)
 			}
 			if changed := encodeChangedParts(pieces, since); !reload && len(changed) > 0 {
-				text = append(text, fmt.Sprintf("id: %s\nevent: parts\n%s\n", streamEventID(p.hub.boot, now), changed)...)
+				text = append(text, fmt.Sprintf("id: %s\nevent: parts\n%s\n", streamEventID(p.poller.boot, now), changed)...)
 			}
 			since = now.number
 			if !reload {

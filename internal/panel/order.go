@@ -210,7 +210,7 @@ func (p *panel) parseForm(w http.ResponseWriter, r *http.Request) error {
 // form's page.
 func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := p.newPageRequest(r, p.hub.get(r.Context(), 0))
+		v := p.newPageRequest(r, p.poller.get(r.Context(), 0))
 		if err := p.parseForm(w, r); err != nil {
 			p.logRefusal(v, o, err)
 			return
@@ -228,7 +228,7 @@ func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 		if err != nil {
 			p.logRefusal(v, o, err)
 			problem := *toAPIError(err)
-			v = p.newPageRequest(r, p.hub.get(r.Context(), 0))
+			v = p.newPageRequest(r, p.poller.get(r.Context(), 0))
 			if problem.Code == api.Stale {
 				problem.Reasons = append(problem.Reasons, v.describeConflict()...)
 			}
@@ -236,7 +236,7 @@ func (p *panel) submitHandler(o requestKind, one page) http.Handler {
 			return
 		}
 		p.Logger.Info("panel request accepted", "person", v.person.Name, "order", o.name, "product", a.Product, "server", a.Server)
-		p.hub.get(r.Context(), 0) // the next page is to show it
+		p.poller.get(r.Context(), 0) // the next page is to show it
 		http.Redirect(w, r, to, http.StatusSeeOther)
 	})
 }

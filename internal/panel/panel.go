@@ -36,7 +36,7 @@ type Config struct {
 // panel holds the state that the HTTP handlers of all pages share.
 type panel struct {
 	Config
-	hub      *statusPoller // fetches the status for all open pages
+	poller   *statusPoller // fetches the status for all open pages
 	parts    *partCache    // the rendered HTML of live-updated elements
 	readings apiCaches     // other cached API responses
 }
@@ -93,7 +93,7 @@ func New(cfg Config) http.Handler {
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
 	}
-	p := &panel{Config: cfg, hub: newStatusPoller(cfg), parts: newPartCache(), readings: newAPICaches()}
+	p := &panel{Config: cfg, poller: newStatusPoller(cfg), parts: newPartCache(), readings: newAPICaches()}
 	mux := http.NewServeMux()
 	for _, one := range allPages() {
 		mux.Handle("GET "+one.path, gzhttp.GzipHandler(p.pageHandler(one)))
@@ -151,7 +151,7 @@ func (v *pageRequest) partsOf(one page) []livePart {
 // pageHandler returns the handler that renders a whole page.
 func (p *panel) pageHandler(one page) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		v := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge))
+		v := p.newPageRequest(r, p.poller.get(r.Context(), maxStatusAge))
 		var view any
 		err := v.checkProductVisible()
 		if err == nil && one.view != nil {
@@ -221,7 +221,7 @@ func (p *panel) renderErrorStatus(w http.ResponseWriter, r *http.Request, status
 	if err := templates.ExecuteTemplate(&body, "refusal", why); err != nil {
 		panic(err) // plain text always renders
 	}
-	v, one := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge)), page{title: "Not possible"}
+	v, one := p.newPageRequest(r, p.poller.get(r.Context(), maxStatusAge)), page{title: "Not possible"}
 	p.writeLayout(w, r, status, v.newLayoutData(one, p.parts.render(v.now, v.partsOf(one)), body.String()))
 }
 

@@ -78,7 +78,7 @@ func markdownCell(text string) string {
 
 // servePostMortem serves the post-mortem of a finished plan as a Markdown download.
 func (p *panel) servePostMortem(w http.ResponseWriter, r *http.Request) {
-	v := p.newPageRequest(r, p.hub.get(r.Context(), maxStatusAge))
+	v := p.newPageRequest(r, p.poller.get(r.Context(), maxStatusAge))
 	view, err := recoveryView(v)
 	if err != nil {
 		p.renderError(w, r, err)

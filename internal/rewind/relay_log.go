@@ -75,8 +75,8 @@ func (r *RelayLogSyncer) Run(ctx context.Context, dataDir string, logger hclog.L
 // relayLog is the file that a server's receiver writes to.
 type relayLog struct {
 	file *os.File
-	// theirs is the path of mysqld's descriptor for the file, in /proc. It points elsewhere once mysqld has begun the next file.
-	theirs string
+	// procFDPath is the path of mysqld's descriptor for the file, in /proc. It points elsewhere once mysqld has begun the next file.
+	procFDPath string
 }
 
 // syncUntilClosed fsyncs the file whenever it has grown, until mysqld moves on to the next file or ctx ends.
@@ -87,7 +87,7 @@ func (l *relayLog) syncUntilClosed(ctx context.Context, interval func() time.Dur
 		return err
 	}
 	for synced := int64(0); ctx.Err() == nil; retry.Sleep(ctx, interval()) {
-		now, err := os.Stat(l.theirs)
+		now, err := os.Stat(l.procFDPath)
 		if err != nil || !os.SameFile(own, now) {
 			return l.file.Sync()
 		}

@@ -38,7 +38,7 @@ func TestRelayLogIsFoundAmongOpenFilesOfMysqld(t *testing.T) {
 	log, err = proc.openRelayLog(os.Getpid())
 	require.NoError(t, err)
 	defer log.file.Close()
-	name, err := os.Readlink(log.theirs)
+	name, err := os.Readlink(log.procFDPath)
 	require.NoError(t, err)
 	assert.Equal(t, "in.000002", filepath.Base(name))
 }

@@ -16,13 +16,13 @@ const maxChangesBytes = 32 << 20
 
 // parentSnapshot is the earlier snapshot that an incremental snapshot builds on.
 type parentSnapshot struct {
-	manifest Manifest
-	schema   Schema
-	plain    []byte // the schema as uncompressed JSON
-	catalog  Catalog
-	tables   map[TableID]*ParentTable
-	choices  []TableChoice // how the new snapshot backs up each table
-	latest   time.Time     // when the master committed the last transaction since the parent, or zero
+	manifest   Manifest
+	schema     Schema
+	schemaJSON []byte // the schema as uncompressed JSON
+	catalog    Catalog
+	tables     map[TableID]*ParentTable
+	choices    []TableChoice // how the new snapshot backs up each table
+	latest     time.Time     // when the master committed the last transaction since the parent, or zero
 	// warnings come from reading the binary log since the parent.
 	warnings []string
 }
@@ -60,10 +60,10 @@ func loadParent(ctx context.Context, r TakeRequest, about PointInfo) (b *parentS
 		return nil, fmt.Sprintf("the server lacks transactions that the snapshot before has: %s", r.Parent.GTIDs.Minus(about.GTIDs)), nil
 	}
 	b = &parentSnapshot{manifest: *r.Parent, tables: map[TableID]*ParentTable{}}
-	if b.plain, err = Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
+	if b.schemaJSON, err = Read(ctx, r.Store, r.Codec, r.Parent.Schema); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), ctx.Err()
 	}
-	if err := json.Unmarshal(b.plain, &b.schema); err != nil {
+	if err := json.Unmarshal(b.schemaJSON, &b.schema); err != nil {
 		return nil, fmt.Sprintf("the snapshot before cannot be read: %v", err), nil
 	}
 	if b.catalog, err = LoadCatalog(ctx, r.Store, r.Codec, *r.Parent); err != nil {
@@ -203,7 +203,7 @@ func (b *parentSnapshot) driftedTables(summaries []TableSummary) (ids []TableID)
 // reuseMetadata makes m refer to the parent's schema and catalog (the index of stored rows) if they are unchanged, so that an idle interval
 // costs only a manifest. schema is the new schema as JSON.
 func (b *parentSnapshot) reuseMetadata(m *Manifest, schema []byte) (sameSchema, sameCatalog bool) {
-	if bytes.Equal(schema, b.plain) {
+	if bytes.Equal(schema, b.schemaJSON) {
 		m.Schema, sameSchema = b.manifest.Schema, true
 	}
 	sameCatalog = len(b.choices) == len(b.catalog.Tables)

@@ -43,14 +43,14 @@ type planPiece struct {
 // tableReader is the pipeline that turns key ranges of tables into stored chunks. One session for each worker reads rows; other
 // goroutines hash, compress and store them. A fixed number of buffers passes between the two.
 type tableReader struct {
-	request TakeRequest
-	point   Point // the server's consistent read view
-	tables  []Table
-	prefix  string        // of the keys of the objects that are written
-	chunk   int           // the target size of a chunk, in bytes
-	sealers int           // the number of goroutines that compress and store chunks
-	free    chan []byte   // the unused buffers
-	limiter *rate.Limiter // limits the bytes read per second; may be nil
+	request     TakeRequest
+	point       Point // the server's consistent read view
+	tables      []Table
+	prefix      string        // of the keys of the objects that are written
+	chunkSize   int           // the target size of a chunk, in bytes
+	compressors int           // the number of goroutines that compress and store chunks
+	free        chan []byte   // the unused buffers
+	limiter     *rate.Limiter // limits the bytes read per second; may be nil
 
 	mu       sync.Mutex
 	chunks   [][][]Chunk // indexed by table, plan piece and position in the piece
@@ -75,8 +75,8 @@ const (
 func newTableReader(r TakeRequest, id string, point Point, schema Schema) *tableReader {
 	d := &tableReader{
 		request: r, point: point, tables: schema.Tables, prefix: DataPrefix(r.Product, id),
-		sealers: min(r.Workers, runtime.GOMAXPROCS(0)),
-		chunks:  make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
+		compressors: min(r.Workers, runtime.GOMAXPROCS(0)),
+		chunks:      make([][][]Chunk, len(schema.Tables)), left: make([]int, len(schema.Tables)),
 		unsent: make([]int, len(schema.Tables)), began: time.Now(),
 	}
 	if r.BytesPerSecond > 0 { // a short burst, so that an idle time is not made up for at full speed
@@ -86,8 +86,8 @@ func newTableReader(r TakeRequest, id string, point Point, schema Schema) *table
 	for _, t := range schema.Tables {
 		d.progress.Estimate += point.Estimate(t)
 	}
-	d.chunk = int(min(max(chunkBytes, d.progress.Estimate/maxChunks), maxChunkBytes))
-	d.free = make(chan []byte, r.Workers+2*d.sealers)
+	d.chunkSize = int(min(max(chunkBytes, d.progress.Estimate/maxChunks), maxChunkBytes))
+	d.free = make(chan []byte, r.Workers+2*d.compressors)
 	for range cap(d.free) {
 		d.free <- nil
 	}
@@ -139,7 +139,7 @@ func (d *tableReader) run(ctx context.Context, plans []tablePlan) (Catalog, erro
 		close(read)
 		return nil
 	})
-	for i := range d.sealers {
+	for i := range d.compressors {
 		packer := NewPacker(d.request.Store, d.request.Codec, fmt.Sprintf("%sp%d-", d.prefix, i))
 		all.Go(func() error { return d.storeChunks(ctx, packer, read) })
 	}
@@ -247,7 +247,7 @@ func (d *tableReader) readRange(ctx context.Context, worker int, j readJob, out 
 		return throttle(ctx, d.limiter, int(raw))
 	}
 	err := d.point.Read(ctx, worker, t, j.read, func(row []byte) error {
-		if len(next.plain) >= d.chunk { // only now is it known not to be the range's last
+		if len(next.plain) >= d.chunkSize { // only now is it known not to be the range's last
 			var upto RowKey
 			if t.Seekable() {
 				var err error
@@ -283,7 +283,7 @@ func (d *tableReader) acquireBuffer(ctx context.Context) ([]byte, error) {
 	select {
 	case b := <-d.free:
 		if b == nil {
-			b = make([]byte, 0, d.chunk+d.chunk/8)
+			b = make([]byte, 0, d.chunkSize+d.chunkSize/8)
 		}
 		return b, nil
 	case <-ctx.Done():
@@ -306,7 +306,7 @@ func (d *tableReader) storeChunks(ctx context.Context, packer *Packer, in <-chan
 				return fmt.Errorf("store rows of %s: %w", d.tables[f.table].ID(), err)
 			}
 			stored = f.chunk.Ref.Bytes
-			if cap(f.plain) > 4*d.chunk {
+			if cap(f.plain) > 4*d.chunkSize {
 				d.free <- nil // it was grown by a row of many megabytes
 			} else {
 				d.free <- f.plain[:0]

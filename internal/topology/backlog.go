@@ -29,8 +29,8 @@ func (b *Backlog) Observe(master GTIDSet, at time.Time, held GTIDSet) Duration {
 // Backlogs tracks the Backlog of each replica of a chain. It does so only with async durability: with semi-sync a replica has every
 // acknowledged write.
 type Backlogs struct {
-	master string              // the master's name; a new master resets the backlogs
-	of     map[string]*Backlog // by replica name
+	master    string              // the master's name; a new master resets the backlogs
+	byReplica map[string]*Backlog // by replica name
 }
 
 // Observe updates the backlogs from one watcher's probe results v, and stores each replica's backlog in v (Sighting.Lacks).
@@ -38,8 +38,8 @@ func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
 	if chain.Policy.Durability != Async {
 		return
 	}
-	if name := chain.Master(); name != b.master || b.of == nil {
-		b.master, b.of = name, map[string]*Backlog{}
+	if name := chain.Master(); name != b.master || b.byReplica == nil {
+		b.master, b.byReplica = name, map[string]*Backlog{}
 	}
 	master := v.Sightings[b.master]
 	if master.Facts == nil {
@@ -49,10 +49,10 @@ func (b *Backlogs) Observe(chain Chain, v View, now time.Time) {
 		if name == b.master || s.Facts == nil {
 			continue
 		}
-		if b.of[name] == nil {
-			b.of[name] = &Backlog{}
+		if b.byReplica[name] == nil {
+			b.byReplica[name] = &Backlog{}
 		}
-		s.Lacks = b.of[name].Observe(master.Facts.Executed, now.Add(-master.FactsAge.Std()), s.Facts.Held())
+		s.Lacks = b.byReplica[name].Observe(master.Facts.Executed, now.Add(-master.FactsAge.Std()), s.Facts.Held())
 		v.Sightings[name] = s
 	}
 }

@@ -28,7 +28,7 @@ type Unmet struct {
 	Mend        string       `json:"mend"`
 	Bars        Role         `json:"bars,omitempty"`
 	Weakens     Role         `json:"weakens,omitempty"`
-	row         *Requirement // the entry of Requirements
+	definition  *Requirement // the entry of Requirements
 }
 
 // String names the requirement and what was found.
@@ -99,7 +99,7 @@ func newFitness(c *Chain, factsOf func(name string) (*Facts, stableFacts)) *Fitn
 // newUnmet describes the server's failure of requirement r.
 func (e *checkedServer) newUnmet(r *Requirement) Unmet {
 	u := Unmet{Requirement: r.Name, Found: e.facts.Spell(r.check.found(e.checkTarget)),
-		Mend: e.facts.Spell(r.MendAt(e.fitness.chain.Product, e.server.Name)), Bars: r.Bars, Weakens: r.Weakens, row: r}
+		Mend: e.facts.Spell(r.MendAt(e.fitness.chain.Product, e.server.Name)), Bars: r.Bars, Weakens: r.Weakens, definition: r}
 	if r.Name == ReqCompleteData {
 		if i := slices.IndexFunc(Requirements, func(cause Requirement) bool { return cause.Name == e.suspect.Requirement }); i >= 0 {
 			u.Bars = Requirements[i].Bars
@@ -217,7 +217,7 @@ func (f *Fitness) Barred(name string, roles Role) *Unmet {
 // Unable returns the failed strict requirement that denies the named server one of these roles, or nil. A strict requirement is not waived
 // even as a last resort.
 func (f *Fitness) Unable(name string, roles Role) *Unmet {
-	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.row.Strict })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.Bars.Has(roles) && u.definition.Strict })
 }
 
 // ShouldOfferAcks reports whether the named server should have semi-sync on while it replicates from source. Semi-sync is not switched on
@@ -242,7 +242,7 @@ func (f *Fitness) weakness(name string, roles Role) *Unmet {
 // Skipping returns the failed requirement, such as a filter, that makes the named server leave rows out of its data or its binary log, or
 // nil.
 func (f *Fitness) Skipping(name string) *Unmet {
-	return f.firstUnmet(name, func(u Unmet) bool { return u.row.Skips == InApplier || u.row.Skips == InBinaryLog })
+	return f.firstUnmet(name, func(u Unmet) bool { return u.definition.Skips == InApplier || u.definition.Skips == InBinaryLog })
 }
 
 // Untrusted returns why no transaction may be fetched from the named server, even in a failover, or nil. Such a server may have GTIDs

@@ -71,7 +71,7 @@ func (p *Assessment) uselessAcker(name string) bool {
 		if u.Requirement == ReqHasData {
 			return p.autoRebuildDonor(name) != ""
 		}
-		return u.Bars.Has(AsAcker) && u.row.Strict
+		return u.Bars.Has(AsAcker) && u.definition.Strict
 	}) != nil
 }
 

@@ -11,7 +11,7 @@ type Pace struct {
 	executed int64     // how many transactions were executed at that probe
 	held     GTIDSet   // what was executed or in the relay log at that probe
 	rate     float64   // transactions per second, recently
-	flatOut  float64   // the same, over the latest probes between which the applier always had work
+	busyRate float64   // the same, over the latest probes between which the applier always had work
 	movedAt  time.Time // when a probe last saw the applier make progress, or idle
 }
 
@@ -31,7 +31,7 @@ func (p *Pace) Observe(f *Facts, at time.Time) (rate int, drain Duration) {
 	case apart >= paceWindow:
 		p.rate = float64(executed-p.executed) / apart.Seconds()
 		if p.rate > 0 && !f.Executed.Contains(p.held) {
-			p.flatOut = movingAverage(p.flatOut, p.rate)
+			p.busyRate = movingAverage(p.busyRate, p.rate)
 		}
 		p.at, p.executed, p.held = at, executed, held
 	}
@@ -50,7 +50,7 @@ func (p *Pace) Standstill(at time.Time) bool { return at.Sub(p.movedAt) >= stand
 // drainTime estimates how long the applier needs for the pending transactions, from its rate under full load. An applier that keeps up
 // could go faster than measured, and needs about as long as the master did. behind is the applier's present lag.
 func (p *Pace) drainTime(pending int64, behind Duration) Duration {
-	rate := p.flatOut
+	rate := p.busyRate
 	if rate == 0 || behind < Duration(paceWindow) {
 		rate = max(rate, p.rate)
 	}

@@ -12,7 +12,8 @@ func (f *Fitness) dropCuredByRestart(restarting []string) {
 			if u.Requirement == ReqCompleteData {
 				return RequirementNamed(e.suspect.Requirement).ByRestart
 			}
-			return u.row.ByRestart && slices.Contains(restarting, e.server.Name) && (u.row.Skips != InBinaryLog || e.server.Seat != Master)
+			return u.definition.ByRestart && slices.Contains(restarting, e.server.Name) &&
+				(u.definition.Skips != InBinaryLog || e.server.Seat != Master)
 		})
 	}
 }

@@ -218,7 +218,8 @@ func durabilityWeak(p *Assessment) (ruleMatch, bool) {
 			role = AsAcker
 		}
 		if u := p.weakness(s.Name, role); u != nil && (role == AsMaster || u.Bars == 0) { // else it is server-unfit
-			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.row.Why, u.Mend)},
+			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s (%s) fails %s; %s. To change that: %s", s.Name, s.Seat, u, u.definition.Why,
+					u.Mend)},
 				true
 		}
 	}

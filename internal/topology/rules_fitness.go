@@ -38,7 +38,9 @@ func (p *Assessment) Foreign(name string) bool { return p.Fails(name, ReqForeign
 func (p *Assessment) hideExcluded() {
 	for _, e := range p.servers {
 		name := e.server.Name
-		u := p.firstUnmet(name, func(u Unmet) bool { return u.row.Essential && (u.Requirement != ReqForeignData || name != p.Overwrite) })
+		u := p.firstUnmet(name, func(u Unmet) bool {
+			return u.definition.Essential && (u.Requirement != ReqForeignData || name != p.Overwrite)
+		})
 		if s := p.seen[name]; u != nil && name != p.master.Name && s.up() {
 			s.excluded, s.lastErr, s.facts = u, u.String(), nil
 			s.alive, s.answered, s.offline = s.alive+s.answered, 0, 0

@@ -50,7 +50,7 @@ func (c *Comparison) compareChunks(ctx context.Context, t Table) {
 			if r.comparesRows() && slices.Contains(ch.unequal, r) {
 				r.skip(t.Name, c.compareRows(ctx, r, t, ch))
 			} else {
-				r.edge = ""
+				r.lastRowDiff = ""
 			}
 		}
 		c.updateProgress(func(p *Progress) { p.Rows += int64(ch.master.Rows) })

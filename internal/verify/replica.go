@@ -14,8 +14,8 @@ type Replica struct {
 	findings map[Name][]journal.TableFinding // the differences from the master, by table
 
 	// These fields are about the table being compared.
-	skips bool                // the table's remaining rows are not compared
-	edge  journal.FindingKind // how the last row of the previous chunk differs, empty when it does not
+	skips       bool                // the table's remaining rows are not compared
+	lastRowDiff journal.FindingKind // how the last row of the previous chunk differs, empty when it does not
 }
 
 // Limits on the differences that a comparison reports, because its result is kept in the journal, failoverd's replicated log.
@@ -54,7 +54,7 @@ func (r *Replica) Result(incomplete error) journal.ComparedReplica {
 // beginTable forgets the earlier findings for a table, before it is compared.
 func (r *Replica) beginTable(name Name) {
 	delete(r.findings, name)
-	r.skips, r.edge = false, ""
+	r.skips, r.lastRowDiff = false, ""
 }
 
 // comparesRows reports whether the rows of the current table are still being compared.

@@ -34,15 +34,15 @@ func (c *Comparison) compareRows(ctx context.Context, r *Replica, t Table, ch ch
 	if err != nil {
 		return err
 	}
-	edge := r.edge
-	r.edge = ""
+	edge := r.lastRowDiff
+	r.lastRowDiff = ""
 	for _, run := range groupAdjacent(left) {
 		run, err := c.trimEqualRows(ctx, r, t, run)
 		if len(run) > 0 {
 			first, last := run[0], run[len(run)-1]
 			r.addDifference(t, first.kind, first.key, last.key, first.place == 0 && first.kind == edge)
 			if last.last {
-				r.edge = last.kind
+				r.lastRowDiff = last.kind
 			}
 		}
 		if err != nil {

@@ -96,17 +96,17 @@ const frozenCheckInterval = 50 * time.Millisecond
 func (m *Controller) trackMasterSilence(c *topology.Assessment, v topology.Verdict) {
 	master := c.Chain.Master()
 	if !slices.Contains(c.Guarded, master) || v.Rule != topology.RuleMasterSuspect && !c.Missed(master) {
-		m.silentSince, m.hurries = time.Time{}, false
+		m.silentSince, m.fastTicks = time.Time{}, false
 		return
 	}
 	m.silentSince = cmp.Or(m.silentSince, c.Now)
-	m.hurries = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
+	m.fastTicks = c.Now.Sub(m.silentSince).Abs() < c.Chain.Policy.DeadAfter.Std()
 }
 
 // NextTick returns the time until the control loop's next run (tick): the usual interval, or less while the master does not answer or is
 // throttled. Only Tick's goroutine may call it.
 func (m *Controller) NextTick(usual time.Duration) time.Duration {
-	if m.hurries {
+	if m.fastTicks {
 		return min(usual, frozenCheckInterval)
 	}
 	if m.flow.Delay > 0 {

@@ -90,12 +90,12 @@ func (m *Controller) backOffFailed(plan promote.Plan, why string) {
 			m.backoffs.failingAppliers[step.Server] = backoff{until: now.Add(4 * repairBackoff.Max)}
 		}
 		pause := repairBackoff.Next(last.pause)
-		if m.asks {
+		if m.needsOperator {
 			pause = manualFixBackoff
 		}
 		m.backoffs.repairs[repair] = backoff{until: now.Add(pause), pause: pause, why: why}
 	}
-	m.asks = false
+	m.needsOperator = false
 }
 
 // backOffAccepted starts the backoffs that keep a just-accepted repair of the semi-sync replicas from being repeated or undone at once.

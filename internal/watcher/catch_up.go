@@ -27,14 +27,14 @@ func (m *Controller) caughtUpAckers(ctx context.Context, c *topology.Assessment)
 	var paid map[string]string
 	for _, name := range c.Restarted() {
 		facts, _ := c.Facts(name)
-		d := m.debts[name]
+		d := m.catchUpTargets[name]
 		if d.process != facts.Process || d.epoch != c.Chain.Epoch {
 			d = catchUpTarget{process: facts.Process, epoch: c.Chain.Epoch}
 		}
 		if c.Now.Sub(d.askedAt).Abs() >= catchUpQueryInterval && c.Answers(c.Chain.Master()) && !c.Now.Before(m.quietUntil) {
 			d = m.readCatchUpTarget(ctx, c, d)
 		}
-		if m.debts[name] = d; d.known && facts.Held().Contains(d.owed) {
+		if m.catchUpTargets[name] = d; d.known && facts.Held().Contains(d.owed) {
 			if paid == nil {
 				paid = map[string]string{}
 			}

@@ -54,35 +54,35 @@ type Controller struct {
 	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
-	highWater   topology.GTIDSet // the GTIDs known to be committed; newer than the journal's copy
-	highWaterAt time.Time        // when highWater was last proposed to the journal
-	failed      string           // the error of the last try of the open plan's next step
-	failedAt    string           // the stepKey of the step that failed
-	failedSince time.Time        // when that step first failed
-	asks        bool             // true if only an operator can fix that failure
-	underway    string           // the long-running step that has already been logged
-	skipped     string           // the recovery that was last recorded as skipped
-	braked      string           // the global brake's reason for blocking the due failover
-	brakedAt    time.Time        // when the brake blocked that failover
-	backoffs    backoffs         // the retry delays of failed actions
-	settledAt   time.Time        // when a plan last ended or promoted a server, or this controller began
-	settled     map[string]bool  // servers where earlier leaders' sessions are ended
-	quietUntil  time.Time        // routine work on a healthy chain waits until then
-	status      atomic.Pointer[Status]
-	mark        atomic.Pointer[highWaterMark] // highWater, for other goroutines
-	guarded     atomic.Pointer[planBaseline]  // what the running tick judges its plan by
+	highWater         topology.GTIDSet // the GTIDs known to be committed; newer than the journal's copy
+	highWaterAt       time.Time        // when highWater was last proposed to the journal
+	failed            string           // the error of the last try of the open plan's next step
+	failedStep        string           // the stepKey of the step that failed
+	failedSince       time.Time        // when that step first failed
+	needsOperator     bool             // true if only an operator can fix that failure
+	underway          string           // the long-running step that has already been logged
+	skipped           string           // the recovery that was last recorded as skipped
+	braked            string           // the global brake's reason for blocking the due failover
+	brakedAt          time.Time        // when the brake blocked that failover
+	backoffs          backoffs         // the retry delays of failed actions
+	settledAt         time.Time        // when a plan last ended or promoted a server, or this controller began
+	oldSessionsKilled map[string]bool  // servers where earlier leaders' sessions are ended
+	quietUntil        time.Time        // routine work on a healthy chain waits until then
+	status            atomic.Pointer[Status]
+	mark              atomic.Pointer[highWaterMark] // highWater, for other goroutines
+	baseline          atomic.Pointer[planBaseline]  // what the running tick judges its plan by
 
 	began         time.Time                 // when this controller was created
 	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
 	donorSoughtAt time.Time                 // when a clone donor was last looked for
 	silentSince   time.Time                 // when a master with a guard stopped answering; zero while it answers
-	hurries       bool                      // true while ticks are sped up because the master may be frozen
+	fastTicks     bool                      // true while ticks are sped up because the master may be frozen
 	gaveUp        bool                      // true just after an abort, so that more urgent work need not wait for the next status probes
 
-	debts   map[string]catchUpTarget    // what each restarted semi-sync replica must still receive
-	flow    flowControl                 // the state of the master's commit throttle
-	drained map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
-	rolling rollingWait
+	catchUpTargets map[string]catchUpTarget    // what each restarted semi-sync replica must still receive
+	flow           flowControl                 // the state of the master's commit throttle
+	drained        map[string]topology.GTIDSet // executed GTIDs of the servers that a failover waits for, at their last progress
+	rolling        rollingWait
 }
 
 // planBaseline holds the retry delays and the time of the chain's last change (settledAt) that the controller used to evaluate the running
@@ -119,8 +119,9 @@ type Status struct {
 
 // NewController returns a controller for one product. around gives it the clock, the journal and the servers; say logs its events.
 func NewController(product string, around Environment, say func(Event)) *Controller {
-	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(), settled: map[string]bool{},
-		debts: map[string]catchUpTarget{}}
+	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(),
+		oldSessionsKilled: map[string]bool{},
+		catchUpTargets:    map[string]catchUpTarget{}}
 	m.setHighWater(topology.GTIDSet{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
@@ -165,13 +166,13 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 		return false, nil
 	}
 	if p.Open != nil {
-		m.hurries = false
+		m.fastTicks = false
 		return m.resumePlan(ctx, p)
 	}
 	c := m.assess(ctx, p, false)
 	v := c.Judge()
 	m.trackMasterSilence(c, v)
-	if m.hurries || m.gaveUp || v.Action != topology.None && v.Action != topology.Alert {
+	if m.fastTicks || m.gaveUp || v.Action != topology.None && v.Action != topology.Alert {
 		// What is worth an effect is worth a fresh look by everybody.
 		c, m.gaveUp = m.assess(ctx, p, true), false
 		v = c.Judge()
@@ -328,7 +329,7 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 // interrupted tick would never abort the plan. Any goroutine may call it. around must not be the controller's own Environment, which
 // reports each call to the stall detector as progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
-	with := m.guarded.Load()
+	with := m.baseline.Load()
 	p, ok := around.Product(m.product)
 	if !ok || with == nil || p.Open == nil || !p.Open.Yields() {
 		return false

@@ -92,7 +92,7 @@ func TestUrgencyCheckAgreesWithControllerTick(t *testing.T) {
 			Steps: []promote.Step{{Goal: "unheard-of"}, {Goal: promote.Writable}, {Goal: promote.Awake, Lenient: true}}, Commit: 1,
 			After: &around.c.Chain}
 		controller := NewController("shop", around, func(Event) {})
-		controller.guarded.Store(&planBaseline{topology.Backoffs{}, around.clock.Add(-time.Hour)})
+		controller.baseline.Store(&planBaseline{topology.Backoffs{}, around.clock.Add(-time.Hour)})
 		change(around, controller)
 		return controller.Urgent(t.Context(), around)
 	}
@@ -117,7 +117,7 @@ func TestUrgencyCheckAgreesWithControllerTick(t *testing.T) {
 		for _, s := range p.c.Chain.Servers {
 			failed.Repairs = append(failed.Repairs, topology.Backoff{Rule: "ackers-lost", Server: s.Name})
 		}
-		m.guarded.Store(&planBaseline{failed, p.clock.Add(-time.Hour)})
+		m.baseline.Store(&planBaseline{failed, p.clock.Add(-time.Hour)})
 	}), "whoever could take over rests")
 }
 
@@ -139,7 +139,7 @@ func TestControllerIgnoresProbesFromBeforePromotion(t *testing.T) {
 	}
 	step(1)
 	assert.Equal(t, around.Now(), controller.settledAt)
-	assert.Equal(t, around.Now(), controller.guarded.Load().settledAt)
+	assert.Equal(t, around.Now(), controller.baseline.Load().settledAt)
 	assert.True(t, controller.highWater.Empty())
 	step(2)
 	assert.Equal(t, around.Now().Add(-time.Minute), controller.settledAt, "the steps after it change nothing of that")

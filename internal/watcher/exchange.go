@@ -25,9 +25,9 @@ type viewExchange struct {
 	peers Peers
 	pace  *pacer // slows the polling under CPU overload
 
-	mu    sync.Mutex
-	heard map[string]map[string]receivedView // by product and watcher
-	looks map[string]*probeQueue             // the queued requests for fresh probes, by watcher
+	mu          sync.Mutex
+	heard       map[string]map[string]receivedView // by product and watcher
+	probeQueues map[string]*probeQueue             // the queued requests for fresh probes, by watcher
 }
 
 // receivedView is another watcher's view (its probe results for one chain), with the time at which it arrived.
@@ -49,9 +49,10 @@ const (
 	viewReadTimeout = 3 * AnswerTimeout
 )
 
-// newExchange returns the poller of the other watchers' probe results. id is this watcher's name.
-func newExchange(id string, peers Peers) *viewExchange {
-	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{}, looks: map[string]*probeQueue{}}
+// newViewExchange returns the poller of the other watchers' probe results. id is this watcher's name.
+func newViewExchange(id string, peers Peers) *viewExchange {
+	return &viewExchange{id: id, peers: peers, pace: &pacer{}, heard: map[string]map[string]receivedView{},
+		probeQueues: map[string]*probeQueue{}}
 }
 
 // awaitViews polls all other watchers once for their probe results, without which no chain can be judged. It returns when enough watchers,

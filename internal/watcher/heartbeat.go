@@ -7,7 +7,7 @@ import (
 
 // heartbeat is the state of a watcher's periodic test writes to its own row at the master, one at a time. The prober's lock guards it.
 type heartbeat struct {
-	over  bool          // true once heartbeats have stopped for good
+	ended bool          // true once heartbeats have stopped for good
 	every time.Duration // the interval; 0 while heartbeats are off
 	stop  context.CancelFunc
 	// again cancels the current write and resends it. A write that the network delayed tells nothing about the server. After a partition, TCP
@@ -19,7 +19,7 @@ type heartbeat struct {
 func (s *serverProber) setHeartbeatInterval(ctx context.Context, every time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.beats.over || every == s.beats.every {
+	if s.beats.ended || every == s.beats.every {
 		return
 	}
 	if s.beats.stop != nil {
@@ -39,7 +39,7 @@ func (s *serverProber) endHeartbeats() {
 	if s.beats.stop != nil {
 		s.beats.stop()
 	}
-	s.beats = heartbeat{over: true}
+	s.beats = heartbeat{ended: true}
 	s.seen.ResetHeartbeats(0)
 	s.mu.Unlock()
 	s.writers.Wait()

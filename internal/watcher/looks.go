@@ -8,13 +8,13 @@ import (
 // probeQueue queues the requests for fresh probes to one other watcher. Few run at a time, and later callers share the next one: when a
 // rack is lost, hundreds of chains want a probe at once.
 type probeQueue struct {
-	turns chan struct{} // holds a token for each request that may be under way
+	slots chan struct{} // holds a token for each request that may be under way
 	next  *probeRequest // the request that waits for a free slot, or nil
 }
 
 // probeRequest is one request to another watcher for fresh probes of a batch of chains.
 type probeRequest struct {
-	of       *probeQueue // the queue that the request belongs to
+	queue    *probeQueue // the queue that the request belongs to
 	products []string
 	done     chan struct{}
 	waiting  int                // the number of callers that wait for the request
@@ -54,8 +54,8 @@ func (e *viewExchange) stopWaiting(errand *probeRequest) {
 
 // closeBatch makes later callers start a new request instead of joining this one. The caller holds the exchange's lock.
 func (e *probeRequest) closeBatch() {
-	if e.of.next == e {
-		e.of.next = nil
+	if e.queue.next == e {
+		e.queue.next = nil
 	}
 }
 
@@ -68,14 +68,14 @@ func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent 
 		if slices.Contains(silent, other) {
 			continue
 		}
-		l := e.looks[other]
+		l := e.probeQueues[other]
 		if l == nil {
-			l = &probeQueue{turns: make(chan struct{}, maxProbeRequests)}
-			e.looks[other] = l
+			l = &probeQueue{slots: make(chan struct{}, maxProbeRequests)}
+			e.probeQueues[other] = l
 		}
 		if l.next == nil || len(l.next.products) == maxChainsPerRequest {
 			work, cancel := context.WithCancel(context.WithoutCancel(ctx)) // others may wait for it, too
-			l.next = &probeRequest{of: l, done: make(chan struct{}), cancel: cancel}
+			l.next = &probeRequest{queue: l, done: make(chan struct{}), cancel: cancel}
 			go e.sendProbeRequest(work, other, l.next)
 		}
 		if !slices.Contains(l.next.products, product) {
@@ -91,8 +91,8 @@ func (e *viewExchange) enqueueProbe(ctx context.Context, product string, silent 
 func (e *viewExchange) sendProbeRequest(ctx context.Context, other string, errand *probeRequest) {
 	defer close(errand.done)
 	select {
-	case errand.of.turns <- struct{}{}:
-		defer func() { <-errand.of.turns }()
+	case errand.queue.slots <- struct{}{}:
+		defer func() { <-errand.queue.slots }()
 	case <-ctx.Done():
 	}
 	e.mu.Lock()

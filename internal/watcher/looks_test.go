@@ -44,7 +44,7 @@ func (s *slowPeers) Views(ctx context.Context, watcher string, products []string
 func TestChainsShareOneRequestForFreshProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		peers := &slowPeers{takes: 100 * time.Millisecond}
-		e := newExchange("w1", peers)
+		e := newViewExchange("w1", peers)
 		start := time.Now()
 		var all sync.WaitGroup
 		for i := range 300 {
@@ -65,7 +65,7 @@ func TestChainsShareOneRequestForFreshProbes(t *testing.T) {
 
 func TestSharedProbeRequestSurvivesCancellationOfFirstCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newExchange("w1", &slowPeers{takes: 100 * time.Millisecond})
+		e := newViewExchange("w1", &slowPeers{takes: 100 * time.Millisecond})
 		first, leave := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer leave()
 		for i := range maxProbeRequests {
@@ -82,7 +82,8 @@ func TestSharedProbeRequestSurvivesCancellationOfFirstCaller(t *testing.T) {
 
 func TestFreshProbeDoesNotWaitForSilentWatcher(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &Watcher{node: trio{}, exchange: newExchange("w1", &fakePeers{members: []string{"w2", "w3"}}), probers: newProbers("w1", nil, nil)}
+		w := &Watcher{node: trio{}, exchange: newViewExchange("w1", &fakePeers{members: []string{"w2", "w3"}}),
+			probers: newProberSet("w1", nil, nil)}
 		w.exchange.requestProbes(t.Context(), "shop")
 		start := time.Now()
 		assert.Len(t, (&leaderEnv{w, nil}).Views(t.Context(), "shop", true), 2)
@@ -92,13 +93,13 @@ func TestFreshProbeDoesNotWaitForSilentWatcher(t *testing.T) {
 
 func TestNewLeaderWaitsForProbeResultsFromMajorityOfWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := newExchange("w1", &fakePeers{members: []string{"w2", "w3"}})
+		e := newViewExchange("w1", &fakePeers{members: []string{"w2", "w3"}})
 		start := time.Now()
 		e.awaitViews(t.Context(), 2)
 		assert.Zero(t, time.Since(start), "w3 hangs and is not waited for")
 		assert.Len(t, e.views("shop"), 1)
 
-		e = newExchange("w1", &fakePeers{members: []string{"w3"}})
+		e = newViewExchange("w1", &fakePeers{members: []string{"w3"}})
 		e.awaitViews(t.Context(), 2)
 		assert.Equal(t, AnswerTimeout, time.Since(start), "nobody is waited for in vain")
 	})

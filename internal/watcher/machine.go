@@ -14,8 +14,8 @@ import (
 type Machine struct {
 	// published is called with every new signed config, in order.
 	published func(journal.Head)
-	// moved is called after every command, and with an empty command after a snapshot is restored.
-	moved func(journal.Command)
+	// onApply is called after every command, and with an empty command after a snapshot is restored.
+	onApply func(journal.Command)
 
 	mu     sync.RWMutex
 	state  *journal.State
@@ -25,7 +25,7 @@ type Machine struct {
 // newMachine returns a Raft state machine with an empty journal. It calls published with each new signed config for web servers, and moved
 // after each command.
 func newMachine(published func(journal.Head), moved func(journal.Command)) *Machine {
-	return &Machine{state: journal.New(), published: published, moved: moved}
+	return &Machine{state: journal.New(), published: published, onApply: moved}
 }
 
 // Apply applies one Raft log entry to the journal. The result is an error if the journal refuses the entry, the plan's ID if the entry
@@ -44,7 +44,7 @@ func (m *Machine) Apply(index uint64, command []byte) any {
 	if head.Version != version {
 		m.published(head)
 	}
-	m.moved(c)
+	m.onApply(c)
 	switch {
 	case err != nil:
 		return err
@@ -73,7 +73,7 @@ func (m *Machine) Restore(snapshot []byte) error {
 	if state.Head.Version > 0 {
 		m.published(state.Head)
 	}
-	m.moved(journal.Command{})
+	m.onApply(journal.Command{})
 	return nil
 }
 

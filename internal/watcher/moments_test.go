@@ -28,6 +28,6 @@ func TestTimersAreSharedAndNeverFireEarly(t *testing.T) {
 		all.Wait()
 		synctest.Wait()
 		assert.Len(t, timers, 11)
-		assert.Empty(t, m.coming)
+		assert.Empty(t, m.pending)
 	})
 }

@@ -10,26 +10,26 @@ import (
 // Observation is what one watcher knows of one server, derived from pings, status probes and heartbeats. It does no I/O and has no clock,
 // so the prober and the simulator run the same code.
 type Observation struct {
-	contact     topology.Contact // how the server answered the latest ping
-	err         string
-	pinged      bool            // false if a status probe replaced the latest ping
-	missedSince time.Time       // when the first unanswered ping was sent; zero while the server answers
-	facts       *topology.Facts // the latest status probe's result
-	factsAt     time.Time
-	lookless    int       // the number of consecutive status probes that failed
-	lookedAt    time.Time // when the latest status probe began or, if it failed, ended
-	waitedSince time.Time // when probes first saw the same commits wait for an acknowledgement; zero if none waits
-	handSince   time.Time // the last probe before an operator made the server read-only or stopped it; else zero
-	movedAt     time.Time // the latest probe that saw commits advance or wait for an acknowledgement
-	hang        commitHangTracker
-	hearing     sourceSilenceMeter // how long the replica has heard nothing from its source
-	inflow      receiveRateMeter
-	answeredAt  time.Time     // when the latest ping ended
-	timeouts    int           // the number of consecutive status probes that timed out
-	pace        topology.Pace // how fast the server executes transactions
-	beatEvery   time.Duration // the heartbeat interval; 0 while heartbeats are off
-	beatSince   time.Time     // when the oldest uncommitted heartbeat was sent; zero if there is none
-	beatRefused string        // the error text if the server cannot take heartbeat writes
+	contact           topology.Contact // how the server answered the latest ping
+	err               string
+	pinged            bool            // false if a status probe replaced the latest ping
+	missedSince       time.Time       // when the first unanswered ping was sent; zero while the server answers
+	facts             *topology.Facts // the latest status probe's result
+	factsAt           time.Time
+	failedProbes      int       // the number of consecutive status probes that failed
+	probedAt          time.Time // when the latest status probe began or, if it failed, ended
+	waitedSince       time.Time // when probes first saw the same commits wait for an acknowledgement; zero if none waits
+	manualChangeSince time.Time // the last probe before an operator made the server read-only or stopped it; else zero
+	movedAt           time.Time // the latest probe that saw commits advance or wait for an acknowledgement
+	hang              commitHangTracker
+	sourceSilence     sourceSilenceMeter // how long the replica has heard nothing from its source
+	inflow            receiveRateMeter
+	answeredAt        time.Time     // when the latest ping ended
+	timeouts          int           // the number of consecutive status probes that timed out
+	pace              topology.Pace // how fast the server executes transactions
+	beatEvery         time.Duration // the heartbeat interval; 0 while heartbeats are off
+	beatSince         time.Time     // when the oldest uncommitted heartbeat was sent; zero if there is none
+	beatRefused       string        // the error text if the server cannot take heartbeat writes
 }
 
 // Contact returns how the server answered the latest ping, or "" before the first one has ended.
@@ -61,13 +61,13 @@ func (o *Observation) ProbeDue(now time.Time, every time.Duration) bool {
 	if f := o.facts; f != nil && (f.Source.Waiting > 0 || f.Link != nil && f.Link.Bytes > 0 && f.Link.Silence < topology.TransferPause) {
 		every = stalledProbeInterval
 	}
-	return now.Sub(o.lookedAt) >= every
+	return now.Sub(o.probedAt) >= every
 }
 
 // TrySkipPing reports whether a due status probe may replace the next ping, and records the attempt. A reply within QuickProbeTimeout shows
 // that the server is alive; otherwise the ping is sent after all. So only pings change the reachability, and no two in a row are skipped.
 func (o *Observation) TrySkipPing() bool {
-	spare := o.pinged && o.contact == topology.Answered && o.lookless == 0
+	spare := o.pinged && o.contact == topology.Answered && o.failedProbes == 0
 	o.pinged = false
 	return spare
 }
@@ -85,15 +85,15 @@ func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 	if o.facts == nil || facts.Source.Waiting > 0 || !o.facts.Executed.Equal(facts.Executed) {
 		o.movedAt = began
 	}
-	facts.Link = o.inflow.update(o.hearing.corrected(facts.Link, began), began)
+	facts.Link = o.inflow.update(o.sourceSilence.corrected(facts.Link, began), began)
 	facts = o.withRates(facts, began)
 	switch apart := began.Sub(o.factsAt); {
-	case !facts.ByHand(o.facts, topology.Duration(apart), !o.handSince.IsZero()):
-		o.handSince = time.Time{}
-	case o.handSince.IsZero():
-		o.handSince = o.factsAt
+	case !facts.ByHand(o.facts, topology.Duration(apart), !o.manualChangeSince.IsZero()):
+		o.manualChangeSince = time.Time{}
+	case o.manualChangeSince.IsZero():
+		o.manualChangeSince = o.factsAt
 	}
-	o.facts, o.factsAt, o.lookedAt, o.lookless, o.timeouts = facts, began, began, 0, 0
+	o.facts, o.factsAt, o.probedAt, o.failedProbes, o.timeouts = facts, began, began, 0, 0
 }
 
 // withRates returns a copy of the facts with the commit rate and relay log drain time, which take several probes to measure.
@@ -113,8 +113,8 @@ func (o *Observation) withRates(facts *topology.Facts, at time.Time) *topology.F
 // RecordProbeFailure records that a status probe failed although the ping was answered. The next ping is then not followed by a probe,
 // because a hanging probe delays the pings.
 func (o *Observation) RecordProbeFailure(err string, now time.Time) {
-	o.lookedAt, o.err = now, err
-	o.lookless++
+	o.probedAt, o.err = now, err
+	o.failedProbes++
 	if o.timeouts++; now.Sub(o.answeredAt) < StatusProbeTimeout/2 { // the server refused it
 		o.timeouts = 0
 	}
@@ -122,7 +122,7 @@ func (o *Observation) RecordProbeFailure(err string, now time.Time) {
 
 // Unresponsive reports whether waiting for a fresh probe is pointless: the server is silent, or three probes in a row failed. Routine
 // probes go on.
-func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent || o.lookless >= 3 }
+func (o *Observation) Unresponsive() bool { return o.contact == topology.Silent || o.failedProbes >= 3 }
 
 // ResetHeartbeats restarts the tracking of heartbeat writes, which are sent at the interval every. An interval of 0 ends the tracking.
 func (o *Observation) ResetHeartbeats(every time.Duration) {
@@ -175,8 +175,8 @@ func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 	if !o.waitedSince.IsZero() {
 		out.Stalled = topology.Duration(o.factsAt.Sub(o.waitedSince))
 	}
-	if !o.handSince.IsZero() {
-		out.ByHand = topology.Duration(now.Sub(o.handSince))
+	if !o.manualChangeSince.IsZero() {
+		out.ByHand = topology.Duration(now.Sub(o.manualChangeSince))
 	}
 	return out
 }

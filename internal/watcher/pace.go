@@ -15,12 +15,12 @@ import (
 // pacer slows routine probes and ticks down while this process is short of CPU. Otherwise Raft's heartbeats would queue behind hundreds of
 // probes, and the leader would repeatedly lose its leadership. Probes on demand, as of a suspect chain, are never delayed.
 type pacer struct {
-	tempo  atomic.Pointer[scaledClock] // the slowed clock that routine work follows
-	many   atomic.Bool                 // true if there are more than smallFleetSize servers
-	rushed atomic.Int64                // when routine work was last paused for a possible failover, in nanoseconds
-	// told is called when the slowdown begins and when it ends.
-	told func(slow bool)
-	slow bool // true during a slowdown
+	tempo    atomic.Pointer[scaledClock] // the slowed clock that routine work follows
+	many     atomic.Bool                 // true if there are more than smallFleetSize servers
+	pausedAt atomic.Int64                // when routine work was last paused for a possible failover, in nanoseconds
+	// onSlowdown is called when the slowdown begins and when it ends.
+	onSlowdown func(slow bool)
+	slow       bool // true during a slowdown
 	sharedTimers
 }
 
@@ -105,7 +105,7 @@ func (p *pacer) adjust(late time.Duration, servers int) {
 	}
 	if slow := percent >= 200 || p.slow && percent > 100; slow != p.slow {
 		p.slow = slow
-		p.told(slow)
+		p.onSlowdown(slow)
 	}
 }
 
@@ -144,15 +144,15 @@ const (
 
 // pauseRoutineWork makes routine probes and ticks wait briefly, so that a possible failover gets the CPU. It acts only with many servers.
 func (p *pacer) pauseRoutineWork() {
-	now, last := time.Now().UnixNano(), p.rushed.Load()
+	now, last := time.Now().UnixNano(), p.pausedAt.Load()
 	if p.many.Load() && time.Duration(now-last).Abs() > minPriorityPauseGap {
-		p.rushed.CompareAndSwap(last, now)
+		p.pausedAt.CompareAndSwap(last, now)
 	}
 }
 
 // routineDelay returns how long due routine work must wait for a possible failover, usually 0. It adds jitter, so work resumes gradually.
 func (p *pacer) routineDelay() time.Duration {
-	if since := time.Duration(time.Now().UnixNano() - p.rushed.Load()); since >= 0 && since < priorityPause {
+	if since := time.Duration(time.Now().UnixNano() - p.pausedAt.Load()); since >= 0 && since < priorityPause {
 		return priorityPause - since + rand.N(priorityPause)
 	}
 	return 0

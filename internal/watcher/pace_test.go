@@ -15,7 +15,7 @@ import (
 
 func TestProbesSlowDownUnderCPUOverload(t *testing.T) {
 	var told []bool
-	p := &pacer{told: func(slow bool) { told = append(told, slow) }}
+	p := &pacer{onSlowdown: func(slow bool) { told = append(told, slow) }}
 	after := func(d time.Duration) time.Duration { return d * time.Duration(p.clock().percent) / 100 }
 	assert.Equal(t, time.Second, after(time.Second))
 	p.adjust(time.Millisecond, 1200)

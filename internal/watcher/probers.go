@@ -18,13 +18,13 @@ type proberSet struct {
 	// changed is called with the product when the contact with one of its servers changed.
 	changed func(product string)
 	pace    *pacer
-	// firsts limits how many new chains are probed on demand at the same time.
-	firsts *semaphore.Weighted
+	// firstProbeSlots limits how many new chains are probed on demand at the same time.
+	firstProbeSlots *semaphore.Weighted
 
-	mu     sync.Mutex
-	chains map[string]map[string]*runningProber // by product and server
-	lacks  map[string]*chainBacklogs            // what each replica has not yet received, by product
-	wg     sync.WaitGroup
+	mu       sync.Mutex
+	chains   map[string]map[string]*runningProber // by product and server
+	backlogs map[string]*chainBacklogs            // what each replica has not yet received, by product
+	wg       sync.WaitGroup
 }
 
 // chainBacklogs tracks what each replica of a chain has not yet received from the master.
@@ -39,11 +39,11 @@ type runningProber struct {
 	stop context.CancelFunc
 }
 
-// newProbers returns an empty set of server probers for the watcher named id. dial connects to a server. changed is called with the product
-// when the reachability or state of one of its servers changes.
-func newProbers(id string, dial func(topology.Server) Probe, changed func(string)) *proberSet {
-	return &proberSet{id: id, dial: dial, changed: changed, pace: &pacer{}, firsts: semaphore.NewWeighted(maxFirstProbes),
-		chains: map[string]map[string]*runningProber{}, lacks: map[string]*chainBacklogs{}}
+// newProberSet returns an empty set of server probers for the watcher named id. dial connects to a server. changed is called with the
+// product when the reachability or state of one of its servers changes.
+func newProberSet(id string, dial func(topology.Server) Probe, changed func(string)) *proberSet {
+	return &proberSet{id: id, dial: dial, changed: changed, pace: &pacer{}, firstProbeSlots: semaphore.NewWeighted(maxFirstProbes),
+		chains: map[string]map[string]*runningProber{}, backlogs: map[string]*chainBacklogs{}}
 }
 
 // syncAll starts and stops probers, so that there is exactly one for each server of the chains.
@@ -63,7 +63,7 @@ func (s *proberSet) syncAll(ctx context.Context, chains []topology.Chain) {
 			prober.stop()
 		}
 		delete(s.chains, product)
-		delete(s.lacks, product)
+		delete(s.backlogs, product)
 	}
 }
 
@@ -84,10 +84,10 @@ func (s *proberSet) syncChainLocked(ctx context.Context, chain topology.Chain, s
 			delete(s.chains[chain.Product], name)
 		}
 	}
-	if s.lacks[chain.Product] == nil {
-		s.lacks[chain.Product] = &chainBacklogs{}
+	if s.backlogs[chain.Product] == nil {
+		s.backlogs[chain.Product] = &chainBacklogs{}
 	}
-	s.lacks[chain.Product].chain = chain
+	s.backlogs[chain.Product].chain = chain
 	for _, server := range chain.Servers {
 		if s.chains[chain.Product][server.Name] == nil {
 			s.start(ctx, chain, server, time.Duration(started)*proberStagger)
@@ -185,7 +185,7 @@ func (s *proberSet) view(ctx context.Context, product string, look bool) topolog
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l := s.lacks[product]; l != nil {
+	if l := s.backlogs[product]; l != nil {
 		l.Observe(l.chain, v, time.Now())
 	}
 	return v
@@ -198,10 +198,10 @@ func (s *proberSet) probeNow(ctx context.Context, all []*runningProber) {
 	if slices.ContainsFunc(all, func(p *runningProber) bool { return p.isNew() }) {
 		turn, cancel := context.WithTimeout(ctx, FreshProbeTimeout/2) // later there would be no time for an answer
 		defer cancel()
-		if s.firsts.Acquire(turn, 1) != nil {
+		if s.firstProbeSlots.Acquire(turn, 1) != nil {
 			return
 		}
-		defer s.firsts.Release(1)
+		defer s.firstProbeSlots.Release(1)
 	}
 	var wg sync.WaitGroup
 	for _, prober := range all {

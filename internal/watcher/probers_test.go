@@ -17,7 +17,7 @@ import (
 func TestHeartbeatWritesFollowMasterAndPolicyChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		probes := map[string]*fakeProbe{}
-		s := newProbers("w1", func(server topology.Server) Probe {
+		s := newProberSet("w1", func(server topology.Server) Probe {
 			assert.Nil(t, probes[server.Name], "no connection is made anew")
 			probes[server.Name] = &fakeProbe{contact: topology.Answered, answers: make(chan bool)}
 			return probes[server.Name]
@@ -56,7 +56,7 @@ func TestProbersStaggerFirstConnectionsToNewServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many = 400
 		var greeted atomic.Int32
-		s := newProbers("w1", func(topology.Server) Probe {
+		s := newProberSet("w1", func(topology.Server) Probe {
 			return &firstPing{fakeProbe: fakeProbe{contact: topology.Answered}, first: func() { greeted.Add(1) }}
 		}, func(string) {})
 		var chains []topology.Chain
@@ -88,7 +88,7 @@ func TestProbersLimitConcurrentFirstProbesOfNewChains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const many, takes = 400, 90 * time.Millisecond
 		var greeting, most atomic.Int32
-		s := newProbers("w1", func(topology.Server) Probe {
+		s := newProberSet("w1", func(topology.Server) Probe {
 			return &firstPing{fakeProbe: fakeProbe{contact: topology.Answered}, first: func() {
 				most.Store(max(most.Load(), greeting.Add(1)))
 				time.Sleep(takes)
@@ -134,7 +134,7 @@ func TestProbersMeasureReplicaBacklogWithoutSemiSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const uuid = "0a000000-0000-4000-8000-00000000000a"
 		probes := map[string]*fakeProbe{}
-		s := newProbers("w1", func(server topology.Server) Probe {
+		s := newProberSet("w1", func(server topology.Server) Probe {
 			probes[server.Name] = &fakeProbe{contact: topology.Answered, facts: topology.Facts{Executed: topology.GTIDSpan(uuid, 1, 10)}}
 			return probes[server.Name]
 		}, func(string) {})

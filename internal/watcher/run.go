@@ -19,12 +19,12 @@ import (
 func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again bool, err error) {
 	open := *p.Open
 	failed := ""
-	if m.failedAt == stepKey(open) {
+	if m.failedStep == stepKey(open) {
 		failed = m.failed
 	}
 	c := m.assess(ctx, p, false)
 	c.Backoffs = m.backoffs.activeAt(c.Now)
-	m.guarded.Store(&planBaseline{c.Backoffs, m.settledAt})
+	m.baseline.Store(&planBaseline{c.Backoffs, m.settledAt})
 	if open.Yields() {
 		// At once, with what is known: a fresh look waits for silent watchers, and
 		// the plan is broken off meanwhile for what is more urgent.
@@ -40,7 +40,7 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		switch course, why := promote.Resume(c.Case, open, console.StepFailure(failed)); course {
 		case promote.GoOn:
 		case promote.Hold:
-			m.hurries = true
+			m.fastTicks = true
 			return false, nil
 		case promote.Skip:
 			took := max(0, m.env.Now().Sub(p.OpenedAt))
@@ -73,7 +73,7 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 		next, ok := m.env.Product(m.product)
 		if !ok || next.Open == nil || next.Open.Plan.ID != open.Plan.ID {
 			m.logEvent("plan finished", open.Plan.Kind.Promotes(), "kind", open.Plan.Kind, "epoch", next.Chain.Epoch, "master", next.Chain.Master())
-			m.failed, m.failedAt, m.settledAt = "", "", m.env.Now()
+			m.failed, m.failedStep, m.settledAt = "", "", m.env.Now()
 			for _, step := range open.Plan.Steps { // it worked: its next failure is a first one
 				delete(m.backoffs.repairs, topology.Backoff{Rule: open.Plan.Rule, Server: step.Server})
 				if step.Goal == promote.Applying {
@@ -121,7 +121,7 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 // commitStepDone records in the journal that the next step of the plan in progress (open) has finished, with the result note. The bool
 // means "step done", and is true unless there is an error.
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
-	m.failed, m.failedAt = "", ""
+	m.failed, m.failedStep = "", ""
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{
 		Product: m.product, Plan: open.Plan.ID, Index: open.Next, Undoing: open.Undoing, Note: note}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
@@ -155,7 +155,7 @@ func KillAdvice(server string) string { return "kill mysqld on " + server }
 // resetAfterPromotion discards probe results from before a promotion, and the known committed GTIDs if the plan accepted data loss.
 func (m *Controller) resetAfterPromotion(plan promote.Plan) {
 	m.settledAt = m.env.Now()
-	m.guarded.Store(&planBaseline{m.backoffs.activeAt(m.settledAt), m.settledAt})
+	m.baseline.Store(&planBaseline{m.backoffs.activeAt(m.settledAt), m.settledAt})
 	if plan.Loss != nil {
 		m.setHighWater(topology.GTIDSet{}) // nor is what was lost
 	}
@@ -163,14 +163,14 @@ func (m *Controller) resetAfterPromotion(plan promote.Plan) {
 
 // recordStepFailure records that the plan's next step has failed and will be retried, and shows the error in the status.
 func (m *Controller) recordStepFailure(open promote.Progress, step promote.Step, err error) {
-	if m.failedAt != stepKey(open) {
+	if m.failedStep != stepKey(open) {
 		m.failedSince, m.drained = m.env.Now(), map[string]topology.GTIDSet{}
 	}
-	if m.failed != err.Error() || m.failedAt != stepKey(open) {
+	if m.failed != err.Error() || m.failedStep != stepKey(open) {
 		m.logEvent("step waits", true, "kind", open.Plan.Kind, "step", step, "error", err)
 	}
-	m.failed, m.failedAt = err.Error(), stepKey(open)
-	m.asks = errors.As(err, new(*topology.UnsavedError)) || errors.Is(err, promote.ErrNeedsOperator)
+	m.failed, m.failedStep = err.Error(), stepKey(open)
+	m.needsOperator = errors.As(err, new(*topology.UnsavedError)) || errors.Is(err, promote.ErrNeedsOperator)
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), At: m.env.Now()})
 }
 
@@ -180,7 +180,7 @@ func (m *Controller) recordStepUnderway(open promote.Progress, step promote.Step
 	if m.underway != stepKey(open) {
 		m.logEvent("step under way", false, "kind", open.Plan.Kind, "step", step, "note", err)
 	}
-	m.failed, m.failedAt, m.underway = "", "", stepKey(open)
+	m.failed, m.failedStep, m.underway = "", "", stepKey(open)
 	m.status.Store(&Status{Verdict: m.Status().Verdict, Waiting: err.Error(), Underway: true, At: m.env.Now()})
 }
 
@@ -206,7 +206,7 @@ func (m *Controller) endPlanEarly(ctx context.Context, open promote.Progress, co
 	if err := m.env.Propose(ctx, c); err != nil && !errors.Is(err, journal.ErrStale) {
 		return false, fmt.Errorf("%s plan %d of %s: %w", course, open.Plan.ID, m.product, err)
 	}
-	m.failed, m.failedAt, m.settledAt, m.gaveUp = "", "", m.env.Now(), true
+	m.failed, m.failedStep, m.settledAt, m.gaveUp = "", "", m.env.Now(), true
 	if course == promote.Supersede {
 		m.resetAfterPromotion(open.Plan)
 	}
@@ -235,15 +235,15 @@ func (m *Controller) backOffStuckTarget(c *topology.Assessment, plan promote.Pla
 // killOldLeaderSessions kills earlier leaders' MySQL sessions, once for each server and before this leader changes it, so that nothing
 // they sent takes effect later (docs/design.md, rule 9). An unreachable server is handled when it answers.
 func (m *Controller) killOldLeaderSessions(ctx context.Context, c *topology.Assessment) error {
-	if len(m.settled) == len(c.Chain.Servers) && !slices.ContainsFunc(c.Chain.Servers, func(s topology.Server) bool {
-		return !m.settled[s.Name]
+	if len(m.oldSessionsKilled) == len(c.Chain.Servers) && !slices.ContainsFunc(c.Chain.Servers, func(s topology.Server) bool {
+		return !m.oldSessionsKilled[s.Name]
 	}) {
 		return nil
 	}
 	var todo []topology.Server
 	for _, s := range c.Chain.Servers {
 		// A server that was never examined may turn out to be another product's.
-		if facts, _ := c.Facts(s.Name); c.Up(s.Name) && !m.settled[s.Name] && (facts != nil || s.UUID != "") {
+		if facts, _ := c.Facts(s.Name); c.Up(s.Name) && !m.oldSessionsKilled[s.Name] && (facts != nil || s.UUID != "") {
 			todo = append(todo, s)
 		}
 	}
@@ -259,7 +259,7 @@ func (m *Controller) killOldLeaderSessions(ctx context.Context, c *topology.Asse
 	}
 	for _, s := range todo {
 		if err := failed[s.Name]; err == nil {
-			m.settled[s.Name] = true
+			m.oldSessionsKilled[s.Name] = true
 		}
 	}
 	return nil

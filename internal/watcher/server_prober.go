@@ -46,14 +46,14 @@ const (
 
 // serverProber monitors one server: a cheap ping at the policy's probe rate, and a full status probe every second or on demand.
 type serverProber struct {
-	watcher string // this watcher's name
-	server  topology.Server
-	probe   Probe
-	every   time.Duration // the ping interval
-	after   time.Duration // the delay before the first ping
-	pace    *pacer        // slows probing under CPU overload
-	pings   phase         // the offset of the pings within their interval
-	looks   probeSchedule // which pings are followed by a status probe
+	watcher  string // this watcher's name
+	server   topology.Server
+	probe    Probe
+	every    time.Duration // the ping interval
+	after    time.Duration // the delay before the first ping
+	pace     *pacer        // slows probing under CPU overload
+	pings    phase         // the offset of the pings within their interval
+	schedule probeSchedule // which pings are followed by a status probe
 	// changed is called when the server's reachability or state changes, so that the leader need not wait for its next tick.
 	changed func()
 	wanted  chan chan struct{} // requests an immediate status probe
@@ -72,7 +72,7 @@ type serverProber struct {
 // changed when the server's reachability or state changes.
 func newServerProber(watcher string, server topology.Server, probe Probe, every time.Duration, changed func()) *serverProber {
 	pings := randomPhase()
-	return &serverProber{pings: pings, looks: newProbeSchedule(pings, every), watcher: watcher, server: server, probe: probe, every: every,
+	return &serverProber{pings: pings, schedule: newProbeSchedule(pings, every), watcher: watcher, server: server, probe: probe, every: every,
 		pace: &pacer{}, changed: changed, wanted: make(chan chan struct{}, 16)}
 }
 
@@ -123,12 +123,12 @@ func (s *serverProber) probeInsteadOfPing(ctx context.Context) bool {
 		return false
 	}
 	s.mu.Lock()
-	alone := s.seen.ProbeDue(time.Now(), s.looks.maxProbeAge(s.pace)) && s.seen.TrySkipPing()
+	alone := s.seen.ProbeDue(time.Now(), s.schedule.maxProbeAge(s.pace)) && s.seen.TrySkipPing()
 	s.mu.Unlock()
 	if !alone || s.runStatusProbe(ctx, QuickProbeTimeout) != nil {
 		return false
 	}
-	s.looks.markProbed(s.pace)
+	s.schedule.markProbed(s.pace)
 	return true
 }
 
@@ -156,13 +156,13 @@ func (s *serverProber) pingAndProbe(ctx context.Context, asked bool) {
 	if back && s.seen.BeatPending() {
 		s.beats.again()
 	}
-	due := contact == topology.Answered && (asked || changed || s.seen.ProbeDue(now, s.looks.maxProbeAge(s.pace)))
+	due := contact == topology.Answered && (asked || changed || s.seen.ProbeDue(now, s.schedule.maxProbeAge(s.pace)))
 	s.mu.Unlock()
 	if changed && contact.Missed() {
 		s.pace.pauseRoutineWork()
 	}
 	if due {
-		s.looks.markProbed(s.pace)
+		s.schedule.markProbed(s.pace)
 		if err := s.runStatusProbe(ctx, StatusProbeTimeout); err != nil && ctx.Err() == nil {
 			s.mu.Lock()
 			s.seen.RecordProbeFailure(err.Error(), time.Now())

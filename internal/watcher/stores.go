@@ -49,7 +49,7 @@ func (w *Watcher) Stores() []StoreStatus {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	out := []StoreStatus{w.stored}
-	for _, s := range w.further {
+	for _, s := range w.mirrors {
 		out = append(out, s.stored)
 	}
 	for i := range out {
@@ -69,7 +69,7 @@ type mirrorSync struct {
 // leader, it clears those marks instead. The caller holds w.mu.
 func (w *Watcher) markStoresBehind(now time.Time) {
 	all := []*StoreStatus{&w.stored}
-	for _, s := range w.further {
+	for _, s := range w.mirrors {
 		all = append(all, &s.stored)
 	}
 	for _, s := range all {
@@ -85,7 +85,7 @@ func (w *Watcher) markStoresBehind(now time.Time) {
 // wakeStoreLoops makes every store's loop check its store at once.
 func (w *Watcher) wakeStoreLoops() {
 	notify(w.storeSoon)
-	for _, s := range w.further {
+	for _, s := range w.mirrors {
 		notify(s.soon)
 	}
 	for _, s := range w.productSyncs {

@@ -58,7 +58,7 @@ func atTheDesk(t *testing.T, test func(d *desk), before ...func(publish.PrivateK
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { d.syncPrimaryStore(ctx) })
-		for _, s := range d.further {
+		for _, s := range d.mirrors {
 			running.Go(func() { d.syncMirror(ctx, s) })
 		}
 		for _, s := range d.productSyncs {

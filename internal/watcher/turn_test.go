@@ -29,7 +29,7 @@ func TestPingsAreSpreadOutAgainAfterProcessStall(t *testing.T) {
 					s := newServerProber("w1", topology.Server{Name: "a"}, probe, 250*time.Millisecond, func() {})
 					s.pace = all
 					s.pings = phase(i) / many // random turns bunch by chance
-					s.looks = newProbeSchedule(s.pings, s.every)
+					s.schedule = newProbeSchedule(s.pings, s.every)
 					probes = append(probes, probe)
 					go s.run(ctx)
 				}

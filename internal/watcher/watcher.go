@@ -106,7 +106,7 @@ type Watcher struct {
 	wakes        map[string]chan struct{} // makes a product's controller tick at once
 	settled      map[string]time.Time     // when the journal last recorded a change of each chain; "" stands for all
 	stored       StoreStatus              // the status of the primary object store
-	further      []*mirrorSync            // the mirror stores
+	mirrors      []*mirrorSync            // the mirror stores
 	productSyncs []*productFileSync
 	refused      rejectedConfig // the latest config's version, and any error in its signature
 }
@@ -125,7 +125,7 @@ func New(cfg Config) *Watcher {
 		changed: make(chan struct{}), touched: map[string]bool{"": true}, controllers: map[string]*Controller{},
 		wakes: map[string]chan struct{}{}, settled: map[string]time.Time{}}
 	for _, s := range cfg.Further {
-		w.further = append(w.further, &mirrorSync{MirrorStore: s, soon: make(chan struct{}, 1), stored: StoreStatus{Name: s.Name}})
+		w.mirrors = append(w.mirrors, &mirrorSync{MirrorStore: s, soon: make(chan struct{}, 1), stored: StoreStatus{Name: s.Name}})
 	}
 	for _, s := range cfg.Shelves {
 		w.productSyncs = append(w.productSyncs, &productFileSync{ProductFiles: s, soon: make(chan struct{}, 1)})
@@ -136,9 +136,9 @@ func New(cfg Config) *Watcher {
 	}}
 	w.SetAgents(noAgents{}, noAgents{}, noAgents{}, noAgents{})
 	w.stalls = stall.New()
-	w.probers = newProbers(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wakeController)
-	w.probers.pace.told = w.logSlowdown
-	w.exchange = newExchange(cfg.ID, cfg.Peers)
+	w.probers = newProberSet(cfg.ID, monitoredProbes(w.stalls, cfg.Dial), w.wakeController)
+	w.probers.pace.onSlowdown = w.logSlowdown
+	w.exchange = newViewExchange(cfg.ID, cfg.Peers)
 	w.exchange.pace = w.probers.pace
 	w.publisher = cfg.NewPublisher(w.announce)
 	return w
@@ -271,7 +271,7 @@ func (w *Watcher) Run(ctx context.Context, node Node) {
 	wg.Go(func() { w.syncProbers(ctx) })
 	wg.Go(func() { w.leadWhenElected(ctx) })
 	wg.Go(func() { w.syncPrimaryStore(ctx) })
-	for _, s := range w.further {
+	for _, s := range w.mirrors {
 		wg.Go(func() { w.syncMirror(ctx, s) })
 	}
 	for _, s := range w.productSyncs {
@@ -341,7 +341,7 @@ func (w *Watcher) serveHead(h journal.Head) {
 	w.mu.Unlock()
 	if err == nil {
 		w.feed.Set(head)
-		for _, s := range w.further {
+		for _, s := range w.mirrors {
 			s.Mirror.Add(head)
 		}
 	}

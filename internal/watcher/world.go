@@ -14,7 +14,7 @@ import (
 type serverPool struct {
 	open    func(topology.Server) promote.Server            // connects to a server
 	publish func(ctx context.Context, product string) error // updates the config for web servers
-	savings *errantSaver                                    // saves errant transactions in the background
+	saver   *errantSaver                                    // saves errant transactions in the background
 
 	mu      sync.Mutex
 	servers map[string]promote.Server // by address
@@ -23,7 +23,7 @@ type serverPool struct {
 // newServerPool returns an empty pool of the leader's MySQL connections. open connects to a server, publish updates a product's config for
 // web servers, and s saves errant transactions.
 func newServerPool(open func(topology.Server) promote.Server, publish func(context.Context, string) error, s *errantSaver) *serverPool {
-	return &serverPool{open: open, publish: publish, savings: s, servers: map[string]promote.Server{}}
+	return &serverPool{open: open, publish: publish, saver: s, servers: map[string]promote.Server{}}
 }
 
 // chainWorld gives one chain's plans access to the outside (promote.World): MySQL servers, host agents (Guards), web servers (Followers)
@@ -38,7 +38,7 @@ type chainWorld struct {
 // Save copies a server's errant transactions (set) to the object store, and returns their location. If that takes too long, it returns
 // promote.ErrUnderway and the copy goes on in the background.
 func (w chainWorld) Save(ctx context.Context, product string, s topology.Server, set topology.GTIDSet) (string, error) {
-	return w.savings.await(ctx, product, w.epoch, s, set)
+	return w.saver.await(ctx, product, w.epoch, s, set)
 }
 
 // Server returns the pooled connection to the server, and creates it on first use.
@@ -83,7 +83,7 @@ func (w *serverPool) Pause(ctx context.Context, d time.Duration) error {
 
 // close waits for running saves of errant transactions and closes all MySQL connections, at the end of a leadership term.
 func (w *serverPool) close() {
-	w.savings.wait()
+	w.saver.wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, server := range w.servers {

@@ -22,7 +22,7 @@ func DescribeReadiness(ready promote.Readiness, v topology.Verdict) (out []HostL
 		return nil
 	}
 	for i, r := range ready {
-		text := describeAckerLoss(r)
+		text := describeSemiSyncLoss(r)
 		if i == 0 {
 			text = describeMasterLoss(r)
 		}
@@ -45,8 +45,8 @@ func describeMasterLoss(r promote.Rehearsal) string {
 	return "No automatic failover: " + r.Why
 }
 
-// describeAckerLoss says whether and how soon writes would return after the simulated loss of a semi-sync replica's host.
-func describeAckerLoss(r promote.Rehearsal) string {
+// describeSemiSyncLoss says whether and how soon writes would return after the simulated loss of a semi-sync replica's host.
+func describeSemiSyncLoss(r promote.Rehearsal) string {
 	lost := "without the host of acker " + r.Server
 	switch stop := r.Detection + r.Repair; {
 	case r.Answer == topology.Yes && stop == 0:

@@ -35,18 +35,18 @@ const (
 
 // The response headers of GET /v1/peer/views.
 const (
-	answerHeader      = "Failoverd-Answer"      // identifies this answer, so that the next one can have only the changes
-	passedHeader      = "Failoverd-Passed"      // the time since the previous answer, if this one has only changes
-	marksHeader       = "Failoverd-More-Marks"  // 1: it can read journal entries with the GTID sets of several masters
-	revocationsHeader = "Failoverd-Revocations" // 1: it refuses revoked certificates
-	storageHeader     = "Failoverd-Storage"     // the state of the watcher's disk
+	answerHeader       = "Failoverd-Answer"      // identifies this answer, so that the next one can have only the changes
+	passedHeader       = "Failoverd-Passed"      // the time since the previous answer, if this one has only changes
+	moreGTIDSetsHeader = "Failoverd-More-Marks"  // 1: it can read journal entries with the GTID sets of several masters
+	revocationsHeader  = "Failoverd-Revocations" // 1: it refuses revoked certificates
+	storageHeader      = "Failoverd-Storage"     // the state of the watcher's disk
 )
 
 // getViews returns this watcher's own probe results for the products in the query, or for all products.
 func (h *handler) getViews(ctx context.Context, c *call) (any, error) {
 	// A query that names products must stay cheap however many exist, because a failover waits for it.
 	query, header := c.request.URL.Query(), c.writer.Header()
-	header.Set(marksHeader, "1")
+	header.Set(moreGTIDSetsHeader, "1")
 	header.Set(passwordsHeader, "1")
 	header.Set(revocationsHeader, "1")
 	if h.Storage != nil {
@@ -126,7 +126,7 @@ func ViewsReply(header http.Header, body []byte) views.Reply {
 }
 
 // ReadsMoreMarks reports whether the watcher that sent header can read a journal entry with the committed GTID sets of several masters.
-func ReadsMoreMarks(header http.Header) bool { return header.Get(marksHeader) == "1" }
+func ReadsMoreMarks(header http.Header) bool { return header.Get(moreGTIDSetsHeader) == "1" }
 
 // EnforcesRevocations reports whether the watcher that sent header refuses the certificates that the journal has revoked.
 func EnforcesRevocations(header http.Header) bool { return header.Get(revocationsHeader) == "1" }

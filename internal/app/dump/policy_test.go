@@ -56,7 +56,7 @@ func TestBackupPolicyIsInheritedFromS3Buckets(t *testing.T) {
 	product.Rebuild = topology.RebuildNever
 	_, err = next.openPolicyStores(t.Context())
 	require.NoError(t, err)
-	next.product.received.Store(&product)
+	next.failoverPolicy.received.Store(&product)
 	next.storeProductPolicy(t.Context())
 	for _, store := range next.stores {
 		read, err := snapshot.ReadProductPolicy(t.Context(), store.Store, "shop")

@@ -22,7 +22,7 @@ type productPolicy struct {
 
 // storeProductPolicy writes the product's policy to the stores when it is new. A recovery from total loss reads it there.
 func (s *Setup) storeProductPolicy(ctx context.Context) {
-	p := &s.product
+	p := &s.failoverPolicy
 	told := p.received.Load()
 	due := !reflect.DeepEqual(told, p.tried) || !p.retryAt.IsZero() && time.Now().After(p.retryAt)
 	if told == nil || !due || s.policy.Halt != nil {

@@ -33,7 +33,7 @@ type Setup struct {
 	policy           snapshot.Continuation
 	policyIncomplete bool
 	stores           []snapshot.NamedStore
-	product          productPolicy // the product's failover policy, which is saved with the backups
+	failoverPolicy   productPolicy // the product's failover policy, which is saved with the backups
 }
 
 // Server returns the connection settings of the MySQL server that is backed up.
@@ -128,7 +128,7 @@ func (s *Setup) newService(ctx context.Context) (*backup.Service, error) {
 		}
 		service.Leader = leaderClient{s.client, cfg.Product,
 			wire.Schedule{ShipEveryMs: max(0, cfg.Ship.Every.Milliseconds()), DrillEveryMs: cfg.Drill.Every.Milliseconds()},
-			encryption, &s.product, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
+			encryption, &s.failoverPolicy, &passwordSaver{file: passwordFileOf(cfg.Product), user: cfg.MySQL.User, log: s.Log}}
 	}
 	for _, store := range s.stores {
 		service.Stores = append(service.Stores, store.Name)

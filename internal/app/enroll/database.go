@@ -17,10 +17,10 @@ import (
 // database holds the current facts and the wanted settings of the MySQL server that is being enrolled.
 type database struct {
 	*host
-	grant api.Grant // the watchers' reply to the enrollment
-	unit  unit      // mysqld's systemd unit
-	facts local.Facts
-	start joinMode // how the server joins its product
+	grant    api.Grant // the watchers' reply to the enrollment
+	unit     unit      // mysqld's systemd unit
+	facts    local.Facts
+	joinMode joinMode // how the server joins its product
 	// settings are the MySQL settings to write to optionFile.
 	settings   local.Settings
 	optionFile string
@@ -47,7 +47,7 @@ func (h *host) planDatabase(ctx context.Context, p *Plan, grant api.Grant) error
 	d.planRestore(p)
 	d.planAccounts(p)
 	p.addStartStep(guardUnit, true)
-	p.addStep(d.start.describe(h.product, grant.Master), d.join)
+	p.addStep(d.joinMode.describe(h.product, grant.Master), d.join)
 	if h.hasRole(journal.DumpHost) {
 		h.planDump(ctx, p, grant, d.facts)
 	}
@@ -64,7 +64,7 @@ func (d *database) isUnused() bool {
 // GTIDs of its own, which may have a replica that is only disconnected.
 func (d *database) planOriginMark(p *Plan) {
 	withoutGTIDs := !d.facts.HasGTIDs() || d.facts.Variables["gtid_executed"] == ""
-	if d.start == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.isUnused() || withoutGTIDs) {
+	if d.joinMode == firstServer && d.backup == nil && !d.facts.HasOrigin() && !d.facts.InChain() && (d.isUnused() || withoutGTIDs) {
 		p.addStep("mark the data that is older than the binary log, so that every replica gets it by a clone", func(ctx context.Context) error {
 			return d.mysql.MarkOrigin(ctx, d.facts)
 		})
@@ -77,11 +77,11 @@ func (d *database) planAccounts(p *Plan) {
 		Replication: toConnAccount(d.grant.Replication)}
 	names := strings.Join(accountNames(d.grant), ", ")
 	switch {
-	case d.start == emptyServer:
+	case d.joinMode == emptyServer:
 		p.addStep("make the empty MySQL read-only, and create failoverd's accounts there", func(ctx context.Context) error {
 			return d.mysql.ReadyForClone(ctx, accounts, accountNames(d.grant))
 		})
-	case d.start == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
+	case d.joinMode == firstServer, d.facts.Source == "" && d.facts.Writable() && !d.facts.HasAccount(d.grant.Dump.User):
 		text, more := "create the accounts "+names, dump.Grants(toConnAccount(d.grant.Dump))
 		if d.needsHeartbeatTable() {
 			text += ", and the table failoverd.heartbeat, which the watchers write to see that commits finish"
@@ -94,7 +94,7 @@ func (d *database) planAccounts(p *Plan) {
 			return d.checkLogins(ctx)
 		})
 	}
-	if d.start != firstServer {
+	if d.joinMode != firstServer {
 		return
 	}
 	if len(d.facts.NotInnoDB) > 0 {
@@ -110,7 +110,7 @@ func toConnAccount(a api.Account) conn.Account {
 // needsHeartbeatTable reports whether to create the table that the watchers write to, to test that the master commits. The first server of
 // a new product needs it, and so does that of a restored product whose backup has this test enabled.
 func (d *database) needsHeartbeatTable() bool {
-	return d.start == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
+	return d.joinMode == firstServer && (d.policy == nil || d.policy.WriteProbe > 0)
 }
 
 // checkLogins fails if one of failoverd's accounts already existed with another password. The watchers report other login errors.

@@ -53,12 +53,12 @@ func (d *database) decideJoinMode() (err error) {
 	case begun && d.backup == nil && !exists(adoptedMark):
 		return refusef("%s holds an unfinished restore", d.Name).WithHelp("\"failoverd init --from-backup\" continues it")
 	case d.backup == nil:
-		d.start, err = chooseJoinMode(d.facts, d.grant, d.Name, d.product)
+		d.joinMode, err = chooseJoinMode(d.facts, d.grant, d.Name, d.product)
 		return err
 	case !begun:
 		err = checkRestoreTarget(d.facts, accountNames(d.grant), d.Name)
 	}
-	d.start = firstServer
+	d.joinMode = firstServer
 	return err
 }
 

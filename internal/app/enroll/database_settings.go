@@ -84,7 +84,7 @@ func (d *database) planSettings(p *Plan) error {
 	if d.isUnused() {
 		changes.Restart, changes.Later = append(changes.Restart, changes.Later...), nil
 	}
-	if len(changes.Restart) > 0 && d.start == chainMember && d.grant.Master == d.Name {
+	if len(changes.Restart) > 0 && d.joinMode == chainMember && d.grant.Master == d.Name {
 		return refusef("%s is the master of %s, and needs a restart for %s", d.Name, d.product, changes.Restart).
 			WithHelp("hand over first: \"failoverd switchover %s --dry-run\" shows whether that is possible now", d.product)
 	}
@@ -101,7 +101,7 @@ func (d *database) planSettings(p *Plan) error {
 	if len(changes.Restart) > 0 {
 		p.Restarts = true
 		first := d.settings
-		if d.start == firstServer { // no watcher would make it writable again
+		if d.joinMode == firstServer { // no watcher would make it writable again
 			first = first.Writable()
 		}
 		p.addStep("restart MySQL, for "+changes.Restart.String(), func(ctx context.Context) error { return d.restart(ctx, first) })
@@ -149,7 +149,7 @@ func (d *database) restart(ctx context.Context, settings local.Settings) error {
 	if left := settings.Changes(facts).Restart; len(left) > 0 {
 		return fmt.Errorf("MySQL still lacks %s: a later option file or its command line wins over %s", left, d.optionFile)
 	}
-	if d.start == firstServer && !facts.Writable() { // by a persisted value
+	if d.joinMode == firstServer && !facts.Writable() { // by a persisted value
 		return d.mysql.Open(ctx)
 	}
 	return nil

@@ -18,10 +18,10 @@ const leftHeader = "# \"failoverd leave\" has kept these settings, which replica
 // leavingServer is the MySQL server of a host that runs "failoverd leave".
 type leavingServer struct {
 	database
-	// insists is true if the operator passed --master (LeaveOptions.Master).
-	insists bool
-	// word is the leader's latest reply, or nil.
-	word *api.LeaveReply
+	// masterFlag is true if the operator passed --master (LeaveOptions.Master).
+	masterFlag bool
+	// leaderReply is the leader's latest reply, or nil.
+	leaderReply *api.LeaveReply
 	// users are the accounts to drop. The control account is the first.
 	users []string
 }
@@ -61,7 +61,7 @@ func isConfirmedMaster(word *api.LeaveReply) bool {
 
 // planServer adds the steps that make the host's MySQL server independent of the watchers.
 func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
-	s := &leavingServer{database: database{host: l.host}, insists: l.Master, users: accountsToDrop()}
+	s := &leavingServer{database: database{host: l.host}, masterFlag: l.Master, users: accountsToDrop()}
 	if err := s.inspect(ctx); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	ask := api.LeaveRequest{UUID: s.facts.Variables["server_uuid"], DryRun: true}
-	if s.word, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
+	if s.leaderReply, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
 		return err
 	}
 	master, err := s.decideIfMaster(ctx)
@@ -80,17 +80,17 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	text := "see that no watcher can be told"
-	if s.word != nil {
+	if s.leaderReply != nil {
 		text = "tell the leader that this server leaves"
 	}
-	if s.word != nil && len(s.word.Released) > 0 {
-		text += ": " + describeRelease(s.word.Released)
+	if s.leaderReply != nil && len(s.leaderReply.Released) > 0 {
+		text += ": " + describeRelease(s.leaderReply.Released)
 		p.warn("Failover ends for all of %s. To take out this host alone, first run \"failoverd host remove %s\" on a watcher.",
-			s.word.Released[0], s.word.Server)
+			s.leaderReply.Released[0], s.leaderReply.Server)
 	}
 	p.addStep(text, func(ctx context.Context) (err error) {
 		ask.DryRun = false
-		if s.word, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
+		if s.leaderReply, err = l.sendLeaveRequest(ctx, pki.RoleGuard, ask); err != nil {
 			return err
 		}
 		return s.checkRoleUnchanged(ctx, master)
@@ -108,7 +108,7 @@ func (l *leavingHost) planServer(ctx context.Context, p *Plan) (err error) {
 // decideIfMaster reports whether the server stays the master. It returns an error if a watcher that this host cannot reach could still fail
 // the server over.
 func (s *leavingServer) decideIfMaster(ctx context.Context) (master bool, err error) {
-	if master, err = staysMaster(s.facts, s.word, s.insists, s.Name); !master || isConfirmedMaster(s.word) {
+	if master, err = staysMaster(s.facts, s.leaderReply, s.masterFlag, s.Name); !master || isConfirmedMaster(s.leaderReply) {
 		return master, err
 	}
 	from, err := s.mysql.RecentClient(ctx, s.users[0])
@@ -140,7 +140,7 @@ func (s *leavingServer) planMaster(p *Plan) {
 	p.addStep(text, s.releaseMaster)
 	p.addStep("let MySQL start writable, in "+s.optionFile, func(ctx context.Context) error {
 		s.outcome = append(s.outcome, s.Name+" is the master, and starts writable. Its commits wait for no replica. Backups have ended.")
-		if !isConfirmedMaster(s.word) {
+		if !isConfirmedMaster(s.leaderReply) {
 			s.outcome = append(s.outcome, "No watcher was told. Run \"failoverd leave\" on each that is left, or keep it off.")
 		}
 		return s.writeFinalOptions(ctx, local.UnmanagedMasterSettings())
@@ -153,7 +153,7 @@ func (s *leavingServer) planMaster(p *Plan) {
 // commit. Those replicas then also receive the dropping of the accounts before the server starts writable, and every failover needs those
 // replicas.
 func (s *leavingServer) releaseMaster(ctx context.Context) error {
-	if s.insists || isConfirmedMaster(s.word) {
+	if s.masterFlag || isConfirmedMaster(s.leaderReply) {
 		if err := s.mysql.StopWaiting(ctx); err != nil {
 			return err
 		}

@@ -12,13 +12,13 @@ import (
 // statement only after error 2006, which the client library generates and no server may send. Inside a transaction it sends an error,
 // because a statement must not be retried without those before it.
 type gate struct {
-	mu      sync.Mutex
-	dialog  protocolTracker
-	traffic traffic
-	rested  time.Time   // when a response last left the session outside a transaction
-	when    closePolicy // at which moments a drain may close the session
-	waiting bool        // true while bytes from the client are held back
-	over    bool        // true once the gate has decided to close the session
+	mu                 sync.Mutex
+	dialog             protocolTracker
+	traffic            traffic
+	lastTransactionEnd time.Time   // when a response last left the session outside a transaction
+	when               closePolicy // at which moments a drain may close the session
+	waiting            bool        // true while bytes from the client are held back
+	over               bool        // true once the gate has decided to close the session
 }
 
 // traffic is the timing and volume of a session's bytes, which are visible even under TLS or compression.
@@ -112,7 +112,7 @@ func (g *gate) fromServer(b []byte, now time.Time) gateAction {
 	if g.dialog.position() != betweenTransactions {
 		return pass
 	}
-	if g.rested = now; g.shouldClose(now) {
+	if g.lastTransactionEnd = now; g.shouldClose(now) {
 		g.over = true
 		return passLast
 	}
@@ -174,7 +174,7 @@ func (g *gate) workEndedSince(of, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if at := g.dialog.position(); at != unknown {
-		return at == betweenTransactions || g.rested.After(of)
+		return at == betweenTransactions || g.lastTransactionEnd.After(of)
 	}
 	return g.traffic.Answered > 0 && now.Sub(g.traffic.Spoke) >= longSilence
 }

@@ -14,10 +14,10 @@ const minLoggedWait = 100 * time.Millisecond
 type waitQueue struct {
 	logger hclog.Logger
 
-	mu      sync.Mutex
-	present int                 // how many clients are waiting now
-	ends    map[waitOutcome]int // the waits since the last summary, counted by outcome
-	longest time.Duration
+	mu       sync.Mutex
+	waiting  int                 // how many clients are waiting now
+	outcomes map[waitOutcome]int // the waits since the last summary, counted by outcome
+	longest  time.Duration
 }
 
 // waitOutcome is how a client's wait for a server ended.
@@ -34,31 +34,31 @@ const (
 func (q *waitQueue) enter() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.present++
+	q.waiting++
 }
 
 // leave records the end of a client's wait for a server. After the last waiting client it logs a summary, unless all waits were short.
 func (q *waitQueue) leave(how waitOutcome, waited time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.present--
+	q.waiting--
 	if waited >= minLoggedWait {
-		if q.ends == nil {
-			q.ends = map[waitOutcome]int{}
+		if q.outcomes == nil {
+			q.outcomes = map[waitOutcome]int{}
 		}
-		q.ends[how]++
+		q.outcomes[how]++
 		q.longest = max(q.longest, waited)
 	}
-	if q.present > 0 || q.ends == nil {
+	if q.waiting > 0 || q.outcomes == nil {
 		return
 	}
-	q.logger.Info("clients waited for a server", string(connected), q.ends[connected], string(refused), q.ends[refused],
-		string(gone), q.ends[gone], "longest", q.longest.Round(time.Millisecond))
-	q.ends, q.longest = nil, 0
+	q.logger.Info("clients waited for a server", string(connected), q.outcomes[connected], string(refused), q.outcomes[refused],
+		string(gone), q.outcomes[gone], "longest", q.longest.Round(time.Millisecond))
+	q.outcomes, q.longest = nil, 0
 }
 
 func (q *waitQueue) length() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.present
+	return q.waiting
 }

@@ -25,7 +25,7 @@ type Config struct {
 	Key      Key                     `yaml:"key"`
 	Products map[string]record.Names `yaml:"products"`
 
-	keeper record.Syncer // remembers between syncs which products were compared
+	syncer record.Syncer // remembers between syncs which products were compared
 }
 
 // Key is a TSIG key, as tsig-keygen makes it.
@@ -70,12 +70,12 @@ func (c *Config) Name() string { return "dns " + c.Server + " " + c.Zone }
 
 // Sync updates the DNS records of all products to d, or only compares them if dry is set. It returns one line for each change.
 func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (changes []string, err error) {
-	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Sync(ctx, job, dry) })
+	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.syncer.Sync(ctx, job, dry) })
 }
 
 // Move updates the DNS records of the named products only. It returns one line for each change.
 func (c *Config) Move(ctx context.Context, d *publish.Document, products []string) (changes []string, err error) {
-	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.keeper.Move(ctx, job, products) })
+	return c.withSession(ctx, d, func(job record.Job) ([]string, error) { return c.syncer.Move(ctx, job, products) })
 }
 
 // withSession connects to the DNS server and runs work with that connection as the job's Zone. The connection is closed when ctx ends. It

@@ -18,7 +18,7 @@ type Config struct {
 	Products map[string]record.Names `yaml:"products"`
 
 	zone   *zone         // nil before the first sync
-	keeper record.Syncer // remembers between syncs which products were compared
+	syncer record.Syncer // remembers between syncs which products were compared
 }
 
 // resyncInterval is long, because all programs of an AWS account share its request rate limit.
@@ -49,7 +49,7 @@ func (c *Config) Sync(ctx context.Context, d *publish.Document, dry bool) (chang
 	if err != nil {
 		return nil, err
 	}
-	return c.keeper.Sync(ctx, job, dry)
+	return c.syncer.Sync(ctx, job, dry)
 }
 
 // Move updates the Route 53 records of the named products only. It returns one line for each change.
@@ -58,7 +58,7 @@ func (c *Config) Move(ctx context.Context, d *publish.Document, products []strin
 	if err != nil {
 		return nil, err
 	}
-	return c.keeper.Move(ctx, job, products)
+	return c.syncer.Move(ctx, job, products)
 }
 
 // job returns the input for a DNS sync of d. It creates the Route 53 client at the first call.

@@ -29,8 +29,8 @@ type Service struct {
 	// Ended is called when the command has exited by itself. The command is restarted after pause.
 	Ended func(err error, pause time.Duration)
 
-	news chan chan error // requests from Renew to Run, each with the channel for its result
-	over chan struct{}   // closed when Run has returned
+	renewRequests chan chan error // requests from Renew to Run, each with the channel for its result
+	over          chan struct{}   // closed when Run has returned
 }
 
 const (
@@ -46,7 +46,7 @@ func NewService(s Service) *Service {
 			signal.Notify(make(chan os.Signal, 1), one)
 		}
 	}
-	s.news, s.over = make(chan chan error), make(chan struct{})
+	s.renewRequests, s.over = make(chan chan error), make(chan struct{})
 	return &s
 }
 
@@ -55,7 +55,7 @@ func NewService(s Service) *Service {
 func (s *Service) Renew() error {
 	answer := make(chan error, 1)
 	select {
-	case s.news <- answer:
+	case s.renewRequests <- answer:
 		return <-answer
 	case <-s.over:
 		return nil
@@ -76,7 +76,7 @@ func (s *Service) Run(ctx context.Context) {
 		case <-ctx.Done():
 			c.stop(s.Grace)
 			return
-		case answer := <-s.news:
+		case answer := <-s.renewRequests:
 			again, pause = nil, minRestartBackoff
 			var err error
 			c, err = s.signalOrRestart(ctx, c)

@@ -166,8 +166,8 @@ type limitReader struct {
 	// streamed is how many levels of brackets the parser is known to read without keeping their tokens.
 	streamed int
 	// longest is the highest number of values counted between two updates of opened.
-	longest int
-	wrong   *lineError // the limit that was exceeded, or nil
+	longest  int
+	limitErr *lineError // the limit that was exceeded, or nil
 }
 
 var errLimit = errors.New("past a limit")
@@ -190,7 +190,7 @@ func (m *limitReader) Read(p []byte) (int, error) {
 	m.line = m.line[n:]
 	m.longest = max(m.longest, m.values.total-m.before)
 	if m.values.total+(bracketWeight-1)*m.longest > maxValues {
-		m.wrong = lineErrorf(max(m.opened, 1), nil,
+		m.limitErr = lineErrorf(max(m.opened, 1), nil,
 			"the file has more than %d keys and values, which is the limit. Those in the largest pair of "+
 				"brackets count %d times: close the bracket, or write the list or map with indentation", maxValues, bracketWeight)
 		return 0, errLimit
@@ -201,7 +201,7 @@ func (m *limitReader) Read(p []byte) (int, error) {
 // CheckDepth is called by the parser at the start of a list or map. It fails if the nesting exceeds maxDepth.
 func (m *limitReader) CheckDepth(depth int, ctx *yaml.DepthContext) error {
 	if depth > maxDepth {
-		m.wrong = tooDeep(m.number)
+		m.limitErr = tooDeep(m.number)
 		return errLimit
 	}
 	if ctx.Kind != yaml.DepthKindFlow || depth <= m.streamed+1 {

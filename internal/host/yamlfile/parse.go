@@ -31,8 +31,8 @@ func parse(text []byte) ([]*yaml.Node, *lineError) {
 	for reparsed := len(text); ; reparsed += len(text) {
 		m := &limitReader{rest: text, streamed: streamed}
 		documents, err := loadDocuments(m)
-		if m.wrong != nil || err == nil {
-			return documents, m.wrong
+		if m.limitErr != nil || err == nil {
+			return documents, m.limitErr
 		}
 		syntax, ok := errors.AsType[*yaml.LoadError](err)
 		if !ok || syntax.Mark.Line == 0 {
@@ -54,7 +54,7 @@ func loadDocuments(m *limitReader) (documents []*yaml.Node, err error) {
 			documents = append(documents, document.Content...)
 		}
 		if len(documents) > maxEntries {
-			m.wrong = lineErrorf(document.Line, nil, "the file has more than %d documents, which is the limit", maxEntries)
+			m.limitErr = lineErrorf(document.Line, nil, "the file has more than %d documents, which is the limit", maxEntries)
 			return nil, errLimit
 		}
 	}

@@ -66,17 +66,17 @@ type collector struct {
 	changed       snapshot.ChangeSet
 	parser        *replication.BinlogParser
 
-	stream   event.BoundaryTracker  // tracks where transactions begin and end
-	keep     bool                   // the current transaction is wanted
-	layouts  map[uint64]*rowDecoder // by the table ID of table map events
-	unlogged bool                   // some server did not log the changes of foreign key cascades
-	pending  [][]byte               // row images of the rows events that are not yet processed
-	unshed   int64                  // bytes of rows since the memory limit was last checked
+	stream         event.BoundaryTracker  // tracks where transactions begin and end
+	keep           bool                   // the current transaction is wanted
+	decoders       map[uint64]*rowDecoder // by the table ID of table map events
+	unlogged       bool                   // some server did not log the changes of foreign key cascades
+	pending        [][]byte               // row images of the rows events that are not yet processed
+	uncheckedBytes int64                  // bytes of rows since the memory limit was last checked
 }
 
 func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
 	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
-		tables: map[snapshot.TableID]*snapshot.Table{}, layouts: map[uint64]*rowDecoder{}}
+		tables: map[snapshot.TableID]*snapshot.Table{}, decoders: map[uint64]*rowDecoder{}}
 	for i := range g.schema.Tables {
 		t := &g.schema.Tables[i]
 		g.tables[t.ID()] = t
@@ -116,7 +116,7 @@ func (g *collector) addRawEvent(raw []byte) (more bool, err error) {
 			// MySQL 9.6 Release Notes: foreign keys are enforced by the SQL layer, which logs what they change in other tables.
 			g.unlogged = g.unlogged || !step.OldestVersion.LogsCascades()
 		}
-		clear(g.layouts)
+		clear(g.decoders)
 	}
 	if step.Artificial || g.keep {
 		if err := g.parseAndAdd(raw); err != nil {
@@ -185,7 +185,7 @@ func (g *collector) addStatement(q event.Query) {
 		g.changed.Whole = "the binary log has a statement whose changes are not known: " + statementPrefix(q)
 		return
 	}
-	clear(g.layouts)
+	clear(g.decoders)
 	for _, id := range tablesReachedBy(q, r, &g.schema) {
 		g.cascades.redefined[id.Lower()] = true
 		g.changed.For(id).ReadWhole("it may have been changed by " + statementPrefix(q))
@@ -226,10 +226,10 @@ func (g *collector) addRows(e *replication.RowsEvent, images []byte) error {
 	if isUpdate && !decoded { // also of a system table, or one that was dropped meanwhile
 		g.cascades.noteUnknownUpdate(id)
 	}
-	if g.unshed += int64(len(images)); g.unshed <= g.memory.Limit/256 { // small rows take far more memory than their images
+	if g.uncheckedBytes += int64(len(images)); g.uncheckedBytes <= g.memory.Limit/256 { // small rows take far more memory than their images
 		return nil
 	}
-	g.unshed = 0
+	g.uncheckedBytes = 0
 	return g.changed.LimitMemory(g.memory)
 }
 
@@ -269,9 +269,9 @@ func (g *collector) decodeRows(table *snapshot.Table, e *replication.RowsEvent, 
 }
 
 func (g *collector) decoderFor(table *snapshot.Table, e *replication.RowsEvent) (l *rowDecoder, err error) {
-	if l = g.layouts[e.TableID]; l == nil {
+	if l = g.decoders[e.TableID]; l == nil {
 		if l, err = newRowDecoder(*table, e.Table); err == nil {
-			g.layouts[e.TableID] = l
+			g.decoders[e.TableID] = l
 		}
 	}
 	return l, err

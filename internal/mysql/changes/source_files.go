@@ -13,9 +13,9 @@ import (
 // not keep those events. Each file numbers its transactions from 1, and a parallel applier stops with error 1755 if the numbers go back
 // without a rotate event.
 type fileRotations struct {
-	parser       *replication.BinlogParser
-	format, told []byte // the latest format description, and the latest that was sent
-	sequence     int64  // sequence_number of the latest transaction
+	parser             *replication.BinlogParser
+	format, sentFormat []byte // the latest format description, and the latest that was sent
+	sequence           int64  // sequence_number of the latest transaction
 }
 
 // setFormat records a format description event.
@@ -33,8 +33,8 @@ func (f *fileRotations) eventsBefore(first []byte) (events [][]byte, err error) 
 	if err != nil {
 		return nil, fmt.Errorf("binary log: %w", err)
 	}
-	last, told := f.sequence, f.told
-	f.sequence, f.told = event.SequenceNumber(e), f.format
+	last, told := f.sequence, f.sentFormat
+	f.sequence, f.sentFormat = event.SequenceNumber(e), f.format
 	switch {
 	case told == nil:
 		return [][]byte{f.format}, nil

@@ -85,7 +85,7 @@ func tablesReachedBy(q event.Query, r reach, schema *snapshot.Schema) (ids []sna
 type mentionedNames struct {
 	names    map[string]bool // in lower case
 	database string          // the statement's default database
-	foreign  bool            // some name is not ASCII
+	nonASCII bool            // some name is not ASCII
 	certain  bool            // the statement could be tokenized reliably
 }
 
@@ -97,7 +97,7 @@ func namesIn(q event.Query) mentionedNames {
 		if certain && t.Text[0] == '"' { // a prepared statement is logged with the sql_mode of its execution
 			name = sqltext.Unquote(t.Text)
 		}
-		m.names[strings.ToLower(name)], m.foreign = true, m.foreign || hasNonASCII(name)
+		m.names[strings.ToLower(name)], m.nonASCII = true, m.nonASCII || hasNonASCII(name)
 	}
 	return m
 }
@@ -105,7 +105,7 @@ func namesIn(q event.Query) mentionedNames {
 // has reports whether the statement may contain name. All non-ASCII names count as equal, because their bytes depend on the client's
 // character set.
 func (m mentionedNames) has(name string) bool {
-	return !m.certain || m.names[strings.ToLower(name)] || m.foreign && hasNonASCII(name)
+	return !m.certain || m.names[strings.ToLower(name)] || m.nonASCII && hasNonASCII(name)
 }
 
 func (m mentionedNames) hasTable(id snapshot.TableID) bool {

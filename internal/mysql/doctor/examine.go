@@ -204,11 +204,11 @@ func readServer(ctx context.Context, at serverContext, c mysql.Credentials, by *
 		}
 		e.dropIns = readDropInMarkers(ctx, cn)
 		e.keys = readKeys(ctx, cn, by.Certificates)
-		if e.named.unasked = by.Login.Account != c.Control; !e.named.unasked {
-			e.named = readNamedHosts(ctx, cn)
+		if e.namedHosts.unasked = by.Login.Account != c.Control; !e.namedHosts.unasked {
+			e.namedHosts = readNamedHosts(ctx, cn)
 		}
 		e.Survey(ctx, by, cn)
-		e.TablesKnown = e.TablesKnown && !e.named.unasked // the probe account sees no tables
+		e.TablesKnown = e.TablesKnown && !e.namedHosts.unasked // the probe account sees no tables
 		if link := e.Facts.Link; link != nil {
 			e.tlsDrift = c.Replication.Drift(link.TLS, 0)
 		}

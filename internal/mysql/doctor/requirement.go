@@ -18,9 +18,9 @@ type serverState struct {
 	// probe is the account that writes heartbeats, without its password.
 	probe mysql.Account
 	// heartbeat is the error that keeps the probe account from writing heartbeats. It is nil if the account can write them, or need not.
-	heartbeat error
-	named     namedHosts // the accounts whose host is a DNS name
-	keys      serverKeys // TLS certificates and RSA key
+	heartbeat  error
+	namedHosts namedHosts // the accounts whose host is a DNS name
+	keys       serverKeys // TLS certificates and RSA key
 	// tlsDrift describes how the replication link's TLS is weaker than configured. It is empty if it is not.
 	tlsDrift string
 	// tables lists the user databases of a server that is out of rotation.
@@ -117,7 +117,7 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 	case topology.ReqLogins, topology.ReqNative:
 		return e.checkLogins(f)
 	case "named-hosts":
-		return e.named.finding(*at)
+		return e.namedHosts.finding(*at)
 	case HeartbeatTable:
 		return e.checkHeartbeatTable(name)
 	case "prepared-xa":

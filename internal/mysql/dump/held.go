@@ -10,16 +10,16 @@ import (
 
 // heldTables tracks which tables a snapshot must still keep locked, which scans read them, and which tables were spooled to disk.
 type heldTables struct {
-	mu     sync.Mutex
-	held   map[snapshot.TableID]snapshot.Table // the tables that must stay locked
-	unread map[snapshot.TableID]bool           // the tables that the snapshot has not finished storing
-	aside  map[snapshot.TableID][]batch        // the rows of the spooled tables
-	scans  map[*scan]bool                      // the running SELECTs
+	mu          sync.Mutex
+	held        map[snapshot.TableID]snapshot.Table // the tables that must stay locked
+	unread      map[snapshot.TableID]bool           // the tables that the snapshot has not finished storing
+	spooledRows map[snapshot.TableID][]batch        // the rows of the spooled tables
+	scans       map[*scan]bool                      // the running SELECTs
 }
 
 func newHeldTables(tables []snapshot.Table) *heldTables {
 	h := &heldTables{held: map[snapshot.TableID]snapshot.Table{}, unread: map[snapshot.TableID]bool{},
-		aside: map[snapshot.TableID][]batch{}, scans: map[*scan]bool{}}
+		spooledRows: map[snapshot.TableID][]batch{}, scans: map[*scan]bool{}}
 	for _, t := range tables {
 		h.unread[t.ID()] = true
 		if !slices.Contains(rowlessEngines, t.Engine) {
@@ -46,7 +46,7 @@ func (h *heldTables) isHeld(id snapshot.TableID) bool {
 func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	batches, is = h.aside[id]
+	batches, is = h.spooledRows[id]
 	return batches, is
 }
 
@@ -54,7 +54,7 @@ func (h *heldTables) spooled(id snapshot.TableID) (batches []batch, is bool) {
 func (h *heldTables) markSpooled(id snapshot.TableID, batches []batch) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.aside[id] = batches
+	h.spooledRows[id] = batches
 	delete(h.held, id)
 }
 

@@ -22,11 +22,11 @@ import (
 // metadata lock on every unread table, so that rows always match the saved schema. A background goroutine, the yielder, releases a lock
 // that another client waits for.
 type point struct {
-	server *Server
-	cfg    mysql.Config
-	closed bool // the server has super_read_only on
-	schema snapshot.Schema
-	sizes  map[snapshot.TableID]int64
+	server        *Server
+	cfg           mysql.Config
+	superReadOnly bool // the server has super_read_only on
+	schema        snapshot.Schema
+	sizes         map[snapshot.TableID]int64
 
 	mu    sync.Mutex // guards about, once the point is open
 	about snapshot.PointInfo
@@ -44,9 +44,9 @@ type point struct {
 	spool  spool // temporary file for rows that were read early to release a lock
 	// allDone is closed when the snapshot needs no more tables. released is closed when the yielder has ended.
 	allDone, released chan struct{}
-	unwatch           context.CancelFunc // ends the yielder; nil before it runs
-	// gaveWay is why the snapshot was aborted, such as to unblock another session, or nil.
-	gaveWay atomic.Pointer[error]
+	stopYielder       context.CancelFunc // ends the yielder; nil before it runs
+	// abortErr is why the snapshot was aborted, such as to unblock another session, or nil.
+	abortErr atomic.Pointer[error]
 }
 
 const (
@@ -113,7 +113,7 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 	if about[2] != "ON" {
 		return nil, fmt.Errorf("server %s has gtid_mode %s: without GTIDs a snapshot's place in the history is not known", cfg.Addr, about[2])
 	}
-	p.closed = about[3] == "1"
+	p.superReadOnly = about[3] == "1"
 	if p.sizes, err = readSizes(ctx, p.control); err != nil {
 		return nil, wrapLockError("look at the tables", err)
 	}
@@ -146,7 +146,7 @@ func tryOpenPoint(ctx context.Context, server *Server, workers, try int) (_ *poi
 	}
 	p.tables = newHeldTables(p.schema.Tables)
 	watch, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	p.unwatch = cancel
+	p.stopYielder = cancel
 	go p.yieldToWaiters(watch)
 	return p, nil
 }
@@ -170,13 +170,13 @@ func (p *point) freeze(ctx context.Context, quietly bool) (prepared []string, er
 	if err != nil {
 		return nil, err
 	}
-	if !p.closed && !quietly {
+	if !p.superReadOnly && !quietly {
 		return p.openViewsUnderLock(ctx, unversioned)
 	}
 	if err := p.lockNonMVCC(ctx, unversioned); err != nil {
 		return nil, err
 	}
-	if !p.closed {
+	if !p.superReadOnly {
 		return p.openViewsWhenIdle(ctx)
 	}
 	paused := len(appliers.channels) > 0
@@ -272,8 +272,8 @@ func (p *point) Estimate(t snapshot.Table) int64 { return p.sizes[t.ID()] }
 
 // Close ends the sessions, which releases their read views and locks.
 func (p *point) Close() error {
-	if p.unwatch != nil {
-		p.unwatch()
+	if p.stopYielder != nil {
+		p.stopYielder()
 		<-p.released
 	}
 	for _, s := range p.sessions() {

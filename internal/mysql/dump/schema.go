@@ -39,7 +39,7 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.Accounts, err = readAccounts(ctx, s); err != nil {
 		return err
 	}
-	if !p.closed {
+	if !p.superReadOnly {
 		if err := s.exec(ctx, unlockInstanceSQL); err != nil {
 			return err
 		}

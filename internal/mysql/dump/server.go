@@ -18,15 +18,15 @@ type Server struct {
 	applierWaits, stopWithin time.Duration
 
 	mu sync.Mutex
-	// yielded counts, for each table, the snapshots since the last complete one that were aborted to release that table's lock.
-	yielded map[snapshot.TableID]int
+	// aborts counts, for each table, the snapshots since the last complete one that were aborted to release that table's lock.
+	aborts map[snapshot.TableID]int
 }
 
 var _ snapshot.Source = (*Server)(nil)
 
 // New returns the Server at cfg.Addr. cfg.Account needs the backup account's privileges, which Grants lists.
 func New(cfg mysql.Config) *Server {
-	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, yielded: map[snapshot.TableID]int{}}
+	return &Server{cfg: cfg, applierWaits: maxApplierWait, stopWithin: applierStopTimeout, aborts: map[snapshot.TableID]int{}}
 }
 
 // ErrBusy says that the server cannot be backed up at the moment: it is applying a long transaction, or a session holds a lock.
@@ -46,19 +46,19 @@ func (s *Server) Open(ctx context.Context, workers int) (snapshot.Point, error) 
 func (s *Server) abortCount(id snapshot.TableID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.yielded[id]
+	return s.aborts[id]
 }
 
 // countAbort records that a snapshot was aborted because another session waited for this table's lock.
 func (s *Server) countAbort(id snapshot.TableID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.yielded[id]++
+	s.aborts[id]++
 }
 
 // resetAborts clears the per-table counts of aborted snapshots, after a snapshot has completed.
 func (s *Server) resetAborts() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	clear(s.yielded)
+	clear(s.aborts)
 }

@@ -16,9 +16,9 @@ const batchBytes = 256 << 10
 // spool is a temporary file for rows that had to be read before the snapshot could store them. The file has no name, so it
 // ends with the process. It takes at most half of the space that was free.
 type spool struct {
-	mu         sync.Mutex
-	file       *os.File // nil until the first rows come
-	size, most int64    // bytes written, and their limit
+	mu            sync.Mutex
+	file          *os.File // nil until the first rows come
+	size, maxSize int64    // bytes written, and their limit
 }
 
 // batch is a group of rows encoded as in a snapshot's data files. It is in memory if plain is set, and otherwise at offset in the temporary
@@ -40,8 +40,8 @@ func (s *spool) add(plain []byte) (batch, error) {
 	if s.file == nil {
 		err = s.create()
 	}
-	if err == nil && s.size+b.size > s.most {
-		err = fmt.Errorf("they need more than %d MB, half of its free space", s.most>>20)
+	if err == nil && s.size+b.size > s.maxSize {
+		err = fmt.Errorf("they need more than %d MB, half of its free space", s.maxSize>>20)
 	}
 	if err == nil {
 		_, err = s.file.WriteAt(plain, b.offset)
@@ -63,7 +63,7 @@ func (s *spool) create() error {
 	if err != nil {
 		return err
 	}
-	s.file, s.most = file, int64(disk.Bavail)*int64(disk.Bsize)/2
+	s.file, s.maxSize = file, int64(disk.Bavail)*int64(disk.Bsize)/2
 	return os.Remove(file.Name())
 }
 

@@ -50,7 +50,7 @@ type yielder struct {
 func (p *point) yieldToWaiters(ctx context.Context) {
 	defer close(p.released)
 	y := &yielder{point: p, limit: p.server.applierWaits, byName: map[string][]snapshot.TableID{}}
-	if !p.closed {
+	if !p.superReadOnly {
 		y.limit = maxClientWait
 	}
 	for id := range p.definitionLocks.tables {
@@ -62,7 +62,7 @@ func (p *point) yieldToWaiters(ctx context.Context) {
 		return
 	}
 	err = p.abortCause(err)
-	p.gaveWay.Store(&err)
+	p.abortErr.Store(&err)
 	for _, s := range p.sessions() {
 		if s != p.control {
 			_ = p.control.exec(ctx, fmt.Sprintf(killSQL, s.conn.GetConnectionID())) // one that is gone holds nothing
@@ -174,7 +174,7 @@ func (y *yielder) releaseFor(ctx context.Context, waiters []waiter) error {
 func (y *yielder) finishTable(ctx context.Context, w waiter) error {
 	t, held := y.tables.table(w.table)
 	// The clients of a server that takes writes queue up behind DDL, so it never waits for long there.
-	patient := y.server.abortCount(w.table) >= maxAborts && (y.closed || !w.exclusive)
+	patient := y.server.abortCount(w.table) >= maxAborts && (y.superReadOnly || !w.exclusive)
 	tooLong := fmt.Errorf("%w to %s at %s, which waited for %s: that table cannot be read within %s: %w", snapshot.ErrBlocksServer, w.who,
 		y.cfg.Addr, w.table, y.limit, ErrBusy)
 	bounded := ctx
@@ -281,7 +281,7 @@ func (p *point) Done(ctx context.Context, t snapshot.Table) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if gone := p.gaveWay.Load(); gone != nil {
+	if gone := p.abortErr.Load(); gone != nil {
 		return *gone
 	}
 	p.server.resetAborts()
@@ -290,7 +290,7 @@ func (p *point) Done(ctx context.Context, t snapshot.Table) error {
 
 // abortCause returns why the snapshot was aborted, if it was, and otherwise err.
 func (p *point) abortCause(err error) error {
-	if gone := p.gaveWay.Load(); err != nil && gone != nil {
+	if gone := p.abortErr.Load(); err != nil && gone != nil {
 		return *gone
 	}
 	if errorNumber(err) == errDeadlock { // DROP DATABASE waits for a table, and keeps it from being opened

@@ -102,11 +102,11 @@ func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 
 // Regexp fragments for recognizing FLUSH, ANALYZE and OPTIMIZE statements.
 const (
-	ident  = `[\w$]+`
-	table  = ident + `(?: \. ` + ident + `)?`
-	tables = table + `(?: , ` + table + `)*`
-	quiet  = `(?:(?:NO_WRITE_TO_BINLOG|LOCAL) )?`
-	option = `(?:(?:(?:BINARY|ENGINE|ERROR|GENERAL|SLOW|RELAY) )?LOGS|PRIVILEGES|STATUS|USER_RESOURCES|OPTIMIZER_COSTS|HOSTS)`
+	ident          = `[\w$]+`
+	table          = ident + `(?: \. ` + ident + `)?`
+	tables         = table + `(?: , ` + table + `)*`
+	noBinlogOption = `(?:(?:NO_WRITE_TO_BINLOG|LOCAL) )?`
+	option         = `(?:(?:(?:BINARY|ENGINE|ERROR|GENERAL|SLOW|RELAY) )?LOGS|PRIVILEGES|STATUS|USER_RESOURCES|OPTIMIZER_COSTS|HOSTS)`
 )
 
 // The statements that change neither rows nor definitions, as words with one blank between them (MySQL manual, "FLUSH
@@ -114,10 +114,10 @@ const (
 // expressions are compiled on first use, because that takes longer than everything else at a command's start.
 var harmlessSQL = sync.OnceValue(func() []*regexp.Regexp {
 	return []*regexp.Regexp{
-		regexp.MustCompile(`^(?i:FLUSH ` + quiet + option + `(?: , ` + option + `)*)$`),
-		regexp.MustCompile(`^(?i:FLUSH ` + quiet + `TABLES?(?: ` + tables + `)?(?: WITH READ LOCK| FOR EXPORT)?)$`),
-		regexp.MustCompile(`^(?i:ANALYZE ` + quiet + `TABLES? ` + tables + `(?: (?:UPDATE|DROP) HISTOGRAM ON .*)?)$`),
-		regexp.MustCompile(`^(?i:OPTIMIZE ` + quiet + `TABLES? ` + tables + `)$`),
+		regexp.MustCompile(`^(?i:FLUSH ` + noBinlogOption + option + `(?: , ` + option + `)*)$`),
+		regexp.MustCompile(`^(?i:FLUSH ` + noBinlogOption + `TABLES?(?: ` + tables + `)?(?: WITH READ LOCK| FOR EXPORT)?)$`),
+		regexp.MustCompile(`^(?i:ANALYZE ` + noBinlogOption + `TABLES? ` + tables + `(?: (?:UPDATE|DROP) HISTOGRAM ON .*)?)$`),
+		regexp.MustCompile(`^(?i:OPTIMIZE ` + noBinlogOption + `TABLES? ` + tables + `)$`),
 	}
 })
 

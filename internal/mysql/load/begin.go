@@ -196,17 +196,17 @@ func checkVersion(target, source string) error {
 
 // allowAdminWrites turns super_read_only off and read_only on, so that only privileged accounts can write during the restore.
 func (s *Server) allowAdminWrites(ctx context.Context, cn *sql.Conn) error {
-	s.closed = true
+	s.mustBlockWrites = true
 	return conn.Exec(ctx, cn, fmt.Sprintf(setGlobalSQL, "super_read_only", "OFF"), fmt.Sprintf(setGlobalSQL, "read_only", "ON"))
 }
 
 // blockWrites turns super_read_only on again, if the restore has turned it off.
 func (s *Server) blockWrites(ctx context.Context, cn *sql.Conn) error {
-	if !s.closed {
+	if !s.mustBlockWrites {
 		return nil
 	}
 	err := execf(ctx, cn, setGlobalSQL, "super_read_only", "ON")
-	s.closed = err != nil
+	s.mustBlockWrites = err != nil
 	return err
 }
 

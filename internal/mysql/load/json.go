@@ -46,7 +46,7 @@ func typedValuesInRow(columns []snapshot.Column, fields [][]byte, misreads bool)
 		if !c.Typed {
 			types = guessTypes(doc)
 		}
-		doubles := misreads && hasToken(doc, isLongDouble)
+		doubles := misreads && hasToken(doc, mayMisreadDouble)
 		if !doubles && len(types) == 0 {
 			continue
 		}
@@ -131,9 +131,9 @@ func isDouble(token []byte) bool {
 	return jsondoc.IsNumber(token) && bytes.ContainsAny(token, ".eE")
 }
 
-// isLongDouble reports whether a token is a DOUBLE that MySQL bug 116160 may misread. The server reads the digits as an integer and
+// mayMisreadDouble reports whether a token is a DOUBLE that MySQL bug 116160 may misread. The server reads the digits as an integer and
 // scales it by a power of ten. That is exact if each of the two fits a DOUBLE, because only the result is then rounded.
-func isLongDouble(token []byte) bool {
+func mayMisreadDouble(token []byte) bool {
 	if !isDouble(token) {
 		return false
 	}

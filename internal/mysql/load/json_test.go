@@ -44,7 +44,7 @@ func TestJSONDoublesThatMySQLMayMisreadAreDetected(t *testing.T) {
 		"1e22": false, "1e23": true, "1.5e23": false, "5e-324": true, "-0.0": false, "-0.30000000000000004": true, "2.5": false,
 		"12345678912345679": false, "true": false, `"123456789.12345679"`: false,
 	} {
-		assert.Equal(t, want, isLongDouble([]byte(text)), text)
+		assert.Equal(t, want, mayMisreadDouble([]byte(text)), text)
 	}
 }
 

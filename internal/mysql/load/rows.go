@@ -158,7 +158,7 @@ func (s *Server) loadRows(ctx context.Context, cn *sql.Conn, replace, table stri
 func (s *Server) loadRowGroup(ctx context.Context, cn *sql.Conn, replace, table string, t snapshot.Table, odds castPlan,
 	rows restore.Rows) error {
 	f := newRowFeed(t, rows)
-	f.text.withOdds, f.text.misreads = odds.numbers > 0, s.misreads
+	f.text.withCastFields, f.text.misreads = odds.numbers > 0, s.misreads
 	fields, set := fieldList(t, odds)
 	put := loadLines
 	if s.job.Single {

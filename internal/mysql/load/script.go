@@ -145,9 +145,9 @@ type scriptWriter struct {
 	job restore.Job
 	// tablespaces are the quoted names of the tablespaces that the script has created.
 	tablespaces []string
-	// stopgaps counts the temporary stub objects. undo has the statements that remove them, and is run in reverse.
-	stopgaps int
-	undo     []string
+	// stubCount counts the temporary stub objects. undo has the statements that remove them, and is run in reverse.
+	stubCount int
+	undo      []string
 }
 
 // newWriter begins one part of the script: it writes a comment with purpose, and the session settings.
@@ -211,8 +211,8 @@ func (w *scriptWriter) writeAttemptProc(procedure string) {
 // stub writes the create statements of a temporary stand-in for a missing object, and saves the statement remove for removeStubs. there is
 // an SQL condition for whether the object exists: an existing object is neither changed nor removed.
 func (w *scriptWriter) stub(there, remove string, create ...string) {
-	w.stopgaps++
-	missing := fmt.Sprintf("@missing%d", w.stopgaps)
+	w.stubCount++
+	missing := fmt.Sprintf("@missing%d", w.stubCount)
 	w.statement("SET " + missing + " = NOT " + there)
 	for _, sql := range create {
 		w.attemptIf(missing, "", sql)

@@ -49,9 +49,9 @@ type Server struct {
 	job  restore.Job
 	self string // CURRENT_USER()
 	// before has the original values of the global variables that the restore changed.
-	before []variables.Setting
-	closed bool // the restore has turned super_read_only off, and must turn it on again
-	sealed bool // an earlier attempt has loaded the whole snapshot
+	before          []variables.Setting
+	mustBlockWrites bool // the restore has turned super_read_only off, and must turn it on again
+	sealed          bool // an earlier attempt has loaded the whole snapshot
 	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
 	// noKeyring is true if the server cannot encrypt tables.
@@ -133,7 +133,7 @@ func (s *Server) Close() error {
 	if s.db == nil {
 		return nil
 	}
-	if len(s.before) == 0 && !s.closed {
+	if len(s.before) == 0 && !s.mustBlockWrites {
 		return s.db.Close()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

@@ -18,8 +18,8 @@ type rowEncoder struct {
 	fields  [][]byte
 	// zoned appends +00:00 to TIMESTAMP values, for a session whose time zone may not be UTC.
 	zoned bool
-	// withOdds appends to each line the JSON values that need a cast to keep their type, as extra fields.
-	withOdds bool
+	// withCastFields appends to each line the JSON values that need a cast to keep their type, as extra fields.
+	withCastFields bool
 	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
 }
@@ -50,7 +50,7 @@ func (x *rowEncoder) appendRow(dst, row []byte) ([]byte, error) {
 			dst = append(dst, "+00:00"...)
 		}
 	}
-	if x.withOdds {
+	if x.withCastFields {
 		odds, err := typedValuesInRow(x.columns, fields, x.misreads)
 		if err != nil {
 			return dst, err

@@ -42,7 +42,7 @@ type Options struct {
 // Server is a mysqld that runs as a child process, to restore into. It ends with this program.
 type Server struct {
 	dir     string
-	in      installation // the paths of mysqld and its plugins
+	install installation // the paths of mysqld and its plugins
 	port    int
 	account mysql.Account
 	proc    *process
@@ -91,7 +91,7 @@ func New(ctx context.Context, o Options) (s *Server, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s = &Server{dir: dir, in: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + passwordSuffix}}
+	s = &Server{dir: dir, install: in, uuid: o.uuid, account: mysql.Account{User: accountName, Password: rand.Text() + passwordSuffix}}
 	made := s // what is returned with an error is nil
 	defer func() {
 		if err != nil {
@@ -151,7 +151,7 @@ func resumeUnfinished(ctx context.Context, o Options, dir string, left restoreSt
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{dir: dir, in: in, account: mysql.Account{User: accountName, Password: left.Password}, recovers: true}
+	s := &Server{dir: dir, install: in, account: mysql.Account{User: accountName, Password: left.Password}, recovers: true}
 	if s.port, err = freePort(); err != nil { // its own may have been taken since
 		return nil, err
 	}
@@ -174,7 +174,8 @@ func (s *Server) initialize(ctx context.Context) error {
 		return err
 	}
 	defer os.Remove(first)
-	p, err := startProcess(s.errorLogPath(), s.in.mysqld, "--defaults-file="+s.configPath(), "--initialize-insecure", "--init-file="+first,
+	p, err := startProcess(s.errorLogPath(), s.install.mysqld, "--defaults-file="+s.configPath(), "--initialize-insecure",
+		"--init-file="+first,
 		"--innodb-doublewrite=OFF", "--super-read-only=OFF", "--read-only=OFF")
 	if err != nil {
 		return err
@@ -199,7 +200,7 @@ func (s *Server) start(ctx context.Context, options []string) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("it did not answer within %s", patience))
 	defer cancel()
 	var err error
-	if s.proc, err = startProcess(s.errorLogPath(), s.in.mysqld,
+	if s.proc, err = startProcess(s.errorLogPath(), s.install.mysqld,
 		append([]string{"--defaults-file=" + s.configPath()}, options...)...); err != nil {
 		return err
 	}

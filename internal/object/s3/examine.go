@@ -28,8 +28,8 @@ type Examination struct {
 	lacks map[string]string
 	// broken are the actions that failed for another reason.
 	broken map[string]bool
-	// head is the permission that is missing to read config.json, the topology that failoverd publishes, or "".
-	head string
+	// configDenial is the permission that is missing to read config.json, the topology that failoverd publishes, or "".
+	configDenial string
 }
 
 // Finding says whether a store supports one feature, and if not, why.
@@ -69,7 +69,7 @@ func Examine(ctx context.Context, rawURL string, options Options) Examination {
 	}
 	e := Examination{lacks: map[string]string{}, broken: map[string]bool{}}
 	if _, err = store.Get(ctx, publishedConfig); isDenied(err) {
-		e.head = missingPermission("s3:GetObject", err)
+		e.configDenial = missingPermission("s3:GetObject", err)
 	} else if err != nil && !errors.Is(err, object.ErrNotFound) {
 		return Examination{Unusable: err}
 	}
@@ -109,10 +109,10 @@ func (e Examination) Missing(role Role, locks bool) []string {
 		switch {
 		case p.Locks && !locks:
 		case p.Below == publishedProducts: // without it a web server reads the whole config
-		case p.Below == publishedConfig && e.head == p.Action:
+		case p.Below == publishedConfig && e.configDenial == p.Action:
 			out = append(out, p.Action+" (or nothing is published yet)")
-		case p.Below == publishedConfig && e.head != "":
-			out = append(out, e.head)
+		case p.Below == publishedConfig && e.configDenial != "":
+			out = append(out, e.configDenial)
 		case p.Below == publishedConfig:
 		case e.lacks[p.Action] != "":
 			out = append(out, e.lacks[p.Action])
@@ -145,7 +145,7 @@ func (e *Examination) probeWrites(ctx context.Context, store object.Store, key s
 		e.Conditions, e.Ranges, e.Parts = Finding{Unknown, why}, Finding{Unknown, "it was not tried"}, Finding{Unknown, "it was not tried"}
 	}
 	if _, err := store.Put(ctx, key, []byte("first"), object.Always); e.recordDenial("s3:PutObject", err) {
-		e.lacks["s3:GetObject"] = e.head // all that can be tried without a test object
+		e.lacks["s3:GetObject"] = e.configDenial // all that can be tried without a test object
 		untried(describeDenial("s3:PutObject", err))
 		return
 	} else if err != nil {

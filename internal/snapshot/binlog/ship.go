@@ -66,7 +66,7 @@ func Ship(ctx context.Context, r ShipRequest) error {
 	if r.Lineage == nil {
 		r.Lineage = snapshot.Lineage{{Number: snapshot.FirstTimeline}}
 	}
-	s := &shipper{ShipRequest: r, noteAfter: maxMarkerIntervals * r.Every}
+	s := &shipper{ShipRequest: r, markerInterval: maxMarkerIntervals * r.Every}
 	if err := s.resume(ctx); err != nil {
 		return fmt.Errorf("ship the binary log of %s: %w", r.Product, err)
 	}
@@ -89,10 +89,10 @@ type shipper struct {
 	asked   time.Time // when the server's state was asked for
 	// foreign is the latest commit time, in the segment next, of a transaction that originated on another server.
 	foreign time.Time
-	// note is the last idle marker (time up to which the log is complete) that was written. pending is a marker that is not written yet.
-	note, pending *idleMarker
-	// noteAfter is how far Shipped.Until may run ahead of Shipped.Recorded before a new idle marker is written.
-	noteAfter time.Duration
+	// lastMarker is the last idle marker (time up to which the log is complete) that was written. pending is a marker that is not written yet.
+	lastMarker, pending *idleMarker
+	// markerInterval is how far Shipped.Until may run ahead of Shipped.Recorded before a new idle marker is written.
+	markerInterval time.Duration
 }
 
 // ErrForked means that the server lacks transactions that are in the stored log of its backup timeline. It needs a new timeline.
@@ -247,7 +247,7 @@ func (s *shipper) onIdle(ctx context.Context) error {
 		return err
 	}
 	s.shipped.Behind = state.Behind
-	if s.next.Previous.Contains(state.Executed) && (state.Fresh.After(s.shipped.Until) || state.Behind != "" && s.note == nil) {
+	if s.next.Previous.Contains(state.Executed) && (state.Fresh.After(s.shipped.Until) || state.Behind != "" && s.lastMarker == nil) {
 		note := idleMarker{Timeline: s.next.Timeline, At: Later(state.Fresh, s.shipped.Until), GTIDs: s.next.Previous}
 		if err := s.retryUnavailable(ctx, func() error { return s.writeMarkerIfDue(ctx, note) }); err != nil {
 			return err
@@ -265,12 +265,12 @@ const maxMarkerIntervals = 16
 // in a versioned bucket, so writes get rarer while nothing is committed. In between, it checks that the store answers and still has the
 // last marker.
 func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
-	if s.note != nil && note.At.Sub(s.shipped.Recorded) < s.noteAfter {
+	if s.lastMarker != nil && note.At.Sub(s.shipped.Recorded) < s.markerInterval {
 		stored, err := getIdleMarker(ctx, s.Store, idleMarkerKey(s.Product))
 		if err != nil {
 			return err
 		}
-		if stored.At.Equal(s.note.At) {
+		if stored.At.Equal(s.lastMarker.At) {
 			s.pending = &note
 			return nil
 		}
@@ -278,7 +278,7 @@ func (s *shipper) writeMarkerIfDue(ctx context.Context, note idleMarker) error {
 	if err := putIdleMarker(ctx, s.Store, idleMarkerKey(s.Product), note); err != nil {
 		return err
 	}
-	s.note, s.pending, s.shipped.Recorded, s.noteAfter = &note, nil, note.At, min(2*s.noteAfter, maxMarkerIntervals*s.Every)
+	s.lastMarker, s.pending, s.shipped.Recorded, s.markerInterval = &note, nil, note.At, min(2*s.markerInterval, maxMarkerIntervals*s.Every)
 	return nil
 }
 
@@ -350,7 +350,7 @@ func (s *shipper) storeSegment(ctx context.Context) error {
 	if until.After(s.shipped.Until) {
 		s.shipped.Until, s.shipped.Recorded, s.pending = until, until, nil
 	}
-	s.shipped.Behind, s.foreign, s.noteAfter = state.Behind, time.Time{}, s.Every
+	s.shipped.Behind, s.foreign, s.markerInterval = state.Behind, time.Time{}, s.Every
 	s.next = Segment{Product: s.Product, SegmentID: s.next.SegmentID, UUID: s.next.UUID, Previous: s.next.gtidsAtEnd(), Run: s.next.Run,
 		Tip: s.next.Tip, Events: s.next.Events[:0]}
 	s.next.Seq++

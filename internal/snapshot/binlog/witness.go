@@ -15,9 +15,9 @@ import (
 // Witness compares the backed-up server with its master. It finds how current the server's data is, and which transactions are errant. All
 // binary log copiers and snapshots of a server share one.
 type Witness struct {
-	mu       sync.Mutex
-	past     Past      // the summary of the stored backups
-	standing roleState // the server's role and errant transactions
+	mu   sync.Mutex
+	past Past      // the summary of the stored backups
+	role roleState // the server's role and errant transactions
 }
 
 // Past summarizes the stored backups of the current timeline: their servers, GTIDs and last transaction.
@@ -63,16 +63,16 @@ func (l checkedLog) State(ctx context.Context) (State, error) {
 	if err != nil {
 		return server, err
 	}
-	if w.standing.uuid != server.UUID {
-		w.standing = initialRoleState(w.past, server)
+	if w.role.uuid != server.UUID {
+		w.role = initialRoleState(w.past, server)
 	}
 	now, chain := time.Now(), l.chain().withoutStaleMaster(time.Now().Add(-leaderAnswerTTL))
-	if w.standing.contradictsLeader(server, chain) {
+	if w.role.contradictsLeader(server, chain) {
 		chain = l.awaitLeaderAnswer(ctx, now)
 	}
-	next := w.standing.updated(server, chain)
-	if inspector, can := l.Log.(Inspector); can && !w.standing.errant.Contains(next.errant) {
-		found := next.errant.Minus(w.standing.errant)
+	next := w.role.updated(server, chain)
+	if inspector, can := l.Log.(Inspector); can && !w.role.errant.Contains(next.errant) {
+		found := next.errant.Minus(w.role.errant)
 		change, err := inspector.Change(ctx, found)
 		if err != nil {
 			return server, err
@@ -81,7 +81,7 @@ func (l checkedLog) State(ctx context.Context) (State, error) {
 			next.errant, next.harmless = next.errant.Minus(found), next.harmless.Union(found)
 		}
 	}
-	w.standing = next
+	w.role = next
 	server.Local, server.Errant, server.Quarantined = next.local, next.errant, chain.Quarantined
 	if server.Role = snapshot.RoleMaster; next.replica {
 		server.Role = snapshot.RoleReplica
@@ -116,8 +116,8 @@ type roleState struct {
 	uuid string
 	// replica is true if the server is not the master. linked is true if it has been seen with a source since it was last the master.
 	replica, linked bool
-	// reigning is true if the server's last known transactions were committed by it as the master, so that more may follow.
-	reigning bool
+	// lastWroteAsMaster is true if the server's last known transactions were committed by it as the master, so that more may follow.
+	lastWroteAsMaster bool
 	// known has the server's own transactions that are already classified. local has those that it did not commit as the master; each of them
 	// is either errant or harmless.
 	known, local, errant, harmless topology.GTIDSet
@@ -129,14 +129,14 @@ func initialRoleState(past Past, server State) roleState {
 	switch role := past.Roles[server.UUID]; {
 	case !slices.Contains(past.Servers, server.UUID):
 		s.known = server.ownGTIDs()
-		s.reigning = !s.known.Empty()
+		s.lastWroteAsMaster = !s.known.Empty()
 	case role == snapshot.RoleReplica: // what it has committed since is judged
 	case role == snapshot.RoleMaster:
-		s.reigning = !s.known.Empty()
+		s.lastWroteAsMaster = !s.known.Empty()
 	case past.Tip.Empty():
-		s.reigning = !s.known.Minus(past.Errant).Empty()
+		s.lastWroteAsMaster = !s.known.Minus(past.Errant).Empty()
 	default:
-		s.reigning = !past.Tip.OfServer(server.UUID).Minus(past.Errant).Empty()
+		s.lastWroteAsMaster = !past.Tip.OfServer(server.UUID).Minus(past.Errant).Empty()
 	}
 	return s
 }
@@ -150,7 +150,7 @@ func (s roleState) looksLikeReplica(server State) bool {
 	case server.hasSource() || s.linked:
 		return !server.Writable || s.known.Contains(server.ownGTIDs())
 	}
-	return server.SuperReadOnly && !s.reigning && !server.Executed.Equal(server.ownGTIDs())
+	return server.SuperReadOnly && !s.lastWroteAsMaster && !server.Executed.Equal(server.ownGTIDs())
 }
 
 // contradictsLeader reports whether the server seems to have become the master, or to have written, while the leading watcher names another
@@ -168,8 +168,8 @@ func (s roleState) updated(server State, chain Chain) roleState {
 	case master != nil && master.UUID != server.UUID:
 		next.errant = own.Minus(master.Executed).Union(master.Lacks)
 	case master != nil && !server.hasSource() || !s.looksLikeReplica(server):
-		return roleState{uuid: s.uuid, reigning: !own.Empty(), known: own}
-	case !s.reigning && !server.Mutual: // the other server of a master-master pair gets what this one commits
+		return roleState{uuid: s.uuid, lastWroteAsMaster: !own.Empty(), known: own}
+	case !s.lastWroteAsMaster && !server.Mutual: // the other server of a master-master pair gets what this one commits
 		next.errant = s.errant.Union(own.Minus(s.known))
 	}
 	next.local = s.local.Union(next.errant).Common(server.Executed)

@@ -203,8 +203,8 @@ type chooser struct {
 	repository *snapshot.Repository
 	timelines  snapshot.Timelines
 	line       snapshot.Lineage          // the requested branch of the backup history, with its ancestors
-	held       []snapshot.StoredSnapshot // the snapshots in all stores, the oldest first
-	unread     []error                   // the errors from listing them
+	snapshots  []snapshot.StoredSnapshot // the snapshots in all stores, the oldest first
+	listErrors []error                   // the errors from listing them
 	skipped    snapshot.Manifest         // the newest one that was passed over because it is damaged
 	resumed    bool                      // the snapshot is that of an interrupted restore
 }
@@ -226,14 +226,14 @@ func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m
 			return from, m, err
 		}
 	}
-	s.held, s.unread = s.repository.List(ctx)
+	s.snapshots, s.listErrors = s.repository.List(ctx)
 	if s.Snapshot != "" {
 		if from, m, err = s.repository.Find(ctx, s.Snapshot, time.Time{}); err == nil && s.Timeline == 0 && (s.SnapshotOnly || !s.line.Holds(m)) {
 			s.line, err = s.timelines.Lineage(m.Timeline) // the name says which history is meant
 		}
 		return from, m, err
 	}
-	for _, h := range slices.Backward(s.held) {
+	for _, h := range slices.Backward(s.snapshots) {
 		if s.isCandidate(h.Manifest) && s.Fits(h.Manifest) {
 			if from, m, err = s.repository.Find(ctx, h.ID, time.Time{}); err == nil && s.shouldSkip(h) {
 				err = fmt.Errorf("snapshot %s: %w: %s", h.ID, snapshot.ErrDamaged, h.Damage)
@@ -250,8 +250,8 @@ func (s *chooser) findSnapshot(ctx context.Context) (from snapshot.NamedStore, m
 	if s.skipped.ID != "" {
 		return from, m, fmt.Errorf("every snapshot before that point is damaged: %w", err)
 	}
-	if !s.ToGTIDs.Empty() && len(s.held) > 0 {
-		return from, m, errors.Join(append(s.unread,
+	if !s.ToGTIDs.Empty() && len(s.snapshots) > 0 {
+		return from, m, errors.Join(append(s.listErrors,
 			fmt.Errorf("%w: every snapshot holds transactions that are not in --to-gtid %s: give the complete set, as gtid_executed shows it",
 				snapshot.ErrNoSnapshot, s.ToGTIDs))...)
 	}
@@ -310,7 +310,7 @@ func (s *chooser) checkAmbiguity(h *binlog.History) error {
 // checkLogComplete returns an error if a newer snapshot holds transactions that snapshot m and its binary log lack.
 func (s *chooser) checkLogComplete(m snapshot.Manifest, h *binlog.History) error {
 	reached := m.GTIDs.Union(h.GTIDs).Union(h.LeftOut)
-	for _, newer := range s.held {
+	for _, newer := range s.snapshots {
 		if newer.Point.After(m.Point) && s.isCandidate(newer.Manifest) && !reached.Contains(newer.GTIDs) {
 			return fmt.Errorf("%w: snapshot %s holds %s, and no segment has them", binlog.ErrHistory, newer.ID, newer.GTIDs.Minus(reached))
 		}
@@ -328,7 +328,7 @@ func (s *chooser) checkDiverged(c Choice) error {
 	if c.History != nil {
 		reached = reached.Union(c.History.LeftOut)
 	}
-	for _, h := range slices.Backward(s.held) {
+	for _, h := range slices.Backward(s.snapshots) {
 		lacks := h.GTIDs.Minus(h.Diverged).Minus(reached)
 		if h.Logical() && h.Timeline == c.Timeline.Number && !h.Diverged.Empty() && h.Point.After(c.Manifest.Point) && !lacks.Empty() {
 			err := &IncompleteError{Newer: h.Manifest, Reaches: c.Reaches(), Lacks: lacks}
@@ -344,14 +344,14 @@ func (s *chooser) checkDiverged(c Choice) error {
 
 // checkUnreadable returns ErrUnreadable if an unreadable snapshot is newer than both m and until, the time that the restore reaches.
 func (s *chooser) checkUnreadable(ctx context.Context, m snapshot.Manifest, until time.Time) error {
-	if len(s.unread) == 0 || s.line.Last().Number != s.timelines.Current().Number {
+	if len(s.listErrors) == 0 || s.line.Last().Number != s.timelines.Current().Number {
 		return nil
 	}
 	newest := s.repository.NewestName(ctx)
 	began, _ := snapshot.TimeOfID(newest)
-	listed := slices.ContainsFunc(s.held, func(h snapshot.StoredSnapshot) bool { return h.ID == newest })
+	listed := slices.ContainsFunc(s.snapshots, func(h snapshot.StoredSnapshot) bool { return h.ID == newest })
 	if !listed && began.After(m.Point) && began.After(until) {
-		return fmt.Errorf("%w, and the binary log does not reach it: %w", ErrUnreadable, errors.Join(s.unread...))
+		return fmt.Errorf("%w, and the binary log does not reach it: %w", ErrUnreadable, errors.Join(s.listErrors...))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (s *chooser) shouldSkip(h snapshot.StoredSnapshot) bool {
 // fallbackSnapshot returns the ID of a snapshot to use if m is damaged. It prefers an earlier logical snapshot that shares no data with m.
 // Otherwise it takes the full snapshot that m builds on, which shares no delta with m. It returns "" if there is neither.
 func (s *chooser) fallbackSnapshot(m snapshot.Manifest) (id string) {
-	for _, h := range slices.Backward(s.held) {
+	for _, h := range slices.Backward(s.snapshots) {
 		if h.Logical() && h.Damage == "" && h.Point.Before(m.Point) && s.isCandidate(h.Manifest) {
 			if id = h.ID; h.Point.Before(m.FullAt) || m.Full {
 				break

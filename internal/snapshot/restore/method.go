@@ -128,10 +128,10 @@ func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wante
 
 // candidate is a snapshot that a new server could be restored from. Its binary log is read only when it is needed.
 type candidate struct {
-	choosing *chooser // the state of the search that found it
-	choice   Choice
-	err      error // why it cannot be restored, or nil
-	followed bool  // the binary log has been read
+	choosing      *chooser // the state of the search that found it
+	choice        Choice
+	err           error // why it cannot be restored, or nil
+	historyLoaded bool  // the binary log has been read
 }
 
 // pickCandidate chooses a snapshot for the wanted point, without reading the binary log.
@@ -143,8 +143,8 @@ func pickCandidate(ctx context.Context, repository *snapshot.Repository, wanted 
 
 // loadHistory reads the binary log after the snapshot, at most once.
 func (w *candidate) loadHistory(ctx context.Context) {
-	if w.err == nil && !w.followed {
-		w.err, w.followed = w.choosing.addHistory(ctx, &w.choice), true
+	if w.err == nil && !w.historyLoaded {
+		w.err, w.historyLoaded = w.choosing.addHistory(ctx, &w.choice), true
 	}
 }
 
@@ -158,17 +158,17 @@ func compareCandidates(ctx context.Context, method Method, logical, base *candid
 	}
 	newer.loadHistory(ctx)
 	option := func(w *candidate) methodEstimate {
-		if w.followed || w.err != nil || newer.err != nil {
+		if w.historyLoaded || w.err != nil || newer.err != nil {
 			return w.choice.estimateMethod(w.err, processors)
 		}
 		return w.choice.withEstimatedHistory(ctx, newer.choice).estimateMethod(nil, processors)
 	}
 	for {
 		l, b := option(logical), option(base)
-		b.drifted = slices.ContainsFunc(logical.choosing.held, func(h snapshot.StoredSnapshot) bool {
+		b.drifted = slices.ContainsFunc(logical.choosing.snapshots, func(h snapshot.StoredSnapshot) bool {
 			return len(h.Drifted) > 0 && h.Point.After(b.point) && logical.choosing.isCandidate(h.Manifest)
 		})
-		if chosen, why, err = chooseMethod(method, l, b); err != nil || chosen != olderMethod || older.followed {
+		if chosen, why, err = chooseMethod(method, l, b); err != nil || chosen != olderMethod || older.historyLoaded {
 			return chosen, why, err
 		}
 		older.loadHistory(ctx)

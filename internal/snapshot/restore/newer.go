@@ -27,7 +27,7 @@ type newerSnapshot struct {
 // findNewer sets c.newer if the replay passes a snapshot whose definitions can be read.
 func (s *chooser) findNewer(ctx context.Context, c *Choice) error {
 	var passed []snapshot.StoredSnapshot
-	for _, h := range s.held {
+	for _, h := range s.snapshots {
 		later := h.Point.After(c.Manifest.Point) || !h.GTIDs.Equal(c.Manifest.GTIDs) // a base is dated by the end of its copy
 		if later && s.isCandidate(h.Manifest) && h.GTIDs.Contains(c.Manifest.GTIDs) && c.Reaches().Contains(h.GTIDs) {
 			passed = append(passed, h)
@@ -74,7 +74,7 @@ func (s *chooser) loadIgnoringDamage(ctx context.Context, h snapshot.StoredSnaps
 // passes.
 func (s *chooser) findUnverifiedTables(ctx context.Context, n *newerSnapshot, older snapshot.Manifest, passed []snapshot.StoredSnapshot) {
 	var before snapshot.Manifest
-	for _, h := range s.held {
+	for _, h := range s.snapshots {
 		if h.Logical() && !h.Point.After(older.Point) {
 			before = h.Manifest
 		}

@@ -15,7 +15,7 @@ func (s *chooser) avoidPreparedXA(ctx context.Context, c *Choice) {
 	if !s.hasPreparedXA(ctx, c.From, c.Manifest) {
 		return
 	}
-	for _, h := range slices.Backward(s.held) {
+	for _, h := range slices.Backward(s.snapshots) {
 		if !h.Point.Before(c.Manifest.Point) || !s.isCandidate(h.Manifest) || !s.Fits(h.Manifest) {
 			continue
 		}
