@@ -74,7 +74,7 @@ func (n *Node) notLeaderError() error {
 }
 
 // errNoAnswer means that the caller stopped waiting while Raft was still processing the request.
-var errNoAnswer = errors.New("no answer in time")
+var errNoAnswer = errors.New("the watchers did not confirm it")
 
 // awaitFuture calls start to begin a Raft request, and waits for the result until ctx ends. start gets half of the time as its queue
 // timeout, so that a request that stays queued fails definitely while the caller still waits. At shutdown, Raft never answers a command

@@ -11,6 +11,7 @@ import (
 	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/cluster"
 	"github.com/failoverd/failoverd/internal/control"
+	"github.com/failoverd/failoverd/internal/host/cause"
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql/doctor"
@@ -181,7 +182,7 @@ func (b *backend) Examine(ctx context.Context, chain topology.Chain) ([]api.Find
 	return app.ToAPIFindings(chain.Product, found), facts
 }
 
-// toAPIError wraps a Raft error in the matching error of package api. It returns other errors unchanged.
+// toAPIError makes a Raft error also match the corresponding error of package api, and keeps its text. It returns other errors unchanged.
 func toAPIError(err error) error {
 	for _, same := range []struct{ cluster, api error }{
 		{cluster.ErrNotLeader, api.ErrNotLeader},
@@ -190,7 +191,7 @@ func toAPIError(err error) error {
 		{cluster.ErrClosed, api.ErrNotLeader},
 	} {
 		if errors.Is(err, same.cluster) {
-			return fmt.Errorf("%w: %w", same.api, err)
+			return cause.WithText(errors.Join(same.api, err), err.Error())
 		}
 	}
 	return err
