@@ -167,6 +167,7 @@ func (p *logPrinter) printSummary(found logSearchResult, l logFlags) {
 	}
 }
 
+// tablesText returns the tables' names, escaped for printing and joined by commas.
 func tablesText(ids []snapshot.TableID) string {
 	var names []string
 	for _, id := range ids {

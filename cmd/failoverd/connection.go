@@ -40,6 +40,7 @@ func (c *cli) findConnection() (connection, error) {
 	return with.withDefaults(connection{endpoints: []string{api.DefaultListen}}), nil
 }
 
+// splitEndpoints splits a comma-separated list of watcher addresses, and drops the empty ones.
 func splitEndpoints(list string) []string {
 	var endpoints []string
 	for endpoint := range strings.SplitSeq(list, ",") {
@@ -58,6 +59,7 @@ func (c connection) withDefaults(other connection) connection {
 	return connection{c.endpoints, cmp.Or(c.ca, other.ca), cmp.Or(c.cert, other.cert), cmp.Or(c.key, other.key)}
 }
 
+// hasCertificate reports whether the CA, the client certificate and its key are all set.
 func (c connection) hasCertificate() bool { return c.ca != "" && c.cert != "" && c.key != "" }
 
 // isComplete reports whether c has endpoints and, unless all of them are http:// URLs, a certificate.

@@ -63,6 +63,7 @@ func usageError(err error) error {
 	return &exitError{code: exitUsage, message: err.Error(), cause: err}
 }
 
+// usagef returns a formatted error that makes the command exit with the code for wrong usage.
 func usagef(format string, args ...any) error { return usageError(fmt.Errorf(format, args...)) }
 
 // toExitError converts any error to an exitError with an exit code and a hint.

@@ -75,6 +75,7 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	return cmd
 }
 
+// printGrants prints the SQL that creates failoverd's MySQL accounts. With --init-file it writes that file instead.
 func (c *cli) printGrants(g grantsFlags) error {
 	if strings.TrimSpace(g.host) == "" {
 		return usagef("--host is empty: give a pattern such as 10.0.0.0/24, or leave it out")

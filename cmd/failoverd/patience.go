@@ -33,6 +33,7 @@ type idleTimeout struct {
 	since time.Time
 }
 
+// newIdleTimeout returns an idleTimeout of length limit that starts now.
 func newIdleTimeout(limit time.Duration) *idleTimeout { return &idleTimeout{limit, time.Now()} }
 
 // reset restarts the timeout after progress.

@@ -65,6 +65,7 @@ func (c *cli) runRestorePlan(ctx context.Context, plan *restore.Plan, r restoreF
 	}
 }
 
+// snapshotKindText names the kind of backup that m describes: "physical base" or "logical snapshot".
 func snapshotKindText(m snapshot.Manifest) string {
 	if m.Physical {
 		return "physical base"

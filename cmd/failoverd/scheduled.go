@@ -34,6 +34,7 @@ func (c *cli) scheduledText(product string, s journal.Scheduled) string {
 		s.To, c.timeText(s.At), s.Actor, s.Why, product)
 }
 
+// cancelSwitchover cancels the product's scheduled switchover.
 func (c *cli) cancelSwitchover(ctx context.Context, product string) error {
 	client, err := c.client()
 	if err != nil {

@@ -104,6 +104,7 @@ func snapshotStalled(product string, copies *api.Copies, err error) *exitError {
 	return nil
 }
 
+// printSnapshotResult prints the newest backup after a requested snapshot has ended, or returns an error with the reason why it failed.
 func (c *cli) printSnapshotResult(copies api.Copies, output format) error {
 	switch {
 	case copies.DoneWhy != "":

@@ -264,6 +264,7 @@ func (c *cli) printExpiring(certificates []api.Certificate) {
 	}
 }
 
+// productRow returns the product's row in the table that "status" prints.
 func productRow(p api.Product) []cell {
 	mode := plain(string(p.Mode))
 	switch {

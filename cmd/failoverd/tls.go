@@ -164,6 +164,7 @@ func (c *cli) tlsCertCommand() *cobra.Command {
 // isNotPlainWord reports whether text is empty or has a character other than ASCII letters, digits, ".", "_" and "-".
 func isNotPlainWord(text string) bool { return !plainWord.MatchString(text) }
 
+// plainWord matches a non-empty text of only ASCII letters, digits, dots, underscores and hyphens.
 var plainWord = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 // shellQuote puts text in single quotes for a shell, unless it is a plain word.

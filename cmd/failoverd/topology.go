@@ -44,6 +44,7 @@ func (c *cli) topologyCommand() *cobra.Command {
 	return c.withConnectionFlags(cmd)
 }
 
+// printTree prints a heading for the product, and its servers as a replication tree.
 func (c *cli) printTree(p api.Product) {
 	c.printf("%s  %s, epoch %d, %s\n", c.paint(console.Bold, p.Name), p.Mode, p.Epoch,
 		c.paint(levelStyles[p.Level()], console.Verdict(p.Verdict)))

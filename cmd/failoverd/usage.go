@@ -63,6 +63,7 @@ func checkFlagRules(cmd *cobra.Command) error {
 // brokenFlagRule matches cobra's errors about missing or conflicting flags, and captures the flags' names.
 var brokenFlagRule = regexp.MustCompile(`["\[]([^\[\]]+)["\]] (not set|is required|were all set)$`)
 
+// missingText returns "a is missing" or "a and b are missing" for names.
 func missingText(names []string) string {
 	if len(names) == 1 {
 		return names[0] + " is missing"

@@ -135,6 +135,7 @@ func comparisonProgress(r *verify.Running) string {
 	return text
 }
 
+// printVerification prints the progress of a running comparison of the replicas' data with the master's, and the last result.
 func (c *cli) printVerification(state api.VerifyState) {
 	if r := state.Running; r != nil {
 		c.printf("running since %s: %s\n", utcText(r.Began), comparisonProgress(r))

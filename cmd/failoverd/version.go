@@ -74,6 +74,7 @@ func (c *cli) printVersion(output format) error {
 	return err
 }
 
+// manCommand returns the "man" command, which writes the manual pages of root and its subcommands.
 func (c *cli) manCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:   "man DIR",

@@ -53,6 +53,7 @@ func freeCell(disk *api.Space) cell {
 	return plain(console.Size(disk.FreeBytes))
 }
 
+// lastContactText says when watcher w was last heard from, such as "2s ago". It is empty if status s does not tell.
 func lastContactText(s api.Status, w api.Watcher) string {
 	switch {
 	case w.LastContactMs >= 1000:

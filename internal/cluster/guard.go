@@ -34,6 +34,7 @@ type guardedTransport struct {
 	yields      func(*raft.RequestPreVoteRequest) bool // whether to grant a pre-vote although Raft still knows a leader
 }
 
+// newGuardedTransport wraps inner in a transport that can withhold this node's Raft votes. It starts with voting disabled.
 func newGuardedTransport(inner raft.Transport) *guardedTransport {
 	g := &guardedTransport{Transport: inner, consumer: make(chan raft.RPC), answered: make(chan raft.RPC, 1), closed: make(chan struct{}),
 		mustNotVote: true}
@@ -66,6 +67,7 @@ func (g *guardedTransport) isVotingDisabled() bool {
 // Consumer returns the channel on which Raft receives the incoming RPCs that this transport has not intercepted.
 func (g *guardedTransport) Consumer() <-chan raft.RPC { return g.consumer }
 
+// forwardRPCs passes incoming RPCs on to Raft until the transport is closed, except the vote requests that g answers itself.
 func (g *guardedTransport) forwardRPCs() {
 	for {
 		select {

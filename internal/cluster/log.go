@@ -11,6 +11,7 @@ import (
 // while a peer is down; the node logs each change once instead.
 type quietLogger struct{ hclog.Logger }
 
+// newQuietLogger returns a logger for the Raft library that lowers its routine messages to debug level.
 func newQuietLogger(log hclog.Logger) hclog.Logger { return quietLogger{log.Named("raft")} }
 
 // routineErrors lists the messages that Raft logs as errors when a peer is only unreachable.

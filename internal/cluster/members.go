@@ -134,6 +134,7 @@ func (n *Node) chooseSuccessor() (best Peer, ok bool) {
 	return best, ok
 }
 
+// lastContact returns when the watcher at the Raft address addr was last heard from, or zero if that is unknown.
 func (n *Node) lastContact(addr string) time.Time {
 	if n.stream == nil {
 		return time.Time{}

@@ -272,6 +272,7 @@ func (n *Node) Close() error {
 	return n.closeErr
 }
 
+// stop shuts down Raft, its transport and its store. After closeTimeout it stops waiting and returns an error.
 func (n *Node) stop() error {
 	n.endTerm(ErrClosed)
 	stopped := n.raft.Shutdown()

@@ -23,6 +23,7 @@ func (a *lastAppendError) record(err error) error {
 	return err
 }
 
+// last returns the error of the latest append to the Raft log, or nil if it succeeded.
 func (a *lastAppendError) last() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

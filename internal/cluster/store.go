@@ -44,6 +44,7 @@ type store struct {
 	refused   lastAppendError // the error of the latest log append
 }
 
+// openStore opens Raft's log, stable store and snapshots in cfg.Dir. stalls detects writes that hang.
 func openStore(cfg Config, stalls *stall.Detector, log hclog.Logger) (*store, error) {
 	s := &store{dir: cfg.Dir, path: inDir(cfg.Dir, databaseName), inMemory: cfg.testing.inMemory}
 	if s.inMemory {
@@ -110,6 +111,7 @@ func (s *store) isJoining() bool {
 	return !errors.Is(err, fs.ErrNotExist) // in doubt, no vote
 }
 
+// setJoining durably creates or removes the marker file which says that this node is still joining the cluster.
 func (s *store) setJoining(joining bool) error {
 	if s.inMemory {
 		return nil

@@ -115,6 +115,7 @@ func (s *tlsStreamLayer) acceptLoop() {
 	}
 }
 
+// handshake runs the TLS handshake of an incoming connection, verifies the peer, and queues the connection for Accept.
 func (s *tlsStreamLayer) handshake(raw net.Conn) {
 	conn := tls.Server(raw, s.server)
 	if !s.track(conn, "") {
@@ -211,12 +212,14 @@ func (s *tlsStreamLayer) disconnectAll() {
 	}
 }
 
+// allowConnections lets the node connect to its peers again after it has disconnected itself.
 func (s *tlsStreamLayer) allowConnections() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.isCut = false
 }
 
+// isDisconnected reports whether this node has disconnected itself from its peers.
 func (s *tlsStreamLayer) isDisconnected() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -46,6 +46,7 @@ type reporter struct {
 	reported         bool            // true once a watcher has accepted a report
 }
 
+// newReporter returns a reporter that tells the watchers which configs are applied (running). configs supplies their addresses.
 func newReporter(cfg Config, configs *source.Source, running *appliedConfigs, logger hclog.Logger) *reporter {
 	r := &reporter{applied: running, logger: logger, client: configs.Client(), refused: configs.Refusal, every: cfg.Report,
 		currentEndpoints: configs.Endpoints}

@@ -32,6 +32,7 @@ type appliedConfigs struct {
 	changed  chan struct{} // closed when serves is updated
 }
 
+// newAppliedConfigs returns an empty record of which config each output has applied. targets are the outputs' names.
 func newAppliedConfigs(targets []string) *appliedConfigs {
 	return &appliedConfigs{targets: targets, reportDue: make(chan struct{}, 1), on: map[string]*publish.Head{}, moved: map[string]time.Time{},
 		serves: map[string]*publish.Head{}, changed: make(chan struct{})}

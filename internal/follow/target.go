@@ -211,6 +211,7 @@ func (t *target) rollBack(ctx context.Context, old targetFile, version uint64, r
 
 func isBlank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }
 
+// readFile returns the content, mode and owner of the file at path, following symlinks. A missing file is no error.
 func readFile(path string) (targetFile, error) {
 	resolved, err := filepath.EvalSymlinks(path)
 	if errors.Is(err, fs.ErrNotExist) {

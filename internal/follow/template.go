@@ -43,6 +43,7 @@ func render(path string, d *publish.Document) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
+// templateFuncs returns the functions that an output template can call. They look up products in the published config d.
 func templateFuncs(d *publish.Document) template.FuncMap {
 	return template.FuncMap{
 		"product": func(name string) (publish.Product, error) {

@@ -240,6 +240,7 @@ func fenceEmptiedServer(ctx context.Context, cn *sql.Conn) error {
 // cloneStages lists the stages of a clone in order (MySQL manual, "The clone_progress Table").
 var cloneStages = []string{cloneDropStage, "FILE COPY", "PAGE COPY", "REDO COPY", "FILE SYNC", "RESTART", "RECOVERY"}
 
+// cloneDropStage is the stage of a MySQL clone in which the recipient's own data is removed.
 const cloneDropStage = "DROP DATA"
 
 // cloneStage is one row of performance_schema.clone_progress.

@@ -34,6 +34,7 @@ func (r LocalRoot) SetCommitDelay(ctx context.Context, socket string, d topology
 	})
 }
 
+// withSession calls do with a connection as root, without a password, to the local server's Unix socket, within localRootTimeout.
 func (LocalRoot) withSession(ctx context.Context, socket string, do func(context.Context, *sql.DB) error) error {
 	ctx, cancel := context.WithTimeout(ctx, localRootTimeout)
 	defer cancel()

@@ -26,6 +26,7 @@ func (l linkState) receiverRuns() bool {
 	return l.receiver == topology.On || l.receiver == topology.Connecting
 }
 
+// queryLinkState reads the state and TLS settings of the server's replication channel. Without a channel it returns the zero value.
 func queryLinkState(ctx context.Context, cn *sql.Conn) (l linkState, err error) {
 	err = cn.QueryRowContext(ctx, linkSQL).Scan(&l.receiver, &l.applies, &l.slowHeartbeat, &l.errorNumber,
 		&l.tls.On, &l.tls.Verify, &l.tls.CA, &l.tls.Cert, &l.tls.Key, &l.tls.Optional)

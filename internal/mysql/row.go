@@ -57,6 +57,7 @@ type rowScanner struct {
 	err    error
 }
 
+// next returns the value of the row's next column, or nil after the last.
 func (r *rowScanner) next() driver.Value {
 	if r.taken++; r.taken > len(r.values) {
 		return nil

@@ -42,6 +42,7 @@ type Notice struct {
 	expires time.Time
 }
 
+// The actions of a notification: trigger when an incident begins, and resolve when it ends.
 const (
 	trigger = "trigger"
 	resolve = "resolve"

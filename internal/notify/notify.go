@@ -175,6 +175,7 @@ func (n *Notifier) pollStatus(ctx context.Context, seen *atomic.Pointer[incident
 	}
 }
 
+// recordInJournal commits a change of the incidents to the Raft journal. It is no error if an earlier leader has recorded it.
 func (n *Notifier) recordInJournal(ctx context.Context, news journal.IncidentChange) error {
 	_, err := n.Journal.Propose(ctx, journal.Command{At: time.Now(), Actor: "failoverd", News: &news})
 	if errors.Is(err, journal.ErrStale) {

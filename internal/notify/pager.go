@@ -38,6 +38,7 @@ const (
 	outcomeWait = 3 * time.Second
 )
 
+// newAlertScheduler returns a scheduler that decides when the receiver t is told to open and close its alerts.
 func newAlertScheduler(t Target) *alertScheduler {
 	return &alertScheduler{Target: t, firing: map[uint64]firingAlert{}}
 }

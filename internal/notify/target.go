@@ -35,6 +35,7 @@ type Target struct {
 	Secret string
 }
 
+// subscribesTo reports whether the receiver wants notifications of this kind about product. An empty product passes any product filter.
 func (t Target) subscribesTo(kind, product string) bool {
 	return slices.Contains(t.News, kind) && (len(t.Products) == 0 || product == "" || slices.Contains(t.Products, product))
 }

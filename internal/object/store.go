@@ -81,6 +81,7 @@ type Condition struct {
 	etag string
 }
 
+// conditionKind says when a write may proceed: always, if the object is absent, or if its ETag matches.
 type conditionKind int
 
 const (
@@ -195,8 +196,10 @@ type Deleted struct {
 	// First is the ID of the version that was written first, and Size is its size.
 	First string
 	Size  int64
-	// Markers are the version IDs of the delete markers. Over are the IDs of the versions written over the first. Both are newest first.
-	Markers, Over []string
+	// Markers are the version IDs of the S3 delete markers that hide the object, newest first.
+	Markers []string
+	// Over are the IDs of the later versions, which overwrote the first, newest first.
+	Over []string
 	// At is when the object was last deleted or overwritten, by the store's clock.
 	At time.Time
 }

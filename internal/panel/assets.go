@@ -31,6 +31,7 @@ var assetHashes = func() map[string]string {
 	return out
 }()
 
+// must panics if err, from reading the embedded files, is not nil.
 func must(err error) {
 	if err != nil {
 		panic(err) // the program was built without its files

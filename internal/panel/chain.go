@@ -158,6 +158,7 @@ type serverState struct {
 	Why string
 }
 
+// serverStateOf returns how the panel shows a MySQL server's state: a CSS class, a few words and the reason.
 func serverStateOf(s api.Server) serverState {
 	switch {
 	case s.Stuck:

@@ -62,6 +62,7 @@ type leaderStatus struct {
 	Ago int64
 }
 
+// leaderStatusView returns the template data that says whether the page is live, the watchers have no leader, or contact is lost.
 func (v *pageRequest) leaderStatusView() any {
 	switch now := v.now; {
 	case now.lost != "":
@@ -103,8 +104,10 @@ type bannerProduct struct {
 	FailedOver  bool
 }
 
+// maxBannerProducts is how many products the banner of problems names. It only counts the others.
 const maxBannerProducts = 3
 
+// problemBannerView returns the template data for the banner of what needs an operator: products, held failovers and silent watchers.
 func (v *pageRequest) problemBannerView() problemBanner {
 	out := problemBanner{Brake: v.now.Brake.Holds && v.person.Sees("")}
 	for _, p := range v.visibleProducts() {
@@ -128,6 +131,7 @@ type navItem struct {
 	Current    bool
 }
 
+// navItems returns the links of the navigation bar. current is the path of the page that is shown.
 func navItems(current string) []navItem {
 	var out []navItem
 	for _, one := range allPages() {

@@ -137,6 +137,7 @@ func (g graphsView) Legend() (out []legendItem) {
 	return out
 }
 
+// newGraph returns the SVG graph of the time series s. u formats the values and sets the smallest scale.
 func newGraph(title string, s api.Series, u graphUnit) graph {
 	g := graph{Title: title, Now: "unknown", Width: len(s.Peaks)}
 	if s.Current != nil {

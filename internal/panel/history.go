@@ -41,6 +41,7 @@ const maxHistoryRows = 100
 // viewTimeout limits the API requests for page content that is loaded once and not updated live.
 const viewTimeout = 5 * time.Second
 
+// historyView returns the template data of the history page, newest entry first, filtered by the URL's query and the user's access.
 func historyView(v *pageRequest) (any, error) {
 	entries, err := v.fetchHistory()
 	if err != nil {

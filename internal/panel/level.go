@@ -98,6 +98,7 @@ func headlineOf(p api.Product) judgement {
 	return j
 }
 
+// verdictTitle returns the heading for a product's health verdict: its rule's title, or else the rule's name.
 func verdictTitle(v topology.Verdict) string {
 	return cmp.Or(v.Row().Title, strings.ReplaceAll(string(v.Rule), "-", " "))
 }

@@ -98,6 +98,7 @@ func (m machine) matches(search string) bool {
 	return api.ContainsWords(text, search)
 }
 
+// summarizeZones counts each zone's servers, masters and machines, and lists the products that the loss of the zone would harm.
 func summarizeZones(products []product, zones []string) []zoneSummary {
 	out := make([]zoneSummary, len(zones))
 	all, hosts := 0, map[[2]string]bool{}

@@ -170,6 +170,7 @@ func (c *serverOption) dryRun(ctx context.Context, client *api.Client, o request
 	}
 }
 
+// refusalReasons returns the reasons that an API error lists, or else its message alone.
 func refusalReasons(err error) []string {
 	if e := toAPIError(err); len(e.Reasons) > 0 {
 		return e.Reasons
@@ -253,6 +254,7 @@ func (o requestKind) submit(ctx context.Context, client *api.Client, a requestIn
 	return "/plans/" + strconv.FormatUint(reply.Plan.ID, 10), err
 }
 
+// logRefusal logs that the user's request of kind o was refused with err.
 func (p *panel) logRefusal(v *pageRequest, o requestKind, err error) {
 	p.Logger.Warn("panel request refused", "person", v.person.Name, "order", o.name, "product", v.PathValue("product"), "from",
 		v.RemoteAddr, "error", err)

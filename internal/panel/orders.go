@@ -158,6 +158,7 @@ func serversWhere(fits func(api.Server) bool) func(product) []api.Server {
 	}
 }
 
+// promotableServers returns the product's standby master and ordinary replicas. It does not check their health.
 func promotableServers(p product) []api.Server {
 	return serversWhere(func(s api.Server) bool { return s.Seat == topology.Candidate || s.Seat == topology.Slave })(p)
 }

@@ -118,6 +118,7 @@ func New(cfg Config) http.Handler {
 // maxStatusAge is how old the cached status may be when a page is loaded.
 const maxStatusAge = time.Second
 
+// newPageRequest combines r with its logged-in user and with now, the cluster status from which the page is rendered.
 func (p *panel) newPageRequest(r *http.Request, now *statusSnapshot) *pageRequest {
 	return &pageRequest{panel: p, Request: r, person: login.PersonOf(r.Context()), now: now}
 }
@@ -195,6 +196,7 @@ func (p *panel) renderPage(w http.ResponseWriter, v *pageRequest, status int, on
 	p.writeLayout(w, v.Request, status, v.newLayoutData(one, pieces, body.String()))
 }
 
+// writeLayout sends f as an HTML page with the HTTP status. An htmx request gets it without the page frame, unless f.Updates is set.
 func (p *panel) writeLayout(w http.ResponseWriter, r *http.Request, status int, f layoutData) {
 	var out bytes.Buffer
 	name := "layout"
@@ -216,6 +218,7 @@ func (p *panel) renderError(w http.ResponseWriter, r *http.Request, err error) {
 	p.renderErrorStatus(w, r, toAPIError(err).Status(), toAPIError(err))
 }
 
+// renderErrorStatus sends a page that explains the error why, with the HTTP status.
 func (p *panel) renderErrorStatus(w http.ResponseWriter, r *http.Request, status int, why *api.Error) {
 	var body bytes.Buffer
 	if err := templates.ExecuteTemplate(&body, "refusal", why); err != nil {

@@ -34,6 +34,7 @@ type partCache struct {
 	swept uint64 // the number of the status snapshot at the last eviction
 }
 
+// partKey identifies a cached HTML element of a page. audience separates the versions that different users or pages get.
 type partKey struct{ id, template, audience string }
 
 // cachedPart is the cached HTML of a live-updated element, with the data (view) from which it was rendered.

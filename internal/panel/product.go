@@ -92,6 +92,7 @@ func productParts(v *pageRequest) []livePart {
 	}
 }
 
+// newProductView returns the template data of a product's page. now is the cluster status from which it is rendered.
 func newProductView(p product, now *statusSnapshot) productView {
 	above := &shownSentences{servers: p.Servers}
 	head := newVerdictView(p, now.at)
@@ -119,6 +120,7 @@ func newProductView(p product, now *statusSnapshot) productView {
 	return productView{head, plan, newChainView(p.Product, now.zones, above), above}
 }
 
+// newVerdictView returns the template data for the product's health verdict and summary.
 func newVerdictView(p product, now time.Time) verdictView {
 	return verdictView{Name: p.Name, Mode: modeLabel(p.Product), judgement: p.judgement, Pause: p.Pause, Scheduled: p.Scheduled,
 		Answers: newSummaryView(p.Summary, now)}
@@ -177,6 +179,7 @@ type explanationKey struct {
 	Plan                        uint64
 }
 
+// explanationKeyOf returns the values whose change makes the browser reload the explanation of p's health verdict.
 func explanationKeyOf(p product) explanationKey {
 	out := explanationKey{Address: productURL(p.Name, "explanation"), Rule: string(p.Verdict.Rule), Server: p.Verdict.Server,
 		Mode: modeLabel(p.Product)}
@@ -207,6 +210,7 @@ type probeTable struct {
 	Rows     []probeTableRow
 }
 
+// probeTableRow shows what each watcher's probe found at one server. Address is the URL of the server's page.
 type probeTableRow struct {
 	Server, Address string
 	Cells           []probeTableCell
@@ -241,6 +245,7 @@ func explanationView(v *pageRequest) (any, error) {
 	return out, nil
 }
 
+// newProbeTable returns the table of whether each server answers each watcher. views holds each watcher's probe results.
 func newProbeTable(product string, views []topology.View) probeTable {
 	var out probeTable
 	names := map[string]bool{}

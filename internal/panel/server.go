@@ -76,6 +76,7 @@ type serverHeader struct {
 	Level          level
 }
 
+// newServerHeader returns the template data for the top of server s's page. zones lists all zones, to pick the color of the server's zone.
 func newServerHeader(p product, s api.Server, zones []string) serverHeader {
 	out := serverHeader{Product: p.Name, Name: s.Name, Addr: s.Addr(), Seat: string(s.Seat), Zone: s.Zone, ZoneClass: zoneClass(s.Zone, zones),
 		State: serverStateOf(s), Level: p.judgement.Level, Verdict: p.First()}
@@ -224,6 +225,7 @@ func describeSemiSync(s api.Server, probe *api.Probe) string {
 // gtidsView holds a server's GTID sets. They are a separate live part, because they change with each commit.
 type gtidsView struct{ Executed, Unapplied, Purged string }
 
+// newGTIDsView returns the probe's executed, unapplied and purged GTIDs for display, or nil if probe is nil.
 func newGTIDsView(probe *api.Probe) *gtidsView {
 	if probe == nil {
 		return nil

@@ -36,6 +36,7 @@ func watchersParts(v *pageRequest) []livePart {
 	}}}
 }
 
+// memberState returns how the panel shows watcher w's state in the Raft cluster. presence says whether w answers.
 func memberState(w api.Watcher, presence api.Presence) serverState {
 	switch {
 	case w.CannotStore != "":
@@ -69,6 +70,7 @@ type watcherRow struct {
 	Hears []string
 }
 
+// watchersView asks each watcher for its own status, and returns the template data of the watchers page.
 func watchersView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), 2*time.Second)
 	defer cancel()

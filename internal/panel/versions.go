@@ -40,6 +40,7 @@ type fieldChange struct{ What, Before, After string }
 
 const maxVersionsShown = 50
 
+// versionsView returns the template data of the page that lists and compares the versions of the published config.
 func versionsView(v *pageRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(v.Context(), viewTimeout)
 	defer cancel()

@@ -113,6 +113,7 @@ func (p *reloadingPair) statFiles() (v [2]fileVersion, err error) {
 	return v, nil
 }
 
+// read loads the certificate and its key from their files, and checks that the certificate is valid now.
 func (p *reloadingPair) read() (*tls.Certificate, error) {
 	certPEM, err := textfile.Read(p.certPath)
 	if err != nil {

@@ -148,9 +148,9 @@ func resetDelaySteps(p *topology.Assessment, name string) []Step {
 	return []Step{back}
 }
 
-// planBurn plans committing empty transactions under the GTIDs of a rebuilt server's old errant transactions, so that it cannot reuse them.
-// The plan runs once the server is in rotation, because the server may be the only possible semi-sync replica for those commits. The server
-// is not promoted until the plan is done.
+// planBurn plans to "burn" the GTIDs of the errant transactions that server name had before it was rebuilt: the master commits an empty
+// transaction under each, so that the GTID cannot be reused. The plan runs once the rebuilt server is in rotation, because it may be the
+// only semi-sync replica that can acknowledge those commits. The rebuilt server is not promoted until the plan is done.
 func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }

@@ -136,8 +136,9 @@ func drain(ctx context.Context, server Server, timeout time.Duration) (string, e
 	return fmt.Sprintf("applied %d transactions", pending.Count()), nil
 }
 
-// feedTarget makes the promotion target fetch every acknowledged write. It must fetch from Step.Need stopped semi-sync replicas, and also
-// fetches from the other survivors where it can. It returns a history message.
+// feedTarget makes the server that is being promoted fetch every acknowledged write from the other replicas. It fails unless that server
+// ends up with all that s.step.Need of the stopped semi-sync replicas hold, and with every GTID known to be committed. It also fetches from
+// the other surviving replicas where it can. It returns a message for the history.
 func feedTarget(ctx context.Context, s stepContext) (string, error) {
 	info, target, err := s.lookup(s.step.Server)
 	if err != nil {

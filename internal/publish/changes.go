@@ -60,6 +60,7 @@ func RequestDelta(r *http.Request, has []byte) {
 	r.Header.Set(DictionaryHeader, dictionaryHeaderValue(sum[:]))
 }
 
+// dictionaryHeaderValue formats the hash sum for the Available-Dictionary HTTP header: base64 between colons.
 func dictionaryHeaderValue(sum []byte) string {
 	return ":" + base64.StdEncoding.EncodeToString(sum) + ":"
 }

@@ -138,6 +138,7 @@ func (s signature) trailer() []byte {
 	return []byte(signatureMember[1:] + string(line) + documentEnd)
 }
 
+// newHead bundles the config d with body, its signed bytes, their SHA-256, and the ID of the signing key.
 func newHead(d *Document, body []byte, keyID string) *Head {
 	sum := sha256.Sum256(body)
 	return &Head{Document: d, Bytes: body, Hash: "sha256:" + hex.EncodeToString(sum[:]), KeyID: keyID}

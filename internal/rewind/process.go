@@ -18,6 +18,7 @@ type procFS string
 // proc is this host's proc file system.
 const proc procFS = "/proc"
 
+// path returns the path of the file name in the /proc directory of process pid.
 func (p procFS) path(pid int, name string) string {
 	return filepath.Join(string(p), strconv.Itoa(pid), name)
 }

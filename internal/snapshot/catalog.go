@@ -92,8 +92,9 @@ func (t TableData) hasLostDeltas() bool {
 // damageByCatalog caches, by a catalog's SHA-256, whether its snapshot lacks changed rows. Catalogs are large, and pruning lists hourly.
 var damageByCatalog sync.Map
 
-// findLostDeltas returns the text for Manifest.Damage if a snapshot of an old release lacks some changed rows, or "". It reads the catalog
-// only if the snapshot can have that fault. It ignores a missing or damaged catalog: another store may have it.
+// findLostDeltas checks snapshot m for a bug of releases up to 0.3.0, which lost some deltas (changed rows) of incremental snapshots. It
+// returns a description of the damage, or "" if there is none. It reads m's catalog (list of stored objects) only if m can have the bug.
+// A missing or damaged catalog also gives "": another store may have it.
 func findLostDeltas(ctx context.Context, store object.Store, codec *Codec, m Manifest) (string, error) {
 	if m.Checked || m.Full || m.Sealed() {
 		return "", nil

@@ -93,6 +93,7 @@ type Address struct {
 	Here string `json:"here,omitempty"`
 }
 
+// addressKey returns the object key of the record that points to a product's backup store.
 func addressKey(product string) string { return Prefix(product) + "address.json" }
 
 // ReadAddress reads the record that points to a product's backup store. The error is object.ErrNotFound if there is none, or ErrDamaged.

@@ -39,7 +39,8 @@ func (r Retention) String() string {
 // PartialRetention is a Retention in which only some periods are configured. The others are nil.
 type PartialRetention struct{ All, Hourly, Daily *time.Duration }
 
-// Over returns base with the configured periods in place of its own. Three zeros mean DefaultRetention.
+// Over returns base with each period that p sets replaced by p's value. If All, Hourly and Daily then are all zero, it returns
+// DefaultRetention instead.
 func (p PartialRetention) Over(base Retention) Retention {
 	return cmp.Or(Retention{All: *cmp.Or(p.All, &base.All), Hourly: *cmp.Or(p.Hourly, &base.Hourly), Daily: *cmp.Or(p.Daily, &base.Daily)},
 		DefaultRetention)
@@ -208,7 +209,9 @@ func (h StoreContents) newestOn(timeline uint64, fits func(Manifest) bool) (Mani
 
 // hourOf and dayOf return the hourly and the daily retention bucket of a snapshot.
 func hourOf(m Manifest) string { return periodOf(m, "2006-01-02T15") }
-func dayOf(m Manifest) string  { return periodOf(m, "2006-01-02") }
+
+// dayOf returns the key that groups snapshot m with the others of its day.
+func dayOf(m Manifest) string { return periodOf(m, "2006-01-02") }
 
 // periodOf returns the retention bucket (hour or day, as the time layout selects) of a snapshot. Each timeline has its own buckets, and so
 // do physical backups.

@@ -56,6 +56,7 @@ func (ts Timelines) Get(number uint64) (Timeline, bool) {
 	return Timeline{}, false
 }
 
+// index returns the position of the backup timeline with this number in ts, or -1. Number 0 means the first timeline.
 func (ts Timelines) index(number uint64) int {
 	return slices.IndexFunc(ts, func(t Timeline) bool { return t.Number == max(number, FirstTimeline) })
 }

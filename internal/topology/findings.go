@@ -24,7 +24,8 @@ type ServerFindings struct {
 	CommitDelay CommitDelay `json:"commitDelay,omitzero"`
 }
 
-// Findings returns what the journal should record from the newest facts, and whether any of it is new.
+// Findings returns the probe results that must be stored in the Raft journal to outlast a restart or a change of leader, such as the roles
+// that a server is unfit for. news is true if they differ from what is stored already.
 func (p *Assessment) Findings() (_ Findings, news bool) {
 	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames()}
 	for _, e := range p.servers {

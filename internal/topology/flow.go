@@ -58,9 +58,9 @@ func (w *ThrottleWatch) Abandoned(setting CommitDelay, now time.Time) bool {
 	return now.Sub(w.since) >= abandonedAfter
 }
 
-// PacedCandidate returns the status probe of the candidate (the standby master) and the probe's age, if the master's commits should be
-// delayed as needed to keep the candidate's lag within MaxApplyLag. The facts are nil if slower commits would not help, or failoverd may
-// not act.
+// PacedCandidate returns the latest probe result of the standby master (the candidate) and the result's age, for flow control: delaying the
+// master's commits to keep the standby's lag within MaxApplyLag. It returns nil if flow control does not apply: no limit is set, failoverd
+// may not act, or slower commits would not help, as when replication is stopped.
 func (p *Assessment) PacedCandidate() (*Facts, Duration) {
 	candidate, _ := p.Chain.At(Candidate)
 	s, mf := p.seen[candidate.Name], p.masterFacts()

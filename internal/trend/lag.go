@@ -19,6 +19,7 @@ type Lag struct {
 // gtidHistory holds the master's GTID set at the times when it was seen to grow, the oldest first.
 type gtidHistory []gtidSample
 
+// gtidSample is the master's executed GTID set at one time.
 type gtidSample struct {
 	at       time.Time
 	executed topology.GTIDSet

@@ -31,6 +31,7 @@ const (
 	watcherTimeout = 10 * time.Second
 )
 
+// status returns the start time, requester and progress of this running data comparison.
 func (r *run) status() *Running {
 	return &Running{Began: r.began, Actor: r.request.Actor, Progress: r.Progress()}
 }

@@ -46,6 +46,7 @@ type Column struct {
 	Descending bool
 }
 
+// exists reports whether the server has the table. A missing table has no definition.
 func (t Table) exists() bool { return len(t.Definition) > 0 }
 
 // unchanged reports whether two probes of one server saw the same table with the same definition.

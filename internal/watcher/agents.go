@@ -45,20 +45,28 @@ type Followers interface {
 // noAgents stands in for the host agents, backup daemons, shutdown notices and web servers until SetAgents is called. It reports nothing.
 type noAgents struct{}
 
+// Guarded returns no servers: none has a host agent that can kill mysqld.
 func (noAgents) Guarded(topology.Chain) []string { return nil }
 
+// RelayLogFull returns no servers: no host agent reports a disk too full for the relay log.
 func (noAgents) RelayLogFull(topology.Chain) []string { return nil }
 
+// GuardFaults returns nil: no host agent reports that it cannot restart mysqld.
 func (noAgents) GuardFaults(topology.Chain) promote.GuardFaults { return nil }
 
+// Kill always fails: there is no host agent to kill mysqld.
 func (noAgents) Kill(context.Context, topology.Server, string) error { return errors.ErrUnsupported }
 
+// Backups reports that there is no backup to restore from.
 func (noAgents) Backups(string, time.Time) topology.Backups { return topology.Backups{} }
 
+// Stopping returns nil: no server has announced a shutdown of mysqld.
 func (noAgents) Stopping(string) map[string]string { return nil }
 
+// AnnounceSwitchover does nothing: there are no web servers to warn of a switchover.
 func (noAgents) AnnounceSwitchover(context.Context, string, uint64) string { return "" }
 
+// WithdrawSwitchover does nothing: no web server was warned of a switchover.
 func (noAgents) WithdrawSwitchover(string, uint64) {}
 
 // SetAgents connects the watcher to its host agents (guards), backup daemons (dumps), mysqld shutdown notices (stops) and web servers

@@ -222,6 +222,7 @@ func (s *serverProber) setMeasuresLag(shows bool) {
 	s.showsLag = shows
 }
 
+// measuresLag reports whether this replica's lag is read from the heartbeat table.
 func (s *serverProber) measuresLag() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

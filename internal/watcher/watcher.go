@@ -111,11 +111,11 @@ type Watcher struct {
 	refused      rejectedConfig // the latest config's version, and any error in its signature
 }
 
-// rejectedConfig records the journal's latest published config, and why its signature was rejected. why is nil if it was accepted.
+// rejectedConfig is the result of checking the signature of the latest published config. It is a rejection only if why is not nil.
 type rejectedConfig struct {
-	version uint64
-	why     error
-	at      time.Time
+	version uint64    // of the config
+	why     error     // why the signature was rejected, or nil
+	at      time.Time // when it was checked
 }
 
 // New returns a watcher. Create a Raft node with the watcher's state machine (Machine), then pass that node to Run.

@@ -52,6 +52,7 @@ func describeConsequence(u topology.Unmet) string {
 	return "Writes are not protected while such a server is " + joinRolesWithOr(u.Weakens)
 }
 
+// joinRolesWithOr lists the roles in the set as "a, b or c".
 func joinRolesWithOr(roles topology.Role) string {
 	text := roles.String()
 	if last := strings.LastIndex(text, ", "); last >= 0 {

@@ -31,6 +31,7 @@ func (h *handler) reportRestore(_ context.Context, c *call, ask wire.Refilling) 
 	return api.Ack{OK: true}, h.Control.ReportRestore(c.product(), ask)
 }
 
+// requestSnapshot handles the request to take a backup of a product now.
 func (h *handler) requestSnapshot(ctx context.Context, c *call, _ struct{}) (any, error) {
 	return h.Control.RequestSnapshot(ctx, c.product())
 }

@@ -19,6 +19,7 @@ type endpoint struct {
 // query maps the name of each query parameter to its description in the OpenAPI document.
 type query map[string]string
 
+// withQuery returns a copy of e with q, the descriptions of its query parameters for the OpenAPI document.
 func (e endpoint) withQuery(q query) endpoint {
 	e.query = q
 	return e

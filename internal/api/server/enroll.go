@@ -6,6 +6,7 @@ import (
 	"github.com/failoverd/failoverd/internal/api"
 )
 
+// listTokens handles the request for the tokens with which new hosts enroll.
 func (h *handler) listTokens(context.Context, *call) (any, error) { return h.Control.Tokens(), nil }
 
 func (h *handler) listHosts(context.Context, *call) (any, error) {

@@ -19,6 +19,7 @@ type Notifier interface {
 	metrics.Notifier
 }
 
+// testNotify sends a test notification to the receiver ask.Target, or to all receivers if that is empty.
 func (h *handler) testNotify(ctx context.Context, _ *call, ask api.TestRequest) (any, error) {
 	var names []string
 	if h.Notifier != nil {

@@ -30,6 +30,7 @@ func (h *handler) getVerifyState(_ context.Context, c *call) (any, error) {
 	return h.Control.Verification(c.product())
 }
 
+// cancelVerify handles the request to stop comparing a product's replicas with its master.
 func (h *handler) cancelVerify(_ context.Context, c *call) (any, error) {
 	return api.Ack{OK: true}, h.Control.CancelVerify(c.caller(), c.product())
 }

@@ -33,6 +33,7 @@ func (h *handler) listRevocations(context.Context, *call) (any, error) {
 	return h.Control.Revocations(), nil
 }
 
+// revoke handles the request to revoke certificates.
 func (h *handler) revoke(ctx context.Context, c *call, ask api.RevokeRequest) (any, error) {
 	return h.Control.Revoke(ctx, c.caller(), ask, h.Certificates.contacts())
 }

@@ -57,6 +57,7 @@ func (k *CascadeMarker) Mark(ctx context.Context, t search.Transaction) {
 	k.keys.Mark(t)
 }
 
+// loadForeignKeys reads the foreign keys from the schema of snapshot s into k.
 func (k *CascadeMarker) loadForeignKeys(ctx context.Context, s snapshot.StoredSnapshot) error {
 	from, m, err := k.repository.Load(ctx, s)
 	if err != nil {

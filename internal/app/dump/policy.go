@@ -36,6 +36,7 @@ type policyStores struct {
 	followed *snapshot.Policy
 }
 
+// newPolicyStores opens the backup stores in cfg, for reading and writing the backup policy.
 func newPolicyStores(ctx context.Context, cfg config.Dump) (*policyStores, error) {
 	p := &policyStores{cfg: cfg, open: map[string]object.Store{},
 		configured: snapshot.ConfiguredPolicy{Retention: snapshot.PartialRetention(cfg.Retention), Recipients: cfg.Encryption.Recipients}}

@@ -14,6 +14,7 @@ import (
 // mysqlStartTimeout is how long MySQL may take to start, as after a clone.
 const mysqlStartTimeout = 2 * time.Minute
 
+// optionDirs are the directories where MySQL packages keep additional option files. The first that exists is used.
 var optionDirs = []string{"/etc/mysql/mysql.conf.d", "/etc/mysql/conf.d", rpmOptionDir}
 
 // optionDir returns the directory of MySQL's option files, or "".

@@ -41,6 +41,7 @@ func (d *database) planTLSKeys(p *Plan) {
 	}
 }
 
+// inDataDir returns the path of the file name in MySQL's datadir.
 func (d *database) inDataDir(name string) string {
 	return filepath.Join(d.facts.Variables["datadir"], name)
 }

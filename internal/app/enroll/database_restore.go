@@ -122,6 +122,7 @@ func (h *host) localAddress(facts local.Facts) string {
 	return "127.0.0.1"
 }
 
+// restoreBackup restores the backup into the local MySQL server through a restore account, then records the success in a marker file.
 func (d *database) restoreBackup(ctx context.Context) error {
 	if !exists(restorerOptions) {
 		if err := d.createRestoreAccount(ctx); err != nil {

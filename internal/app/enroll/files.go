@@ -33,6 +33,7 @@ const (
 	serviceUser = "failoverd"
 )
 
+// etcPath returns the path of name under /etc/failoverd.
 func etcPath(name ...string) string { return filepath.Join(etcDir, filepath.Join(name...)) }
 
 // The permissions of the written files. A file with the mode forService belongs to the group of serviceUser.

@@ -15,6 +15,7 @@ import (
 // storeTimeout limits the object store requests of one step.
 const storeTimeout = 30 * time.Second
 
+// readSigningKey reads this host's private key for signing the published config.
 func readSigningKey() (publish.PrivateKey, error) {
 	pem, err := os.ReadFile(etcPath("publish.key"))
 	if err != nil {

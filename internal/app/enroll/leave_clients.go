@@ -17,8 +17,10 @@ type socket struct {
 	program, pid string
 }
 
+// socketOwner captures the program's name and the PID in a line that ss prints.
 var socketOwner = regexp.MustCompile(`users:\(\("(.*?)",pid=(\d+)`)
 
+// parseSockets returns the TCP and Unix stream sockets in listing, the output of ss.
 func parseSockets(listing string) (all []socket) {
 	for line := range strings.Lines(listing) {
 		var s socket
@@ -45,6 +47,7 @@ func (s socket) listensOn(end string) bool {
 	return end == s.local || port == other && slices.Contains([]string{"*", "0.0.0.0", "[::]"}, host)
 }
 
+// splitHostPort splits one end of a connection, as ss prints it, at the last colon.
 func splitHostPort(end string) (host, port string) {
 	at := strings.LastIndex(end, ":")
 	return end[:max(at, 0)], end[at+1:]

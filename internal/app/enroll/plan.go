@@ -40,10 +40,12 @@ type Console interface {
 	Done(text string)
 }
 
+// addStep appends a step to the plan. text describes it to the operator, and do carries it out.
 func (p *Plan) addStep(text string, do func(context.Context) error) {
 	p.Steps = append(p.Steps, Step{Text: text, do: do})
 }
 
+// warn adds a warning for the operator to the plan.
 func (p *Plan) warn(format string, args ...any) {
 	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
@@ -64,6 +66,7 @@ func (e *StepError) Error() string { return e.Step + ": " + e.Err.Error() }
 // Unwrap returns the cause.
 func (e *StepError) Unwrap() error { return e.Err }
 
+// run carries out the steps in order and reports each finished one to console. It stops at the first failure, with a *StepError.
 func (p *Plan) run(ctx context.Context, console Console) error {
 	for _, step := range p.Steps {
 		err := ctx.Err()

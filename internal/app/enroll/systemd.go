@@ -116,6 +116,7 @@ func (u unit) systemctl(ctx context.Context, verb string) error {
 	return nil
 }
 
+// errorWithLog returns err with the last lines of the systemd unit's log appended.
 func (u unit) errorWithLog(ctx context.Context, err error) error {
 	log, _ := runCommand(ctx, "journalctl", "--unit", string(u), "--lines", "8", "--output", "cat", "--no-pager")
 	return fmt.Errorf("%w\n%s", err, log)

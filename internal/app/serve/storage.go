@@ -24,6 +24,7 @@ type diskReport struct {
 	at time.Time
 }
 
+// record stores s as the latest disk status of the watcher id.
 func (r *diskReports) record(id string, s api.Storage) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

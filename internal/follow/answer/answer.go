@@ -125,4 +125,5 @@ func preferZone(servers []publish.Server, zone string) []publish.Server {
 	return inside
 }
 
+// addr returns the server's address as HOST:PORT.
 func addr(s publish.Server) string { return net.JoinHostPort(s.Host, strconv.Itoa(s.Port)) }

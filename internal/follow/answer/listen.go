@@ -52,6 +52,7 @@ func Listen(addresses []string) (listeners []net.Listener, err error) {
 	return listeners, nil
 }
 
+// listen listens on a Unix socket if address is an absolute path, and on TCP otherwise.
 func listen(address string) (net.Listener, error) {
 	if err := CheckAddress(address); err != nil {
 		return nil, err

@@ -100,6 +100,7 @@ func (c *Config) awaitIdle(ctx context.Context, b backend, line slot) error {
 	}
 }
 
+// readBackend reads the state of one HAProxy backend. A backend without servers is an error.
 func (c *Config) readBackend(ctx context.Context, backend string) (backendState, error) {
 	states, err := c.read(ctx, backend)
 	if err == nil && len(states[backend].slots) == 0 {

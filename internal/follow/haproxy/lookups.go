@@ -25,6 +25,7 @@ type hostResolver struct {
 	stop  func()
 }
 
+// hostLookup is one DNS lookup of host, running or finished.
 type hostLookup struct {
 	host  string
 	done  chan struct{} // closed when found and err are set

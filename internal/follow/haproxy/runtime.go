@@ -93,6 +93,7 @@ func (c *Config) read(ctx context.Context, backends ...string) (states map[strin
 	return states, err
 }
 
+// readOnce makes one attempt to read the servers of the named backends from HAProxy. The result is keyed by backend name.
 func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]backendState, error) {
 	few := len(backends) <= maxBackendsByName
 	questions := []string{"show servers state"}
@@ -132,6 +133,7 @@ func (c *Config) readOnce(ctx context.Context, backends []string) (map[string]ba
 // row is a row of an HAProxy status table. Columns are looked up by name, because they differ between versions.
 type row struct{ columns, fields []string }
 
+// text returns the row's value in the named column, or "" if there is none.
 func (r row) text(column string) string {
 	if i := slices.Index(r.columns, column); i >= 0 && i < len(r.fields) {
 		return r.fields[i]

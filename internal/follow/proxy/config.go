@@ -80,6 +80,7 @@ type port struct {
 
 func (p port) isSocket() bool { return filepath.IsAbs(p.addr) }
 
+// ports returns the configured listen addresses, each with its purpose: the one for writes first, then the one for reads.
 func (c Config) ports() []port {
 	return slices.DeleteFunc([]port{{c.Writer, writes}, {c.Readers, reads}}, func(p port) bool { return p.addr == "" })
 }

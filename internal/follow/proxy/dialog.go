@@ -118,6 +118,7 @@ func (d *protocolTracker) expectsCommand() bool {
 
 func (d *protocolTracker) loggingIn() bool { return len(d.Awaited) > 0 && d.Awaited[0] == loginResult }
 
+// fromClient advances the protocol state by b, the next bytes that the client sent.
 func (d *protocolTracker) fromClient(b []byte) {
 	for len(b) > 0 && !d.Opaque {
 		m, rest, whole := d.Client.next(b)
@@ -125,6 +126,7 @@ func (d *protocolTracker) fromClient(b []byte) {
 	}
 }
 
+// fromServer advances the protocol state by b, the next bytes that the server sent.
 func (d *protocolTracker) fromServer(b []byte) {
 	for len(b) > 0 && !d.Opaque {
 		m, rest, whole := d.Server.next(b)

@@ -19,6 +19,7 @@ type Handover struct {
 	files  []*os.File
 }
 
+// handoverFormat is the version of the state that a proxy passes to its next process. Other versions are refused.
 const handoverFormat = 1
 
 // fileIndex is an index into Handover.files.
@@ -89,11 +90,13 @@ func (h *Handover) addConn(c net.Conn) fileIndex {
 	return h.addFile(f)
 }
 
+// addFile adds f to the open files that go to the next process, and returns its index.
 func (h *Handover) addFile(f *os.File) fileIndex {
 	h.files = append(h.files, f)
 	return fileIndex(len(h.files) - 1)
 }
 
+// file returns the handed-over file at index i, or nil if there is none.
 func (h *Handover) file(i fileIndex) *os.File {
 	if i < 0 || int(i) >= len(h.files) {
 		return nil
@@ -101,6 +104,7 @@ func (h *Handover) file(i fileIndex) *os.File {
 	return h.files[i]
 }
 
+// conn turns the handed-over file at index i into a network connection, and closes the file.
 func (h *Handover) conn(i fileIndex) (net.Conn, error) {
 	f := h.file(i)
 	if f == nil {

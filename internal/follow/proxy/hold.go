@@ -103,6 +103,7 @@ func closePolicyFor(age, drained, left time.Duration) closePolicy {
 	return atBoundary
 }
 
+// timeLeft returns the time until ctx's deadline: 0 if ctx is done, and the longest duration if it has no deadline.
 func timeLeft(ctx context.Context) time.Duration {
 	if ctx.Err() != nil {
 		return 0

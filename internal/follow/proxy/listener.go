@@ -53,6 +53,7 @@ const (
 	acceptPause = 100 * time.Millisecond
 )
 
+// newListener returns p's listener for the address at. It is not open yet, and has no server to route to.
 func newListener(p *Proxy, at port) *listener {
 	d := &listener{p: p, port: at, slots: make(chan struct{}, maxParallelDials), over: make(chan struct{}),
 		done:  make(chan struct{}),
@@ -83,6 +84,7 @@ func (d *listener) startAccepting(l net.Listener) {
 	d.serving.Go(func() { d.accept(l) })
 }
 
+// open starts listening on the port's TCP address or Unix socket.
 func (p port) open(ctx context.Context) (net.Listener, error) {
 	if p.isSocket() {
 		l, err := socket.Listen(p.addr)
@@ -105,6 +107,7 @@ func (p port) open(ctx context.Context) (net.Listener, error) {
 	return l, nil
 }
 
+// accept serves each client of l in its own goroutine until d is closed. It retries a failed Accept after a pause.
 func (d *listener) accept(l net.Listener) {
 	crowded := false
 	for {
@@ -301,6 +304,7 @@ func (d *listener) register(s *session, begun <-chan struct{}) bool {
 	return true
 }
 
+// unregister marks s as ended and removes it from the listener's open sessions.
 func (d *listener) unregister(s *session) {
 	s.ended.Store(true)
 	d.mu.Lock()

@@ -91,6 +91,7 @@ func (f *framer) next(b []byte) (m message, rest []byte, whole bool) {
 // atBoundary reports whether the stream is between two messages.
 func (f *framer) atBoundary() bool { return f.InHead == 0 && !f.Long }
 
+// payloadLength returns the payload length in head, the header of a MySQL packet.
 func payloadLength(head []byte) int { return int(head[0]) | int(head[1])<<8 | int(head[2])<<16 }
 
 // newPacket returns a MySQL packet with this sequence number and payload. The payload must be shorter than maxPayloadBytes.

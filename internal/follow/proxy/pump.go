@@ -63,6 +63,7 @@ func (s *session) isPauseError(err error) bool {
 	return s.parked.Load() && errors.Is(err, os.ErrDeadlineExceeded)
 }
 
+// copyToServer forwards the client's bytes to the server connection l, until either side ends or the session is paused.
 func (s *session) copyToServer(l *serverConn) {
 	buffer := make([]byte, pumpBuffer)
 	for flush(l, &s.unsent.ToServer) == nil { // else the other direction delivers the server's last words, and ends then
@@ -141,6 +142,7 @@ func (s *session) refuse(number byte, why string) {
 	s.sendFinalPacket(newErrorPacket(number, "failoverd: "+why))
 }
 
+// sendFinalPacket writes a last error packet to the client, unless packet is empty, and records whether that worked.
 func (s *session) sendFinalPacket(packet []byte) {
 	if len(packet) > 0 {
 		_ = s.client.SetWriteDeadline(time.Now().Add(errorWriteTimeout))

@@ -78,10 +78,12 @@ func (r route) String() string {
 	return strings.Join(addrs, ", ")
 }
 
+// same reports whether both routes have the same epoch (promotion counter), writer, servers and reason for having none.
 func (r route) same(other route) bool {
 	return r.epoch == other.epoch && r.writer == other.writer && r.why == other.why && slices.Equal(r.servers, other.servers)
 }
 
+// includes reports whether the route has a server at addr.
 func (r route) includes(addr string) bool {
 	return slices.ContainsFunc(r.servers, func(s server) bool { return s.addr == addr })
 }

@@ -37,6 +37,7 @@ type unsentBytes struct {
 	ToServer, ToClient []byte
 }
 
+// newSession returns a session for a client of d that goes to the MySQL server at addr.
 func newSession(d *listener, addr string) *session {
 	return &session{listener: d, addr: addr, began: time.Now(),
 		resumed: make(chan struct{}, 1), over: make(chan struct{}), stopped: make(chan struct{})}
@@ -105,6 +106,7 @@ func (s *session) cut() {
 	}
 }
 
+// isCut reports whether the session was aborted.
 func (s *session) isCut() bool {
 	select {
 	case <-s.over:

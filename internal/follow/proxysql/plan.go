@@ -92,6 +92,7 @@ func withoutAutoManaged(groups []group, taken []int) (left []group, err error) {
 	return slices.DeleteFunc(groups, func(g group) bool { return refused[g.product] }), err
 }
 
+// wants reports whether server s should be in this hostgroup.
 func (g group) wants(s address) bool { return slices.Contains(g.servers, s) }
 
 // isEnabled reports whether a desired server with this status needs no change. A reader that an operator drains counts as enabled.

@@ -78,6 +78,7 @@ func CheckTTL(ttl time.Duration) (why string) {
 // FullName returns a DNS name in canonical form: lower case, with a trailing dot.
 func FullName(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) + "." }
 
+// namePattern matches a DNS name in lower case with its final dot.
 var namePattern = regexp.MustCompile(`^([a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?\.)+$`)
 
 // Check validates the products' DNS names, which must be inside zone unless that is empty. It returns the invalid key and the reason.

@@ -14,6 +14,7 @@ type Stamp struct {
 	Version uint64 // the version of the config
 }
 
+// stampFormat is the text of the TXT record that names the config from which a product's DNS records were written.
 const stampFormat = "failoverd epoch=%d version=%d"
 
 func (s Stamp) String() string { return fmt.Sprintf(stampFormat, s.Epoch, s.Version) }
@@ -28,6 +29,7 @@ func (s Stamp) recordSet(n Names, ttl time.Duration) Set {
 	return Set{Name: stampName(n), Type: TXT, TTL: ttl, Values: []string{s.String()}}
 }
 
+// stampLabel begins the DNS name of the TXT record that names the config from which a product's records were written.
 const stampLabel = "_failoverd."
 
 // IsStamp reports whether a DNS name is the name of a Stamp (the TXT record with the config version). Only such names use TXT records, and

@@ -81,6 +81,7 @@ func diffSets(have, want []Set) (remove, add []Set) {
 	return remove, add
 }
 
+// describeChanges returns a line of text for each DNS record set in add, and for each in remove that is not replaced.
 func describeChanges(remove, add []Set) (changes []string) {
 	for _, s := range add {
 		changes = append(changes, s.String())

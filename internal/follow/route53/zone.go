@@ -50,6 +50,7 @@ type zone struct {
 
 var _ record.Zone = (*zone)(nil)
 
+// loadAWS loads the AWS SDK's default configuration, with a limit on the connect time and on the retry backoff.
 func loadAWS(ctx context.Context) (aws.Config, error) {
 	cfg, err := config.LoadDefaultConfig(ctx,
 		config.WithRetryer(func() aws.Retryer {
@@ -62,6 +63,7 @@ func loadAWS(ctx context.Context) (aws.Config, error) {
 	return cfg, nil
 }
 
+// newZone returns a rate-limited client for the Route 53 hosted zone id.
 func newZone(cfg aws.Config, id string) *zone {
 	cfg.Region = cmp.Or(cfg.Region, defaultRegion)
 	// The SDK would repeat a throttled request too, but outside of the pace and with pauses of up to maxBackoff.

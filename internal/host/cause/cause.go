@@ -94,6 +94,7 @@ func networkText(err error) string {
 // WithText returns an error that wraps err and has text as its message.
 func WithText(err error, text string) error { return &rewordedError{text, err} }
 
+// rewordedError wraps err, and has text as its message instead of err's.
 type rewordedError struct {
 	text string
 	err  error

@@ -51,6 +51,7 @@ func Name(text string) string {
 	return text
 }
 
+// cutMark ends a text that was truncated.
 const cutMark = "…"
 
 // Truncate shortens text to the given number of characters. A shortened text ends in "…".

@@ -7,4 +7,5 @@ import (
 	"os"
 )
 
+// memoryFile always fails: this system has no anonymous files in memory.
 func memoryFile(string) (*os.File, error) { return nil, errors.ErrUnsupported }

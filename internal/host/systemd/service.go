@@ -50,6 +50,7 @@ func Load(ctx context.Context, name string) (Service, error) {
 var supervisionPrefixes = []string{"Type", "Exec", "Restart", "Watchdog", "NotifyAccess", "FileDescriptorStore", "Timeout", "PIDFile",
 	"RemainAfterExit", "Standard"}
 
+// parseUnit reads the command and the other [Service] settings from text, the unit file of the systemd service name.
 func parseUnit(name string, text []byte) (Service, error) {
 	options, err := unit.DeserializeOptions(bytes.NewReader(text))
 	if err != nil {

@@ -73,6 +73,7 @@ func (d *decoder) decodeCustom(n *yaml.Node, own Unmarshaler, at *keyPath) *line
 	return lineErrorf(n.Line, at, "%v", err)
 }
 
+// decodeList decodes the YAML sequence n into the slice out. at is n's path in the file, for errors.
 func (d *decoder) decodeList(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if n.Kind != yaml.SequenceNode {
 		return lineErrorf(n.Line, at, "want a list such as [a, b], not %s", kindOf(n))
@@ -89,6 +90,7 @@ func (d *decoder) decodeList(n *yaml.Node, out reflect.Value, at *keyPath) *line
 	return nil
 }
 
+// decodeMap decodes the YAML mapping n into the map out. at is n's path in the file, for errors.
 func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	out.Set(reflect.MakeMap(out.Type()))
 	for pair := range slices.Chunk(n.Content, 2) {
@@ -103,6 +105,7 @@ func (d *decoder) decodeMap(n *yaml.Node, out reflect.Value, at *keyPath) *lineE
 	return nil
 }
 
+// decodeStruct decodes the YAML mapping n into the struct out, and rejects unknown keys. at is n's path in the file, for errors.
 func (d *decoder) decodeStruct(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	fields := d.fieldsOf(out.Type())
 	for pair := range slices.Chunk(n.Content, 2) {
@@ -139,6 +142,7 @@ func (d *decoder) fieldsOf(t reflect.Type) map[string]int {
 	return d.fields[t]
 }
 
+// decodeScalar decodes the single YAML value n into out. at is n's path in the file, for errors.
 func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value, at *keyPath) *lineError {
 	if n.Kind != yaml.ScalarNode {
 		return lineErrorf(n.Line, at, "want a single value, not %s: put it in quotes if it has brackets, or a colon before a space", kindOf(n))
@@ -199,6 +203,7 @@ func (d *decoder) warnInvisible(n *yaml.Node, at *keyPath) {
 	}
 }
 
+// warn records a warning about node n, whose path in the file is at. Warnings beyond maxWarnings are dropped.
 func (d *decoder) warn(n *yaml.Node, at *keyPath, format string, args ...any) {
 	if len(d.warnings) < maxWarnings {
 		d.warnings = append(d.warnings, lineErrorf(n.Line, at, format, args...))

@@ -24,6 +24,7 @@ type lineError struct {
 	syntax bool
 }
 
+// lineErrorf returns a formatted error about a line of a YAML file. at is the path of the key there, or nil.
 func lineErrorf(line int, at *keyPath, format string, args ...any) *lineError {
 	return &lineError{line: line, at: at, message: fmt.Sprintf(format, args...)}
 }

@@ -170,6 +170,7 @@ type limitReader struct {
 	limitErr *lineError // the limit that was exceeded, or nil
 }
 
+// errLimit stops the parser when a YAML file exceeds a limit. limitReader.limitErr says which.
 var errLimit = errors.New("past a limit")
 
 // Read gives the parser the next part of the current line, at most 512 bytes. It fails when the text has too many values.

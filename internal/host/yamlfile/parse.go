@@ -46,6 +46,7 @@ func parse(text []byte) ([]*yaml.Node, *lineError) {
 	}
 }
 
+// loadDocuments parses all YAML documents that m reads, within m's limits, and returns their root nodes.
 func loadDocuments(m *limitReader) (documents []*yaml.Node, err error) {
 	loader, err := yaml.NewLoader(m, yaml.WithPlugin(m))
 	for err == nil {

@@ -108,6 +108,7 @@ func checkNode(n *yaml.Node, at *keyPath, depth int) *lineError {
 	return nil
 }
 
+// tooManyEntries returns the error for a list or map n, at the path at, that has more than maxEntries entries.
 func tooManyEntries(n *yaml.Node, at *keyPath) *lineError {
 	return lineErrorf(n.Line, at, "a list or map has more than %d entries, which is the limit", maxEntries)
 }

@@ -96,6 +96,7 @@ func (f *File) ErrorAt(place, message string) error {
 	return f.formatError(&lineError{line: line, message: message})
 }
 
+// pathStepPattern matches one step of a key path: .'quoted key', .key or [index].
 var pathStepPattern = regexp.MustCompile(`\.'([^']*)'|\.([^.\[]+)|\[(\d+)\]`)
 
 // lookupKey returns a key of a mapping and its value, or nil for both.

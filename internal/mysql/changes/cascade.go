@@ -26,6 +26,7 @@ type cascades struct {
 	possible bool
 }
 
+// newCascades builds the graph of the tables' foreign keys, to find the changes that ON DELETE and ON UPDATE actions may cause.
 func newCascades(tables []snapshot.Table) *cascades {
 	c := &cascades{tables: map[snapshot.TableID][]snapshot.Table{}, graph: cascade.Graph{}, causes: map[cascade.Cause]bool{},
 		redefined: map[snapshot.TableID]bool{}}

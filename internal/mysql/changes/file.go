@@ -30,7 +30,8 @@ type FileWriter struct {
 
 const checksumBytes = replication.BinlogChecksumLength
 
-// Event writes the next event.
+// Event writes the next event, and begins a new file where one is due. It turns foreign key checks off in a delete event whose cascaded
+// changes are in the log already, so that a replay does not cascade a second time.
 func (w *FileWriter) Event(e binlog.Event) error {
 	if len(e.Raw) < replication.EventHeaderSize+checksumBytes+1 && e.Format || len(e.Raw) < replication.EventHeaderSize {
 		return fmt.Errorf("binary log: an event of %d bytes", len(e.Raw))

@@ -74,6 +74,7 @@ type collector struct {
 	uncheckedBytes int64                  // bytes of rows since the memory limit was last checked
 }
 
+// newCollector returns a collector of the rows that the wanted transactions changed in the tables of schema.
 func newCollector(wanted topology.GTIDSet, schema snapshot.Schema, memory snapshot.MemoryLimit) *collector {
 	g := &collector{wanted: wanted, schema: schema, memory: memory, cascades: newCascades(schema.Tables),
 		tables: map[snapshot.TableID]*snapshot.Table{}, decoders: map[uint64]*rowDecoder{}}
@@ -126,6 +127,7 @@ func (g *collector) addRawEvent(raw []byte) (more bool, err error) {
 	return !step.Ends || !g.found.Contains(g.wanted), nil
 }
 
+// parseAndAdd parses one raw binary log event, and records what it changed.
 func (g *collector) parseAndAdd(raw []byte) error {
 	e, err := g.parser.Parse(raw)
 	if err != nil {
@@ -134,6 +136,7 @@ func (g *collector) parseAndAdd(raw []byte) error {
 	return g.addEvent(e)
 }
 
+// addEvent records what one binary log event changed, including the events inside a compressed transaction.
 func (g *collector) addEvent(e *replication.BinlogEvent) error {
 	switch parsed := e.Event.(type) {
 	case *replication.TransactionPayloadEvent:
@@ -268,6 +271,7 @@ func (g *collector) decodeRows(table *snapshot.Table, e *replication.RowsEvent, 
 	return nil
 }
 
+// decoderFor returns the decoder for the rows of e, which belong to table. Decoders are cached by the event's table ID.
 func (g *collector) decoderFor(table *snapshot.Table, e *replication.RowsEvent) (l *rowDecoder, err error) {
 	if l = g.decoders[e.TableID]; l == nil {
 		if l, err = newRowDecoder(*table, e.Table); err == nil {

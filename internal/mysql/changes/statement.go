@@ -89,6 +89,7 @@ type mentionedNames struct {
 	certain  bool            // the statement could be tokenized reliably
 }
 
+// namesIn returns the words of statement q that may name a table or database, in lower case.
 func namesIn(q event.Query) mentionedNames {
 	tokens, certain := q.Tokens()
 	m := mentionedNames{names: map[string]bool{}, database: q.Database, certain: certain}
@@ -108,6 +109,7 @@ func (m mentionedNames) has(name string) bool {
 	return !m.certain || m.names[strings.ToLower(name)] || m.nonASCII && hasNonASCII(name)
 }
 
+// hasTable reports whether the statement may name table id: it has the table's name, and names or runs in its database.
 func (m mentionedNames) hasTable(id snapshot.TableID) bool {
 	return m.has(id.Name) && (strings.EqualFold(id.Database, m.database) || m.has(id.Database))
 }

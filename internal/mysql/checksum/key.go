@@ -40,6 +40,7 @@ func fromClause(t verify.Table) string {
 	return fmt.Sprintf("FROM %s AS t FORCE INDEX (%s)", t.Name, sqltext.Identifier(t.Index))
 }
 
+// keyEqualsSQL returns the SQL condition that columns have the values of key.
 func keyEqualsSQL(columns []verify.Column, key verify.Key) string {
 	parts := []string{"TRUE"}
 	for i, c := range columns {

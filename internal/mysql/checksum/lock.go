@@ -59,6 +59,7 @@ func (s snapshot) Close() { _ = s.release() } // the session is closed when it f
 // precomputedSum is the verify.Snapshot of a non-InnoDB table, whose checksum was taken at once.
 type precomputedSum verify.Sum
 
+// Sum returns r itself, a checksum that was computed earlier.
 func (r precomputedSum) Sum(context.Context) (verify.Sum, error) { return verify.Sum(r), nil }
 func (precomputedSum) Close()                                    {}
 

@@ -17,6 +17,7 @@ type heldTables struct {
 	scans       map[*scan]bool                      // the running SELECTs
 }
 
+// newHeldTables returns the lock tracker of a snapshot that has read none of tables yet. Tables whose engine stores no rows need no lock.
 func newHeldTables(tables []snapshot.Table) *heldTables {
 	h := &heldTables{held: map[snapshot.TableID]snapshot.Table{}, unread: map[snapshot.TableID]bool{},
 		spooledRows: map[snapshot.TableID][]batch{}, scans: map[*scan]bool{}}
@@ -37,6 +38,7 @@ func (h *heldTables) table(id snapshot.TableID) (t snapshot.Table, held bool) {
 	return t, held
 }
 
+// isHeld reports whether the snapshot must still keep table id locked.
 func (h *heldTables) isHeld(id snapshot.TableID) bool {
 	_, held := h.table(id)
 	return held

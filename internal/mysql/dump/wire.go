@@ -50,6 +50,7 @@ const unsignedFlag = 1 << 5
 
 var errProtocol = errors.New("the server's answer is not in the protocol")
 
+// newWire returns a client of the MySQL wire protocol on conn.
 func newWire(conn io.ReadWriter) *wire {
 	return &wire{conn: conn, buffer: make([]byte, receiveBytes)}
 }

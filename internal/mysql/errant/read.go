@@ -25,6 +25,7 @@ type extractor struct {
 	open    bool   // the present transaction is wanted and has not ended
 }
 
+// newExtractor returns an extractor that copies the wanted transactions out of a binary log: as events to binlog, and as text to sql.
 func newExtractor(wanted topology.GTIDSet, binlog *partWriter, sql *sqlWriter) *extractor {
 	parser := replication.NewBinlogParser()
 	parser.SetTimestampStringLocation(time.UTC)

@@ -148,6 +148,7 @@ func (w *rowFormatter) stringLiteral(i int, v string) string {
 // isUTF8 reports whether a collation ID of information_schema.COLLATIONS belongs to UTF-8 or ASCII.
 func isUTF8(id uint64) bool { return id == 11 || id == 65 || event.IsUTF8(uint16(id)) } // the first two are ascii
 
+// isLatin1 reports whether id is the ID of one of MySQL's latin1 collations.
 func isLatin1(id uint64) bool {
 	return slices.Contains([]uint64{5, 8, 15, 31, 47, 48, 49, 94}, id)
 }

@@ -28,6 +28,7 @@ func encryptPart(plain []byte, recipients []age.Recipient) (stored []byte, exten
 	return sealed.Bytes(), ".age", nil
 }
 
+// parseRecipients parses public keys for age encryption. It returns nil if there are none.
 func parseRecipients(keys []string) ([]age.Recipient, error) {
 	if len(keys) == 0 {
 		return nil, nil

@@ -96,6 +96,7 @@ func SequenceNumber(e *replication.BinlogEvent) int64 {
 	return 0
 }
 
+// asGTIDEvent returns e's GTID event, tagged or not, or nil if e is another kind of event.
 func asGTIDEvent(e *replication.BinlogEvent) *replication.GTIDEvent {
 	switch event := e.Event.(type) {
 	case *replication.GTIDEvent:
@@ -139,6 +140,7 @@ func (s *BoundaryTracker) handleQuery(query string) (Step, error) {
 	return Step{}, s.requireTransaction()
 }
 
+// endTransaction returns the Step for an event that ends the current transaction. It is an error if none is open.
 func (s *BoundaryTracker) endTransaction() (Step, error) {
 	err := s.requireTransaction()
 	s.inside = false

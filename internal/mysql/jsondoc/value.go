@@ -34,8 +34,9 @@ type Mark struct {
 	Type Type
 }
 
-// NeedsMark reports whether t, the MySQL type of the value token, would be lost in JSON text, and so needs a Mark (a type annotation). A
-// server reads whole numbers from 2^32 on as unsigned, and smaller ones as signed. Opaque values that SQL cannot recreate get no mark.
+// NeedsMark reports whether a JSON value needs a Mark (a type annotation), because its text, token, does not tell its MySQL type t. For an
+// integer the text is enough if MySQL would parse it as t: unsigned from 2^32 on, and signed below. The result is false for an Opaque value
+// that SQL cannot recreate.
 func NeedsMark(token []byte, t Type) bool {
 	switch t {
 	case Signed, Unsigned:

@@ -30,6 +30,7 @@ type rowFeed struct {
 	current, rest []byte // the buffer being read, and its unread part
 }
 
+// newRowFeed returns a feed that encodes rows, which belong to table t, as text for LOAD DATA.
 func newRowFeed(t snapshot.Table, rows restore.Rows) *rowFeed {
 	f := &rowFeed{text: newRowEncoder(t), rows: rows, full: make(chan []byte, 1), free: make(chan []byte, 2), quit: make(chan struct{})}
 	f.free <- make([]byte, 0, feedBytes+feedBytes/4)

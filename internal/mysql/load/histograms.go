@@ -42,6 +42,7 @@ func (s *Server) createHistograms(ctx context.Context, cn *sql.Conn, t snapshot.
 	return nil
 }
 
+// histogramStatement returns the ANALYZE TABLE statement that rebuilds histogram h of table t.
 func histogramStatement(t snapshot.Table, h snapshot.Histogram) string {
 	statement := fmt.Sprintf(histogramSQL, quoteID(t.ID()), sqltext.Identifier(h.Column), h.Buckets)
 	if h.AutoUpdate {

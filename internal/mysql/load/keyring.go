@@ -50,6 +50,7 @@ func (s *Server) fitEncryption(create string) string {
 	return withoutEncryption(create)
 }
 
+// withoutEncryption returns the CREATE statement create with its ENCRYPTION option turned off.
 func withoutEncryption(create string) string {
 	for _, clause := range []string{encrypted, strings.Replace(encrypted, "'Y'", "'y'", 1)} {
 		if at := indexUnquoted(create, clause); at >= 0 {

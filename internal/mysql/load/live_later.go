@@ -18,6 +18,7 @@ type tableElement struct {
 	item       string // the element's line in SHOW CREATE TABLE
 }
 
+// kindColumn is the kind of a tableElement that is a column.
 const kindColumn = "COLUMN"
 
 func (m tableElement) String() string {

@@ -359,6 +359,7 @@ func (p *planner) repointChildren() error {
 	return nil
 }
 
+// planAddForeignKey adds a step that creates foreign key k after the tables are restored.
 func (p *planner) planAddForeignKey(k foreignKey) {
 	p.After = append(p.After, step{Of: "foreign key " + k.Name + " of " + k.Child.String(), Done: errKeyNameTaken,
 		SQL: fmt.Sprintf(alterInPlace, quoteID(k.Child), k.addClause())})

@@ -165,6 +165,7 @@ func (s Script) newWriter(to io.Writer, purpose string) *scriptWriter {
 // comment writes an SQL comment. The caller quotes names with %q, so that none ends the line.
 func (w *scriptWriter) comment(text string) { fmt.Fprintf(w, "\n-- %s\n", text) }
 
+// statement writes sql to the script, followed by a semicolon and a line break.
 func (w *scriptWriter) statement(sql string) { fmt.Fprintf(w, "%s;\n", sql) }
 
 // compound writes a statement between DELIMITER lines, so that it may contain semicolons or end with a comment.

@@ -76,6 +76,7 @@ func (w *scriptWriter) writeGrants(late bool) {
 	}
 }
 
+// writeGrant writes a GRANT statement for account a, in parts that may each fail. A renamed privilege is tried under all its names.
 func (w *scriptWriter) writeGrant(a snapshot.Account, statement string) {
 	for _, part := range splitGrant(statement) {
 		later := successorGrants(part)

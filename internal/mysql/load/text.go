@@ -161,6 +161,7 @@ func appendTime(dst, v []byte) ([]byte, error) {
 	return appendClock(dst, hours, whole[6], whole[7], binary.LittleEndian.Uint32(whole[8:])), nil
 }
 
+// appendClock appends HH:MM:SS to dst, and the microseconds unless they are zero.
 func appendClock(dst []byte, hours int, minutes, seconds byte, micros uint32) []byte {
 	dst = appendPadded(dst, hours, 2)
 	dst = appendPadded(append(dst, ':'), int(minutes), 2)

@@ -12,6 +12,7 @@ import (
 // RestoreUser is the name of the temporary account through which a backup is restored.
 const RestoreUser = "failoverd_restore"
 
+// restoreAccountName returns the restore account at host as quoted SQL, 'user'@'host'.
 func restoreAccountName(host string) string {
 	return sqltext.String(RestoreUser) + "@" + sqltext.String(host)
 }

@@ -58,6 +58,7 @@ func (c Cloner) inspectDonor(ctx context.Context) (d donorInfo, err error) {
 	return d, c.checkPreconditions(d, here, free)
 }
 
+// queryDonor reads the global variables and the data size of the server to be cloned, and checks that it can be cloned.
 func (c Cloner) queryDonor(ctx context.Context) (donorInfo, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, donorQueryTimeout, fmt.Errorf("it did not answer within %s", donorQueryTimeout))
 	defer cancel()

@@ -17,6 +17,7 @@ type restoreState struct {
 	Unpacking bool `json:"unpacking,omitempty"`
 }
 
+// restoreStatePath returns the path of the file in dir that records an unfinished restore.
 func restoreStatePath(dir string) string { return filepath.Join(dir, "restore.json") }
 
 // Unfinished returns the name of the backup whose restore into dir did not finish, or "".
@@ -43,6 +44,7 @@ func readRestoreState(dir string) (u restoreState, err error) {
 	return u, nil
 }
 
+// writeRestoreState records the unfinished restore u in the server's directory, so that another attempt can resume it.
 func (s *Server) writeRestoreState(u restoreState) error {
 	text, err := json.Marshal(u)
 	if err != nil {

@@ -103,6 +103,7 @@ func (c *tokenCursor) parseNameList() (names []string) {
 	return names
 }
 
+// parseAction consumes the action after ON DELETE or ON UPDATE, such as CASCADE. It returns "" if there is none.
 func (c *tokenCursor) parseAction() Action {
 	for _, a := range []Action{Cascade, SetNull, SetDefault, Restrict, NoAction} {
 		if c.accept(string(a)) {

@@ -15,6 +15,7 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
+// planStartMessage returns the notification that the failover or switchover in plan has begun, with its reason.
 func planStartMessage(plan promote.Plan) journal.Message {
 	m := promotionStartMessage(Kind(plan.Kind), plan.Product, plan.From, plan.Target)
 	if m.Happened = asSentence(fmt.Sprintf("Master %s has failed: %s", plan.From, plan.Why)); plan.Kind == promote.Switchover {
@@ -31,6 +32,7 @@ func lateStartMessage(e journal.Entry) journal.Message {
 	return promotionStartMessage(Kind(e.What), e.Product, e.From, e.To)
 }
 
+// promotionStartMessage returns the notification that a failover or switchover (kind) from server from to server to has begun.
 func promotionStartMessage(kind Kind, product, from, to string) journal.Message {
 	return journal.Message{Subject: fmt.Sprintf("%s: %s from %s to %s began", product, kind, from, to),
 		Does: fmt.Sprintf("failoverd makes %s the master. A second message follows when that is over.", to)}
@@ -55,6 +57,7 @@ func promotionEndMessage(e journal.Entry) journal.Message {
 	return m
 }
 
+// skippedFailoverMessage returns the notification for history entry e, which says that a failover is due but is not carried out.
 func skippedFailoverMessage(e journal.Entry) journal.Message {
 	m := journal.Message{Subject: fmt.Sprintf("%s: a failover is due and is not done", e.Product),
 		Happened: asSentence(e.Why) + " " + asSentence("The failover is not done: "+strings.TrimPrefix(e.Outcome, "skipped: ")),
@@ -66,6 +69,7 @@ func skippedFailoverMessage(e journal.Entry) journal.Message {
 	return m
 }
 
+// quarantineMessage returns the notification that server s is quarantined: out of rotation because it has errant transactions.
 func quarantineMessage(chain topology.Chain, s topology.Server) journal.Message {
 	m := journal.Message{Subject: fmt.Sprintf("%s: %s is quarantined", chain.Product, s.Name), Happened: asSentence(s.Why),
 		Does: "failoverd saves what only this server has, and then replaces its data by a clone.",

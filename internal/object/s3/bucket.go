@@ -98,6 +98,7 @@ func (b *bucket) GetIfChanged(ctx context.Context, key, etag string) (object.Obj
 	return b.get(ctx, key, &etag)
 }
 
+// get reads the object key. With ifNoneMatch, an ETag, the store sends the object only if its ETag differs.
 func (b *bucket) get(ctx context.Context, key string, ifNoneMatch *string) (object.Object, error) {
 	if err := object.CheckKey(key); err != nil {
 		return object.Object{}, err
@@ -332,6 +333,7 @@ func isNetworkError(err error) bool {
 		errors.As(err, &sent) && strings.Contains(err.Error(), "request send failed")
 }
 
+// contentType returns the MIME type for an object key: JSON if it ends in .json, and binary otherwise.
 func contentType(key string) *string {
 	if strings.HasSuffix(key, ".json") {
 		return aws.String("application/json")

@@ -301,6 +301,7 @@ func (b *bucket) Unfinished(ctx context.Context, prefix string) ([]object.Unfini
 	}
 }
 
+// unfinishedPage returns one page of the list of unfinished multipart uploads.
 func (b *bucket) unfinishedPage(ctx context.Context, in *s3.ListMultipartUploadsInput) (*s3.ListMultipartUploadsOutput, error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
@@ -330,6 +331,7 @@ func (b *bucket) Discard(ctx context.Context, u object.Unfinished) error {
 	return err
 }
 
+// encodeChecksum returns sum in base64, as S3's checksum headers need it.
 func encodeChecksum(sum [sha256.Size]byte) *string {
 	return aws.String(base64.StdEncoding.EncodeToString(sum[:]))
 }

@@ -28,6 +28,7 @@ type dirStore struct {
 
 const lockFile = ".lock" // no key can name it: see object.CheckKey
 
+// openDir opens the directory root as an object store, and creates it if needed. timeout limits the wait for the store's file lock.
 func openDir(root string, timeout time.Duration) (*dirStore, error) {
 	if err := owned.MkdirAll(root, 0o755); err != nil {
 		return nil, fmt.Errorf("open directory store: %w", err)

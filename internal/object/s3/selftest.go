@@ -89,6 +89,7 @@ func testList(ctx context.Context, store object.Store, key string) error {
 	return nil
 }
 
+// testDelete deletes the object key as part of the store's self-test. An error hints at the S3 permission that is needed.
 func testDelete(ctx context.Context, store object.Store, key string) error {
 	return withHint("s3:DeleteObject", store.Delete(ctx, key))
 }

@@ -32,6 +32,7 @@ func NewLocalSessions(session journal.Session, lasts time.Duration) (a *LocalSes
 	return a, "/login?link=" + secret
 }
 
+// apply applies a change to the login sessions in memory, without Raft.
 func (a *LocalSessions) apply(v journal.SessionChange) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()

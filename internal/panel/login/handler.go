@@ -330,6 +330,7 @@ func (f *loginLimiter) recordFailure(addr string, now time.Time) {
 	f.counts[hostOf(addr)]++
 }
 
+// isBlocked reports whether the host of addr has used up its failed logins for the current minute.
 func (f *loginLimiter) isBlocked(addr string, now time.Time) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -64,6 +64,7 @@ func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
 	return p.found, nil
 }
 
+// oauthConfig returns the OAuth 2 settings for a login at the discovered provider found. The redirect URL uses r's host.
 func (p *Provider) oauthConfig(r *http.Request, found *oidc.Provider) *oauth2.Config {
 	scheme := "https://"
 	if r.TLS == nil {

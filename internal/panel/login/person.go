@@ -31,6 +31,7 @@ func (p Person) May(role journal.Role, product string) bool {
 	return p.Role.Includes(role) && p.Sees(product)
 }
 
+// personKey is the context key of the logged-in user.
 type personKey struct{}
 
 // WithPerson returns a context that carries the logged-in user. The login handler calls it for each request.

@@ -64,6 +64,7 @@ func encodeEvent(dst []byte, e Event) []byte {
 	return append(dst, e.Raw...)
 }
 
+// decodeEvent parses a binary log event as a segment stores it: flags, the GTID and commit time if it begins a transaction, raw bytes.
 func decodeEvent(stored []byte) (e Event, err error) {
 	if len(stored) == 0 {
 		return e, snapshot.ErrDamaged

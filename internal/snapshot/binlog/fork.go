@@ -38,7 +38,8 @@ type Master struct {
 	Lacks topology.GTIDSet
 }
 
-// DoubtChanged reports whether, since timeline t began, the watchers have begun or ceased to suspect the server of lacking rows.
+// DoubtChanged reports whether the watchers' doubt (a suspicion that the server lacks rows although it has their GTIDs) has appeared or
+// ended since t, a branch of the backup history, began. It is false until a watcher has answered.
 func (c Chain) DoubtChanged(t snapshot.Timeline) bool {
 	return c.Epoch != 0 && (c.Doubt == "") != (t.Doubt == "")
 }

@@ -46,6 +46,7 @@ type State struct {
 	Role          snapshot.Role
 }
 
+// hasSource reports whether the server replicates from another.
 func (s State) hasSource() bool { return s.Master != s.UUID }
 
 // ownGTIDs returns the transactions that the server committed itself.

@@ -137,6 +137,7 @@ func (s *scanner) scanSegments(ctx context.Context, from *segmentIndex, ids []Se
 	return nil
 }
 
+// isAfterUntil reports whether e was committed after s.Until, the end of the scan. It is false if no end is set.
 func (s *scanner) isAfterUntil(e Event) bool { return !s.Until.IsZero() && e.Committed.After(s.Until) }
 
 // wants reports whether the transaction that begins with e is in the time range, is new, and belongs to the scanned history. e is in

@@ -134,6 +134,7 @@ type clearHeader struct {
 	SHA256 string `json:"sha256"`
 }
 
+// clearHeaderMagic begins an encrypted segment of binary log, whose outline is stored unencrypted.
 const clearHeaderMagic = `{"outline":`
 
 // PutSegment writes a new segment, and returns its stored size. It is no error if the same segment exists already, as after a lost reply.

@@ -66,6 +66,7 @@ func readIndexes(ctx context.Context, r *snapshot.Repository, timelines []snapsh
 	return all, skipped, nil
 }
 
+// storeError prefixes err with the name of the store.
 func storeError(name string, err error) error { return fmt.Errorf("store %s: %w", name, err) }
 
 // segmentsOf returns the binary log segments of one timeline (branch of the backup history).
@@ -75,6 +76,7 @@ func (s *segmentIndex) segmentsOf(timeline uint64) []SegmentID {
 	return s.ids[from:to]
 }
 
+// header reads the header of the binary log segment id from the store.
 func (s *segmentIndex) header(ctx context.Context, id SegmentID) (Segment, error) {
 	return GetHeader(ctx, s.Store, s.codec, s.product, id)
 }
@@ -147,6 +149,7 @@ type segmentRef struct {
 	id    SegmentID
 }
 
+// refs pairs each segment ID with this index, so that the segment can be read from its store.
 func (s *segmentIndex) refs(ids []SegmentID) []segmentRef {
 	places := make([]segmentRef, len(ids))
 	for i, id := range ids {

@@ -67,6 +67,7 @@ func (w *historyWalker) readLineage(ctx context.Context) error {
 	return nil
 }
 
+// onLastTimeline reports whether the walk has reached the newest backup timeline (branch of the history) that it covers.
 func (w *historyWalker) onLastTimeline() bool { return w.at == len(w.Lineage)-1 }
 
 // atFork reports whether the walk has reached the point at which the next backup timeline branches off the one being read.
@@ -126,8 +127,8 @@ func (w *historyWalker) recordSkipped(failures []error) {
 	w.h.Skipped = append(w.h.Skipped, slices.DeleteFunc(failures, func(err error) bool { return err == nil })...)
 }
 
-// storeHasMore reports whether a store knows of transactions of the backup timeline that were not read. With true it also returns an
-// ErrHistory that names them; an error with false is a failure to read the store.
+// storeHasMore reports whether store s records transactions of the current backup timeline (branch of the history) that the walk has not
+// read. True comes with an ErrHistory that names them, for the caller to report. An error with false means that s could not be read.
 func (w *historyWalker) storeHasMore(ctx context.Context, s *segmentIndex) (bool, error) {
 	t := w.Lineage[w.at]
 	last, _, err := s.lastHeader(ctx, s.segmentsOf(t.Number))

@@ -58,6 +58,7 @@ func findTable(id snapshot.TableID, s snapshot.Schema) snapshot.Table {
 	return snapshot.Table{}
 }
 
+// foreignKeysOf returns the foreign keys that table id declares in schema s.
 func foreignKeysOf(id snapshot.TableID, s snapshot.Schema) []cascade.Key {
 	return cascade.KeysOf(id, findTable(id, s).Create)
 }

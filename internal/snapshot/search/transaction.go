@@ -71,6 +71,7 @@ const (
 // Defines reports whether a change of this kind may change a definition.
 func (k Kind) Defines() bool { return k == Create || k == Alter || k == Drop || k == Rename }
 
+// id returns the database and name of the changed table.
 func (c Change) id() snapshot.TableID { return snapshot.TableID{Database: c.Database, Name: c.Table} }
 
 // Name is database.table, or the database alone.
