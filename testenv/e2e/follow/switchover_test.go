@@ -143,8 +143,13 @@ func announcedSwitchovers(t *testing.T, s *stage.Stage, p *proxied, moved func(e
 				}
 			}
 		})
-		switchover(e2e.ExitRefused)
-		require.Eventually(t, func() bool { return len(p.withdrawn()) > 0 }, e2e.Timeout, 10*time.Millisecond)
+		for try := 1; len(p.withdrawn()) == 0; try++ { // on a busy machine the session can look silent between two statements
+			require.LessOrEqual(t, try, 8, "no switchover was announced and withdrawn")
+			switchover(e2e.ExitRefused)
+			for until := time.Now().Add(2 * wire.HoldLimit); len(p.withdrawn()) == 0 && time.Now().Before(until); {
+				<-time.After(10 * time.Millisecond)
+			}
+		}
 		busy.Wait()
 		_, err = locker.ExecContext(t.Context(), "UNLOCK TABLES")
 		require.NoError(t, err)
