@@ -50,7 +50,7 @@ LEFT JOIN performance_schema.replication_applier_status a ON a.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_applier_configuration d ON d.CHANNEL_NAME = ''
 LEFT JOIN performance_schema.replication_applier_status_by_coordinator o ON o.CHANNEL_NAME = ''
 LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker
-   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 LIMIT 1) w ON TRUE`
+   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ` + causeFirst + `) w ON TRUE`
 
 	// threadsSQL goes through the sessions once, for hanging commits, for dump threads (see dumpThread) and for the
 	// main thread, whose id is that of the process. 8.0.
@@ -186,7 +186,7 @@ WHERE o.CHANNEL_NAME = '' AND o.SERVICE_STATE = 'ON'`
 FROM performance_schema.replication_applier_status a
 LEFT JOIN performance_schema.replication_applier_status_by_coordinator o ON o.CHANNEL_NAME = ''
 LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.replication_applier_status_by_worker
-   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 LIMIT 1) w ON TRUE
+   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ` + causeFirst + `) w ON TRUE
 WHERE a.CHANNEL_NAME = ''`
 
 	// Replication threads. 8.0.22. Privilege: REPLICATION_SLAVE_ADMIN.
@@ -307,10 +307,14 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
  AND t.PROCESSLIST_TIME >= (SELECT MIN(IF(f.NAME REGEXP '^thread/sql/(replica|slave)_', 1, f.PROCESSLIST_TIME))
   FROM performance_schema.threads f WHERE f.PROCESSLIST_STATE = 'Waiting for table flush')`
 
-	// applierSetupSQL reads an readApplierConfig. 8.0. Privilege: SELECT on performance_schema's replication tables.
+	// causeFirst picks the worker whose error stopped the applier. With error 3030 a worker only says that an earlier one failed.
+	causeFirst = `ORDER BY LAST_ERROR_NUMBER = 3030 LIMIT 1`
+
+	// applierSetupSQL reads an applierConfig. 8.0. Privilege: SELECT on performance_schema's replication tables.
 	applierSetupSQL = `SELECT a.DESIRED_DELAY, c.AUTO_POSITION = '1',
  COALESCE(
-  (SELECT NULLIF(MAX(LAST_ERROR_NUMBER), 0) FROM performance_schema.replication_applier_status_by_worker WHERE CHANNEL_NAME = ''),
+  (SELECT LAST_ERROR_NUMBER FROM performance_schema.replication_applier_status_by_worker
+   WHERE CHANNEL_NAME = '' AND LAST_ERROR_NUMBER <> 0 ` + causeFirst + `),
   (SELECT MAX(LAST_ERROR_NUMBER) FROM performance_schema.replication_applier_status_by_coordinator WHERE CHANNEL_NAME = ''), 0)
  FROM performance_schema.replication_applier_configuration a
  JOIN performance_schema.replication_connection_configuration c USING (CHANNEL_NAME) WHERE CHANNEL_NAME = ''`
