@@ -1,17 +1,24 @@
 package main
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
 )
 
 func TestDoctorPrintsEachFindingOnceWithItsServers(t *testing.T) {
 	finding := func(level, product, server, check, found, fix string) api.Finding {
-		return api.Finding{Level: level, Product: product, Server: server, Check: check, Found: found, Text: found + ": it matters", Fix: fix}
+		sent, err := json.Marshal(api.Finding{Level: level, Product: product, Server: server, Check: check, Found: found,
+			Text: found + ": it matters", Fix: fix})
+		require.NoError(t, err)
+		var received api.Finding // as it comes from a watcher
+		require.NoError(t, json.Unmarshal(sent, &received))
+		return received
 	}
 	var out strings.Builder
 	var c cli

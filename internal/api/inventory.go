@@ -60,7 +60,7 @@ type Finding struct {
 	Check string `json:"check"`
 	// Text is a sentence for a person. Found is its first part, without the explanation of why it matters.
 	Text  string `json:"text"`
-	Found string `json:"-"`
+	Found string `json:"found,omitempty"`
 	// Fix is the SQL or the my.cnf line that repairs it, empty when there is none.
 	Fix string `json:"fix,omitempty"`
 }

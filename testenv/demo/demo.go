@@ -60,6 +60,9 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+	if o.Network == "loopback" {
+		o.Network = string(testenv.Loopback)
+	}
 	start := time.Now()
 	say := func(text string) {
 		fmt.Fprintf(os.Stderr, "%5.1fs  %s\n", time.Since(start).Seconds(), printable.Line(text))

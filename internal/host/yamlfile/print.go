@@ -55,4 +55,4 @@ func nextNode(decoder *json.Decoder) (*yaml.Node, error) {
 
 // needsQuotes matches strings that are printed in quotes although YAML 1.2 needs none: booleans and times of day in YAML 1.1, and what
 // released versions print in quotes.
-var needsQuotes = regexp.MustCompile(`^(?:[yYnN]|[yY]es|YES|[nN]o|NO|[oO]n|ON|[oO]ff|OFF|\d\d?:\d\d?)$|[#\\]|[:-] `)
+var needsQuotes = regexp.MustCompile(`^(?:[yYnN]|[yY]es|YES|[nN]o|NO|[oO]n|ON|[oO]ff|OFF|[-+]?\d+(?::\d\d?)+(?:\.\d*)?)$|[#\\]|[:-] `)
