@@ -79,14 +79,13 @@ func (p PartRestore) New(ctx context.Context, dir string, choice restore.Choice,
 		return result, err
 	}
 	result, err = p.loadNewServer(ctx, server, dir, choice, o)
+	if err == nil || errors.Is(err, restore.ErrIncomplete) {
+		notes, failed := load.CompareSettings(ctx, server.Config(), schema)
+		result.Report.Notes, err = append(result.Report.Notes, notes...), cmp.Or(failed, err)
+	}
 	if err != nil && !errors.Is(err, restore.ErrIncomplete) {
 		return result, errors.Join(err, server.Remove())
 	}
-	notes, failed := load.CompareSettings(ctx, server.Config(), schema)
-	if failed != nil {
-		return result, errors.Join(failed, server.Remove())
-	}
-	result.Report.Notes = append(result.Report.Notes, notes...)
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if failed := errors.Join(server.Forget(ctx), server.Stop(stopping)); failed != nil {
