@@ -85,3 +85,15 @@ func TestUnscheduledPhysicalBackupRunsOnRequest(t *testing.T) {
 	timing.Wait = "a failover"
 	assert.False(t, BaseDue(timing))
 }
+
+func TestServiceTakesOnePhysicalBackupForEachRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		bases := &fakeWork{worked: worked{lasts: time.Minute}}
+		service, _, _ := runningService(t, func(c *ServiceConfig) { c.Work = basesBeside{c.Work, bases} })
+		for want := range 3 {
+			time.Sleep(10 * time.Minute)
+			assert.Equal(t, want, bases.count())
+			service.RequestBase()
+		}
+	})
+}

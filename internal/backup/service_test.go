@@ -240,6 +240,13 @@ func (l *fakeLeader) outcomes() []string {
 // running starts a service in the present bubble and ends it with the test.
 func running(t *testing.T, change func(*ServiceConfig)) (*fakeWork, *fakeLeader) {
 	t.Helper()
+	_, work, leader := runningService(t, change)
+	return work, leader
+}
+
+// runningService is running, for a test that also calls the service.
+func runningService(t *testing.T, change func(*ServiceConfig)) (*Service, *fakeWork, *fakeLeader) {
+	t.Helper()
 	work := &fakeWork{worked: worked{lasts: time.Minute, drillNote: wire.DrillNote{Passed: true, Snapshot: "x"}}}
 	leader := &fakeLeader{orders: wire.Orders{Epoch: 3}}
 	config := ServiceConfig{Product: "shop", Server: "db4", Every: 15 * time.Minute, Stores: []string{"s3"}, Ship: true, Work: work,
@@ -262,7 +269,7 @@ func running(t *testing.T, change func(*ServiceConfig)) (*fakeWork, *fakeLeader)
 		}
 	})
 	time.Sleep(tickInterval / 2) // the test looks between what happens on the second
-	return work, leader
+	return service, work, leader
 }
 
 func TestServiceTakesOneSnapshotPerInterval(t *testing.T) {

@@ -113,6 +113,27 @@ func TestSnapshotFallsBackToNextStore(t *testing.T) {
 	}
 }
 
+func TestSnapshotLeavesStoreThatCannotBeListed(t *testing.T) {
+	d, near, _ := twoStores(t)
+	runner, denied := runnerOf(d), errors.New("listing is denied")
+	near.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+		if call.Method == "list" {
+			return objecttest.Fault{Err: denied}
+		}
+		return objecttest.Fault{}
+	})
+	m, err := runner.takeWithFallback(t.Context(), func(ctx context.Context, p snapshot.NamedStore) (snapshot.Manifest, error) {
+		if p.Name == "far" {
+			return snapshot.Manifest{ID: "in far"}, nil
+		}
+		m, err := runner.takeInto(ctx, p, TakeOptions{}, binlog.Placement{}, nil)
+		assert.ErrorIs(t, err, denied)
+		return m, err
+	})
+	require.NoError(t, err)
+	assert.Equal(t, "in far", m.ID)
+}
+
 func TestServerErrorIsNotRetriedInNextStore(t *testing.T) {
 	d, _, _ := twoStores(t)
 	tries := 0

@@ -64,6 +64,7 @@ func TestSecondRestoreDoesNotReplayUndoneTransactions(t *testing.T) {
 	then := before[15].at
 	var ambiguous *restore.AmbiguousError
 	require.ErrorAs(t, l.refusal(restore.Wanted{ToTime: then}), &ambiguous)
+	assert.ErrorContains(t, ambiguous, "was on timeline 1, and had changes that the current timeline 2 gave up")
 	l.requireRestored(restore.Wanted{ToTime: then, Timeline: ambiguous.Other}, before[:16])
 	l.requireRestored(restore.Wanted{ToTime: then, Timeline: ambiguous.Current}, before[:10])
 	assert.ErrorContains(t, l.refusal(restore.Wanted{Before: before[15].gtid}), "timeline 2 does not hold")
