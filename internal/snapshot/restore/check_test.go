@@ -61,6 +61,7 @@ func TestSnapshotAfterTheWantedPointIsRefused(t *testing.T) {
 			var past *TooNewError
 			require.ErrorAs(t, err, &past, name)
 			assert.Equal(t, w.Snapshot == "", past.Resumed)
+			assert.ErrorContains(t, err, s.ids[2]+" is as of 2026-11-28T14:00:00Z")
 		}
 	}
 	c, err := Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: topology.GTIDSpan(master, 33, 33)})
@@ -181,4 +182,34 @@ func TestMethodChoiceDoesNotReadBinlogOfOldPhysicalBackup(t *testing.T) {
 		assert.Equal(t, newest, plan.Manifest.ID)
 		assert.Less(t, reads.Load(), int64(behind/4), method)
 	}
+}
+
+func TestOnlyTransactionsInNewerSnapshotCountAsPassed(t *testing.T) {
+	s := newShelf(t)
+	s.later(t, 35, losePieces)
+	within, after := topology.GTIDSpan(master, 35, 35), topology.GTIDSpan(master, 36, 36)
+	c, err := Choose(t.Context(), s.Repository, Wanted{})
+	require.NoError(t, err)
+	assert.True(t, c.Passes(within))
+	assert.False(t, c.Passes(after))
+
+	c, err = Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: upto(40)})
+	require.NoError(t, err)
+	assert.False(t, c.Passes(within), "a named snapshot is not given up for another")
+}
+
+func TestExportFailsIfNewerSnapshotHasRowsThatNoLogExplains(t *testing.T) {
+	s := newShelf(t)
+	s.later(t, 35, func(m *snapshot.Manifest, schema *snapshot.Schema, c *snapshot.Catalog) {
+		losePieces(m, schema, c)
+		schema.Tables, m.Drifted = []snapshot.Table{itemTable}, []snapshot.TableID{itemTable.ID()}
+	})
+	c, err := Choose(t.Context(), s.Repository, Wanted{})
+	require.NoError(t, err)
+	contents, err := c.Contents(t.Context())
+	require.NoError(t, err)
+	_, err = contents.Compare(t.Context(), func(context.Context, *binlog.History, binlog.Scope) (bool, error) { return true, nil })
+	var differs *DiffersError
+	require.ErrorAs(t, err, &differs)
+	assert.Equal(t, []string{"rows of table shop.items"}, differs.Names)
 }

@@ -145,6 +145,7 @@ func TestUnsatisfiableRestoreRequestsAreRejected(t *testing.T) {
 	var gone *SnapshotGoneError
 	_, err = Choose(t.Context(), s.Repository, Wanted{Unfinished: begun("20200101T000000Z-e1-aaaaaa")})
 	require.ErrorAs(t, err, &gone)
+	assert.ErrorContains(t, err, "snapshot 20200101T000000Z-e1-aaaaaa is unfinished")
 
 	// The last three transactions of the newest did not survive a promotion.
 	for _, p := range s.Stores {
@@ -153,6 +154,7 @@ func TestUnsatisfiableRestoreRequestsAreRejected(t *testing.T) {
 	}
 	_, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true})
 	require.ErrorAs(t, err, new(*IncompleteError), "the newest good one alone lacks transactions that survived")
+	assert.ErrorContains(t, err, "lacks "+master+":21-27. The later snapshot "+s.ids[2]+" holds them, but also "+master+":28-30,")
 	choice, err = Choose(t.Context(), s.Repository, Wanted{SnapshotOnly: true, CatchesUp: true})
 	require.NoError(t, err)
 	assert.Equal(t, s.ids[1], choice.Manifest.ID, "the newest good one")
