@@ -121,3 +121,37 @@ func (r rejoining) Server(s topology.Server) Server {
 	}
 	return looked{}
 }
+
+// TestStoppedReplicaLosesSemiSyncOnlyIfAPromotionLeavesItBehind: a person may start it at any time.
+func TestStoppedReplicaLosesSemiSyncOnlyIfAPromotionLeavesItBehind(t *testing.T) {
+	chain := topology.Chain{Servers: []topology.Server{{Name: "c", Host: "c", Seat: topology.Master}, {Name: "b", Seat: topology.Slave}}}
+	for _, c := range []struct {
+		kind     Kind
+		source   string
+		semiSync bool
+	}{{Failover, "old:0", false}, {Switchover, "old:0", false}, {Switchover, "c:0", true}, {Reform, "old:0", true}} {
+		link := topology.Link{SourceAddr: c.source, IO: topology.Off, SQL: topology.Off}
+		replica := &held{facts: topology.Facts{SuperReadOnly: true, ReplicaSemiSync: true, Link: new(link)}}
+		_, err := Reach(t.Context(), holding{server: replica}, chain, Plan{Kind: c.kind, Target: "c"},
+			Step{Goal: Following, Server: "b", Source: "c"})
+		require.NoError(t, err)
+		assert.Equal(t, c.semiSync, replica.facts.ReplicaSemiSync, c)
+		assert.Equal(t, link, *replica.facts.Link, c)
+	}
+}
+
+func TestRejoiningServerLeavesOfflineModeUnlessItIsErrant(t *testing.T) {
+	chain := topology.Chain{Servers: []topology.Server{{Name: "b", Host: "b", Seat: topology.Master, Standing: topology.In},
+		{Name: "a", Seat: topology.Slave, Standing: topology.Out}}}
+	rejoin := func(executed topology.GTIDSet) (offline bool, err error) {
+		old := &hasty{facts: topology.Facts{SuperReadOnly: true, Offline: true, Executed: executed}}
+		_, err = Reach(t.Context(), rejoining{old: old}, chain, Plan{Kind: Rejoin}, Step{Goal: Following, Server: "a", Source: "b"})
+		return old.facts.Offline, err
+	}
+	offline, err := rejoin(topology.GTIDSet{})
+	require.NoError(t, err)
+	assert.False(t, offline)
+	offline, err = rejoin(topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 1))
+	require.ErrorIs(t, err, ErrErrant)
+	assert.True(t, offline)
+}

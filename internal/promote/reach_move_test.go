@@ -120,3 +120,44 @@ func TestLiftedSourceDelayIsRestored(t *testing.T) {
 		assert.Equal(t, want, server.facts.Link.Delay.Std())
 	}
 }
+
+// idle is a replica whose applier says that it has nothing to do. wait is how a wait for its relay log ends.
+type idle struct {
+	*torn
+	wait error
+}
+
+func (i idle) WaitExecuted(context.Context, topology.GTIDSet, time.Duration) error { return i.wait }
+
+// TestChangeOfSourceDiscardsRelayLogThatTheApplierSkipped: the new source would not send what the relay log seems to hold.
+func TestChangeOfSourceDiscardsRelayLogThatTheApplierSkipped(t *testing.T) {
+	set := topology.GTIDSpan("0a000000-0000-4000-8000-00000000000a", 1, 9)
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master, Standing: topology.In},
+		{Name: "b", Seat: topology.Candidate, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.In}}}
+	for _, c := range []struct {
+		name    string
+		kind    Kind
+		wait    error
+		atDump  topology.GTIDSet
+		dropped bool
+	}{
+		{name: "two others have it", kind: Mend, wait: ErrNotYet, atDump: set, dropped: true},
+		{name: "only the master has it", kind: Mend, wait: ErrNotYet},
+		{name: "the applier executes it after all", kind: Mend, atDump: set},
+		{name: "a promotion is under way", kind: Switchover, wait: ErrNotYet, atDump: set},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			b := &torn{facts: topology.Facts{Link: &topology.Link{SQL: topology.On, Idle: true, AutoPosition: true, Received: set}}}
+			w := fleet{servers: map[string]*torn{"a": {facts: topology.Facts{Executed: set}}, "b": b,
+				"d": {facts: topology.Facts{Executed: c.atDump}}}}
+			s := stepContext{World: w, chain: chain, plan: Plan{Kind: c.kind}, step: Step{Server: "b", Source: "a"}}
+			_, err := endLink(t.Context(), s, idle{b, c.wait}, b.facts)
+			assert.Equal(t, c.dropped, b.facts.Link == nil)
+			if c.dropped {
+				assert.ErrorContains(t, err, "its relay log was discarded")
+			} else {
+				assert.NoError(t, err)
+			}
+		})
+	}
+}

@@ -77,3 +77,11 @@ func TestNewMastersGTIDsAreRecordedWhenItBecomesWritable(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, note.Cut.Empty(), "nothing ends here")
 }
+
+func TestSemiSyncIsSwitchedOffAtServerWithoutLink(t *testing.T) {
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Slave}}}
+	server := &held{facts: topology.Facts{ReplicaSemiSync: true}} // it panics at StartReceiver, which MySQL would refuse
+	_, err := Reach(t.Context(), holding{server: server}, chain, Plan{Kind: Reform}, Step{Goal: Disarmed, Server: "b"})
+	require.NoError(t, err)
+	assert.False(t, server.facts.ReplicaSemiSync)
+}
