@@ -3,13 +3,16 @@ package watcher
 import (
 	"context"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/assert"
 
+	"github.com/failoverd/failoverd/internal/publish"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -37,6 +40,18 @@ func TestProbesSlowDownUnderCPUOverload(t *testing.T) {
 		p.adjust(time.Second, 40)
 	}
 	assert.Equal(t, time.Second, after(time.Second), "ten chains keep no machine busy")
+}
+
+func TestWatcherLogsStartAndEndOfSlowdownOnce(t *testing.T) {
+	var log strings.Builder
+	w := New(Config{Logger: hclog.New(&hclog.LoggerOptions{Output: &log, DisableTime: true}),
+		NewPublisher: func(func(context.Context, *publish.Head) error) Publisher { return nil }})
+	for _, late := range []time.Duration{time.Second, 0} {
+		for range 200 {
+			w.probers.pace.adjust(late, 1200)
+		}
+	}
+	assert.Regexp(t, `^\[WARN\] +servers are probed less often.*probeEvery.*\n\[INFO\] +servers are probed as often.*\n$`, log.String())
 }
 
 func TestSlowdownDoesNotDelayOnDemandProbes(t *testing.T) {
