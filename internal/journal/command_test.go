@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -23,6 +24,20 @@ func TestNewProductStartsInObserveMode(t *testing.T) {
 	s := New()
 	require.NoError(t, s.ApplyCommand(1, Command{Inventory: &SetInventory{Chains: []topology.Chain{inventory()}}}))
 	assert.Equal(t, topology.Observe, s.Products["shop"].Chain.Mode)
+}
+
+func TestInventoryUpdateCannotRemoveMasterOrSemiSyncReplica(t *testing.T) {
+	l := newLog(t)
+	before := l.chain()
+	for name, says := range map[string]string{"a": "a cannot be removed, it is the master", "b": "b cannot be removed, it is the candidate"} {
+		wanted := inventory()
+		wanted.Servers = slices.DeleteFunc(wanted.Servers, func(s topology.Server) bool { return s.Name == name })
+		wanted.Servers[0].Seat, wanted.Servers[1].Seat = topology.Master, topology.Candidate
+		_, err := l.Merge(wanted)
+		assert.EqualError(t, err, "product shop: "+says+" and writes depend on it")
+		assert.Error(t, l.try(Command{Inventory: &SetInventory{Chains: []topology.Chain{wanted}}}))
+		assert.Equal(t, before, l.chain())
+	}
 }
 
 func TestInventoryUpdateKeepsServerRolesChangedByPromotion(t *testing.T) {
