@@ -72,6 +72,8 @@ func TestServerThatFailsARequirementIsNotChosenForTheAffectedRoles(t *testing.T)
 			}
 			heir, _ := changed(t, masterKilled, breach, missed("c", Refused, time.Hour)).Target()
 			assert.Equal(t, r.Bars.Has(AsMaster), heir != "b", "no heir")
+			assert.Equal(t, r.Skips == InApplier || r.Skips == InBinaryLog, p.Skipping("b") != nil, "its backups may lack rows")
+			assert.Nil(t, p.Skipping("d"))
 			if r.Skips != 0 {
 				findings, _ := p.Findings()
 				assert.NotNil(t, findings.Servers["c"].Doubt, "its replica is doubted")
