@@ -259,6 +259,51 @@ func TestSecondEnrolledServerCreatesProduct(t *testing.T) {
 	assert.False(t, waits)
 }
 
+func TestEnrolledServerIsAdmittedWithoutOverwritingItsData(t *testing.T) {
+	e := newEnrolling(t)
+	grant := e.mustEnroll(e.request("db5", "shop", journal.DatabaseHost))
+	step := func(state api.AdmissionState, text string) {
+		t.Helper()
+		now, err := e.server(grant, true)
+		require.NoError(t, err)
+		assert.Equal(t, state, now.State)
+		assert.Contains(t, now.Text, text)
+	}
+	holds := func(executed topology.GTIDSet) {
+		views := apitest.HealthyViews("shop")
+		for _, v := range views {
+			v.Sightings["db5"] = topology.Sighting{Server: "db5", Contact: topology.Answered, Facts: &topology.Facts{ServerID: 5,
+				UUID: "3e11fa47-71ca-11e1-9e33-c80aa9429565", Version: "8.4.6", ReadOnly: true, SuperReadOnly: true, Executed: executed,
+				Source: topology.SourceSemiSync{Installed: true}}}
+		}
+		e.See("shop", views...)
+	}
+	step(api.AdmissionWaiting, "db5 is in the inventory")
+	step(api.AdmissionWaiting, "db5 does not answer the watchers yet")
+
+	key := pki.KeyID(leafOf(t, grant.Certificates[pki.RoleGuard]).PublicKey)
+	_, err := e.service.EnrollServer(t.Context(), control.Caller{Identity: pki.Identity{Key: key}}, api.EnrollServerRequest{Port: 3307})
+	require.ErrorContains(t, err, "the inventory has db5 at db5.example.net:3306, and its MySQL listens on port 3307")
+
+	holds(apitest.Facts()["db1"].Executed)
+	step(api.AdmissionWaiting, "db5 is compared with the master")
+	e.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Observe}})
+	step(api.Admitted, "db5 is in the inventory of shop, and comes into rotation in mode auto")
+	e.Must(journal.Command{Mode: &journal.SetMode{Product: "shop", Mode: topology.Auto}})
+
+	holds(topology.GTIDSet{})
+	e.Findings = []api.Finding{{Server: "db5", Level: api.LevelError, Check: topology.ReqForeignData, Text: "it has 3 tables"}}
+	_, err = e.server(grant, true)
+	require.ErrorContains(t, err, "it has 3 tables")
+	require.Nil(t, e.State().Products["shop"].Open)
+
+	e.Findings = nil
+	step(api.AdmissionWaiting, "db5 needs a clone")
+	open := e.State().Products["shop"].Open
+	require.NotNil(t, open)
+	assert.Equal(t, "db5", open.Plan.Target)
+}
+
 func TestFirstEnrolledServerStaysFutureMasterUntilTokenIsRevoked(t *testing.T) {
 	e := newEnrolling(t)
 	assert.True(t, e.mustEnroll(e.request("a", "wiki", journal.DatabaseHost)).First)

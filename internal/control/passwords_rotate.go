@@ -58,7 +58,7 @@ func (s *Service) RotatePasswords(ctx context.Context, by Caller, product string
 		Rotation: api.Rotation{ID: sofar.ID, Cleared: sofar.Cleared}}
 	err := r.runNextStep(ctx)
 	if wait, waits := errors.AsType[waitError](err); waits {
-		r.Waiting, err = string(wait), nil
+		r.Waiting, err = wait.Error(), nil
 	}
 	return r.Rotation, err
 }
@@ -119,7 +119,7 @@ func (r *passwordRotation) runNextStep(ctx context.Context) error {
 		if !waiting {
 			return err
 		}
-		waits = append(waits, string(wait))
+		waits = append(waits, wait.Error())
 	}
 	if len(waits) > 0 {
 		return waitError(strings.Join(waits, "; "))

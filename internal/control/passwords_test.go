@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -129,4 +130,61 @@ func TestPasswordRotationDoesNotAdviseRemovingReplacedHost(t *testing.T) {
 	e.mustEnroll(e.withNewKeys(api.EnrollRequest{Secret: token.Secret, Product: "shop", Roles: token.Roles,
 		Name: "db3", Address: "10.0.0.33"}))
 	assert.Equal(t, `the new db3 at 10.0.0.33 is not in rotation yet: let "failoverd enroll" finish there, or run it again`, waitsFor())
+}
+
+// scripted are servers whose accounts a test describes.
+type scripted struct {
+	unchanging
+	count  int
+	logsIn func(server, password string) bool
+}
+
+func (s scripted) Count(context.Context, topology.Server, string) (int, error) { return s.count, nil }
+
+func (s scripted) LogsIn(_ context.Context, server topology.Server, as api.Account) (bool, error) {
+	return s.logsIn(server.Name, as.Password), nil
+}
+
+func TestPasswordRotationRefusesAccountsThatItCannotChange(t *testing.T) {
+	for _, c := range []struct {
+		says, help string
+		count      int
+		logsIn     bool
+		stored     bool
+	}{
+		{says: "db1 has 2 accounts named probe", help: "DROP USER", count: 2, logsIn: true},
+		{says: "probe cannot log in at db1 with any password", help: "ALTER USER probe IDENTIFIED BY", count: 1},
+		{says: "db1 also accepts a former password of probe", help: "ALTER USER probe DISCARD OLD", count: 1, logsIn: true, stored: true},
+	} {
+		e := withAccounts(t, scripted{count: c.count, logsIn: func(string, string) bool { return c.logsIn }})
+		now, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{})
+		require.ErrorContains(t, err, c.says)
+		assert.Equal(t, api.Refused, control.AsError(err).Code)
+		assert.Contains(t, control.AsError(err).Help, c.help)
+		assert.Equal(t, c.stored, len(e.State().Passwords) > 0, c.says)
+		assert.Empty(t, now.Cleared)
+	}
+}
+
+func TestPasswordRotationSaysWhyReplicaLacksNewPassword(t *testing.T) {
+	for why, change := range map[string]func(*topology.Server, *topology.Link){
+		"":                          func(*topology.Server, *topology.Link) {},
+		": it does not replicate":   func(_ *topology.Server, l *topology.Link) { l.SQL = topology.Off },
+		": it is delayed by 1h0m0s": func(s *topology.Server, _ *topology.Link) { *s = s.WithDelay(topology.Duration(time.Hour)) },
+		": the link of db3 is connecting (error 2003)": func(_ *topology.Server, l *topology.Link) {
+			l.IO, l.IOError = topology.Connecting, "error 2003"
+		},
+	} {
+		e := withAccounts(t, scripted{count: 1, logsIn: func(server, _ string) bool { return server != "db3" }})
+		chain, views := apitest.Shop("shop"), apitest.HealthyViews("shop")
+		for _, v := range views {
+			change(&chain.Servers[2], v.Sightings["db3"].Facts.Link)
+		}
+		e.Must(journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{chain}}})
+		e.See("shop", views...)
+		begun, _ := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{}) // it stops at db1, which takes any password
+		now, err := e.service.RotatePasswords(t.Context(), ada, "shop", api.Rotation{ID: begun.ID, Cleared: []string{"db1", "db2", "db4"}})
+		require.NoError(t, err)
+		assert.Equal(t, "db3 does not have the new password of probe yet"+why, now.Waiting)
+	}
 }
