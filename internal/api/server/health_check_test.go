@@ -7,10 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/server"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/apitest"
@@ -23,10 +25,12 @@ const shopServers = "/v1/products/shop/servers/"
 func checks(t *testing.T, b *apitest.Backend) (plain, whole string) {
 	t.Helper()
 	a := apitest.NewHandler(b, apitest.Options{Now: b.Now, Peers: http.DefaultClient})
-	server, listener := httptest.NewServer(a), httptest.NewServer(a.Checks())
-	t.Cleanup(server.Close)
+	all, listener := httptest.NewServer(a), httptest.NewUnstartedServer(nil)
+	listener.Config = server.NewForChecks(listener.Listener.Addr().String(), a, hclog.NewNullLogger())
+	listener.Start()
+	t.Cleanup(all.Close)
 	t.Cleanup(listener.Close)
-	return listener.URL, server.URL
+	return listener.URL, all.URL
 }
 
 func shop(t *testing.T) *apitest.Backend {
