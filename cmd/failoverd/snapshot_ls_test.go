@@ -20,6 +20,7 @@ func TestBackupLsAndShowPrintEncryptionRangeAndDamage(t *testing.T) {
 		{"store", "ls shop", "backups: not encrypted; a restore can reach any moment from 2026-12-26 13:10:52 UTC to 2026-12-26 13:11:23 UTC"},
 		{"store", "show shop", "encrypted no restores any moment until 2026-12-26 13:11:23 UTC"},
 		{"store", "show shop -o json", `"encrypted": false, "restorableUntil": "2026-12-26T13:11:23`},
+		{"store", "show shop 20261226T131112Z-e1-8e42ec", "FILE SIZE #innodb_redo 0 B #innodb_redo/#ib_redo0 2.1 MB horrors 0 B"},
 		{"damaged", "ls shop", "damaged: " + released.DamagedSnapshots[0] + ": shop.orders"},
 		{"damaged", "show shop " + released.DamagedSnapshots[1], "damaged: shop.orders"},
 	} {

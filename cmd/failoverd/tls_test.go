@@ -79,3 +79,21 @@ func TestTLSRenewKeepsHostCertificateAutoRenewable(t *testing.T) {
 	require.NoError(t, os.Remove("issuer.key"))
 	assert.Contains(t, renew(), "guard.crt no longer renews itself")
 }
+
+func TestTLSIssuerCreatesIssuerButNeverReplacesIt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	require.NoError(t, pki.CreateCA("ca.crt", "ca.key"))
+	code, _, errs := alone(t, "tls", "issuer")
+	require.Equal(t, exitDone, code, errs)
+	key, err := os.ReadFile("issuer.key")
+	require.NoError(t, err)
+
+	code, _, errs = alone(t, "tls", "issuer")
+	assert.Equal(t, exitRefused, code)
+	assert.Contains(t, errs, "copy the issuer that is there")
+	kept, err := os.ReadFile("issuer.key")
+	require.NoError(t, err)
+	assert.Equal(t, key, kept)
+	_, err = pki.LoadIssuer("ca.crt", "issuer.crt", "issuer.key")
+	assert.NoError(t, err)
+}
