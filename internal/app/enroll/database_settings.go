@@ -26,14 +26,21 @@ func (d *database) dropIns() []file {
 		d.unit.dropIn("failoverd-logins", deploy.LoginsDropIn)}
 }
 
+// guardDropIns returns the drop-in that tells the guard (host agent) MySQL's data directory, or none if that is the default.
+func guardDropIns(datadir string) []file {
+	dir := filepath.Clean(datadir)
+	if dir == "/var/lib/mysql" {
+		return nil
+	}
+	return []file{guardUnit.dropIn("enroll",
+		generatedHeader+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+quoteUnitPath(dir)+"\n")}
+}
+
 // planUnits adds the steps that write the settings of the guard (host agent) and the systemd drop-ins of mysqld's unit.
 func (d *database) planUnits(p *Plan) {
 	accounts := fmt.Sprintln(d.grant.Control.User, d.grant.Probe.User, d.grant.Dump.User)
 	files := append(d.dropIns(), file{accountsFile, accounts, public})
-	if dir := filepath.Clean(d.facts.Variables["datadir"]); dir != "/var/lib/mysql" {
-		files = append(files, guardUnit.dropIn("enroll",
-			generatedHeader+"[Service]\nExecStart=\nExecStart=failoverd guard --datadir "+quoteUnitPath(dir)+"\n"))
-	}
+	files = append(files, guardDropIns(d.facts.Variables["datadir"])...)
 	role := journal.DatabaseHost
 	if d.hasRole(journal.DumpHost) {
 		role = journal.DumpHost

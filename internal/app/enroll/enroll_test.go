@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/app"
 	"github.com/failoverd/failoverd/internal/follow"
 	"github.com/failoverd/failoverd/internal/follow/proxy"
 	"github.com/failoverd/failoverd/internal/host/config"
@@ -118,5 +119,17 @@ func TestEnrollNeedsAnExplicitAddressIfTheHostHasSeveral(t *testing.T) {
 		got, err := onlyAddress(all)
 		assert.Equal(t, want, got)
 		assert.Equal(t, want == "", err != nil)
+	}
+}
+
+func TestProxyThatTheHostCannotHaveIsAUsageError(t *testing.T) {
+	for says, one := range map[string]proxy.Config{
+		"give --proxy PRODUCT=":         {Writer: socketDir + "/shop.sock"},
+		"cannot follow blog":            {Product: "blog", Writer: socketDir + "/blog.sock"},
+		"give a path in /run/failoverd": {Product: "shop", Writer: "/srv/shop.sock"},
+	} {
+		err := (&host{product: "shop"}).checkProxy(t.Context(), one)
+		assert.ErrorContains(t, err, says)
+		assert.ErrorAs(t, err, new(*app.ConfigError), says)
 	}
 }

@@ -63,13 +63,21 @@ func refreshRole(ctx context.Context, role string, report api.HostReport) (chang
 	if reply.Certificate == "" {
 		return changed, nil
 	}
-	// The old certificate goes only when the new one works with the key and the CA.
-	renewed := file{etcPath(role + ".crt.new"), reply.Certificate, public}
-	if err := renewed.write(); err != nil {
+	certFile := etcPath(role + ".crt")
+	if err := replaceCertificate(caFile, certFile, etcPath(role+".key"), reply.Certificate); err != nil {
 		return changed, err
 	}
-	if _, _, err := pki.LoadTLS(caFile, renewed.path, etcPath(role+".key")); err != nil {
-		return changed, err
+	return append(changed, "renewed "+certFile), nil
+}
+
+// replaceCertificate writes the certificate renewed to certPath. The old one goes only when the new one works with the key and the CA.
+func replaceCertificate(caPath, certPath, keyPath, renewed string) error {
+	staged := file{certPath + ".new", renewed, public}
+	if err := staged.write(); err != nil {
+		return err
 	}
-	return append(changed, "renewed "+etcPath(role+".crt")), os.Rename(renewed.path, etcPath(role+".crt"))
+	if _, _, err := pki.LoadTLS(caPath, staged.path, keyPath); err != nil {
+		return err
+	}
+	return os.Rename(staged.path, certPath)
 }
