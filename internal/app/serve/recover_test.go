@@ -9,6 +9,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/test/apitest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -23,4 +24,20 @@ func TestQuorumRecoverySetsObserveModeAndDropsUnfinishedPlans(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, topology.Observe, got.Products["shop"].Chain.Mode)
 	assert.Nil(t, got.Products["shop"].Open)
+}
+
+func TestQuorumRecoveryKeepsTheProductsOfTheSnapshotAndOfTheLog(t *testing.T) {
+	state := journal.New()
+	state.Products["shop"] = &journal.Product{Chain: apitest.Shop("shop")}
+	snapshot, err := state.Encode()
+	require.NoError(t, err)
+	machine := &recoveryMachine{}
+	require.NoError(t, machine.Restore(snapshot))
+	machine.Apply(7, journal.Command{Inventory: &journal.SetInventory{Chains: []topology.Chain{apitest.Shop("blog")}}}.Encode())
+	data, err := machine.Snapshot()
+	require.NoError(t, err)
+	got, err := journal.Decode(data)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"blog", "shop"}, got.Names())
+	assert.Error(t, (&recoveryMachine{}).Restore(snapshot[:len(snapshot)/2]), "a damaged snapshot must not become an empty journal")
 }
