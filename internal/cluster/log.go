@@ -40,22 +40,7 @@ func (q quietLogger) Error(msg string, args ...any) {
 	q.Logger.Error(msg, args...)
 }
 
-func (q quietLogger) Log(level hclog.Level, msg string, args ...any) {
-	switch level {
-	case hclog.Error:
-		q.Error(msg, args...)
-	case hclog.Info, hclog.Warn:
-		q.Logger.Debug(msg, args...)
-	default:
-		q.Logger.Log(level, msg, args...)
-	}
-}
-
-func (q quietLogger) With(args ...any) hclog.Logger  { return quietLogger{q.Logger.With(args...)} }
-func (q quietLogger) Named(name string) hclog.Logger { return quietLogger{q.Logger.Named(name)} }
-func (q quietLogger) ResetNamed(name string) hclog.Logger {
-	return quietLogger{q.Logger.ResetNamed(name)}
-}
+func (q quietLogger) With(args ...any) hclog.Logger { return quietLogger{q.Logger.With(args...)} }
 
 // logClusterChanges logs the leader and the unreachable members, one line per change.
 func (n *Node) logClusterChanges() {
