@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -271,4 +272,22 @@ func TestPublishedConfigIsReloadedPromptly(t *testing.T) {
 	}
 	t.Log("best push to recorded reload:", best)
 	assert.Less(t, best, time.Second)
+}
+
+func TestReplacedFileKeepsAnotherUsersOwnership(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give a file away")
+	}
+	w := newWorld(t)
+	path := w.write("web.conf", "old\n")
+	require.NoError(t, os.Chown(path, 12345, 23456))
+	require.NoError(t, os.Chmod(path, 0o640))
+	w.put(w.render(1, "db1"))
+	require.NoError(t, follow.RunOnce(t.Context(), w.config(w.target()), w.logger()))
+	assert.Equal(t, "writer=db1:3306\n", w.read("web.conf"))
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	owner := info.Sys().(*syscall.Stat_t)
+	assert.Equal(t, []uint32{12345, 23456}, []uint32{owner.Uid, owner.Gid})
+	assert.Equal(t, os.FileMode(0o640), info.Mode())
 }

@@ -15,9 +15,10 @@ func TestTemplateFunctionsRenderConfigValues(t *testing.T) {
 		`{{join "," (addrs (product "shop").Readers)}}`:                       "db1:3306,db2:3306",
 		`{{join "," (addrs (inZone "b" (product "shop").Readers))}}`:          "db2:3306",
 		`{{range $name, $p := .Products}}{{$name}}={{quote $p.State}}{{end}}`: `shop="healthy"`,
-		`{{json .Zones}}`: `["a","b"]`,
-		`{{with (product "shop").Dump}}{{addr .}}{{else}}none{{end}}`: "none",
-		`{{addr (index (product "shop").Readers 1)}}`:                 "db2:3306",
+		`{{single "it's a\\b"}}`:                                              `'it\'s a\\b'`,
+		`{{json .Zones}}`:                                                     `["a","b"]`,
+		`{{with (product "shop").Dump}}{{addr .}}{{else}}none{{end}}`:         "none",
+		`{{addr (index (product "shop").Readers 1)}}`:                         "db2:3306",
 	} {
 		w := newWorld(t)
 		target := w.target()

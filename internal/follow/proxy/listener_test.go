@@ -1,0 +1,61 @@
+package proxy
+
+import (
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestBusySessionsOfARemovedReaderAreCutAfterTheGracePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := New(Config{Readers: "127.0.0.1:0"}, hclog.NewNullLogger()).listeners[0]
+		busy := newSession(d, "db2:3306")
+		for _, one := range slices.Concat(loggedIn, []turn{ask("\x03DO SLEEP(600)")}) {
+			if one.server {
+				busy.gate.fromServer(one.bytes, time.Now())
+			} else {
+				busy.gate.fromClient(one.bytes, time.Now())
+			}
+		}
+		d.sessions[busy] = struct{}{}
+		go d.drainReaders([]*session{busy})
+		time.Sleep(readerGrace - time.Second)
+		assert.False(t, busy.isCut(), "its statement may still end")
+		time.Sleep(2*time.Second + shortDrain)
+		assert.True(t, busy.isCut())
+	})
+}
+
+func TestClientWithoutServerIsKeptOnlyDuringAHandover(t *testing.T) {
+	p := New(Config{Writer: "127.0.0.1:0"}, hclog.NewNullLogger())
+	defer p.Close()
+	require.NoError(t, p.Listen(t.Context()))
+	d := p.listeners[0]
+	client, _ := net.Pipe()
+	assert.False(t, d.keepForHandover(client))
+	d.stopAccepting(true)
+	assert.True(t, d.keepForHandover(client))
+	assert.Equal(t, []net.Conn{client}, d.left)
+}
+
+func TestOnlyTheFileLimitErrorGetsAdvice(t *testing.T) {
+	err := withFileLimitHint(os.NewSyscallError("accept", syscall.EMFILE))
+	assert.ErrorIs(t, err, syscall.EMFILE)
+	assert.ErrorContains(t, err, "raise LimitNOFILE")
+	assert.Equal(t, net.ErrClosed, withFileLimitHint(net.ErrClosed))
+}
+
+// A proxy that listens on all addresses recognizes itself by this.
+func TestOnlyAnAddressOfThisMachineIsLocal(t *testing.T) {
+	assert.True(t, isLocalIP(netip.MustParseAddr("127.0.0.1")))
+	assert.False(t, isLocalIP(netip.MustParseAddr("203.0.113.7")))
+}
