@@ -1,6 +1,8 @@
 package systemd
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -41,4 +43,25 @@ func TestEnvironmentFileIsParsedAsSystemdDoes(t *testing.T) {
 	env, err := ReadEnvironmentFile(path)
 	require.NoError(t, err)
 	assert.Equal(t, map[string]string{"A": "w1:7480,w2:7480", "B": "/a b", "C": "c", "D": ""}, env)
+}
+
+func TestInterruptedTrialStopsOnlyItsTransientUnit(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemd-run"), []byte("#!/bin/sh\nexit 3\n"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho \"$@\" >>\"$0.calls\"\n"), 0o755))
+	web, calls := Service{Name: "web"}, filepath.Join(dir, "systemctl.calls")
+
+	code, err := web.Try(t.Context(), nil, nil, nil)
+	require.NoError(t, err)
+	assert.Equal(t, 3, code)
+	assert.NoFileExists(t, calls, "a trial that has ended needs no stop")
+
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = web.Try(interrupted, nil, nil, nil)
+	assert.ErrorIs(t, err, context.Canceled)
+	called, err := os.ReadFile(calls)
+	require.NoError(t, err)
+	assert.Equal(t, fmt.Sprintf("stop --no-block web-check-%d.service\n", os.Getpid()), string(called))
 }

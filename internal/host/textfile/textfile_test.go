@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"testing"
@@ -36,4 +37,12 @@ func TestReadStripsByteOrderMarkAndConvertsUTF16(t *testing.T) {
 		assert.Equal(t, text, string(got), how)
 	}
 	assert.Equal(t, "p\xe4ss", string(Decode([]byte("p\xe4ss"))), "a secret is as it was")
+}
+
+func TestReadRefusesFileAboveTheSizeLimit(t *testing.T) {
+	got, err := ReadFrom("hosts.yaml", bytes.NewReader(make([]byte, MaxBytes)))
+	require.NoError(t, err)
+	assert.Equal(t, MaxBytes, len(got))
+	_, err = ReadFrom("hosts.yaml", bytes.NewReader(make([]byte, MaxBytes+1)))
+	assert.EqualError(t, err, "hosts.yaml is longer than 8 MiB, which is the limit")
 }

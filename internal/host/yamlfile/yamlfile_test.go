@@ -148,3 +148,27 @@ func TestParserEnforcesEachSizeLimitExactly(t *testing.T) {
 		assert.ErrorContains(t, err, says)
 	}
 }
+
+// reasonKeeper is an Unmarshaler that takes a number, and else keeps the reason why the value is none.
+type reasonKeeper struct {
+	number uint8
+	reason string
+}
+
+func (r *reasonKeeper) UnmarshalYAML(unmarshal func(any) error) error {
+	if err := unmarshal(&r.number); err != nil {
+		r.reason = err.Error()
+	}
+	return nil
+}
+
+func TestUnmarshalerGetsUnsignedNumberOrTheReasonWhyNot(t *testing.T) {
+	f, err := Parse("f.yaml", []byte("a: 255\nb: 256\nc: -1"))
+	require.NoError(t, err)
+	var got map[string]reasonKeeper
+	_, err = f.Decode(&got)
+	require.NoError(t, err)
+	assert.Equal(t, map[string]reasonKeeper{
+		"a": {number: 255}, "b": {reason: "256 is out of range"}, "c": {reason: "-1 is out of range"},
+	}, got)
+}
