@@ -136,3 +136,10 @@ func TestIssueRejectsInvalidRequests(t *testing.T) {
 		})
 	}
 }
+
+func TestIssueLeavesNoKeyIfTheCertificateCannotBeWritten(t *testing.T) {
+	a := newAuthority(t)
+	cert, key := filepath.Join(a.dir, "missing", "ada.crt"), filepath.Join(a.dir, "ada.key")
+	require.ErrorIs(t, Issue(a.cert, a.key, cert, key, Request{Role: RoleOperator, Name: "ada"}), fs.ErrNotExist)
+	assert.NoFileExists(t, key, "it would make the next attempt fail")
+}
