@@ -149,6 +149,7 @@ func TestPrivateKeyIsHiddenWhenFormatted(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "signing key "+key.Public().ID(), b.String(), verb)
 	}
+	assert.Equal(t, "public key "+key.Public().ID(), fmt.Sprint(key.Public()))
 }
 
 // The package comment promises that two lines of shell check a document.
