@@ -23,7 +23,7 @@ const maxWriteStall = time.Second
 // tables without MVCC. The flush makes every later use of a table wait for the statements that have it open, even after the lock is given
 // up, so the flush is not tried while a long statement runs.
 func (p *point) openViewsUnderLock(ctx context.Context, unversioned []snapshot.Table) (prepared []string, err error) {
-	if who, err := describeBlockers(ctx, p.seeker); err != nil {
+	if who, err := describeBlockers(ctx, p.control); err != nil { // any other session would list the backup lock of control
 		return nil, err
 	} else if len(who) > 0 {
 		return nil, errBlocked

@@ -126,6 +126,52 @@ func TestSnapshotThatBlocksApplierIsAbortedOnlyLimitedTimes(t *testing.T) {
 	}
 }
 
+// openWithoutYielder opens a point whose locks only the test releases.
+func openWithoutYielder(t *testing.T, s *testenv.Server) (*yielder, snapshot.Schema) {
+	t.Helper()
+	opened, schema := open(t, s, 1)
+	p := opened.(*point)
+	p.stopYielder()
+	<-p.released
+	return &yielder{point: p}, schema
+}
+
+func TestReadThatWaitsBehindDDLGetsSpooledRowsAndKeepsNoLock(t *testing.T) {
+	master, slave := busyDatabase(t, filled("t", "InnoDB", 1)...)
+	y, schema := openWithoutYielder(t, slave)
+	table, rows, read := tableOf(t, schema, "busy", "t"), 0, make(chan error, 1)
+	require.NoError(t, master.Exec(t.Context(), "TRUNCATE busy.t"))
+	const waits = "PROCESSLIST_STATE = 'Waiting for table metadata lock'"
+	awaitSession(t, slave, waits)
+	go func() {
+		read <- y.Read(t.Context(), 0, table, snapshot.Range{}, func([]byte) error { rows++; return nil })
+	}()
+	awaitSession(t, slave, fmt.Sprintf("%s AND PROCESSLIST_ID = %d", waits, y.workers[0].conn.GetConnectionID()))
+
+	require.NoError(t, y.spoolTable(t.Context(), table))
+	require.NoError(t, y.definitionLocks.keepOnly(t.Context(), func(snapshot.Table) bool { return false }))
+	require.NoError(t, <-read)
+	assert.Equal(t, 30, rows)
+	replicate(t, master, slave, "DROP TABLE busy.t")
+}
+
+func TestSpoolingStopsWhenSnapshotNoLongerNeedsTable(t *testing.T) {
+	_, slave := busyDatabase(t, filled("large", "InnoDB", 500_000)...) // larger than the buffers of a connection
+	y, schema := openWithoutYielder(t, slave)
+	table, ended := tableOf(t, schema, "busy", "large"), make(chan error, 1)
+	y.spool.mu.Lock()
+	go func() { ended <- y.spoolTable(t.Context(), table) }()
+	awaitSession(t, slave, fmt.Sprintf("PROCESSLIST_COMMAND = 'Execute' AND PROCESSLIST_ID = %d",
+		y.definitionLocks.holder.conn.GetConnectionID()))
+	y.tables.release(table.ID())
+	y.spool.mu.Unlock()
+
+	require.NoError(t, <-ended)
+	_, spooled := y.tables.spooled(table.ID())
+	assert.False(t, spooled, "a part of the rows must not pass for the table")
+	assert.NoError(t, y.definitionLocks.keepOnly(t.Context(), func(snapshot.Table) bool { return false }), "the session has kept its locks")
+}
+
 func TestSnapshotFailsIfItsLockSessionIsKilled(t *testing.T) {
 	_, slave := servers(t)
 	p, schema := open(t, slave, 1)
@@ -186,6 +232,15 @@ func TestSnapshotLeavesApplierRunningAfterLongStatementOrKill(t *testing.T) {
 		kill(p)
 		replicate(t, master, slave, "INSERT INTO busy.t (id) VALUES (2)")
 	})
+	t.Run("a person kills the request that would start it", func(t *testing.T) {
+		p := &applierPause{cfg: config(slave)}
+		require.NoError(t, p.begin(t.Context(), s))
+		require.NoError(t, slave.Exec(t.Context(), fmt.Sprintf(killSQL, p.channels[0].session.conn.GetConnectionID())))
+		<-p.channels[0].ended
+		_, err := p.end(t.Context())
+		require.NoError(t, err)
+		assert.True(t, applierRuns(t, slave))
+	})
 	t.Run("the service is killed before it has stopped", func(t *testing.T) {
 		release := blockApplier(t, master, slave, "b")
 		p, begun := &applierPause{cfg: config(slave)}, make(chan error)
@@ -224,7 +279,9 @@ func TestLockErrorNamesPreparedXATransaction(t *testing.T) {
 		_, err := conn.ExecContext(t.Context(), statement)
 		require.NoError(t, err)
 	}
+	release := holdLock(t, master, "LOCK INSTANCE FOR BACKUP")
 	_, err = tryOpenPoint(t.Context(), New(config(master)), 1, maxAttempts)
+	release()
 	assert.ErrorContains(t, err, `the prepared XA transaction "pay" (XA COMMIT or XA ROLLBACK X'706179',X'62',1 ends it)`)
 	_, err = conn.ExecContext(t.Context(), "XA ROLLBACK X'706179',X'62',1")
 	require.NoError(t, err)
