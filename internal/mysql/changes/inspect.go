@@ -18,8 +18,8 @@ func (r *Reader) Change(ctx context.Context, set topology.GTIDSet) (string, erro
 	return errant.FindDataChange(ctx, errantSource{r}, set)
 }
 
-// errantSource lets the check for errant transactions read a server through a Reader; it implements errant.Engines. It needs only the
-// backup account.
+// errantSource lets the check for errant transactions read a server through a Reader; it implements errant.EngineSource. It needs only
+// the backup account.
 type errantSource struct{ reader *Reader }
 
 // Look returns the server's UUID and its executed and purged GTIDs.
@@ -31,11 +31,6 @@ func (i errantSource) Look(ctx context.Context) (topology.Facts, error) {
 // ReadBinlog passes the raw events of the binary log to yield, except for the transactions in without, until yield returns false.
 func (i errantSource) ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func([]byte) (bool, error)) error {
 	return i.reader.config.ReadBinlog(ctx, without, yield, func() (bool, error) { return false, nil })
-}
-
-// Columns returns no columns, because errant.FindDataChange decodes no rows.
-func (errantSource) Columns(context.Context, string, string) ([]errant.Column, error) {
-	return nil, nil
 }
 
 // Engine returns a table's storage engine.

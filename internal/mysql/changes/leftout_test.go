@@ -69,6 +69,18 @@ func TestReplayContinuesPastObjectsThatRestoreLeftOut(t *testing.T) {
 	assert.NotContains(t, fmt.Sprintf("%#v", notes), "$A$", "no hash of a password")
 }
 
+func TestReplayDropsPlaceholderOfItsLastStatement(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	exec(t, a, "CREATE TABLE work.broken (id INT PRIMARY KEY)")
+	r := replayAfter(t, a, b, objecttest.NewMemory(), "RENAME TABLE work.broken TO work.former")
+	r.LeftOut = []snapshot.TableID{{Database: "work", Name: "broken"}}
+	notes, err := NewPlayer(configOf(b)).Play(t.Context(), r)
+	require.NoError(t, err)
+	assert.Equal(t, executed(t, a).String(), executed(t, b).String())
+	assert.Empty(t, column(t, b, "SHOW TABLES FROM work"))
+	assert.Contains(t, fmt.Sprint(notes), "table work.former is left out")
+}
+
 func TestReplayStopsAtUnexpectedlyMissingTable(t *testing.T) {
 	a, b := mysqld(t, "a"), mysqld(t, "b")
 	exec(t, a, "CREATE TABLE work.lost (id INT PRIMARY KEY)")

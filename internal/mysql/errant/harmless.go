@@ -15,9 +15,9 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// EngineSource is a Source that can also look up a table's storage engine.
+// EngineSource is a Log that can also look up a table's storage engine.
 type EngineSource interface {
-	Source
+	Log
 	// Engine is the storage engine of a table as it is now, empty when there is no such table.
 	Engine(ctx context.Context, schema, table string) (string, error)
 }

@@ -20,14 +20,19 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Source is the server that holds the errant transactions. Its methods return the server's errors.
-type Source interface {
+// Log is the binary log of the server that holds the errant transactions. Its methods return the server's errors.
+type Log interface {
 	// Look reads the server's current status.
 	Look(ctx context.Context) (topology.Facts, error)
 	// ReadBinlog reads the binary log from its beginning, without the transactions
 	// of without, and gives each raw event to yield, a format description before any
 	// other. It returns when yield wants no more or the end of the log is reached.
 	ReadBinlog(ctx context.Context, without topology.GTIDSet, yield func(event []byte) (more bool, err error)) error
+}
+
+// Source is a Log that can also describe the server's tables.
+type Source interface {
+	Log
 	// Columns describes a table as it is now, in order; none when there is no such table.
 	Columns(ctx context.Context, schema, table string) ([]Column, error)
 }

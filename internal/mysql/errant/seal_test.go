@@ -2,6 +2,7 @@ package errant
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/object"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -55,4 +57,32 @@ func TestSaveWritesNothingWithInvalidAgeRecipient(t *testing.T) {
 	entries, err := store.List(t.Context(), "")
 	require.NoError(t, err)
 	assert.Empty(t, entries)
+}
+
+func TestFailedSaveDeletesItsPartsOnlyIfTheyAreEncrypted(t *testing.T) {
+	identity, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		recipients []string
+		left       int
+	}{
+		"no attempt uses encrypted parts again": {[]string{identity.Recipient().String()}, 0},
+		"another save may share plain parts":    {nil, 1},
+	} {
+		source := &fakeSource{facts: topology.Facts{UUID: origin, Executed: set("1-9")}, events: logOf(9)}
+		store, puts := objecttest.NewMemory(), 0
+		store.Inject(func(_ context.Context, call objecttest.Call) (fault objecttest.Fault) {
+			if call.Method == "put" {
+				if puts++; puts == 2 {
+					fault.Err = object.ErrUnavailable
+				}
+			}
+			return fault
+		})
+		_, err := Save(t.Context(), source, store, Request{Product: "shop", Server: "db1", Set: set("4"), Recipients: c.recipients})
+		require.ErrorIs(t, err, object.ErrUnavailable, name)
+		entries, err := store.List(t.Context(), "")
+		require.NoError(t, err)
+		assert.Len(t, entries, c.left, name)
+	}
 }
