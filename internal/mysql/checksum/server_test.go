@@ -21,14 +21,15 @@ func TestVerifyReportsDifferencesByTableAndKeyRange(t *testing.T) {
 		"CREATE TABLE v.empty LIKE v.big", "CREATE TABLE v.gone LIKE v.big", "CREATE TABLE v.wider LIKE v.big",
 		"CREATE TABLE "+odd+" (`a``?` VARCHAR(9) NOT NULL, b BINARY(1) NOT NULL, UNIQUE (`a``?`, b))", "INSERT INTO "+odd+" VALUES ('x', 'x')",
 		"CREATE TABLE v.twins (n INT)", "INSERT INTO v.twins VALUES (1), (1)",
-		"CREATE TABLE v.isam (id INT PRIMARY KEY, n INT) ENGINE = MyISAM", "INSERT INTO v.isam VALUES (1, 1)")
+		"CREATE TABLE v.isam (id INT PRIMARY KEY, n INT) ENGINE = MyISAM", "INSERT INTO v.isam VALUES (1, 1)",
+		"CREATE TABLE v.heap (n INT) ENGINE = MyISAM", "INSERT INTO v.heap VALUES (1)")
 	l.damage("ALTER TABLE v.big ADD INDEX (n), AUTO_INCREMENT = 9000")
 	assert.Equal(t, journal.DataEqual, l.compare().Result, "an index is no data")
 
 	l.damage("UPDATE v.big SET n = 0 WHERE id IN (7, 500, 501)", "DELETE FROM v.big WHERE id BETWEEN 1000 AND 3600",
 		"INSERT INTO v.big VALUES (-1, 0), (5000, 0)", "INSERT INTO v.empty"+numbers("3000")+"SELECT n, n FROM s",
 		"DROP TABLE v.gone", "CREATE TABLE v.more (n INT)", "ALTER TABLE v.wider MODIFY n BIGINT",
-		"UPDATE "+odd+" SET `a``?` = 'X'", "UPDATE v.twins SET n = 2", "UPDATE v.isam SET n = 2")
+		"UPDATE "+odd+" SET `a``?` = 'X'", "UPDATE v.twins SET n = 2", "UPDATE v.isam SET n = 2", "INSERT INTO v.heap VALUES (2)")
 	got := l.compare()
 	assert.Equal(t, journal.DataDiffers, got.Result)
 	assert.ElementsMatch(t, []string{
@@ -44,6 +45,7 @@ func TestVerifyReportsDifferencesByTableAndKeyRange(t *testing.T) {
 		"`v`.`isam`: rows differ, `id` = 1",
 		"`v`.`wider`: definition differs: only the master has column 2 `n` int; only the replica has column 2 `n` bigint",
 		"`v`.`twins`: rows differ: no primary key; rows at the master: 2, at the replica: 2",
+		"`v`.`heap`: rows differ: no primary key; rows at the master: 1, at the replica: 2",
 		odd + ": rows missing, (`a``?`, `b`) = ('x', X'78')",
 		odd + ": rows extra, (`a``?`, `b`) = ('X', X'78')",
 	}, findings(got))
