@@ -29,6 +29,8 @@ var leftovers = []string{
 	"INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'", "CREATE USER backup@localhost IDENTIFIED WITH auth_socket",
 	"CREATE TABLE a.person (id INT PRIMARY KEY, mail VARCHAR(50))", "CREATE USER report IDENTIFIED BY 'r'",
 	"GRANT SELECT (id, mail) ON a.person TO report", "ALTER TABLE a.person RENAME COLUMN mail TO email",
+	"CREATE USER auditor", "CREATE TABLE a.dropped (id INT)", "GRANT SELECT (id) ON a.dropped TO auditor", "DROP TABLE a.dropped",
+	"CREATE DATABASE gone", "CREATE TABLE gone.t (id INT)", "GRANT SELECT ON gone.t TO auditor", "DROP DATABASE gone",
 	"CREATE USER former", "GRANT ALL ON a.* TO former", "CREATE DEFINER = former VIEW a.base AS SELECT id, v FROM a.t",
 	"CREATE VIEW a.atop AS SELECT id FROM a.base WHERE v > 0", "DROP USER former",
 	"INSERT INTO mysql.time_zone VALUES (77, 'N')", "INSERT INTO mysql.time_zone_transition_type VALUES (77, 0, 3600, 0, 'CET')",
@@ -130,6 +132,9 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 		assert.Regexp(t, "^account (report|dba|keeper)@%$", difference.Of, "everything else is as at the source")
 	}
 	assert.Equal(t, []string{"1"}, words(t, target, "SELECT COUNT(*) FROM a.archived"))
+	assert.Len(t, words(t, target, "SHOW GRANTS FOR auditor"), 3, "grants outlast their tables")
+	assert.Equal(t, []string{"a"}, words(t, target, databasesSQL), "no stub is left")
+	assert.Empty(t, words(t, target, "SHOW TABLES FROM a LIKE 'dropped'"))
 	assert.Equal(t, []string{"Y"},
 		words(t, target, "SELECT account_locked FROM mysql.user WHERE User = 'dba' AND authentication_string <> ''"))
 	privileges := []string{"ALLOW_NONEXISTENT_DEFINER", "BACKUP_ADMIN", "SET_ANY_DEFINER"}
@@ -155,6 +160,29 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 	replay(t, source, target, store, codec, m)
 	assert.Equal(t, []string{"2025-12-31 23:00:00"}, words(t, target, "SELECT CONCAT(CONVERT_TZ(c, @@time_zone, '+00:00')) FROM a.later"),
 		"the binary log has the zone's name")
+}
+
+func TestRestoreMovesTableAndSkipsAccountThatServerRefuses(t *testing.T) {
+	_, target := servers(t)
+	h, table := newHandmade(t, someGTIDs), numbered("t")
+	atHome := table.Create
+	table.Create = strings.Replace(atHome, ") ENGINE", ") /*!50100 TABLESPACE `no/file name` */ ENGINE", 1)
+	h.table(table, 1, snapshot.TableData{Chunks: []snapshot.Chunk{h.chunk(t, numberedRow(table, 1, "one"))}})
+	h.schema.Accounts = []snapshot.Account{{User: "odd", Host: "%",
+		Create: "CREATE USER `odd`@`%` IDENTIFIED WITH 'caching_sha2_password' AS 'secret' REQUIRE NONE LATER OPTION"}}
+	h.seal(t)
+	report, err := h.restore(t, newTarget(t, target, Options{}))
+	require.NoError(t, err)
+	assert.Equal(t, atHome, created(t, target, "d.t"))
+	assert.Equal(t, []string{"one"}, words(t, target, "SELECT word FROM d.t"))
+	notes := map[string]snapshot.Note{}
+	for _, n := range report.Notes {
+		notes[n.Of] = n
+		assert.NotContains(t, n.Text+n.SQL, "secret")
+	}
+	assert.Contains(t, notes["table d.t"].Text, "is in the server's usual place")
+	assert.Contains(t, notes["account odd@%"].Text, "could not be made")
+	assert.True(t, notes["account odd@%"].Differs)
 }
 
 // replay plays what the source logged after the snapshot into the target.

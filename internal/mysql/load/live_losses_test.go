@@ -48,26 +48,31 @@ func TestLiveRestoreReportsLossesBeforeChangingAnything(t *testing.T) {
 		"CREATE TABLE a.orders (id INT PRIMARY KEY, c INT, total INT, old INT, CONSTRAINT fk FOREIGN KEY (c) REFERENCES a.customer (id))",
 		"CREATE TABLE a.item (id INT PRIMARY KEY, o INT, FOREIGN KEY (o) REFERENCES a.orders (id) ON DELETE CASCADE)",
 		"CREATE TABLE a.parted (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (9))",
+		"CREATE TABLE a.rekeyed (id INT PRIMARY KEY, n INT NOT NULL)",
 		"CREATE TABLE a.same (id INT AUTO_INCREMENT PRIMARY KEY, s VARCHAR(9), CHECK (s <> 'x')) COLLATE utf8mb4_bin")
 	do(t, u.Server, "CREATE TABLE b.note (i INT, FOREIGN KEY (i) REFERENCES a.item (id) ON DELETE SET NULL)",
 		"ALTER TABLE a.orders ADD invoice INT, ADD UNIQUE KEY one (invoice), ADD CONSTRAINT sane CHECK (total > 0), MODIFY total BIGINT, "+
 			"DROP old, DROP FOREIGN KEY fk, COMMENT 'later'",
 		"ALTER TABLE a.orders ADD CONSTRAINT fk FOREIGN KEY (c) REFERENCES a.customer (id) ON DELETE CASCADE",
 		"ALTER TABLE a.parted ADD PARTITION (PARTITION p1 VALUES LESS THAN (99))", "ANALYZE TABLE a.orders UPDATE HISTOGRAM ON total",
+		"ALTER TABLE a.rekeyed DROP PRIMARY KEY, ADD PRIMARY KEY (id, n)",
 		"CREATE VIEW b.invoices AS SELECT invoice FROM a.orders", "CREATE VIEW b.totals AS SELECT total FROM a.orders",
 		"CREATE TRIGGER a.later BEFORE DELETE ON a.orders FOR EACH ROW SET @x = 1",
 		"INSERT INTO a.same (s) VALUES ('y')", "ALTER TABLE a.same MODIFY s VARCHAR(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin")
 	defer do(t, u.Server, "DROP DATABASE b")
 	definitions := func() string {
-		return u.cell(t, "SHOW CREATE TABLE a.orders") + u.cell(t, "SHOW CREATE TABLE a.parted")
+		return u.cell(t, "SHOW CREATE TABLE a.orders") + u.cell(t, "SHOW CREATE TABLE a.parted") + u.cell(t, "SHOW CREATE TABLE a.rekeyed")
 	}
 	later, part := definitions(), orders(true)
-	part.Tables = append(part.Tables, snapshot.TableID{Database: "a", Name: "parted"}, snapshot.TableID{Database: "a", Name: "same"})
+	for _, name := range []string{"parted", "rekeyed", "same"} {
+		part.Tables = append(part.Tables, snapshot.TableID{Database: "a", Name: name})
+	}
 	told, statements, err := u.forewarned(t, part)
 	require.NoError(t, err)
 	for _, want := range []string{"do not come back in a.item, b.note:", "restored point: column invoice, index one, check sane\n",
 		"later changes of: column total\n", "dropped after the restored point: column old\n", "COMMENT='later'",
 		"a.parted loses the later changes of its partitions", "histogram of column total", "has it again: view b.invoices\n",
+		"a.rekeyed loses the later changes of: primary key\n",
 		"later form of the foreign key fk", "trigger a.later is dropped", "without their parent: a.customer, a.item\n"} {
 		assert.Contains(t, told, want)
 	}
@@ -116,6 +121,20 @@ func TestReplacedRoutineKeepsItsPrivileges(t *testing.T) {
 	assert.Contains(t, statements, "GRANT EXECUTE ON PROCEDURE `a`.`gone` TO `app`@`%`")
 	assert.Contains(t, told, "function a.f cannot be made")
 	assert.Equal(t, []string{"2"}, words(t, u.Server, "SELECT a.f()"), "it is not dropped for one that the server refuses")
+}
+
+func TestLiveRestoreDisablesEventWhoseStateAtMasterIsUnknown(t *testing.T) {
+	u := snapshotAfter(t, "CREATE DATABASE a")
+	h := newHandmade(t, someGTIDs)
+	h.schema.Objects = []snapshot.Object{{Kind: "event", Database: "d", Name: "purge", Asleep: true, AtMaster: snapshot.EventUnknown,
+		Create: u.Install().Words("CREATE DEFINER=`root`@`localhost` EVENT `purge` ON SCHEDULE EVERY 1 DAY " +
+			"STARTS '2037-01-01 00:00:00' ON COMPLETION NOT PRESERVE DISABLE ON REPLICA DO DO 1")}}
+	h.seal(t)
+	u.choice = chosen(t, h.store, h.codec)
+	notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"d"}})
+	require.NoError(t, err)
+	assert.Contains(t, notes, "does not know whether event d.purge was enabled")
+	assert.Equal(t, []string{"DISABLED"}, words(t, u.Server, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
 }
 
 func TestDatabaseCopyCannotWriteToTheOriginal(t *testing.T) {

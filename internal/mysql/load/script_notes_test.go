@@ -109,4 +109,19 @@ func TestSQLExportReportsSameWarningsAsRestore(t *testing.T) {
 	assert.Equal(t, []string{"ENABLED"}, words(t, target, "SELECT STATUS FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'd'"))
 }
 
+func TestSQLExportAddsMissingTimeZoneOnce(t *testing.T) {
+	_, target := servers(t)
+	defer undone(t, target)
+	do(t, target, "SET GLOBAL read_only = OFF")
+	script := Script{Job: restore.Job{Schema: snapshot.Schema{Settings: map[string]string{"time_zone": "Asia/Tokyo"}}}}
+	snapshotPart := func(w io.Writer) error { return script.WriteSnapshot(w, nil) }
+	for _, part := range []func(io.Writer) error{script.WriteBegin, snapshotPart, snapshotPart, script.WriteEnd} {
+		out, err := pipe(t, target, part)
+		require.NoError(t, err, out)
+	}
+	assert.Equal(t, []string{"1"}, words(t, target, "SELECT COUNT(*) FROM mysql.time_zone"))
+	assert.Equal(t, []string{"2026-07-01 21:00:00"},
+		words(t, target, "SELECT CONCAT(CONVERT_TZ('2026-07-01 12:00:00', '+00:00', 'Asia/Tokyo'))"))
+}
+
 var noRows = restore.TableRows{Base: func(func(row []byte) error) error { return nil }}

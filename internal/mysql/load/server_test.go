@@ -353,3 +353,11 @@ func TestLoadFailsIfServerWouldChangeAValue(t *testing.T) {
 	_, err = h.restore(t, newTarget(t, target, Options{}))
 	require.ErrorContains(t, err, "Duplicate entry '?' for key")
 }
+
+func TestErrorOfSkippedRowsQuotesThreeWarningsWithoutValues(t *testing.T) {
+	duplicate := warning{1062, "Duplicate entry 'secret' for key 't.PRIMARY'"}
+	texts := warningTexts([]warning{duplicate, duplicate, duplicate, duplicate})
+	require.Len(t, texts, 3)
+	assert.Contains(t, texts[0], "Duplicate entry '?' for key")
+	assert.Empty(t, warningTexts(nil))
+}
