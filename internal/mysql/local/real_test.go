@@ -139,4 +139,7 @@ func TestRootLoginIsReinstatedAfterRestore(t *testing.T) {
 	f := factsOf(t, s)
 	assert.False(t, f.Writable() || f.HasAccount(mysqltest.Accounts.Control.User))
 	assert.NotContains(t, f.Accounts, RestoreUser+"@localhost")
+
+	require.Error(t, s.SetLogins(ctx, []string{"ALTER USER nobody IDENTIFIED BY ''"}))
+	assert.Equal(t, "ON", factsOf(t, s).Variables["super_read_only"], "a statement that fails leaves the server closed")
 }
