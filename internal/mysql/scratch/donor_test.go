@@ -26,6 +26,17 @@ func TestClonerRejectsUnmetPreconditions(t *testing.T) {
 	assert.ErrorContains(t, c.checkPreconditions(without("gtid_mode"), "8.4.6", 13e9), "gtid_mode")
 }
 
+func TestCheckExaminesDonorUnlessCloneIsRunning(t *testing.T) {
+	c := Cloner{Dir: t.TempDir(), Product: "shop"}
+	c.Donor.Addr = "[::1]:3306" // it is refused before any connection
+	require.ErrorContains(t, c.Check(t.Context()), "CLONE takes no IPv6 address")
+	release, err := c.lockWorkDir()
+	require.NoError(t, err, "the check has released the directory")
+	assert.NoError(t, c.Check(t.Context()))
+	assert.DirExists(t, c.workDir())
+	require.NoError(t, release())
+}
+
 func TestTidyRemovesOnlyUnlockedCloneDirectories(t *testing.T) {
 	c := Cloner{Dir: t.TempDir(), Product: "shop"}
 	other, file := filepath.Join(c.Dir, "other"), filepath.Join(c.workDir(), "ibdata1")

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -275,9 +274,6 @@ func (s *Server) kill() {
 		s.proc.kill()
 	}
 }
-
-// Log returns the last errors in the server's error log.
-func (s *Server) Log() string { return strings.TrimSpace(lastErrors(s.errorLogPath()).Error()) }
 
 func freePort() (int, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -120,6 +120,15 @@ func TestFailedServerStartLeavesNoFiles(t *testing.T) {
 	require.ErrorContains(t, err, "given up")
 }
 
+func TestDrillServerThatCannotStartLeavesNoDirectory(t *testing.T) {
+	s := Scratch{Dir: t.TempDir(), Mysqld: filepath.Join(t.TempDir(), "no-mysqld")}
+	_, err := s.Start(t.Context(), nil)
+	require.Error(t, err)
+	left, err := os.ReadDir(s.Dir)
+	require.NoError(t, err)
+	assert.Empty(t, left)
+}
+
 func TestRestoredFullTextIndexesFindTheSameWords(t *testing.T) {
 	text, err := buildMyCnf(installation{}, "/tmp/x", 1, 1, map[string]string{"ngram_token_size": "3"})
 	require.NoError(t, err)
