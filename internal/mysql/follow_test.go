@@ -115,6 +115,14 @@ func TestApplierPausedByHugeDelayIsReportedAsStopped(t *testing.T) {
 	require.NoError(t, b.server.WaitExecuted(ctx, facts.Held(), time.Minute))
 }
 
+func TestRefusedDelayLeavesApplierRunning(t *testing.T) {
+	w, ctx := world(t), t.Context()
+	b := w.B.(*realNode)
+	require.Error(t, b.server.SetDelay(ctx, 2*parkingDelay), "more than MySQL takes")
+	require.Equal(t, servertest.Acked, <-w.A.Write("v"))
+	assert.NoError(t, b.server.WaitExecuted(ctx, executedBy(t, w.A.(*realNode)), time.Minute))
+}
+
 func TestReplicationDelayIsRemovedUnderBackupLock(t *testing.T) {
 	w, ctx := world(t), t.Context()
 	b := w.B.(*realNode)

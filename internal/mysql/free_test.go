@@ -3,14 +3,20 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"testing"
 	"time"
 
+	mysqldriver "github.com/go-sql-driver/mysql"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/test/servertest"
 	"github.com/failoverd/failoverd/internal/topology"
+	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/mysqltest"
 )
 
 // Looks go on while nobody can log in, and have the sessions that FreeLogins needs.
@@ -39,4 +45,34 @@ func TestBlockedLoginRescueWaitsForSessionsInUse(t *testing.T) {
 	}
 	require.NoError(t, a.server.FreeLogins(ctx))
 	require.Equal(t, servertest.Lost, <-made)
+}
+
+// The rescue spares failoverd's own sessions, so a write of one keeps the server from closing, as a long rollback would.
+func TestFailedLoginRescueSwitchesSemiSyncOnAgain(t *testing.T) {
+	a, ctx := mysqltest.Chain(t).Server("a"), t.Context()
+	mysqltest.AsRoot(t, a, "SET GLOBAL read_only = OFF, GLOBAL rpl_semi_sync_source_enabled = ON")
+	connector, err := mysqldriver.NewConnector(&mysqldriver.Config{Net: "tcp", Addr: a.Addr(), Logger: &mysqldriver.NopLogger{},
+		User: testenv.Accounts.App.User, Passwd: testenv.Accounts.App.Password, ConnectionAttributes: "program_name:failoverd"})
+	require.NoError(t, err)
+	db := sql.OpenDB(connector)
+	defer db.Close()
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		_, _ = db.ExecContext(ctx, "INSERT INTO shop.facts SELECT SLEEP(600) FROM (SELECT 1) one") // it is killed
+	}()
+	var id uint64
+	require.Eventually(t, func() bool {
+		const sleeper = "SELECT PROCESSLIST_ID FROM performance_schema.threads WHERE PROCESSLIST_STATE = 'User sleep'"
+		return a.DB().QueryRowContext(ctx, sleeper).Scan(&id) == nil
+	}, time.Minute, 10*time.Millisecond)
+	defer func() {
+		mysqltest.AsRoot(t, a, fmt.Sprintf(killSQL, id))
+		<-ended
+	}()
+
+	require.ErrorIs(t, control(t, a).FreeLogins(ctx), promote.ErrNotYet)
+	var on bool
+	require.NoError(t, a.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.rpl_semi_sync_source_enabled").Scan(&on))
+	assert.True(t, on, "a server that stays writable must wait for acknowledgements")
 }

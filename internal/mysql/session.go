@@ -13,10 +13,10 @@ import (
 // sessionPool is a small connection pool for one server. It knows each connection's ID, so that it can kill a statement from another
 // connection and tell its own sessions from others.
 type sessionPool struct {
-	db        *sql.DB
-	connector driver.Connector
-	admit     func(context.Context) error // nil admits every session
-	lost      func()                      // called when a session has ended; may be nil
+	driver.Connector
+	db    *sql.DB
+	admit func(context.Context) error // nil admits every session
+	lost  func()                      // called when a session has ended; may be nil
 
 	mu  sync.Mutex
 	own map[uint64]bool // the connection IDs of the pool's sessions
@@ -25,7 +25,7 @@ type sessionPool struct {
 // newSessionPool returns a pool for the server in cfg. most is the maximum number of sessions.
 func newSessionPool(cfg Config, most int) (*sessionPool, error) {
 	connector := cfg.Account.Connector(cfg.Login().DriverConfig())
-	p := &sessionPool{connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
+	p := &sessionPool{Connector: connector, admit: cfg.Admit, own: map[uint64]bool{}}
 	p.db = sql.OpenDB(p)
 	p.db.SetMaxOpenConns(most)
 	p.db.SetMaxIdleConns(most)
@@ -34,7 +34,7 @@ func newSessionPool(cfg Config, most int) (*sessionPool, error) {
 
 // Connect opens a session, checks it with admit, and records its connection ID. It implements driver.Connector.
 func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
-	cn, err := p.connector.Connect(ctx)
+	cn, err := p.Connector.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -71,9 +71,6 @@ func (p *sessionPool) Connect(ctx context.Context) (driver.Conn, error) {
 		}
 	}}, nil
 }
-
-// Driver returns the MySQL driver. It implements driver.Connector.
-func (p *sessionPool) Driver() driver.Driver { return p.connector.Driver() }
 
 // owns reports whether id is the connection ID of one of the pool's sessions.
 func (p *sessionPool) owns(id uint64) bool {

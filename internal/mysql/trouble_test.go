@@ -264,7 +264,7 @@ func TestConnectedProbesAndControlLoginWorkAtMaxConnections(t *testing.T) {
 
 	// CONNECTION_ADMIN gives one connection more than max_connections, to the first of all.
 	first, second := control(t, s), control(t, s)
-	first.sessions.connector = &refusedOnce{Connector: first.sessions.connector}
+	first.sessions.Connector = &refusedOnce{Connector: first.sessions.Connector}
 	require.Eventually(t, func() bool {
 		return timed(t, "control", func() error { _, err := first.Look(ctx); return err }) == nil
 	}, time.Minute, 10*time.Millisecond)
