@@ -26,6 +26,11 @@ func TestVerifyAgreesWithPtTableChecksum(t *testing.T) {
 	require.NoError(t, err)
 	modules, err := filepath.Glob(tools.Root + "/usr/lib/*/perl5/*")
 	require.NoError(t, err)
+	plugins, err := filepath.Glob(tools.Root + "/usr/lib/*/libmariadb3/plugin") // none if the system has the client library
+	require.NoError(t, err)
+	for _, dir := range plugins {
+		tools.Env = append(tools.Env, "MARIADB_PLUGIN_DIR="+dir)
+	}
 	l := newLab(t)
 	damages := append([]string{"id = 2"}, subtleChanges...)
 	l.everywhere("CREATE USER pt IDENTIFIED BY 'secret'", "GRANT ALL ON *.* TO pt",
