@@ -173,6 +173,10 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 		}
 		return commandTask("explain "+product, "See why %[2]s is not rebuilt: %[1]s.", v.Server)
 	case topology.RuleServerUnfit:
+		if u := s.Seen.Skipping(v.Server); u != nil { // a rebuild would leave the setting in place
+			return commandTask("explain "+product, "%[2]s leaves rows out (%[3]s). To change that: %[4]s. %[1]s has the details.",
+				v.Server, u.Found, u.Mend)
+		}
 		if s.Seen.Untrusted(v.Server) == nil {
 			break
 		}

@@ -95,6 +95,11 @@ func TestSimulationPassesScriptedScenarios(t *testing.T) {
 	}
 }
 
+func TestStatusAdvisesNoRebuildWhileAFilterIsSet(t *testing.T) {
+	t.Parallel()
+	playAll(t, Options{Scenario: "a filter set at run time", Trial: true}, 30)
+}
+
 // TestNoWriteIsLostWhileTheStatusSaysProtected plays servers that fail a requirement or are not in the inventory.
 func TestNoWriteIsLostWhileTheStatusSaysProtected(t *testing.T) {
 	t.Parallel()
