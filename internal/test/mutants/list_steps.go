@@ -52,7 +52,7 @@ var steps = []Mutant{
 		Edits: []Edit{{"internal/promote/planner_promote.go",
 			"\treturn chain.HighWater\n",
 			"\treturn topology.GTIDSet{}\n"}},
-		Kill: Faults("slave receives slowly + master killed + server killed in a promotion")},
+		Kill: []string{"./internal/promote", "-run", "^TestEachVerdictGetsItsPlan$"}},
 	{Name: "forget-what-was-proved", Breaks: "The next acker must hold what the new master was opened with before it may be promoted.",
 		Edits: []Edit{{"internal/promote/reach.go",
 			"s.note.HighWater = set",
