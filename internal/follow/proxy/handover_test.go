@@ -65,7 +65,9 @@ func TestRestartedProxySendsNothingToReplacedMaster(t *testing.T) {
 	c := login(t, cfg.Writer, inClear)
 	start := handOver(t, p, cfg)
 	c.send("INSERT")
-	follow(t, start(), document(2, newMaster(t, "db2")))
+	restarted := start()
+	assert.Never(t, func() bool { return db1.received() != "" }, 200*time.Millisecond, 10*time.Millisecond, "before its first config")
+	follow(t, restarted, document(2, newMaster(t, "db2")))
 	c.closed()
 	assert.Empty(t, db1.received())
 }

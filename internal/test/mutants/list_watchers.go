@@ -4,7 +4,7 @@ package mutants
 var watchers = []Mutant{
 	{Name: "hand-over-tries-once", Breaks: "A master hands over although its candidate reboots at the same time.",
 		Edits: []Edit{{"internal/control/hand_over.go", "maxHandOverRetries = 2", "maxHandOverRetries = 0"}},
-		Kill:  Faults("master and acker restarted")},
+		Kill:  []string{"./internal/test/sim", "-run", "^TestMasterShutdownSwitchesOverWhileItsCandidateReboots$"}},
 	{Name: "stopping-for-ever", Breaks: "A server that announced its stop and goes on running gets its duty back.",
 		Edits: []Edit{{"internal/control/stops.go", "stopNoticeTTL = 10 * time.Second", "stopNoticeTTL = 10 * time.Hour"}},
 		Kill:  Faults("a stop is announced and does not happen")},
@@ -132,7 +132,7 @@ var watchers = []Mutant{
 	{Name: "proxy-resumes-before-a-config",
 		Breaks: "A session that outlasts a restart does not write to a master that was replaced meanwhile.",
 		Edits:  []Edit{{"internal/follow/proxy/handover.go", "s.attach(client, server)", "s.attach(client, server); s.start()"}},
-		Kill:   []string{"./internal/follow/proxy", "-run", "^TestRestart"}},
+		Kill:   []string{"./internal/follow/proxy", "-run", "^TestRestartedProxySendsNothingToReplacedMaster$"}},
 	{Name: "proxy-holds-back-unlock", Breaks: "The proxy lets a session release its table locks.",
 		Edits: []Edit{{"internal/follow/proxy/gate.go", " && !g.dialog.Locked", ""}},
 		Kill:  []string{"./internal/follow/proxy", "-run", "^TestDrainForwardsDelaysOrDropsPacketByTransactionState$"}},
