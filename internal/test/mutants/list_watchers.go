@@ -145,7 +145,7 @@ var watchers = []Mutant{
 		Edits: []Edit{{"internal/watcher/run.go",
 			"case c.Missed(plan.From) && c.Advances(draining, m.drained[draining]):",
 			"case draining == \"nobody\":"}},
-		Kill: []string{"./internal/test/sim", "-run", "^TestBusyChainIsSafeWithRelayLogBacklogAndFlowControl$"}},
+		Kill: []string{"./internal/watcher", "-run", "^TestFailoverKeepsItsTargetOnlyWhileItsApplierAdvances$"}},
 	{Name: "a-throttle-outlives-its-leader", Breaks: "A leader ends every throttle that has no reason, whoever set it.",
 		Edits: []Edit{{"internal/watcher/flow.go",
 			"case facts.CommitDelay.Throttle() > 0 || m.flow.server == s.Name:",
