@@ -16,7 +16,9 @@ func (p *Service) CheckHost() error {
 	errs := []error{checkWritable(p.cfg.Data)}
 	files, _ := os.ReadDir(p.cfg.Data)
 	for _, file := range files {
-		errs = append(errs, checkWritable(filepath.Join(p.cfg.Data, file.Name())))
+		if file.Name() != bootstrapFile { // it is only removed, and stays root's if MarkFirstStart was killed
+			errs = append(errs, checkWritable(filepath.Join(p.cfg.Data, file.Name())))
+		}
 	}
 	for _, bind := range []struct{ key, addr string }{
 		{"raft.bind", p.cfg.Raft.Bind}, {"api.bind", p.cfg.API.Bind}, {"api.checks", p.cfg.API.Checks},

@@ -22,6 +22,10 @@ func TestHostCheckAcceptsABusyPortAndNamesWhatCannotWork(t *testing.T) {
 	assert.NoError(t, p.CheckHost())
 	assert.NoDirExists(t, filepath.Join(dir, "new"), "a check changes nothing")
 
+	marked := &Service{cfg: config.Config{Data: t.TempDir()}}
+	require.NoError(t, os.Symlink(bootstrapFile, filepath.Join(marked.cfg.Data, bootstrapFile))) // a loop, which not even root can write
+	assert.NoError(t, marked.CheckHost(), "the marker of the first start need not be writable")
+
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "new"), nil, 0o600))
 	p.cfg.API.Checks = "127.0.0.1:70000"
 	err = p.CheckHost()
