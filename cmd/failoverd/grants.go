@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/failoverd/failoverd/internal/host/config"
+	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/dump"
@@ -18,6 +20,7 @@ import (
 // grantsFlags holds the flags of "grants", which prints the SQL that creates failoverd's MySQL accounts.
 type grantsFlags struct {
 	config, initFile, host      string // host is the host part of the accounts, such as %
+	product                     string // whose own passwords the init file gets
 	writeProbe, withDump        bool   // add the heartbeat table, and the backup account
 	withRestore                 bool   // add the account that restores backups
 	users                       mysql.Credentials
@@ -49,20 +52,21 @@ and the dump service. The SQL that other commands suggest still says '%'.
 
 --init-file writes the statements, with the passwords, to a file for a new server that
 is not in a chain yet. Run it there as root ("mysql <FILE"), or start mysqld with it
-once ("mysqld --init-file=FILE"). Then remove it. The passwords are those of --config,
-or else of FAILOVERD_PROBE_PASSWORD, FAILOVERD_CONTROL_PASSWORD,
-FAILOVERD_REPLICATION_PASSWORD and, with --dump, FAILOVERD_DUMP_PASSWORD.
+once ("mysqld --init-file=FILE"). Then remove it. The passwords are those of --product
+if it has its own, or of --config, or of FAILOVERD_PROBE_PASSWORD,
+FAILOVERD_CONTROL_PASSWORD, FAILOVERD_REPLICATION_PASSWORD and FAILOVERD_DUMP_PASSWORD.
 
 --restore adds to that file the account with which the dump service may restore a backup
 into the new server when no other server is left ("restore" in dump.yaml). It has all
 privileges, and is dropped after the restore. Its password is in
 FAILOVERD_RESTORE_PASSWORD.`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return c.printGrants(g) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return c.printGrants(cmd.Context(), g) },
 	}
 	f := cmd.Flags()
 	f.StringVarP(&g.config, "config", "c", "", "take the names from this watcher's configuration `file`")
 	f.StringVar(&g.initFile, "init-file", "", "write them with the passwords to this `file`, for a new server")
+	f.StringVar(&g.product, "product", "", "with --init-file: ask the watchers for the passwords of this `product`")
 	f.StringVar(&g.host, "host", "%", "the host part of the accounts: a `pattern` such as 10.0.0.0/24")
 	f.BoolVar(&g.writeProbe, "write-probe", false, "also the table that write probes need")
 	f.BoolVar(&g.withDump, "dump", false, "also the account of the dump service")
@@ -72,11 +76,11 @@ FAILOVERD_RESTORE_PASSWORD.`,
 	f.StringVar(&g.users.Probe.User, "probe-user", g.users.Probe.User, "the account that probes")
 	f.StringVar(&g.users.Control.User, "control-user", g.users.Control.User, "the account that controls")
 	f.StringVar(&g.users.Replication.Account.User, "replication-user", g.users.Replication.Account.User, "the account that replicates")
-	return cmd
+	return c.withConnectionFlags(cmd)
 }
 
 // printGrants prints the SQL that creates failoverd's MySQL accounts. With --init-file it writes that file instead.
-func (c *cli) printGrants(g grantsFlags) error {
+func (c *cli) printGrants(ctx context.Context, g grantsFlags) error {
 	if strings.TrimSpace(g.host) == "" {
 		return usagef("--host is empty: give a pattern such as 10.0.0.0/24, or leave it out")
 	}
@@ -89,7 +93,10 @@ func (c *cli) printGrants(g grantsFlags) error {
 			cfg.MySQL.Replication.User
 	}
 	if g.initFile != "" {
-		return c.writeInitFile(g)
+		return c.writeInitFile(ctx, g)
+	}
+	if g.product != "" {
+		return usagef("--product gives the passwords, which only a file gets: give --init-file too")
 	}
 	if g.withRestore {
 		return usagef("--restore is for a new server, because the account may do everything: give --init-file too")
@@ -121,7 +128,7 @@ func (g grantsFlags) statements(grants func(conn.Accounts) []string) []string {
 }
 
 // writeInitFile writes the SQL file that creates failoverd's accounts on a server that is not in a chain yet.
-func (c *cli) writeInitFile(g grantsFlags) error {
+func (c *cli) writeInitFile(ctx context.Context, g grantsFlags) error {
 	if g.config != "" {
 		credentials, err := loadCredentials(g.config)
 		if err != nil {
@@ -129,13 +136,25 @@ func (c *cli) writeInitFile(g grantsFlags) error {
 		}
 		g.users = credentials
 	}
+	var own journal.PasswordSet
+	if g.product != "" {
+		client, err := c.client()
+		if err != nil {
+			return err
+		}
+		reply, err := client.Passwords(ctx, g.product)
+		if err != nil {
+			return err
+		}
+		own = reply.Own
+	}
 	for _, a := range []struct {
 		account *mysql.Account
 		name    string
 		needed  bool
 	}{{&g.users.Probe, "PROBE", true}, {&g.users.Control, "CONTROL", true}, {&g.users.Replication.Account, "REPLICATION", true},
 		{&g.dumpAccount, "DUMP", g.withDump}, {&g.restoreAccount, "RESTORE", g.withRestore}} {
-		a.account.Password = cmp.Or(a.account.Password, c.env("FAILOVERD_"+a.name+"_PASSWORD"))
+		a.account.Password = cmp.Or(own[journal.Account(strings.ToLower(a.name))], a.account.Password, c.env("FAILOVERD_"+a.name+"_PASSWORD"))
 		if a.needed && a.account.Password == "" {
 			return usagef("the password of %s is missing: give --config, or set FAILOVERD_%s_PASSWORD", a.account.User, a.name)
 		}

@@ -105,7 +105,7 @@ func refuseNewServer(product string, server topology.Server, obstacles []api.Fin
 		refusal.Reasons = append(refusal.Reasons, f.Check+": "+f.Text)
 		switch {
 		case slices.Contains([]string{"accounts", "control-account", "probe-account"}, f.Check):
-			refusal.Help = "\"failoverd grants --init-file FILE\" writes the SQL that creates the accounts: " +
+			refusal.Help = "\"failoverd grants --init-file FILE --product " + product + "\" writes the SQL that creates the accounts: " +
 				"run it as root on the new server, and give the same command again"
 		case isOwnDataError(f):
 			refusal.Help = "if nobody needs the data of " + server.Addr() + ", --replace-data goes on"

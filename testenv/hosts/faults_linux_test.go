@@ -113,7 +113,7 @@ func emptyDisk(t *trial) {
 		find /var/lib/mysql -mindepth 1 -delete
 		mysqld --no-defaults --initialize-insecure --user=mysql --datadir=/var/lib/mysql
 		systemctl start mysql
-		failoverd grants --config /etc/failoverd/watcher.yaml --init-file accounts.sql
+		failoverd grants --config /etc/failoverd/watcher.yaml --product shop --init-file accounts.sql
 		mysql <accounts.sql
 		rm accounts.sql`)
 	t.awaitClone(former, "")

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/journal"
+)
+
+func TestInitFileGetsTheProductsOwnPasswords(t *testing.T) {
+	s, file := newShell(t), filepath.Join(t.TempDir(), "accounts.sql")
+	own := journal.PasswordSet{}
+	for _, account := range journal.Accounts {
+		own[account] = "own-" + string(account)
+	}
+	s.backend.Must(journal.Command{Passwords: &journal.PasswordChange{Product: "shop", New: own}})
+	code, _, errs := s.run("grants --dump --product shop --init-file " + file)
+	require.Equal(t, exitDone, code, errs)
+	sql, err := os.ReadFile(file)
+	require.NoError(t, err)
+	for user, password := range map[string]string{"failoverd_probe": "own-probe", "failoverd": "own-control",
+		"failoverd_repl": "own-replication", "failoverd_dump": "own-dump"} {
+		assert.Contains(t, string(sql), "'"+user+"'@'%' IDENTIFIED BY '"+password+"'")
+	}
+	code, _, errs = s.run("grants --product blog --init-file " + file)
+	assert.Equal(t, exitUsage, code)
+	assert.Contains(t, errs, "blog")
+}
