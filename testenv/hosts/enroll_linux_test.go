@@ -150,7 +150,8 @@ func (t *trial) killAtEachStep(h *Host, command string) (kills int) {
 			return kills
 		}
 		t.Logf("%s: killed at %s", h.Name, killedAt)
-		t.awaitScript(h, "! pgrep --full '^failoverd (init|enroll)'")
+		// A killed process loses its command line before its last thread releases the host's lock.
+		t.awaitScript(h, "! pgrep --full '^failoverd (init|enroll)' && flock --nonblock /etc/systemd/system true")
 	}
 }
 
