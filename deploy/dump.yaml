@@ -53,7 +53,7 @@ drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/dril
 scrub: {every: 24h}
 
 # A server of shop that lost its data is restored from these backups when no other server is left to clone. The
-# account may do everything: failoverd grants --init-file FILE --restore puts it on a new server.
+# account may do everything: failoverd grants --product shop --init-file FILE --restore puts it on a new server.
 # restore: {user: failoverd_fill, password: {credential: restore}}
 
 log: {level: info, json: true}

@@ -1,8 +1,8 @@
 #cloud-config
 # An empty MySQL server, ready to enter a chain, on Ubuntu (Debian's stable releases have no MySQL). The secrets come from
-# elsewhere, as those of a watcher: accounts.sql of "failoverd grants --init-file", and an archive with ca.crt, shop-5.crt and
-# shop-5.key of "failoverd tls cert --role guard --name shop-5". When the server runs, one command gives it data, replication
-# and rotation: failoverd server add shop shop-5 10.0.0.25 --seat slave --zone a
+# elsewhere, as those of a watcher: accounts.sql of "failoverd grants --product shop --init-file", and an archive with ca.crt,
+# shop-5.crt and shop-5.key of "failoverd tls cert --role guard --name shop-5". When the server runs, one command gives it data,
+# replication and rotation: failoverd server add shop shop-5 10.0.0.25 --seat slave --zone a
 package_update: true
 packages: [curl, mysql-server]
 

@@ -1,6 +1,7 @@
 # @summary A MySQL server: settings, a clean stop, accounts, and its place in a chain.
 #
 # @param accounts  User and password of the accounts probe, control and replication, for a new server.
+#                  If the product has its own passwords, "failoverd passwords show" prints them.
 # @param packages  The packages of MySQL.
 # @param unit      MySQL's systemd unit.
 # @param conf      The file for the settings, which MySQL reads last.

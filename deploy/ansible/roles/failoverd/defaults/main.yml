@@ -72,7 +72,7 @@ failoverd_mysql_server_id: >-
 # Further lines of my.cnf, such as innodb_buffer_pool_size.
 failoverd_mysql_settings: {bind_address: "*"}
 
-# The accounts of a new server: names, and passwords from a vault.
+# The accounts of a new server: names, and passwords from a vault. If the product has its own, "failoverd passwords show" prints them.
 failoverd_accounts:
   probe: {user: failoverd_probe, password: ""}
   control: {user: failoverd, password: ""}
