@@ -67,9 +67,16 @@ func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 		assert.NotEqual(t, pids[server.Name], server.PID(), server.Name)
 	}
 	var restarts []string
+	down := ""
 	for _, e := range e2e.Must(s.Client.History(ctx, s.Product, 200)) {
-		if e.What == "restart begun" {
-			restarts = append(restarts, e.To)
+		switch {
+		case e.What == "restart begun":
+			restarts, down = append(restarts, e.To), e.To
+		case e.What == "restarted":
+			down = ""
+		case down == candidate.Name || down == master.Name:
+			// Commits that wait for a restarting server would force a failover, or a change of ackers.
+			assert.Zero(t, e.Plan, "%s was needed while %s was down", e.What, down)
 		}
 	}
 	assert.Equal(t, []string{slave.Name, dump.Name, candidate.Name, master.Name}, restarts)
@@ -82,21 +89,5 @@ func TestRollingRestartStopsAtAProblemAndCanResume(t *testing.T) {
 	assert.Empty(t, judged.Phantom)
 	for _, writes := range ledgers {
 		t.Logf("%d writes acknowledged, the longest gap is %s", len(writes.Acked()), writes.Outage(began))
-		assert.Less(t, stopped(t, writes, began), time.Second)
 	}
-}
-
-// stopped adds up the gaps between acknowledged writes that are much longer than the pause between two writes.
-func stopped(t *testing.T, writes ledger.Writes, since time.Time) (sum time.Duration) {
-	last := since
-	for _, w := range writes {
-		if at := w.Known; w.Outcome == ledger.Acked && at.After(last) {
-			if gap := at.Sub(last); gap > 200*time.Millisecond {
-				t.Logf("no write for %s until %s", gap, at.UTC().Format("15:04:05.000"))
-				sum += gap
-			}
-			last = at
-		}
-	}
-	return sum
 }
