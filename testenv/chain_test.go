@@ -2,6 +2,8 @@ package testenv
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -103,6 +105,15 @@ func TestReplicationResumesAfterAServerRestart(t *testing.T) {
 	require.NoError(t, slave.Restart(ctx))
 	require.NoError(t, slave.AwaitReplicating(ctx))
 	assert.NotZero(t, slave.PID())
+}
+
+func TestKilledServerStartsAfterItsProcessIDWasReused(t *testing.T) {
+	c := newChain(t, Options{Relaxed: true})
+	s := c.Server("db3")
+	s.Kill()
+	require.NoError(t, os.WriteFile(s.Socket+".lock", fmt.Appendln(nil, c.Server("db1").PID()), 0o600))
+
+	assert.NoError(t, s.Start(testContext(t)))
 }
 
 func TestUnconfiguredTestServersDoNotReplicate(t *testing.T) {

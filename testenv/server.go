@@ -89,6 +89,10 @@ func (s *Server) launch() (*process, error) {
 	if s.proc != nil && s.proc.running() {
 		return nil, errors.New("already running")
 	}
+	// A killed mysqld leaves its process ID there, and the next one refuses to start if any process or thread has that ID by now.
+	if err := os.Remove(s.Socket + ".lock"); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
 	p, err := startProcess(processSpec{
 		path:  s.config.install.Mysqld,
 		args:  []string{"--defaults-file=" + filepath.Join(s.Dir, "my.cnf")},
