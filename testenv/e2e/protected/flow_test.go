@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/testenv"
+	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
 )
 
@@ -41,6 +42,17 @@ func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
 	return func() {
 		d.sql(s, "SET GLOBAL replica_parallel_workers = "+workers+", GLOBAL binlog_group_commit_sync_delay = 0")
 	}
+}
+
+// awaitBacklog returns when the candidate's slow applier has work for so many seconds, and the leader has noticed. The leader's estimate
+// alone does not tell: it can be high for a moment after an earlier test.
+func (d *deployment) awaitBacklog(seconds int) {
+	d.t.Helper()
+	const rows = "SELECT COUNT(*) FROM shop.ledger"
+	d.await("the candidate is behind", func(p api.Product) bool {
+		backlog := e2e.Must(strconv.Atoi(d.value(d.master, rows))) - e2e.Must(strconv.Atoi(d.value(d.candidate, rows)))
+		return backlog > 40*seconds && p.FailoverMs != nil && *p.FailoverMs > 1000*int64(seconds)
+	})
 }
 
 // setOwnDelay returns when the journal has a person's setting of the master. A leader that has just seen a throttle may undo it.
@@ -131,7 +143,7 @@ func TestSwitchoverThrottlesTheMasterUntilTheTargetCatchesUp(t *testing.T) {
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
 	d.crowd(2)
-	d.await("the candidate is behind", func(p api.Product) bool { return p.FailoverMs != nil && *p.FailoverMs > 2000 })
+	d.awaitBacklog(2)
 
 	d.run("switchover", d.Product, "--yes")
 
@@ -148,7 +160,7 @@ func TestDurabilityIsRestoredBeforeWritesAfterLongRelayLogCatchUp(t *testing.T) 
 	d := shared(t)
 	mend := d.slowApplier(d.candidate)
 	d.crowd(2)
-	d.await("the candidate is behind", func(p api.Product) bool { return p.FailoverMs != nil && *p.FailoverMs > 10_000 })
+	d.awaitBacklog(10)
 
 	d.master.Kill()
 
