@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -206,4 +207,20 @@ func TestBlockedFailoverIsRecordedInHistory(t *testing.T) {
 		}
 		assert.Equal(t, 1, skips, "%s: %s", name, around.proposed)
 	}
+}
+
+// interrupted is a journal whose proposals are cancelled while they wait. Such a proposal may still be committed.
+type interrupted struct{ stillLife }
+
+func (*interrupted) Propose(context.Context, journal.Command) error { return context.Canceled }
+
+func TestProbesFromBeforeAPromotionAreDiscardedEvenIfItsRecordIsInterrupted(t *testing.T) {
+	around := &interrupted{stillLife{clock: time.Now()}}
+	controller := NewController("shop", around, func(Event) {})
+	around.clock = around.clock.Add(time.Minute)
+
+	_, err := controller.commitStepDone(t.Context(), promote.Progress{Plan: promote.Plan{Kind: promote.Switchover}}, promote.Note{})
+
+	require.ErrorIs(t, err, context.Canceled)
+	assert.WithinDuration(t, around.Now(), controller.settledAt, 0)
 }

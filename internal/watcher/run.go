@@ -122,13 +122,14 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 // means "step done", and is true unless there is an error.
 func (m *Controller) commitStepDone(ctx context.Context, open promote.Progress, note promote.Note) (bool, error) {
 	m.failed, m.failedStep = "", ""
+	// Before the journal names the new master: from then on Urgent judges it, and earlier probes show it read-only and behind.
+	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit {
+		m.resetAfterPromotion(open.Plan)
+	}
 	err := m.env.Propose(ctx, journal.Command{At: m.env.Now(), Actor: open.Plan.Actor, Done: &journal.StepDone{
 		Product: m.product, Plan: open.Plan.ID, Index: open.Next, Undoing: open.Undoing, Note: note}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
 		return false, fmt.Errorf("record %s of %s: %w", note.Step, m.product, err)
-	}
-	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == open.Plan.Commit {
-		m.resetAfterPromotion(open.Plan)
 	}
 	return true, nil
 }
