@@ -210,14 +210,24 @@ func TestBlockedFailoverIsRecordedInHistory(t *testing.T) {
 }
 
 // interrupted is a journal whose proposals are cancelled while they wait. Such a proposal may still be committed.
-type interrupted struct{ stillLife }
+type interrupted struct {
+	stillLife
+	meanwhile func()
+}
 
-func (*interrupted) Propose(context.Context, journal.Command) error { return context.Canceled }
+func (i *interrupted) Propose(context.Context, journal.Command) error {
+	i.meanwhile()
+	return context.Canceled
+}
 
 func TestProbesFromBeforeAPromotionAreDiscardedEvenIfItsRecordIsInterrupted(t *testing.T) {
-	around := &interrupted{stillLife{clock: time.Now()}}
+	around := &interrupted{stillLife: stillLife{clock: time.Now()}}
 	controller := NewController("shop", around, func(Event) {})
 	around.clock = around.clock.Add(time.Minute)
+	around.meanwhile = func() { // Urgent may run now
+		require.NotNil(t, controller.baseline.Load())
+		assert.WithinDuration(t, around.Now(), controller.baseline.Load().settledAt, 0)
+	}
 
 	_, err := controller.commitStepDone(t.Context(), promote.Progress{Plan: promote.Plan{Kind: promote.Switchover}}, promote.Note{})
 
