@@ -329,8 +329,8 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 // interrupted tick would never abort the plan. Any goroutine may call it. around must not be the controller's own Environment, which
 // reports each call to the stall detector as progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
-	with := m.baseline.Load()
 	p, ok := around.Product(m.product)
+	with := m.baseline.Load() // after the product: a promotion renews the baseline before the journal records it
 	if !ok || with == nil || p.Open == nil || !p.Open.Yields() {
 		return false
 	}

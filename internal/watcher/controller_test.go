@@ -234,3 +234,26 @@ func TestProbesFromBeforeAPromotionAreDiscardedEvenIfItsRecordIsInterrupted(t *t
 	require.ErrorIs(t, err, context.Canceled)
 	assert.WithinDuration(t, around.Now(), controller.settledAt, 0)
 }
+
+// promotedMeanwhile is a journal in which a promotion is recorded just as the product is read.
+type promotedMeanwhile struct {
+	planned
+	controller *Controller
+}
+
+func (p *promotedMeanwhile) Product(name string) (journal.Product, bool) {
+	p.controller.resetAfterPromotion(p.open.Plan)
+	return p.planned.Product(name)
+}
+
+func TestUrgencyCheckIgnoresProbesFromBeforeAPromotionThatItJustRead(t *testing.T) {
+	around := &promotedMeanwhile{planned: planned{stillLife: stillLife{
+		c: caseOf(t, "master-dead/refused-and-lost-by-its-replicas"), clock: time.Now()}}}
+	around.open = promote.Progress{Next: 1, Plan: promote.Plan{ID: 1, Product: "shop", Kind: promote.Switchover,
+		Steps: []promote.Step{{Goal: promote.Writable}, {Goal: promote.Awake}}, After: &around.c.Chain}}
+	around.controller = NewController("shop", around, func(Event) {})
+	around.controller.baseline.Store(&planBaseline{settledAt: around.clock.Add(-time.Hour)})
+	require.True(t, around.controller.Urgent(t.Context(), &around.planned), "by the old probes, the master is dead")
+
+	assert.False(t, around.controller.Urgent(t.Context(), around))
+}
