@@ -133,3 +133,27 @@ func TestScrubFindsMissingDataOfIncrementalSnapshot(t *testing.T) {
 		Repository: &snapshot.Repository{Product: "shop", Codec: codec, Stores: []snapshot.NamedStore{{Name: "near", Store: store}}}}
 	assert.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+released.DamagedSnapshots[1])
 }
+
+func TestScrubMarksEarlierSnapshotsThatUseTheDamagedBytes(t *testing.T) {
+	l := plainLife(t, 1)
+	runner, near, _ := scrubbed(t, l)
+	list := func() []snapshot.Manifest {
+		listed, errs := runner.Repository.ListIn(t.Context(), runner.Repository.Stores[0])
+		require.Empty(t, errs)
+		return listed
+	}
+	parent := *chooseParent(list())
+	child, at := parent, l.tick()
+	child.ID, child.Started, child.Point, child.Finished = snapshot.NewID(at, parent.Epoch), at, at, at
+	child.Full, child.Parent = false, parent.ID
+	require.NoError(t, snapshot.PutManifest(t.Context(), near, runner.Repository.Codec, child))
+	spoil(t, near, parent.Schema.Key)
+
+	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+child.ID)
+
+	var damaged []bool
+	for _, m := range list() {
+		damaged = append(damaged, m.Damage != "")
+	}
+	assert.Equal(t, []bool{false, true, true}, damaged, "an earlier full snapshot, the parent and the child")
+}

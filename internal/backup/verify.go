@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
@@ -11,7 +12,8 @@ import (
 
 // VerifySnapshot reads a snapshot from store p alone, beginning with its manifest; deep also decodes the rows. Damage is in the report. The
 // error says why not all could be read: object.ErrNotFound if the store lacks the snapshot. "backup verify" and the periodic check both use
-// it. It marks a damaged snapshot in the store, so that the snapshot is shown as damaged and nothing builds on it.
+// it. It marks a damaged snapshot in the store, and those that share the damage, so that they are shown as damaged and nothing builds on
+// them.
 func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore, id string,
 	deep bool) (report snapshot.VerifyReport, err error) {
 	defer func() {
@@ -22,6 +24,7 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 			report.Damages = append(report.Damages, snapshot.Damage{What: "it could not be marked as damaged in the store, so the next " +
 				"snapshot may build on it: " + failed.Error()})
 		}
+		report.Damages = append(report.Damages, markSharedDamage(ctx, repository, p, report)...)
 	}()
 	m, err := snapshot.LoadManifest(ctx, p.Store, repository.Codec, repository.Product, id)
 	if errors.Is(err, snapshot.ErrDamaged) {
@@ -35,6 +38,20 @@ func VerifySnapshot(ctx context.Context, repository *snapshot.Repository, p snap
 		err = nil
 	}
 	return report, err
+}
+
+// markSharedDamage marks the other snapshots in store p that use the damaged pieces of a report, and returns what to add to that report.
+func markSharedDamage(ctx context.Context, repository *snapshot.Repository, p snapshot.NamedStore,
+	report snapshot.VerifyReport) (added []snapshot.Damage) {
+	marked, err := snapshot.MarkSharedDamage(ctx, p.Store, repository.Codec, repository.Product, report)
+	if len(marked) > 0 {
+		added = append(added, snapshot.Damage{What: fmt.Sprintf(`other snapshots use the same bytes, and are marked as damaged too (%d): `+
+			`"failoverd backup ls %s" shows them`, len(marked), repository.Product)})
+	}
+	if err != nil {
+		added = append(added, snapshot.Damage{What: "other snapshots may use the same bytes, and could not be marked: " + err.Error()})
+	}
+	return added
 }
 
 // LogReport is the result of verifying the binary log in one store.

@@ -2,6 +2,8 @@ package snapshot
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/object"
@@ -17,15 +19,71 @@ func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 // MarkDamage records the result of a verification (found) in the store, for other processes. It writes a marker object if the snapshot is
 // damaged, and removes the marker once a deep verification (one that decodes all data) has passed.
 func MarkDamage(ctx context.Context, store object.Store, product string, found VerifyReport) (err error) {
-	key := damagePrefix(product) + found.ID
 	if len(found.Damages) > 0 {
-		_, err = store.Put(ctx, key, []byte(damageMarkText+"\n"), object.Always)
-		return err
+		return putDamageMark(ctx, store, product, found.ID)
 	}
 	marks, err := damageMarks(ctx, store, product)
 	if found.Deep && marks[found.ID] {
-		err = store.Delete(ctx, key)
+		err = store.Delete(ctx, damagePrefix(product)+found.ID)
 	}
+	return err
+}
+
+// MarkSharedDamage marks the store's other snapshots that use a piece which a verification (found) reports as damaged, and returns their
+// IDs. Incremental snapshots share most pieces, and retention must not keep such a one in place of a sound one.
+func MarkSharedDamage(ctx context.Context, store object.Store, codec *Codec, product string,
+	found VerifyReport) (marked []string, err error) {
+	damaged := map[Ref]bool{}
+	for _, d := range found.Damages {
+		if d.Place != (Ref{}) {
+			damaged[d.Place] = true
+		}
+	}
+	if len(damaged) == 0 {
+		return nil, nil
+	}
+	ids, _, err := listIDs(ctx, store, product)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		if id == found.ID {
+			continue
+		}
+		uses, err := usesAnyPiece(ctx, store, codec, product, id, damaged)
+		if IsDamage(err) || errors.Is(err, ErrNoIdentity) { // expired meanwhile, damaged in itself, or encrypted for another key
+			continue
+		}
+		if err == nil && uses {
+			if err = putDamageMark(ctx, store, product, id); err == nil {
+				marked = append(marked, id)
+			}
+		}
+		if err != nil {
+			return marked, err
+		}
+	}
+	return marked, nil
+}
+
+// usesAnyPiece reports whether a restore of the snapshot with this id reads one of the pieces.
+func usesAnyPiece(ctx context.Context, store object.Store, codec *Codec, product, id string, pieces map[Ref]bool) (bool, error) {
+	m, err := LoadManifest(ctx, store, codec, product, id)
+	if err != nil {
+		return false, err
+	}
+	if pieces[m.Schema] || pieces[m.Catalog] {
+		return true, nil
+	}
+	catalog, err := LoadCatalog(ctx, store, codec, m)
+	return slices.ContainsFunc(catalog.Tables, func(t TableData) bool {
+		return slices.ContainsFunc(t.allChunks(), func(c Chunk) bool { return pieces[c.Ref] })
+	}), err
+}
+
+// putDamageMark writes the marker object that flags the snapshot with this id as damaged.
+func putDamageMark(ctx context.Context, store object.Store, product, id string) error {
+	_, err := store.Put(ctx, damagePrefix(product)+id, []byte(damageMarkText+"\n"), object.Always)
 	return err
 }
 

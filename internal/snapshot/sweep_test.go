@@ -627,3 +627,25 @@ func TestSweepKeepsIntactSnapshotThatPrecedesDamagedOne(t *testing.T) {
 		assert.Equal(t, []Kept{{whole.ID, "the newest"}, {marked.ID, "damaged, for a person to look at"}}, report.Kept)
 	})
 }
+
+func TestSweepKeepsASoundSnapshotWhenLaterOnesShareADamagedPiece(t *testing.T) {
+	inBubble(t, func(t *testing.T, b sweepBench) {
+		sound := b.full()
+		time.Sleep(time.Hour)
+		changed := b.take(makeCopy{parent: &sound, changed: map[int]string{2: "two"}})
+		time.Sleep(time.Hour)
+		newest := b.take(makeCopy{parent: &changed})
+		catalog, err := LoadCatalog(t.Context(), b.store, b.codec, changed.Manifest)
+		require.NoError(t, err)
+		shared := catalog.Tables[0].Deltas[0].Upserts.Ref
+		found := VerifyReport{ID: newest.ID, Damages: []Damage{{Place: shared, What: "cut off"}}}
+		require.NoError(t, MarkDamage(t.Context(), b.store, madeProduct, found))
+
+		marked, err := MarkSharedDamage(t.Context(), b.store, b.codec, madeProduct, found)
+
+		require.NoError(t, err)
+		assert.Equal(t, []string{changed.ID}, marked)
+		time.Sleep(40 * 24 * time.Hour)
+		assert.Equal(t, []Kept{{sound.ID, "the newest"}}, b.sweep().Kept)
+	})
+}
