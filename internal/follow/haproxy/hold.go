@@ -24,7 +24,7 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		return nil, nil
 	}
 	b := backend{name: names.Writer, writes: true}
-	now, err := c.readBackend(ctx, b.name)
+	now, err := c.settleHoldServer(ctx, b)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +52,25 @@ func (c *Config) Hold(ctx context.Context, d *publish.Document, product string) 
 		return release, err
 	}
 	return release, c.awaitIdle(ctx, b, line)
+}
+
+// settleHoldServer returns the backend's state once a hold can begin. It disables a hold server that is left over from the last switchover,
+// because a hold expires by that server's age. It then waits for syncs that disable it too: arriving during the hold, their command would
+// make HAProxy refuse the clients.
+func (c *Config) settleHoldServer(ctx context.Context, b backend) (backendState, error) {
+	now, err := c.readBackend(ctx, b.name)
+	if err != nil || !now.holdServerLeftOver() && !now.holdServerJustDisabled() {
+		return now, err
+	}
+	if now.holdServerLeftOver() {
+		if _, err := c.run(ctx, []string{b.setCommand(*now.hold, "state maint")}); err != nil {
+			return now, err
+		}
+	}
+	if !retry.Sleep(ctx, lateCommandTime) {
+		return now, ctx.Err()
+	}
+	return c.readBackend(ctx, b.name)
 }
 
 // holdConfigLines are the haproxy.cfg lines that a writer's backend needs to hold clients during a switchover.

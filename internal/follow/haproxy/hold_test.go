@@ -1,9 +1,11 @@
 package haproxy_test
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -190,5 +192,61 @@ func TestNoClientIsRefusedOrDisconnectedWithConcurrentFollowers(t *testing.T) {
 			require.Equal(t, fmt.Sprint((epoch+1)%2), c.greeted().server, "epoch %d", epoch)
 			require.True(t, c.leave(), "epoch %d", epoch)
 		}
+	}
+}
+
+// overtaken returns a follower of p whose first read coincides with another follower's sync. That sync's command arrives 50 ms later, or
+// right after the follower has begun a hold, if that is sooner.
+func overtaken(t *testing.T, p *proxy, command string) *haproxy.Config {
+	follower := p.another()
+	follower.Socket += ".relay"
+	listener, err := net.Listen("unix", follower.Socket)
+	require.NoError(t, err)
+	var relaying sync.WaitGroup
+	t.Cleanup(func() { _ = listener.Close(); relaying.Wait() })
+	relaying.Go(func() {
+		firstRead := sync.OnceValue(time.Now)
+		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
+			line, _ := bufio.NewReader(conn).ReadString('\n')
+			line = strings.TrimSpace(line)
+			switch late := time.Since(firstRead()) < 50*time.Millisecond; {
+			case !strings.HasSuffix(line, "weight 0%"):
+			case late:
+				line += ";" + command
+			default:
+				line = command + ";" + line
+			}
+			_, _ = fmt.Fprintln(conn, p.tell(line))
+			_ = conn.Close()
+		}
+	})
+	return follower
+}
+
+func TestClientsWaitWhenAnotherFollowerStillCleansUpAfterTheLastSwitchover(t *testing.T) {
+	t.Parallel()
+	const cleanUp = "set server shop_rw/hold state maint"
+	twoSecondsOld := regexp.MustCompile(` hold(?: \S+){5} ([2-9]|\d\d+) `)
+	for name, before := range map[string]func(*proxy){
+		"the hold server is still enabled": func(p *proxy) {
+			require.Eventually(p.t, func() bool { return twoSecondsOld.MatchString(p.tell("show servers state shop_rw")) }, backendTimeout, tick)
+		},
+		"the hold server was just disabled": func(p *proxy) { p.tell(cleanUp) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := startProxy(t)
+			d := writing(2, startServer(t, "db2"))
+			mustSync(t, p.place, writing(1, startServer(t, "db1")))
+			mustSync(t, p.place, d)
+			follower := overtaken(t, p, cleanUp)
+			before(p)
+
+			release := mustHold(t, follower, d)
+
+			newcomer := waiting(t, p.writes)
+			require.NoError(t, release(t.Context()))
+			assert.Equal(t, "db2", newcomer.greeted().server)
+		})
 	}
 }

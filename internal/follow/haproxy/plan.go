@@ -34,10 +34,22 @@ const (
 	epochBase = 1_000_000
 	// minHoldServerTime is the least time that the hold server stays enabled.
 	minHoldServerTime = time.Second
+	// lateCommandTime is how long after its read another follower's command is still expected to arrive.
+	lateCommandTime = 100 * time.Millisecond
 )
 
 // holdServerEnabled reports whether the backup server "hold" is enabled, so that clients wait if no other server accepts them.
 func (s backendState) holdServerEnabled() bool { return s.hold != nil && !s.hold.maint }
+
+// holdServerLeftOver reports whether the hold server is still enabled from the last change of the writer, so that a sync may disable it.
+func (s backendState) holdServerLeftOver() bool {
+	return s.holdServerEnabled() && !s.hasZeroWeight() && s.hold.unchanged > minHoldServerTime
+}
+
+// holdServerJustDisabled reports whether the hold server was disabled so recently that a second follower may be about to do so too.
+func (s backendState) holdServerJustDisabled() bool {
+	return s.hold != nil && s.hold.maint && s.hold.unchanged <= time.Second
+}
 
 // hasZeroWeight reports whether a server line has weight 0. That pauses clients for a switchover if the backup server "hold" is enabled,
 // and an operator's setting otherwise.
@@ -150,7 +162,7 @@ func (b backend) holdServerCommands(now backendState, closing bool) (commands []
 	case now.hasZeroWeight():
 	case closing && len(b.servers) > 0:
 		return append(commands, b.setCommand(*now.hold, "state ready"))
-	case now.holdServerEnabled() && (len(b.servers) == 0 || now.hold.unchanged > minHoldServerTime && !b.changed):
+	case now.holdServerEnabled() && len(b.servers) == 0, now.holdServerLeftOver() && !b.changed:
 		return append(commands, b.setCommand(*now.hold, "state maint"))
 	}
 	return commands
@@ -158,12 +170,8 @@ func (b backend) holdServerCommands(now backendState, closing bool) (commands []
 
 // beginHold returns the commands that keep new clients from the writer. They enable the backup server "hold", where clients wait, first, so
 // no client is refused.
-func (b backend) beginHold(now backendState, writer slot) (commands []string) {
-	// no sync has disabled it, and its age must be that of this hold
-	if now.holdServerEnabled() && !now.holding() && now.hold.unchanged > 2*minHoldServerTime {
-		commands = append(commands, b.setCommand(*now.hold, "state maint"))
-	}
-	return append(commands, b.setCommand(*now.hold, "state ready"), b.setCommand(writer, "weight 0%"))
+func (b backend) beginHold(now backendState, writer slot) []string {
+	return []string{b.setCommand(*now.hold, "state ready"), b.setCommand(writer, "weight 0%")}
 }
 
 // endHold returns the commands that restore the weight of each server line that was set to 0 to pause clients for a switchover.
