@@ -25,13 +25,14 @@ SHIPPED := CGO_ENABLED=0 GOFLAGS='$(shell $(GO) env GOFLAGS) -trimpath'
 COVERED := -tags cover -cover -covermode=atomic -coverpkg=./cmd/...,./internal/...
 
 # gotestsum prints a line for each package, and at the end what was skipped, what failed, the counts and the time.
-TESTS := GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hide-empty-pkg --raw-command -- .ci/test
+TESTS = GO='$(GO)' RACE='$(RACE)' $(TOOL) gotestsum --format pkgname --format-hide-empty-pkg $(SUMMARY) --raw-command -- .ci/test
 
 # What only tests reach and is meant for them: their packages, the store in memory, tables that tests hold against the
 # documents, sets of GTIDs in a word, and the formats that keep secrets out of whatever prints them.
 FOR_TESTS := ^internal/test/|^internal/object/memory|: (DefaultTiming|Requirements|MustGTIDSet|GTIDSpan|Options\.(Go)?String)$$
 
-.PHONY: help build demo test lint check test-all test-long test-hosts upgrade cover sim faults soak bench release screenshots clean
+.PHONY: help build demo quick test lint check formatted test-all test-long test-hosts upgrade cover sim faults soak bench release \
+	screenshots clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "%s%s\n", n++ ? "\n" : "", substr($$0, 5)} \
@@ -45,9 +46,13 @@ build: ## build bin/failoverd
 demo: build ## a whole deployment on this machine, to break (fetches MySQL on the first run)
 	@bin/failoverd demo
 
-test: check ## format, vet, unit tests, and a failover and a restore on real MySQL
-	@[ -n '$(RACE)' ] || echo 'no C compiler: without the race detector'
+quick: SUMMARY = --hide-summary skipped
+quick: formatted ## for each commit: format, and the tests that need no MySQL, no browser and no race detector
 	@$(TESTS) quick
+
+test: check ## before a merge: format, vet, unit tests, and a failover and a restore on real MySQL
+	@[ -n '$(RACE)' ] || echo 'no C compiler: without the race detector'
+	@$(TESTS) usual
 
 lint: ## staticcheck, and code that nothing or only tests use
 	$(SHIPPED) $(TOOL) staticcheck ./...
@@ -56,10 +61,12 @@ lint: ## staticcheck, and code that nothing or only tests use
 	@dead=$$($(SHIPPED) $(TOOL) deadcode -filter 'failoverd/(cmd|internal)' ./... | sed -E '\%$(FOR_TESTS)%d'); \
 	[ -z "$$dead" ] || { echo 'only tests use this; connect it, remove it, or add it to FOR_TESTS:'; echo "$$dead"; exit 1; }
 
-check:
+check: formatted
+	$(SHIPPED) $(GO) vet ./...
+
+formatted:
 	@unformatted=$$(gofmt -l .); \
 	[ -z "$$unformatted" ] || { echo "not as gofmt would have it:"; echo "$$unformatted"; exit 1; }
-	$(SHIPPED) $(GO) vet ./...
 
 ##@ Longer tests
 

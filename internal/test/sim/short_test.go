@@ -1,0 +1,26 @@
+package sim
+
+import (
+	"flag"
+	"log"
+	"testing"
+)
+
+// short is what -short means here, unless the command line gives these flags itself. All tests together take minutes.
+var short = map[string]string{
+	"test.run": "^(TestSeeds|TestNewLeaderFinishesAFailoverWithOnePromotion)$",
+	"seeds":    "30",
+}
+
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() {
+		flag.Visit(func(given *flag.Flag) { delete(short, given.Name) })
+		for name, value := range short {
+			if err := flag.Set(name, value); err != nil {
+				log.Fatal(err)
+			}
+		}
+	}
+	m.Run()
+}
