@@ -31,6 +31,7 @@ func TestPagesShowARecentFailoverAtTheTop(t *testing.T) {
 		s.visit(path)
 		s.Holds(`/^What happened Master db1 failed, and db2 took over.* UTC.* Writes work Yes.* Anything lost Unknown.* What to do /.test(
 			document.querySelector('.answers').innerText.replace(/\s+/g, ' '))`)
+		useWideFonts(t, s.Browser)
 		s.Holds(`document.querySelector('.answers dd:last-child').getBoundingClientRect().top < innerHeight`) // on a phone's first screen
 	}
 	s.visit("/")

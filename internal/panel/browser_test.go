@@ -63,6 +63,7 @@ var samplePages = map[string]string{
 // accessible checks the open page in each look: axe finds nothing, and neither the page nor its navigation is wider than the window.
 func accessible(t *testing.T, b *browser.Browser, name string) {
 	t.Helper()
+	useWideFonts(t, b)
 	b.Do(chromedp.Evaluate(axe(t), nil))
 	for i, l := range looks {
 		b.As(l)
