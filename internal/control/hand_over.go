@@ -105,7 +105,7 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if h.Stops.anyStillStopping(live, h.server) {
+	if h.Stops.anyStillStopping(live, h.server) || live.LargeCommit() != "" && h.timeLeft() > HandOverTimeout/4 {
 		h.pollUntil(ctx, pollInterval, func() bool { return false })
 		return nil
 	}
@@ -142,7 +142,7 @@ func (h *handOver) makePlan(live topology.Case) (*promote.Plan, error) {
 		return nil, refusef("%s put the global brake on (%s): \"failoverd brake watch\" ends that", state.Brake.Actor, state.Brake.Reason)
 	}
 	live.Stopping = h.Stops.Stopping(h.product)
-	plan, err := promote.ForStop(live, h.server, h.by.Actor)
+	plan, err := promote.ForHandOver(live, h.server, h.by.Actor)
 	if plan == nil && err == nil {
 		return nil, fmt.Errorf("%s has no duty any more: %w", h.server, journal.ErrStale)
 	}

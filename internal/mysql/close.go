@@ -75,15 +75,14 @@ const statementsTimeout = 5 * time.Second
 // wait for a row lock, because makeReadOnly kills those waits.
 func (s *Server) AwaitStatements(ctx context.Context) error {
 	for began := time.Now(); ; {
-		who, err := s.longStatements(ctx, " AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
+		held, err := s.longStatements(ctx, " AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
 		switch {
-		case conn.ErrorNumber(err) != 0 || len(who) == 0 && err == nil:
+		case conn.ErrorNumber(err) != 0 || len(held.Who) == 0 && err == nil:
 			return nil // if it is not told, the closing finds out
 		case err != nil:
 			return err
 		case time.Since(began) > statementsTimeout:
-			return fmt.Errorf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
-				"If commits hang there, \"failoverd status\" says what to do: %w", strings.Join(who, ", "), promote.ErrNotYet)
+			return &held
 		}
 		if !retry.Sleep(ctx, blockerGracePeriod) {
 			return ctx.Err()
@@ -93,25 +92,29 @@ func (s *Server) AwaitStatements(ctx context.Context) error {
 
 // describeBlockers names the sessions that made SET super_read_only time out, for an error message.
 func (s *Server) describeBlockers(ctx context.Context) string {
-	who, err := s.longStatements(ctx, "")
+	held, err := s.longStatements(ctx, "")
 	switch {
 	case err != nil:
 		return "who holds it up is not known: " + err.Error()
-	case len(who) == 0:
+	case len(held.Who) == 0:
 		return "what held it up has ended since, or performance_schema does not show it: try again"
 	}
-	return "held up by " + strings.Join(who, ", ") + ": wait for that, or end it there"
+	return "held up by " + strings.Join(held.Who, ", ") + ": wait for that, or end it there"
 }
 
 // longStatements describes the sessions that would block super_read_only and have run for a second or more. but is an extra SQL condition
-// that narrows the search. who has one description for each session.
-func (s *Server) longStatements(ctx context.Context, but string) (who []string, err error) {
+// that narrows the search.
+func (s *Server) longStatements(ctx context.Context, but string) (held promote.HeldUpError, err error) {
 	err = s.withReadSession(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64
+		var applier bool
 		var whose, statement, state string
-		return conn.EachRow(ctx, cn, fmt.Sprintf(longBlockersSQL, but), []any{&id, &whose, &seconds, &statement, &state}, func() {
-			who = append(who, fmt.Sprintf("session %d of %s (%s, %d s, %s)", id, whose, statement, seconds, state))
+		return conn.EachRow(ctx, cn, fmt.Sprintf(longBlockersSQL, but), []any{&id, &applier, &whose, &seconds, &statement, &state}, func() {
+			held.Who = append(held.Who, fmt.Sprintf("session %d of %s (%s, %d s, %s)", id, whose, statement, seconds, state))
+			if !applier {
+				held.Sessions = append(held.Sessions, id)
+			}
 		})
 	})
-	return who, err
+	return held, err
 }

@@ -101,6 +101,9 @@ func TestSetReadOnlyErrorNamesBlockingSessions(t *testing.T) {
 	assert.ErrorIs(t, err, promote.ErrNotYet)
 	assert.ErrorContains(t, err, fmt.Sprintf("held up by session %d of root@localhost (UPDATE, ", id), "and not by the wait for a row")
 	assert.GreaterOrEqual(t, time.Since(began), statementsTimeout)
+	var held *promote.HeldUpError
+	require.ErrorAs(t, err, &held)
+	assert.Equal(t, []uint64{uint64(id)}, held.Sessions)
 	require.NoError(t, a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES ('writes go on')"))
 
 	err = a.server.SetSuperReadOnly(ctx, true)

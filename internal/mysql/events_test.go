@@ -3,6 +3,8 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -103,6 +105,10 @@ func TestScheduledEventsAreEnabledOnTheNewMaster(t *testing.T) {
 	woken, err := w.B.Server().WakeEvents(ctx, master.DisabledEvents)
 	require.NoError(t, err)
 	assert.Equal(t, 3, woken)
+	own := slices.Collect(executedBy(t, w.B.(*realNode)).Minus(closed.Executed).Each())[:3] // the later ones may be the events' own
+	what, err := w.B.Server().Change(ctx, topology.MustGTIDSet(strings.Join(own, ",")))
+	require.NoError(t, err)
+	assert.Empty(t, what, "if it dies before that is acknowledged, it is not quarantined for it")
 	want := map[string]string{}
 	for name, event := range before {
 		want[name] = event

@@ -202,6 +202,9 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 	if err == nil && g.often && f.Open() && (f.Link != nil || len(f.Channels) > 0) {
 		err = readChannels(ctx, cn, &f)
 	}
+	if err == nil && g.often && f.Open() {
+		err = readLogWritten(ctx, cn, &f)
+	}
 	if err != nil {
 		return f, err
 	}
@@ -212,6 +215,18 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 		f.LoginsHeldBy = "" // it is at work, and ends by itself
 	}
 	return f, err
+}
+
+// readLogWritten records in f how many bytes the server has written to its binary log, if the account may read that.
+func readLogWritten(ctx context.Context, cn querier, f *topology.Facts) error {
+	err := readRow(ctx, cn, logWrittenSQL, func(r *rowScanner) error {
+		f.LogWritten = r.integer()
+		return nil
+	})
+	if conn.ErrorNumber(err) == conn.CodeTableDenied {
+		return nil
+	}
+	return err
 }
 
 // collectOnConn reads the server's status over a database/sql connection.

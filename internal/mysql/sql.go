@@ -1,6 +1,9 @@
 package mysql
 
-import "github.com/failoverd/failoverd/internal/mysql/conn"
+import (
+	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/errant"
+)
 
 // Every statement that failoverd sends to a server is in this file. They use the SOURCE/REPLICA words, which exist since MySQL 8.0.26 and
 // are the only ones since 8.4. A version number in a comment is the oldest MySQL that runs the statement. "Privilege" is the least one that
@@ -71,6 +74,11 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
  STRAIGHT_JOIN performance_schema.threads t ON t.THREAD_ID = s.THREAD_ID
  LEFT JOIN performance_schema.status_by_thread b ON b.THREAD_ID = s.THREAD_ID AND b.VARIABLE_NAME = 'Bytes_received'
  WHERE s.CHANNEL_NAME = ''`
+
+	// logWrittenSQL counts the bytes as they are written to the binary log. SHOW BINARY LOG STATUS and log_status would wait for the commit
+	// that writes them. 8.0. Privilege: SELECT on performance_schema.
+	logWrittenSQL = `SELECT MAX(SUM_NUMBER_OF_BYTES_WRITE) FROM performance_schema.file_summary_by_event_name
+ WHERE EVENT_NAME = 'wait/io/file/sql/binlog'`
 
 	// ownReaderSQL marks a session with which failoverd reads the binary log, and lifts the limits for the library's queries. 5.7.
 	ownReaderSQL = `SET @failoverd_reader = 1, sql_big_selects = 1, sql_select_limit = 18446744073709551615, max_execution_time = 0`
@@ -268,9 +276,9 @@ WHERE a.CHANNEL_NAME = ''`
 		` AND t.THREAD_ID IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)
  ` + blockersFrom + ` ORDER BY t.PROCESSLIST_ID`
 
-	// longBlockersSQL are those that were there a second ago, the longest first: id, whose,
+	// longBlockersSQL are those that were there a second ago, the longest first: id, whether it is an applier, whose,
 	// seconds, the letters that the statement begins with (the rest may be values) and its state. 8.0. A condition may be put in.
-	longBlockersSQL = `SELECT t.PROCESSLIST_ID, IF(` + applies +
+	longBlockersSQL = `SELECT t.PROCESSLIST_ID, ` + applies + `, IF(` + applies +
 		`, 'the SQL thread', CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COALESCE(t.PROCESSLIST_HOST, ''))), t.PROCESSLIST_TIME,
  COALESCE(REGEXP_SUBSTR(t.PROCESSLIST_INFO, '^[A-Za-z]+'), t.PROCESSLIST_COMMAND), COALESCE(t.PROCESSLIST_STATE, '')
  ` + blockersFrom + ` AND t.PROCESSLIST_TIME >= 1%s GROUP BY t.THREAD_ID ORDER BY t.PROCESSLIST_TIME DESC LIMIT 3`
@@ -494,7 +502,7 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 	// replica turns either status into REPLICA_SIDE_DISABLED. 8.2 (SET_USER_ID before).
 	// Privilege: EVENT, SET_ANY_DEFINER, for definers that are gone
 	// ALLOW_NONEXISTENT_DEFINER, for those like root SYSTEM_USER.
-	alterEventSQL = `ALTER DEFINER = %s EVENT %s %s`
+	alterEventSQL = `ALTER ` + errant.OwnMark + ` DEFINER = %s EVENT %s %s`
 
 	// columnsSQL describes a table as it is now. Generated columns are marked in EXTRA
 	// (DEFAULT_GENERATED is something else). Privilege: REFERENCES, which shows names

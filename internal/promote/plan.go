@@ -153,6 +153,9 @@ type Step struct {
 	Where string `json:"where,omitempty"`
 	// Servers lists the servers with their new seats (roles), for a Seats step.
 	Servers []topology.Server `json:"servers,omitempty"`
+	// Within is how long a CaughtUp or Closed step waits for the target when the master is being stopped. Such a step ends the sessions
+	// that hold it up.
+	Within topology.Duration `json:"within,omitempty"`
 	// Lenient steps are given up after one failed try, noted, and left to the repair rules.
 	Lenient bool `json:"lenient,omitempty"`
 }

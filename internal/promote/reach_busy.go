@@ -26,8 +26,9 @@ const (
 )
 
 // catchUp waits until the server has executed what its source has. In a switchover, a master that is faster than the target is throttled
-// meanwhile. The step that makes the master read-only ends the throttle, or else the leader's control loop does. It returns a history
-// message.
+// meanwhile. The step that makes the master read-only ends the throttle, or else the leader's control loop does. If the master is being
+// stopped, the step also ends what blocks the target's applier, and leaves the rest to the next step when its time is up. It returns a
+// history message.
 func catchUp(ctx context.Context, s stepContext) (string, error) {
 	server, truth, err := s.probeSource(ctx)
 	if err != nil {
@@ -41,11 +42,12 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	var has topology.GTIDSet
+	var ended []string
 	wanted, throttle, note := truth.Executed, truth.CommitDelay.Throttle(), ""
 	for waited, still := time.Duration(0), time.Duration(0); ; {
 		within := min(catchUpLag+waited/20, maxCatchUpLag)
 		if err := server.WaitExecuted(ctx, wanted, within); !errors.Is(err, ErrNotYet) || ctx.Err() != nil {
-			return note, err
+			return joinNotes(append(ended, note)...), err
 		}
 		_, now, err := server.Position(ctx)
 		if err != nil {
@@ -53,6 +55,13 @@ func catchUp(ctx context.Context, s stepContext) (string, error) {
 		}
 		if waited, still = waited+within, still+within; !now.Equal(has) {
 			has, still = now, 0
+		}
+		if s.step.Within > 0 && waited >= blockedTimeout {
+			who, _ := server.Unblock(ctx) // the step that closes the master tries again, and says why it failed
+			if ended = append(ended, who); waited >= s.step.Within.Std() {
+				left := fmt.Sprintf("%d transactions are left to be executed while no client writes", wanted.Minus(has).Count())
+				return joinNotes(append(ended, note, left)...), nil
+			}
 		}
 		if still >= catchUpTimeout || waited >= maxCatchUpTime {
 			return "", fmt.Errorf("%d transactions are still to be executed after %s; \"failoverd doctor %s\" checks the applier, "+

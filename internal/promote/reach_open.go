@@ -109,7 +109,8 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := old.AwaitStatements(ctx); err != nil {
+	ended, err := awaitStatements(ctx, old, s.step.Within > 0)
+	if err != nil {
 		return "", err
 	}
 	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
@@ -127,11 +128,12 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if err := checkMasterData(ctx, s, s.step.Server, facts); err != nil { // a power cut may have come since the plan was made
 		return "", err
 	}
-	if err := target.WaitExecuted(ctx, facts.Executed, handoverTimeout); err != nil {
+	unblocked, err := awaitTarget(ctx, target, facts.Executed, s.step.Within)
+	if err != nil {
 		return "", fmt.Errorf("%s catching up: %w", s.step.Source, err)
 	}
 	s.noteHighWater(facts.Executed)
-	return announced, nil
+	return joinNotes(ended, announced, unblocked), nil
 }
 
 // closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover. old controls that

@@ -3,6 +3,7 @@ package promote
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,38 @@ func forceDrain(ctx context.Context, server Server, timeout time.Duration) (stri
 		note, err = drain(ctx, server, slice)
 		return err
 	})
-	return strings.Trim(ended+", "+note, ", "), err
+	return joinNotes(ended, note), err
+}
+
+// joinNotes joins those history messages that are not empty.
+func joinNotes(notes ...string) string {
+	return strings.Join(slices.DeleteFunc(notes, func(note string) bool { return note == "" }), ", ")
+}
+
+// awaitStatements waits for the long statements that would hold up the closing of a master. If that is being stopped, it ends their
+// sessions instead of giving up. It returns a history message.
+func awaitStatements(ctx context.Context, master Server, stopping bool) (string, error) {
+	err := master.AwaitStatements(ctx)
+	held, ok := errors.AsType[*HeldUpError](err)
+	if !ok || !stopping {
+		return "", err
+	}
+	for _, id := range held.Sessions {
+		if err := master.KillSession(ctx, id); err != nil {
+			return "", err
+		}
+	}
+	return "ended " + strings.Join(held.Who, ", "), master.AwaitStatements(ctx)
+}
+
+// awaitTarget waits until the target of a switchover has executed set, all that the read-only master has. within is Step.Within. It returns
+// a history message.
+func awaitTarget(ctx context.Context, target Server, set topology.GTIDSet, within topology.Duration) (string, error) {
+	wait := func(atMost time.Duration) error { return target.WaitExecuted(ctx, set, atMost) }
+	if within == 0 {
+		return "", wait(handoverTimeout)
+	}
+	return waitUnblocking(ctx, target, within.Std(), wait)
 }
 
 // forceExecuted starts the applier and waits until the server has executed set, removing locks and delays that block it.

@@ -3,6 +3,8 @@ package promote
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/topology"
@@ -50,7 +52,7 @@ type Server interface {
 	// SetSuperReadOnly makes the server read-only, or writable.
 	SetSuperReadOnly(ctx context.Context, on bool) error
 	// AwaitStatements waits until no statement has run so long that it would probably block making the server read-only. Writes go on
-	// meanwhile. At the timeout it returns ErrNotYet with the remaining sessions.
+	// meanwhile. At the timeout it returns a *HeldUpError.
 	AwaitStatements(ctx context.Context) error
 	// SetOffline turns offline mode on (every ordinary client, and the replicas'
 	// dump threads, lose their connections) or off.
@@ -105,6 +107,22 @@ type Server interface {
 
 // ErrNotYet says that a wait ended before its condition held.
 var ErrNotYet = errors.New("not yet")
+
+// HeldUpError names the sessions whose statements keep a server from becoming read-only. It is an ErrNotYet.
+type HeldUpError struct {
+	// Sessions are their ids, without the threads of replication. Who describes them all.
+	Sessions []uint64
+	Who      []string
+}
+
+// Error names the sessions, and says what to do.
+func (e *HeldUpError) Error() string {
+	return fmt.Sprintf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
+		"If commits hang there, \"failoverd status\" says what to do: %s", strings.Join(e.Who, ", "), ErrNotYet)
+}
+
+// Unwrap returns ErrNotYet.
+func (e *HeldUpError) Unwrap() error { return ErrNotYet }
 
 // World is what steps need from outside: the chain's servers, the publisher, proxies, guards, the object store and a way to wait.
 type World interface {

@@ -161,10 +161,11 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 		return commandTask("doctor "+product, "See what is wrong, and what repairs it: %s.")
 	case topology.RuleDurabilityWeak:
 		return commandTask("doctor "+product+" --fix", "On a watcher, repair the settings: %s.")
-	case topology.RuleCommitsStalled, topology.RuleWritesStalled:
+	case topology.RuleCommitsStalled, topology.RuleWritesStalled, topology.RuleCommitsHanging:
+		if v.Rule == topology.RuleCommitsHanging || v.Rule == topology.RuleWritesStalled && s.Seen.CommitsHang() != "" {
+			return s.taskForHanging()
+		}
 		return s.taskForStall()
-	case topology.RuleCommitsHanging:
-		return s.taskForHanging()
 	case topology.RuleMasterDisputed:
 		return s.taskForDispute(v)
 	case topology.RuleServerQuarantined:

@@ -25,9 +25,12 @@ func (s Situation) taskForLostMaster() Task {
 	return t
 }
 
-// taskForHanging returns the task for a master whose commits hang: check its disk, or fail over.
+// taskForHanging returns the task for a master whose commits hang: wait for a large transaction, check the disk, or fail over.
 func (s Situation) taskForHanging() Task {
 	chain := s.Seen.Chain
+	if large := s.Seen.LargeCommit(); large != "" {
+		return commandTask("explain "+chain.Product, "Wait: %[2]s. A failover would roll it back. %[1]s has the details.", large)
+	}
 	if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover}); r != nil {
 		return requestTask(r, "Check whether the disk of %[2]s is full or stuck. To go on at another master, without loss: %[1]s.",
 			chain.Master())

@@ -72,7 +72,7 @@ var Rules = []Rule{
 		when: masterSilent},
 	{Name: RuleMasterHanging, Action: Failover, Severity: Critical, AboutMaster: true,
 		Why: "The write probes of a majority of the watchers were not committed for `hangAfter`, although no commit waits for an " +
-			"acknowledgement. The master's disk is full or stuck.",
+			"acknowledgement and the binary log does not grow. The master's disk is full or stuck.",
 		Do:   "Afterwards, check the disk of the old master.",
 		when: masterHanging},
 	{Name: RuleMasterLostData, Action: Failover, Severity: Critical, AboutMaster: true,
@@ -129,8 +129,8 @@ var Rules = []Rule{
 			"failoverd cuts off all clients and keeps the master read-only until the clone is done.",
 		when: cloneBlocked},
 	{Name: RuleServerStray, Action: Mend,
-		Why: "A replica has transactions that the master never had. failoverd reads them first: `FLUSH` and similar statements changed no " +
-			"data and do no harm.",
+		Why: "A replica has transactions that the master never had. failoverd reads them first: write probes, `FLUSH` and similar " +
+			"statements do no harm.",
 		when: serverStray},
 	{Name: RuleServerErrant, Action: Quarantine,
 		Why:  "A replica has rows or definitions that the master never had. It leaves rotation before a failover could promote it.",
@@ -212,15 +212,16 @@ var Rules = []Rule{
 		Why:  "Commits wait for an acknowledgement that does not come, and no other server can take over acknowledging.",
 		Do:   "Bring back one of the named servers. If its host is lost, `failoverd status PRODUCT` names the way on.",
 		when: commitsStalled},
+	{Name: RuleCommitsHanging, Action: Alert, Severity: Critical, AboutMaster: true,
+		Why: "Commits do not finish at the master, although none waits for an acknowledgement. It writes a large transaction to its " +
+			"binary log, or its disk is full or stuck.",
+		Do:   "Wait for a large transaction. Otherwise check the master's disk: with `writeProbe` in the policy failoverd fails over.",
+		when: commitsHanging},
 	{Name: RuleWritesStalled, Action: Alert, Severity: Critical, AboutMaster: true,
-		Why: "Commits have waited for 10 s, and nothing that failoverd tried has helped. This is shown over any other verdict, " +
-			"and pages at once.",
+		Why: "Commits have waited for 10 s, and nothing that failoverd tried has helped. This is shown over or beside any other " +
+			"verdict, and pages at once.",
 		Do:   "The verdict names the cause, and `failoverd status PRODUCT` what lets writes go on.",
 		when: writesStalled},
-	{Name: RuleCommitsHanging, Action: Alert, Severity: Critical, AboutMaster: true,
-		Why:  "Commits do not finish at the master, although none waits for an acknowledgement. Its disk may be full or stuck.",
-		Do:   "Check the master's disk. With `writeProbe` in the policy failoverd fails over in this case.",
-		when: commitsHanging},
 	{Name: RuleUnknownAcker, Action: Alert, Severity: Critical,
 		Why: "A replica that is not in the inventory has semi-sync on. Writes may be acknowledged by it alone, " +
 			"so no failover is automatic while it is attached to the master.",

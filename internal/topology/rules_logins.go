@@ -9,6 +9,9 @@ func loginsBlocked(p *Assessment) (ruleMatch, bool) {
 	if p.Chain.Policy.Durability != SemiSync || mf == nil || !mf.Open() || mf.whyLoginsBlocked() == "" {
 		return ruleMatch{}, false
 	}
+	if p.slowestTransfer() != nil { // the wait ends by itself
+		return ruleMatch{}, false
+	}
 	who := p.lockedOutAcker()
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("nobody can log in at %s: %s. %s would acknowledge and cannot log in either",
 		p.master.Name, mf.whyLoginsBlocked(), who)}, who != ""

@@ -209,13 +209,14 @@ func masterHanging(p *Assessment) (ruleMatch, bool) {
 }
 
 // masterHangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
-// commit may be waiting for an acknowledgement, since that is not the master's fault.
+// commit may be waiting for an acknowledgement, since that is not the master's fault. A master that still writes its binary log is slow,
+// and does not hang.
 func (p *Assessment) masterHangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
 	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
 		return "", false
 	}
-	if !p.canFailOver() {
+	if p.masterFlushes(hang) > 0 || !p.canFailOver() {
 		return "", false
 	}
 	return fmt.Sprintf("%s answers, but commits nothing for %s, and no acknowledgement is waited for", p.master.Name,
@@ -247,6 +248,9 @@ func commitsHanging(p *Assessment) (ruleMatch, bool) {
 	how := p.CommitsHang()
 	if how == "" {
 		return ruleMatch{}, false
+	}
+	if large := p.LargeCommit(); large != "" {
+		return ruleMatch{server: p.master.Name, why: how + ": " + large + ". Writes go on when that is done"}, true
 	}
 	why := how + ": look whether its disk is full or stuck"
 	if p.Chain.Policy.WriteProbe == 0 {

@@ -14,11 +14,11 @@ const (
 	stuckAfter     = Duration(time.Minute)
 )
 
-// Headline returns the verdict to show to operators: v, or the alert writes-stalled if commits have waited for 10 s (pageAfter), whatever
-// failoverd is still trying. waiting is the running plan's present wait or error.
+// Headline returns the verdict to show to operators: v, or the alert writes-stalled if commits have waited for acknowledgements for 10 s,
+// whatever failoverd is still trying. waiting is the running plan's present wait or error.
 func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	f, ok := writesStalled(p)
-	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" {
+	if !ok || v.Rule == RuleWritesStalled || v.Rule == RuleCommitsStalled || v.Action == Failover && waiting == "" || p.CommitsHang() != "" {
 		return v
 	}
 	if v.Action != None {
@@ -27,10 +27,13 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
 }
 
-// writesStalled matches if commits have waited for acknowledgements for 10 s (pageAfter) or longer.
+// writesStalled matches if commits have waited for pageAfter, for acknowledgements or for the master's own disk.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
-	mf := p.masterFacts()
-	if mf == nil || p.Stalled() < pageAfter {
+	mf, waited := p.masterFacts(), p.uncommitted()
+	if f, hang := commitsHanging(p); hang {
+		return f, max(waited, p.seen[p.master.Name].hanging) >= pageAfter
+	}
+	if mf == nil || waited < pageAfter || p.Stalled() == 0 && mf.Source.Waiting == 0 {
 		return ruleMatch{}, false
 	}
 	var causes []string
@@ -41,7 +44,7 @@ func writesStalled(p *Assessment) (ruleMatch, bool) {
 		causes = append(causes, blocked)
 	}
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s: %s",
-		p.master.Name, formatLong(p.Stalled()), joinNames(causes))}, true
+		p.master.Name, formatLong(waited), joinNames(causes))}, true
 }
 
 // describeAcker describes the state of a semi-sync replica while commits wait for it, such as "is far behind".
@@ -142,7 +145,7 @@ func cloneBlocked(p *Assessment) (ruleMatch, bool) {
 	if mf := p.masterFacts(); mf == nil || !mf.Open() || p.Stalled() < stallTimeout {
 		return ruleMatch{}, false
 	}
-	name := p.onlyAckerCloning(func(*serverState) bool { return p.Stalled() < reconnectAfter })
+	name := p.onlyAckerCloning(func(acker *serverState) bool { return p.Stalled() < reconnectAfter || p.receivesLargeTx(acker) })
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("the clone of %s waits for commits at %s, which wait for %s: "+
 		"clients are cut off, and the master is read-only until the clone is done", name, p.master.Name, name)}, name != ""
 }

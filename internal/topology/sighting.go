@@ -50,10 +50,12 @@ type Sighting struct {
 	// Hanging is the time since the oldest write probe that is not committed was
 	// sent; 0 while they are committed, and without write probes.
 	Hanging Duration `json:"hanging,omitempty"`
+	// Flush is set while commits hang and the binary log has grown since the latest one.
+	Flush Flush `json:"flush,omitzero"`
 	// BeatRefused is the error text if the latest write probe could not use its heartbeat table, and empty after any other answer.
 	BeatRefused string `json:"beatRefused,omitempty"`
 	// Uncommitted is the time since the first commit that hung, for whatever reason; 0 while none does. It keeps counting when the server is
-	// read-only or lost. It is only displayed.
+	// read-only or lost. No action depends on it.
 	Uncommitted Duration `json:"uncommitted,omitempty"`
 	// ByHand is the time since the last probe before an operator made this master read-only or stopped this replica, or 0.
 	ByHand Duration `json:"byHand,omitempty"`
@@ -80,6 +82,9 @@ type Facts struct {
 	ReplicaSemiSync bool `json:"semiSyncReplica"`
 	// HangingCommits is how many sessions have been in their commit for 5 s and more.
 	HangingCommits int `json:"hangingCommits,omitempty"`
+	// LogWritten is how many bytes this run of mysqld has written to its binary log, or 0. Only the watchers' probes of a writable server
+	// read it, and each watcher keeps it to itself: see Sighting.Flush.
+	LogWritten int64 `json:"-"`
 	// LoginsHeldBy names the session whose CREATE USER, GRANT or similar statement waits for its acknowledgement, such
 	// as "session 12 of root@localhost (CREATE USER)". It holds the lock of the privilege tables: no client can log in
 	// here before it ends.

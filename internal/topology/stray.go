@@ -2,9 +2,9 @@ package topology
 
 import "fmt"
 
-// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. More than that suggest an
-// operator's work on a read-only server.
-const maxErrantToRead = 1000
+// maxErrantToRead is the most errant transactions that failoverd reads to see whether they are harmless. The master must commit an
+// empty transaction for each. It allows for a day of one watcher's write probes at a master that is cut off and acknowledges alone.
+const maxErrantToRead = 100_000
 
 // unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is empty
 // once a read found such a change. A read gives one result for a whole set: if the master has part of that set by now, the rest may be
@@ -25,7 +25,7 @@ func serverStray(p *Assessment) (ruleMatch, bool) {
 		}
 		if unread := p.unreadErrant(p.seen[s.Name]); !unread.Empty() {
 			return ruleMatch{server: s.Name, errant: unread,
-				why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s. They are read first: FLUSH and the like do no harm",
+				why: fmt.Sprintf("%s holds %d transactions that master %s never had: %s. They are read first: write probes and FLUSH do no harm",
 					s.Name, unread.Count(), p.master.Name, unread)}, true
 		}
 	}

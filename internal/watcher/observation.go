@@ -22,6 +22,7 @@ type Observation struct {
 	manualChangeSince time.Time // the last probe before an operator made the server read-only or stopped it; else zero
 	movedAt           time.Time // the latest probe that saw commits advance or wait for an acknowledgement
 	hang              commitHangTracker
+	flush             flushMeter
 	sourceSilence     sourceSilenceMeter // how long the replica has heard nothing from its source
 	inflow            receiveRateMeter
 	answeredAt        time.Time     // when the latest ping ended
@@ -74,15 +75,20 @@ func (o *Observation) TrySkipPing() bool {
 
 // RecordProbe records the result of a status probe that began at the given time.
 func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
+	committed := o.facts == nil || !o.facts.Executed.Equal(facts.Executed)
+	if o.flush.update(facts.LogWritten, committed, began); facts.LogWritten != 0 {
+		shared := *facts // what changes at every probe would have the watchers send each other all facts every time
+		shared.LogWritten, facts = 0, &shared
+	}
 	facts = ignoreFalseHangs(o.facts, facts)
 	o.hang.recordProbe(o.facts, facts, o.factsAt, began)
 	switch {
 	case facts.Source.Waiting == 0:
 		o.waitedSince = time.Time{}
-	case o.waitedSince.IsZero() || !o.facts.Executed.Equal(facts.Executed):
+	case o.waitedSince.IsZero() || committed:
 		o.waitedSince = began
 	}
-	if o.facts == nil || facts.Source.Waiting > 0 || !o.facts.Executed.Equal(facts.Executed) {
+	if committed || facts.Source.Waiting > 0 {
 		o.movedAt = began
 	}
 	facts.Link = o.inflow.update(o.sourceSilence.corrected(facts.Link, began), began)
@@ -165,6 +171,9 @@ func (o *Observation) Sighting(server string, now time.Time) topology.Sighting {
 	out := topology.Sighting{Server: server, Contact: o.contact, Error: o.err, Facts: o.facts,
 		Hanging: topology.Duration(o.heartbeatHangTime(now))}
 	out.Uncommitted = topology.Duration(o.hang.duration(now))
+	if out.Hanging > 0 || out.Uncommitted > 0 {
+		out.Flush = o.flush.flush(now)
+	}
 	out.ProbesHang, out.BeatRefused = o.timeouts >= 3, o.beatRefused
 	if !o.missedSince.IsZero() {
 		out.Unanswered = topology.Duration(now.Sub(o.missedSince))

@@ -51,6 +51,15 @@ func TestVerifyReportsDifferencesByTableAndKeyRange(t *testing.T) {
 	}, findings(got))
 }
 
+func TestWriteProbesAreNotCompared(t *testing.T) {
+	l := newLab(t)
+	defer l.everywhere("DROP DATABASE IF EXISTS failoverd")
+	l.everywhere("CREATE DATABASE failoverd", "CREATE TABLE failoverd.heartbeat (watcher INT PRIMARY KEY, written INT)",
+		"INSERT INTO failoverd.heartbeat VALUES (1, 1)", "CREATE TABLE v.heartbeat (id INT PRIMARY KEY)")
+	l.damage("UPDATE failoverd.heartbeat SET written = 2", "INSERT INTO v.heartbeat VALUES (1)")
+	assert.Equal(t, []string{"`v`.`heartbeat`: rows extra, `id` = 1"}, findings(l.compare()))
+}
+
 const (
 	subtleColumns = ` (id INT PRIMARY KEY, a VARCHAR(9) DEFAULT 'a,', b VARCHAR(9) DEFAULT 'b', nothing VARCHAR(9), f FLOAT DEFAULT 16777216,
 		d DOUBLE DEFAULT 0.1, j JSON, l LONGBLOB, g GEOMETRY, bits BIT(9) DEFAULT 1, at TIMESTAMP(6) NULL, hidden INT INVISIBLE)`

@@ -51,9 +51,11 @@ const (
 	// lockTableSQL holds up no writer while it waits: MySQL lets writers go first.
 	lockTableSQL = "LOCK TABLES %s READ"
 
-	// tablesSQL leaves out TABLE_ROWS, for which the server would open every table and store its statistics.
+	// tablesSQL leaves out TABLE_ROWS, for which the server would open every table and store its statistics. The write probes' table may
+	// differ: a former master keeps the probes that nobody acknowledged.
 	tablesSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, CREATE_TIME FROM information_schema.TABLES
-		WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')`
+		WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')
+		AND (TABLE_SCHEMA, TABLE_NAME) <> ('failoverd', 'heartbeat')`
 	estimatesSQL = `SELECT database_name, SUBSTRING_INDEX(table_name, '#p#', 1), SUM(n_rows) FROM mysql.innodb_table_stats GROUP BY 1, 2`
 	tableSQL     = `SELECT ENGINE, CREATE_TIME FROM information_schema.TABLES WHERE %s AND TABLE_TYPE = 'BASE TABLE'`
 	columnsSQL   = `SELECT COLUMN_NAME, DATA_TYPE, CHARACTER_SET_NAME, COLLATION_NAME, COLUMN_TYPE, IS_NULLABLE, EXTRA,

@@ -24,8 +24,8 @@ type EngineSource interface {
 
 // FindDataChange reads the transactions of set from the server's binary log, and describes the first that may have changed data or
 // schema. It returns "" if all are harmless. A read-only server logs harmless ones by itself: FLUSH, ANALYZE, and the emptying of a
-// MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). A transaction that is not known to be harmless, or is
-// no longer in the log, counts as a change.
+// MEMORY table after a restart (MySQL manual, "Replication and MEMORY Tables"). So is what failoverd writes by itself. A transaction
+// that is not known to be harmless, or is no longer in the log, counts as a change.
 func FindDataChange(ctx context.Context, source EngineSource, set topology.GTIDSet) (what string, err error) {
 	facts, err := source.Look(ctx)
 	if err != nil {
@@ -75,17 +75,30 @@ func (j *changeFinder) handleEvent(raw []byte) (more bool, err error) {
 }
 
 // classifyEvent describes the event in j.what, unless it is harmless. last is true if the event ends its transaction. A harmless
-// transaction is one harmless statement, or nothing between BEGIN and COMMIT.
+// transaction is one harmless statement, or has nothing but write probes between BEGIN and COMMIT.
 func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
+	if event.Type(raw) == replication.TRANSACTION_PAYLOAD_EVENT && len(raw) > maxOwnPayload {
+		j.what = fmt.Sprintf("%s: a compressed transaction", j.gtid)
+		return nil
+	}
 	e, err := j.parser.Parse(raw)
 	if err != nil {
 		return fmt.Errorf("binary log: %w", err)
 	}
+	return j.classify(e, last)
+}
+
+// classify is classifyEvent for a parsed event, which may be part of a compressed transaction.
+func (j *changeFinder) classify(e *replication.BinlogEvent, last bool) (err error) {
 	switch parsed := e.Event.(type) {
-	case *replication.FormatDescriptionEvent, *replication.XIDEvent:
+	case *replication.FormatDescriptionEvent, *replication.XIDEvent, *replication.RowsQueryEvent:
+	case *replication.TransactionPayloadEvent:
+		for i := 0; i < len(parsed.Events) && err == nil && j.what == ""; i++ {
+			err = j.classify(parsed.Events[i], false)
+		}
 	case *replication.QueryEvent:
 		q := event.QueryOf(parsed)
-		harmless := q.Delimits()
+		harmless := q.Delimits() || isOwnStatement(q)
 		if !harmless && last {
 			harmless, err = j.isHarmless(q)
 		}
@@ -93,7 +106,13 @@ func (j *changeFinder) classifyEvent(raw []byte, last bool) error {
 			j.what = fmt.Sprintf("%s: %s", j.gtid, sqltext.Join(q.Head(2)))
 		}
 	case *replication.TableMapEvent:
-		j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, parsed.Schema, parsed.Table)
+		if !isHeartbeatTable(parsed) {
+			j.what = fmt.Sprintf("%s: rows of %s.%s", j.gtid, parsed.Schema, parsed.Table)
+		}
+	case *replication.RowsEvent:
+		if !isWriteProbe(parsed) {
+			j.what = fmt.Sprintf("%s: rows added to or removed from %s.%s", j.gtid, parsed.Table.Schema, parsed.Table.Table)
+		}
 	default:
 		j.what = fmt.Sprintf("%s: an event of type %s", j.gtid, e.Header.EventType)
 	}

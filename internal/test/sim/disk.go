@@ -11,6 +11,7 @@ import (
 type disk struct {
 	stuck   bool
 	full    bool // it is stuck for want of room, which a guard can measure
+	flushes bool // it is not stuck but slow: a large transaction is being written
 	since   time.Duration
 	commits []*write // that hang before they are in the binary log
 	relay   []func() // what arrived and is not in the relay log yet
@@ -30,12 +31,12 @@ func (d *disk) crash() {
 		write.lost()
 	}
 	d.commits, d.relay, d.stop = nil, nil, false
-	d.stuck, d.free = d.stuck && !d.free, false
+	d.stuck, d.free, d.flushes = d.stuck && !d.free && !d.flushes, false, false
 }
 
 func (s *server) stickDisk() {
 	s.w.note("disk sticks", s.id, 0, 0)
-	s.disk.stuck, s.disk.since = true, s.w.now
+	s.disk.stuck, s.disk.flushes, s.disk.since = true, false, s.w.now
 }
 
 func (s *server) fillDisk() {

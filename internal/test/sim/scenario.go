@@ -43,7 +43,7 @@ func (w *World) scenario(seed uint64) *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores, stops) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness) {
 		if f.name == name {
 			return f
 		}

@@ -370,7 +370,7 @@ func (s *server) facts() *topology.Facts {
 			Waiting: len(s.waiting), Acks: s.acks},
 	}
 	f.LoginsHeldBy, f.ConnectionsFull, f.Replicas = s.loginsHeldBy(), s.full(), s.replicas()
-	f.HangingCommits = s.hangingCommits()
+	f.HangingCommits, f.LogWritten = s.hangingCommits(), s.logWritten()
 	if s.locked {
 		f.WritesHeldBy = "session 9 of backup@shop (Sleep)"
 	}
@@ -403,7 +403,7 @@ func sameIdle(a, b *topology.Facts) bool {
 		a.AsleepEvents == b.AsleepEvents && a.LoginsHeldBy == b.LoginsHeldBy && a.WritesHeldBy == b.WritesHeldBy && a.Uptime == b.Uptime &&
 		a.Process == b.Process && a.CommitDelay == b.CommitDelay && a.Settings["sync_binlog"] == b.Settings["sync_binlog"] &&
 		a.Executed.Equal(b.Executed) && a.ConnectionsFull == b.ConnectionsFull && slices.Equal(a.Replicas, b.Replicas) &&
-		slices.Equal(a.Partial, b.Partial) && a.HangingCommits == b.HangingCommits
+		slices.Equal(a.Partial, b.Partial) && a.HangingCommits == b.HangingCommits && a.LogWritten == b.LogWritten
 }
 
 func b2i(b bool) int {

@@ -1,0 +1,131 @@
+package promote
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// hindered is both servers of a switchover. The target executes everything once no lock is held and the backlog's time has passed.
+type hindered struct {
+	Server
+	locked, locksAtClosing, longStatement, closed bool
+	backlog, waited, closedFor                    time.Duration
+}
+
+func (h *hindered) Look(context.Context) (topology.Facts, error) { return topology.Facts{}, nil }
+
+func (h *hindered) Position(context.Context) (string, topology.GTIDSet, error) {
+	return "", topology.GTIDSet{}, nil
+}
+
+func (h *hindered) SetCommitDelay(context.Context, topology.CommitDelay) error { return nil }
+
+func (h *hindered) WaitExecuted(_ context.Context, _ topology.GTIDSet, atMost time.Duration) error {
+	if !h.locked && h.waited >= h.backlog {
+		return nil
+	}
+	if h.waited += atMost; h.closed {
+		h.closedFor += atMost
+	}
+	return ErrNotYet
+}
+
+func (h *hindered) Unblock(context.Context) (ended string, err error) {
+	if h.locked {
+		h.locked, ended = false, "ended session 7"
+	}
+	return ended, nil
+}
+
+func (h *hindered) AwaitStatements(context.Context) error {
+	if h.longStatement {
+		return &HeldUpError{Sessions: []uint64{8}, Who: []string{"session 8"}}
+	}
+	return nil
+}
+
+func (h *hindered) KillSession(_ context.Context, id uint64) error {
+	h.longStatement = h.longStatement && id != 8
+	return nil
+}
+
+func (h *hindered) SetSuperReadOnly(context.Context, bool) error {
+	h.closed, h.locked = true, h.locksAtClosing
+	return nil
+}
+
+type hinderedWorld struct {
+	handoverWorld
+	server *hindered
+}
+
+func (w hinderedWorld) Server(topology.Server) Server { return w.server }
+
+// catchUpAndClose runs the steps of a switchover that wait for its target, and returns their history messages.
+func catchUpAndClose(t *testing.T, plan *Plan, h *hindered) (string, error) {
+	t.Helper()
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
+	var notes []string
+	for _, step := range plan.Steps {
+		if step.Goal == CaughtUp || step.Goal == Closed {
+			note, err := Reach(t.Context(), hinderedWorld{handoverWorld{handover: &handover{}}, h}, chain, *plan, step)
+			if notes = append(notes, note.Text); err != nil {
+				return "", err
+			}
+		}
+	}
+	return joinNotes(notes...), nil
+}
+
+func TestStoppingMasterIsSwitchedOverWhateverHoldsThatUp(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	stop, err := ForHandOver(c, "a", "a")
+	require.NoError(t, err)
+	require.Equal(t, Writable, stop.Steps[stop.Commit].Goal)
+	usual, err := ForSwitchover(c, "", "ann", "")
+	require.NoError(t, err)
+	for name, tt := range map[string]struct {
+		server    hindered
+		says      string
+		closedFor time.Duration // at most
+	}{
+		"a report at the candidate":      {hindered{locked: true}, "ended session 7", 0},
+		"a lock that is taken late":      {hindered{locksAtClosing: true}, "ended session 7", time.Second},
+		"a long statement at the master": {hindered{longStatement: true}, "ended session 8", 0},
+		"a backlog of 10 s":              {hindered{backlog: 10 * time.Second}, "", 0},
+		"a backlog of 16 s":              {hindered{backlog: 16 * time.Second}, "left to be executed", 6 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := tt.server
+			notes, err := catchUpAndClose(t, stop, &h)
+			require.NoError(t, err)
+			assert.Contains(t, notes, tt.says)
+			assert.LessOrEqual(t, h.closedFor, tt.closedFor)
+			if h = tt.server; h.backlog == 0 {
+				_, err = catchUpAndClose(t, usual, &h)
+				assert.ErrorIs(t, err, ErrNotYet, "a switchover that can wait ends nobody's session")
+			}
+		})
+	}
+	endless := hindered{backlog: time.Hour}
+	_, err = catchUpAndClose(t, stop, &endless)
+	assert.ErrorIs(t, err, ErrNotYet)
+	assert.Less(t, endless.waited, 20*time.Second, "the stop does not wait for longer")
+}
+
+func TestReadLockAtTheCandidateRefusesASwitchoverButNoHandOver(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	c.Views[0].Sightings["b"].Facts.WritesHeldBy = "session 7 of backup@shop (Sleep)"
+	plan, err := ForHandOver(c, "a", "a")
+	require.NoError(t, err)
+	assert.True(t, slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Goal == Closed }))
+	_, err = ForSwitchover(c, "", "ann", "")
+	assert.ErrorContains(t, err, "session 7")
+}
