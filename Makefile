@@ -89,7 +89,7 @@ cover: ## coverage of the product by LAYERS=targets, the built program included;
 sim: ## simulate SEEDS=n worlds from seed FIRST=k on, on all cores; MODE=liveness breaks something for ever
 	$(GO) test ./internal/test/sim -run '^TestSeeds$$' -count=1 -timeout 24h -v -seeds=$(SEEDS) -first=$(FIRST) -mode=$(MODE)
 
-faults: RUNS = 71
+faults: RUNS = 75
 faults: build ## RUNS=n faults under load on real servers; ONLY= and SEED= choose, DIR= keeps and resumes
 	@$(GO) run ./testenv/campaign/faults -runs $(RUNS) -seed $(SEED) -only '$(ONLY)' $(if $(DIR),-dir $(DIR))
 

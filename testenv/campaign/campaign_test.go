@@ -43,6 +43,7 @@ func TestFaultCampaignPassesAFewQuickRuns(t *testing.T) {
 	for _, r := range records {
 		assert.Empty(t, r.Broken, "seed %d, run %d, %s, %s", r.Seed, r.Run, r.Fault, r.Workload)
 		assert.NotZero(t, r.Acked)
+		assert.NotZero(t, r.Transfers)
 		assert.FileExists(t, filepath.Join(o.Dir, r.Logs, "w1.log"))
 	}
 	t.Log("\n" + Table(records))
@@ -64,7 +65,7 @@ func TestFaultDefinitionsAreUniqueAndComplete(t *testing.T) {
 		assert.False(t, f.Awaits && f.Promotions.Min == 0, "%s awaits a promotion that need not come", f.Name)
 		assert.LessOrEqual(t, f.Hold+f.LongHold+f.Timeout, runAtMost-2*time.Minute, f.Name)
 	}
-	assert.LessOrEqual(t, len(seen), 71, "71 runs are to cover every fault")
+	assert.LessOrEqual(t, len(seen), 75, "75 runs are to cover every fault")
 }
 
 func TestFaultSelectionCoversEveryFaultAndIsReproducible(t *testing.T) {

@@ -66,6 +66,8 @@ type Fault struct {
 	Hold time.Duration
 	// LongHold replaces Hold in long campaigns, 0 when it is the same.
 	LongHold time.Duration
+	// Rebuilds says that the chain does not become healthy by itself: an operator has the quarantined and doubted servers rebuilt.
+	Rebuilds bool
 	// Needs is what the machine must be able to do.
 	Needs Needs
 	// Timeout bounds the way back to health, 90 s when zero.
@@ -110,7 +112,7 @@ func (f Fault) expected(w Workload) Promotions {
 // Faults is the table, by name.
 func Faults() []Fault {
 	out := slices.Concat(serverFaults(), linkFaults(), partitionFaults(), watcherFaults(), diskFaults(), storeFaults(), accountFaults(),
-		clockFaults(), lifeFaults(), lossFaults())
+		clockFaults(), lifeFaults(), lossFaults(), errantFaults())
 	for i := range out {
 		if out[i].Timeout == 0 {
 			out[i].Timeout = 90 * time.Second

@@ -72,10 +72,10 @@ func failApplier(ctx context.Context, s *Scene) error {
 	candidate := s.candidate()
 	s.afterwards(func(ctx context.Context) error {
 		return testenv.Poll(ctx, 30*time.Second, func(ctx context.Context) error {
-			return s.renumber(ctx, candidate, "id - 100 WHERE id >= 100")
+			return s.renumber(ctx, candidate, "-id WHERE id < 0")
 		})
 	})
-	if err := s.renumber(ctx, candidate, "id + 100"); err != nil {
+	if err := s.renumber(ctx, candidate, "-id"); err != nil {
 		return err
 	}
 	if err := testenv.Poll(ctx, 10*time.Second, func(ctx context.Context) error {
@@ -111,7 +111,7 @@ func (s *Scene) renumber(ctx context.Context, server *testenv.Server, to string)
 		Scan(&closed, &replica); err != nil {
 		return err
 	}
-	statements := []string{"SET sql_log_bin = OFF", "UPDATE " + s.Tables[2] + " SET id = " + to}
+	statements := []string{"SET sql_log_bin = OFF", "UPDATE " + s.load.bank.Table + " SET id = " + to}
 	if closed {
 		statements = append(append([]string{"SET GLOBAL super_read_only = OFF"}, statements...), "SET GLOBAL super_read_only = ON")
 	}

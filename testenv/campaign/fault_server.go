@@ -149,7 +149,7 @@ func lag(ctx context.Context, s *Scene) error {
 		return err
 	}
 	defer conn.Close()
-	if _, err := conn.ExecContext(ctx, "LOCK TABLES "+strings.Join(s.Tables, " READ, ")+" READ"); err != nil {
+	if _, err := conn.ExecContext(ctx, "LOCK TABLES "+strings.Join(s.load.tables(), " READ, ")+" READ"); err != nil {
 		return err
 	}
 	defer func() {

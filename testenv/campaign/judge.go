@@ -216,24 +216,9 @@ func (r *run) judgeReadings() {
 }
 
 func (r *run) judgeBank(ctx context.Context, master *testenv.Server) error {
-	result, err := master.DB().QueryContext(ctx, "SELECT balance FROM shop."+r.load.accountTable())
-	if err != nil {
-		return err
-	}
-	defer result.Close()
-	var balances []int64
-	for result.Next() {
-		var balance int64
-		if err := result.Scan(&balance); err != nil {
-			return err
-		}
-		balances = append(balances, balance)
-	}
-	r.record.Bank, r.record.Transfers = check.JudgeBank(balances, bankAccounts*bankBalance), r.load.transfers
-	if !r.record.Bank.OK {
-		r.breakf("the bank holds %d instead of %d", r.record.Bank.Total, r.record.Bank.Want)
-	}
-	return result.Err()
+	findings, err := r.load.bank.Judge(ctx, master, r.load.inserts.Writes())
+	r.record.Broken, r.record.Transfers = append(r.record.Broken, findings...), r.load.bank.Acked()
+	return err
 }
 
 // compareReplicas holds every server in rotation against the master, once it has executed what the master has.

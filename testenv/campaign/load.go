@@ -41,30 +41,24 @@ type load struct {
 	busy sync.WaitGroup
 
 	inserts, deletions ledger.Writer
+	bank               ledger.Bank
 
 	mu         sync.Mutex
 	operations []check.Operation
-	transfers  int
 }
 
 func (l *load) ledgerTable() string   { return fmt.Sprintf("ledger_%d", l.run) }
 func (l *load) registerTable() string { return fmt.Sprintf("registers_%d", l.run) }
-func (l *load) accountTable() string  { return fmt.Sprintf("accounts_%d", l.run) }
 
 // tables are the names with the schema.
 func (l *load) tables() []string {
-	return []string{"shop." + l.ledgerTable(), "shop." + l.registerTable(), "shop." + l.accountTable()}
+	return []string{"shop." + l.ledgerTable(), "shop." + l.registerTable(), l.bank.Table}
 }
-
-// bankAccounts start with bankBalance each.
-const (
-	bankAccounts = 6
-	bankBalance  = 1000
-)
 
 // newLoad makes the run's tables on the master.
 func newLoad(ctx context.Context, master *testenv.Server, run int) (*load, error) {
 	l := &load{run: run, pinned: master.Name}
+	l.bank = ledger.Bank{Table: fmt.Sprintf("shop.accounts_%d", run), LedgerTable: "shop." + l.ledgerTable(), Writer: &l.inserts}
 	l.inserts.Statement = func(w ledger.Write) string {
 		return fmt.Sprintf("INSERT INTO %s (id, web, epoch, server) VALUES ('%s', '%s', %d, @@server_uuid)", l.ledgerTable(), w.ID, w.Client,
 			w.Epoch)
@@ -77,17 +71,13 @@ func newLoad(ctx context.Context, master *testenv.Server, run int) (*load, error
 		"CREATE TABLE shop." + l.ledgerTable() + " (id VARCHAR(40) NOT NULL, web VARCHAR(20) NOT NULL, epoch BIGINT NOT NULL, " +
 			"server CHAR(36) NOT NULL, KEY (id))",
 		"CREATE TABLE shop." + l.registerTable() + " (name VARCHAR(20) PRIMARY KEY, value BIGINT NOT NULL, touched BIGINT NOT NULL)",
-		"CREATE TABLE shop." + l.accountTable() + " (id INT PRIMARY KEY, balance BIGINT NOT NULL)",
-	}
-	for i := range bankAccounts {
-		statements = append(statements, fmt.Sprintf("INSERT INTO shop.%s VALUES (%d, %d)", l.accountTable(), i, bankBalance))
 	}
 	for _, statement := range statements {
 		if err := master.Exec(ctx, statement); err != nil {
 			return nil, err
 		}
 	}
-	return l, nil
+	return l, l.bank.Create(ctx, master)
 }
 
 // startLoad makes the run's tables and lets the clients write.
@@ -110,7 +100,7 @@ func startLoad(ctx context.Context, s *Scene, run int, webs []*web, seed uint64)
 		l.goEvery(ctx, registerEvery, l.registerUser(webs[i%len(webs)], keys, i, rand.New(rand.NewPCG(seed, uint64(100+i)))))
 	}
 	for i := range tellers {
-		l.goEvery(ctx, transferEvery, l.teller(webs[i%len(webs)], rand.New(rand.NewPCG(seed, uint64(200+i)))))
+		l.goEvery(ctx, transferEvery, l.teller(webs[i%len(webs)]))
 	}
 	for range zombies {
 		l.goEvery(ctx, zombieEvery, func(ctx context.Context) {
@@ -172,7 +162,7 @@ func (l *load) ledgerWriter(w *web, chance *rand.Rand) func(context.Context) {
 }
 
 // teller moves money between two accounts.
-func (l *load) teller(w *web, chance *rand.Rand) func(context.Context) {
+func (l *load) teller(w *web) func(context.Context) {
 	return func(context.Context) {
 		g := w.current()
 		if g == nil {
@@ -180,29 +170,7 @@ func (l *load) teller(w *web, chance *rand.Rand) func(context.Context) {
 		}
 		ctx, cancel := context.WithTimeout(g.ctx, patient)
 		defer cancel()
-		from, amount := chance.IntN(bankAccounts), chance.IntN(20)
-		to := (from + 1 + chance.IntN(bankAccounts-1)) % bankAccounts
-		err := transact(ctx, g.db, sql.LevelSerializable, func(tx *sql.Tx) error {
-			var balance, other int64
-			for _, row := range []struct {
-				id  int
-				sum *int64
-			}{{from, &balance}, {to, &other}} {
-				if err := tx.QueryRowContext(ctx, "SELECT balance FROM "+l.accountTable()+" WHERE id = ?", row.id).Scan(row.sum); err != nil {
-					return err
-				}
-			}
-			if _, err := tx.ExecContext(ctx, "UPDATE "+l.accountTable()+" SET balance = ? WHERE id = ?", balance-int64(amount), from); err != nil {
-				return err
-			}
-			_, err := tx.ExecContext(ctx, "UPDATE "+l.accountTable()+" SET balance = ? WHERE id = ?", other+int64(amount), to)
-			return err
-		})
-		if err == nil {
-			l.mu.Lock()
-			l.transfers++
-			l.mu.Unlock()
-		}
+		_ = l.bank.Transfer(ctx, g.db, ledger.Write{Client: "teller", Server: g.server, Epoch: g.Epoch, Version: g.Version}) // it is recorded
 	}
 }
 
@@ -211,8 +179,8 @@ type notCommitted struct{ error }
 
 func (e notCommitted) Unwrap() error { return e.error }
 
-func transact(ctx context.Context, db *sql.DB, level sql.IsolationLevel, do func(*sql.Tx) error) error {
-	tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: level})
+func transact(ctx context.Context, db *sql.DB, do func(*sql.Tx) error) error {
+	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return notCommitted{err}
 	}

@@ -37,7 +37,6 @@ type Record struct {
 	DualAckers       []string        `json:"dualAckers,omitempty"`
 	EpochRegressions []string        `json:"epochRegressions,omitempty"`
 	Registers        check.Registers `json:"registers"`
-	Bank             check.Bank      `json:"bank"`
 	Transfers        int             `json:"transfers"`
 	// Afterwards is the state of the chain after all repairs, and HealthyMs the time until it was healthy.
 	Afterwards string `json:"afterwards"`

@@ -84,7 +84,7 @@ func (l *load) registerUser(w *web, r *register, user int, chance *rand.Rand) fu
 		}
 		o := check.Operation{Key: key, Client: user, Value: value, Sent: time.Now()}
 		o.Kind = []check.Kind{check.Read, check.Put, check.Swap}[chance.IntN(3)]
-		err := transact(ctx, g.db, sql.LevelDefault, func(tx *sql.Tx) error {
+		err := transact(ctx, g.db, func(tx *sql.Tx) error {
 			var found int64
 			if err := tx.QueryRowContext(ctx, "SELECT value FROM "+r.table+" WHERE name = ? FOR UPDATE", key).Scan(&found); err != nil {
 				return err

@@ -104,7 +104,7 @@ func (r *run) stages(ctx context.Context, s *stage.Stage, long bool) (err error)
 		return fmt.Errorf("before the fault: %w", err)
 	}
 	defer r.load.end()
-	r.scene.Tables = r.load.tables()
+	r.scene.load = r.load
 	if err := r.awaitWrites(ctx); err != nil {
 		return fmt.Errorf("before the fault: %w", err)
 	}
@@ -192,6 +192,9 @@ func (r *run) settle(ctx context.Context) error {
 	var since time.Time
 	err := testenv.Poll(ctx, r.Fault.Timeout, func(ctx context.Context) error {
 		p, err := r.scene.Status(ctx)
+		if err == nil && r.Fault.Rebuilds {
+			err = r.scene.rebuildNext(ctx, p)
+		}
 		if err == nil {
 			var now string
 			if now, err = settled(p); err == nil {

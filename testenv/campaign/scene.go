@@ -23,11 +23,10 @@ type Scene struct {
 	*stage.Stage
 	// Rand is the run's own, from its seed.
 	Rand *rand.Rand
-	// Tables are those that the load writes to.
-	Tables []string
 	// Long asks for the full length of faults that are shortened otherwise.
 	Long bool
 
+	load   *load
 	seats  map[topology.Seat]string
 	leader string
 	since  uint64 // the last history entry before the run

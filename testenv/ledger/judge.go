@@ -86,16 +86,14 @@ func JudgeRestore(history Writes, from, to time.Time, ids []string) (findings []
 			abandoned = append(abandoned, id)
 		}
 	}
-	for _, wrong := range []struct {
-		what string
-		rows []string
-	}{
-		{"lacks %d acknowledged writes", missing}, {"has %d later writes", late}, {"has %d refused writes", refused},
-		{"has %d writes that its chain lost or abandoned", abandoned},
-	} {
-		if len(wrong.rows) > 0 {
-			findings = append(findings, fmt.Sprintf(wrong.what+"; first %s", len(wrong.rows), wrong.rows[0]))
-		}
+	return slices.Concat(finding("lacks %d acknowledged writes", missing), finding("has %d later writes", late),
+		finding("has %d refused writes", refused), finding("has %d writes that its chain lost or abandoned", abandoned))
+}
+
+// finding counts the wrong rows and names the first. It is empty without any.
+func finding(format string, rows []string) []string {
+	if len(rows) == 0 {
+		return nil
 	}
-	return findings
+	return []string{fmt.Sprintf(format+"; first %s", len(rows), rows[0])}
 }

@@ -56,9 +56,13 @@ func SameData(ctx context.Context, master, replica *testenv.Server, tables ...st
 		return fmt.Errorf("%s: %w", replica.Name, err)
 	}
 	if !slices.Equal(got, want) {
-		return fmt.Errorf("%w: %s has %+v, and %s has %+v", ErrDifferent, replica.Name, got, master.Name, want)
+		return fmt.Errorf("%w: %s has %+v, and %s has %+v", ErrDifferent, replica.Name, without(got, want), master.Name, without(want, got))
 	}
 	return nil
+}
+
+func without(all, others []digest) []digest {
+	return slices.DeleteFunc(slices.Clone(all), func(d digest) bool { return slices.Contains(others, d) })
 }
 
 // digest is what SameData compares of one table.

@@ -10,13 +10,17 @@ import (
 	"github.com/failoverd/failoverd/testenv/ledger"
 )
 
-// checkLedger looks for all writes of the present era at the server that web servers write to.
+// checkLedger looks for all writes of the present era at the server that web servers write to, and for their order.
 func (r *round) checkLedger(ctx context.Context) error {
 	s := r.load.published()
 	if s == nil {
 		return errors.New("no master is published")
 	}
-	return r.checkLedgerAt(ctx, s)
+	findings, err := r.load.bank.Judge(ctx, s, r.era().writes(r.load.writer.Writes()))
+	for _, finding := range findings {
+		r.findf("%s", finding)
+	}
+	return errors.Join(err, r.checkLedgerAt(ctx, s))
 }
 
 func (r *round) checkLedgerAt(ctx context.Context, s *testenv.Server) error {
@@ -26,7 +30,9 @@ func (r *round) checkLedgerAt(ctx context.Context, s *testenv.Server) error {
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
 	lost, findings := judgeLedger(r.era().writes(r.load.writer.Writes()), ids, read, r.said())
-	r.Lost = max(r.Lost, lost)
+	if r.Lost = max(r.Lost, lost); lost > 0 && r.consented {
+		r.findf("%d acknowledged writes are lost after a consent, although only the master was gone", lost)
+	}
 	for _, finding := range findings {
 		r.findf("%s", finding)
 	}

@@ -16,14 +16,15 @@ import (
 const (
 	// web names the clients that write where the published config says, and the host of all clients.
 	web = "web"
-	// writeEvery is the pause of each of the three clients.
+	// writeEvery is the pause of each of the three clients that insert.
 	writeEvery = 150 * time.Millisecond
+	// transferEvery is the pause of each of the two tellers.
+	transferEvery = 500 * time.Millisecond
 	// hasty and patient are how long clients wait for an answer. A patient one hears a late acknowledgement.
 	hasty, patient = 3 * time.Second, time.Minute
 )
 
-// load is the clients, and what they were told. They only insert: an update of a missing row would stop an applier,
-// and so tell failoverd what it has to know by itself.
+// load is the clients, and what they were told.
 type load struct {
 	chain    *testenv.Chain
 	follower *stage.Follower
@@ -33,12 +34,17 @@ type load struct {
 	held   atomic.Bool
 
 	writer ledger.Writer
+	bank   ledger.Bank
 }
 
 func newLoad(ctx context.Context, s *stage.Stage) (l *load, err error) {
 	l = &load{chain: s.Chain, pools: map[string]*sql.DB{}}
 	l.pinned.Store(s.Chain.At(master))
 	if err := asRoot(ctx, s.Chain.At(master), "CREATE TABLE shop.notes (id CHAR(36) PRIMARY KEY)"); err != nil {
+		return nil, err
+	}
+	l.bank = ledger.Bank{Table: "shop.accounts", LedgerTable: "shop.ledger", Writer: &l.writer}
+	if err := l.bank.Create(ctx, s.Chain.At(master)); err != nil {
 		return nil, err
 	}
 	if l.follower, err = s.StartFollower(ctx, web); err != nil {
@@ -48,25 +54,28 @@ func newLoad(ctx context.Context, s *stage.Stage) (l *load, err error) {
 		if l.pools[server.Name], err = s.Chain.Open(web, server.Name, testenv.Accounts.App, testenv.Database); err != nil {
 			return nil, err
 		}
-		l.pools[server.Name].SetMaxIdleConns(3)
+		l.pools[server.Name].SetMaxIdleConns(5)
 	}
 	return l, nil
 }
 
 func (l *load) run(ctx context.Context) {
 	var all sync.WaitGroup
-	client := func(name string, target func() *testenv.Server, timeout time.Duration) {
+	client := func(pause time.Duration, target func() *testenv.Server, write func(server string)) {
 		all.Go(func() {
-			for testenv.Pause(ctx, writeEvery) == nil {
+			for testenv.Pause(ctx, pause) == nil {
 				if s := target(); s != nil && !l.held.Load() {
-					l.insert(ctx, name, s.Name, timeout)
+					write(s.Name)
 				}
 			}
 		})
 	}
-	client(web, l.published, hasty)
-	client(web, l.published, patient)
-	client("pinned", l.pinned.Load, patient)
+	client(writeEvery, l.published, func(server string) { l.insert(ctx, web, server, hasty) })
+	client(writeEvery, l.published, func(server string) { l.insert(ctx, web, server, patient) })
+	client(writeEvery, l.pinned.Load, func(server string) { l.insert(ctx, "pinned", server, patient) })
+	for range 2 {
+		client(transferEvery, l.published, func(server string) { _ = l.transfer(ctx, server) }) // the error is recorded
+	}
 	all.Wait()
 	for _, pool := range l.pools {
 		pool.Close()
@@ -94,6 +103,12 @@ func (l *load) insert(ctx context.Context, client, server string, timeout time.D
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, _ = l.writer.Send(ctx, l.pools[server], ledger.Write{Client: client, Server: server}) // the error is recorded
+}
+
+func (l *load) transfer(ctx context.Context, server string) error {
+	ctx, cancel := context.WithTimeout(ctx, hasty)
+	defer cancel()
+	return l.bank.Transfer(ctx, l.pools[server], ledger.Write{Client: "teller", Server: server})
 }
 
 // flows says whether a web server's write of the last two seconds was acknowledged.

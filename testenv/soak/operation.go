@@ -33,6 +33,7 @@ const (
 	backup               // something happens to the dump service or its server
 	rebirth              // a restore becomes the master of a new chain: it has a round to itself
 	lasting              // a state in which status is tried
+	sequel               // what follows the loss of a master in a round about an errant UPDATE
 	trial                // status is held against the loss of a host: it ends a round of states
 )
 
@@ -59,6 +60,7 @@ var operations = append([]operation{
 	{"rewind-savepoint", fault, 1, atMaster, killDuring(savepointSQL), "killed while a commit with a savepoint waits"},
 	{"rewind-ddl", fault, 1, atMaster, killDuring(ddlSQL), "killed while CREATE TABLE waits"},
 	{"rewind-xa", fault, 1, atMaster, killDuring(xaSQL), "killed while XA PREPARE waits"},
+	{"waiting-update", fault, 2, atMaster, (*round).waitingUpdate, "killed while an UPDATE of hot rows waits"},
 	{"lose-disk", disaster, 1, atMaster, (*round).empty, "the master returns without data"},
 
 	{"switchover", move, 4, nowhere, (*round).switchover, "failoverd switchover"},
@@ -72,9 +74,15 @@ var operations = append([]operation{
 	{"outside-acker", chore, 2, []string{master, candidate}, outsider(true), "the same, with semi-sync on"},
 	{"purge", chore, 2, anywhere, (*round).purge, "all binary logs are purged"},
 	{"errant-write", chore, 1, replicas, (*round).errantWrite, "root writes a row at a replica"},
+	{"stray-update", chore, 2, replicas, (*round).strayUpdate, "root updates the hot rows at a replica"},
+	{"myisam", chore, 1, nowhere, (*round).addMyISAM, "a MyISAM table: no server is rewound, or cloned unasked"},
+	{"rebuild-ask", chore, 1, nowhere, withPolicy("rebuild: ask"), "no server is cloned unasked"},
 	{"slow-applier", chore, 2, []string{candidate}, (*round).slowApplier,
 		"it executes 30 transactions a second, and the policy has maxApplyLag"},
 	{"verify", chore, 1, nowhere, (*round).verify, "failoverd verify"},
+
+	{"return", sequel, 1, nowhere, (*round).bringBack, "the killed servers start again, once another one takes writes"},
+	{"consent", sequel, 1, nowhere, (*round).consent, "failoverd failover --accept-data-loss, if a failover waits for that"},
 
 	{"backup-now", backup, 2, nowhere, (*round).snapshot, "failoverd backup now"},
 	{"backup-restart", backup, 1, nowhere, (*round).restartDump, "a clean restart of the dump service"},

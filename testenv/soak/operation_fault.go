@@ -79,16 +79,23 @@ const (
 
 func killDuring(statements string) func(*round, context.Context, *testenv.Server) error {
 	return func(r *round, ctx context.Context, s *testenv.Server) error {
-		// The first commit that waits keeps later ones out of the binary log.
-		defer r.load.hold()()
-		if err := r.isolate(ctx, s); err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(ctx, 700*time.Millisecond)
-		defer cancel()
 		unique := strconv.FormatInt(time.Now().UnixMilli(), 10)
-		r.notef("the client got: %v", session(ctx, r.load.pools[s.Name], strings.ReplaceAll(statements, "#", unique)))
-		s.Kill()
-		return nil
+		return r.killWhileWaiting(ctx, s, func(ctx context.Context) error {
+			return session(ctx, r.load.pools[s.Name], strings.ReplaceAll(statements, "#", unique))
+		})
 	}
+}
+
+// killWhileWaiting kills the master while what commit sends waits for its acknowledgement.
+func (r *round) killWhileWaiting(ctx context.Context, s *testenv.Server, commit func(context.Context) error) error {
+	// The first commit that waits keeps later ones out of the binary log.
+	defer r.load.hold()()
+	if err := errors.Join(testenv.Pause(ctx, writeEvery), r.isolate(ctx, s)); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 700*time.Millisecond)
+	defer cancel()
+	r.notef("the client got: %v", commit(ctx))
+	s.Kill()
+	return nil
 }

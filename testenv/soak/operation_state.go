@@ -10,7 +10,7 @@ import (
 	"github.com/failoverd/failoverd/testenv"
 )
 
-// The clients write about 20 rows a second.
+// The clients commit about 24 transactions a second.
 const (
 	slowSQL = "SET GLOBAL replica_parallel_workers = 1, GLOBAL binlog_group_commit_sync_delay = 140000"
 	fastSQL = "SET GLOBAL replica_parallel_workers = 16, GLOBAL binlog_group_commit_sync_delay = 0"

@@ -16,7 +16,7 @@ import (
 // obeyEvery is how long failoverd is left to itself before the operator does what status asks for, and between two such times.
 const obeyEvery = 6 * time.Second
 
-// recover mends everything and plays the operator until the chain is healthy. The operator never accepts a loss of data.
+// recover mends everything and plays the operator until the chain is healthy. The operator gives up no acknowledged write.
 func (r *round) recover(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recoverAtMost)
 	defer cancel()
@@ -111,14 +111,17 @@ func (r *round) obey(ctx context.Context) {
 		})
 	}) {
 		rebuild := []string{"rebuild", r.Product, s.Name, "--yes", "--wait", "0"}
-		if r.command(ctx, rebuild...) == nil || r.Script.stopsLogging() && r.command(ctx, append(rebuild, "--accept-data-loss")...) == nil {
+		if r.command(ctx, rebuild...) == nil ||
+			r.Script.hindersClone() && !r.myISAM && r.command(ctx, append(rebuild, "--accept-data-loss")...) == nil {
 			return
 		}
 	}
 }
 
-// stopsLogging reports whether a replica keeps what it applies out of its binary log. A rebuild cannot save such a transaction if the
-// next master never had it, and asks for consent. The ledger still finds out whether it was acknowledged.
-func (s Script) stopsLogging() bool {
-	return slices.ContainsFunc(s, func(step Step) bool { return step.Operation == "log-bin" || step.Operation == "log-replica-updates" })
+// hindersClone reports whether a rebuild may ask for consent: a server may still have a MyISAM table, or has kept a transaction out of its
+// binary log that the next master never had. The ledger still finds out whether that was acknowledged.
+func (s Script) hindersClone() bool {
+	return slices.ContainsFunc(s, func(step Step) bool {
+		return slices.Contains([]string{"myisam", "log-bin", "log-replica-updates"}, step.Operation)
+	})
 }

@@ -37,6 +37,10 @@ type round struct {
 	purged []string
 	// diskFull says that writes may hang at a server.
 	diskFull bool
+	// myISAM says that the master may have a table that a clone would leave empty.
+	myISAM bool
+	// consented says that a person has let a failover go on.
+	consented bool
 	// tried tells what came of the round's trial of the status.
 	tried string
 }

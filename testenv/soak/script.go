@@ -71,8 +71,8 @@ func (o Options) rounds() iter.Seq2[int, Script] {
 // its last look and the server's death.
 const visible = 3 * time.Second
 
-// draw makes a round. Two in five try the status. Of the rest, one in five begins a new chain, and half of the others begin with something
-// that happens to the backups.
+// draw makes a round. Two in five try the status. Of the rest, one in five is about an errant UPDATE, one in five begins a new chain, and
+// two in five begin with something that happens to the backups.
 func draw(seed uint64, round int) Script {
 	if chance := rand.New(rand.NewPCG(^seed, uint64(round))); chance.IntN(5) < 2 {
 		return drawTrial(chance)
@@ -82,6 +82,8 @@ func draw(seed uint64, round int) Script {
 	switch lot := chance.IntN(5); {
 	case lot == 0:
 		return Script{drawStep(chance, rebirth)}
+	case lot == 4:
+		return drawErrant(chance)
 	case lot <= 2 && script[0].kind() != disaster:
 		return append(Script{drawStep(chance, backup), {Wait: oneOf(chance, visible, noticed+time.Second)}}, script...)
 	}

@@ -4,6 +4,9 @@
 // everything, does what status asks of an operator, and is judged. The judge knows what clients were told, what the
 // servers hold and what status claimed; it shares no code with failoverd.
 //
+// Clients insert rows, and move amounts between hot ones: see ledger.Bank. The master must have the last write of each row, and every
+// server in rotation that is not doubted must have the master's checksums.
+//
 // A dump service backs the chain up. Each round begins with megabytes of changes and a snapshot. After each round the backups are
 // restored to their end and to random moments, and held against those changes and what clients were told until then.
 //

@@ -130,9 +130,3 @@ func TestLinearizabilityCheckTimesOutAsUndecided(t *testing.T) {
 	assert.Equal(t, []string{"k"}, got.Undecided, fmt.Sprint(got))
 	assert.Less(t, time.Since(began), 10*time.Second)
 }
-
-func TestBankCheckDetectsAChangedTotalBalance(t *testing.T) {
-	assert.True(t, JudgeBank([]int64{70, 130, -20, 20}, 200).OK)
-	assert.Equal(t, Bank{Total: 199, Want: 200}, JudgeBank([]int64{70, 129}, 200))
-	assert.False(t, JudgeBank(nil, 200).OK, "the accounts are gone")
-}

@@ -21,7 +21,7 @@ func main() { os.Exit(run()) }
 func run() int {
 	o := campaign.Options{Say: func(text string) { fmt.Fprintln(os.Stderr, time.Now().Format("15:04:05"), text) }}
 	flag.StringVar(&o.Binary, "binary", "bin/failoverd", "the `program` that is tested")
-	flag.IntVar(&o.Runs, "runs", 71, "how many runs there are; 71 cover every fault")
+	flag.IntVar(&o.Runs, "runs", 75, "how many runs there are; 75 cover every fault")
 	flag.Uint64Var(&o.Seed, "seed", 1, "decides the runs' order, workloads and chance")
 	flag.StringVar(&o.Dir, "dir", "",
 		"where results and logs go, and runs that are done are found; by default a directory of the seed's in the temporary one")
