@@ -271,6 +271,15 @@ groups:
           summary: "{{ $labels.product }}: a failover would stop writes for long"
           description: "The candidate has much to execute. failoverd status {{ $labels.product }} says for how long; maxApplyLag limits it."
 
+      - alert: FailoverdCommitsThrottled
+        expr: failoverd_rule{rule="commits-throttled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          manual: docs/busy-master.md#flow-control
+          summary: "{{ $labels.product }}: a slow candidate delays every commit"
+          description: "Repair or replace the candidate, or raise or remove maxApplyLag. failoverd status {{ $labels.product }} has the lag."
+
       - alert: FailoverdPlanOpen
         # A rebuild clones all data of a server.
         expr: max by (product, kind) (failoverd_open_plan{kind!="rebuild"}) == 1

@@ -69,7 +69,7 @@ func (r Rolling) Move(p *topology.Assessment, guards GuardFaults, waited time.Du
 }
 
 // lagAlerts are the alerts that a server causes while it catches up, also at the servers behind it.
-var lagAlerts = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow}
+var lagAlerts = []topology.RuleName{topology.RuleReplicaBehind, topology.RuleFailoverSlow, topology.RuleCommitsThrottled}
 
 // stopReasons lists the reasons to stop the rolling restart at once. An alert about the restarting server is given the timeout to clear.
 func (r Rolling) stopReasons(p *topology.Assessment, s Restart) []string {

@@ -47,6 +47,8 @@ type Case struct {
 	Promoting bool `json:"promoting,omitempty"`
 	// Difference is nil unless the latest data comparison found the same difference from the master at all replicas.
 	Difference *Difference `json:"difference,omitempty"`
+	// Slowdown is what the leader has measured while flow control delayed commits.
+	Slowdown Slowdown `json:"slowdown,omitzero"`
 	// Restarting lists the servers that are about to be restarted. It is nil except in the result of Assessment.AfterRestarts.
 	Restarting []string `json:"-"`
 }

@@ -145,6 +145,10 @@ var changedCases = []struct {
 		together(frozenFor(3*time.Second), unheardAt("b", 0), at("b", func(f *Facts) { f.ReplicaSemiSync = false }))},
 
 	{"left relaxed by a failover", RuleServerRelaxed, "c", together(unsynced, listed("c", func(s *Server) { s.Relaxed = "first" }))},
+	{"a slow candidate", RuleCandidateSlow, "c", slowedDown("c", "d")},
+	{"a slow candidate and no faster slave", RuleCommitsThrottled, "b", slowedDown("d")},
+	{"a slow candidate, and the change of seats failed", RuleCommitsThrottled, "b",
+		together(slowedDown("c"), func(c *Case) { c.Backoffs.Repairs = []Backoff{{RuleCandidateSlow, "c"}} })},
 	{"a minute to execute", RuleFailoverSlow, "b", drains("b", time.Minute)},
 
 	{"no plugin at the master", RuleMasterUnfit, "a", set("a", "rpl_semi_sync_source_enabled", "-")},

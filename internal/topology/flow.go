@@ -84,6 +84,8 @@ type Flow struct {
 
 	samples []flowSample // of the last flowWindow, oldest first
 	movedAt time.Time    // when the candidate last made progress or was idle
+	rate    float64      // the master's commits a second
+	free    float64      // the same when the delay began, or more if the master has done more since
 }
 
 // flowSample is the number of transactions that the standby master had received and executed at one probe.
@@ -124,6 +126,9 @@ func (f *Flow) Observe(candidate *Facts, at time.Time, limit time.Duration) {
 	}
 	first := f.samples[0]
 	received, executed, window := float64(now.received-first.received), float64(now.executed-first.executed), at.Sub(first.at).Seconds()
+	if f.rate = received / window; f.Delay == 0 || f.rate > f.free {
+		f.free = f.rate
+	}
 	if f.Stuck = at.Sub(f.movedAt) >= flowStuckAfter; f.Stuck || received == 0 && pending == 0 {
 		f.Delay = 0
 		return
@@ -142,4 +147,18 @@ func (f *Flow) Observe(candidate *Facts, at time.Time, limit time.Duration) {
 	// Each probe shows the effect of the last changes only in part, so it makes up for a part of the difference.
 	factor := math.Pow(min(max(received/wanted, 0.25), 4), min(at.Sub(last.at).Seconds()/window, 1))
 	f.Delay = min(max(time.Duration(float64(f.Delay+flowUnit)*factor)-flowUnit, 0), MaxThrottle)
+}
+
+// severe reports whether the delay takes more than two thirds of the master's rate, which healthy replicas do not need. A load that grows
+// under the throttle never shows its own rate: a long delay at a low rate tells then.
+func (f *Flow) severe() bool {
+	const noticeable, busyRate = 10 * time.Millisecond, 100
+	return f.Delay >= noticeable && 3*f.rate < f.free || f.Delay >= MaxThrottle/2 && f.rate < busyRate
+}
+
+// outrunBy reports whether the candidate has work left, while the replica with these facts has executed all that the candidate had a
+// moment ago. It needs a Delay.
+func (f *Flow) outrunBy(replica *Facts) bool {
+	first, last := f.samples[0], f.samples[len(f.samples)-1]
+	return last.received > last.executed && replica.Executed.Count() >= first.executed
 }

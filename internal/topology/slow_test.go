@@ -109,6 +109,7 @@ var slowCases = []struct {
 	{RuleCandidateSameZone, "the slave in the other zone is far behind",
 		together(listed("b", func(s *Server) { s.Zone = "z1" }), listed("c", func(s *Server) { s.Zone = "z2" })),
 		executed("abd", ofMaster(1, 5000))},
+	{RuleCandidateSlow, "the master is busy, and no replica is idle", slowedDown("c"), slowedDown()},
 	{RuleServerLeftBehind, "it still receives a binary log that was purged", together(dumpLacksPurged, dumpStopped),
 		at("d", func(f *Facts) { f.Link.IO = On })},
 	{RuleServerLeftBehind, "it has yet to execute what was purged", together(dumpLacksPurged, dumpStopped),

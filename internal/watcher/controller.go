@@ -69,8 +69,9 @@ type Controller struct {
 	oldSessionsKilled map[string]bool  // servers where earlier leaders' sessions are ended
 	quietUntil        time.Time        // routine work on a healthy chain waits until then
 	status            atomic.Pointer[Status]
-	mark              atomic.Pointer[highWaterMark] // highWater, for other goroutines
-	baseline          atomic.Pointer[planBaseline]  // what the running tick judges its plan by
+	mark              atomic.Pointer[highWaterMark]     // highWater, for other goroutines
+	slowdown          atomic.Pointer[topology.Slowdown] // what flow has measured, for other goroutines
+	baseline          atomic.Pointer[planBaseline]      // what the running tick judges its plan by
 
 	began         time.Time                 // when this controller was created
 	donorAt       atomic.Pointer[time.Time] // when a server could last have been cloned, or this controller began
@@ -359,11 +360,12 @@ func (m *Controller) setHighWater(set topology.GTIDSet) {
 	m.mark.Store(&highWaterMark{set, m.env.Now()})
 }
 
-// AddOwnState adds to c what only the controller knows: the latest GTIDs known to be committed, their age, and the state of restores. Any
-// goroutine may call it.
+// AddOwnState adds to c what only the controller knows: the latest GTIDs known to be committed, their age, the state of restores, and
+// what flow control has measured. Any goroutine may call it.
 func (m *Controller) AddOwnState(c *topology.Case) {
 	m.mark.Load().addTo(c)
 	m.addRestoreState(c)
+	m.addSlowdown(c)
 }
 
 // addTo adds these committed GTIDs to the chain's high-water mark in c, and sets the mark's age.

@@ -12,7 +12,9 @@ import (
 // starts again.
 type flowControl struct {
 	topology.Flow
-	epoch  uint64               // the chain's promotion count when Flow was started
+	epoch  uint64 // the chain's promotion count when Flow was started
+	paced  string // the candidate at that time
+	meter  topology.SlowdownMeter
 	server string               // the server that this controller has throttled, or ""
 	set    topology.CommitDelay // the commit delay that was set there
 }
@@ -26,14 +28,20 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 		return
 	}
 	candidate, age := c.PacedCandidate()
-	if candidate == nil || m.flow.epoch != c.Chain.Epoch {
-		m.flow.Flow, m.flow.epoch = topology.Flow{}, c.Chain.Epoch
+	if seat, _ := c.Chain.At(topology.Candidate); candidate == nil || m.flow.epoch != c.Chain.Epoch || m.flow.paced != seat.Name {
+		m.flow.Flow, m.flow.epoch, m.flow.paced = topology.Flow{}, c.Chain.Epoch, seat.Name
 	}
 	if stuck := m.flow.Stuck; candidate != nil {
 		m.flow.Observe(candidate, c.Now.Add(-age.Std()), c.Chain.Policy.MaxApplyLag.Std())
 		if m.flow.Stuck && !stuck {
 			m.logEvent("flow control gives up", true, "why", "the candidate executes nothing")
 		}
+	}
+	if c.Chain.Policy.MaxApplyLag > 0 {
+		m.slowdown.Store(new(m.flow.meter.Observe(c, &m.flow.Flow)))
+	} else {
+		m.flow.meter = topology.SlowdownMeter{}
+		m.slowdown.Store(nil)
 	}
 	for _, s := range c.Chain.Servers {
 		facts, _ := c.Facts(s.Name)
@@ -47,6 +55,13 @@ func (m *Controller) applyFlowControl(ctx context.Context, c *topology.Assessmen
 		case facts.CommitDelay.Throttle() > 0 || m.flow.server == s.Name:
 			m.unthrottle(ctx, c.Chain, s)
 		}
+	}
+}
+
+// addSlowdown adds to c what this controller has measured while it delayed commits. Any goroutine may call it.
+func (m *Controller) addSlowdown(c *topology.Case) {
+	if measured := m.slowdown.Load(); measured != nil {
+		c.Slowdown = *measured
 	}
 }
 

@@ -240,6 +240,7 @@ func (w *Watcher) Case(ctx context.Context, product string, look bool) (topology
 	if leads {
 		known.addTo(&c)
 		m.addRestoreState(&c)
+		m.addSlowdown(&c)
 	}
 	return c, nil
 }

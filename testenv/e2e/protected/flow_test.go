@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/e2e"
 	"github.com/failoverd/failoverd/testenv/stage"
@@ -42,6 +44,13 @@ func (d *deployment) slowApplier(s *testenv.Server) (mend func()) {
 	return func() {
 		d.sql(s, "SET GLOBAL replica_parallel_workers = "+workers+", GLOBAL binlog_group_commit_sync_delay = 0")
 	}
+}
+
+// slowHeirs slows the candidate and the slave alike, so that the candidate keeps its seat.
+func (d *deployment) slowHeirs() (mend func()) {
+	d.t.Helper()
+	candidate, slave := d.slowApplier(d.candidate), d.slowApplier(d.slave)
+	return func() { candidate(); slave() }
 }
 
 // awaitBacklog returns when the candidate's slow applier has work for so many seconds, and the leader has noticed. The leader's estimate
@@ -75,7 +84,7 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	d := shared(t)
 	const own = "200"
 	d.setOwnDelay(own)
-	mend := d.slowApplier(d.candidate)
+	mend := d.slowHeirs()
 	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(2)
 
@@ -114,10 +123,43 @@ func TestFlowControlThrottlesOnlyWhileItsCauseLasts(t *testing.T) {
 	d.recovers()
 }
 
+func TestSlowCandidateLosesItsSeatToASlaveThatKeepsUp(t *testing.T) {
+	testenv.Long(t)
+	d := own(t, 3, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
+	d.slowApplier(d.candidate)
+	d.sql(d.candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
+	d.crowd(1)
+	d.await("commits are delayed", throttled)
+
+	d.await("the slave has the seat, and commits are not delayed", func(p api.Product) bool {
+		return p.Open == nil && slices.Equal(p.Ackers, []string{d.slave.Name}) && !throttled(p)
+	})
+
+	assert.Equal(t, d.slave, d.seated(d.status(), testenv.Candidate))
+	const source = "SELECT SOURCE_UUID FROM performance_schema.replication_connection_status"
+	d.awaitValue(d.slave, source, d.value(d.master, "SELECT @@server_uuid"))
+	d.nothingIsLost()
+}
+
+func TestSlowCandidateOfAChainOfTwoPages(t *testing.T) {
+	testenv.Long(t)
+	d := own(t, 2, stage.Options{Policy: []string{"maxApplyLag: 1s"}})
+	mend := d.slowApplier(d.candidate)
+	d.sql(d.candidate, "SET GLOBAL binlog_group_commit_sync_delay = 200000")
+	d.crowd(1)
+
+	p := d.await("a person is asked", func(p api.Product) bool { return p.Verdict.Rule == topology.RuleCommitsThrottled })
+
+	assert.Equal(t, summary.NeedsYou, p.Level())
+	assert.Contains(t, p.Summary.Do.Text, "maxApplyLag")
+	mend()
+	d.await("the page ends", func(p api.Product) bool { return p.Verdict.Rule != topology.RuleCommitsThrottled && !throttled(p) })
+}
+
 func TestLeaderRemovesItsThrottleWhenItLosesQuorum(t *testing.T) {
 	testenv.Long(t)
 	d := shared(t)
-	mend := d.slowApplier(d.candidate)
+	mend := d.slowHeirs()
 	d.editInventory("holdDown: 1s", "holdDown: 1s\n    maxApplyLag: 1s")
 	end := d.crowd(8)
 	d.await("commits are delayed", throttled)
