@@ -222,7 +222,11 @@ func sourceSilence(io topology.ThreadState, heartbeat, queued sql.NullFloat64) t
 // relayLogReadErrors are the errors of an applier that cannot read its relay log. After a power loss the log may end in half an event
 // (ER_REPLICA_RELAY_LOG_READ_FAILURE), or before the applier's position (ER_REPLICA_FATAL_ERROR). Each has a second number in the error
 // log.
-var relayLogReadErrors = []int64{1594, 13121, 1593, 13117}
+var relayLogReadErrors = append([]int64{1594, 13121, 1593, 13117}, relayLogOpenErrors...)
+
+// relayLogOpenErrors say that the server could not open its relay log when it started, as when files are missing
+// (ER_REPLICA_AM_INIT_REPOSITORY, ER_RELAY_LOG_INIT). Neither thread starts before RESET REPLICA.
+var relayLogOpenErrors = []int64{1872, 13124, 1380}
 
 // formatReplicaError formats the error of a replication thread without passwords or row values. It returns "" for number 0.
 func formatReplicaError(number int64, message string) string {

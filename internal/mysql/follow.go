@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -43,6 +44,9 @@ func (s *Server) Follow(ctx context.Context, source topology.Server, tls topolog
 		})
 	}
 	return s.replaceLink(ctx, op, func(ctx context.Context, cn *sql.Conn, before linkState) error {
+		if err := setup.reopenRelayLog(ctx, cn); err != nil {
+			return err
+		}
 		return connect(ctx, cn, before, changeSourceStopped, startReplicaSQL)
 	})
 }
@@ -94,6 +98,10 @@ func (s *Server) EmptyRelayLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	setup, err := s.readApplierConfig(ctx, op)
+	if err != nil {
+		return err
+	}
 	if err := s.forceStopApplier(ctx, op); err != nil {
 		return err
 	}
@@ -101,11 +109,26 @@ func (s *Server) EmptyRelayLog(ctx context.Context) error {
 		if err := exec(ctx, cn, StopReceiverSQL); err != nil {
 			return err
 		}
+		if err := setup.reopenRelayLog(ctx, cn); err != nil {
+			return err
+		}
 		if err := exec(ctx, cn, HeartbeatPeriodSQL); err != nil || !before.applies {
 			return err
 		}
 		return exec(ctx, cn, StartApplierSQL)
 	})
+}
+
+// reopenRelayLog begins a new relay log if the server could not open the old one. A change of the link does not do that. RESET REPLICA
+// keeps the link, but for its delay and heartbeat period. Both threads must be stopped.
+func (setup applierConfig) reopenRelayLog(ctx context.Context, cn *sql.Conn) error {
+	if !slices.Contains(relayLogOpenErrors, setup.failure) {
+		return nil
+	}
+	if err := exec(ctx, cn, resetRelayLogSQL); err != nil {
+		return err
+	}
+	return exec(ctx, cn, fmt.Sprintf(delaySQL, setup.delay/time.Second))
 }
 
 // readLinkState reads the state of the server's replication link. op is the prefix of errors.

@@ -168,3 +168,58 @@ func TestUnreadableRelayLogIsFetchedAgain(t *testing.T) {
 	require.NoError(t, err)
 	assert.False(t, facts.Link.Torn)
 }
+
+// Without its relay log files a replica starts neither thread, and shows why only after START REPLICA has failed.
+func TestReplicaWithoutItsRelayLogFilesFetchesAgain(t *testing.T) {
+	testenv.Long(t)
+	w, ctx := world(t), t.Context()
+	b, server := mysqltest.Servers.Started().Server("b"), w.B.Server()
+	var dir string
+	require.NoError(t, b.DB().QueryRowContext(ctx, "SELECT @@GLOBAL.datadir").Scan(&dir))
+	loseFiles := func(key string) {
+		w.B.StopApplier()
+		require.Equal(t, servertest.Acked, <-w.A.Write(key))
+		require.NoError(t, b.Stop(ctx))
+		logs, err := filepath.Glob(filepath.Join(dir, "relay.0*"))
+		require.NoError(t, err)
+		for _, log := range logs {
+			require.NoError(t, os.Remove(log))
+		}
+		require.NoError(t, b.Start(ctx))
+		var facts topology.Facts
+		require.Eventually(t, func() bool { // the sessions from before the restart fail first
+			failed := server.StartApplier(ctx)
+			facts, err = server.Look(ctx)
+			return failed != nil && err == nil && facts.Link.SQLError != ""
+		}, time.Minute, 10*time.Millisecond)
+		require.True(t, facts.Link.Torn, facts.Link.SQLError)
+		require.NoError(t, server.StopReceiver(ctx))
+	}
+	fetches := func(key string) topology.Link {
+		require.Eventually(t, func() bool { return w.B.Visible(key) }, time.Minute, 10*time.Millisecond)
+		facts, err := server.Look(ctx)
+		require.NoError(t, err)
+		assert.False(t, facts.Link.Torn)
+		return *facts.Link
+	}
+
+	loseFiles("new link")
+	require.NoError(t, server.DropRelayLog(ctx))
+	require.NoError(t, server.SetReplicaSemiSync(ctx, true))
+	require.NoError(t, server.Follow(ctx, w.A.Place(), topology.LinkTLS{}))
+	fetches("new link")
+
+	loseFiles("fed")
+	require.NoError(t, server.SetReplicaSemiSync(ctx, true))
+	require.NoError(t, server.Follow(ctx, w.A.Place(), topology.LinkTLS{}))
+	fetches("fed")
+
+	require.NoError(t, server.SetDelay(ctx, time.Second))
+	loseFiles("delayed")
+	require.NoError(t, server.EmptyRelayLog(ctx))
+	require.NoError(t, server.StartApplier(ctx))
+	require.NoError(t, server.StartReceiver(ctx))
+	link := fetches("delayed")
+	assert.Equal(t, time.Second, link.Delay.Std())
+	assert.False(t, link.HeartbeatTooLong())
+}

@@ -211,6 +211,8 @@ WHERE a.CHANNEL_NAME = ''`
 	// resetReplicaSQL removes the link and its relay logs. 8.0.22.
 	// Privilege: RELOAD (RESET) and REPLICATION_SLAVE_ADMIN.
 	resetReplicaSQL = `RESET REPLICA ALL FOR CHANNEL ''`
+	// resetRelayLogSQL keeps the link.
+	resetRelayLogSQL = `RESET REPLICA FOR CHANNEL ''`
 
 	// changeSourceSQL points the server at its source. The driver fills in the quoted values, since the statement cannot
 	// be prepared. The retry count means "for three years". Options that are not named keep their values: a delay, a

@@ -2,7 +2,6 @@ package promote
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -21,7 +20,10 @@ func resumeApplier(ctx context.Context, s stepContext) (string, error) {
 	if err != nil || facts.Link == nil || facts.Link.SQLError == "" {
 		return "", err
 	}
-	if err := retryApplier(ctx, s, server); errors.Is(err, errApplierStuck) && facts.Link.Torn {
+	if facts.RelayLogLost() {
+		return refetchTornRelayLog(ctx, s, server)
+	}
+	if err := retryApplier(ctx, s, server); err != nil && facts.Link.Torn { // START REPLICA itself may fail
 		return refetchTornRelayLog(ctx, s, server)
 	} else if err != nil {
 		return "", err

@@ -45,7 +45,16 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 			return "", err
 		}
 	}
-	if facts.Link != nil && !s.startsApplier(facts) && !s.needsReceiver() {
+	var discarded string
+	if facts.RelayLogLost() { // its receiver may not start either, and commits may wait for it
+		if discarded, err = discardTornRelayLog(ctx, s, server); err != nil {
+			return "", err
+		}
+		if facts, err = server.Look(ctx); err != nil {
+			return "", err
+		}
+	}
+	if facts.Link != nil && discarded == "" && !s.startsApplier(facts) && !s.needsReceiver() {
 		// A person may start it at any time. It must not acknowledge for a former master then.
 		if facts.ReplicaSemiSync && facts.Link.SourceAddr != source.Addr() && s.plan.Kind.Promotes() {
 			if err := server.SetReplicaSemiSync(ctx, false); err != nil {
@@ -63,6 +72,7 @@ func makeReplica(ctx context.Context, s stepContext) (string, error) {
 		}
 	}
 	note, err := relink(ctx, s, server, facts, source)
+	note = cmp.Or(discarded, note)
 	if err == nil && facts.Link == nil { // a new link has no delay
 		err = keepDelay(ctx, s, server)
 	}

@@ -10,13 +10,32 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not executed. A relay
-// log is data, so it is discarded only while its content exists elsewhere. It returns a history message.
+// refetchTornRelayLog discards an unreadable relay log, as after a power cut, and makes the source send again what is not executed. It
+// returns a history message.
 func refetchTornRelayLog(ctx context.Context, s stepContext, server Server) (string, error) {
 	s.step.Source = cmp.Or(s.step.Source, s.chain.Master()) // plans of earlier releases name none
+	note, err := discardTornRelayLog(ctx, s, server)
+	if err == nil {
+		_, err = makeReplica(ctx, s)
+	}
+	return note, err
+}
+
+// discardTornRelayLog discards an unreadable relay log. A relay log is data, so it is discarded only while its content exists elsewhere.
+// MySQL does not show what is left in one that it cannot open, so the master must have all that it committed. It returns a history message.
+func discardTornRelayLog(ctx context.Context, s stepContext, server Server) (string, error) {
 	facts, err := server.Look(ctx)
 	if err != nil {
 		return "", err
+	}
+	if s.plan.Kind != Failover { // there the target was fed
+		truth, err := s.referenceFacts(ctx)
+		if err != nil {
+			return "", err
+		}
+		if err := checkMasterData(ctx, s, s.chain.Master(), truth); err != nil {
+			return "", err
+		}
 	}
 	if err := checkNotPurged(ctx, s, facts); err != nil {
 		return "", err
@@ -35,11 +54,11 @@ func refetchTornRelayLog(ctx context.Context, s stepContext, server Server) (str
 	if facts.Link != nil && facts.Link.Delay > 0 {
 		discard = server.EmptyRelayLog
 	}
-	if err := discard(ctx); err != nil {
-		return "", err
+	what := fmt.Sprintf("%d transactions", pending.Count())
+	if pending.Empty() {
+		what = "what was not executed"
 	}
-	_, err = makeReplica(ctx, s)
-	return fmt.Sprintf("its relay log could not be read: %s sends %d transactions again", s.step.Source, pending.Count()), err
+	return fmt.Sprintf("its relay log could not be read: %s sends %s again", s.step.Source, what), discard(ctx)
 }
 
 // checkNotPurged returns an error if the step's source has purged transactions that a server with these facts has not executed.
@@ -102,7 +121,7 @@ func awaitHeldElsewhere(ctx context.Context, s stepContext, server Server, surpl
 		if truth.Executed.Contains(pending) {
 			holders++
 		}
-		if holders >= need { // a lost server would cost a second
+		if holders >= need || pending.Empty() { // a lost server would cost a second
 			return pending, nil
 		}
 		others = slices.DeleteFunc(others, func(other topology.Server) bool {

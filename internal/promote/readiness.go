@@ -143,7 +143,7 @@ func rehearseLoss(p *topology.Assessment, when Conditions, name string) Rehearsa
 	case !ofMaster && when.Open != nil && changesAcks(p.Chain, when.Open.Plan):
 		r = answerUnknown("the acknowledgements that %s waits for are being changed", p.Chain.Master())
 	case !ofMaster && p.AcksLeft(loss.Servers) >= p.Chain.AcksAtMaster() && !slices.Contains(loss.Servers, p.Chain.Master()):
-		r = Rehearsal{Answer: topology.Yes, Repair: p.AckTime(loss.Servers)} // no plan is needed
+		r = answerYes(p.AckTime(loss.Servers)) // no plan is needed
 	default:
 		r = checkQuorum(when.Watchers, left, name)
 		if r.Answer == topology.Yes && unprobed != "" {
@@ -289,6 +289,15 @@ func whyNoFailover(p *topology.Assessment) string {
 		return ""
 	}
 	return r.Why
+}
+
+// answerYes returns the result that writes would resume after the time repair, unless they would wait for the server named unmeasured,
+// whose rate is not known.
+func answerYes(repair topology.Duration, unmeasured string) Rehearsal {
+	if unmeasured != "" {
+		return answerUnknown("writes would wait until %s has caught up; it executes nothing now, so its rate is unknown", unmeasured)
+	}
+	return Rehearsal{Answer: topology.Yes, Repair: repair}
 }
 
 // answerNo returns the result that writes would not resume, with a formatted reason.

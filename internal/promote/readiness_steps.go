@@ -15,16 +15,20 @@ const ackerChangeTime = topology.Duration(300 * time.Millisecond)
 // lost host.
 func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 	var receiving topology.Duration
+	var unmeasured string
 	for _, step := range plan.Steps[:min(plan.Commit+1, len(plan.Steps))] {
 		if why := whyBlocked(after, step); why != "" {
 			return answerNo(ObstacleServers, "%s", why)
 		}
 		for _, name := range append([]string{step.Server}, step.Ackers...) {
-			receiving = max(receiving, now.ReceiveTime(name))
+			took, known := now.ReceiveTime(name)
+			if receiving = max(receiving, took); !known {
+				unmeasured = name
+			}
 		}
 	}
 	if plan.Kind != Failover {
-		return Rehearsal{Answer: topology.Yes, Repair: ackerChangeTime + receiving}
+		return answerYes(ackerChangeTime+receiving, unmeasured)
 	}
 	took, slowest := now.PromotionTime(plan.Target)
 	next, drain := nextAckerTime(now, plan)
@@ -45,7 +49,7 @@ func simulatePlan(now, after *topology.Assessment, plan Plan) Rehearsal {
 			return answerUnknown("a failover would wait for the applier of %s, which is at a long transaction", name)
 		}
 	}
-	return Rehearsal{Answer: topology.Yes, Repair: took + receiving}
+	return answerYes(took+receiving, unmeasured)
 }
 
 // whyAckerCannotMove returns why the next semi-sync replica could not be repointed to the target if it had received more from the old
@@ -152,10 +156,13 @@ func whySourcePurged(p *topology.Assessment, step Step) string {
 // whyUnmovable returns why the step's server may be unable to change its source, or "": its applier cannot execute the relay log. MySQL
 // would drop that log, or it may hold what the next master never gets.
 func whyUnmovable(p *topology.Assessment, step Step) string {
-	if !p.Stuck(step.Server) || follows(p, step.Server, step.Source) {
+	facts, _ := p.Facts(step.Server)
+	switch {
+	case facts != nil && facts.RelayLogLost():
+		return step.Server + " has lost its relay log, and cannot acknowledge before it fetches again: " + facts.Link.SQLError
+	case !p.Stuck(step.Server) || follows(p, step.Server, step.Source):
 		return ""
 	}
-	facts, _ := p.Facts(step.Server)
 	why := step.Server + " cannot change its source to acknowledge for " + step.Source
 	if facts.Link.Movable() {
 		if step.Source == p.Chain.Master() {

@@ -81,7 +81,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 			ready, ObstacleWatchers, "b runs on the host of b"},
 		"master probed after its acker": {func(s *site) {
 			s.Chain.HighWater = s.Chain.HighWater.Union(later)
-			s.facts("a", func(f *topology.Facts) { f.Executed = f.Executed.Union(later) })
+			s.facts("a", func(f *topology.Facts) { f.Executed, f.Rate = f.Executed.Union(later), 25000 })
 		}, ready, ready, ""},
 		"dump loaded without the binary log": {func(s *site) {
 			s.Chain.HighWater = s.Chain.HighWater.Union(later)
@@ -111,7 +111,7 @@ func TestReadinessPredictsRecoveryFromAHostLoss(t *testing.T) {
 		"only slave cannot execute its relay log": {func(s *site) {
 			s.keep("a", "b", "c")
 			s.facts("c", func(f *topology.Facts) {
-				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1064", topology.GTIDSet{}
+				f.Link.SQL, f.Link.SQLError, f.Executed = topology.Off, "1064", f.Executed.Minus(f.Link.Received)
 			})
 		}, ready, ready, ""},
 		"only slave cannot read its relay log": {func(s *site) {
@@ -153,7 +153,7 @@ func TestRecoveryEstimateIncludesRelayLogElectionAndAloneAfterSetting(t *testing
 	s.keep("a", "b")
 	s.Chain.Policy.AloneAfter = topology.Duration(time.Hour)
 	r := s.rehearse()
-	assert.Equal(t, usual.Detection+silentWatcherTime+electionTime, r[0].Detection)
+	assert.Equal(t, 3400*time.Millisecond, (r[0].Detection - usual.Detection).Std(), "a silent watcher, and an election")
 	assert.Equal(t, usual.Repair.Std()+time.Minute+time.Hour, r[0].Repair.Std())
 	assert.Equal(t, time.Hour, (r[1].Detection - 2*s.Chain.Policy.ProbeEvery).Std())
 }
@@ -187,7 +187,7 @@ func TestRecoveryEstimateIncludesAReconnectingIOThread(t *testing.T) {
 	s.facts("b", func(f *topology.Facts) { f.Settings = map[string]string{"replica_net_timeout": "4"} })
 	assert.Equal(t, usual, s.rehearse().Master().Detection)
 	s.watcherOn(0, "a")
-	assert.Equal(t, usual+silentWatcherTime+electionTime+topology.Duration(4*time.Second), s.rehearse().Master().Detection)
+	assert.Equal(t, (3400+4000)*time.Millisecond, (s.rehearse().Master().Detection - usual).Std())
 }
 
 func TestRecoveryEstimateIncludesCommitsQueuedOnASlowNetwork(t *testing.T) {
@@ -235,4 +235,36 @@ func BenchmarkRehearse(b *testing.B) {
 	for b.Loop() {
 		Rehearse(seen, s.Conditions)
 	}
+}
+
+func TestRecoveryEstimateIsUnknownWithoutAMeasuredRate(t *testing.T) {
+	s := siteOf(t, "healthy/all-well")
+	more := topology.GTIDSpan(s.Chain.Servers[0].UUID, 1, 900)
+	for _, name := range []string{"a", "b"} {
+		s.facts(name, func(f *topology.Facts) { f.Executed = f.Executed.Union(more) })
+	}
+	for _, r := range s.rehearse() {
+		assert.Equal(t, topology.Unknown, r.Answer, "%+v", r)
+		assert.Contains(t, r.Why, "its rate is unknown")
+	}
+	s.Chain.Ackers = []string{"b", "d"}
+	s.facts("d", func(f *topology.Facts) { f.ReplicaSemiSync = true })
+	assert.Equal(t, topology.Unknown, s.rehearse()[1].Answer, "the other acker stands still")
+
+	for _, name := range []string{"c", "d"} {
+		s.facts(name, func(f *topology.Facts) { f.Rate = 400 })
+	}
+	r := s.rehearse()[1]
+	assert.Equal(t, topology.Yes, r.Answer)
+	assert.InDelta(t, 2, r.Repair.Std().Seconds(), 0.3)
+}
+
+func TestRecoveryEstimateIsKnownWhenAnIdleReplicaWasProbedBeforeABurst(t *testing.T) {
+	s := siteOf(t, "healthy/all-well")
+	newest := s.Views[0].Sightings["a"]
+	facts := *newest.Facts
+	facts.Executed = topology.GTIDSpan(facts.UUID, 1, 900)
+	newest.Facts, newest.FactsAge = &facts, 0
+	s.Views[1].Sightings["a"] = newest
+	assert.Equal(t, topology.Yes, s.rehearse().Worst().Answer)
 }

@@ -162,3 +162,15 @@ func TestManualPromotionIsNotAcceptedAfterASemiSyncReplicaRestarted(t *testing.T
 	assert.Equal(t, RuleMasterDisputed, v.Rule)
 	assert.Contains(t, v.Why, acker+" restarted")
 }
+
+func TestAckerThatRestartsWithoutItsSyncedRelayLogVouchesOnlyOnceItHasCaughtUp(t *testing.T) {
+	synced := together(unsynced, set("b", "sync_relay_log", "1"), listed("b", func(s *Server) { s.Unsynced = false }), restarted("b"))
+	stopped := at("b", func(f *Facts) { f.Link.IO, f.Link.SQL = Off, Off })
+	gone := together(stopped, at("b", func(f *Facts) { f.Link.Received = GTIDSet{} }))
+	assert.Equal(t, RuleMasterDead, changed(t, synced, masterKilled, stopped).Judge().Rule, "skip_replica_start loses nothing")
+	assert.Equal(t, RuleMasterDeadNoTarget, changed(t, synced, masterKilled, gone).Judge().Rule)
+
+	findings, _ := changed(t, synced, gone).Findings()
+	noted := listed("b", func(s *Server) { s.Process, s.Unsynced = findings.Servers["b"].Process, findings.Servers["b"].Unsynced })
+	assert.Equal(t, []string{"b"}, changed(t, synced, noted).Restarted(), "its new relay log looks whole")
+}

@@ -82,39 +82,57 @@ func (p *Assessment) AcksLeft(lost []string) int {
 }
 
 // ReceiveTime estimates how long the named replica needs to receive what the master has committed, as over a slow network. The replica
-// acknowledges nothing until it has caught up, and is assumed to receive at least as fast as it executes.
-func (p *Assessment) ReceiveTime(name string) Duration {
+// acknowledges nothing until it has caught up, and is assumed to receive at least as fast as it executes. known is false if it
+// lacks transactions and executes none.
+func (p *Assessment) ReceiveTime(name string) (took Duration, known bool) {
 	s, m := p.seen[name], p.seen[p.master.Name]
 	if !s.up() || s == m || s.facts == nil || m.facts == nil {
-		return 0
+		return 0, true
 	}
 	between := float64(m.facts.Rate) * (s.factsAge - m.factsAge).Std().Seconds() // what the master committed between the two probes
 	missing := float64(m.facts.Executed.Minus(m.facts.Purged).Minus(s.facts.Held()).Count())
 	if missing == 0 || missing-between <= 1+float64(m.facts.Rate)/4 { // so much is on its way over any line
-		return 0
+		return 0, true
 	}
-	return Duration(min((missing-between)/float64(max(s.facts.Rate, 1)), maxMeasured.Seconds()) * float64(time.Second))
+	if s.facts.Rate == 0 {
+		return 0, slices.ContainsFunc(p.fresh, func(v View) bool { // an idle replica may have been probed just before a burst
+			then := v.Sightings[p.master.Name]
+			return then.Facts != nil && then.FactsAge+v.Age <= s.factsAge+Duration(time.Second) && s.facts.Held().Contains(then.Facts.Executed)
+		})
+	}
+	return Duration(min((missing-between)/float64(s.facts.Rate), maxMeasured.Seconds()) * float64(time.Second)), true
 }
 
 // queueTime estimates how long the named semi-sync replica needs to receive the commits that wait at the master, as when the whole network
-// is slow.
-func (p *Assessment) queueTime(name string) Duration {
+// is slow. known is false if they stall and it executes nothing.
+func (p *Assessment) queueTime(name string) (took Duration, known bool) {
 	acker, master := p.seen[name].facts, p.masterFacts()
-	if master == nil || acker.Rate == 0 || master.Source.Waiting <= 1+acker.Rate/4 {
-		return 0
+	switch {
+	case master == nil || master.Source.Waiting <= 1+acker.Rate/4:
+		return 0, true
+	case acker.Rate == 0:
+		return 0, p.Stalled() == 0
 	}
-	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate))
+	return Duration(time.Duration(master.Source.Waiting) * time.Second / time.Duration(acker.Rate)), true
 }
 
-// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. The caller must check with
-// AcksLeft that as many remain as the master waits for.
-func (p *Assessment) AckTime(lost []string) Duration {
+// AckTime returns how long commits would wait for the remaining semi-sync replicas if these servers were lost. If that is not known,
+// unmeasured names a replica without a rate. The caller must check with AcksLeft that as many remain as the master waits for.
+func (p *Assessment) AckTime(lost []string) (took Duration, unmeasured string) {
 	times := []Duration{0}
 	for _, acker := range p.ActiveAckers(without(p.Chain.Ackers, lost), nil) {
-		times = append(times, p.ReceiveTime(acker)+p.queueTime(acker))
+		receive, receiveKnown := p.ReceiveTime(acker)
+		if queue, queueKnown := p.queueTime(acker); receiveKnown && queueKnown {
+			times = append(times, receive+queue)
+		} else {
+			unmeasured = acker
+		}
+	}
+	if len(times) <= p.Chain.AcksAtMaster() {
+		return 0, unmeasured
 	}
 	slices.Sort(times)
-	return times[p.Chain.AcksAtMaster()]
+	return times[p.Chain.AcksAtMaster()], ""
 }
 
 // RevokeTime returns how long it may take to stop the IO threads of the replicas, after their master has been silent for the given time.

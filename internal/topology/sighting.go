@@ -206,6 +206,11 @@ func (f Facts) Held() GTIDSet {
 	return f.Executed.Union(f.Link.Received)
 }
 
+// RelayLogLost reports whether the applier cannot read a relay log that is not known to hold anything, as when its files were removed.
+func (f Facts) RelayLogLost() bool {
+	return f.Link != nil && f.Link.Torn && f.Executed.Contains(f.Link.Received)
+}
+
 // SourceSemiSync is the semi-sync source side of a server.
 type SourceSemiSync struct {
 	Installed bool `json:"installed"`

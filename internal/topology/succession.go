@@ -94,7 +94,7 @@ func (p *Assessment) WhyNotHeir(name string) string {
 // drawback ranks a promotable server by its worst disadvantage. Lower is better, and 0 means none.
 func (p *Assessment) drawback(s *serverState) int {
 	name := s.server.Name
-	late, failed := s.unappliable() > 0 || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
+	late, failed := p.Stuck(name) || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
 	worstFirst := []bool{
 		s.hasReusedGTIDs() || late && failed,
 		p.wouldStrand(name),
@@ -261,10 +261,10 @@ func (s *serverState) pinnedToSource() bool { return s.unappliable() > 0 && !s.f
 // delayed reports whether the replica has a SOURCE_DELAY.
 func (s *serverState) delayed() bool { return s.facts.Link != nil && s.facts.Link.Delay > 0 }
 
-// Stuck reports whether the named server received transactions that it cannot apply.
+// Stuck reports whether the named server received transactions that it cannot apply, or has lost its relay log.
 func (p *Assessment) Stuck(name string) bool {
 	s := p.seen[name]
-	return s != nil && s.facts != nil && s.unappliable() > 0
+	return s != nil && s.facts != nil && (s.unappliable() > 0 || s.facts.RelayLogLost())
 }
 
 // Target returns the name of the server to promote now. If there is none, the name is empty and the second result is the reason.

@@ -16,10 +16,16 @@ func (f Facts) SyncsRelayLog() bool {
 }
 
 // Vouches reports whether a semi-sync replica is sure to still have all that it acknowledged: it has not restarted, or its relay log was
-// synced. f is its latest probe. Watchers of earlier releases do not report the process; the steps of a failover check again with their own
-// probes.
+// synced and is still there. f is its latest probe. Watchers of earlier releases do not report the process; the steps of a failover check
+// again with their own probes.
 func (s Server) Vouches(f Facts) bool {
-	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog()
+	return f.Process == "" || f.Process == s.Process || !s.Unsynced && f.SyncsRelayLog() && !f.relayLogUnopened()
+}
+
+// relayLogUnopened reports whether a server that has restarted shows no sign of its relay log. Without the files MySQL starts no applier,
+// and reports no error until somebody tries.
+func (f Facts) relayLogUnopened() bool {
+	return f.Link != nil && f.Link.SQL == Off && f.Link.Received.Empty()
 }
 
 // Unvouched returns why the server may have lost writes that it acknowledged, as a phrase that follows its name.
@@ -67,7 +73,8 @@ func (p *Assessment) vouchingProcess(s Server, f Facts) (process string, unsynce
 	if f.Process != "" && f.Process == s.Process && f.SyncsRelayLog() && f.Executed.Contains(f.Held()) {
 		return s.Process, false
 	}
-	return s.Process, s.Unsynced || f.Process != "" && !f.SyncsRelayLog()
+	// An unopened relay log is remembered, because the new one that replaces it looks whole.
+	return s.Process, s.Unsynced || f.Process != "" && (!f.SyncsRelayLog() || f.Process != s.Process && f.relayLogUnopened())
 }
 
 // restartedAckerGap returns why too few semi-sync replicas are sure to have all that they acknowledged after a restart, or "".
