@@ -57,9 +57,10 @@ const (
 	prepared                        // the first message for COM_STMT_PREPARE
 	definitions                     // the definitions of a prepared statement's parameters and columns
 	oneText                         // the single string that answers COM_STATISTICS
+	logEvents                       // events of the binary log, after which the server closes the connection
 )
 
-// The commands of the protocol that applications send.
+// The commands of the protocol that applications and readers of the binary log send.
 const (
 	comQuit             = 0x01
 	comInitDB           = 0x02
@@ -70,6 +71,8 @@ const (
 	comProcessKill      = 0x0c
 	comPing             = 0x0e
 	comChangeUser       = 0x11
+	comBinlogDump       = 0x12
+	comRegisterReplica  = 0x15
 	comStmtPrepare      = 0x16
 	comStmtExecute      = 0x17
 	comStmtSendLongData = 0x18
@@ -77,6 +80,7 @@ const (
 	comStmtReset        = 0x1a
 	comSetOption        = 0x1b
 	comStmtFetch        = 0x1c
+	comBinlogDumpGTID   = 0x1e
 	comResetConnection  = 0x1f
 )
 
@@ -118,6 +122,9 @@ func (d *protocolTracker) expectsCommand() bool {
 
 func (d *protocolTracker) loggingIn() bool { return len(d.Awaited) > 0 && d.Awaited[0] == loginResult }
 
+// readsLog reports whether the client reads the binary log. That command does not end, and the client commits nothing any more.
+func (d *protocolTracker) readsLog() bool { return len(d.Awaited) > 0 && d.Awaited[0] == logEvents }
+
 // fromClient advances the protocol state by b, the next bytes that the client sent.
 func (d *protocolTracker) fromClient(b []byte) {
 	for len(b) > 0 && !d.Opaque {
@@ -150,7 +157,7 @@ func (d *protocolTracker) onClientMessage(m message) bool {
 	d.trackCommand(m.start[0], m.start[1:])
 	switch m.start[0] {
 	case comQuit, comStmtSendLongData, comStmtClose: // they get no answer
-	case comQuery, comStmtExecute, comInitDB, comRefresh, comProcessKill, comPing, comStmtReset, comResetConnection:
+	case comQuery, comStmtExecute, comInitDB, comRefresh, comProcessKill, comPing, comStmtReset, comResetConnection, comRegisterReplica:
 		d.Awaited = append(d.Awaited, result)
 	case comFieldList, comStmtFetch, comSetOption:
 		d.Awaited = append(d.Awaited, rows)
@@ -160,6 +167,8 @@ func (d *protocolTracker) onClientMessage(m message) bool {
 		d.Awaited = append(d.Awaited, oneText)
 	case comChangeUser:
 		d.Awaited = append(d.Awaited, loginResult)
+	case comBinlogDump, comBinlogDumpGTID:
+		d.Awaited = append(d.Awaited, logEvents)
 	default:
 		return false
 	}
@@ -239,6 +248,8 @@ func (d *protocolTracker) onServerMessage(m message) bool {
 		return d.beginResult(m)
 	case columns, rows:
 		return first != eofPacket || m.long || d.onEOF(m) // only a row of 16 MB begins like an EOF packet
+	case logEvents:
+		return true
 	case prepared:
 		return first == okPacket && d.beginDefinitions(m)
 	case definitions:

@@ -88,7 +88,7 @@ func TestProtocolTrackerDetectsTransactionEnd(t *testing.T) {
 		"TLS":                         {nil, opaqueBy(clientSSL)},
 		"zlib":                        {nil, opaqueBy(clientCompress)},
 		"zstd":                        {nil, opaqueBy(clientZstd)},
-		"a command that is not known": {loggedIn, []turn{{false, packets(0, "\x12x"), unknown}, say(unknown, okWith(2))}},
+		"a command that is not known": {loggedIn, []turn{{false, packets(0, "\x20x"), unknown}, say(unknown, okWith(2))}},
 		"an answer to nothing":        {loggedIn, []turn{say(unknown, okWith(2))}},
 		"an OK that is too short":     {loggedIn, []turn{ask("\x03x"), say(unknown, "\x00\xfe")}},
 		"a file behind further commands": {loggedIn, []turn{ask("\x03x"), ask("\x03y"), say(unknown, "\xfbname"),

@@ -24,6 +24,8 @@ type gate struct {
 // traffic is the timing and volume of a session's bytes, which are visible even under TLS or compression.
 type traffic struct {
 	Asked, Spoke time.Time // when the client last sent bytes, and when either side did
+	Heard        time.Time // when the server last sent bytes
+	AnswerBegan  time.Time // when the server first sent bytes after the client's last; zero until then
 	Answered     int       // how many bytes the server has sent since Asked
 }
 
@@ -72,6 +74,8 @@ const (
 	mediumSilence = time.Second
 	// longSilence is longer than nearly all pauses within a transaction or a result.
 	longSilence = 5 * time.Second
+	// endlessAnswer is how long a server must have been sending one answer for its end not to be expected within a switchover.
+	endlessAnswer = 2 * time.Second
 	// netBuffer is MySQL's default of net_buffer_length, less what a last row may leave unused.
 	netBuffer = 8 << 10
 )
@@ -93,7 +97,7 @@ func (g *gate) fromClient(b []byte, now time.Time) gateAction {
 		return end
 	}
 	g.dialog.fromClient(b)
-	if g.traffic.Spoke = now; !g.dialog.Opaque || !tooShortForStatement(b) {
+	if g.traffic.Spoke, g.traffic.AnswerBegan = now, (time.Time{}); !g.dialog.Opaque || !tooShortForStatement(b) {
 		g.traffic.Asked, g.traffic.Answered = now, 0
 	}
 	return pass
@@ -108,7 +112,10 @@ func (g *gate) fromServer(b []byte, now time.Time) gateAction {
 		return end
 	}
 	g.dialog.fromServer(b)
-	g.traffic.Spoke, g.traffic.Answered = now, min(g.traffic.Answered+len(b), netBuffer)
+	g.traffic.Spoke, g.traffic.Heard, g.traffic.Answered = now, now, min(g.traffic.Answered+len(b), netBuffer)
+	if g.traffic.AnswerBegan.IsZero() {
+		g.traffic.AnswerBegan = now
+	}
 	if g.dialog.position() != betweenTransactions {
 		return pass
 	}
@@ -143,6 +150,8 @@ func (g *gate) endAt(when closePolicy, now time.Time) bool {
 func (g *gate) shouldClose(now time.Time) bool {
 	silent := now.Sub(g.traffic.Spoke)
 	switch at := g.dialog.position(); {
+	case g.dialog.readsLog():
+		return true
 	case g.when == never:
 	case at == betweenTransactions && g.dialog.Prelude:
 		return g.when == afterAnswer || silent >= silenceAfterBorrow
@@ -168,13 +177,27 @@ func (g *gate) isIdleFor(silence time.Duration, now time.Time) bool {
 	return g.dialog.position() == betweenTransactions && now.Sub(g.traffic.Spoke) >= silence
 }
 
+// heardSince reports whether the server has sent anything since then.
+func (g *gate) heardSince(then time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.traffic.Heard.Before(then)
+}
+
+// seemsEndless guesses from the traffic that a session which cannot be tracked reads the binary log, or a result as large as a dump.
+func (g *gate) seemsEndless() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.dialog.Opaque && !g.traffic.AnswerBegan.IsZero() && g.traffic.Heard.Sub(g.traffic.AnswerBegan) >= endlessAnswer
+}
+
 // workEndedSince reports whether the statement or transaction that was open at the time "of" has ended. If the protocol cannot be tracked,
 // a long silence counts as the end.
 func (g *gate) workEndedSince(of, now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if at := g.dialog.position(); at != unknown {
-		return at == betweenTransactions || g.lastTransactionEnd.After(of)
+	if at := g.dialog.position(); at != unknown || g.dialog.readsLog() {
+		return at == betweenTransactions || g.dialog.readsLog() || g.lastTransactionEnd.After(of)
 	}
 	return g.traffic.Answered > 0 && now.Sub(g.traffic.Spoke) >= longSilence
 }
@@ -183,7 +206,7 @@ func (g *gate) workEndedSince(of, now time.Time) bool {
 func (g *gate) statementAge(now time.Time) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if at := g.dialog.position(); at == inCommand || at == unknown && !g.traffic.seemsIdle(now, mediumSilence) {
+	if at := g.dialog.position(); !g.dialog.readsLog() && (at == inCommand || at == unknown && !g.traffic.seemsIdle(now, mediumSilence)) {
 		return now.Sub(g.traffic.Asked)
 	}
 	return 0

@@ -81,13 +81,18 @@ func drain(ctx context.Context, working []*session) error {
 	}
 }
 
-// endAt schedules the session's close for the next moment that the policy "when" allows, and reports whether the session has ended.
+// endAt schedules the session's close for the next moment that the policy "when" allows, and reports whether the drain is done with it.
+// An endless answer is not waited for. It is left open, because it may be a dump, and the switchover may be rolled back.
 func (s *session) endAt(when closePolicy, now time.Time) bool {
+	endless := s.gate.seemsEndless()
+	if endless {
+		when = afterAnswer
+	}
 	if s.gate.endAt(when, now) {
 		s.signalEOF()
 		s.cut()
 	}
-	return s.isCut() || s.ended.Load()
+	return endless || s.isCut() || s.ended.Load()
 }
 
 // closePolicyFor decides when a drain may close a session, from the session's age, the time drained so far and the time left.

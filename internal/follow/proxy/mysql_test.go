@@ -1,15 +1,20 @@
 package proxy_test
 
 import (
+	"context"
 	"crypto/tls"
 	"database/sql"
 	"io"
+	"log/slog"
+	"net"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/go-sql-driver/mysql"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -88,6 +93,33 @@ func TestProxyWorksWithRealMySQLServer(t *testing.T) {
 			require.ErrorContains(t, err, "Access denied")
 		}
 	})
+
+	for name, address := range map[string]func(*testing.T) string{"port": freeAddress, "socket": socketPath} {
+		t.Run("a reader of the binary log holds up no switchover at a "+name, func(t *testing.T) {
+			p, addr := proxyAt(t, address)
+			for _, byGTIDs := range []bool{false, true} {
+				reader := replication.NewBinlogSyncer(replication.BinlogSyncerConfig{ServerID: 99, Host: "proxy", Port: 1, DisableRetrySync: true,
+					User: testenv.Accounts.Replication.User, Password: testenv.Accounts.Replication.Password, Logger: slog.New(slog.DiscardHandler),
+					Dialer: func(ctx context.Context, _, _ string) (net.Conn, error) {
+						return new(net.Dialer).DialContext(ctx, network(addr), addr)
+					}})
+				defer reader.Close()
+				var events *replication.BinlogStreamer
+				if byGTIDs {
+					events, err = reader.StartSyncGTID(&gomysql.MysqlGTIDSet{})
+				} else {
+					events, err = reader.StartSync(gomysql.Position{})
+				}
+				require.NoError(t, err)
+				_, err = events.GetEvent(t.Context())
+				require.NoError(t, err)
+			}
+			require.Len(t, p.Positions(), 2)
+			h := hold(t, p, document(1, nil))
+			assert.NoError(t, h.drained())
+			h.end()
+		})
+	}
 
 	mysql.RegisterReaderHandler("rows", func() io.Reader { return strings.NewReader("7\n8\n") })
 	for name, address := range map[string]func(*testing.T) string{"port": freeAddress, "socket": socketPath} {
