@@ -143,10 +143,10 @@ func whyNotReader(p *journal.Product, assessment *topology.Assessment, s topolog
 		return s.Name + " is the dump slave: it is for backups, and no clients read there"
 	case s.Standing != topology.In:
 		return fmt.Sprintf("%s is not in rotation (%s): %s", s.Name, s.Standing, s.Why)
-	case slices.Contains(p.Chain.Stale, s.Name):
-		return s.Name + " is too far behind for readers"
 	case assessment.Missed(s.Name):
 		return fmt.Sprintf("%s does not answer: %s", s.Name, assessment.Contacts(s.Name))
+	case slices.Contains(p.Chain.Stale, s.Name):
+		return s.Name + " is too far behind for readers, or has only just come back"
 	}
 	if u := assessment.Barred(s.Name, topology.AsReader); u != nil {
 		return fmt.Sprintf("%s fails the requirement %s", s.Name, u.Requirement) // everybody may ask, so no table is named

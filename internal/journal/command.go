@@ -116,7 +116,7 @@ type SetDisabledEvents struct {
 	Disabled []string `json:"disabled"`
 }
 
-// SetStaleReplicas is the command that stores which replicas lag too much for reads. Watchers of the first release ignore it, and go on
+// SetStaleReplicas is the command that stores which replicas must get no reads. Watchers of the first release ignore it, and go on
 // publishing them.
 type SetStaleReplicas struct {
 	Product string   `json:"product"`
@@ -379,7 +379,7 @@ func (s *State) applyDisabledEvents(p *Product, _ uint64, c Command) error {
 	return nil
 }
 
-// applyStaleReplicas stores which replicas lag too much for reads.
+// applyStaleReplicas stores which replicas must get no reads.
 func (s *State) applyStaleReplicas(p *Product, _ uint64, c Command) error {
 	p.Chain.Stale = c.Stale.Servers
 	return nil

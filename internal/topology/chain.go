@@ -252,8 +252,7 @@ type Chain struct {
 	UnknownAckers []string `json:"unknownAckers,omitempty"`
 	// Channels are the master's replication channels from outside the chain, and such channels that earlier masters left behind.
 	Channels []OutsideChannel `json:"channels,omitempty"`
-	// Stale are servers in rotation whose data is too old for readers: the published file
-	// leaves them out.
+	// Stale are servers in rotation that are unreachable, or whose data is too old for readers: the published file leaves them out.
 	Stale []string   `json:"stale,omitempty"`
 	Last  *Promotion `json:"lastPromotion,omitempty"`
 }

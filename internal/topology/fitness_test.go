@@ -67,7 +67,7 @@ func TestServerThatFailsARequirementIsNotChosenForTheAffectedRoles(t *testing.T)
 			assert.Equal(t, r.Bars.Has(AsAcker), !p.canAck(p.seen["b"].server), "no acker")
 			donor, _ := changed(t, breach, missed("c", Refused, time.Second)).Donor("d")
 			assert.Equal(t, r.Bars.Has(AsDonor), donor != "b", "no donor")
-			if stale, _ := p.Stale(); r.Bars.Has(AsReader) {
+			if stale := p.Stale(); r.Bars.Has(AsReader) {
 				assert.Contains(t, stale, "b", "no reader")
 			}
 			heir, _ := changed(t, masterKilled, breach, missed("c", Refused, time.Hour)).Target()

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -69,35 +68,6 @@ func replicaBehind(p *Assessment) (ruleMatch, bool) {
 		}
 	}
 	return ruleMatch{}, false
-}
-
-// Stale returns the servers in rotation that must not serve reads: their data is too old, or they fail a requirement for readers. known is
-// false unless the master answers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
-func (p *Assessment) Stale() (names []string, known bool) {
-	if p.masterFacts() == nil {
-		return nil, false
-	}
-	for _, s := range p.Chain.Servers {
-		if s.Standing != In || s.Name == p.master.Name {
-			continue
-		}
-		seen, limit := p.seen[s.Name], maxReaderLag
-		was := slices.Contains(p.Chain.Stale, s.Name)
-		if was {
-			limit = readerReturnLag
-		}
-		switch {
-		case p.Barred(s.Name, AsReader) != nil, seen.isReceiverStuck():
-			names = append(names, s.Name)
-		case !seen.up() || seen.facts == nil:
-			if was { // nothing new is known
-				names = append(names, s.Name)
-			}
-		case seen.facts.Link != nil && (p.isLinkSilent(seen) || seen.facts.Link.Behind > limit || seen.facts.Link.Delay > limit):
-			names = append(names, s.Name)
-		}
-	}
-	return names, true
 }
 
 // writeProbeRefusal returns why a writable master refuses the write probes, or "". Refused probes cannot show that its commits hang.

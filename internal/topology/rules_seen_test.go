@@ -12,7 +12,7 @@ func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 		l.SourceAddr, l.IO, l.SQL = "a:3306", On, On
 		return &Facts{UUID: "b", SuperReadOnly: true, Link: &l}
 	}
-	stale := func(was []string, b *Facts, master Contact) ([]string, bool) {
+	stale := func(was []string, b *Facts, master Contact) []string {
 		c := Case{Watchers: 1, Chain: Chain{Policy: DefaultPolicy(), Stale: was, Servers: []Server{
 			{Name: "a", Host: "a", Port: 3306, Seat: Master, Standing: In}, {Name: "b", Host: "b", Port: 3306, Seat: Candidate, Standing: In}}},
 			Views: []View{{Watcher: "w1", Sightings: map[string]Sighting{
@@ -36,10 +36,7 @@ func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 		{"silent, with a heartbeat that comes rarely", nil, Link{Silence: minute + minute/4, Heartbeat: minute / 2}, nil},
 		{"delayed on purpose", nil, Link{Delay: 60 * minute}, was},
 	} {
-		got, known := stale(c.was, link(c.link), Answered)
-		assert.True(t, known, c.fact)
-		assert.Equal(t, c.stale, got, c.fact)
+		assert.Equal(t, c.stale, stale(c.was, link(c.link), Answered), c.fact)
+		assert.Equal(t, c.was, stale(c.was, link(c.link), Silent), "%s: with the master gone nothing changes", c.fact)
 	}
-	_, known := stale(nil, link(Link{Silence: 2 * minute}), Silent)
-	assert.False(t, known, "with the master gone every link is silent")
 }

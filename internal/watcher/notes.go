@@ -77,15 +77,15 @@ func (m *Controller) recordDisabledEvents(ctx context.Context, c *topology.Asses
 	return nil
 }
 
-// recordStaleReplicas stores in the journal which replicas lag too much for reads, so that the published config leaves them out.
+// recordStaleReplicas stores in the journal which replicas must get no reads, so that the published config leaves them out.
 func (m *Controller) recordStaleReplicas(ctx context.Context, c *topology.Assessment) error {
-	stale, known := c.Stale()
-	if !known || slices.Equal(stale, c.Chain.Stale) {
+	stale := c.Stale()
+	if slices.Equal(stale, c.Chain.Stale) {
 		return nil
 	}
 	err := m.env.Propose(ctx, journal.Command{At: c.Now, Stale: &journal.SetStaleReplicas{Product: m.product, Servers: stale}})
 	if err != nil && !errors.Is(err, journal.ErrStale) {
-		return fmt.Errorf("note who of %s is behind: %w", m.product, err)
+		return fmt.Errorf("note the readers of %s: %w", m.product, err)
 	}
 	m.logEvent("readers changed", len(stale) > 0, "without", strings.Join(stale, ", "))
 	return nil

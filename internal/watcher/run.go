@@ -53,6 +53,11 @@ func (m *Controller) resumePlan(ctx context.Context, p journal.Product) (again b
 	if noted, err := m.recordFindings(ctx, c, &open); noted || err != nil { // a clone takes hours, and a filter may not last as long
 		return noted, err
 	}
+	if !open.Plan.Kind.Promotes() || failed != "" { // writes wait for a promotion that runs
+		if err := m.recordStaleReplicas(ctx, c); err != nil {
+			return false, err
+		}
+	}
 	m.applyFlowControl(ctx, c, &open)
 	if open.Plan.Kind.Promotes() && !open.Undoing && open.Next == 0 {
 		err := m.env.Before(ctx, p)

@@ -128,15 +128,8 @@ func (d *listener) tryServers(ctx context.Context, r route, over <-chan struct{}
 		return nil, nil, nil, fmt.Errorf("%s does not answer, and other connections wait for it too", r.servers[0].addr)
 	}
 	defer func() { <-d.slots }()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := untilClosed(ctx, over)
 	defer cancel()
-	go func() {
-		select {
-		case <-over:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	var failed error
 	var refusal []byte
 	for _, to := range d.rankServers(r) {
@@ -165,4 +158,17 @@ func (d *listener) tryServers(ctx context.Context, r route, over <-chan struct{}
 		retry.Sleep(ctx, pause)
 	}
 	return nil, nil, refusal, failed
+}
+
+// untilClosed returns a context that also ends when the channel is closed.
+func untilClosed(ctx context.Context, closed <-chan struct{}) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-closed:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }

@@ -252,46 +252,6 @@ func (d *listener) setRoute(now route) (changed bool) {
 	return true
 }
 
-// drainReaders closes sessions whose server is no longer a reader: each as soon as it is known to be idle, and all after readerGrace.
-func (d *listener) drainReaders(leaving []*session) {
-	end := time.After(readerGrace)
-	look := time.NewTicker(mediumSilence)
-	defer look.Stop()
-	for len(leaving) > 0 {
-		select {
-		case <-d.done:
-			return
-		case <-end:
-			leaving = d.stillDraining(leaving)
-			ctx, cancel := context.WithTimeout(context.Background(), shortDrain)
-			_ = drain(ctx, slices.Clone(leaving)) // they have had their time
-			cancel()
-			cutAll(leaving)
-			return
-		case <-look.C:
-		}
-		leaving = d.stillDraining(leaving)
-		for _, s := range leaving {
-			if s.gate.isIdleFor(mediumSilence, time.Now()) {
-				s.cut()
-			}
-		}
-	}
-}
-
-// stillDraining returns the sessions that are still open and whose server has not become a reader again.
-func (d *listener) stillDraining(some []*session) []*session {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	var out []*session
-	for _, s := range some {
-		if _, there := d.sessions[s]; there && !d.route.includes(s.addr) {
-			out = append(out, s)
-		}
-	}
-	return out
-}
-
 // register adds a session to the listener. begun is the route's change channel from when the connection attempt began. It returns false if
 // the route has changed since, or the listener is closed.
 func (d *listener) register(s *session, begun <-chan struct{}) bool {

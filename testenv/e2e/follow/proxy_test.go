@@ -31,8 +31,8 @@ type proxied struct {
 	follower *testenv.Program
 }
 
-// startProxy starts a follower that is nothing but a proxy.
-func startProxy(t *testing.T, s *stage.Stage) *proxied {
+// startProxy starts a follower that is nothing but a proxy. lines are further ones of follow.yaml.
+func startProxy(t *testing.T, s *stage.Stage, lines ...string) *proxied {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	addr := l.Addr().String()
@@ -43,8 +43,8 @@ func startProxy(t *testing.T, s *stage.Stage) *proxied {
 	}
 	config := filepath.Join(s.Dir, "proxy.yaml")
 	require.NoError(t, os.WriteFile(config,
-		fmt.Appendf(nil, "endpoints: [%s]\npublicKeys: [publish.pub]\ntls: {ca: ca.pem, cert: follower.pem, key: follower.key}\n",
-			strings.Join(endpoints, ", ")), 0o600))
+		fmt.Appendf(nil, "endpoints: [%s]\npublicKeys: [publish.pub]\ntls: {ca: ca.pem, cert: follower.pem, key: follower.key}\n%s\n",
+			strings.Join(endpoints, ", "), strings.Join(lines, "\n")), 0o600))
 	t.Chdir(s.Dir)
 	p, err := testenv.StartProgram("proxy", filepath.Join(s.Dir, "proxy.log"), e2e.Program(t), "follow", "--config", config, "--proxy", addr)
 	require.NoError(t, err)

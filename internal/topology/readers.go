@@ -1,0 +1,78 @@
+package topology
+
+import (
+	"slices"
+	"time"
+)
+
+// lostReaderTimeout is how long a majority of the watchers must have missed a replica before it gets no reads.
+const lostReaderTimeout = Duration(3 * time.Second)
+
+// Stale returns the servers in rotation that must not serve reads: they are unreachable, their data is too old, or they fail a requirement
+// for readers. A stale server stays so until it has recovered by a margin, so that the published file does not flap.
+func (p *Assessment) Stale() (names []string) {
+	for _, s := range p.Chain.Servers {
+		if s.Standing == In && s.Name != p.master.Name && p.isStale(p.seen[s.Name]) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+func (p *Assessment) isStale(s *serverState) bool {
+	was, limit := slices.Contains(p.Chain.Stale, s.server.Name), maxReaderLag
+	if was {
+		limit = readerReturnLag
+	}
+	switch {
+	case p.isLostReader(s), was && s.missed() > 0 && s.answered < p.quorum():
+		return true
+	case p.masterFacts() == nil: // every link is silent then
+		return was
+	case p.Barred(s.server.Name, AsReader) != nil, s.isReceiverStuck():
+		return true
+	case !s.up() || s.facts == nil:
+		return was
+	}
+	link := s.facts.Link
+	return link != nil && (p.isLinkSilent(s) || link.Behind > limit || link.Delay > limit)
+}
+
+// isLostReader reports whether the replica is unreachable for so long that it must get no reads. If the watchers miss several servers,
+// the fault may be their own, and all reads would fall on the master. Then the other servers must confirm it.
+func (p *Assessment) isLostReader(s *serverState) bool {
+	if s.server.Seat == Dump || p.MissedFor(s.server.Name) < lostReaderTimeout {
+		return false
+	}
+	return p.serversLost(s) || !slices.ContainsFunc(p.Chain.Servers, func(other Server) bool {
+		return other.Name != s.server.Name && other.Standing == In && other.Seat != Dump && p.Missed(other.Name) &&
+			!p.serversLost(p.seen[other.Name])
+	})
+}
+
+// serversLost reports whether replication shows that s is gone, whatever the watchers see. A source lists a replica whose host has
+// vanished until TCP gives up, so a dump thread proves nothing.
+func (p *Assessment) serversLost(s *serverState) bool {
+	timeout, listed := p.Chain.Policy.LinkDeadAfter, s.server.UUID == ""
+	if p.Chain.IsAcker(s.server.Name) && p.Chain.AcksAtMaster() == 1 && p.seen[p.master.Name].stalled >= timeout {
+		return true
+	}
+	for _, server := range p.Chain.Servers {
+		other := p.seen[server.Name]
+		if !other.up() || other.facts == nil {
+			continue
+		}
+		if link := other.facts.Link; p.follows(other, s.server) && link.IO != Off && link.Silence >= timeout && !other.heartbeatTooRare(timeout) {
+			return true
+		}
+		listed = listed || slices.ContainsFunc(other.facts.Replicas, func(r Replica) bool { return r.UUID == s.server.UUID })
+	}
+	source := p.seen[p.Chain.SourceOf(s.server.Name)]
+	if p.follows(s, p.master) {
+		source = p.seen[p.master.Name]
+	}
+	if listed || source == nil || source == s {
+		return false
+	}
+	return source.up() && source.facts != nil || p.Missed(source.server.Name) && p.serversLost(source)
+}

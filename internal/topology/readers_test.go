@@ -1,0 +1,95 @@
+package topology
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The chain has master a, candidate b, its slave c, and dump slave d. Each source still lists its replicas, as it does for minutes after
+// their hosts have vanished.
+func TestUnreachableReplicaLeavesTheReaders(t *testing.T) {
+	const long, short = 3 * time.Second, 2 * time.Second
+	type change func(*Case)
+	sees := func(watchers int, contact Contact, since time.Duration, names ...string) change {
+		return func(c *Case) {
+			for _, v := range c.Views[:watchers] {
+				for _, name := range names {
+					s := v.Sightings[name]
+					s.Contact, s.Unanswered = contact, Duration(since)
+					v.Sightings[name] = s
+				}
+			}
+		}
+	}
+	shows := func(name string, edit func(*Sighting)) change {
+		return func(c *Case) {
+			for _, v := range c.Views {
+				s := v.Sightings[name]
+				if s.Facts != nil {
+					edit(&s)
+				}
+				v.Sightings[name] = s
+			}
+		}
+	}
+	listsNobody := func(name string) change { return shows(name, func(s *Sighting) { s.Facts.Replicas = nil }) }
+	was := func(names ...string) change { return func(c *Case) { c.Chain.Stale = names } }
+	commitsWait := shows("a", func(s *Sighting) { s.Stalled = Duration(short) })
+	hearsNothing := shows("c", func(s *Sighting) { s.Facts.Link.Silence = Duration(long) })
+	stoppedByHand := shows("c", func(s *Sighting) { s.Facts.Link.IO = Off })
+	for fact, c := range map[string]struct {
+		changes []change
+		without []string
+	}{
+		"all answer":                       {nil, nil},
+		"its host has vanished":            {[]change{sees(3, Silent, long, "c")}, []string{"c"}},
+		"mysqld has ended":                 {[]change{sees(3, Refused, long, "b")}, []string{"b"}},
+		"a short silence":                  {[]change{sees(3, Silent, short, "c")}, nil},
+		"a majority misses it":             {[]change{sees(2, Silent, long, "c")}, []string{"c"}},
+		"one watcher misses it":            {[]change{sees(1, Silent, time.Hour, "c")}, nil},
+		"the second has only just lost it": {[]change{sees(2, Silent, short, "c"), sees(1, Silent, time.Hour, "c")}, nil},
+		"too many connections":             {[]change{sees(3, Busy, 0, "c")}, nil},
+		"the account is refused":           {[]change{sees(3, Denied, 0, "c")}, nil},
+		"a TLS error":                      {[]change{sees(3, Unclear, 0, "c")}, nil},
+		"the dump slave is no reader":      {[]change{sees(3, Silent, long, "c", "d")}, []string{"c"}},
+
+		"it answers again":              {[]change{was("c")}, nil},
+		"it answers a majority again":   {[]change{was("c"), sees(1, Silent, long, "c")}, nil},
+		"it answers only a minority":    {[]change{was("c"), sees(2, Silent, short, "c")}, []string{"c"}},
+		"a new leader has no probe yet": {[]change{was("c"), func(c *Case) { c.Views = nil }}, []string{"c"}},
+
+		"the watchers are cut off from two":      {[]change{sees(3, Silent, long, "b", "c")}, nil},
+		"a firewall rejects the watchers":        {[]change{sees(3, Refused, long, "b", "c")}, nil},
+		"the second is lost a moment later":      {[]change{sees(3, Silent, long, "b"), sees(3, Silent, short, "c")}, nil},
+		"the second is lost after the first":     {[]change{was("c"), sees(3, Silent, long, "b", "c")}, []string{"c"}},
+		"the watchers are cut off from all":      {[]change{sees(3, Silent, long, "a", "b", "c", "d")}, nil},
+		"the master has lost both":               {[]change{sees(3, Refused, long, "b", "c"), listsNobody("a")}, []string{"b", "c"}},
+		"the master gets no acknowledgement":     {[]change{sees(3, Silent, long, "b", "c"), commitsWait}, []string{"b", "c"}},
+		"the watchers lose the master too":       {[]change{sees(3, Silent, long, "a", "b")}, nil},
+		"its replica has lost it too":            {[]change{sees(3, Silent, long, "a", "b"), hearsNothing}, []string{"b"}},
+		"its replica was stopped by hand":        {[]change{sees(3, Silent, long, "a", "b"), hearsNothing, stoppedByHand}, nil},
+		"its source has lost it, and the master": {[]change{sees(3, Silent, long, "a", "c"), listsNobody("b")}, []string{"c"}},
+	} {
+		t.Run(fact, func(t *testing.T) {
+			data, err := os.ReadFile("testdata/healthy.json")
+			require.NoError(t, err)
+			var chain Case
+			require.NoError(t, json.Unmarshal(data, &chain))
+			for i := range chain.Views {
+				chain.Views[i].Age = 0
+			}
+			for _, s := range chain.Chain.Servers[1:] {
+				shows(chain.Chain.SourceOf(s.Name), func(at *Sighting) { at.Facts.Replicas = append(at.Facts.Replicas, Replica{UUID: s.UUID}) })(&chain)
+			}
+			for _, change := range c.changes {
+				change(&chain)
+			}
+			assert.Equal(t, c.without, chain.Digest().Stale())
+		})
+	}
+}
