@@ -3,6 +3,7 @@ package promote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -77,7 +78,11 @@ func awaitTarget(ctx context.Context, target Server, set topology.GTIDSet, withi
 	if within == 0 {
 		return "", wait(handoverTimeout)
 	}
-	return waitUnblocking(ctx, target, within.Std(), wait)
+	ended, err := waitUnblocking(ctx, target, within.Std(), wait)
+	if errors.Is(err, ErrNotYet) {
+		err = fmt.Errorf("its backlog takes more than %s: %w", within, err)
+	}
+	return ended, err
 }
 
 // forceExecuted starts the applier and waits until the server has executed set, removing locks and delays that block it.

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -30,8 +31,10 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 // writesStalled matches if commits have waited for pageAfter, for acknowledgements or for the master's own disk.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf, waited := p.masterFacts(), p.uncommitted()
-	if f, hang := commitsHanging(p); hang {
-		return f, max(waited, p.seen[p.master.Name].hanging) >= pageAfter
+	if p.CommitsHang() != "" {
+		waited = max(waited, p.seen[p.master.Name].hanging)
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: %s", formatLong(waited),
+			cmp.Or(p.LargeCommit(), "the disk of "+p.master.Name+" may be full or stuck"))}, waited >= pageAfter
 	}
 	if mf == nil || waited < pageAfter || p.Stalled() == 0 && mf.Source.Waiting == 0 {
 		return ruleMatch{}, false
