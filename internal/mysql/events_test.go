@@ -180,6 +180,6 @@ func TestEventDefinersAreQuoted(t *testing.T) {
 	} {
 		assert.Equal(t, want, quoteDefiner(account))
 	}
-	assert.Equal(t, "ALTER DEFINER = 'app'@'%' EVENT `s`.`e` ENABLE",
+	assert.Equal(t, "ALTER /* failoverd: status only */ DEFINER = 'app'@'%' EVENT `s`.`e` ENABLE",
 		fmt.Sprintf(alterEventSQL, quoteDefiner("app@%"), sqltext.Identifier("s", "e"), "ENABLE"))
 }
