@@ -3,7 +3,9 @@ package panel
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	_ "embed"
+	"flag"
 	"io"
 	"net/http/httptest"
 	"slices"
@@ -19,8 +21,17 @@ import (
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/panel/login"
 	"github.com/failoverd/failoverd/internal/test/apitest"
+	"github.com/failoverd/failoverd/testenv"
 	"github.com/failoverd/failoverd/testenv/browser"
 )
+
+// TestMain fetches the browser first. That may take minutes, by which the pages of a test that waited for it would be older.
+func TestMain(m *testing.M) {
+	if flag.Parse(); !testing.Short() {
+		_, _ = testenv.FindBrowser(context.Background(), nil) // a test that needs one reports the error
+	}
+	m.Run()
+}
 
 // axe is an accessibility checker, packed; its licence stands beside it.
 //
