@@ -26,9 +26,10 @@ cancelled.
 
 Without --accept-data-loss no acknowledged write is lost: where that is not possible, the
 command is refused and names the missing servers. With it the failover goes on without
-them. It first shows how much may be lost, and asks for the product's name. Make sure
-yourself that the old master takes no writes any more: it may go on acknowledging them
-when its ackers cannot be reached (split brain).`,
+them, and uses quarantined or doubted servers that it needs; all others are doubted then.
+It first shows how much may be lost and which rows are at stake, and asks for the
+product's name. Make sure yourself that the old master takes no writes any more: it may
+go on acknowledging them when its ackers cannot be reached (split brain).`,
 		Example: `  failoverd failover shop --dry-run
   failoverd failover shop --accept-data-loss --dry-run
   failoverd failover shop --accept-data-loss --reason "rack a burnt down, db1 and db2 are gone"`,
@@ -53,7 +54,7 @@ when its ackers cannot be reached (split brain).`,
 	}
 	o.flags(cmd)
 	cmd.Flags().StringVar(&to, "to", "", "the `server` to promote; default: the best available replica")
-	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on without the servers that cannot be reached")
+	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "go on without unreachable servers, or with quarantined or doubted ones")
 	return c.withConnectionFlags(cmd)
 }
 

@@ -16,6 +16,8 @@ type Doctor interface {
 	// Examine checks the servers of a chain, which need not be in the inventory. An unreachable server is a finding.
 	// The map has the probe results of the reachable servers, by name.
 	Examine(ctx context.Context, chain topology.Chain) ([]api.Finding, map[string]topology.Facts)
+	// ChangedRows names what these transactions in the binary log of a server changed, in a few lines.
+	ChangedRows(ctx context.Context, server topology.Server, set topology.GTIDSet) ([]string, error)
 }
 
 // Doctor checks a product's servers against failoverd's requirements, such as MySQL settings and accounts.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -20,8 +21,32 @@ func (s *Service) Failover(ctx context.Context, by Caller, product string, ask a
 		mayOverride: func(open promote.Progress) error { return checkOverride(open, ask.Overrides, ask.DryRun) },
 		abortReason: fmt.Sprintf("overridden by %s: %s", by.Actor, ask.Reason),
 		plan: func(live topology.Case) (*promote.Plan, error) {
-			return promote.ForFailover(live, ask.To, by.Actor, ask.Reason, ask.AcceptDataLoss)
+			plan, err := promote.ForFailover(live, ask.To, by.Actor, ask.Reason, ask.AcceptDataLoss)
+			if err == nil && plan.Loss != nil {
+				s.nameRows(ctx, live.Chain, plan.Loss.Stakes)
+			}
+			return plan, err
 		}})
+}
+
+// nameRowsTimeout limits how long a forced failover reads binary logs to name the rows at stake. Writes wait meanwhile.
+const nameRowsTimeout = 5 * time.Second
+
+// nameRows fills in the rows of each stake. A log that cannot be read stops no failover.
+func (s *Service) nameRows(ctx context.Context, chain topology.Chain, stakes []topology.Stake) {
+	ctx, cancel := context.WithTimeout(ctx, nameRowsTimeout)
+	defer cancel()
+	for i, stake := range stakes {
+		if stake.Errant.Empty() {
+			continue
+		}
+		server, _ := chain.Server(stake.Server)
+		rows, err := s.doctor.ChangedRows(ctx, server, stake.Errant)
+		if err != nil {
+			rows = []string{"what they changed could not be read: " + err.Error()}
+		}
+		stakes[i].Rows = rows
+	}
 }
 
 // checkOverride returns an error if a request may not abort the plan in progress (open). No plan may be aborted once its new master may be

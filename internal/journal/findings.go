@@ -47,6 +47,20 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	return nil
 }
 
+// recordDoubt doubts the data of the named server, unless doubt is nil or the server is doubted already.
+func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Time) {
+	if doubt == nil {
+		return
+	}
+	dated := *doubt
+	dated.Since = at
+	p.updateServers(func(s *topology.Server) {
+		if s.Name == name && s.Doubt == nil {
+			s.Doubt = &dated
+		}
+	})
+}
+
 // recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong
 // only if the donor's data is.
 func (p *Product) recordClone(name, donor string, at time.Time) {
@@ -82,14 +96,12 @@ func (p *Product) recordRelaxedSync(plan promote.Plan) {
 // recordDurableSync records that a server syncs each commit again. process identifies its current mysqld. If mysqld has restarted while
 // commits were not synced, the server's data is flagged as possibly wrong.
 func (p *Product) recordDurableSync(name, process string, at time.Time) {
+	server, _ := p.Chain.Server(name)
+	p.recordDoubt(name, server.RelaxedDoubt(process), at)
 	p.updateServers(func(s *topology.Server) {
-		if s.Name != name {
-			return
+		if s.Name == name {
+			s.Relaxed = ""
 		}
-		if doubt := s.RelaxedDoubt(process); doubt != nil && s.Doubt == nil {
-			doubt.Since, s.Doubt = at, doubt
-		}
-		s.Relaxed = ""
 	})
 }
 
@@ -100,8 +112,7 @@ func (p *Product) moveDoubtToReplicas(at time.Time) {
 	if master.Doubt == nil {
 		return
 	}
-	doubt := master.Doubt.Inherited("it was not compared with the new master " + master.Name)
-	doubt.Since = at
+	doubt := &topology.Suspicion{Since: at, Why: "it was not compared with the new master " + master.Name + ", whose rows may be others"}
 	p.updateServers(func(s *topology.Server) {
 		if s.Doubt = doubt; s.Name == master.Name {
 			s.Doubt = nil

@@ -45,6 +45,9 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	p.Open = &promote.Progress{Plan: plan}
 	p.OpenedAt = c.At
 	p.recordRelaxedSync(plan)
+	for _, step := range plan.Steps {
+		p.recordDoubt(step.Server, step.Doubt, c.At)
+	}
 	return nil
 }
 
@@ -93,6 +96,7 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 // step's result.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
+	p.recordDoubt(step.Server, note.Doubt, at)
 	switch step.Goal {
 	case promote.Saved:
 		// What was shown to be harmless is taken out of use anyway: other servers hold it as well.
@@ -223,13 +227,17 @@ func (p *Product) assignSeats(servers []topology.Server) {
 func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	pardon := slices.ContainsFunc(after.Servers, func(s topology.Server) bool {
 		now, _ := p.Chain.Server(s.Name)
-		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined
+		return now.Standing == topology.Quarantined && s.Standing != topology.Quarantined || s.Seat == topology.Master && !now.Real.Empty()
 	})
 	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
 	p.moveDoubtToReplicas(at)
 	if pardon { // the chain now has the rows that were errant: the others are examined again
-		p.updateServers(func(s *topology.Server) { s.Real = topology.GTIDSet{} })
+		p.updateServers(func(s *topology.Server) {
+			if s.Real = (topology.GTIDSet{}); s.Seat == topology.Master {
+				s.CloneMark, s.ReusedGTIDs = "", topology.GTIDSet{}
+			}
+		})
 	}
 	// a silent acker still follows the old master, and may acknowledge for it when that is promoted again
 	for _, acker := range p.Chain.Ackers {

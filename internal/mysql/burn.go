@@ -74,3 +74,8 @@ func (s *Server) nudgeWhileWaiting(ctx context.Context) {
 		}
 	}
 }
+
+// SkipGTIDs adds the set to gtid_purged. It implements promote.Server.
+func (s *Server) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
+	return s.exec(ctx, "skip GTIDs", fmt.Sprintf(skipGTIDsSQL, set))
+}

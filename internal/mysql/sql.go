@@ -488,6 +488,7 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 
 	// Empty transactions under GTIDs of one's choice. Any version with GTIDs.
 	// Privilege: SYSTEM_VARIABLES_ADMIN.
+	skipGTIDsSQL     = `SET GLOBAL gtid_purged = '+%s'`
 	nextGTIDSQL      = `SET SESSION gtid_next = '%s'`
 	automaticGTIDSQL = `SET SESSION gtid_next = 'AUTOMATIC'`
 	beginSQL         = `BEGIN`

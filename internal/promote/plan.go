@@ -114,6 +114,8 @@ const (
 	Delayed Goal = "delayed"
 	// Dismissed: the server has ended its dump threads for a replica whose host is removed.
 	Dismissed Goal = "dismissed"
+	// Skipped: the quarantined server counts transactions as executed that its source has in no binary log, so that it may connect.
+	Skipped Goal = "skipped"
 )
 
 // Step is one step of a plan: a goal (a state to reach) and the server that must reach it. It is plain data.
@@ -125,7 +127,8 @@ type Step struct {
 	// Others lists further servers at which the goal is tried but not required. For the goal Ackers it is the new acker set, for Awake the
 	// events that stay disabled, and for Dismissed the replicas.
 	Others []string `json:"others,omitempty"`
-	// Floor is the GTID set that the server must hold when the step is done. For the goal Burned, empty means the set of Source.
+	// Floor is the GTID set that the server must hold when the step is done. For NotHeldElsewhere and Burned, empty means the
+	// old errant GTIDs of a rebuilt server.
 	Floor topology.GTIDSet `json:"floor,omitzero"`
 	// Ackers lists the semi-sync replicas for the goals Revoked and Fed, and Need is how many of them must be stopped, or stopped and fetched
 	// from. For Ackers and Acks, Need is how many acknowledgements the master waits for. For Delayed, it is SOURCE_DELAY in seconds.
@@ -134,8 +137,10 @@ type Step struct {
 	// Silent lists the servers in Ackers that did not answer when the plan was made. Revoked and Fed steps ask them only if the others are not
 	// enough, because each costs a second.
 	Silent []string `json:"silent,omitempty"`
-	// Except holds transactions that a Fed step does not fetch, because somebody wrote them directly at a replica.
-	Except topology.GTIDSet `json:"except,omitzero"`
+	// Agreed lists the servers that a Fed step uses in spite of errant rows or a doubt: an operator consented.
+	Agreed []string `json:"agreed,omitempty"`
+	// Doubt is why the server's data cannot be trusted once the step has begun. The journal records it when it accepts the plan.
+	Doubt *topology.Suspicion `json:"doubt,omitempty"`
 	// Lossy lets a Fed step finish without the unreachable servers: an operator accepted the loss.
 	Lossy bool `json:"lossy,omitempty"`
 	// Dead is true in a Disarmed step if an operator has stated that the server does not run.
@@ -244,6 +249,10 @@ func (p Plan) Disarms(server string) bool {
 
 // Loss describes the data that a forced failover, or a rebuild, may lose.
 type Loss struct {
+	// Stakes are the quarantined and doubted servers that a failover uses. Every other server is doubted afterwards.
+	Stakes []topology.Stake `json:"stakes,omitempty"`
+	// Kept is true if the failover keeps every acknowledged transaction all the same. The fields below are empty then.
+	Kept bool `json:"kept,omitempty"`
 	// Known holds the transactions that the master was seen to commit and that no reachable server has.
 	Known topology.GTIDSet `json:"known,omitzero"`
 	// Absent lists the semi-sync replicas that may hold more, and can be neither queried nor stopped.
@@ -292,6 +301,8 @@ type Note struct {
 	Clone  string           `json:"clone,omitempty"`
 	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`
+	// Doubt is why the step's server may have other rows than servers with the same GTIDs.
+	Doubt *topology.Suspicion `json:"doubt,omitempty"`
 	// Donor is the address of the server that a Cloned step copied from.
 	Donor string `json:"donor,omitempty"`
 	// Process identifies the run of mysqld that a Durable step found.

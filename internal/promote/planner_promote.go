@@ -1,7 +1,6 @@
 package promote
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,7 +13,7 @@ import (
 // afterwards.
 func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	target, _ := p.Target()
-	plan := failoverTo(p, target)
+	plan := failoverTo(p, target, nil)
 	if v.Rule == topology.RuleMasterFrozen {
 		plan.Steps = slices.Insert(plan.Steps, 0, Step{Goal: Killed, Server: plan.From})
 		plan.Commit++
@@ -22,19 +21,18 @@ func planFailover(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-// failoverTo builds the failover plan that promotes target.
-func failoverTo(p *topology.Assessment, target string) Plan {
+// failoverTo builds the failover plan that promotes target. agreed names the servers that it may fetch from by a person's consent.
+func failoverTo(p *topology.Assessment, target string, agreed []string) Plan {
 	chain, old := p.Chain, p.Chain.Master()
 	after := p.Promoted(target, topology.Out, fmt.Sprintf("was the master of epoch %d when that failed", chain.Epoch))
 	after.Last = &topology.Promotion{Epoch: after.Epoch, Kind: string(Failover), From: old, To: target}
 	heir, _ := chain.Server(target)
-	last := p.NeedsServerOutOfRotation() || heir.Standing != topology.In
-	if last {
-		after.Servers = liftQuarantines(p, after.Servers, target)
+	used := func(s topology.Server) bool {
+		return s.Standing == topology.In || s.Name == target || slices.Contains(agreed, s.Name)
 	}
 	var survivors, orphans []string
 	for _, s := range chain.Servers {
-		if s.Name == old || s.Name == target || s.Standing != topology.In || !p.Up(s.Name) {
+		if s.Name == old || s.Name == target || !used(s) || !p.Up(s.Name) {
 			continue
 		}
 		survivors = append(survivors, s.Name)
@@ -42,10 +40,9 @@ func failoverTo(p *topology.Assessment, target string) Plan {
 			orphans = append(orphans, s.Name)
 		}
 	}
-	// A quarantined acker has transactions that must not be copied to others: it does not count.
 	ackers := slices.DeleteFunc(slices.Clone(chain.Ackers), func(name string) bool {
 		s, known := chain.Server(name)
-		return !known || name == old || (s.Standing != topology.In && (!last || !p.Sound(name)))
+		return !known || name == old || !used(s)
 	})
 	need := chain.RevokeNeeded()
 	if need == 0 {
@@ -63,17 +60,18 @@ func failoverTo(p *topology.Assessment, target string) Plan {
 		// The target too when it does not acknowledge: a thawed master must not go on feeding it.
 		{Goal: Revoked, Server: target, Others: orphans, Ackers: ackers, Need: need, Silent: silent},
 		{Goal: Drained, Server: target},
-		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: requiredGTIDs(chain),
-			Except: p.WrittenAtReplicas()},
+		{Goal: Fed, Server: target, Others: survivors, Ackers: ackers, Need: need, Silent: silent, Floor: requiredGTIDs(chain)},
+	}
+	for _, name := range union([]string{target}, survivors...) { // so that the rules know of errant rows when the plan is given up for them
+		if mustBeRead(p, name) {
+			plan.Steps = slices.Insert(plan.Steps, len(plan.Steps)-1, Step{Goal: Harmless, Server: name, Lenient: true})
+		}
 	}
 	if facts, _ := p.Facts(target); p.MayRelax(target) {
 		plan.Steps = slices.Insert(plan.Steps, 1, Step{Goal: Relaxed, Server: target, Process: facts.Process, Lenient: true})
 	}
 	if p.MayRelax(target) || heir.Relaxed != "" {
 		plan.Steps = append(plan.Steps, Step{Goal: Durable, Server: target})
-	}
-	if p.HasReusedGTIDs(target) {
-		plan.Steps = append(plan.Steps, Step{Goal: Harmless, Server: target})
 	}
 	if p.LostData() { // it may not wait for acknowledgements, so revoking them would not stop it
 		fence := Step{Goal: Fenced, Server: old}
@@ -83,75 +81,10 @@ func failoverTo(p *topology.Assessment, target string) Plan {
 	return withOpenSteps(p, withDelayResets(p, plan), after)
 }
 
-// liftQuarantines returns the updated server list after a quarantined server became the master. Its transactions now belong to the chain,
-// so the other quarantined servers with complete data are checked again.
-func liftQuarantines(p *topology.Assessment, servers []topology.Server, master string) []topology.Server {
-	for i, s := range servers {
-		switch {
-		case s.Name == master:
-			servers[i].Standing, servers[i].Why = topology.In, ""
-		case s.Standing == topology.Quarantined && p.Up(s.Name) && p.Sound(s.Name):
-			servers[i].Standing, servers[i].Why = topology.Out, "was quarantined before "+master+" became the master"
-		}
-	}
-	return servers
-}
-
-// ForFailover plans a failover that an operator requests, to the named server or, if to is empty, the best one. It loses no data unless
-// acceptLoss is set and a loss is unavoidable; Plan.Loss then says how much may be lost.
-func ForFailover(c topology.Case, to, actor, reason string, acceptLoss bool) (*Plan, error) {
-	p := c.Digest()
-	chain := c.Chain
-	target, why := p.Target()
-	best := target
-	if to != "" {
-		server, known := chain.Server(to)
-		unable := p.Unable(to, topology.AsMaster)
-		switch {
-		case !known:
-			return nil, Refusal{[]string{fmt.Sprintf("product %s has no server %s: it has %s", chain.Product, to, listServers(chain))}}
-		case server.Seat == topology.Master:
-			return nil, Refusal{[]string{to + " is the master already"}}
-		case server.Seat == topology.Dump:
-			return nil, Refusal{[]string{to + " is the dump slave and is never promoted"}}
-		case to == target:
-		case unable != nil:
-			return nil, Refusal{[]string{unable.Refusal(to, topology.AsMaster)}}
-		case server.Standing != topology.In || !p.Up(to):
-			return nil, Refusal{[]string{fmt.Sprintf("%s is not in rotation or does not answer (%s, %s)", to, server.Standing, p.Contacts(to))}}
-		}
-		if target != "" && target != to { // any server that can be fed from the same ackers
-			if target, why = to, p.WhyNotHeir(to); why != "" {
-				target = ""
-			}
-		}
-	}
-	if facts, _ := p.Facts(chain.Master()); best != "" && p.Up(chain.Master()) && facts != nil && facts.Open() &&
-		p.CommitsHang() == "" && p.Stalled() == 0 && !p.LostData() {
-		return nil, Refusal{[]string{fmt.Sprintf("master %s answers and is writable", chain.Master())}}
-	}
-	var plan Plan
-	missing, behind := p.MissingEverywhere(), p.ExcessLoss()
-	switch {
-	case target != "" && (missing.Empty() || chain.Policy.Durability == topology.Async) && behind == "" && !(acceptLoss && p.Stuck(target)):
-		plan = failoverTo(p, target)
-	case !acceptLoss:
-		if why = cmp.Or(behind, why); target != "" && behind == "" {
-			why = fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(), chain.Master(), missing)
-		}
-		return nil, Refusal{[]string{why}}
-	default:
-		if target = to; target == "" {
-			target = p.MostCompleteHeir()
-		}
-		if target == "" {
-			return nil, Refusal{[]string{"no candidate or slave in rotation answers: there is no server to promote"}}
-		}
-		plan = lossyFailover(p, target)
-	}
-	plan.Product, plan.Rule, plan.Why, plan.Actor = chain.Product, topology.RuleOperator, reason+promotionWarnings(p, target), actor
-	plan.Seen = witnesses(c)
-	return &plan, nil
+// mustBeRead reports whether the named replica has errant transactions that may be harmless.
+func mustBeRead(p *topology.Assessment, name string) bool {
+	s, _ := p.Chain.Server(name)
+	return s.Standing == topology.In && p.Up(name) && !p.HeldErrant(name).Empty() && !p.HasErrantRows(name)
 }
 
 // promotionWarnings returns the warnings that follow a promotion's reason: older replicas, accounts, overridden settings, and servers
@@ -192,34 +125,6 @@ func Warnings(c topology.Case, plan Plan) (out []string) {
 			plan.After.Ackers[i]))
 	}
 	return out
-}
-
-// lossyFailover plans a failover that accepts data loss: it does not wait for unreachable servers.
-func lossyFailover(p *topology.Assessment, target string) Plan {
-	plan := failoverTo(p, target)
-	loss := Loss{Known: p.MissingEverywhere().Union(p.Unreceived(target)), Restarted: p.Restarted()}
-	_, loss.SeenAgo = p.Facts(p.Chain.Master())
-	for _, acker := range p.Chain.Ackers {
-		if s, _ := p.Chain.Server(acker); !p.Up(acker) || s.Standing != topology.In || s.Seat == topology.Master {
-			loss.Absent = append(loss.Absent, acker)
-		}
-	}
-	loss.Absent = append(loss.Absent, p.Chain.UnknownAckers...)
-	if u := p.Barred(target, topology.AsMaster); u != nil && u.Requirement == topology.ReqLogins {
-		loss.Reasons = []string{p.LockedOutBy(target)}
-	} else if u != nil {
-		loss.Reasons = []string{fmt.Sprintf("%s may lack acknowledged rows (%s)", target, u)}
-	}
-	plan.Loss = &loss
-	for i, s := range plan.Steps[:plan.Commit] {
-		switch s.Goal {
-		case Revoked, Fed:
-			plan.Steps[i].Need, plan.Steps[i].Silent, plan.Steps[i].Floor, plan.Steps[i].Lossy = 0, nil, topology.GTIDSet{}, true
-		case Drained:
-			plan.Steps[i].Lenient = true
-		}
-	}
-	return plan
 }
 
 // follows reports whether the named server replicates from source at the moment. A promotion does not repoint slaves that do so already:
@@ -342,25 +247,18 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	if next == p.Chain.Master() {
 		next = "" // it is the master that failed or hands over
 	}
-	if next != "" && candidate.Standing == topology.In && isGoodAcker(p, next, master) && !p.Lags(next, master) && !p.Stuck(next) &&
-		!stays(next) {
-		return union(ackers, next), next, !follows(p, next, master)
+	then := p.WithChain(after)
+	may := func(name string) bool { return name != old.Name && !stays(name) && !hasOwnWrites(p, name, master) }
+	if arm, _ = then.BestAcker(topology.Ordinary, may); arm == "" {
+		oldAcks := old.Standing == topology.In && !p.Older(old.Name, master)
+		arm, _ = then.BestAcker(topology.Unfit, func(name string) bool { return may(name) && (name == next || !oldAcks) })
 	}
 	if facts, _ := p.Facts(next); next != "" && ((facts == nil || !p.Up(next)) && mayFollow(p.Chain, next, master) ||
 		follows(p, next, master)) {
 		ackers = union(ackers, next) // silent, and perhaps armed
 	}
-	if dump, ok := after.At(topology.Dump); ok && dump.Standing == topology.In && isGoodAcker(p, dump.Name, master) &&
-		!p.Lags(dump.Name, master) && !stays(dump.Name) {
-		return union(ackers, dump.Name), dump.Name, true
-	}
-	if next != "" && candidate.Standing == topology.In && p.Up(next) && p.Unable(next, topology.AsAcker) == nil && !stays(next) {
-		return union(ackers, next), next, !follows(p, next, master) // late, but the only one
-	}
-	if old.Standing != topology.In || p.Older(old.Name, master) { // else the old master acknowledges
-		if last := p.FallbackAcker(master, func(name string) bool { return !hasOwnWrites(p, name, master) }); last != "" {
-			return union(ackers, last), last, !follows(p, last, master)
-		}
+	if arm != "" {
+		return union(ackers, arm), arm, !follows(p, arm, master)
 	}
 	if len(ackers) == 0 && candidate.Name != "" {
 		ackers = []string{candidate.Name} // the first that returns acknowledges
@@ -368,17 +266,10 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 	return ackers, "", false
 }
 
-// isGoodAcker reports whether the server answers, meets the requirements of a semi-sync replica, and has no local writes that the next
-// master lacks.
-func isGoodAcker(p *topology.Assessment, name, master string) bool {
-	return p.Up(name) && !p.BarredUnder(master, name, topology.AsAcker) && !hasOwnWrites(p, name, master)
-}
-
-// hasOwnWrites reports whether the named server holds transactions that were written directly at a replica, and that the next master lacks.
+// hasOwnWrites reports whether the named server holds errant transactions that the next master lacks.
 func hasOwnWrites(p *topology.Assessment, name, master string) bool {
-	theirs, _ := p.Facts(name)
 	ours, _ := p.Facts(master)
-	return theirs != nil && ours != nil && !ours.Held().Contains(theirs.Held().Common(p.WrittenAtReplicas()))
+	return ours != nil && !ours.Held().Contains(p.HeldErrant(name))
 }
 
 // mayFollow reports whether a server without a recent probe might be a semi-sync replica of the next master. It might in three cases: (1)

@@ -63,6 +63,9 @@ func ackerChangeSteps(p *topology.Assessment, change topology.AckerChange) []Ste
 		for _, name := range change.Grow {
 			if s, _ := chain.Server(name); s.Standing != topology.Quarantined { // such a one has no proof to give
 				steps = append(steps, Step{Goal: Following, Server: name, Source: master})
+			} else if unlogged := p.Unlogged(name); !unlogged.Empty() {
+				steps = append(steps, Step{Goal: Skipped, Server: name, Floor: unlogged, Doubt: &topology.Suspicion{
+					Requirement: topology.ReqHasPurged, Why: "it lacks the rows of " + unlogged.String() + ", which " + master + " has in no binary log"}})
 			}
 			steps = append(steps, Step{Goal: Armed, Server: name, Source: master})
 		}

@@ -84,6 +84,7 @@ func init() { // not a literal, because reach functions refer to the table's use
 		{Freed, unblockLogins},
 		{Delayed, applyDelay},
 		{Dismissed, killDumpThreads},
+		{Skipped, skipUnlogged},
 	}
 }
 

@@ -167,6 +167,9 @@ func feedTarget(ctx context.Context, s stepContext) (string, error) {
 		if err := s.checkPromotable(s.fitness(s.step.Server, facts)); err != nil {
 			return "", err
 		}
+		if err := s.checkNoErrantRows(ctx, info, facts); err != nil {
+			return "", err
+		}
 		if own && !info.Vouches(facts) { // these are the facts by which its relay log is executed
 			in, own, notes = in-1, false, append(notes, info.Name+" "+info.Unvouched())
 			if in < s.step.Need {
@@ -177,6 +180,7 @@ func feedTarget(ctx context.Context, s stepContext) (string, error) {
 		missing := s.step.Floor.Minus(facts.Executed)
 		if missing.Empty() {
 			s.noteHighWater(facts.Executed)
+			s.noteUnaccounted(info, facts)
 			return strings.Join(notes, ", "), nil
 		}
 		short = fmt.Errorf("%s lacks %d transactions below the high-water mark: %s", s.step.Server, missing.Count(), missing)
@@ -184,9 +188,9 @@ func feedTarget(ctx context.Context, s stepContext) (string, error) {
 	return "", short
 }
 
-// checkPromotable returns an error if a requirement bars the target from being master, unless the operator accepted loss.
+// checkPromotable returns an error if a requirement bars the target from being master, unless the operator consented.
 func (s stepContext) checkPromotable(f *topology.Fitness) error {
-	if u := f.Barred(s.step.Server, topology.AsMaster); u != nil && !s.step.Lossy {
+	if u := f.Barred(s.step.Server, topology.AsMaster); u != nil && !s.step.Lossy && !s.agreedTo(s.step.Server) {
 		return errors.New(u.Refusal(s.step.Server, topology.AsMaster))
 	}
 	return nil
@@ -204,7 +208,7 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 		name := names[i]
 		note, vouches, err := feedFrom(ctx, s, target, name, len(names) > all, seen, fitness)
 		switch {
-		case (errors.Is(err, errApplierStuck) || errors.Is(err, errMissingRows)) && i < all:
+		case (errors.Is(err, errApplierStuck) || errors.Is(err, errMissingRows) || errors.Is(err, ErrErrant)) && i < all:
 			names = append(names, name) // others may have what it cannot give: it is asked again after them
 			continue
 		case ctx.Err() != nil:
@@ -277,12 +281,13 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 	if err != nil {
 		return "", err
 	}
-	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.TakenBack(theirs)).Minus(s.step.Except)
+	errant := s.errantOf(info, theirs.Drained()).Minus(ours.Executed)
+	more := theirs.Held().Minus(ours.Executed).Minus(s.chain.TakenBack(theirs)).Minus(errant)
 	if more.Empty() {
 		return "", nil
 	}
 	clear(seen) // the servers change from here on, and it takes its time
-	if u := cmp.Or(fitness.Untrusted(name), s.fitness(name, theirs).Untrusted(name)); u != nil {
+	if u := cmp.Or(fitness.Untrusted(name), s.fitness(name, theirs).Untrusted(name)); u != nil && !s.agreedTo(name) {
 		return "", fmt.Errorf("%w (%s)", errMissingRows, u)
 	}
 	if theirs.Link != nil && theirs.Link.SQLError != "" && !more.Minus(theirs.Executed).Empty() {
@@ -310,6 +315,9 @@ func copyFrom(ctx context.Context, s stepContext, target Server, info topology.S
 		if _, err := draining(ctx, survivor, timeout); err != nil {
 			return "", err
 		}
+	}
+	if err := checkHarmless(ctx, survivor, name, errant); err != nil { // auto-position would bring them too, after newer writes
+		return "", err
 	}
 	if ours.Source.Enabled && ours.SuperReadOnly { // it was the master a moment ago: its applier would wait for acknowledgements
 		if err := target.SetSourceSemiSync(ctx, 0); err != nil {

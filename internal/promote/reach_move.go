@@ -108,6 +108,9 @@ func (s stepContext) needsReceiver() bool {
 }
 
 // arms reports whether the plan makes the named server a semi-sync replica.
-func (p Plan) arms(name string) bool {
-	return slices.ContainsFunc(p.Steps, func(step Step) bool { return step.Goal == Armed && step.Server == name })
+func (p Plan) arms(name string) bool { return p.has(Armed, name) }
+
+// has reports whether the plan has a step with this goal at the named server.
+func (p Plan) has(goal Goal, name string) bool {
+	return slices.ContainsFunc(p.Steps, func(step Step) bool { return step.Goal == goal && step.Server == name })
 }

@@ -51,6 +51,17 @@ func attachQuarantined(ctx context.Context, s stepContext, server Server, facts 
 	return "follows " + source.Name + " although it is quarantined", server.Follow(ctx, source, s.chain.TLSFor(s.step.Server))
 }
 
+// skipUnlogged lets a quarantined server connect to a master that has transactions in no binary log, so that commits need not wait for
+// a clone. It returns a history message.
+func skipUnlogged(ctx context.Context, s stepContext) (string, error) {
+	server, facts, err := s.probe(ctx)
+	left := s.step.Floor.Minus(facts.Executed)
+	if err != nil || left.Empty() {
+		return "", err
+	}
+	return "it lacks the rows of " + left.String() + " until it is rebuilt", server.SkipGTIDs(ctx, left)
+}
+
 // releaseCommits unblocks commits that the present semi-sync replicas received before semi-sync was switched on there, and so never
 // acknowledge. It does nothing if no commit waits.
 func releaseCommits(ctx context.Context, s stepContext) (string, error) {
@@ -105,7 +116,7 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	_, target, err := s.lookup(s.step.Source)
+	heir, target, err := s.lookup(s.step.Source)
 	if err != nil {
 		return "", err
 	}
@@ -131,6 +142,13 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	unblocked, err := awaitTarget(ctx, target, facts.Executed, s.step.Within)
 	if err != nil {
 		return "", fmt.Errorf("%s catching up: %w", s.step.Source, err)
+	}
+	var theirs topology.Facts
+	if theirs.UUID, theirs.Executed, err = target.Position(ctx); err != nil {
+		return "", err
+	}
+	if err := checkHarmless(ctx, target, heir.Name, s.chain.Errant(heir, theirs, facts)); err != nil { // written since the plan was made
+		return "", err
 	}
 	s.noteHighWater(facts.Executed)
 	return joinNotes(ended, announced, unblocked), nil

@@ -155,6 +155,9 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 // message.
 func checkNotHeldElsewhere(ctx context.Context, s stepContext) (string, error) {
 	set, executed, err := s.retiredGTIDs(ctx, s.step.Server)
+	if !s.step.Floor.Empty() {
+		set = s.step.Floor
+	}
 	set = set.Minus(executed) // it does not give them again, as topology.Assessment.Reusable says
 	if err != nil || s.chain.Burning.Contains(set) {
 		return "", err

@@ -20,10 +20,10 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if s.plan.Kind.Promotes() {
-		return checkBurnedAreEmpty(ctx, s, server, facts.Executed.Common(info.ReusedGTIDs))
+	errant := s.errantOf(info, facts)
+	if !s.plan.Kind.Promotes() {
+		errant, err = errantAt(ctx, s, info, facts)
 	}
-	errant, err := errantAt(ctx, s, info, facts)
 	if err != nil || errant.Empty() {
 		return "", err
 	}
@@ -43,22 +43,6 @@ func classifyErrant(ctx context.Context, s stepContext) (string, error) {
 	}
 	s.note.Burned = errant
 	return fmt.Sprintf("%d transactions changed nothing", errant.Count()), nil
-}
-
-// checkBurnedAreEmpty returns an error if the next master has rows under the GTIDs in the set doubt, which are empty transactions on all
-// other servers. It does not need the old master. The string is a history message.
-func checkBurnedAreEmpty(ctx context.Context, s stepContext, server Server, doubt topology.GTIDSet) (string, error) {
-	if doubt.Empty() {
-		return "", nil
-	}
-	switch what, err := server.Change(ctx, doubt); {
-	case err != nil:
-		return "", err
-	case what != "":
-		return "", fmt.Errorf("%s has %s under %s, which all others took out of use", s.step.Server, what, doubt)
-	}
-	s.note.Burned = doubt
-	return fmt.Sprintf("%d transactions changed nothing", doubt.Count()), nil
 }
 
 // changeElsewhere names a data change that another replica has under these GTIDs, or returns "". Once the master has committed empty

@@ -84,7 +84,8 @@ func TestTargetWithReusedGTIDsIsCheckedForRows(t *testing.T) {
 	for what, b := range map[string]read{"": {looked: holder}, "a row": {looked: holder, change: "a row"}} {
 		note, err := Reach(t.Context(), readable{servers: map[string]read{"b": b}}, chain, Plan{Kind: Failover, Target: "b"},
 			Step{Goal: Harmless, Server: "b"})
-		assert.Equal(t, what != "", err != nil, err)
+		require.NoError(t, err)
+		assert.Equal(t, what != "", note.Errant.Equal(set))
 		assert.Equal(t, what == "", note.Burned.Equal(set))
 	}
 }
@@ -98,6 +99,6 @@ func TestFailoverChecksReusedGTIDsBeforeMakingTheTargetWritable(t *testing.T) {
 	plan := For(c, topology.Judge(c))
 	require.NotNil(t, plan)
 	asked := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Harmless && s.Server == plan.Target })
-	assert.Greater(t, asked, slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Fed }))
-	assert.Less(t, asked, plan.Commit)
+	assert.Greater(t, asked, slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Drained }))
+	assert.Less(t, asked, slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Fed }))
 }

@@ -49,14 +49,6 @@ func TestOperatorRequestsCheckTheServerRequirements(t *testing.T) {
 	assert.Len(t, plan.Loss.Reasons, 1)
 }
 
-func TestOperatorMayFailOverToTheLastResortServer(t *testing.T) {
-	c := cases(t)["master-dead/all-heirs-in-quarantine"]
-	heir, _ := c.Digest().Target()
-	plan, err := ForFailover(c, heir, "op", "", false)
-	require.NoError(t, err)
-	assert.Equal(t, heir, plan.Target)
-}
-
 func TestOldMasterAcknowledgesWhileTheSlaveIsDown(t *testing.T) {
 	c := cases(t)["healthy/all-well"]
 	c.Chain.Servers = c.Chain.Servers[:3]

@@ -103,6 +103,8 @@ func resumeUndo(c topology.Case, open Progress, failed string) (Course, string) 
 // operator's failover goes on until its target is recorded as having failed. failed is the step's error.
 func resumeFailover(c topology.Case, open Progress, failed string) (Course, string) {
 	p, plan := c.Digest(), open.Plan
+	used := union([]string{plan.Target}, p.Chain.Ackers...)
+	unread := func(name string) bool { return mustBeRead(p, name) && !plan.has(Harmless, name) }
 	switch {
 	case plan.Steps[open.Next].Goal == Killed:
 		return resumeFailedKill(c, plan, failed)
@@ -110,8 +112,10 @@ func resumeFailover(c topology.Case, open Progress, failed string) (Course, stri
 		return Abort, fmt.Sprintf("%s does not answer any more and was not fenced: it is judged as a dead master", plan.From)
 	case plan.Loss == nil && p.Barred(plan.Target, topology.AsMaster) != nil:
 		return Abort, "nothing was opened: " + p.WhyNotHeir(plan.Target)
-	case plan.Loss == nil && len(p.Restarted()) > 0 && whyNoFailover(p) != "":
+	case plan.Loss == nil && (len(p.Restarted()) > 0 || holdsErrant(p, used)) && whyNoFailover(p) != "":
 		return Abort, "nothing was opened: " + whyNoFailover(p)
+	case plan.Loss == nil && (p.HasErrantRows(plan.Target) || slices.ContainsFunc(used, unread)):
+		return Abort, "nothing was opened: " + failed // the next plan reads them, or has another target
 	case plan.Rule == topology.RuleOperator && !p.Missed(plan.From) && slices.Contains(p.Backoffs.FailedTargets, plan.Target):
 		return Abort, fmt.Sprintf("%s cannot be made ready (%s), and the old master %s is there: nothing was opened", plan.Target,
 			failed, plan.From)

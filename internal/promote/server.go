@@ -86,6 +86,8 @@ type Server interface {
 	// Burn commits an empty transaction for each GTID of the set that the server has
 	// not executed. The server must be writable. It returns ErrNotYet if some are left at the timeout.
 	Burn(ctx context.Context, set topology.GTIDSet) error
+	// SkipGTIDs adds a set of which the server has executed nothing to gtid_purged. The server may be read-only.
+	SkipGTIDs(ctx context.Context, set topology.GTIDSet) error
 	// Change reads the transactions of the set from the server's binary log and names
 	// the first that may have changed rows or definitions, or that the log does not hold
 	// any more; empty when none has. An error says that the log could not be read.

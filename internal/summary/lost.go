@@ -76,6 +76,9 @@ func (s Situation) lostNow() (claim topology.Claim, found bool) {
 	protection, _ := s.Seen.LastProtection()
 	heir, _ := s.Seen.Target()
 	switch missing := s.Seen.HeldNowhere(); {
+	case s.failoverDue() && s.Seen.Chain.Policy.Durability == topology.SemiSync && s.Seen.ConsentNeeded() != "":
+		return topology.Claimf(topology.Unknown, "The servers that answer have every acknowledged transaction, but may have other rows "+
+			"than %s.", master), true
 	case s.failoverDue() && !missing.Empty():
 		return topology.Claimf(topology.Unknown, "No server that answers has %s that %s had committed.",
 			plural(missing.Count(), "transaction"), master), true
@@ -96,6 +99,8 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 		return lossAfterManualMove(plan.Target)
 	case plan.Kind != promote.Failover:
 		return topology.Claimf(topology.No, "%s becomes the master only when it has every write.", plan.Target)
+	case plan.Loss != nil && plan.Loss.Kept:
+		return keptByConsent(plan.Target, plan.Actor, plan.Loss)
 	case plan.Loss != nil:
 		return topology.Claimf(topology.Unknown, "%s has accepted that the failover may lose writes.", plan.Actor)
 	case plan.Protection == nil:
@@ -104,6 +109,19 @@ func LossOfOpenPlan(plan promote.Plan) topology.Claim {
 		return topology.Claimf(topology.Unknown, "The last writes may be on %s alone: %s.", plan.From, plan.Protection.Why)
 	}
 	return topology.Claimf(topology.No, "%s becomes the master only when it has every acknowledged write.", plan.Target)
+}
+
+// keptByConsent returns the answer about a forced failover to target that keeps every acknowledged transaction.
+func keptByConsent(target, actor string, loss *promote.Loss) topology.Claim {
+	if len(loss.Stakes) == 0 {
+		return topology.Claimf(topology.No, "%s has every acknowledged write.", target)
+	}
+	var servers []string
+	for _, stake := range loss.Stakes {
+		servers = append(servers, stake.Server)
+	}
+	return topology.Claimf(topology.Unknown, "%s has every acknowledged transaction, but rows may be wrong: %s accepted the errant or "+
+		"doubted data of %s.", target, actor, strings.Join(servers, ", "))
 }
 
 // protectionNotRecorded explains why it is not known whether an old failover lost writes.
@@ -165,7 +183,10 @@ func (past history) lostBy(e *journal.Entry) topology.Claim {
 
 // wasUnprotected reports whether a failed master may have acknowledged writes that no other server received.
 func wasUnprotected(e *journal.Entry) bool {
-	return e.Loss != nil || e.Protection != nil && !e.Protection.Held
+	if e.Loss != nil {
+		return !e.Loss.Kept
+	}
+	return e.Protection != nil && !e.Protection.Held
 }
 
 // lostInFailover says whether the failover e lost writes.
@@ -188,6 +209,8 @@ func (past history) lostInFailover(e *journal.Entry) topology.Claim {
 	saving, back := past.savedAfter(e), past.rejoinEntry(e)
 	var claim topology.Claim
 	switch {
+	case e.Loss != nil && e.Loss.Kept:
+		claim = keptByConsent(e.To, e.Actor, e.Loss)
 	case !missing.Empty():
 		claim = topology.Claimf(topology.Yes, "%s lacks at least %s that %s had committed (%s). %s", e.To,
 			plural(missing.Count(), "transaction"), e.From, missing, why)

@@ -18,6 +18,11 @@ func (s Situation) taskForLostMaster() Task {
 		return requestTask(r, "Bring %[2]s or %[3]s back. If mysqld on %[3]s will never run again, let the failover go on without it: %[1]s.",
 			chain.Master(), r.Server)
 	}
+	if r := s.firstAccepted(promote.Request{Verb: promote.VerbFailover, AcceptLoss: true}); r != nil && s.Seen.ConsentNeeded() != "" {
+		t := commandTask("explain "+chain.Product, "Bring %[2]s back; %[1]s says why the failover waits.", chain.Master())
+		t.Request, t.Text = r, t.Text+fmt.Sprintf(" If that is impossible, see which rows a failover puts at stake: %q.", r.DryRun())
+		return t
+	}
 	t := commandTask("explain "+chain.Product, "Bring back %[2]s or the servers that %[1]s names.", chain.Master())
 	if t.Request = s.firstAccepted(promote.Request{Verb: promote.VerbFailover, AcceptLoss: true}); t.Request != nil {
 		t.Text += fmt.Sprintf(" If that is impossible, see what a failover would lose: %q.", t.Request.DryRun())

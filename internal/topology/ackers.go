@@ -58,7 +58,8 @@ func (p *Assessment) reliefAcker() string {
 	if len(fit) == len(p.Chain.Ackers) || len(p.ActiveAckers(fit, nil)) >= p.Chain.AcksNeeded() {
 		return ""
 	}
-	return p.bestAcker(func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersAstray, name) })
+	relief, _ := p.BestAcker(Ordinary, func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersAstray, name) })
+	return relief
 }
 
 // isLiveAcker reports whether the semi-sync replica answers and is up to date, so that it acknowledges now or in a moment. An unreachable
@@ -134,8 +135,8 @@ func (p *Assessment) rescueChange() (AckerChange, string) {
 	if acker := p.slowestTransfer(); acker != nil {
 		return p.rescueFromTransfer(acker)
 	}
-	if stand := p.extraAcker(); stand != "" {
-		return AckerChange{Grow: []string{stand}, Acks: need}, p.describeAckerLoss(live, need, stalled, stand+" takes over acknowledging")
+	if stand, does := p.standIn(Ordinary, ""); stand != "" {
+		return AckerChange{Grow: []string{stand}, Acks: need}, p.describeAckerLoss(live, need, stalled, stand+" "+does)
 	}
 	if p.Chain.Alone() {
 		return AckerChange{}, ""
@@ -155,17 +156,12 @@ func (p *Assessment) rescueChange() (AckerChange, string) {
 	if live > 0 && live < need {
 		return AckerChange{Acks: live}, p.describeAckerLoss(live, need, stalled, "no server can take over, so it waits for fewer")
 	}
-	if last := p.lateAcker(); last != "" && (live == 0 || stalled) {
-		then := last + " receives again and acknowledges, because no other server can; its applier stays as it is"
-		return AckerChange{Grow: []string{last}, Acks: need}, p.describeAckerLoss(live, need, stalled, then)
+	limit := Unfit
+	if live == 0 {
+		limit = Untrusted
 	}
-	if last := p.barredAcker(); last != "" && (live == 0 || stalled) {
-		then := fmt.Sprintf("%s acknowledges because no other server can, in spite of %s", last, p.Barred(last, AsAcker))
-		return AckerChange{Grow: []string{last}, Acks: need}, p.describeAckerLoss(live, need, stalled, then)
-	}
-	if last := p.quarantinedAcker(); live == 0 && last != "" {
-		return AckerChange{Grow: []string{last}, Acks: need},
-			p.describeAckerLoss(live, need, stalled, last+" acknowledges although it is quarantined, because no other server can")
+	if last, does := p.standIn(limit, ""); last != "" && (live == 0 || stalled) {
+		return AckerChange{Grow: []string{last}, Acks: need}, p.describeAckerLoss(live, need, stalled, last+" "+does)
 	}
 	return AckerChange{}, ""
 }
@@ -275,14 +271,16 @@ func (p *Assessment) DropAcker(name string) (AckerChange, bool) {
 	if left >= change.Acks {
 		return change, true
 	}
-	stand := p.substituteAcker(name)
-	if stand == "" && !p.mayAck(name) { // one that fails a requirement is no worse, and lets this one be cured
-		stand = p.barredAcker()
+	limit := Ordinary
+	switch {
+	case left == 0 && p.IsStopping(name): // whoever would take over after the stop does so before it
+		limit = Untrusted
+	case !p.mayAck(name): // one that fails a requirement is no worse, and lets this one be cured
+		limit = Unfit
+	case left == 0:
+		limit = Makeshift
 	}
-	if stand == "" && left == 0 {
-		stand = p.spareFallback()
-	}
-	if stand != "" {
+	if stand, _ := p.standIn(limit, name); stand != "" {
 		change.Grow, change.Acks = []string{stand}, min(change.Acks, left+1) // a server that does not keep up is not counted
 		return change, true
 	}

@@ -84,7 +84,7 @@ func (p *Assessment) feeders(target *serverState) []*serverState {
 	for _, s := range p.Chain.Servers {
 		o := p.seen[s.Name]
 		if s.Standing == In && s.Name != p.master.Name && o != target && o.up() && o.facts != nil && p.Untrusted(s.Name) == nil &&
-			o.facts.Purged.Minus(target.facts.Held()).Empty() {
+			!p.HasErrantRows(s.Name) && o.facts.Purged.Minus(target.facts.Held()).Empty() {
 			out = append(out, o)
 		}
 	}

@@ -41,7 +41,7 @@ func (p *Assessment) manualGraceEnd(s *serverState) (until time.Time, ok bool) {
 // masterClosedByHand matches a master that an operator made read-only, for as long as failoverd leaves it read-only (ManualGrace).
 func masterClosedByHand(p *Assessment) (ruleMatch, bool) {
 	mf := p.masterFacts()
-	if mf == nil || mf.Open() || mf.Link != nil {
+	if mf == nil || mf.Open() || mf.Link != nil || p.closedForClone() {
 		return ruleMatch{}, false
 	}
 	until, ok := p.manualGraceEnd(p.seen[p.master.Name])

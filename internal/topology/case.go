@@ -64,6 +64,8 @@ type Assessment struct {
 	master Server
 	// seen has the state of every server, in rotation or not, by name.
 	seen map[string]*serverState
+	// consented is true in the result of WithConsent.
+	consented bool
 }
 
 // serverState is one server's state, merged from the fresh views of all watchers.
@@ -328,9 +330,9 @@ func (p *Assessment) replicasLostMaster(timeout Duration) (bool, string) {
 // rotation holds.
 func (p *Assessment) missingEverywhere() GTIDSet {
 	var held GTIDSet
-	last := p.NeedsServerOutOfRotation()
 	for _, s := range p.seen {
-		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || (last && p.Sound(s.server.Name))) {
+		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || p.mayRejoinAsMaster(s)) &&
+			!p.HasErrantRows(s.server.Name) {
 			held = held.Union(s.facts.Held())
 		}
 	}

@@ -353,7 +353,7 @@ func (c Chain) Promoted(target string, oldMaster Standing, why string) Chain {
 	for _, s := range c.Servers {
 		switch {
 		case s.Name == target:
-			s.Seat = Master
+			s.Seat, s.Standing, s.Why = Master, In, ""
 		case s.Seat == Master:
 			s.Seat, s.Standing, s.Why = Slave, oldMaster, why
 			tail = s

@@ -48,7 +48,7 @@ func (p *Assessment) silentCover() ackerCover {
 		return c
 	}
 	if c.acks = need; whole < need {
-		c.spare = p.bestAcker(fresh)
+		c.spare, _ = p.BestAcker(Ordinary, fresh)
 	}
 	return c
 }

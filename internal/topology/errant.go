@@ -20,9 +20,7 @@ func (c Chain) Errant(s Server, facts, master Facts) GTIDSet {
 // Surplus returns the transactions in the server's relay log that would be errant once executed. facts and master are the probes of s and
 // of the master.
 func (c Chain) Surplus(s Server, facts, master Facts) GTIDSet {
-	drained := facts
-	drained.Executed = facts.Held()
-	return c.Errant(s, drained, master).Minus(facts.Executed)
+	return c.Errant(s, facts.Drained(), master).Minus(facts.Executed)
 }
 
 // UnsavedError reports that some errant transactions could not be saved, because no binary log has them. The rest were saved.

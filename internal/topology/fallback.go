@@ -64,29 +64,6 @@ func (p *Assessment) Promoted(target string, oldMaster Standing, why string) Cha
 	return chain.Promoted(target, oldMaster, why)
 }
 
-// FallbackAcker returns a server of an older MySQL series that can be master's semi-sync replica as a last resort, or "". may filters the
-// servers. It prefers one that already replicates from master.
-func (p *Assessment) FallbackAcker(master string, may func(name string) bool) (best string) {
-	source, _ := p.Chain.Server(master)
-	for _, s := range p.Chain.Servers {
-		if !p.Older(s.Name, master) || !p.isReadyReplica(s) || p.barredIgnoringSeries(s.Name, AsAcker) || !may(s.Name) {
-			continue
-		}
-		switch seen := p.seen[s.Name]; {
-		case p.follows(seen, source):
-			return s.Name
-		case best == "" && !seen.pinnedToSource():
-			best = s.Name
-		}
-	}
-	return best
-}
-
-// spareFallback returns a replica with an older MySQL series that could be added to the master's semi-sync replicas, or "".
-func (p *Assessment) spareFallback() string {
-	return p.FallbackAcker(p.master.Name, func(name string) bool { return !p.Chain.IsAcker(name) && !p.inBackoff(RuleAckersLost, name) })
-}
-
 // intendedSource returns the server that the named one should replicate from. That is its usual source, with one exception: a replica of an
 // older MySQL series whose applier has stopped replicates from the candidate. Under the master it could receive transactions that it cannot
 // pass on, and then could not acknowledge for the next master.

@@ -24,12 +24,17 @@ func TestReplicaWithStoppedApplierIsNotTriedAsAFasterSemiSyncReplica(t *testing.
 }
 
 func TestReplicaWithABadNetworkIsNotTheFirstChoiceForSemiSync(t *testing.T) {
-	assert.Equal(t, "d", changed(t).extraAcker(), "the dump slave follows the master already")
-	assert.Equal(t, "c", changed(t, at("d", func(f *Facts) { f.Link.Silence = Duration(4 * time.Second) })).extraAcker())
+	assert.Equal(t, "d", standInOf(changed(t)), "the dump slave follows the master already")
+	assert.Equal(t, "c", standInOf(changed(t, at("d", func(f *Facts) { f.Link.Silence = Duration(4 * time.Second) }))))
 }
 
 func TestSlaveTakesOverSemiSyncFromItsLaggingSource(t *testing.T) {
 	committed := at("a", func(f *Facts) { f.Executed = f.Executed.Union(GTIDSpan(uuidOf(9), 1, 5*MaxAckerBacklog)) })
 	change, why := changed(t, committed, missed("bd", Refused, time.Second)).rescueChange()
 	assert.Equal(t, []string{"c"}, change.Grow, why)
+}
+
+func standInOf(p *Assessment) string {
+	name, _ := p.standIn(Ordinary, "")
+	return name
 }

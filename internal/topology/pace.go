@@ -108,7 +108,7 @@ func (p *Assessment) AtLongTransaction(name string) bool {
 // FailoverTime estimates how long writes would stop if the master's mysqld died now, and names the server that causes most of the wait.
 // server is empty if no server can be promoted, or its facts are not recent.
 func (p *Assessment) FailoverTime() (took Duration, server string) {
-	heir, _ := p.bestHeir()
+	heir, _ := p.chooseTarget()
 	if heir == nil || !heir.hasRecentFacts() || heir.facts.Link == nil || p.masterFacts() == nil {
 		return 0, ""
 	}

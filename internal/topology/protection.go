@@ -79,6 +79,9 @@ func (p *Assessment) acksOutsideSet(name string) bool {
 func (p *Assessment) ackerLinkGap() string {
 	proved := 0
 	for _, name := range p.Chain.Ackers {
+		if s := p.seen[name]; s != nil && s.server.Standing == Quarantined && p.isLastAcker(name) {
+			return "acker " + name + " is quarantined, and no other server can acknowledge"
+		}
 		if s := p.seen[name]; s.hasRecentFacts() && s.facts.ReplicaSemiSync && p.sourceOf(s.facts) == p.byName(p.master.Name) &&
 			s.facts.Link.IO == On {
 			proved++

@@ -6,41 +6,6 @@ import (
 	"time"
 )
 
-// extraAcker returns the best server to add to the master's semi-sync replicas, or "".
-func (p *Assessment) extraAcker() string { return p.substituteAcker("") }
-
-// substituteAcker returns the best server to take over acknowledging from the leaving one, or "".
-func (p *Assessment) substituteAcker(leaving string) string {
-	return p.bestAcker(func(name string) bool {
-		return name != leaving && (!p.Chain.IsAcker(name) || !p.isLiveAcker(name)) && !p.inBackoff(RuleAckersLost, name)
-	})
-}
-
-// bestAcker returns the best new semi-sync replica among the servers for which may returns true, or "".
-func (p *Assessment) bestAcker(may func(name string) bool) string {
-	best, bestRank := "", 0
-	for _, s := range p.Chain.Servers {
-		if !p.canAck(s) || !may(s.Name) {
-			continue
-		}
-		rank := map[Seat]int{Candidate: 3, Slave: 2, Dump: 1}[s.Seat]
-		if p.hearsMaster(p.seen[s.Name]) {
-			rank += 3
-		}
-		link := p.seen[s.Name].facts.Link
-		if link == nil || !link.HoldsBack() && link.SQLError == "" && link.Drain < p.Chain.Policy.slowFailover() {
-			rank += 6 // else a failover would wait for its relay log
-		}
-		if p.weakness(s.Name, AsAcker) == nil {
-			rank += 12
-		}
-		if rank > bestRank {
-			best, bestRank = s.Name, rank
-		}
-	}
-	return best
-}
-
 // hearsMaster reports whether the replica receives from the master and has missed no heartbeat. A missed one may mean a bad network: the
 // receiver then keeps reconnecting, and cannot be stopped meanwhile.
 func (p *Assessment) hearsMaster(s *serverState) bool {

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -109,7 +110,7 @@ func masterBelowHighWater(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	why := fmt.Sprintf("%s lacks %d transactions that it had committed: %s", p.master.Name, missing.Count(), missing)
-	if absent := p.tooFewToRevoke(); absent != "" {
+	if absent := cmp.Or(p.ConsentNeeded(), p.tooFewToRevoke()); absent != "" {
 		why += "; " + absent
 	} else if silent := p.unprobedServers(); len(silent) > 0 {
 		why += ". They may be at " + joinNames(silent)

@@ -140,6 +140,10 @@ func ifMasterDead(when func(*Assessment) (ruleMatch, bool)) func(*Assessment) (r
 func noTarget(p *Assessment) (ruleMatch, bool) {
 	target, why := p.chooseTarget()
 	cause := cmp.Or(p.whyAcksUnreachable(), p.missingAckers(), why)
+	if why != "" {
+		consent := p.ConsentNeeded()
+		why, cause = cmp.Or(consent, why), cmp.Or(consent, cause)
+	}
 	if _, _, confirmed := p.masterDeath(); why == "" && !confirmed {
 		cause = "no replica of " + p.master.Name + " answers, which could confirm that it is dead"
 		why = "only a direct replica can confirm that it is dead. Otherwise " + target.server.Name + " could be promoted"
@@ -157,8 +161,11 @@ func noCompleteTarget(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{}, false
 	}
 	missing := p.missingEverywhere()
-	return ruleMatch{why: fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s", missing.Count(),
-		p.master.Name, missing)}, !missing.Empty()
+	if missing.Empty() {
+		return ruleMatch{}, false
+	}
+	return ruleMatch{why: cmp.Or(p.ConsentNeeded(), fmt.Sprintf("no server that answers holds %d transactions that %s had committed: %s",
+		missing.Count(), p.master.Name, missing))}, true
 }
 
 // inHoldDown reports whether the last failover was less than Policy.HoldDown ago.

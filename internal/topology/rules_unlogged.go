@@ -18,10 +18,9 @@ type Difference struct {
 // a dump that sets gtid_purged. An ordinary purge removes only the oldest transactions. So the replica is not merely late if it has a
 // later transaction, or if it has never seen their server UUID.
 func (s checkTarget) missingUnlogged() (never GTIDSet) {
-	chain, link := s.fitness.chain, s.facts.Link
+	chain := s.fitness.chain
 	master := s.fitness.byName(chain.Master())
-	if link == nil || link.IO != On || master == nil || master.server == s.server || s.server.Standing != In ||
-		s.facts.Executed.Contains(master.facts.Purged) {
+	if master == nil || master.server == s.server || s.facts.Executed.Contains(master.facts.Purged) {
 		return never
 	}
 	mf, held, outOfOrder := master.facts, s.facts.Held(), chain.Burned.Union(chain.Burning).Union(chain.Retired)
@@ -38,8 +37,20 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 	return never
 }
 
+// Unlogged returns the transactions that the named replica lacks although it has the rest of the chain's data, because the master has them
+// in no binary log.
+func (p *Assessment) Unlogged(name string) GTIDSet {
+	if !p.hasChainData(p.seen[name]) {
+		return GTIDSet{}
+	}
+	return p.byName(name).missingUnlogged()
+}
+
 // describeUnlogged describes the transactions that the replica will never get because the master has them in no binary log, or returns "".
 func (s checkTarget) describeUnlogged() string {
+	if link := s.facts.Link; link == nil || link.IO != On || s.server.Standing != In {
+		return "" // the rules for a replica that is left behind apply
+	}
 	if set := s.missingUnlogged(); !set.Empty() {
 		return fmt.Sprintf("it lacks %d transactions that master %s has in no binary log: %s", set.Count(), s.fitness.chain.Master(), set)
 	}

@@ -6,15 +6,18 @@ import "fmt"
 // empty transaction for each. It allows for a day of one watcher's write probes at a master that is cut off and acknowledges alone.
 const maxErrantToRead = 100_000
 
-// unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions. It is empty
-// once a read found such a change. A read gives one result for a whole set: if the master has part of that set by now, the rest may be
-// harmless.
+// unreadErrant returns the server's errant transactions that must still be read to see whether they change rows or definitions.
 func (p *Assessment) unreadErrant(s *serverState) GTIDSet {
-	errant, known := p.errantAt(s), s.server.Real
-	if errant.Count() > maxErrantToRead || !errant.Common(known).Empty() && known.Minus(errant).Empty() {
-		return GTIDSet{}
+	if errant := p.errantAt(s); !s.server.changedRows(errant) {
+		return errant
 	}
-	return errant
+	return GTIDSet{}
+}
+
+// changedRows reports whether these errant transactions of the server are known to change rows or definitions. A read gives one result
+// for a whole set: if the master has part of that set by now, the rest may be harmless.
+func (s Server) changedRows(errant GTIDSet) bool {
+	return errant.Count() > maxErrantToRead || !s.Real.Empty() && errant.Contains(s.Real)
 }
 
 // serverStray matches a replica with errant transactions that must still be read to see whether they are harmless.

@@ -24,22 +24,6 @@ func TestErrantTransactionsAreRecheckedOnceTheMasterHasSomeOfThem(t *testing.T) 
 	}
 }
 
-// A server that flushed its logs holds the chain's data as before, also in quarantine.
-func TestHarmlessErrantTransactionsDoNotBlockPromotion(t *testing.T) {
-	c := caseOf(t, "master-dead/refused-and-lost-by-its-replicas")
-	for i, s := range c.Chain.Servers {
-		if s.Name == "b" {
-			c.Chain.Servers[i].Standing = Quarantined
-		}
-	}
-	facts, _ := c.Digest().Facts("b")
-	require.True(t, c.Digest().Sound("b"))
-	c.Chain.Burning = facts.Held()
-	assert.True(t, c.Digest().Sound("b"), "they changed nothing")
-	c.Chain.Retired = c.Chain.Burning
-	assert.False(t, c.Digest().Sound("b"), "it may hold rows under what is taken out of use")
-}
-
 // Reading what a replica holds takes a login at the master.
 func TestBlockedLoginsAreRepairedBeforeErrantTransactions(t *testing.T) {
 	c := caseOf(t, "logins-blocked/create-user-waits-for-a-dead-candidate")

@@ -38,20 +38,9 @@ func (s Server) promoteRank() int {
 	return 0
 }
 
-// chooseTarget returns the server to promote, out of rotation as a last resort, or why there is none.
-func (p *Assessment) chooseTarget() (*serverState, string) {
-	s, why := p.bestHeir()
-	if s == nil && p.masterGone() {
-		if last := p.lastResortHeir(); last != nil {
-			return last, ""
-		}
-	}
-	return s, why
-}
-
-// bestHeir returns the best server in rotation to promote, or why there is none. It must answer, meet the requirements and be able to get
+// chooseTarget returns the best server to promote, or why there is none. It must answer, meet the requirements and be able to get
 // every acknowledged write.
-func (p *Assessment) bestHeir() (*serverState, string) {
+func (p *Assessment) chooseTarget() (*serverState, string) {
 	if why := p.tooFewToRevoke(); why != "" {
 		return nil, why
 	}
@@ -81,8 +70,10 @@ func (p *Assessment) bestHeir() (*serverState, string) {
 func (p *Assessment) WhyNotHeir(name string) string {
 	s := p.seen[name]
 	switch u := p.Barred(name, AsMaster); {
-	case s.server.Standing != In:
+	case s.server.Standing != In && !p.mayRejoinAsMaster(s):
 		return fmt.Sprintf("%s %s is %s", s.server.Seat, name, s.server.Standing)
+	case p.HasErrantRows(name):
+		return fmt.Sprintf("%s %s has errant rows", s.server.Seat, name)
 	case u != nil:
 		return fmt.Sprintf("%s %s may not be master (%s)", s.server.Seat, name, u)
 	case !s.up() || s.facts == nil:
@@ -96,12 +87,13 @@ func (p *Assessment) drawback(s *serverState) int {
 	name := s.server.Name
 	late, failed := p.Stuck(name) || s.delayed(), slices.Contains(p.Backoffs.FailedTargets, name)
 	worstFirst := []bool{
-		s.hasReusedGTIDs() || late && failed,
+		late && failed,
 		p.wouldStrand(name),
 		late,   // its applier may go on when it is started again
 		failed, // it could not be made ready a moment ago
 		p.IsFallback(name),
-		!p.WrittenAtReplicas().Common(s.facts.Held()).Empty(),
+		s.server.Standing != In,
+		!p.HeldErrant(name).Empty(), // they have to be read first
 		p.weakness(name, AsMaster) != nil && s.server.Relaxed == "",
 		p.WouldReuseGTIDs(name), // it has to take GTIDs out of use first, which takes a moment longer
 	}
@@ -109,34 +101,6 @@ func (p *Assessment) drawback(s *serverState) int {
 		return len(worstFirst) - i
 	}
 	return 0
-}
-
-// WrittenAtReplicas returns the transactions that were committed directly on replicas in rotation, and that the master lacked when it was
-// last seen. The master acknowledged none of them.
-func (p *Assessment) WrittenAtReplicas() (set GTIDSet) {
-	master := p.seen[p.master.Name].facts
-	if master == nil || master.Link != nil || !master.Executed.Contains(p.Chain.knownOnMaster()) || master.UUID != p.master.UUID {
-		return set
-	}
-	for _, s := range p.Chain.Servers {
-		if f := p.seen[s.Name].facts; f != nil && s.Standing == In && s.Name != p.master.Name {
-			set = set.Union(f.Executed.OfServer(f.UUID).Minus(master.Executed))
-		}
-	}
-	return set.Minus(p.Chain.Burning).Minus(p.Chain.Burned)
-}
-
-// hasReusedGTIDs reports whether the server holds unchecked GTIDs that the chain filled with empty transactions while it was unreachable.
-// If those GTIDs have rows at the server, it would as master have data that no other server has.
-func (s *serverState) hasReusedGTIDs() bool {
-	return !s.facts.Held().Common(s.server.ReusedGTIDs).Empty()
-}
-
-// HasReusedGTIDs reports whether the named server holds GTIDs that the chain filled with empty transactions while it was unreachable. Those
-// GTIDs must be checked for rows before the server becomes writable.
-func (p *Assessment) HasReusedGTIDs(name string) bool {
-	s := p.seen[name]
-	return s != nil && s.facts != nil && s.hasReusedGTIDs()
 }
 
 // tooFewToRevoke returns why a failover could not stop enough semi-sync replicas to be sure of every acknowledged write, or "" if it could.
@@ -190,9 +154,14 @@ func (p *Assessment) whyCannotCatchUp(s *serverState) string {
 			continue
 		}
 		gone := p.Chain.TakenBack(*a.facts)
-		missing := a.facts.Held().Minus(s.facts.Held()).Minus(gone)
+		if p.consented { // the target skips them
+			gone = gone.Union(p.HeldErrant(acker))
+		}
+		missing := a.facts.Held().Minus(s.facts.Held()).Minus(gone).Minus(p.HeldErrant(acker))
 		switch {
 		case missing.Empty():
+		case p.HasErrantRows(acker) && !missing.Minus(p.feedableGTIDs(s)).Empty():
+			return fmt.Sprintf("%s lacks %d transactions that only acker %s has, besides errant rows", s.server.Name, missing.Count(), acker)
 		case p.Untrusted(acker) != nil && !missing.Minus(p.feedableGTIDs(s)).Empty():
 			return fmt.Sprintf("%s lacks %d transactions that acker %s cannot pass on (%s)", s.server.Name, missing.Count(), acker,
 				p.Untrusted(acker))
@@ -274,28 +243,6 @@ func (p *Assessment) Target() (string, string) {
 		return "", why
 	}
 	return s.server.Name, ""
-}
-
-// MostCompleteHeir chooses the target of a failover that accepts loss: the reachable candidate or slave with the most transactions. It
-// prefers one in rotation that meets the requirements, then one that does not, then a quarantined one with sound data. It is "" if none
-// answers.
-func (p *Assessment) MostCompleteHeir() string {
-	best, most, bestRank := "", int64(0), -1
-	for _, heir := range p.Chain.heirs() {
-		s, rank := p.seen[heir.Name], 0
-		switch {
-		case !s.up() || !p.Sound(heir.Name) || p.Unable(heir.Name, AsMaster) != nil:
-			continue
-		case heir.Standing == In && p.Barred(heir.Name, AsMaster) == nil:
-			rank = 2
-		case heir.Standing == In:
-			rank = 1
-		}
-		if n := s.facts.Held().Count(); rank > bestRank || rank == bestRank && n > most {
-			best, most, bestRank = heir.Name, n, rank
-		}
-	}
-	return best
 }
 
 // candidateFor returns the slave that should be the candidate (the standby master) for this master, by what the journal knows.

@@ -27,7 +27,7 @@ func TestServerWithReusedGTIDsIsPromotedLast(t *testing.T) {
 	doubt("c")
 	target, _ = c.Digest().Target()
 	assert.Equal(t, "b", target)
-	assert.True(t, c.Digest().HasReusedGTIDs("b"))
+	assert.False(t, c.Digest().HeldErrant("b").Empty(), "the plan reads them first")
 }
 
 // TestGTIDReuseIsCheckedAgainstTheServersNewUUID: it lost its disk, wrote under a new UUID and was rebuilt. The journal may
@@ -63,7 +63,7 @@ func TestPromotionTargetMayLackTransactionsCutFromAReplicasBinlog(t *testing.T) 
 	c.Chain.Ackers = []string{"b", "c"}
 	facts, _ := c.Digest().Facts("b")
 	own := MustGTIDSet(facts.UUID + ":1")
-	facts.Executed, facts.Purged = facts.Executed.Union(own), facts.Purged.Union(own)
+	facts.Executed, facts.Purged = facts.Executed.Union(own).Union(GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 101)), facts.Purged.Union(own)
 	assert.Contains(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]), "has purged")
 	c.Chain.Retired = own
 	assert.Empty(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]))

@@ -71,7 +71,7 @@ func (p *Assessment) overtook(s, acker *serverState) bool {
 // rescueFromTransfer returns the change that adds a semi-sync replica which already has the large transaction that acker is still
 // receiving. The string is the reason for the change.
 func (p *Assessment) rescueFromTransfer(acker *serverState) (AckerChange, string) {
-	stand := p.bestAcker(func(name string) bool {
+	stand, _ := p.BestAcker(Ordinary, func(name string) bool {
 		return !p.Chain.IsAcker(name) && p.overtook(p.seen[name], acker) && !p.inBackoff(RuleAckersLost, name)
 	})
 	if stand == "" {
@@ -93,7 +93,7 @@ func ackerSlow(p *Assessment) (ruleMatch, bool) {
 	if acker == nil || p.Stalled() < trialAfter || slices.Contains(p.Backoffs.AckerTried, p.master.Name) {
 		return ruleMatch{}, false
 	}
-	other := p.bestAcker(func(name string) bool {
+	other, _ := p.BestAcker(Ordinary, func(name string) bool {
 		if link := p.seen[name].facts.Link; link != nil && link.ApplierStopped() { // the plan would start it
 			return false
 		}

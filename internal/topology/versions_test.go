@@ -69,10 +69,10 @@ func TestReplicaWithOlderMySQLIsTheLastChoiceForSemiSync(t *testing.T) {
 	assert.Equal(t, "b", versionsAre(healthy, "8.4.3", "8.4.3", "8.0.41", "8.0.41").SourceFor("c").Name, "so may a")
 
 	lost := caseOf(t, "ackers-lost/candidate-silent")
-	first := versionsAre(lost, "8.4.3", "8.4.3", "8.4.3", "8.4.3").extraAcker()
+	first := standInOf(versionsAre(lost, "8.4.3", "8.4.3", "8.4.3", "8.4.3"))
 	other := map[string]string{"c": "d", "d": "c"}[first]
 	versions := map[string]string{"a": "8.4.3", "b": "8.4.3", first: "8.0.41", other: "8.4.3"}
-	assert.Equal(t, other, versionsAre(lost, versions["a"], versions["b"], versions["c"], versions["d"]).extraAcker())
+	assert.Equal(t, other, standInOf(versionsAre(lost, versions["a"], versions["b"], versions["c"], versions["d"])))
 }
 
 func TestVersionMixListsEachMySQLSeries(t *testing.T) {

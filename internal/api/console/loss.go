@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // DescribeLoss describes the data that a failover or a rebuild may lose, a sentence for each kind. from is the old master.
@@ -14,6 +15,37 @@ func DescribeLoss(from string, loss *promote.Loss) []string {
 	if len(loss.Reasons) > 0 && from == "" { // of a rebuild
 		return loss.Reasons
 	}
+	if loss.Kept {
+		return append([]string{fmt.Sprintf("no transaction that %s acknowledged is lost", from)}, describeStakes(loss.Stakes)...)
+	}
+	return append(describeMissing(from, loss), describeStakes(loss.Stakes)...)
+}
+
+// describeStakes says what follows from the use of quarantined and doubted servers.
+func describeStakes(stakes []topology.Stake) (out []string) {
+	for _, s := range stakes {
+		if !s.Errant.Empty() {
+			fate := "become part of the chain. At the other servers they come after newer writes, and overwrite them"
+			if s.Skipped {
+				fate = "do not reach the new master. They are saved before " + s.Server + " is rebuilt"
+			}
+			out = append(out, fmt.Sprintf("the errant transactions of %s (%s) %s", s.Server, s.Errant, fate))
+		}
+		for _, rows := range s.Rows {
+			out = append(out, "errant at "+s.Server+": "+rows)
+		}
+		if s.Doubt != "" {
+			out = append(out, fmt.Sprintf("the rows of %s may be wrong: %s", s.Server, s.Doubt))
+		}
+	}
+	if len(stakes) > 0 {
+		out = append(out, "afterwards every other server is doubted: none is promoted or read from until it is verified or rebuilt")
+	}
+	return out
+}
+
+// describeMissing says which acknowledged writes a failover may lose.
+func describeMissing(from string, loss *promote.Loss) []string {
 	out := []string{fmt.Sprintf("no transaction that %s was seen to have committed is missing at the servers that answer", from)}
 	if n := loss.Known.Count(); n > 0 {
 		transactions := "1 transaction"

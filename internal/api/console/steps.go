@@ -114,6 +114,7 @@ var stepTemplates = map[promote.Goal]string{
 	promote.Relaxed:          "SERVER executes its relay log without a sync for each commit",
 	promote.Delayed:          "SERVER replicates with a delay of NEED s",
 	promote.Dismissed:        "SERVER stops sending to the removed OTHERS",
+	promote.Skipped:          "SERVER passes over what the master has in no binary log",
 	promote.Durable:          "SERVER has everything on disk, and syncs each commit again",
 	promote.Freed:            "clients can log in at SERVER again",
 }

@@ -24,6 +24,16 @@ func (p *Service) saveErrant(ctx context.Context, product string, epoch uint64, 
 	return p.storeTransactions(ctx, source, errant.Request{Product: product, Server: s.Name, Epoch: epoch, Set: set})
 }
 
+// ChangedRows names what these transactions in the server's binary log changed. It implements control.Doctor.
+func (b *backend) ChangedRows(ctx context.Context, s topology.Server, set topology.GTIDSet) ([]string, error) {
+	source, err := mysql.Open(b.service.controlConfig(s))
+	if err != nil {
+		return nil, err
+	}
+	defer source.Close()
+	return errant.Summarize(ctx, source, set)
+}
+
 // saveRewoundTimeout limits the saving of the transactions that "failoverd rewind" cuts off a server. That MySQL server cannot start until
 // the saving ends.
 const saveRewoundTimeout = 10 * time.Second

@@ -27,10 +27,15 @@ type extractor struct {
 
 // newExtractor returns an extractor that copies the wanted transactions out of a binary log: as events to binlog, and as text to sql.
 func newExtractor(wanted topology.GTIDSet, binlog *partWriter, sql *sqlWriter) *extractor {
+	return &extractor{parser: newParser(), wanted: wanted, binlog: binlog, sql: sql}
+}
+
+// newParser returns a parser whose values rowFormatter can write as SQL.
+func newParser() *replication.BinlogParser {
 	parser := replication.NewBinlogParser()
 	parser.SetTimestampStringLocation(time.UTC)
 	parser.SetRenderJSONAsMySQLText(true)
-	return &extractor{parser: parser, wanted: wanted, binlog: binlog, sql: sql}
+	return parser
 }
 
 // handleEvent processes one raw event, and reports whether more are needed.

@@ -103,10 +103,7 @@ func (r *sqlWriter) writeRows(e *replication.RowsEvent) error {
 	}
 	w := rowFormatter{table: e.Table, columns: columns, name: sqltext.Identifier(string(e.Table.Schema), string(e.Table.Table))}
 	w.collations = e.Table.CollationMap()
-	step := 1
-	if e.Type() == replication.EnumRowsEventTypeUpdate {
-		step = 2
-	}
+	step := imagesPerRow(e)
 	for i := 0; i+step <= len(e.Rows); i += step {
 		var statement string
 		w.inexact = columns == nil
@@ -130,6 +127,14 @@ func (r *sqlWriter) writeRows(e *replication.RowsEvent) error {
 		}
 	}
 	return nil
+}
+
+// imagesPerRow returns how many entries of e.Rows belong to one changed row: an update has the row before and after it.
+func imagesPerRow(e *replication.RowsEvent) int {
+	if e.Type() == replication.EnumRowsEventTypeUpdate {
+		return 2
+	}
+	return 1
 }
 
 // tableColumns returns the columns of a row event's table, or nil if they are unknown. The event names them with binlog_row_metadata=FULL.

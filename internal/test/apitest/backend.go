@@ -327,3 +327,8 @@ func (b *Backend) Version(_ context.Context, number uint64) (*publish.Head, erro
 
 // Ready implements Watcher.
 func (b *Backend) Ready() error { return b.ReadyErr }
+
+// ChangedRows implements control.Doctor. Every transaction here has changed the same row.
+func (*Backend) ChangedRows(_ context.Context, _ topology.Server, set topology.GTIDSet) ([]string, error) {
+	return []string{fmt.Sprintf("`shop`.`orders`: %d row changes (`id` = 7)", set.Count())}, nil
+}

@@ -18,7 +18,7 @@ var arrows = map[string][]string{
 	"journal":        {"topology", "promote"},
 	"object":         {},
 	"publish":        {"object"},
-	"mysql/errant":   {"topology", "object", "mysql/sqltext", "mysql/event"},
+	"mysql/errant":   {"topology", "object", "host/printable", "mysql/sqltext", "mysql/event"},
 	"host/textfile":  {},
 	"host/duration":  {},
 	"host/printable": {},

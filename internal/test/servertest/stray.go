@@ -41,4 +41,12 @@ func strays(b *bench) {
 	what, err = b.C.Server().Change(b.ctx(), rows.Union(own))
 	b.ok(err)
 	assert.Contains(b, what, rows.String())
+
+	// A read-only server passes over another's errant transaction: by an empty one, or without a trace in its binary log.
+	b.ok(b.B.Server().Burn(b.ctx(), rows))
+	assert.True(b, b.look(b.B).Executed.Contains(rows))
+	unlogged := topology.GTIDSpan(b.look(b.B).UUID, 100, 101)
+	b.ok(b.C.Server().SkipGTIDs(b.ctx(), unlogged))
+	assert.True(b, b.look(b.C).Purged.Contains(unlogged))
+	assert.True(b, b.look(b.C).SuperReadOnly)
 }

@@ -13,11 +13,12 @@ const (
 	Lost // the client does not know
 )
 
-// write is one insert of a row that no other client inserts.
+// write is one update of a row, to a value that no other write has.
 type write struct {
 	w        *World
 	id       int32
-	t        txn // once it is in a binary log
+	t        txn   // once it is in a binary log
+	nth, row int32 // its place among the commits of all servers, from 1, and the row that it updates
 	server   *server
 	over     bool // no client waits for it any more
 	outcome  Outcome

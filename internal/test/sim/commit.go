@@ -41,6 +41,7 @@ func (s *server) clientWrite(write *write) {
 func (s *server) commit(write *write) {
 	write.t = s.nextTxn(write.id)
 	write.server = s
+	s.w.takeRow(write)
 	s.w.given(s, write.t)
 	s.log(write.t, write)
 }

@@ -126,6 +126,7 @@ var faults = []fault{
 			return nil
 		}
 		s.open(true)
+		w.oracle.strays = true
 		if w.chance(2) {
 			w.begin(oldNode, s, time.Second, nil)
 		}

@@ -33,9 +33,13 @@ func (s *server) stray() {
 		return
 	}
 	s.w.note("stray write", s.id, 0, 0)
-	s.strayed = s.w.now
+	s.strayed, s.w.oracle.strays = s.w.now, true
+	for _, c := range s.conns {
+		s.w.oracle.unordered = s.w.oracle.unordered || !c.replica.closed
+	}
 	x := &write{w: s.w, id: int32(len(s.w.writes) + 1), server: s, over: true, outcome: Lost}
 	s.w.writes = append(s.w.writes, x)
+	s.w.takeRow(x)
 	s.logOwn(x, x.id)
 }
 
@@ -62,7 +66,7 @@ func (s *server) logOwn(x *write, content int32) {
 // harmlessEnd is what the server has of its own beyond a set, as far as it is without content.
 func (s *server) harmlessEnd(beyond vec) vec {
 	out := vec{}
-	for origin, writes := range s.data {
+	for origin, writes := range s.data.writes {
 		n := min(int(beyond[origin]), len(writes))
 		for n < len(writes) && writes[n] == noContent {
 			n++
@@ -75,7 +79,7 @@ func (s *server) harmlessEnd(beyond vec) vec {
 // harmless is everything without content that the server has beyond a set.
 func (s *server) harmless(beyond vec) topology.GTIDSet {
 	var out topology.GTIDSet
-	for origin, writes := range s.data {
+	for origin, writes := range s.data.writes {
 		for n := int(beyond[origin]); n < len(writes); n++ {
 			if writes[n] == noContent {
 				out = out.Union(topology.GTIDSpan(uuids[origin], int64(n)+1, int64(n)+1))

@@ -26,6 +26,23 @@ func (c *control) Burn(ctx context.Context, set topology.GTIDSet) error {
 	})
 }
 
+// SkipGTIDs implements promote.Server.
+func (c *control) SkipGTIDs(ctx context.Context, set topology.GTIDSet) error {
+	return c.change(ctx, "skip GTIDs", func(r *request) {
+		s := c.s
+		for origin, last := range vecOf(set) {
+			for s.logged[origin] < last {
+				t := txn{origin: int8(origin), n: s.logged[origin] + 1}
+				s.data.add(t)
+				s.logged.add(t)
+				s.executed.add(t)
+				s.purged.add(t)
+			}
+		}
+		r.reply(nil)
+	})
+}
+
 // Nudge implements promote.Server.
 func (c *control) Nudge(ctx context.Context) error {
 	return c.change(ctx, "nudge", func(r *request) {

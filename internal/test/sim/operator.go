@@ -68,12 +68,12 @@ func (w *World) failOver() {
 	})
 }
 
-// rebuild asks for the rebuild of a quarantined server that answers, and of the next one when that is refused. With
+// rebuild asks for the rebuild of a quarantined or differing server that answers, and of the next one when that is refused. With
 // accept, the person was told what is at stake.
 func (w *World) rebuild(accept bool) {
 	var names []string
 	for _, s := range w.product().Chain.Servers {
-		if s.Standing == topology.Quarantined && w.byName(s.Name).up() {
+		if (s.Standing == topology.Quarantined || s.Doubt != nil && s.Doubt.Differs) && w.byName(s.Name).up() {
 			names = append(names, s.Name)
 		}
 	}

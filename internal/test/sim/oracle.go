@@ -29,6 +29,12 @@ type oracle struct {
 	quarantines bool   // a server was quarantined
 	rolledBack  []txn  // what a server took back before it started, and no other has
 	lowered     int    // how often the master was told to wait for fewer
+	strays      bool   // a person wrote to a replica
+	// unordered says that nobody could tell errant rows from others: a person moved the master, or wrote to the old one while
+	// its successor still replicated from it, or no watcher had seen what the master had.
+	unordered bool
+	// doubtedMaster says that a person agreed to a master whose rows an older update may have overwritten before.
+	doubtedMaster bool
 	// harmless says that nothing in the run is a reason to promote.
 	harmless bool
 	// handsOver says that nothing in the run is a reason to stop without a hand-over.

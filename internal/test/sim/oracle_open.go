@@ -127,6 +127,14 @@ func (w *World) checkFailover(plan *promote.Plan) {
 		return
 	}
 	o := &w.oracle
+	if chain := w.product().Chain; chain.Mark().Empty() && chain.Opened.Empty() && plan.Committed.Empty() {
+		o.unordered = true
+	}
+	if plan.Loss != nil && len(plan.Loss.Stakes) > 0 {
+		w.stats.Consents++
+		first := plan.Loss.Stakes[0]
+		o.doubtedMaster = o.doubtedMaster || first.Server == plan.Target && first.Doubt != ""
+	}
 	if o.harmless || o.handsOver {
 		w.fail("failover at a harmless fault: %s", plan.Why)
 	}
@@ -173,7 +181,7 @@ func (w *World) given(s *server, t txn) {
 // taken out of use.
 func (w *World) unused(s *server) {
 	last := w.oracle.given[s.origin]
-	for own := s.data[s.origin]; last > 0 && int(last) <= len(own) && own[last-1] == noContent; last-- {
+	for own := s.data.writes[s.origin]; last > 0 && int(last) <= len(own) && own[last-1] == noContent; last-- {
 		if slices.ContainsFunc(w.servers, func(o *server) bool { return o != s && o.holds(txn{origin: int8(s.origin), n: last}) }) {
 			break
 		}

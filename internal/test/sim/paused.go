@@ -139,6 +139,7 @@ func (t *story) handOver(old, next *server) bool {
 		return false
 	}
 	w.say("%s is made the master by hand", next.info.Name)
+	w.oracle.unordered = true
 	next.link.disconnect()
 	next.link, next.replicaSync = nil, false
 	old.setSourceSync(0)
@@ -194,6 +195,7 @@ func (t *story) replace(old, next *server) bool {
 		}
 	}
 	w.say("%s is made the master by hand", next.info.Name)
+	w.oracle.unordered = true
 	next.link.disconnect()
 	next.link, next.replicaSync = nil, false
 	forgotten, late := w.servers[w.rng.IntN(len(w.servers))], false

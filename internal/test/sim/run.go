@@ -158,6 +158,10 @@ func (w *World) tidyUp() {
 	w.tidied = w.now
 	w.settle()
 	w.bringBack()
+	w.consent()
+	if w.stats.Consents > 0 {
+		w.compare()
+	}
 	switch asked := w.asks(topology.RuleServerQuarantined); {
 	case w.asks(topology.RuleMasterBelowHighWater) && w.now-w.oracle.promotedAt > 5*time.Second &&
 		!slices.ContainsFunc(w.servers, func(s *server) bool { return s.doomed || !s.up() }):
@@ -173,15 +177,8 @@ func (w *World) tidyUp() {
 
 // asks says that an alert with this name asks a person for something.
 func (w *World) asks(rule topology.RuleName) bool {
-	x := w.raft.leader
-	if x == nil || x.controller == nil || x.term == nil {
-		return false
-	}
-	seen := watcher.GatherCase(x.term, x, *w.product(), false)
-	x.controller.AddOwnState(&seen) // as for status: a look from before the master's death is older than the mark
-	return slices.ContainsFunc(seen.Digest().Alerts(), func(v topology.Verdict) bool {
-		return v.Rule == rule
-	})
+	p := w.seenByLeader()
+	return p != nil && slices.ContainsFunc(p.Alerts(), func(v topology.Verdict) bool { return v.Rule == rule })
 }
 
 // staysAtRest lets everything arrive that is on its way, the store and the web

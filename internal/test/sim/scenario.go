@@ -25,6 +25,7 @@ func (w *World) scenario(seed uint64) *scenario {
 		for range 1 + w.rng.IntN(4) {
 			sc.faults = append(sc.faults, faults[w.rng.IntN(len(faults))])
 		}
+		drawErrantRows(seed, sc.faults)
 		w.drawStop(seed, sc.faults)
 	}
 	var names []string
@@ -43,7 +44,7 @@ func (w *World) scenario(seed uint64) *scenario {
 }
 
 func faultNamed(name string) fault {
-	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness) {
+	for _, f := range slices.Concat(faults, unmended, chores, stops, slowness, errantRows) {
 		if f.name == name {
 			return f
 		}

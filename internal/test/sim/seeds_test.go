@@ -76,10 +76,11 @@ func TestSeeds(t *testing.T) {
 	}
 	wg.Wait()
 	t.Logf("%d seeds in %s: %.0f a second; %s simulated, %d events, %d acknowledged writes, %d plans, %d promotions, %d elections, "+
-		"%d rewinds, %d hand-overs, %d throttles, %d relaxed drains, %d worlds (%d %%) lost servers twice or more, %d wait for somebody",
+		"%d rewinds, %d hand-overs, %d throttles, %d relaxed drains, %d consents, %d worlds (%d %%) lost servers twice or more, "+
+		"%d wait for somebody",
 		played, time.Since(start).Round(time.Millisecond), float64(played)/time.Since(start).Seconds(),
 		total.Simulated.Round(time.Second), total.Events, total.Acked, total.Plans, total.Promotions, total.Elections, total.Rewinds,
-		total.HandOvers, total.Throttles, total.Relaxed, total.Twice, 100*total.Twice/max(1, played), total.Waits)
+		total.HandOvers, total.Throttles, total.Relaxed, total.Consents, total.Twice, 100*total.Twice/max(1, played), total.Waits)
 	t.Log(total.Trials)
 	if *stateList == "" {
 		assert.NoError(t, total.Trials.Check())
@@ -101,6 +102,7 @@ func (s *Stats) add(o Stats) {
 	s.Restarts += o.Restarts
 	s.Throttles += o.Throttles
 	s.Relaxed += o.Relaxed
+	s.Consents += o.Consents
 	s.Restores += o.Restores
 	s.Losses += o.Losses
 	s.Twice += o.Twice

@@ -82,6 +82,9 @@ func (t *story) served(within time.Duration, since string) {
 		if w.product().Chain.Policy.Rebuild == topology.RebuildNever && !w.canAcknowledge() {
 			return // all others are quarantined, and people are to rebuild them
 		}
+		if w.needsConsent() {
+			w.consent()
+		}
 		if w.unapplied() || w.waitsForPerson() {
 			return // what is in no other server's data may have been acknowledged: people decide
 		}

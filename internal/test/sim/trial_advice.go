@@ -134,3 +134,8 @@ func (*backend) Adopt(context.Context, string, string) (topology.Chain, []api.Fi
 func (*backend) Examine(context.Context, topology.Chain) ([]api.Finding, map[string]topology.Facts) {
 	return nil, nil
 }
+
+// ChangedRows implements control.Doctor.
+func (*backend) ChangedRows(context.Context, topology.Server, topology.GTIDSet) ([]string, error) {
+	return nil, errors.ErrUnsupported
+}

@@ -29,6 +29,7 @@ type World struct {
 	followers   []*follower
 	clients     []*client
 	writes      []*write
+	commits     int32         // of writes, by any server
 	mended      bool          // the faults are over
 	doomed      uint32        // the nodes that are broken permanently
 	tidied      time.Duration // when people last looked after things
@@ -120,6 +121,7 @@ type Stats struct {
 	HandOvers int
 	// Throttles counts how often commits began to be delayed, Relaxed how often a drain went without syncs.
 	Throttles, Relaxed int
+	Consents           int // failovers that used a quarantined or doubted server
 	// Waits counts the runs that end waiting for a server.
 	Waits     int
 	Simulated time.Duration

@@ -1,0 +1,150 @@
+package errant
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/failoverd/failoverd/internal/host/printable"
+	"github.com/failoverd/failoverd/internal/mysql/event"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// A summary is read at a prompt and kept in the history, so it is short.
+const (
+	maxSummaryLines = 10
+	maxKeysInLine   = 5
+	maxKeyLength    = 80
+)
+
+// Summarize names what the transactions of set changed: a line for each table with its first primary keys, and one for each kind of
+// statement. It shows no other values. What the binary log no longer has is named too.
+func Summarize(ctx context.Context, source Source, set topology.GTIDSet) ([]string, error) {
+	facts, err := source.Look(ctx)
+	if err != nil {
+		return nil, err
+	}
+	logged := set.Common(facts.Executed.Minus(facts.Purged))
+	s := &summary{tables: sqlWriter{ctx: ctx, source: source}, parser: newParser(), wanted: logged}
+	if !logged.Empty() {
+		if err := source.ReadBinlog(ctx, facts.Executed.Minus(logged), s.handleEvent); err != nil {
+			return nil, err
+		}
+	}
+	var lines []string
+	for _, c := range s.changes[:min(len(s.changes), maxSummaryLines)] {
+		lines = append(lines, printable.Line(c.String()))
+	}
+	if more := len(s.changes) - len(lines); more > 0 {
+		lines = append(lines, fmt.Sprintf("%d more tables or kinds of statement", more))
+	}
+	if unread := set.Minus(s.found); !unread.Empty() {
+		lines = append(lines, fmt.Sprintf("what %s changed is unknown: it is not in the binary log", unread))
+	}
+	return lines, nil
+}
+
+// summary collects the changes of the wanted transactions.
+type summary struct {
+	tables  sqlWriter // knows the columns of tables
+	stream  event.BoundaryTracker
+	parser  *replication.BinlogParser
+	wanted  topology.GTIDSet
+	found   topology.GTIDSet
+	open    bool // the present transaction is wanted and has not ended
+	changes []*change
+}
+
+// change counts the changed rows of one table, or the statements that begin with the same two words.
+type change struct {
+	subject, unit string
+	count         int
+	keys          []string
+}
+
+func (c *change) String() string {
+	text := fmt.Sprintf("%s: %d %s", c.subject, c.count, c.unit)
+	if c.count > 1 {
+		text += "s"
+	}
+	switch {
+	case len(c.keys) > maxKeysInLine:
+		return text + " (" + strings.Join(c.keys[:maxKeysInLine], "; ") + "; and others)"
+	case len(c.keys) > 0:
+		return text + " (" + strings.Join(c.keys, "; ") + ")"
+	}
+	return text
+}
+
+// handleEvent processes one raw event, and reports whether more are needed.
+func (s *summary) handleEvent(raw []byte) (more bool, err error) {
+	step, err := s.stream.Next(raw)
+	if err != nil {
+		return false, err
+	}
+	if step.Begins {
+		if s.open = s.wanted.Contains(step.GTID); s.open {
+			s.found = s.found.Union(step.GTID)
+		}
+	} else if step.Format || s.open && !step.Artificial {
+		e, err := s.parser.Parse(raw)
+		if err == nil {
+			err = s.add(e)
+		}
+		if err != nil {
+			return false, fmt.Errorf("binary log: %w", err)
+		}
+	}
+	s.open = s.open && !step.Ends
+	return s.open || !s.found.Contains(s.wanted), nil
+}
+
+func (s *summary) add(e *replication.BinlogEvent) error {
+	switch parsed := e.Event.(type) {
+	case *replication.TransactionPayloadEvent:
+		for _, inner := range parsed.Events {
+			if err := s.add(inner); err != nil {
+				return err
+			}
+		}
+	case *replication.QueryEvent:
+		if q := event.QueryOf(parsed); !q.Delimits() { // two words tell what it is, and never a password
+			s.changeOf(sqltext.Join(q.Head(2)), "statement").count++
+		}
+	case *replication.RowsEvent:
+		return s.addRows(parsed)
+	}
+	return nil
+}
+
+func (s *summary) addRows(e *replication.RowsEvent) error {
+	columns, err := s.tables.tableColumns(e.Table)
+	if err != nil {
+		return err
+	}
+	w := rowFormatter{table: e.Table, columns: columns, collations: e.Table.CollationMap()}
+	c := s.changeOf(sqltext.Identifier(string(e.Table.Schema), string(e.Table.Table)), "row change")
+	for i := 0; i < len(e.Rows); i += imagesPerRow(e) {
+		if c.count++; len(c.keys) > maxKeysInLine || !slices.ContainsFunc(columns, func(c Column) bool { return c.Key }) {
+			continue
+		}
+		key := printable.Truncate(strings.ReplaceAll(w.whereClause(e.Rows[i], e.SkippedColumns[i]), " <=> ", " = "), maxKeyLength)
+		if !slices.Contains(c.keys, key) {
+			c.keys = append(c.keys, key)
+		}
+	}
+	return nil
+}
+
+// changeOf returns the entry for a table or a kind of statement, which it adds if there is none.
+func (s *summary) changeOf(subject, unit string) *change {
+	i := slices.IndexFunc(s.changes, func(c *change) bool { return c.subject == subject })
+	if i < 0 {
+		i, s.changes = len(s.changes), append(s.changes, &change{subject: subject, unit: unit})
+	}
+	return s.changes[i]
+}
