@@ -152,7 +152,8 @@ func describeLoss(p, agreed *topology.Assessment, target string, loss *Loss) {
 func liftQuarantines(p *topology.Assessment, servers []topology.Server, target string) []topology.Server {
 	adopted := p.HeldErrant(target)
 	for i, s := range servers {
-		if errant := p.HeldErrant(s.Name); s.Standing == topology.Quarantined && s.CloneMark == "" && !errant.Empty() && adopted.Contains(errant) {
+		errant := p.HeldErrant(s.Name)
+		if s.Standing == topology.Quarantined && s.CloneMark == "" && !errant.Empty() && adopted.Contains(errant) {
 			servers[i].Standing, servers[i].Why = topology.Out, "was quarantined before "+target+" became the master"
 		}
 	}

@@ -12,7 +12,8 @@ func stopping(name string) change {
 
 func TestSlaveOfALaggingCandidateTakesOverBeforeTheCandidateStops(t *testing.T) {
 	backlog := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 5*MaxAckerBacklog)
-	lagging := together(holds("a", backlog), at("b", func(f *Facts) { f.Link.Received = f.Link.Received.Union(backlog) }), missed("d", Refused, 0))
+	lagging := together(holds("a", backlog), at("b", func(f *Facts) { f.Link.Received = f.Link.Received.Union(backlog) }),
+		missed("d", Refused, 0))
 	change, ok := changed(t, lagging, stopping("b")).DropAcker("b")
 	assert.True(t, ok)
 	assert.Equal(t, []string{"c"}, change.Grow)

@@ -37,7 +37,7 @@ var Rules = []Rule{
 	{Name: RuleMasterDeadNoTarget, Action: Wait, Severity: Critical, AboutMaster: true,
 		Title:          "master dead, nobody can be promoted",
 		BlocksFailover: "acknowledged writes would be lost",
-		Why: "The master is dead. The server to promote fails a requirement or is gone too, " +
+		Why: "The master is dead. The server to promote fails a requirement, needs a person's consent or is gone too, " +
 			"or an acker that may have acknowledged writes is gone or has restarted, or no direct replica can confirm the death.",
 		Do: "Bring the master or a named server back; failoverd then continues by itself. If its host is lost, " +
 			"`failoverd status PRODUCT` names the way on.",

@@ -63,7 +63,8 @@ func TestPromotionTargetMayLackTransactionsCutFromAReplicasBinlog(t *testing.T) 
 	c.Chain.Ackers = []string{"b", "c"}
 	facts, _ := c.Digest().Facts("b")
 	own := MustGTIDSet(facts.UUID + ":1")
-	facts.Executed, facts.Purged = facts.Executed.Union(own).Union(GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 101)), facts.Purged.Union(own)
+	last := GTIDSpan("0a000000-0000-4000-8000-00000000000a", 101, 101)
+	facts.Executed, facts.Purged = facts.Executed.Union(own).Union(last), facts.Purged.Union(own)
 	assert.Contains(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]), "has purged")
 	c.Chain.Retired = own
 	assert.Empty(t, c.Digest().whyCannotCatchUp(c.Digest().seen["c"]))

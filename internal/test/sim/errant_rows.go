@@ -160,6 +160,7 @@ func (w *World) compare() {
 		found.Verification.Replicas = append(found.Verification.Replicas, journal.ComparedReplica{Server: info.Name, Result: result})
 	}
 	if len(found.Doubts) > 0 {
-		w.raft.propose(&proposal{x, x.termNo, journal.Command{At: x.Now(), Actor: "operator", Verified: &found}, func(error) { x.wakeController() }})
+		w.raft.propose(&proposal{x, x.termNo, journal.Command{At: x.Now(), Actor: "operator", Verified: &found},
+			func(error) { x.wakeController() }})
 	}
 }
