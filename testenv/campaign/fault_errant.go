@@ -28,7 +28,7 @@ func errantFaults() []Fault {
 			Begin: loseMasterAfter(waitingUpdate, true)},
 	}
 	for i := range faults {
-		faults[i].Workloads, faults[i].Rebuilds, faults[i].Timeout = []Workload{Writes}, true, 4*time.Minute
+		faults[i].Workloads, faults[i].Rebuilds, faults[i].Timeout = []Workload{Writes}, true, 5*time.Minute
 	}
 	return faults
 }

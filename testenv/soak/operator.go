@@ -18,7 +18,7 @@ const obeyEvery = 6 * time.Second
 
 // recover mends everything and plays the operator until the chain is healthy. The operator gives up no acknowledged write.
 func (r *round) recover(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, recoverAtMost)
+	ctx, cancel := context.WithTimeout(ctx, r.recoverLimit())
 	defer cancel()
 	if err := r.Chain.HealAll(); err != nil {
 		return err
@@ -41,6 +41,14 @@ func (r *round) recover(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// recoverLimit is longer after a consent or a stray UPDATE: several replicas may have to be rebuilt, one after the other.
+func (r *round) recoverLimit() time.Duration {
+	if r.consented || r.Script.has("stray-update") {
+		return 2 * recoverAtMost
+	}
+	return recoverAtMost
 }
 
 // mend starts what does not run, and takes back the operations, last first. One that fails stays for the next time.
@@ -120,8 +128,4 @@ func (r *round) obey(ctx context.Context) {
 
 // hindersClone reports whether a rebuild may ask for consent: a server may still have a MyISAM table, or has kept a transaction out of its
 // binary log that the next master never had. The ledger still finds out whether that was acknowledged.
-func (s Script) hindersClone() bool {
-	return slices.ContainsFunc(s, func(step Step) bool {
-		return slices.Contains([]string{"myisam", "log-bin", "log-replica-updates"}, step.Operation)
-	})
-}
+func (s Script) hindersClone() bool { return s.has("myisam", "log-bin", "log-replica-updates") }

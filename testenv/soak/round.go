@@ -116,7 +116,7 @@ func (r *round) finish(ctx context.Context) {
 	}
 	r.notef("MEND")
 	if err := r.recover(ctx); err != nil {
-		r.findf("the chain is not healthy %s after the mending began: %v", recoverAtMost, err)
+		r.findf("the chain is not healthy %s after the mending began: %v", r.recoverLimit(), err)
 	} else if err := errors.Join(testenv.Poll(ctx, rescueAtMost, r.checkLedger), r.checkTables(ctx, catchUpAtMost)); err != nil {
 		r.findf("status says healthy, but the data cannot be compared: %v", err)
 	}

@@ -100,6 +100,10 @@ func drawTrial(chance *rand.Rand) (script Script) {
 
 func (s Script) triesStatus() bool { return len(s) > 0 && s[len(s)-1].kind() == trial }
 
+func (s Script) has(operations ...string) bool {
+	return slices.ContainsFunc(s, func(step Step) bool { return slices.Contains(operations, step.Operation) })
+}
+
 func (s Step) kind() kind {
 	op, _ := operationNamed(s.Operation)
 	return op.kind
