@@ -172,6 +172,8 @@ func candidateSwapPlan(p *topology.Assessment, name string) Plan {
 			change.Drop = []string{candidate.Name}
 			if !p.Up(candidate.Name) {
 				change.Gone = change.Drop
+			} else if chain.AcksNeeded() > 1+p.AcksLeft([]string{candidate.Name, name}) { // it makes up for a silent acker
+				change.Drop = nil
 			}
 		}
 		steps, after.Ackers = ackerChangeSteps(p, change), change.Apply(chain.Ackers)
