@@ -213,8 +213,9 @@ func feedAll(ctx context.Context, s stepContext, target Server, names []string) 
 			continue
 		case ctx.Err() != nil:
 			return in, notes, ctx.Err()
-		case err != nil && s.step.Need == 0 && !s.step.Lossy && s.chain.IsAcker(name):
-			return in, notes, fmt.Errorf("from %s: %w", name, err) // a plan of an older version: each acker counts
+		case errors.Is(err, ErrNotYet) && s.agreedTo(name), // the person was told that its writes are kept, however long that takes
+			err != nil && s.step.Need == 0 && !s.step.Lossy && s.chain.IsAcker(name): // a plan of an older version: each acker counts
+			return in, notes, fmt.Errorf("from %s: %w", name, err)
 		case err != nil:
 			notes = append(notes, fmt.Sprintf("not from %s: %v", name, err))
 			continue // enough of the ackers decide; nothing acknowledged is at another alone

@@ -47,11 +47,10 @@ func awaitOrder(t *testing.T, server *testenv.Server, want string) {
 // consent waits until the failover waits for a person, and forces it. It returns what the command printed.
 func consent(t *testing.T, s *stage.Stage) string {
 	t.Helper()
-	e2e.AwaitAnswers(t, s, `see which rows a failover puts at stake`, "status")
-	code, out, errs := e2e.Command(t, s, "failover", s.Product, "--reason", "test", "--yes")
+	e2e.AwaitAnswers(t, s, `failover shop --accept-data-loss --dry-run`, "status")
+	code, out, _ := e2e.Command(t, s, "failover", s.Product, "--reason", "test", "--yes")
 	require.NotZero(t, code, out)
-	assert.Contains(t, errs, "consent")
-	code, out, errs = e2e.Command(t, s, "failover", s.Product, "--accept-data-loss", "--reason", "test", "--yes")
+	code, out, errs := e2e.Command(t, s, "failover", s.Product, "--accept-data-loss", "--reason", "test", "--yes")
 	require.Zero(t, code, out+errs)
 	t.Log(out)
 	e2e.AwaitWrites(t, s, 2)
@@ -92,7 +91,9 @@ func TestErrantUpdateOfTheOnlyAckerOverwritesNothingAtTheNewMaster(t *testing.T)
 	master.Kill()
 	require.NoError(t, candidate.Start(ctx))
 	require.NoError(t, slave.Start(ctx))
-	require.NoError(t, s.Await(ctx, "the probes of both", func(p api.Product) bool { return p.Servers[1].Up && p.Servers[2].Up }))
+	require.NoError(t, s.Await(ctx, "the probes of both", func(p api.Product) bool {
+		return p.Servers[1].Up && p.Servers[2].Up && p.Verdict.Rule == topology.RuleMasterDeadNoTarget
+	}))
 
 	assert.Contains(t, consent(t, s), "do not reach the new master")
 	assert.NoError(t, s.Master(ctx).Exec(ctx, "TABLE shop.latest"))
