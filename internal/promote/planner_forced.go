@@ -123,7 +123,7 @@ func forcedFailover(p *topology.Assessment, target string) Plan {
 	}
 	if !skipped.Empty() { // the target has newer writes, which they would overwrite
 		at := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Fed })
-		plan.Steps = slices.Insert(plan.Steps, at, Step{Goal: NotHeldElsewhere, Server: target, Floor: skipped},
+		plan.Steps = slices.Insert(plan.Steps, at, Step{Goal: NotHeldElsewhere, Server: target, Others: feeders, Floor: skipped},
 			Step{Goal: Burned, Server: target, Floor: skipped})
 		plan.Commit += 2
 	}

@@ -343,12 +343,12 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 // rotation holds.
 func (p *Assessment) MissingEverywhere() GTIDSet { return p.missingEverywhere() }
 
-// HeldNowhere returns the transactions that the master was seen to commit and that no reachable server in rotation holds, not even a server
-// whose data may be incomplete.
+// HeldNowhere returns the transactions that the master was seen to commit and that no reachable replica holds, not even a quarantined
+// or doubted one.
 func (p *Assessment) HeldNowhere() GTIDSet {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
-		if s.up() && s.facts != nil && s.server.Standing == In {
+		if p.hasChainData(s) {
 			missing = missing.Minus(s.facts.Held())
 		}
 	}

@@ -72,6 +72,8 @@ func (s loggedStep) template() string {
 		return "SERVER, OTHERS stop receiving from the old master"
 	case s.goal == promote.Fed && s.others != "":
 		return "SERVER gets what it lacks from OTHERS"
+	case s.goal == promote.NotHeldElsewhere && s.others != "":
+		return "the journal notes that SERVER skips the errant transactions of OTHERS"
 	case s.goal == promote.Ackers && s.others == "":
 		return "no replica may acknowledge commits"
 	case s.goal == promote.Acks && s.need == "":

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -44,7 +45,7 @@ func awaitOrder(t *testing.T, server *testenv.Server, want string) {
 	}, e2e.Timeout, 100*time.Millisecond)
 }
 
-// consent waits until the failover waits for a person, and forces it. It returns what the command printed.
+// consent waits until the failover waits for a person, and forces it. It returns what the command printed, in one line.
 func consent(t *testing.T, s *stage.Stage) string {
 	t.Helper()
 	e2e.AwaitAnswers(t, s, `failover shop --accept-data-loss --dry-run`, "status")
@@ -57,7 +58,7 @@ func consent(t *testing.T, s *stage.Stage) string {
 	for _, server := range e2e.Must(s.Status(t.Context())).Servers {
 		assert.Equal(t, server.Seat != topology.Master, server.Doubt != nil, server.Name)
 	}
-	return out
+	return strings.Join(strings.Fields(out), " ")
 }
 
 func TestServerWithErrantRowsIsPromotedOnlyByConsentAndOthersAreDoubted(t *testing.T) {
