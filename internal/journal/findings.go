@@ -61,6 +61,24 @@ func (p *Product) recordDoubt(name string, doubt *topology.Suspicion, at time.Ti
 	})
 }
 
+// recordSkipped records that the named server is about to count these GTIDs as executed, without their rows.
+func (p *Product) recordSkipped(name string, set topology.GTIDSet) {
+	p.updateServers(func(s *topology.Server) {
+		if s.Name == name {
+			s.Skipped, s.ReusedGTIDs = s.Skipped.Union(set), s.ReusedGTIDs.Minus(set)
+		}
+	})
+}
+
+// markRowsThatMasterSkipped runs after a promotion. Where another server has the rows of GTIDs that the new master skipped, they are errant
+// from now on, so that no rebuild replaces them unasked.
+func (p *Product) markRowsThatMasterSkipped() {
+	master, _ := p.Chain.At(topology.Master)
+	p.updateServers(func(s *topology.Server) {
+		s.ReusedGTIDs, s.Skipped = s.ReusedGTIDs.Union(master.Skipped.Minus(s.Skipped)), s.Skipped.Minus(master.Skipped)
+	})
+}
+
 // recordClone records that the named server was cloned from the server at the address donor. Its data is then flagged as possibly wrong
 // only if the donor's data is.
 func (p *Product) recordClone(name, donor string, at time.Time) {
@@ -73,7 +91,7 @@ func (p *Product) recordClone(name, donor string, at time.Time) {
 	}
 	p.updateServers(func(s *topology.Server) {
 		if s.Name == name {
-			s.Doubt, s.Relaxed = doubt, ""
+			s.Doubt, s.Relaxed, s.Skipped = doubt, "", topology.GTIDSet{}
 		}
 	})
 }

@@ -47,3 +47,24 @@ func TestJournalTracksServersWithoutFsyncUntilDurabilityIsRestored(t *testing.T)
 		assert.Equal(t, doubted, l.server(name).Doubt != nil)
 	}
 }
+
+func TestRowsThatANewMasterSkippedAreErrantWhereTheyExist(t *testing.T) {
+	l := newLog(t)
+	servers := l.chain().Servers
+	old, heir := servers[0].Name, servers[1].Name
+	dump := topology.GTIDSpan("11111111-2222-3333-4444-555555555555", 1, 500)
+	plan := l.repair(promote.Reform, promote.Step{Goal: promote.Skipped, Server: heir, Floor: dump, Doubt: &topology.Suspicion{}})
+	require.Equal(t, dump.String(), l.server(heir).Skipped.String(), "before the step's effect")
+	l.do(l.done(plan, 0, promote.Note{}))
+
+	after := l.chain().Promoted(heir, topology.Out, "")
+	l.do(Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Failover, Epoch: 2, After: &after, Loss: &promote.Loss{},
+		Steps: []promote.Step{{Goal: promote.Writable, Server: heir}}}})
+	l.do(l.done(l.Plans, 0, promote.Note{}))
+
+	holder := topology.Facts{UUID: "a", Executed: dump}
+	assert.Equal(t, dump.String(), l.chain().Errant(l.server(old), holder, topology.Facts{UUID: "b", Executed: dump}).String())
+	assert.NotNil(t, l.server(old).Doubt)
+	assert.Nil(t, l.server(heir).Doubt)
+	assert.True(t, l.server(heir).Skipped.Empty())
+}

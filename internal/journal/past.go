@@ -82,6 +82,9 @@ func (p *Product) OpenEntry() *Entry {
 		shown := &e.Phases[i]
 		shown.HighWater, shown.Errant, shown.Burned, shown.Cut = topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}, topology.GTIDSet{}
 	}
+	if plan.Loss != nil && len(plan.Loss.Stakes) > 0 && plan.Loss.Stakes[0].Server == plan.Target {
+		e.Missing = e.Missing.Union(plan.Loss.Stakes[0].Lacks)
+	}
 	return e
 }
 

@@ -47,6 +47,9 @@ func (s *State) applyAccept(p *Product, _ uint64, c Command) error {
 	p.recordRelaxedSync(plan)
 	for _, step := range plan.Steps {
 		p.recordDoubt(step.Server, step.Doubt, c.At)
+		if step.Goal == promote.Skipped {
+			p.recordSkipped(step.Server, step.Floor)
+		}
 	}
 	return nil
 }
@@ -231,7 +234,9 @@ func (p *Product) recordPromotion(after topology.Chain, at time.Time) {
 	})
 	p.assignSeats(after.Servers)
 	p.Chain.UnknownAckers = nil
+	p.Chain.Adopted = p.Chain.Adopted.Union(after.Adopted)
 	p.moveDoubtToReplicas(at)
+	p.markRowsThatMasterSkipped()
 	if pardon { // the chain now has the rows that were errant: the others are examined again
 		p.updateServers(func(s *topology.Server) {
 			if s.Real = (topology.GTIDSet{}); s.Seat == topology.Master {

@@ -249,7 +249,7 @@ func (p Plan) Disarms(server string) bool {
 
 // Loss describes the data that a forced failover, or a rebuild, may lose.
 type Loss struct {
-	// Stakes are the quarantined and doubted servers that a failover uses. Every other server is doubted afterwards.
+	// Stakes are the quarantined and doubted servers that a failover uses, the target first. All others are doubted afterwards.
 	Stakes []topology.Stake `json:"stakes,omitempty"`
 	// Kept is true if the failover keeps every acknowledged transaction all the same. The fields below are empty then.
 	Kept bool `json:"kept,omitempty"`

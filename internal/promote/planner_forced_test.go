@@ -73,3 +73,17 @@ func TestReadinessSaysNoWhileAFailoverWouldNeedConsent(t *testing.T) {
 	c.Chain.Servers[1].Standing, c.Chain.Servers[2].Standing = topology.Quarantined, topology.Quarantined
 	assert.Contains(t, whyNoFailover(c.Digest()), "a person must consent")
 }
+
+func TestForcedFailoverToAServerThatSkippedADumpIsALoss(t *testing.T) {
+	c := cases(t)["master-dead-no-target/all-heirs-in-quarantine"]
+	dump := topology.GTIDSpan("11111111-2222-3333-4444-555555555555", 1, 500)
+	c.Chain.HighWater, c.Chain.Servers[1].Skipped = dump.Union(topology.MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-90")), dump
+	target, _ := c.Digest().Facts("b")
+	target.Executed, target.Purged = target.Executed.Union(dump), dump
+
+	plan, err := ForFailover(c, "b", "op", "", true)
+	require.NoError(t, err)
+	assert.False(t, plan.Loss.Kept)
+	assert.Equal(t, dump.String(), plan.Loss.Known.String())
+	assert.True(t, plan.After.Adopted.Contains(dump.Union(topology.GTIDSpan(target.UUID, 1, 1))), "other servers may skip both")
+}

@@ -55,3 +55,14 @@ func TestReplicaThatLacksALoadedDumpAcknowledgesInQuarantine(t *testing.T) {
 	change, _ = changed(t, purged, refused, listed("b", quarantined), missed("d", Refused, 0)).rescueChange()
 	assert.Empty(t, change.Grow, "a replica that is merely late passes over nothing")
 }
+
+func TestReplicaThatLacksAnExpiredErrantTransactionOfItsMasterAcknowledgesInQuarantine(t *testing.T) {
+	errant := GTIDSpan(uuidOf(7), 1, 1)
+	expired := together(at("a", func(f *Facts) { f.Executed = f.Executed.Union(errant); f.Purged = f.Executed }),
+		at("b", func(f *Facts) { f.Link.IO = Off }), listed("b", quarantined), missed("cd", Refused, 0),
+		func(c *Case) { c.Chain.Opened = errant.Union(MustGTIDSet("0a000000-0000-4000-8000-00000000000a:1-90")) })
+	change, _ := changed(t, expired).rescueChange()
+	assert.Empty(t, change.Grow, "it may merely be late")
+	change, _ = changed(t, expired, func(c *Case) { c.Chain.Adopted = errant }).rescueChange()
+	assert.Equal(t, []string{"b"}, change.Grow)
+}

@@ -333,7 +333,7 @@ func (p *Assessment) missingEverywhere() GTIDSet {
 	for _, s := range p.seen {
 		if s.up() && s.facts != nil && p.Untrusted(s.server.Name) == nil && (s.server.Standing == In || p.mayRejoinAsMaster(s)) &&
 			!p.HasErrantRows(s.server.Name) {
-			held = held.Union(s.facts.Held())
+			held = held.Union(s.facts.Held().Minus(s.server.Skipped))
 		}
 	}
 	return p.Chain.HighWater.Minus(held)
@@ -349,7 +349,7 @@ func (p *Assessment) HeldNowhere() GTIDSet {
 	missing := p.missingEverywhere()
 	for _, s := range p.seen {
 		if p.hasChainData(s) {
-			missing = missing.Minus(s.facts.Held())
+			missing = missing.Minus(s.facts.Held().Minus(s.server.Skipped))
 		}
 	}
 	return missing

@@ -52,6 +52,8 @@ type Server struct {
 	// errant transactions that were read.
 	Harmless GTIDSet `json:"harmless,omitzero" yaml:"-"`
 	Real     GTIDSet `json:"real,omitzero" yaml:"-"`
+	// Skipped are GTIDs that the server counts as executed without having their rows, until its data is replaced.
+	Skipped GTIDSet `json:"skipped,omitzero" yaml:"-"`
 	// CloneMark identifies the last clone that the server had received before its rebuild began, or is "none". It is empty while no rebuild is
 	// due.
 	CloneMark string `json:"cloneMark,omitempty" yaml:"-"`
@@ -92,7 +94,7 @@ const (
 // earlier record of that server.
 func (s Server) WithFindingsOf(known Server) Server {
 	s.ReusedGTIDs, s.Harmless, s.Real, s.CloneMark = known.ReusedGTIDs, known.Harmless, known.Real, known.CloneMark
-	s.Restoring = known.Restoring
+	s.Restoring, s.Skipped = known.Restoring, known.Skipped
 	s.Barred, s.Doubt, s.LinkTLS = known.Barred, known.Doubt, known.LinkTLS
 	s.Process, s.Unsynced, s.Relaxed, s.CommitDelay = known.Process, known.Unsynced, known.Relaxed, known.CommitDelay
 	return s
@@ -243,6 +245,8 @@ type Chain struct {
 	// Burning are the GTIDs that the master is taking out of use now; replicas receive them before the master shows them. They come from
 	// Retired, or from errant transactions that changed nothing.
 	Burning GTIDSet `json:"burning,omitzero"`
+	// Adopted are the errant and skipped GTIDs that masters brought along in forced failovers. A replica that lacks them is not late.
+	Adopted GTIDSet `json:"adopted,omitzero"`
 	// DisabledEvents are the scheduled events, as schema.name, that were switched
 	// off by a person when the master was last probed. The next master cannot
 	// tell them from those that run: replication switches all of them off.

@@ -117,13 +117,15 @@ type Stake struct {
 	Rows   []string `json:"rows,omitempty"`
 	// Skipped is true if the new master does not execute them. Otherwise they become part of the chain.
 	Skipped bool `json:"skipped,omitempty"`
+	// Lacks are the transactions whose GTIDs the server has without their rows.
+	Lacks GTIDSet `json:"lacks,omitzero"`
 	// Doubt says why the server may have other rows than its GTIDs say.
 	Doubt string `json:"doubt,omitempty"`
 }
 
 // StakeAt returns what is at stake if a failover uses the named server. found is false if nothing is wrong with its data.
 func (p *Assessment) StakeAt(name string) (stake Stake, found bool) {
-	stake = Stake{Server: name, Errant: p.HeldErrant(name)}
+	stake = Stake{Server: name, Errant: p.HeldErrant(name), Lacks: p.seen[name].server.Skipped}
 	if doubt := p.byName(name).suspect; doubt != nil {
 		stake.Doubt = doubt.Why
 	} else if s := p.seen[name].server; s.Standing == Quarantined && stake.Errant.Empty() {

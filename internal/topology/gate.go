@@ -277,7 +277,13 @@ func (r Replacement) holdsCopy(s Server, facts Facts, goes GTIDSet) bool {
 	if facts.Link.IO != On {
 		lag = 0 // it comes no nearer
 	}
-	return goes.Minus(facts.Held()).Count() <= lag
+	return goes.Minus(facts.Held()).Count() <= lag && goes.Common(s.Skipped).Minus(r.skippedByTarget()).Empty()
+}
+
+// skippedByTarget returns the GTIDs that the target has without their rows.
+func (r Replacement) skippedByTarget() GTIDSet {
+	target, _ := r.Chain.Server(r.Target)
+	return target.Skipped
 }
 
 // cloneUnfinished reports whether a clone is replacing the server's data, or erased it and did not complete.

@@ -28,6 +28,7 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 	if later := mf.Executed.Minus(mf.Purged).OfServer(mf.UUID).Minus(outOfOrder); !held.Common(later).Empty() {
 		return lacking
 	}
+	never = lacking.Common(chain.Adopted)
 	for _, origin := range lacking.Servers() {
 		known := origin == mf.UUID || !held.Union(chain.Opened).Union(mf.Imported).OfServer(origin).Empty()
 		if !known && !chain.FedFromOutside(*master.server, mf) {
