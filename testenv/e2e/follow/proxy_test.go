@@ -67,7 +67,7 @@ func (p *proxied) open(tls string) *sql.DB {
 	require.NoError(p.t, err)
 	db := sql.OpenDB(connector)
 	db.SetMaxIdleConns(clients)
-	p.t.Cleanup(func() { assert.NoError(p.t, db.Close()) })
+	p.t.Cleanup(func() { _ = db.Close() }) // it fails at an idle connection that the proxy has cut
 	return db
 }
 
