@@ -84,7 +84,7 @@ func (h *handOver) run(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case p.Open != nil && p.Open.Plan.Kind != promote.Rebuild: // a rebuild gives way
+		case p.Open != nil && givesWayToStop(*p.Open) != nil:
 			if !h.awaitPlan(ctx, h.product, p.Open.Plan.ID, h.timeLeft()) {
 				return h.timeoutError(p.Open.Plan)
 			}
@@ -109,7 +109,8 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 		h.pollUntil(ctx, pollInterval, func() bool { return false })
 		return nil
 	}
-	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.makePlan})
+	reply, err := h.runRequest(ctx, h.by, h.product, planRequest{plan: h.makePlan, mayOverride: givesWayToStop, givesWay: true,
+		abortReason: promote.GivesWayPrefix + "to " + h.by.Actor})
 	switch {
 	case errors.Is(err, journal.ErrStale):
 		return nil
@@ -133,6 +134,15 @@ func (h *handOver) runNextPlan(ctx context.Context) error {
 	}
 	h.done = append(h.done, fmt.Sprintf("plan %d (%s: %s)", reply.Plan.ID, describePlan(reply.Plan), reply.Plan.Why))
 	return nil
+}
+
+// givesWayToStop returns nil if a hand-over may abort the plan in progress: a rebuild, or the taking of harmless GTIDs out of use. Both can
+// take long, no write depends on them, and the rules plan what is left again.
+func givesWayToStop(open promote.Progress) error {
+	if open.Plan.Rule == topology.RuleGTIDsHarmless {
+		return nil
+	}
+	return overrideOnlyRebuild(open)
 }
 
 // makePlan returns the next plan that moves a role away from the stopping server. The brake (a fleet-wide block on failovers) stops a

@@ -226,3 +226,13 @@ func TestBackupRequestWaitsForDumpServiceToStart(t *testing.T) {
 		assert.NoError(t, err)
 	})
 }
+
+func TestMasterShutdownAbortsTheReservingOfHarmlessGTIDs(t *testing.T) {
+	withStops(t, func(t *testing.T, s *stopping) {
+		s.Must(journal.Command{Accept: &promote.Plan{Product: "shop", Kind: promote.Mend, Rule: topology.RuleGTIDsHarmless,
+			Epoch: s.chain().Epoch, Steps: []promote.Step{{Goal: promote.Burned, Server: "db1"}}, Commit: 1}})
+		reply := s.handOver("db1")
+		assert.True(t, reply.Free, reply.Why)
+		assert.Equal(t, "db2", s.chain().Master())
+	})
+}

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/host/retry"
@@ -20,8 +19,8 @@ const blockerGracePeriod = 100 * time.Millisecond
 // makeReadOnly sets super_read_only, which waits for running statements and lets no other begin. This can cause a deadlock that
 // MySQL does not see: a session holds a row lock and cannot begin its next statement, while another session's statement waits for that
 // row. Such a wait is killed, but only if nothing else blocks the change. The client gets error 1317, and could not have committed
-// anyway.
-func (s *Server) makeReadOnly(ctx context.Context) error {
+// anyway. unblock does the killing, and is called again and again while the change waits.
+func (s *Server) makeReadOnly(ctx context.Context, unblock func(context.Context)) error {
 	const op = "set read-only"
 	closed := make(chan error, 1)
 	go func() { closed <- s.exec(ctx, op, closeSQL) }()
@@ -33,9 +32,25 @@ func (s *Server) makeReadOnly(ctx context.Context) error {
 			}
 			return err
 		case <-time.After(blockerGracePeriod):
-			s.killRowLockWaiters(ctx)
+			unblock(ctx)
 		}
 	}
+}
+
+// ForceReadOnly sets super_read_only, and kills the sessions that it waits for. It implements promote.Server. No statement begins while the
+// change waits, so none takes their place.
+func (s *Server) ForceReadOnly(ctx context.Context) (string, error) {
+	s.writable.Store(false)
+	var ended promote.HeldUpError
+	err := s.makeReadOnly(ctx, func(ctx context.Context) {
+		held, _ := s.longStatements(ctx, " AND NOT "+applies) // makeReadOnly reports what still blocks it
+		for i, id := range held.Sessions {
+			if !slices.Contains(ended.Sessions, id) && s.KillSession(ctx, id) == nil {
+				ended.Sessions, ended.Who = append(ended.Sessions, id), append(ended.Who, held.Who[i])
+			}
+		}
+	})
+	return ended.Names(), err
 }
 
 // killRowLockWaiters kills the statements that block super_read_only, if all of them wait for row locks. It ignores errors:
@@ -73,11 +88,13 @@ const statementsTimeout = 5 * time.Second
 
 // AwaitStatements waits for long statements that would block super_read_only. It implements promote.Server. It ignores sessions that
 // wait for a row lock, because makeReadOnly kills those waits.
-func (s *Server) AwaitStatements(ctx context.Context) error {
+func (s *Server) AwaitStatements(ctx context.Context, only ...uint64) error {
 	for began := time.Now(); ; {
-		held, err := s.longStatements(ctx, " AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
+		held, err := s.longStatements(ctx,
+			olderThanASecond+" AND t.THREAD_ID NOT IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)")
+		others := len(only) > 0 && !slices.ContainsFunc(held.Sessions, func(id uint64) bool { return slices.Contains(only, id) })
 		switch {
-		case conn.ErrorNumber(err) != 0 || len(held.Who) == 0 && err == nil:
+		case conn.ErrorNumber(err) != 0 || (len(held.Who) == 0 || others) && err == nil:
 			return nil // if it is not told, the closing finds out
 		case err != nil:
 			return err
@@ -92,18 +109,17 @@ func (s *Server) AwaitStatements(ctx context.Context) error {
 
 // describeBlockers names the sessions that made SET super_read_only time out, for an error message.
 func (s *Server) describeBlockers(ctx context.Context) string {
-	held, err := s.longStatements(ctx, "")
+	held, err := s.longStatements(ctx, olderThanASecond)
 	switch {
 	case err != nil:
 		return "who holds it up is not known: " + err.Error()
 	case len(held.Who) == 0:
 		return "what held it up has ended since, or performance_schema does not show it: try again"
 	}
-	return "held up by " + strings.Join(held.Who, ", ") + ": wait for that, or end it there"
+	return "held up by " + held.Names() + ": wait for that, or end it there"
 }
 
-// longStatements describes the sessions that would block super_read_only and have run for a second or more. but is an extra SQL condition
-// that narrows the search.
+// longStatements describes the sessions that would block super_read_only. but is an extra SQL condition that narrows the search.
 func (s *Server) longStatements(ctx context.Context, but string) (held promote.HeldUpError, err error) {
 	err = s.withReadSession(ctx, "look for long statements", s.cfg.LookTimeout, func(ctx context.Context, cn *sql.Conn) error {
 		var id, seconds uint64

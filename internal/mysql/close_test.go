@@ -151,3 +151,48 @@ func TestSetReadOnlyDoesNotKillTheApplier(t *testing.T) {
 	require.NoError(t, err)
 	assert.NoError(t, b.server.WaitExecuted(ctx, facts.Executed, 10*time.Second), "the SQL thread runs")
 }
+
+func TestAllStatementsThatHoldUpTheClosingAreFoundAndEnded(t *testing.T) {
+	a, ctx := world(t).A.(*realNode), t.Context()
+	const sessions = 5
+	ended := make(chan error, sessions)
+	for i := range sessions {
+		go func() {
+			ended <- a.mysqld.Exec(ctx, fmt.Sprintf("INSERT INTO shop.facts VALUES (CONCAT('long %d', SLEEP(60)))", i))
+		}()
+	}
+	require.Eventually(t, func() bool {
+		held, err := a.server.longStatements(ctx, olderThanASecond)
+		return err == nil && len(held.Sessions) == sessions
+	}, 20*time.Second, 50*time.Millisecond)
+	require.NoError(t, a.server.AwaitStatements(ctx, 1<<30), "none of them is waited for")
+	who, err := a.server.ForceReadOnly(ctx)
+	require.NoError(t, err)
+	assert.Contains(t, who, "and 2 more")
+	for range sessions {
+		assert.Error(t, <-ended)
+	}
+}
+
+func TestProbeNamesAGlobalReadLockThatStillWaits(t *testing.T) {
+	a, ctx := world(t).A.(*realNode), t.Context()
+	ended := make(chan error, 2)
+	go func() { ended <- a.mysqld.Exec(ctx, "INSERT INTO shop.facts VALUES (SLEEP(60))") }()
+	var held promote.HeldUpError
+	require.Eventually(t, func() bool {
+		held, _ = a.server.longStatements(ctx, olderThanASecond)
+		return len(held.Sessions) == 1
+	}, 20*time.Second, 50*time.Millisecond)
+	backup, err := a.mysqld.DB().Conn(ctx)
+	require.NoError(t, err)
+	defer backup.Close()
+	go func() { _, err := backup.ExecContext(ctx, "flush tables with read lock"); ended <- err }()
+	p := newProbe(t, a.mysqld.Addr(), credentials.Probe)
+	assert.Eventually(t, func() bool { facts, err := p.Look(ctx); return err == nil && facts.WritesHeldBy != "" }, 10*time.Second,
+		50*time.Millisecond)
+	require.NoError(t, a.server.KillSession(ctx, held.Sessions[0]))
+	<-ended
+	<-ended
+	_, err = backup.ExecContext(ctx, "UNLOCK TABLES")
+	require.NoError(t, err)
+}

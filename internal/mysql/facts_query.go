@@ -223,6 +223,7 @@ func readLogWritten(ctx context.Context, cn querier, f *topology.Facts) error {
 		f.LogWritten = r.integer()
 		return nil
 	})
+	f.LogUncounted = f.LogWritten == 0 // every binary log has a header
 	if conn.ErrorNumber(err) == conn.CodeTableDenied {
 		return nil
 	}

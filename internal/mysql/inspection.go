@@ -33,7 +33,7 @@ func Inspect(ctx context.Context, s *conn.Session, cn *sql.Conn, next ...string)
 // Survey adds to i the server's databases, non-InnoDB tables, accounts and prepared XA transactions. It may wait for a lock, so call it
 // last. What it cannot read stays unknown. cn is the connection of session s.
 func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) {
-	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsPositionSQL)
+	s.Expect(databasesSQL, logStatusSQL, foreignTablesSQL, recoverXASQL, accountsSQL, accountsPositionSQL, logWrittenSQL)
 	var found surveyResult
 	if found.readDatabases(ctx, cn) == nil {
 		i.TablesKnown = found.readNonInnoDBTables(ctx, cn) == nil
@@ -42,6 +42,9 @@ func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) 
 	i.PreparedXA, i.PreparedXAKnown = prepared, err == nil
 	found.readLogins(ctx, cn)
 	found.addTo(&i.Facts)
+	var written sql.NullInt64
+	err = cn.QueryRowContext(ctx, logWrittenSQL).Scan(&written)
+	i.Facts.LogUncounted = err == nil && written.Int64 == 0 || conn.ErrorNumber(err) == conn.CodeTableDenied
 	i.FiltersKnown, i.Facts.BootsOpen, i.Facts.BootsArmed = found.unloggedKnown, i.Boot.startsWritable(), i.Boot.startsAsAcker()
 }
 

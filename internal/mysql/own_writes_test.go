@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -21,6 +22,14 @@ func TestProbeCountsTheBytesWrittenToTheBinaryLog(t *testing.T) {
 	after, err := p.Look(ctx)
 	require.NoError(t, err)
 	assert.InDelta(t, 2e6, after.LogWritten-before.LogWritten, 1e4)
+	assert.False(t, after.LogUncounted)
+
+	const instrument = "UPDATE performance_schema.setup_instruments SET ENABLED = '%s' WHERE NAME = 'wait/io/file/sql/binlog'"
+	require.NoError(t, a.mysqld.Exec(ctx, fmt.Sprintf(instrument, "NO")))
+	after, err = p.Look(ctx)
+	require.NoError(t, a.mysqld.Exec(ctx, fmt.Sprintf(instrument, "YES")))
+	require.NoError(t, err)
+	assert.True(t, after.LogUncounted)
 }
 
 func TestWriteProbesThatOnlyOneServerHasAreHarmless(t *testing.T) {

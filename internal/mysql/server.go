@@ -204,7 +204,7 @@ func drainAndStopReplica(ctx context.Context, cn *sql.Conn, applierStopped bool)
 func (s *Server) SetSuperReadOnly(ctx context.Context, on bool) error {
 	if on {
 		s.writable.Store(false)
-		return s.makeReadOnly(ctx)
+		return s.makeReadOnly(ctx, s.killRowLockWaiters)
 	}
 	err := s.withWriteSession(ctx, "writable", s.cfg.Timeout, func(ctx context.Context, cn *sql.Conn) error {
 		var until string

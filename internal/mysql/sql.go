@@ -76,9 +76,11 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
  WHERE s.CHANNEL_NAME = ''`
 
 	// logWrittenSQL counts the bytes as they are written to the binary log. SHOW BINARY LOG STATUS and log_status would wait for the commit
-	// that writes them. 8.0. Privilege: SELECT on performance_schema.
+	// that writes them. It is 0 or NULL if the instrument is off. 8.0. Privilege: SELECT on performance_schema.
 	logWrittenSQL = `SELECT MAX(SUM_NUMBER_OF_BYTES_WRITE) FROM performance_schema.file_summary_by_event_name
- WHERE EVENT_NAME = 'wait/io/file/sql/binlog'`
+ WHERE EVENT_NAME = 'wait/io/file/sql/binlog'
+ AND (SELECT ENABLED FROM performance_schema.setup_instruments WHERE NAME = 'wait/io/file/sql/binlog') = 'YES'
+ AND (SELECT ENABLED FROM performance_schema.setup_consumers WHERE NAME = 'global_instrumentation') = 'YES'`
 
 	// ownReaderSQL marks a session with which failoverd reads the binary log, and lifts the limits for the library's queries. 5.7.
 	ownReaderSQL = `SET @failoverd_reader = 1, sql_big_selects = 1, sql_select_limit = 18446744073709551615, max_execution_time = 0`
@@ -115,18 +117,20 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
    FROM information_schema.EVENTS WHERE STATUS <> 'ENABLED'),
  EXISTS (SELECT 1 FROM information_schema.USER_PRIVILEGES WHERE PRIVILEGE_TYPE = 'EVENT')`
 
-	// holderSQL names a session that holds a lock, such as "session 12 of root@localhost (CREATE USER)". 8.0.
+	// holderSQL names the session of a lock, such as "session 12 of root@localhost (CREATE USER)". 8.0.
 	holderSQL = `SELECT CONCAT('session ', t.PROCESSLIST_ID, ' of ', COALESCE(t.PROCESSLIST_USER, ''), '@', COALESCE(t.PROCESSLIST_HOST, ''),
   ' (', COALESCE(REGEXP_SUBSTR(t.PROCESSLIST_INFO, '^[A-Za-z]+( [A-Za-z]+)?'), t.PROCESSLIST_COMMAND), ')')
  FROM performance_schema.metadata_locks m JOIN performance_schema.threads t ON t.THREAD_ID = m.OWNER_THREAD_ID
- WHERE m.LOCK_STATUS = 'GRANTED' AND `
+ WHERE `
 
 	// aclHolderSQL finds the session that changes accounts: no client can log in meanwhile.
-	aclHolderSQL = holderSQL + `m.OBJECT_TYPE = 'ACL CACHE' AND m.LOCK_TYPE = 'EXCLUSIVE' LIMIT 1`
+	aclHolderSQL = holderSQL + `m.LOCK_STATUS = 'GRANTED' AND m.OBJECT_TYPE = 'ACL CACHE' AND m.LOCK_TYPE = 'EXCLUSIVE' LIMIT 1`
 
-	// readLockSQL is about FLUSH TABLES WITH READ LOCK, and at a read-only server about LOCK TABLES too.
-	readLockSQL = holderSQL + readLocked + ` LIMIT 1`
-	readLocked  = `(m.OBJECT_TYPE = 'GLOBAL' AND m.LOCK_TYPE = 'SHARED'
+	// readLockSQL is about FLUSH TABLES WITH READ LOCK, and at a read-only server about LOCK TABLES too. At a writable server, new
+	// writes also queue behind one that still waits for an older statement.
+	readLockSQL = holderSQL + `(m.LOCK_STATUS = 'GRANTED' OR m.LOCK_STATUS = 'PENDING' AND NOT @@GLOBAL.read_only
+ AND LOCATE('FLUSH', UPPER(t.PROCESSLIST_INFO)) > 0) AND ` + readLocked + ` LIMIT 1`
+	readLocked = `(m.OBJECT_TYPE = 'GLOBAL' AND m.LOCK_TYPE = 'SHARED'
  OR m.OBJECT_TYPE = 'TABLE' AND m.LOCK_TYPE = 'SHARED_READ_ONLY' AND @@GLOBAL.super_read_only AND NOT ` + applies + `)`
 
 	// settingsSQL reads variables whether they exist or not. 8.0.
@@ -278,12 +282,13 @@ WHERE a.CHANNEL_NAME = ''`
 		` AND t.THREAD_ID IN (SELECT REQUESTING_THREAD_ID FROM performance_schema.data_lock_waits)
  ` + blockersFrom + ` ORDER BY t.PROCESSLIST_ID`
 
-	// longBlockersSQL are those that were there a second ago, the longest first: id, whether it is an applier, whose,
+	// longBlockersSQL are the same sessions, the longest first: id, whether it is an applier, whose,
 	// seconds, the letters that the statement begins with (the rest may be values) and its state. 8.0. A condition may be put in.
 	longBlockersSQL = `SELECT t.PROCESSLIST_ID, ` + applies + `, IF(` + applies +
 		`, 'the SQL thread', CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COALESCE(t.PROCESSLIST_HOST, ''))), t.PROCESSLIST_TIME,
  COALESCE(REGEXP_SUBSTR(t.PROCESSLIST_INFO, '^[A-Za-z]+'), t.PROCESSLIST_COMMAND), COALESCE(t.PROCESSLIST_STATE, '')
- ` + blockersFrom + ` AND t.PROCESSLIST_TIME >= 1%s GROUP BY t.THREAD_ID ORDER BY t.PROCESSLIST_TIME DESC LIMIT 3`
+ ` + blockersFrom + `%s GROUP BY t.THREAD_ID ORDER BY t.PROCESSLIST_TIME DESC`
+	olderThanASecond = ` AND t.PROCESSLIST_TIME >= 1`
 
 	// applies tells the threads of replication, which would stop with an error. With
 	// terminology_use_previous they have their old names.

@@ -37,7 +37,9 @@ type handoverServer struct {
 	*handover
 }
 
-func (s handoverServer) AwaitStatements(context.Context) error { return s.call("statements") }
+func (s handoverServer) AwaitStatements(context.Context, ...uint64) error {
+	return s.call("statements")
+}
 
 func (handoverServer) Look(context.Context) (topology.Facts, error) {
 	return topology.Facts{ReadOnly: true, SuperReadOnly: true}, nil

@@ -16,6 +16,7 @@ import (
 type hindered struct {
 	Server
 	locked, locksAtClosing, longStatement, closed bool
+	arrivals                                      bool // long statements keep arriving
 	backlog, waited, closedFor                    time.Duration
 }
 
@@ -44,8 +45,8 @@ func (h *hindered) Unblock(context.Context) (ended string, err error) {
 	return ended, nil
 }
 
-func (h *hindered) AwaitStatements(context.Context) error {
-	if h.longStatement {
+func (h *hindered) AwaitStatements(_ context.Context, only ...uint64) error {
+	if h.longStatement || h.arrivals && len(only) == 0 {
 		return &HeldUpError{Sessions: []uint64{8}, Who: []string{"session 8"}}
 	}
 	return nil
@@ -56,7 +57,17 @@ func (h *hindered) KillSession(_ context.Context, id uint64) error {
 	return nil
 }
 
+func (h *hindered) ForceReadOnly(ctx context.Context) (ended string, err error) {
+	if h.arrivals {
+		h.arrivals, ended = false, "session 9"
+	}
+	return ended, h.SetSuperReadOnly(ctx, true)
+}
+
 func (h *hindered) SetSuperReadOnly(context.Context, bool) error {
+	if h.arrivals {
+		return ErrNotYet
+	}
 	h.closed, h.locked = true, h.locksAtClosing
 	return nil
 }
@@ -99,6 +110,7 @@ func TestStoppingMasterIsSwitchedOverWhateverHoldsThatUp(t *testing.T) {
 		"a report at the candidate":      {hindered{locked: true}, "ended session 7", 0},
 		"a lock that is taken late":      {hindered{locksAtClosing: true}, "ended session 7", time.Second},
 		"a long statement at the master": {hindered{longStatement: true}, "ended session 8", 0},
+		"long statements keep arriving":  {hindered{arrivals: true}, "ended session 8, ended session 9", 0},
 		"a backlog of 10 s":              {hindered{backlog: 10 * time.Second}, "", 0},
 		"a backlog of 16 s":              {hindered{backlog: 16 * time.Second}, "left to be executed", 6 * time.Second},
 	} {

@@ -146,7 +146,7 @@ func (u unsaved) Save(context.Context, string, topology.Server, topology.GTIDSet
 	return "", &topology.UnsavedError{Set: u.set, Where: "there (without 2 of 2)"}
 }
 
-func (c *copied) AwaitStatements(context.Context) error { return nil }
+func (c *copied) AwaitStatements(context.Context, ...uint64) error { return nil }
 
 func TestRebuildDoesNotSaveTransactionsCutFromTheBinlogAgain(t *testing.T) {
 	const uuid = "0a000000-0000-4000-8000-00000000000a"

@@ -125,9 +125,13 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	announced := s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)
-	if err := closeMaster(ctx, s, info, old); err != nil {
+	late, err := closeMaster(ctx, s, info, old)
+	if err != nil {
 		s.WithdrawSwitchover(s.chain.Product, s.chain.Epoch) // after a later failure the undo does it, when the master is writable again
 		return "", err
+	}
+	if late != "" {
+		ended = joinNotes(ended, "ended "+late)
 	}
 	var facts topology.Facts // no client can write meanwhile: only what is needed is asked for
 	if facts.UUID, facts.Executed, err = old.Position(ctx); err == nil && facts.UUID != info.UUID {
@@ -156,16 +160,20 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 
 // closeMaster makes the master of a switchover read-only, unless fresh probes show a reason against the switchover. old controls that
 // master, and info is its journal entry.
-func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) error {
+// At a master that is being stopped, it ends the sessions that hold this up, and names them.
+func closeMaster(ctx context.Context, s stepContext, info topology.Server, old Server) (string, error) {
 	seen := probeInParallel(ctx, s, []string{s.step.Server, s.step.Source})
 	if err := cmp.Or(seen[s.step.Server].err, seen[s.step.Source].err); err != nil {
-		return err
+		return "", err
 	}
 	if reasons := switchoverBlockers(s.chain.Fitness(seen.facts()), s.step.Server, s.step.Source); len(reasons) > 0 {
-		return Refusal{reasons}
+		return "", Refusal{reasons}
 	}
 	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
-	return old.SetSuperReadOnly(ctx, true)
+	if s.step.Within > 0 {
+		return old.ForceReadOnly(ctx)
+	}
+	return "", old.SetSuperReadOnly(ctx, true)
 }
 
 // makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once. It returns a history message.

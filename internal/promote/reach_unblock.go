@@ -56,7 +56,7 @@ func joinNotes(notes ...string) string {
 }
 
 // awaitStatements waits for the long statements that would hold up the closing of a master. If that is being stopped, it ends their
-// sessions instead of giving up. It returns a history message.
+// sessions instead of giving up, and waits for their rollback while writes go on. It returns a history message.
 func awaitStatements(ctx context.Context, master Server, stopping bool) (string, error) {
 	err := master.AwaitStatements(ctx)
 	held, ok := errors.AsType[*HeldUpError](err)
@@ -68,7 +68,7 @@ func awaitStatements(ctx context.Context, master Server, stopping bool) (string,
 			return "", err
 		}
 	}
-	return "ended " + strings.Join(held.Who, ", "), master.AwaitStatements(ctx)
+	return "ended " + held.Names(), master.AwaitStatements(ctx, held.Sessions...)
 }
 
 // awaitTarget waits until the target of a switchover has executed set, all that the read-only master has. within is Step.Within. It returns

@@ -67,11 +67,11 @@ type stubborn struct {
 	link *topology.Link
 }
 
-func (s stubborn) AwaitStatements(context.Context) error          { return nil }
-func (s stubborn) SetSuperReadOnly(context.Context, bool) error   { return errors.New("not closed") }
-func (s stubborn) SetReplicaSemiSync(context.Context, bool) error { return errors.New("no plugin") }
-func (s stubborn) StopReceiver(context.Context) error             { s.link.IO = topology.Off; return nil }
-func (s stubborn) StartReceiver(context.Context) error            { s.link.IO = topology.On; return nil }
+func (s stubborn) AwaitStatements(context.Context, ...uint64) error { return nil }
+func (s stubborn) SetSuperReadOnly(context.Context, bool) error     { return errors.New("not closed") }
+func (s stubborn) SetReplicaSemiSync(context.Context, bool) error   { return errors.New("no plugin") }
+func (s stubborn) StopReceiver(context.Context) error               { s.link.IO = topology.Off; return nil }
+func (s stubborn) StartReceiver(context.Context) error              { s.link.IO = topology.On; return nil }
 
 func (s stubborn) Look(context.Context) (topology.Facts, error) {
 	link := *s.link

@@ -52,8 +52,10 @@ type Server interface {
 	// SetSuperReadOnly makes the server read-only, or writable.
 	SetSuperReadOnly(ctx context.Context, on bool) error
 	// AwaitStatements waits until no statement has run so long that it would probably block making the server read-only. Writes go on
-	// meanwhile. At the timeout it returns a *HeldUpError.
-	AwaitStatements(ctx context.Context) error
+	// meanwhile. At the timeout it returns a *HeldUpError. If only names sessions, it waits for no others.
+	AwaitStatements(ctx context.Context, only ...uint64) error
+	// ForceReadOnly makes the server read-only, and ends the clients' sessions that hold that up. It names them, or returns "".
+	ForceReadOnly(ctx context.Context) (ended string, err error)
 	// SetOffline turns offline mode on (every ordinary client, and the replicas'
 	// dump threads, lose their connections) or off.
 	SetOffline(ctx context.Context, on bool) error
@@ -117,10 +119,19 @@ type HeldUpError struct {
 	Who      []string
 }
 
+// Names describes the first few sessions, and counts the rest.
+func (e *HeldUpError) Names() string {
+	const few = 3
+	if len(e.Who) <= few {
+		return strings.Join(e.Who, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(e.Who[:few], ", "), len(e.Who)-few)
+}
+
 // Error names the sessions, and says what to do.
 func (e *HeldUpError) Error() string {
 	return fmt.Sprintf("the server still takes writes: closing it would be held up by %s: wait until that ends, or end it with KILL. "+
-		"If commits hang there, \"failoverd status\" says what to do: %s", strings.Join(e.Who, ", "), ErrNotYet)
+		"If commits hang there, \"failoverd status\" says what to do: %s", e.Names(), ErrNotYet)
 }
 
 // Unwrap returns ErrNotYet.

@@ -79,6 +79,7 @@ func (s Situation) describeTrouble() Happening {
 		h.Text = fmt.Sprintf("Somebody made master %s read-only.", master)
 	case s.Verdict.Rule == topology.RuleMasterSuspect:
 		h.Text = fmt.Sprintf("Master %s is %s. It is not proven dead.", master, s.Seen.Contacts(master))
+	case s.Verdict.Rule == topology.RuleWritesStalled && s.Seen.ReadLock() != "": // the verdict names it
 	case s.Verdict.Rule == topology.RuleWritesStalled || s.Verdict.Rule == topology.RuleCommitsStalled:
 		h.Text = fmt.Sprintf("Master %s gets no acknowledgement from %s.", master, strings.Join(s.Seen.Chain.Ackers, ", "))
 	}

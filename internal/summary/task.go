@@ -165,6 +165,10 @@ func (s Situation) taskForAlert(v topology.Verdict) Task {
 		if v.Rule == topology.RuleCommitsHanging || v.Rule == topology.RuleWritesStalled && s.Seen.CommitsHang() != "" {
 			return s.taskForHanging()
 		}
+		if lock := s.Seen.ReadLock(); lock != "" && v.Rule == topology.RuleWritesStalled {
+			return commandTask("explain "+product, "Wait for %[2]s at %[3]s, or end it there with KILL. %[1]s has the details.", lock,
+				s.Seen.Chain.Master())
+		}
 		return s.taskForStall()
 	case topology.RuleMasterDisputed:
 		return s.taskForDispute(v)

@@ -28,6 +28,16 @@ func (p *Assessment) masterFlushes(pause Duration) (bytes int64) {
 	return bytes
 }
 
+// flushUnknown reports whether a large transaction at the master would look like a stuck disk, because its bytes are not counted.
+func (p *Assessment) flushUnknown() bool {
+	for _, v := range p.fresh {
+		if f := v.Sightings[p.master.Name].Facts; f != nil && f.LogUncounted {
+			return true
+		}
+	}
+	return false
+}
+
 // LargeCommit describes the large transaction behind which commits wait at the master, or returns "".
 func (p *Assessment) LargeCommit() string {
 	bytes := p.masterFlushes(TransferPause)

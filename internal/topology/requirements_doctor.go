@@ -27,6 +27,12 @@ var doctorRequirements = []Requirement{
 		Why:    "rpl_semi_sync_master and rpl_semi_sync_slave work, but MySQL 9.7 has only the new semi-sync plugins",
 		Mend: "before an upgrade to 9.x, when no other tool needs the old names: replace all semi-sync lines of my.cnf by those of " +
 			"deploy/my.cnf, then restart, one server at a time"},
+	{Name: "binlog-instrument",
+		Repair: manualRepair("only root can change performance_schema"),
+		Why:    "without it a large commit looks like a stuck disk, so only a person replaces a master whose commits hang",
+		Mend: "UPDATE performance_schema.setup_instruments SET ENABLED = 'YES' WHERE NAME = 'wait/io/file/sql/binlog'; " +
+			"UPDATE performance_schema.setup_consumers SET ENABLED = 'YES' WHERE NAME = 'global_instrumentation'; FLUSH BINARY LOGS; " +
+			"and in my.cnf: performance_schema_instrument = 'wait/io/file/sql/binlog=ON'"},
 	{Name: "prepared-xa",
 		Why:  "a prepared XA transaction keeps its locks over a failover, and a read-only server still accepts its XA COMMIT",
 		Mend: "if its transaction manager does not end it: XA COMMIT or XA ROLLBACK, at the master"},

@@ -217,13 +217,13 @@ func masterHanging(p *Assessment) (ruleMatch, bool) {
 
 // masterHangs reports whether the write probes have hung for HangAfter while another server could be promoted, with the evidence. No
 // commit may be waiting for an acknowledgement, since that is not the master's fault. A master that still writes its binary log is slow,
-// and does not hang.
+// and does not hang. Where that cannot be seen, a person decides.
 func (p *Assessment) masterHangs() (string, bool) {
 	m, hang := p.seen[p.master.Name], p.Chain.Policy.HangAfter
 	if p.Chain.Policy.WriteProbe == 0 || hang == 0 || m.hanging < hang || !p.hangsWithoutAckWait() {
 		return "", false
 	}
-	if p.masterFlushes(hang) > 0 || !p.canFailOver() {
+	if p.masterFlushes(hang) > 0 || p.flushUnknown() || !p.canFailOver() {
 		return "", false
 	}
 	return fmt.Sprintf("%s answers, but commits nothing for %s, and no acknowledgement is waited for", p.master.Name,
@@ -260,7 +260,9 @@ func commitsHanging(p *Assessment) (ruleMatch, bool) {
 		return ruleMatch{server: p.master.Name, why: how + ": " + large + ". Writes go on when that is done"}, true
 	}
 	why := how + ": look whether its disk is full or stuck"
-	if p.Chain.Policy.WriteProbe == 0 {
+	if p.flushUnknown() {
+		why += ". It may also be writing a large transaction: the instrument wait/io/file/sql/binlog is off, so failoverd does not fail over"
+	} else if p.Chain.Policy.WriteProbe == 0 {
 		why += ". With writeProbe in its policy, failoverd would fail over"
 	}
 	return ruleMatch{server: p.master.Name, why: why}, true

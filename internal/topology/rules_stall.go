@@ -28,13 +28,17 @@ func (p *Assessment) Headline(v Verdict, waiting string) Verdict {
 	return Verdict{Rule: RuleWritesStalled, Action: Alert, Server: f.server, Why: f.why}
 }
 
-// writesStalled matches if commits have waited for pageAfter, for acknowledgements or for the master's own disk.
+// writesStalled matches if commits have waited for pageAfter, for acknowledgements, for the master's own disk or for a read lock.
 func writesStalled(p *Assessment) (ruleMatch, bool) {
 	mf, waited := p.masterFacts(), p.uncommitted()
 	if p.CommitsHang() != "" {
 		waited = max(waited, p.seen[p.master.Name].hanging)
 		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: %s", formatLong(waited),
 			cmp.Or(p.LargeCommit(), "the disk of "+p.master.Name+" may be full or stuck"))}, waited >= pageAfter
+	}
+	if lock := p.ReadLock(); lock != "" {
+		return ruleMatch{server: p.master.Name, why: fmt.Sprintf("no commit has ended for %s: writes at %s wait for the global read lock of %s",
+			formatLong(waited), p.master.Name, lock)}, waited >= pageAfter
 	}
 	if mf == nil || waited < pageAfter || p.Stalled() == 0 && mf.Source.Waiting == 0 {
 		return ruleMatch{}, false
@@ -48,6 +52,15 @@ func writesStalled(p *Assessment) (ruleMatch, bool) {
 	}
 	return ruleMatch{server: p.master.Name, why: fmt.Sprintf("commits at %s have waited for %s: %s",
 		p.master.Name, formatLong(waited), joinNames(causes))}, true
+}
+
+// ReadLock names the session for whose global read lock writes wait at the master, or returns "". Without write probes it is not known
+// that any do. A lock that itself waits for commits without an acknowledgement is not the cause.
+func (p *Assessment) ReadLock() string {
+	if mf := p.masterFacts(); mf != nil && mf.Open() && mf.Source.Waiting == 0 && p.Stalled() == 0 && p.Chain.Policy.WriteProbe > 0 {
+		return mf.WritesHeldBy
+	}
+	return ""
 }
 
 // describeAcker describes the state of a semi-sync replica while commits wait for it, such as "is far behind".

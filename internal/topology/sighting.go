@@ -85,11 +85,13 @@ type Facts struct {
 	// LogWritten is how many bytes this run of mysqld has written to its binary log, or 0. Only the watchers' probes of a writable server
 	// read it, and each watcher keeps it to itself: see Sighting.Flush.
 	LogWritten int64 `json:"-"`
+	// LogUncounted is true if those probes find that performance_schema does not count these bytes, or may not be asked.
+	LogUncounted bool `json:"logUncounted,omitempty"`
 	// LoginsHeldBy names the session whose CREATE USER, GRANT or similar statement waits for its acknowledgement, such
 	// as "session 12 of root@localhost (CREATE USER)". It holds the lock of the privilege tables: no client can log in
 	// here before it ends.
 	LoginsHeldBy string `json:"loginsHeldBy,omitempty"`
-	// WritesHeldBy names the session that holds the global read lock, as backups do
+	// WritesHeldBy names the session that holds the global read lock, or waits for it at a writable server, as backups do
 	// (FLUSH TABLES WITH READ LOCK), or LOCK TABLES at a read-only server: as master the server could not commit.
 	WritesHeldBy string `json:"writesHeldBy,omitempty"`
 	// AsleepEvents is how many scheduled events are switched off here because

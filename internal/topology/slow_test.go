@@ -40,6 +40,8 @@ func executed(names string, set GTIDSet) change {
 func ackersReconnected(c *Case) { c.Backoffs.AckersReconnected = []string{"a"} }
 
 var (
+	logUncounted    = at("a", func(f *Facts) { f.LogUncounted = true })
+	readLocked      = at("a", func(f *Facts) { f.WritesHeldBy = "session 7" })
 	connectionsFull = at("a", func(f *Facts) { f.ConnectionsFull = true })
 	closedMaster    = at("a", func(f *Facts) { f.ReadOnly, f.SuperReadOnly = true, true })
 	dumpHasItAll    = at("d", func(f *Facts) { f.Link.Received = ofMaster(50, 101) })
@@ -66,6 +68,7 @@ var slowCases = []struct {
 		flushed(2e9, 55*time.Second)},
 	{RuleMasterHanging, "the write probes wait behind a large transaction on its way to the acker", hangsFor(time.Minute),
 		together(allAck, stalledFor(time.Minute), receivesLarge("bcd"))},
+	{RuleMasterHanging, "the bytes of a large transaction are not counted", hangsFor(time.Minute), logUncounted},
 	{RuleMasterFrozen, "a large transaction fills the line", together(guarded, frozenFor(time.Second)), receivesLarge("bd")},
 	{RuleMasterFrozen, "a pause of half a second", together(guarded, frozenFor(time.Second)), frozenFor(500 * time.Millisecond)},
 	{RuleMasterSilent, "a large transaction fills the line, and pings are lost", frozenFor(time.Minute), receivesLarge("bd")},
@@ -162,6 +165,10 @@ func TestTenSecondsWithoutACommitPageWhateverTheCause(t *testing.T) {
 		"a large transaction, for 9 s":   {together(hangsFor(9*time.Second), flushed(20e6, time.Second)), false},
 		"a stuck disk, no write probes":  {together(uncommitted, at("a", func(f *Facts) { f.HangingCommits = 1 })), true},
 		"first the disk, then the acker": {together(uncommitted, stalledFor(0), receivesLarge("b")), true},
+		"bytes that are not counted":     {together(hangsFor(10*time.Second), logUncounted), true},
+		"a global read lock":             {together(hangsFor(0), uncommitted, readLocked), true},
+		"a short global read lock":       {together(hangsFor(0), readLocked), false},
+		"a read lock, no write probes":   {together(uncommitted, readLocked), false},
 		"commits go on again":            {uncommitted, false},
 	} {
 		alerts := changed(t, c.change).Alerts()

@@ -83,7 +83,7 @@ func (p *Assessment) writesByFacts(f *Facts) Claim {
 	case !f.Open():
 		return Claimf(No, "Master %s is read-only.", master)
 	case f.WritesHeldBy != "":
-		return Claimf(No, "The global read lock at %s is held by %s.", master, f.WritesHeldBy)
+		return Claimf(No, "The global read lock at %s is held or requested by %s.", master, f.WritesHeldBy)
 	case p.Stalled() >= stallTimeout, f.HangingCommits > 0 && f.Source.Waiting > 0, waits && f.Source.Clients < max(f.Source.Acks, 1):
 		return Claimf(No, "Commits at %s wait for an acknowledgement.", master)
 	case p.Stalled() > 0, waits && !p.enoughAckersAnswer(f):

@@ -39,7 +39,7 @@ func (h *commitHangTracker) recordProbe(was, is *topology.Facts, wasAt, at time.
 	case is.Link != nil && !is.Open():
 		h.since = time.Time{}
 	case !is.Open() || is.Offline: // closing the master ends the sessions that hang, and not the outage
-	case moved || is.HangingCommits == 0 && is.Source.Waiting == 0:
+	case moved || is.HangingCommits == 0 && is.Source.Waiting == 0 && is.WritesHeldBy == "":
 		h.since = time.Time{}
 	case !h.since.IsZero():
 	case is.HangingCommits > 0:
@@ -48,6 +48,8 @@ func (h *commitHangTracker) recordProbe(was, is *topology.Facts, wasAt, at time.
 		}
 	case was != nil && was.Source.Waiting > 0: // at a busy master, every single probe finds some that wait
 		h.since = wasAt
+	case is.WritesHeldBy != "":
+		h.since = at
 	}
 }
 

@@ -51,3 +51,16 @@ func TestLongTransactionIsNotReportedAsHangingWhileOthersCommit(t *testing.T) {
 	assert.Zero(t, hanging("1-2", 1))
 	assert.Equal(t, 1, hanging("1-2", 1))
 }
+
+func TestTimeBehindAGlobalReadLockCountsAsWithoutACommit(t *testing.T) {
+	var o Observation
+	start := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	probe := func(second time.Duration, lock string) time.Duration {
+		o.RecordProbe(&topology.Facts{WritesHeldBy: lock}, start.Add(second*time.Second))
+		return o.Sighting("a", start.Add(second*time.Second)).Uncommitted.Std()
+	}
+	probe(0, "")
+	assert.Zero(t, probe(60, "session 7"))
+	assert.Equal(t, 10*time.Second, probe(70, "session 7"))
+	assert.Zero(t, probe(71, ""))
+}

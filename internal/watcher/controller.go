@@ -49,8 +49,9 @@ type Environment interface {
 // Controller is the leader's control loop for one chain: it evaluates the rules, then makes, commits and runs plans. It holds no state
 // that another leader would need.
 type Controller struct {
-	product string
-	env     Environment
+	repairing atomic.Uint64 // the ID of the repair whose step is running, or 0
+	product   string
+	env       Environment
 	// say logs an event. It is called when the verdict changes, and at each plan and step.
 	say func(Event)
 
@@ -330,7 +331,11 @@ func (m *Controller) assess(ctx context.Context, p journal.Product, anew bool) *
 // interrupted tick would never abort the plan. Any goroutine may call it. around must not be the controller's own Environment, which
 // reports each call to the stall detector as progress.
 func (m *Controller) Urgent(ctx context.Context, around Environment) bool {
+	repair := m.repairing.Load()
 	p, ok := around.Product(m.product)
+	if ok && repair != 0 && p.Open != nil && p.Open.Plan.ID != repair && m.repairing.Load() == repair {
+		return true // a request has replaced the repair, whose step would hold up the new plan
+	}
 	with := m.baseline.Load() // after the product: a promotion renews the baseline before the journal records it
 	if !ok || with == nil || p.Open == nil || !p.Open.Yields() {
 		return false

@@ -100,6 +100,9 @@ func TestUrgencyCheckAgreesWithControllerTick(t *testing.T) {
 	dead, lost := "master-dead/refused-and-lost-by-its-replicas", "ackers-lost/candidate-refused"
 	asIs := func(*planned, *Controller) {}
 	assert.True(t, urgent(dead, promote.Mend, asIs), "a repair stands in nobody's way")
+	healthy := "healthy/all-well"
+	assert.False(t, urgent(healthy, promote.Mend, func(_ *planned, m *Controller) { m.repairing.Store(1) }))
+	assert.True(t, urgent(healthy, promote.Switchover, func(_ *planned, m *Controller) { m.repairing.Store(7) }), "it replaced a repair")
 	assert.True(t, urgent(dead, promote.Switchover, asIs))
 	assert.True(t, urgent(lost, promote.Switchover, asIs), "commits wait")
 	assert.False(t, urgent(lost, promote.Mend, asIs), "another repair may be what helps")

@@ -98,7 +98,11 @@ func (m *Controller) runStep(ctx context.Context, p journal.Product) (done bool,
 	open := *p.Open
 	step := open.Steps()[open.Next]
 	start := m.env.Now()
+	if !open.Plan.Kind.Promotes() {
+		m.repairing.Store(open.Plan.ID)
+	}
 	note, err := promote.Reach(ctx, m.env.World(p.Chain), p.Chain, open.Plan, step)
+	m.repairing.Store(0)
 	took := m.env.Now().Sub(start)
 	if ctx.Err() != nil {
 		return false, context.Cause(ctx)

@@ -120,6 +120,11 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 		return e.namedHosts.finding(*at)
 	case HeartbeatTable:
 		return e.checkHeartbeatTable(name)
+	case "binlog-instrument":
+		if e.Facts.LogUncounted {
+			return at.unmet(name, "performance_schema shows no bytes for wait/io/file/sql/binlog")
+		}
+		return at.met(name, "counts the bytes written")
 	case "prepared-xa":
 		return e.checkPreparedXA(name)
 	}

@@ -289,7 +289,12 @@ func (c *control) ifDrained(r *request, do func()) {
 }
 
 // AwaitStatements implements promote.Server. No statement takes long here but a commit that waits, which the closing meets.
-func (c *control) AwaitStatements(context.Context) error { return nil }
+func (c *control) AwaitStatements(context.Context, ...uint64) error { return nil }
+
+// ForceReadOnly implements promote.Server.
+func (c *control) ForceReadOnly(ctx context.Context) (string, error) {
+	return "", c.SetSuperReadOnly(ctx, true)
+}
 
 // SetSuperReadOnly implements promote.Server. An order to open that is read too
 // late has no effect, as in the adapter.
