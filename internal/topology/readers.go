@@ -39,22 +39,37 @@ func (p *Assessment) isStale(s *serverState) bool {
 }
 
 // isLostReader reports whether the replica is unreachable for so long that it must get no reads. If the watchers miss several servers,
-// the fault may be their own, and all reads would fall on the master. Then the other servers must confirm it.
+// the fault may be their own, and all reads would fall on the master. Then the other servers must confirm it. Those that have left the
+// readers before do not count.
 func (p *Assessment) isLostReader(s *serverState) bool {
-	if s.server.Seat == Dump || p.MissedFor(s.server.Name) < lostReaderTimeout {
+	name := s.server.Name
+	if s.server.Seat == Dump || !p.Missed(name) {
 		return false
 	}
-	return p.serversLost(s) || !slices.ContainsFunc(p.Chain.Servers, func(other Server) bool {
-		return other.Name != s.server.Name && other.Standing == In && other.Seat != Dump && p.Missed(other.Name) &&
-			!p.serversLost(p.seen[other.Name])
+	others := slices.DeleteFunc(slices.Clone(p.Chain.Servers), func(other Server) bool {
+		return other.Name == name || other.Standing != In || other.Seat == Dump || !p.Missed(other.Name) ||
+			slices.Contains(p.Chain.Stale, other.Name)
 	})
+	if len(others) > 0 && p.commitsWaitFor(name) > 0 && p.MissedFor(name) >= ackerTimeout {
+		return true // a stand-in is about to end the wait, and with it the confirmation
+	}
+	return p.MissedFor(name) >= lostReaderTimeout &&
+		(p.serversLost(s) || !slices.ContainsFunc(others, func(other Server) bool { return !p.serversLost(p.seen[other.Name]) }))
+}
+
+// commitsWaitFor returns how long commits have waited although an acknowledgement of the named server would be enough.
+func (p *Assessment) commitsWaitFor(name string) Duration {
+	if !p.Chain.IsAcker(name) || p.Chain.AcksAtMaster() != 1 {
+		return 0
+	}
+	return p.seen[p.master.Name].stalled
 }
 
 // serversLost reports whether replication shows that s is gone, whatever the watchers see. A source lists a replica whose host has
 // vanished until TCP gives up, so a dump thread proves nothing.
 func (p *Assessment) serversLost(s *serverState) bool {
 	timeout, listed := p.Chain.Policy.LinkDeadAfter, s.server.UUID == ""
-	if p.Chain.IsAcker(s.server.Name) && p.Chain.AcksAtMaster() == 1 && p.seen[p.master.Name].stalled >= timeout {
+	if p.commitsWaitFor(s.server.Name) >= timeout {
 		return true
 	}
 	for _, server := range p.Chain.Servers {

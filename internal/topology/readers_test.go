@@ -39,7 +39,9 @@ func TestUnreachableReplicaLeavesTheReaders(t *testing.T) {
 	}
 	listsNobody := func(name string) change { return shows(name, func(s *Sighting) { s.Facts.Replicas = nil }) }
 	was := func(names ...string) change { return func(c *Case) { c.Chain.Stale = names } }
+	standIn := func(c *Case) { c.Chain.Ackers = []string{"b", "d"} }
 	commitsWait := shows("a", func(s *Sighting) { s.Stalled = Duration(short) })
+	commitsBeginToWait := shows("a", func(s *Sighting) { s.Stalled = Duration(time.Second / 4) })
 	hearsNothing := shows("c", func(s *Sighting) { s.Facts.Link.Silence = Duration(long) })
 	stoppedByHand := shows("c", func(s *Sighting) { s.Facts.Link.IO = Off })
 	for fact, c := range map[string]struct {
@@ -66,7 +68,13 @@ func TestUnreachableReplicaLeavesTheReaders(t *testing.T) {
 		"the watchers are cut off from two":      {[]change{sees(3, Silent, long, "b", "c")}, nil},
 		"a firewall rejects the watchers":        {[]change{sees(3, Refused, long, "b", "c")}, nil},
 		"the second is lost a moment later":      {[]change{sees(3, Silent, long, "b"), sees(3, Silent, short, "c")}, nil},
-		"the second is lost after the first":     {[]change{was("c"), sees(3, Silent, long, "b", "c")}, []string{"c"}},
+		"the second is lost after the first":     {[]change{was("c"), sees(3, Silent, long, "b", "c")}, []string{"b", "c"}},
+		"the second has only just gone":          {[]change{was("c"), sees(3, Silent, long, "c"), sees(3, Silent, short, "b")}, []string{"c"}},
+		"two are lost after the first":           {[]change{was("c"), sees(3, Silent, long, "a", "b", "c")}, []string{"c"}},
+		"a stand-in is about to end the wait":    {[]change{sees(3, Silent, time.Second, "b", "c"), commitsBeginToWait}, []string{"b"}},
+		"a stand-in has ended the wait":          {[]change{was("b"), sees(3, Silent, long, "b", "c")}, []string{"b", "c"}},
+		"a stand-in that no commit waited for":   {[]change{standIn, sees(3, Silent, long, "b", "c")}, nil},
+		"the acker alone pauses":                 {[]change{sees(3, Silent, short, "b"), commitsWait}, nil},
 		"the watchers are cut off from all":      {[]change{sees(3, Silent, long, "a", "b", "c", "d")}, nil},
 		"the master has lost both":               {[]change{sees(3, Refused, long, "b", "c"), listsNobody("a")}, []string{"b", "c"}},
 		"the master gets no acknowledgement":     {[]change{sees(3, Silent, long, "b", "c"), commitsWait}, []string{"b", "c"}},
