@@ -147,6 +147,8 @@ func (p *Assessment) SourceFor(name string) Server {
 	case source.Name != p.master.Name && (s.probesStale() || s.isReceiverStuck() || p.onTrial(replica)):
 		return p.master
 	case s.facts == nil || replica == nil || replica.facts == nil:
+	case source.Name != p.master.Name && s.pinnedToSource(): // its relay log is fetched again only once another replica has a copy
+		return p.master
 	case !s.facts.Purged.Minus(p.keptOnMove(replica)).Empty():
 		return p.master
 	case source.Name != p.master.Name && !replica.facts.Held().OfServer(s.facts.UUID).Minus(s.facts.Executed).Empty():

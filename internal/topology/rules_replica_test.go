@@ -64,3 +64,18 @@ func TestLaggingSemiSyncReplicaRaisesNoAlertWhileAnotherAcknowledges(t *testing.
 	f, fits = ackerBehind(c.Digest())
 	assert.False(t, fits, f.why)
 }
+
+// An unreadable relay log is fetched again only once a second server has its content, and a slave cannot get that from the candidate.
+func TestSlaveLeavesASourceThatCannotReadItsRelayLog(t *testing.T) {
+	fails := func(torn bool) *Assessment {
+		more := GTIDSpan(uuidOf(9), 1, 5)
+		return changed(t, at("a", func(f *Facts) { f.Executed = f.Executed.Union(more) }), at("b", func(f *Facts) {
+			f.Link.SQL, f.Link.SQLError, f.Link.Torn, f.Link.Received = Off, "error", torn, f.Link.Received.Union(more)
+		}))
+	}
+	v := fails(true).Judge()
+	assert.Equal(t, RuleReplicaAstray, v.Rule)
+	assert.Equal(t, "c", v.Server)
+	assert.Equal(t, "a", fails(true).SourceFor("c").Name)
+	assert.Equal(t, "b", fails(false).SourceFor("c").Name, "many other errors pass")
+}
