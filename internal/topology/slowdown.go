@@ -166,6 +166,10 @@ func commitsThrottled(p *Assessment) (ruleMatch, bool) {
 	_, why := p.relief(candidate)
 	failover := "no failover is possible now"
 	if took, server := p.FailoverTime(); server != "" {
+		if next := p.Chain.NextAcker(); next != "" { // as readiness counts: the slave of a slow candidate acknowledges once it has caught up
+			receiving, _ := p.ReceiveTime(next)
+			took += receiving
+		}
 		failover = fmt.Sprintf("a failover would stop writes for about %s", took.Std().Round(100*time.Millisecond))
 	}
 	return ruleMatch{server: candidate.Name, why: fmt.Sprintf("flow control delays commits at %s by %s, for candidate %s is too slow: "+

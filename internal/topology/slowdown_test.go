@@ -241,3 +241,11 @@ func TestSeatMovesOnceAnHourUnderOneMaster(t *testing.T) {
 	v, _ = l.run(time.Minute)
 	assert.Equal(t, RuleCandidateSlow, v.Rule, "a promotion has given the seat to the slow server again")
 }
+
+func TestFailoverTimeOfThePageIncludesTheWaitForTheNextAcker(t *testing.T) {
+	more := GTIDSpan(uuidOf(9), 1, 100)
+	match, ok := commitsThrottled(changed(t, slowedDown("d"), at("c", func(f *Facts) { f.Rate = 10 }),
+		at("abd", func(f *Facts) { f.Executed = f.Executed.Union(more) })))
+	require.True(t, ok)
+	assert.Contains(t, match.why, "stop writes for about 10.2s")
+}
