@@ -29,7 +29,7 @@ type oracle struct {
 	quarantines bool   // a server was quarantined
 	rolledBack  []txn  // what a server took back before it started, and no other has
 	lowered     int    // how often the master was told to wait for fewer
-	strays      bool   // a person wrote to a replica
+	strays      bool   // a person wrote to a replica, or clients to a master without its data
 	// unordered says that nobody could tell errant rows from others: a person moved the master, or wrote to the old one while
 	// its successor still replicated from it, or no watcher had seen what the master had.
 	unordered bool
