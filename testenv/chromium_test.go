@@ -21,5 +21,5 @@ func TestBrowserIsFoundOrDownloaded(t *testing.T) {
 	cmd.Env = append(os.Environ(), b.Env...)
 	out, err := cmd.CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	assert.Regexp(t, `^(Chromium|Google Chrome) \d+`, string(out))
+	assert.Regexp(t, `(?m)^(Chromium|Google Chrome) \d+`, string(out))
 }
