@@ -220,7 +220,7 @@ func (g *factsQuery) runVariant(ctx context.Context, cn querier, statement strin
 // readLogWritten records in f how many bytes the server has written to its binary log, if the account may read that.
 func readLogWritten(ctx context.Context, cn querier, f *topology.Facts) error {
 	err := readRow(ctx, cn, logWrittenSQL, func(r *rowScanner) error {
-		f.LogWritten = r.integer()
+		f.LogWritten, f.LogWriters = r.integer(), int(r.integer())
 		return nil
 	})
 	f.LogUncounted = f.LogWritten == 0 // every binary log has a header

@@ -43,7 +43,7 @@ func (i *Inspection) Survey(ctx context.Context, s *conn.Session, cn *sql.Conn) 
 	found.readLogins(ctx, cn)
 	found.addTo(&i.Facts)
 	var written sql.NullInt64
-	err = cn.QueryRowContext(ctx, logWrittenSQL).Scan(&written)
+	err = cn.QueryRowContext(ctx, logWrittenSQL).Scan(&written, new(int))
 	i.Facts.LogUncounted = err == nil && written.Int64 == 0 || conn.ErrorNumber(err) == conn.CodeTableDenied
 	i.FiltersKnown, i.Facts.BootsOpen, i.Facts.BootsArmed = found.unloggedKnown, i.Boot.startsWritable(), i.Boot.startsAsAcker()
 }

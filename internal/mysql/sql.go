@@ -76,8 +76,10 @@ LEFT JOIN (SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE FROM performance_schema.
  WHERE s.CHANNEL_NAME = ''`
 
 	// logWrittenSQL counts the bytes as they are written to the binary log. SHOW BINARY LOG STATUS and log_status would wait for the commit
-	// that writes them. It is 0 or NULL if the instrument is off. 8.0. Privilege: SELECT on performance_schema.
-	logWrittenSQL = `SELECT MAX(SUM_NUMBER_OF_BYTES_WRITE) FROM performance_schema.file_summary_by_event_name
+	// that writes them. It is 0 or NULL if the instrument is off. A transaction owns its GTID from its first byte in the log until its commit.
+	// 8.0. Privilege: SELECT on performance_schema.
+	logWrittenSQL = `SELECT MAX(SUM_NUMBER_OF_BYTES_WRITE), LENGTH(@@GLOBAL.gtid_owned) - LENGTH(REPLACE(@@GLOBAL.gtid_owned, '#', ''))
+ FROM performance_schema.file_summary_by_event_name
  WHERE EVENT_NAME = 'wait/io/file/sql/binlog'
  AND (SELECT ENABLED FROM performance_schema.setup_instruments WHERE NAME = 'wait/io/file/sql/binlog') = 'YES'
  AND (SELECT ENABLED FROM performance_schema.setup_consumers WHERE NAME = 'global_instrumentation') = 'YES'`

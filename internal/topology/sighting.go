@@ -85,6 +85,8 @@ type Facts struct {
 	// LogWritten is how many bytes this run of mysqld has written to its binary log, or 0. Only the watchers' probes of a writable server
 	// read it, and each watcher keeps it to itself: see Sighting.Flush.
 	LogWritten int64 `json:"-"`
+	// LogWriters is how many transactions have begun to write to the binary log and are not committed. It is read and kept likewise.
+	LogWriters int `json:"-"`
 	// LogUncounted is true if those probes find that performance_schema does not count these bytes, or may not be asked.
 	LogUncounted bool `json:"logUncounted,omitempty"`
 	// LoginsHeldBy names the session whose CREATE USER, GRANT or similar statement waits for its acknowledgement, such

@@ -55,6 +55,19 @@ func TestMasterIsReplacedOnlyWhenItsBinaryLogHasStoppedGrowing(t *testing.T) {
 	}
 }
 
+func TestTransactionsOfNewSessionsAreNoLargeTransaction(t *testing.T) {
+	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
+	var stuck, slow flushMeter
+	for second := range 20 {
+		at = at.Add(time.Second)
+		stuck.update(1+int64(second)*6e5, 10*second, false, at)
+		slow.update(1+int64(second)*6e5, min(second, 1)*10, false, at)
+	}
+	assert.Zero(t, stuck.flush(at))
+	assert.Less(t, slow.flush(at).Idle.Std(), 2*time.Second)
+	assert.Greater(t, slow.flush(at).Bytes, int64(10e6))
+}
+
 func TestGrowthOfTheBinaryLogDoesNotEndTheWaitForAnAcknowledgement(t *testing.T) {
 	var o Observation
 	at := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)

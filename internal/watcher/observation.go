@@ -76,9 +76,9 @@ func (o *Observation) TrySkipPing() bool {
 // RecordProbe records the result of a status probe that began at the given time.
 func (o *Observation) RecordProbe(facts *topology.Facts, began time.Time) {
 	committed := o.facts == nil || !o.facts.Executed.Equal(facts.Executed)
-	if o.flush.update(facts.LogWritten, committed, began); facts.LogWritten != 0 {
+	if o.flush.update(facts.LogWritten, facts.LogWriters, committed, began); facts.LogWritten != 0 {
 		shared := *facts // what changes at every probe would have the watchers send each other all facts every time
-		shared.LogWritten, facts = 0, &shared
+		shared.LogWritten, shared.LogWriters, facts = 0, 0, &shared
 	}
 	facts = ignoreFalseHangs(o.facts, facts)
 	o.hang.recordProbe(o.facts, facts, o.factsAt, began)
