@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -99,7 +100,7 @@ func (s *State) applyStepDone(index uint64, c Command) error {
 // step's result.
 func (p *Product) applyStepEffect(step promote.Step, note promote.Note, at time.Time) {
 	plan := p.Open.Plan
-	p.recordDoubt(step.Server, note.Doubt, at)
+	p.recordDoubt(cmp.Or(note.Doubted, step.Server), note.Doubt, at)
 	switch step.Goal {
 	case promote.Saved:
 		// What was shown to be harmless is taken out of use anyway: other servers hold it as well.

@@ -301,8 +301,9 @@ type Note struct {
 	Clone  string           `json:"clone,omitempty"`
 	// Saved describes the transactions that a Saved step stored, or is nil.
 	Saved *SavedTransactions `json:"saved,omitempty"`
-	// Doubt is why the step's server may have other rows than servers with the same GTIDs.
-	Doubt *topology.Suspicion `json:"doubt,omitempty"`
+	// Doubt is why a server may have other rows than servers with the same GTIDs. Doubted names it, unless it is the step's server.
+	Doubt   *topology.Suspicion `json:"doubt,omitempty"`
+	Doubted string              `json:"doubted,omitempty"`
 	// Donor is the address of the server that a Cloned step copied from.
 	Donor string `json:"donor,omitempty"`
 	// Process identifies the run of mysqld that a Durable step found.

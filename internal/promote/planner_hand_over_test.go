@@ -3,6 +3,7 @@ package promote
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ type hindered struct {
 	Server
 	locked, locksAtClosing, longStatement, closed bool
 	arrivals                                      bool // long statements keep arriving
+	myISAM                                        []string
 	backlog, waited, closedFor                    time.Duration
 }
 
@@ -57,7 +59,10 @@ func (h *hindered) KillSession(_ context.Context, id uint64) error {
 	return nil
 }
 
+func (h *hindered) ForeignTables(context.Context) ([]string, error) { return h.myISAM, nil }
+
 func (h *hindered) ForceReadOnly(ctx context.Context) (ended string, err error) {
+	ended = "a short statement"
 	if h.arrivals {
 		h.arrivals, ended = false, "session 9"
 	}
@@ -130,6 +135,29 @@ func TestStoppingMasterIsSwitchedOverWhateverHoldsThatUp(t *testing.T) {
 	_, err = catchUpAndClose(t, stop, &endless)
 	assert.ErrorIs(t, err, ErrNotYet)
 	assert.Less(t, endless.waited, 20*time.Second, "the stop does not wait for longer")
+}
+
+func TestStoppingMasterIsDoubtedOnlyIfAKilledStatementMayHaveChangedMyISAMRows(t *testing.T) {
+	c := cases(t)["healthy/all-well"]
+	stop, err := ForHandOver(c, "a", "a")
+	require.NoError(t, err)
+	closing, _ := stepWith(stop, Closed)
+	legacy := []string{"shop.legacy"}
+	chain := topology.Chain{Servers: []topology.Server{{Name: "a", Seat: topology.Master}, {Name: "b", Seat: topology.Candidate}}}
+	for name, tt := range map[string]struct {
+		server          hindered
+		killed, doubted bool
+	}{
+		"short statements and MyISAM": {hindered{myISAM: legacy}, false, false},
+		"a long statement":            {hindered{longStatement: true}, true, false},
+		"a long statement and MyISAM": {hindered{longStatement: true, myISAM: legacy}, true, true},
+	} {
+		note, err := Reach(t.Context(), hinderedWorld{handoverWorld{handover: &handover{}}, &tt.server}, chain, *stop, closing)
+		if assert.NoError(t, err, name) {
+			assert.Equal(t, tt.killed, strings.Contains(note.Text, "ended"), name)
+			assert.Equal(t, tt.doubted, note.Doubt != nil, name)
+		}
+	}
 }
 
 func TestReadLockAtTheCandidateRefusesASwitchoverButNoHandOver(t *testing.T) {

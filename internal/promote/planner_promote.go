@@ -254,8 +254,8 @@ func newAckers(p *topology.Assessment, after topology.Chain) (ackers []string, a
 		arm, _ = then.BestAcker(topology.Unfit, func(name string) bool { return may(name) && (name == next || !oldAcks) })
 	}
 	if facts, _ := p.Facts(next); next != "" && ((facts == nil || !p.Up(next)) && mayFollow(p.Chain, next, master) ||
-		follows(p, next, master)) {
-		ackers = union(ackers, next) // silent, and perhaps armed
+		follows(p, next, master) || p.Chain.SourceOf(next) == master) {
+		ackers = union(ackers, next) // it may be armed, whatever its last probe showed
 	}
 	if arm != "" {
 		return union(ackers, arm), arm, !follows(p, arm, master)

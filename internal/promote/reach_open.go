@@ -3,6 +3,7 @@ package promote
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -133,6 +134,9 @@ func handOverWrites(ctx context.Context, s stepContext) (string, error) {
 	if late != "" {
 		ended = joinNotes(ended, "ended "+late)
 	}
+	if ended != "" {
+		s.note.Doubt = doubtAfterKill(ctx, old)
+	}
 	var facts topology.Facts // no client can write meanwhile: only what is needed is asked for
 	if facts.UUID, facts.Executed, err = old.Position(ctx); err == nil && facts.UUID != info.UUID {
 		facts, err = old.Look(ctx)
@@ -170,10 +174,21 @@ func closeMaster(ctx context.Context, s stepContext, info topology.Server, old S
 		return "", Refusal{reasons}
 	}
 	unthrottle(ctx, info, old, seen[s.step.Server].facts) // the closing waits for commits
-	if s.step.Within > 0 {
-		return old.ForceReadOnly(ctx)
+	// Short statements end by themselves.
+	err := old.SetSuperReadOnly(ctx, true)
+	if err == nil || s.step.Within == 0 || errors.Is(err, ErrUnreachable) {
+		return "", err
 	}
-	return "", old.SetSuperReadOnly(ctx, true)
+	return old.ForceReadOnly(ctx)
+}
+
+// doubtAfterKill doubts a master at which statements were killed, unless all its tables roll back. What a killed statement has changed in
+// a MyISAM table stays, and reaches no replica.
+func doubtAfterKill(ctx context.Context, master Server) *topology.Suspicion {
+	if tables, err := master.ForeignTables(ctx); err == nil && len(tables) == 0 {
+		return nil
+	}
+	return &topology.Suspicion{Why: "statements were killed at its stop, and a table outside InnoDB may keep a part of their changes"}
 }
 
 // makeWritable makes the server writable. If that undoes a switchover, the proxies resume at once. It returns a history message.
@@ -308,6 +323,7 @@ func detachFromSource(ctx context.Context, s stepContext) (string, error) {
 	if facts.Link == nil {
 		return "", nil
 	}
+	s.doubtSourceOfLateWrites(facts)
 	if facts.Link.Delay > 0 { // what it received from its old source would come up hours later
 		if _, err := forceDrain(ctx, server, nonAckerTimeout); err != nil {
 			return "", err

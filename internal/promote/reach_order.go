@@ -46,3 +46,14 @@ func (s stepContext) noteUnaccounted(target topology.Server, facts topology.Fact
 		s.note.Doubt = &topology.Suspicion{Why: fmt.Sprintf("it has transactions that %s was not seen to have: %s", s.plan.From, foreign)}
 	}
 }
+
+// doubtSourceOfLateWrites doubts the old source of a master that has received more from it since its promotion, as after a restart with
+// its old link. The master executes that after its own writes, and the source before them.
+func (s stepContext) doubtSourceOfLateWrites(master topology.Facts) {
+	late := master.Link.Received.Minus(s.chain.Opened).WithoutServer(master.UUID).Minus(s.chain.Burned).Minus(s.chain.Burning)
+	i := slices.IndexFunc(s.chain.Servers, func(source topology.Server) bool { return source.Addr() == master.Link.SourceAddr })
+	if i >= 0 && s.step.Server == s.chain.Master() && !s.chain.Opened.Empty() && !late.Empty() {
+		s.note.Doubted = s.chain.Servers[i].Name
+		s.note.Doubt = &topology.Suspicion{Why: fmt.Sprintf("master %s got %s from it after newer writes", s.step.Server, late)}
+	}
+}

@@ -120,7 +120,7 @@ func (p *Assessment) lacksPurged(s *serverState) GTIDSet {
 	if mf == nil {
 		return GTIDSet{}
 	}
-	return mf.Purged.Minus(s.facts.Held()).Minus(p.Chain.TakenBack(*mf))
+	return mf.Purged.Minus(s.facts.Held())
 }
 
 // attachable reports whether a quarantined server can be made to replicate from the master again, as after a rebuild or an aborted failover

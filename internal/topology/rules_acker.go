@@ -148,8 +148,8 @@ func ackersAstray(p *Assessment) (ruleMatch, bool) {
 	case len(r.Gone) > 0:
 		return say(r.Gone[0], "acker %s is dead and cannot acknowledge before it is armed again: {%s} do without it", joinNames(r.Gone),
 			joinNames(r.Apply(p.Chain.Ackers)))
-	case len(r.Drop) > 0 && p.Stalled() > 0:
-		return ruleMatch{}, false // some acker answers and acknowledges nothing: it may be one of those that would stay
+	case len(r.Drop) > 0 && (p.Stalled() > 0 || p.masterFacts().WritesHeldBy != ""):
+		return ruleMatch{}, false // nothing is acknowledged, so nothing shows that those that would stay can do it
 	case slices.Contains(r.Drop, p.master.Name):
 		return say(p.master.Name, "%s no longer has to go on alone: {%s} acknowledge for it again", p.master.Name,
 			joinNames(r.Apply(p.Chain.Ackers)))

@@ -24,11 +24,11 @@ func (s checkTarget) missingUnlogged() (never GTIDSet) {
 		return never
 	}
 	mf, held, outOfOrder := master.facts, s.facts.Held(), chain.Burned.Union(chain.Burning).Union(chain.Retired)
+	never = mf.Purged.Minus(held).Common(chain.Adopted)
 	lacking := mf.Purged.Minus(held).Minus(outOfOrder)
 	if later := mf.Executed.Minus(mf.Purged).OfServer(mf.UUID).Minus(outOfOrder); !held.Common(later).Empty() {
-		return lacking
+		return never.Union(lacking)
 	}
-	never = lacking.Common(chain.Adopted)
 	for _, origin := range lacking.Servers() {
 		known := origin == mf.UUID || !held.Union(chain.Opened).Union(mf.Imported).OfServer(origin).Empty()
 		if !known && !chain.FedFromOutside(*master.server, mf) {

@@ -70,7 +70,7 @@ var steps = []Mutant{
 		Kill: []string{"./internal/promote"}},
 	{Name: "hand-over-without-closing", Breaks: "In a switchover the old master is closed before the new one is opened.",
 		Edits: []Edit{{"internal/promote/reach_open.go",
-			"\t\treturn old.ForceReadOnly(ctx)\n\t}\n\treturn \"\", old.SetSuperReadOnly(ctx, true)\n", "\t}\n\treturn \"\", nil\n"}}},
+			"err := old.SetSuperReadOnly(ctx, true)\n", "err := ctx.Err()\n"}}},
 	{Name: "switchover-unannounced", Breaks: "Proxies hear of a switchover before the master becomes read-only.",
 		Edits: []Edit{{"internal/promote/reach_open.go", "s.AnnounceSwitchover(ctx, s.chain.Product, s.chain.Epoch)", `""`}},
 		Kill:  []string{"./internal/promote", "-run", "^TestSwitchoverHoldsProxiesWhile"}},

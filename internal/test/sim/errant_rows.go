@@ -111,7 +111,7 @@ func (w *World) seenByLeader() *topology.Assessment {
 // consent is a person who agrees to a failover that waits for that. It is no agreement to a loss, so the oracle allows for none.
 func (w *World) consent() {
 	m := w.masterNow()
-	if p := w.seenByLeader(); m.up() && !m.blank && !m.doomed || p == nil || p.ConsentNeeded() == "" {
+	if p := w.seenByLeader(); m.up() && !m.blank && !m.doomed || w.oracle.harmless || p == nil || p.ConsentNeeded() == "" {
 		return
 	}
 	w.operate("consent", func(c topology.Case) (*promote.Plan, error) {

@@ -34,9 +34,6 @@ func (s *server) stray() {
 	}
 	s.w.note("stray write", s.id, 0, 0)
 	s.strayed, s.w.oracle.strays = s.w.now, true
-	for _, c := range s.conns {
-		s.w.oracle.unordered = s.w.oracle.unordered || !c.replica.closed
-	}
 	x := &write{w: s.w, id: int32(len(s.w.writes) + 1), server: s, over: true, outcome: Lost}
 	s.w.writes = append(s.w.writes, x)
 	s.w.takeRow(x)

@@ -30,10 +30,10 @@ type oracle struct {
 	rolledBack  []txn  // what a server took back before it started, and no other has
 	lowered     int    // how often the master was told to wait for fewer
 	strays      bool   // a person wrote to a replica, or clients to a master without its data
-	// unordered says that nobody could tell errant rows from others: a person moved the master, or wrote to the old one while
-	// its successor still replicated from it, or no watcher had seen what the master had.
+	// unordered says that nobody could tell errant rows from others: a person moved the master, or no watcher knew what it had.
 	unordered bool
-	// doubtedMaster says that a person agreed to a master whose rows an older update may have overwritten before.
+	// doubtedMaster says that an older update may have overwritten a row of the master: a person agreed to a doubted server, or a new
+	// master got it over its old link.
 	doubtedMaster bool
 	// harmless says that nothing in the run is a reason to promote.
 	harmless bool

@@ -220,6 +220,9 @@ func (l *link) apply() {
 			l.sqlOn, l.sqlErr, s.badRowMet = false, s.badRow, cmp.Or(s.badRowMet, s.w.now)
 			return
 		}
+		if s == s.w.oracle.master && t.write > 0 && s.w.masterNow() == s {
+			s.w.oracle.doubtedMaster = true
+		}
 		s.log(t, nil)
 		if len(s.waiting) > 0 {
 			l.applying, l.awaits = true, true

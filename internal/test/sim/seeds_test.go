@@ -141,6 +141,11 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 		"a delayed replica's next source had purged its relay log's writes":  11729,
 		"a waiting commit kept the receipt of an acker that left":            79618,
 		"commits queued for a slow line for half a minute":                   35577,
+		"the next candidate was armed, and its probe was older than that":    17885,
+		"a new master restarted with its link to the old one":                19072,
+		"a master had its own errant transaction in no binary log":           20676,
+		"a person wrote to the old master just after a switchover":           4976,
+		"a new leader dropped ackers while a read lock hid a full disk":      19427,
 	} {
 		assert.Empty(t, Run(seed, Options{Encoded: seed%16 == 0, Many: seed%3 == 0, Trial: hasTrial(seed)}).Failure, was)
 	}
