@@ -74,6 +74,7 @@ const look, events = "SELECT\n @@GLOBAL.server_uuid", "SELECT /*+ MAX_EXECUTION_
 var statements = []statement{
 	{look, (*session).facts},
 	{events, func(*session, string) *result { return row(nil, 1) }}, // no disabled events, and all visible
+	{"SELECT MAX(SUM_NUMBER_OF_BYTES_WRITE)", func(*session, string) *result { return row(4, 0) }},
 	{"SELECT CONNECTION_ID()", func(a *session, _ string) *result { return row(int(a.id)) }},
 	{"USE ", done(nil)},
 	{"SHOW GRANTS", func(*session, string) *result { return row("GRANT ALL PRIVILEGES ON *.* TO `farm`@`%`") }},
