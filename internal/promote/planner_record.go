@@ -26,6 +26,10 @@ func planRecord(p *topology.Assessment, v topology.Verdict) Plan {
 		after.HighWater = chain.HighWater.Union(ours.Executed.WithoutServer(ours.UUID))
 	}
 	plan := withOpenSteps(p, Plan{Kind: Switchover, Purpose: RecordsMove, From: old, Target: v.Server}, after)
+	// Its own transactions are a master's writes. Another replica's came before newer writes here, and come after them elsewhere.
+	if ours, _ := p.Facts(v.Server); !p.HeldErrant(v.Server).WithoutServer(ours.UUID).Empty() {
+		plan.Steps[plan.Commit].Doubt = &topology.Suspicion{Why: "it was made the master by hand, and has another replica's errant transactions"}
+	}
 	if facts, _ := p.Facts(old); facts != nil && facts.ReplicaSemiSync && follows(p, old, v.Server) {
 		plan.After.Ackers = union(plan.After.Ackers, old) // no plan of failoverd leaves an old master armed, a person may
 	}

@@ -145,6 +145,22 @@ func closedRunsNoEvents(b *bench) {
 	b.eventually(b.A, "an open master's event runs again", func(f topology.Facts) bool { return !f.Executed.Equal(before) })
 }
 
+// burntBehindGap shows why a forced failover may burn a feeder's errant GTIDs before the target has the writes that precede them.
+func burntBehindGap(b *bench) {
+	b.becomes(Acked, b.A.Write("v"))
+	b.caughtUp(b.C, b.B)
+	b.revoke(b.C)
+	b.becomes(Acked, b.A.Write("in the gap"))
+	master := b.look(b.A)
+	next := master.Executed.Last(master.UUID) + 1
+	burned := topology.GTIDSpan(master.UUID, next, next)
+	b.ok(b.C.Server().Burn(b.ctx(), burned))
+	assert.True(b, b.look(b.C).Executed.Contains(burned))
+	assert.False(b, b.look(b.C).Executed.Contains(master.Executed))
+	b.ok(b.C.Server().StartReceiver(b.ctx()))
+	b.sees(b.C, "in the gap")
+}
+
 // burnt shows why a rebuilt server may become master: no server, including this one, uses the burned GTIDs again.
 func burnt(b *bench) {
 	b.becomes(Acked, b.A.Write("v"))

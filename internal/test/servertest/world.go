@@ -97,6 +97,7 @@ var facts = []struct {
 	{"a clone replaces the data and leaves the server closed", clone},
 	{"a clone without its donor changes nothing", cloneRefused},
 	{"burned GTIDs are given to nobody again", burnt},
+	{"a GTID burned behind a gap leaves the gap to replication", burntBehindGap},
 	{"a closed server's own harmless transactions are told from others, and burned although its acker holds them", strays},
 	{"events wake on the new master and sleep on its replicas, disabled ones stay disabled", eventsMove},
 	{"no event runs on a closed server", closedRunsNoEvents},

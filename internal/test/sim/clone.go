@@ -119,7 +119,7 @@ func (s *server) install(d *server) {
 	}
 	s.logged, s.executed, s.purged, s.engine = d.executed, d.executed, d.executed, d.executed
 	s.file, s.cutOff, s.kept = 0, topology.GTIDSet{}, topology.GTIDSet{}
-	s.data, s.awake = d.data.of(d.executed), d.awake
+	s.data, s.awake, s.burnedAhead = d.data.of(d.executed), d.awake, d.burnedAhead
 	s.w.saved[s.id] = topology.GTIDSet{} // it is of the data that was there
 }
 

@@ -66,6 +66,7 @@ func (s *server) log(t txn, write *write) {
 	for _, c := range s.conns {
 		c.send()
 	}
+	s.logBurned(t.origin)
 }
 
 // acked is the receipt of an acker for everything up to a place in the log.

@@ -8,22 +8,32 @@ import (
 
 // Burn implements promote.Server.
 func (c *control) Burn(ctx context.Context, set topology.GTIDSet) error {
-	want := vecOf(set)
 	return c.change(ctx, "burn", func(r *request) {
 		if c.s.disk.stuck || c.s.offline {
 			return
 		}
 		had := len(c.s.binlog)
-		for origin, last := range want {
-			for c.s.logged[origin] < last {
-				c.s.log(txn{origin: int8(origin), n: c.s.logged[origin] + 1}, &write{over: true})
-			}
+		c.s.burnedAhead = c.s.burnedAhead.Union(set.Minus(c.s.logged.gtids(vec{})))
+		for origin := range uuids {
+			c.s.logBurned(int8(origin))
 		}
 		if len(c.s.binlog) > had { // an acker that holds them already is never sent them
 			c.s.logOwn(&write{over: true}, noContent)
 		}
-		c.s.waitExecuted(want, controlTimeout/2, r.reply)
+		c.s.waitExecuted(vecOf(set).common(c.s.logged), controlTimeout/2, r.reply)
 	})
+}
+
+// logBurned logs the burned GTID that follows an origin's last transaction, if there is one.
+func (s *server) logBurned(origin int8) {
+	if s.burnedAhead.Empty() {
+		return
+	}
+	t := txn{origin: origin, n: s.logged[origin] + 1}
+	if gtid := topology.GTIDSpan(uuids[origin], int64(t.n), int64(t.n)); s.burnedAhead.Contains(gtid) {
+		s.burnedAhead = s.burnedAhead.Minus(gtid)
+		s.log(t, &write{over: true})
+	}
 }
 
 // SkipGTIDs implements promote.Server.

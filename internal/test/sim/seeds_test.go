@@ -150,6 +150,8 @@ func TestPreviouslyFailingSeedsPass(t *testing.T) {
 		"an acker's host was lost in the status probes after a plan":         29980,
 		"a candidate came back just after the master's host was lost":        48546,
 		"a late stop of an IO thread met its successor":                      58811,
+		"a replica with another's errant update was made the master by hand": 68467,
+		"consent burned GTIDs behind writes that the target had yet to get":  68664,
 	} {
 		assert.Empty(t, Run(seed, Options{Encoded: seed%16 == 0, Many: seed%3 == 0, Trial: hasTrial(seed)}).Failure, was)
 	}

@@ -56,6 +56,8 @@ type server struct {
 	executed vec
 	data     data
 	waiting  []commit // the last of binlog
+	// burnedAhead are burned GTIDs behind a gap, which a vec cannot hold. Probes show them at once; they are logged when the gap closes.
+	burnedAhead topology.GTIDSet
 
 	closed      bool // super_read_only
 	stopping    bool // the drop-in has marked this process
@@ -363,7 +365,7 @@ func (s *server) facts() *topology.Facts {
 	f := topology.Facts{
 		UUID: uuids[s.origin], Version: s.version(), ServerID: uint32(s.id + 1),
 		ReadOnly: s.closed, SuperReadOnly: s.closed, Offline: s.offline,
-		Executed: s.executedSet.gtids(s.executed, vec{}), ReplicaSemiSync: s.replicaSync,
+		Executed: s.executedSet.gtids(s.executed, vec{}).Union(s.burnedAhead), ReplicaSemiSync: s.replicaSync,
 		Process: s.process(), Settings: s.settings(), CommitDelay: s.commitDelay,
 		Partial: s.partial, Uptime: topology.Duration((s.w.wall() - s.startedAt).Truncate(time.Second)),
 		Source: topology.SourceSemiSync{Installed: true, Enabled: s.sourceSync, On: s.sourceSync, Clients: clients,

@@ -15,7 +15,7 @@ type txn struct {
 
 // vec is a set of transactions: for each origin all from 1 up to a number. Every
 // binary log has one origin's transactions in their order, and replicas copy in the
-// order of the log, so no set in a world ever has a gap.
+// order of the log, so only burning makes a gap (server.burnedAhead).
 type vec [maxServers]int32
 
 func (v vec) has(t txn) bool { return v[t.origin] >= t.n }

@@ -1,0 +1,27 @@
+package promote
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+func TestMasterMadeByHandIsDoubtedOnlyForAnotherReplicasErrantTransactions(t *testing.T) {
+	for origin, doubted := range map[string]bool{"b": false, "c": true} {
+		c := cases(t)["master-moved/candidate-and-all-follow-it"]
+		writer, _ := c.Digest().Facts(origin)
+		written := topology.GTIDSpan(writer.UUID, 1, 50)
+		for _, view := range c.Views {
+			if f := view.Sightings["b"].Facts; f != nil {
+				f.Executed = f.Executed.Union(written)
+			}
+		}
+		plan := For(c, topology.Judge(c))
+		require.Equal(t, RecordsMove, plan.Purpose)
+		opens, _ := stepWith(plan, Writable)
+		assert.Equal(t, doubted, opens.Doubt != nil, "written at %s", origin)
+	}
+}
