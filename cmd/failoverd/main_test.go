@@ -61,6 +61,21 @@ func (s *shell) run(line string) (code int, out, errs string) {
 	return code, stdout.String(), stderr.String()
 }
 
+// endNextPlan waits for a plan of the product shop, and gives it up after some of its steps.
+func (s *shell) endNextPlan(steps int, end journal.EndPlan) {
+	for changed := s.backend.Changed(); s.ctx.Err() == nil; changed = s.backend.Changed() {
+		if open := s.backend.State().Products["shop"].Open; open != nil {
+			end.Product, end.Plan = "shop", open.Plan.ID
+			for i := range steps {
+				s.backend.Must(journal.Command{Done: &journal.StepDone{Product: end.Product, Plan: end.Plan, Index: i}})
+			}
+			s.backend.Must(journal.Command{Abort: &end})
+			return
+		}
+		<-changed
+	}
+}
+
 // golden compares with a file of testdata.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
@@ -392,17 +407,12 @@ func TestCommandsReturnDocumentedExitCodes(t *testing.T) {
 			says: "the server continues the clone",
 			prepare: func(s *shell) {
 				foreign(s)
-				go func() {
-					for changed := s.backend.Changed(); s.ctx.Err() == nil; changed = s.backend.Changed() {
-						if open := s.backend.State().Products["shop"].Open; open != nil {
-							s.backend.Must(journal.Command{Abort: &journal.EndPlan{Product: "shop", Plan: open.Plan.ID,
-								Why: promote.GivesWayPrefix + "a replica is astray", GivesWay: true}})
-							return
-						}
-						<-changed
-					}
-				}()
+				go s.endNextPlan(0, journal.EndPlan{Why: promote.GivesWayPrefix + "a replica is astray", GivesWay: true})
 			}},
+		{name: "rebuild that failed at its first step", line: "server rebuild shop db3 --yes --wait 10s", code: exitRefused, says: "is gone",
+			prepare: func(s *shell) { foreign(s); go s.endNextPlan(0, journal.EndPlan{Why: "db3 is gone"}) }},
+		{name: "rebuild that failed after a change", line: "server rebuild shop db3 --yes --wait 10s", code: exitFailed, says: "is gone",
+			prepare: func(s *shell) { foreign(s); go s.endNextPlan(1, journal.EndPlan{Why: "db3 is gone"}) }},
 		{name: "half a certificate", line: "status --ca ca.crt", code: exitUsage, says: "go together"},
 		{name: "refused", line: "switchover shop --to db3 --yes", code: exitRefused, says: "failoverd server make-candidate shop db3"},
 		{name: "no at the prompt", line: "switchover shop", code: exitRefused, says: "nothing was changed",

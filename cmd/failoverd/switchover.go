@@ -333,6 +333,9 @@ func (c *cli) reportOutcome(state api.PlanState, output format) error {
 	if !state.Succeeded() {
 		failed := exitf(exitRefused, "plan %d (%s of %s) was %s", e.Plan, e.Purpose.Name(promote.Kind(e.What)), e.Product, e.Outcome)
 		if promote.Kind(e.What) == promote.Rebuild {
+			if len(e.Phases) > 0 { // no step of a rebuild is taken back, and a clone drops the data first
+				failed.code = exitFailed
+			}
 			return failed.withHint("remove the cause, then try again: \"failoverd server rebuild %s %s\"", e.Product, e.To)
 		}
 		return failed.withHint("\"failoverd explain %s\" shows how the chain is now", e.Product)
