@@ -27,4 +27,6 @@ type Profile struct {
 	Keyring string `json:"keyring,omitempty"`
 	// ZoneOffsets are the minutes by which its host's time zone is ahead of UTC, in January and July of the years 2000 to 2037.
 	ZoneOffsets []string `json:"zoneOffsets,omitempty"`
+	// TableBytes is the size of its tables by InnoDB's statistics, or 0 if that is not known.
+	TableBytes int64 `json:"tableBytes,omitempty"`
 }

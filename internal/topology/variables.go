@@ -53,8 +53,10 @@ const (
 	varPacket       = "max_allowed_packet"
 )
 
-// clonePacket is the least max_allowed_packet that CLONE accepts, at donor and recipient (MySQL manual, "Cloning Remote Data").
-var clonePacket = Variable{Name: varPacket, Value: "2097152", Likeness: AtLeast}
+// MinClonePacket is the least max_allowed_packet that CLONE accepts, at donor and recipient (MySQL manual, "Cloning Remote Data").
+const MinClonePacket = 2 << 20
+
+var clonePacket = Variable{Name: varPacket, Value: strconv.Itoa(MinClonePacket), Likeness: AtLeast}
 
 // Named returns the variable with this name.
 func (all Variables) Named(name string) (_ Variable, found bool) { return all.near(0, name) }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/host/capacity"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -21,6 +22,9 @@ func (d *database) look(ctx context.Context, p *Plan) (err error) {
 		restores: d.backup != nil, newPasswords: d.grant.First && d.grant.Watchers == nil && !exists(etcPath("secrets", "control"))}
 	own, _ := net.InterfaceAddrs() // without them the address counts as translated
 	s.isOwnAddress = len(own) > 0 && !isAddressGone(d.Address, own)
+	if s.freeBytes, err = capacity.FreeDisk(d.facts.Variables["datadir"]); err != nil {
+		s.freeBytes = -1
+	}
 	if s.past, err = d.mysql.Past(ctx, d.facts); err != nil {
 		return fmt.Errorf("look at MySQL: %w", err)
 	}

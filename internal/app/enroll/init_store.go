@@ -2,6 +2,7 @@ package enroll
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -24,29 +25,35 @@ func readSigningKey() (publish.PrivateKey, error) {
 	return publish.ParsePrivateKey(pem)
 }
 
-// foreignConfig returns the config that another installation has published in the store, or nil. It ignores read errors, which testStore
-// reports.
-func (h *host) foreignConfig(ctx context.Context, url string) *publish.Document {
+// foreignConfig returns the config that another installation has published in the store, or nil. It fails if the store cannot be read.
+func (h *host) foreignConfig(ctx context.Context, url string) (*publish.Document, error) {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout/3)
 	defer cancel()
 	store := backupStore{store: url, keys: h.StoreKeys}.openIfExists(ctx)
 	if store == nil {
-		return nil
+		return nil, nil
 	}
 	var trust publish.Trust
 	if key, err := readSigningKey(); err == nil {
 		trust = append(trust, key.Public())
 	}
-	if head, _, _ := publish.ReadUntrusted(ctx, store, trust); head != nil {
-		return head.Document
+	head, _, err := publish.ReadUntrusted(ctx, store, trust)
+	if head != nil {
+		return head.Document, nil
 	}
-	return nil
+	return nil, err
 }
 
 // planStoreTakeover adds the step that lets the new watchers publish in the store of a lost installation. Without a backup to restore, such
 // a store is refused: its installation may be alive.
 func (h *host) planStoreTakeover(ctx context.Context, p *Plan, url string) error {
-	old := h.foreignConfig(ctx, url)
+	old, err := h.foreignConfig(ctx, url)
+	if err != nil && isBucket(url) { // testStore decides: it writes, which a dry run must not
+		f := finding(false, "store", fmt.Sprintf("%s cannot be read: %v", url, err), "init stops at its first step unless the store works",
+			"check the bucket's name and endpoint, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; sudo drops them")
+		f.Server = h.Name
+		p.Findings = append(p.Findings, f)
+	}
 	if old == nil {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api"
+	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/mysql/local"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -30,11 +31,13 @@ type sight struct {
 	restores, newPasswords bool
 	// isOwnAddress is false if address is translated on its way to this host.
 	isOwnAddress bool
+	// freeBytes is the free space in the data directory, or -1 if that is not known.
+	freeBytes int64
 }
 
 // findings returns what refuses the enrollment as errors, and what a person should know as warnings.
 func (s sight) findings() (all []api.Finding) {
-	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofHost(), s.ofAccounts())
+	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofSpace(), s.ofHost(), s.ofAccounts())
 	if s.grant.First && !s.restores { // the other servers have the same data
 		all = slices.Concat(all, s.ofEngines(), s.ofCloning(), s.ofData())
 	}
@@ -196,4 +199,16 @@ func (s sight) ofFirstCopy() []api.Finding {
 		}
 	}
 	return []api.Finding{f}
+}
+
+// ofSpace warns if the clone does not fit. It does not refuse, because a file system may compress, and InnoDB may have other disks.
+func (s sight) ofSpace() []api.Finding {
+	model := s.grant.Model
+	if !s.isEmpty() || model == nil || s.freeBytes < 0 || s.freeBytes >= model.Profile.TableBytes {
+		return nil
+	}
+	dir := s.facts.Variables["datadir"]
+	return []api.Finding{finding(false, "clone-space", fmt.Sprintf("%s has %s free, and %s has %s of tables", dir, console.Size(s.freeBytes),
+		model.Server, console.Size(model.Profile.TableBytes)), "CLONE fails without room for all of it",
+		"make room, or grow the file system that \"df -h "+quoteForShell(dir)+"\" shows")}
 }

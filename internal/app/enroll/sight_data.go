@@ -45,14 +45,11 @@ func (s sight) ofEngines() (found []api.Finding) {
 	return append(found, f)
 }
 
-// minClonePacket is the least max_allowed_packet with which CLONE works (MySQL manual, "Remote Cloning Prerequisites").
-const minClonePacket = 2 << 20
-
 // ofCloning returns what else CLONE refuses at a first server.
 func (s sight) ofCloning() (found []api.Finding) {
-	if size, err := strconv.Atoi(s.facts.Variables["max_allowed_packet"]); err == nil && size < minClonePacket {
+	if size, err := strconv.Atoi(s.facts.Variables["max_allowed_packet"]); err == nil && size < topology.MinClonePacket {
 		found = append(found, finding(s.mustBeCloned(), "clone-packet", fmt.Sprintf("max_allowed_packet = %d", size),
-			"CLONE needs 2 MB at the donor", fmt.Sprintf("SET PERSIST max_allowed_packet = %d", minClonePacket)))
+			"CLONE needs 2 MB at the donor", fmt.Sprintf("SET PERSIST max_allowed_packet = %d", topology.MinClonePacket)))
 	}
 	if ip, err := netip.ParseAddr(s.address); err == nil && ip.Is6() {
 		found = append(found, finding(s.mustBeCloned(), "clone-address", s.address,

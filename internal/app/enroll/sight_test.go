@@ -63,6 +63,11 @@ func TestLookTellsWhatRefusesFromWhatIsANote(t *testing.T) {
 	secondServer := func(s *sight) {
 		s.grant.Servers = append(s.grant.Servers, api.GrantServer{Name: "db3", UUID: "other", ServerID: 3, Version: "8.4.2"})
 	}
+	free := func(bytes int64) change {
+		return func(s *sight) {
+			s.freeBytes, s.grant.Model = bytes, &api.Model{Server: "db1", Profile: api.Profile{TableBytes: 5 << 30}}
+		}
+	}
 	for name, c := range map[string]struct {
 		changes   []change
 		want, fix string
@@ -103,6 +108,11 @@ func TestLookTellsWhatRefusesFromWhatIsANote(t *testing.T) {
 
 		"another series than the only server": {[]change{empty, set("version", "9.7.4")}, "error first-copy", "install MySQL 8.4.2"},
 		"another series during an upgrade":    {[]change{empty, secondServer, set("version", "9.7.4")}, "warn first-copy", ""},
+
+		"no room for the clone":   {[]change{empty, free(4 << 30)}, "warn clone-space", "df -h '/var/lib/mysql/'"},
+		"room for the clone":      {changes: []change{empty, free(5 << 30)}},
+		"unknown room":            {changes: []change{empty, free(-1)}},
+		"a replica needs no room": {changes: []change{replica, free(4 << 30)}},
 
 		"loopback, which a restart mends": {changes: []change{set("bind_address", "127.0.0.1")}},
 		"another interface":               {[]change{set("bind_address", "192.168.0.2")}, "error reachable", "--address"},

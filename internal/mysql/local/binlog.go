@@ -3,7 +3,6 @@ package local
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/failoverd/failoverd/internal/mysql/errant"
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -78,7 +80,7 @@ func (l logFiles) ReadBinlog(ctx context.Context, without topology.GTIDSet, yiel
 
 // readEvents gives each event of a binary log file to yield, and reports whether that wants more.
 func readEvents(ctx context.Context, path string, yield func([]byte) (bool, error)) (more bool, err error) {
-	const magic, headerSize, sizeAt = "\xfebin", 19, 9
+	magic := string(replication.BinLogFileHeader)
 	file, err := os.Open(path)
 	if err != nil {
 		return false, err
@@ -90,11 +92,11 @@ func readEvents(ctx context.Context, path string, yield func([]byte) (bool, erro
 	}
 	_, _ = from.Discard(len(magic)) // Peek has buffered them
 	for ctx.Err() == nil {
-		header, err := from.Peek(headerSize)
-		var event []byte
+		header, err := from.Peek(replication.EventHeaderSize)
+		var raw []byte
 		if err == nil {
-			event = make([]byte, max(binary.LittleEndian.Uint32(header[sizeAt:]), headerSize))
-			_, err = io.ReadFull(from, event)
+			raw = make([]byte, max(event.Size(header), replication.EventHeaderSize))
+			_, err = io.ReadFull(from, raw)
 		}
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // the server is writing that event
 			return true, nil
@@ -102,7 +104,7 @@ func readEvents(ctx context.Context, path string, yield func([]byte) (bool, erro
 		if err != nil {
 			return false, err
 		}
-		if more, err := yield(event); err != nil || !more {
+		if more, err := yield(raw); err != nil || !more {
 			return false, err
 		}
 	}

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"encoding/hex"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,7 +28,8 @@ func TestLoginsInitFileRestoresPasswordsOrUsesAuthSocket(t *testing.T) {
 	assert.NotContains(t, without, "caching_sha2_password")
 	assert.Contains(t, without, "auth_socket")
 	with := LoginsInitFile("", "--password=old\n--password=a=b")
-	assert.Contains(t, with, "ALTER USER IF EXISTS 'root'@localhost IDENTIFIED WITH caching_sha2_password AS '$A$005$")
+	assert.Contains(t, with, "ALTER USER IF EXISTS 'root'@localhost IDENTIFIED WITH caching_sha2_password AS 0x"+
+		hex.EncodeToString([]byte("$A$005$")))
 	assert.NotContains(t, with, "auth_socket")
 }
 

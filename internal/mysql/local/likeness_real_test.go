@@ -62,7 +62,8 @@ func TestServerStartsWithEveryVariableThatItsMasterCanPassOn(t *testing.T) {
 	theirs, err := variables.ProfileAt(ctx, conn.Login{Addr: master.Addr(), Account: mysqltest.Accounts.Control, Timeout: clientTimeout})
 	require.NoError(t, err)
 	byRoot := profileOf(t, atMaster)
-	byRoot.Sources = theirs.Sources // which each session changes
+	assert.Positive(t, theirs.TableBytes)
+	byRoot.Sources, byRoot.TableBytes = theirs.Sources, theirs.TableBytes // each session changes the sources
 	assert.Equal(t, byRoot, theirs, "a watcher and root read the same")
 	assert.Equal(t, []string{awkward, roles, variables.Hidden},
 		[]string{theirs.Variables["init_connect"], theirs.Variables["mandatory_roles"], theirs.Variables["report_password"]})

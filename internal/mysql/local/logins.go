@@ -2,8 +2,11 @@ package local
 
 import (
 	"cmp"
+	"fmt"
 	"path/filepath"
 	"strings"
+
+	"github.com/pingcap/tidb/pkg/parser/auth"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
@@ -38,6 +41,7 @@ func setPasswordSQL(options string) string {
 	if values["--password"] == "" {
 		return ""
 	}
-	return "ALTER USER IF EXISTS " + sqltext.String(cmp.Or(values["--user"], "root")) + "@localhost " +
-		"IDENTIFIED WITH caching_sha2_password AS " + sqltext.String(passwordHash(values["--password"])) + ";\n"
+	const plugin = "caching_sha2_password"
+	return fmt.Sprintf("ALTER USER IF EXISTS %s@localhost IDENTIFIED WITH %s AS 0x%x;\n", sqltext.String(cmp.Or(values["--user"], "root")),
+		plugin, auth.NewHashPassword(values["--password"], plugin))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -29,6 +30,8 @@ type Profile struct {
 	Keyring string
 	// ZoneOffsets are the minutes by which the system's time zone is ahead of UTC, in January and July of each year.
 	ZoneOffsets []string
+	// TableBytes is the size of the tables by InnoDB's statistics, or 0 if that is not known. Their files are larger.
+	TableBytes int64
 }
 
 // BySet is the VARIABLE_SOURCE after SET GLOBAL. Any session's SET SESSION leaves it too.
@@ -49,6 +52,7 @@ const (
 	// These need privileges that not every control account has.
 	installedSQL  = `SELECT LOWER(name) FROM mysql.plugin`
 	componentsSQL = `SELECT component_urn FROM mysql.component ORDER BY component_id`
+	tableBytesSQL = `SELECT SUM(clustered_index_size + sum_of_other_index_sizes) * @@innodb_page_size FROM mysql.innodb_table_stats`
 	hostsSQL      = `SELECT DISTINCT Host FROM mysql.user WHERE NOT (Host = 'localhost' AND
  User IN ('root', 'debian-sys-maint', 'mysql.sys', 'mysql.session', 'mysql.infoschema'))`
 
@@ -112,6 +116,7 @@ func ReadProfile(rowsOf func(query string) ([][]string, error)) (Profile, error)
 	each(zoneOffsetsSQL(), func(row []string) { p.ZoneOffsets = row })
 	each(installedSQL, func(row []string) { p.Installed = append(p.Installed, row[0]) })
 	each(componentsSQL, func(row []string) { p.Components = append(p.Components, row[0]) })
+	each(tableBytesSQL, func(row []string) { p.TableBytes, _ = strconv.ParseInt(row[0], 10, 64) }) // NULL without tables
 	if !each(hostsSQL, func(row []string) { p.AccountHosts = append(p.AccountHosts, row[0]) }) {
 		p.AccountHosts = []string{"localhost"} // nobody is locked out by this guess
 	}
