@@ -56,7 +56,7 @@ It needs the same certificate as "failoverd rewind", and the right to kill mysql
 			logger := hclog.New(&hclog.LoggerOptions{Name: "failoverd", Output: c.err})
 			disks := &rewind.DiskReporter{Leader: client}
 			go disks.Run(cmd.Context(), dataDir)
-			logins := &rewind.LoginReporter{Leader: disks, Denied: local.IsRootDenied}
+			logins := &rewind.LoginReporter{Leader: disks, Denied: new(local.RootLogins).Denied}
 			go logins.Run(cmd.Context(), dataDir)
 			relayLog := &rewind.RelayLogSyncer{Leader: logins, Every: syncEvery}
 			if syncEvery > 0 {

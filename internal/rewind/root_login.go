@@ -9,15 +9,15 @@ import (
 	"github.com/failoverd/failoverd/internal/host/retry"
 )
 
-// loginPause is the time between two tries of root's login. It grows while they are denied, because failed logins fill logs.
-var loginPause = retry.Backoff{First: 10 * time.Second, Max: time.Minute}
+// loginPause is the time between two tries of root's login.
+const loginPause = 10 * time.Second
 
 // LoginReporter wraps the client of the leading watcher, and tells it when root cannot log in as the drop-ins of mysqld's unit do. Nobody
 // else would notice before the next stop, which is a kill then.
 type LoginReporter struct {
 	Leader
-	// Denied tries the login at a socket.
-	Denied func(ctx context.Context, socket string) bool
+	// Denied tries the login at the server with this process and socket.
+	Denied func(ctx context.Context, pid int, socket string) bool
 
 	denied atomic.Bool
 }
@@ -31,13 +31,10 @@ func (l *LoginReporter) Guard(ctx context.Context, ask api.GuardRequest) (api.Gu
 // Run tries root's login at the server in a data directory until ctx ends.
 func (l *LoginReporter) Run(ctx context.Context, dataDir string) {
 	known, socket := 0, ""
-	for pause := time.Duration(0); retry.Sleep(ctx, pause); pause = loginPause.Next(pause) {
+	for pause := time.Duration(0); retry.Sleep(ctx, pause); pause = loginPause {
 		if pid, _ := proc.findMysqld(dataDir); pid != known || socket == "" { // each search counts as an aborted connection
 			known, socket = pid, proc.respondingSocket(ctx, pid)
 		}
-		denied := socket != "" && l.Denied(ctx, socket)
-		if l.denied.Store(denied); !denied {
-			pause = 0
-		}
+		l.denied.Store(socket != "" && l.Denied(ctx, known, socket))
 	}
 }

@@ -28,7 +28,8 @@ var doctorRequirements = []Requirement{
 	{Name: "root-login",
 		Repair: manualRepair("only you know root's password"),
 		Why:    "the drop-ins log in as root to make a stop safe, and without that login each stop is a kill",
-		Mend:   "at the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600; then systemctl reload mysql"},
+		Mend: "at the server: write user and password into the section [client] of ~root/.my.cnf, with mode 0600; then systemctl reload " +
+			"mysql. If you repair the account instead: systemctl restart failoverd-guard"},
 	{Name: "restart-due",
 		Repair: needsRestart,
 		Why:    "enroll does not restart a server in use for what can wait",

@@ -84,9 +84,25 @@ func loginFile(options string) string {
 // deniedError matches the errors of a login with a wrong password, of an expired password, and of a locked account.
 var deniedError = regexp.MustCompile(`ERROR (1045|1698|1820|1862|3118|3955) |--connect-expired-password`)
 
-// IsRootDenied tries root's login at the server with this socket. A login that fails for another reason, as at a server that is starting,
-// is not denied.
-func IsRootDenied(ctx context.Context, socket string) bool {
-	_, err := Server{socket: socket}.run(ctx, []string{"DO 0"})
-	return err != nil && deniedError.MatchString(err.Error())
+// RootLogins tries root's login. It never repeats one that was denied, because FAILED_LOGIN_ATTEMPTS would lock root out. The zero value
+// is ready.
+type RootLogins struct{ denied rootAttempt }
+
+// rootAttempt is a login, and the process of the server at which it is tried.
+type rootAttempt struct {
+	login string
+	pid   int
+}
+
+// Denied reports whether the server with this process and socket denies root's login. A login that fails for another reason, as at a
+// server that is starting, is not denied.
+func (r *RootLogins) Denied(ctx context.Context, pid int, socket string) bool {
+	login, err := rootLogin(ctx)
+	attempt := rootAttempt{login, pid}
+	if err == nil && attempt != r.denied {
+		if _, err := (Server{socket: socket}).run(ctx, []string{"DO 0"}); err != nil && deniedError.MatchString(err.Error()) {
+			r.denied = attempt
+		}
+	}
+	return err == nil && attempt == r.denied
 }

@@ -51,11 +51,16 @@ func TestOnlyTheLoginIsTakenFromRootsOptionFiles(t *testing.T) {
 	args := []string{"--skip-column-names", "--execute=DELETE FROM shop.t; SELECT @@sql_log_bin"}
 	require.NoError(t, RunAsRoot(ctx, args, nil, &out, &complaint))
 	assert.Equal(t, "1\n", out.String()+complaint.String())
-	assert.False(t, IsRootDenied(ctx, mysqld.Socket))
+	var logins RootLogins
+	assert.False(t, logins.Denied(ctx, 1, mysqld.Socket))
 
-	write(login + "password = outdated\n")
-	assert.True(t, IsRootDenied(ctx, mysqld.Socket))
-	assert.False(t, IsRootDenied(ctx, filepath.Join(t.TempDir(), "stopped.sock")), "a server that is down denies nobody")
+	require.NoError(t, Server{}.exec(ctx, "ALTER USER root@localhost IDENTIFIED BY 'new' FAILED_LOGIN_ATTEMPTS 2 PASSWORD_LOCK_TIME 1"))
+	for range 3 {
+		assert.True(t, logins.Denied(ctx, 1, mysqld.Socket))
+	}
+	assert.False(t, logins.Denied(ctx, 2, filepath.Join(t.TempDir(), "stopped.sock")), "a server that is down denies nobody")
+	write(login + "password = new\n")
+	assert.False(t, logins.Denied(ctx, 1, mysqld.Socket), "root is not locked")
 }
 
 func TestHostsPasswordsReturnAfterACloneWhateverThePasswordPolicy(t *testing.T) {
