@@ -63,6 +63,9 @@ func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product s
 		toErr.sayf(product+": ", "in mode auto this is done at once (%s):", e.Plan.Name())
 		toErr.printSteps(*e.Plan)
 	}
+	if e.StopsWrites() {
+		toErr.say(product+": ", "writes will wait from then on: no replica receives from the master, and so none can acknowledge")
+	}
 	toErr.printFitness(e.Fitness)
 	for _, server := range e.Stake {
 		toErr.say(product+": ", "data at stake: "+server)

@@ -103,3 +103,17 @@ func (p Product) IsCandidate(name string) bool {
 func (p Product) IsFallback(name string) bool {
 	return slices.ContainsFunc(p.Unmet()[name], func(u topology.Unmet) bool { return u.Requirement == topology.ReqOlderSeries })
 }
+
+// StopsWrites reports whether the plan makes the master wait for acknowledgements, while no replica receives anything.
+func (e Explanation) StopsWrites() bool {
+	for _, view := range e.Views {
+		for _, seen := range view.Sightings {
+			if seen.Contact == topology.Answered && seen.Facts != nil && seen.Facts.Link != nil && seen.Facts.Link.IO == topology.On {
+				return false
+			}
+		}
+	}
+	return e.Plan != nil && e.Plan.Kind == promote.Protect && !slices.ContainsFunc(e.Plan.Steps, func(s promote.Step) bool {
+		return s.Goal == promote.Armed
+	})
+}

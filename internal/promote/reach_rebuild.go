@@ -136,8 +136,8 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 			return "", restarting(err)
 		}
 		return "", fmt.Errorf("%s clones from %s, %s: %w", s.step.Server, facts.Clone.Source, facts.Clone.Stage, ErrUnderway)
-	case facts.Clone != nil && facts.Clone.State == topology.CloneFailed && facts.Clone.Begun != info.CloneMark:
-		return "", fmt.Errorf("the clone from %s broke off: %s", facts.Clone.Source, facts.Clone.Error) // the next plan begins again
+	case info.CloneFailure(facts) != "":
+		return "", errors.New(info.CloneFailure(facts)) // the next plan begins again
 	case facts.Open():
 		return "", fmt.Errorf("%s is writable: it has to be fenced first", s.step.Server)
 	}

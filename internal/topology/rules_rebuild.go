@@ -128,6 +128,14 @@ func (p *Assessment) CloneBegun(name string) bool {
 	return !s.up() || s.facts != nil && (s.facts.cloneUnfinished() || s.server.Replaced(*s.facts))
 }
 
+// CloneFailure says why the clone of the server's latest rebuild has failed, or returns "". f is a probe of the server.
+func (s Server) CloneFailure(f Facts) string {
+	if f.Clone == nil || f.Clone.State != CloneFailed || f.Clone.Begun == s.CloneMark {
+		return ""
+	}
+	return fmt.Sprintf("the clone from %s broke off: %s", f.Clone.Source, f.Clone.Error)
+}
+
 // serverQuarantined matches a quarantined server, and explains why it is not being rebuilt.
 func serverQuarantined(p *Assessment) (ruleMatch, bool) {
 	for _, s := range p.Chain.Servers {

@@ -67,9 +67,10 @@ type Controller struct {
 	brakedAt          time.Time        // when the brake blocked that failover
 	backoffs          backoffs         // the retry delays of failed actions
 	latest            latestRepair
-	settledAt         time.Time       // when a plan last ended or promoted a server, or this controller began
-	oldSessionsKilled map[string]bool // servers where earlier leaders' sessions are ended
-	quietUntil        time.Time       // routine work on a healthy chain waits until then
+	gaveWay           map[string]time.Time // when each rebuild began that gave way, by its server
+	settledAt         time.Time            // when a plan last ended or promoted a server, or this controller began
+	oldSessionsKilled map[string]bool      // servers where earlier leaders' sessions are ended
+	quietUntil        time.Time            // routine work on a healthy chain waits until then
 	status            atomic.Pointer[Status]
 	mark              atomic.Pointer[highWaterMark]     // highWater, for other goroutines
 	slowdown          atomic.Pointer[topology.Slowdown] // what flow has measured, for other goroutines
@@ -125,8 +126,8 @@ type Status struct {
 // NewController returns a controller for one product. around gives it the clock, the journal and the servers; say logs its events.
 func NewController(product string, around Environment, say func(Event)) *Controller {
 	m := &Controller{product: product, env: around, say: say, settledAt: around.Now(), backoffs: newBackoffs(),
-		oldSessionsKilled: map[string]bool{},
-		catchUpTargets:    map[string]catchUpTarget{}}
+		oldSessionsKilled: map[string]bool{}, gaveWay: map[string]time.Time{},
+		catchUpTargets: map[string]catchUpTarget{}}
 	m.setHighWater(topology.GTIDSet{})
 	m.began = m.settledAt
 	m.donorAt.Store(&m.began)
@@ -224,7 +225,7 @@ func (m *Controller) reconcile(ctx context.Context) (again bool, err error) {
 	if may, _ := c.Chain.MayAct(c.Now, due.Action); !may || plan == nil {
 		return false, m.recordSkippedFailover(ctx, c, due, "", "")
 	}
-	if m.backOffFutile(c, due, *plan) {
+	if m.backOffFutile(c, due, *plan) || m.backOffUnseenClone(c, *plan) {
 		return true, nil
 	}
 	switch err := m.commitPlan(ctx, *plan); {

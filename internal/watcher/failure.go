@@ -137,6 +137,23 @@ func (m *Controller) backOffFutile(c *topology.Assessment, v topology.Verdict, p
 	return true
 }
 
+// backOffUnseenClone reports whether plan is a rebuild whose last clone has failed after its plan gave way. That counts as a failed try,
+// although no step saw it.
+func (m *Controller) backOffUnseenClone(c *topology.Assessment, plan promote.Plan) bool {
+	began, gaveWay := m.gaveWay[plan.Target]
+	if plan.Kind != promote.Rebuild || !gaveWay {
+		return false
+	}
+	delete(m.gaveWay, plan.Target)
+	server, _ := c.Chain.Server(plan.Target)
+	facts, _ := c.Facts(plan.Target)
+	if facts == nil || server.CloneFailure(*facts) == "" {
+		return false
+	}
+	m.backOffFailed(plan, began, server.CloneFailure(*facts))
+	return true
+}
+
 // failure returns the failed repair that verdict v asks for, or else the failed rebuild of a server that is still quarantined, or nil. No
 // rule asks for a rebuild that only people may order.
 func (m *Controller) failure(c *topology.Assessment, v topology.Verdict) *promote.Failure {

@@ -39,6 +39,27 @@ func TestFailedRebuildIsTriedEverMoreRarelyWhoeverAskedForIt(t *testing.T) {
 	assert.Nil(t, controller.failure(c.Digest(), topology.Verdict{Rule: topology.RuleHealthy}), "a restore brought it back")
 }
 
+func TestCloneThatFailsAfterItsPlanGaveWayCountsAsAFailedTry(t *testing.T) {
+	for state, failed := range map[string]bool{topology.CloneFailed: true, topology.CloneInProgress: false} {
+		c := caseOf(t, "healthy/all-well")
+		server := &c.Chain.Servers[2]
+		server.Standing, server.CloneMark = topology.Quarantined, "09:00"
+		for _, v := range c.Views {
+			if f := v.Sightings[server.Name].Facts; f != nil {
+				f.Clone = &topology.Clone{State: state, Begun: "10:00", Error: "error 1525"}
+			}
+		}
+		controller, plan := NewController("shop", &only{now: c.Now}, func(Event) {}), promote.Plan{Kind: promote.Rebuild, Target: server.Name}
+		assert.False(t, controller.backOffUnseenClone(c.Digest(), plan), "its own plan has counted it")
+		controller.gaveWay[server.Name] = c.Now
+		assert.Equal(t, failed, controller.backOffUnseenClone(c.Digest(), plan))
+		assert.False(t, controller.backOffUnseenClone(c.Digest(), plan), "it counts once")
+		if f := controller.failure(c.Digest(), topology.Verdict{}); assert.Equal(t, failed, f != nil) && failed {
+			assert.Contains(t, f.Why, "error 1525")
+		}
+	}
+}
+
 func TestFailedRebuildIsTriedSoonerWhileCommitsWait(t *testing.T) {
 	for stalled, want := range map[time.Duration]time.Duration{0: rebuildBackoff.Max, 5 * time.Second: repairBackoff.Max} {
 		c := caseOf(t, "healthy/all-well")

@@ -201,6 +201,7 @@ func (m *Controller) endPlanEarly(ctx context.Context, p journal.Product, course
 		c.Supersede = end
 	case promote.GiveWay:
 		c.Abort, course = end, promote.Abort
+		m.gaveWay[open.Plan.Target] = p.OpenedAt
 	default:
 		c.Abort = end
 		if !open.Plan.Kind.Promotes() {
