@@ -3,6 +3,7 @@ package enroll
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,7 +38,7 @@ type sight struct {
 
 // findings returns what refuses the enrollment as errors, and what a person should know as warnings.
 func (s sight) findings() (all []api.Finding) {
-	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofSpace(), s.ofHost(), s.ofAccounts())
+	all = slices.Concat(s.ofRequirements(), s.ofErrant(), s.ofFirstCopy(), s.ofSpace(), s.ofDirectories(), s.ofHost(), s.ofAccounts())
 	if s.grant.First && !s.restores { // the other servers have the same data
 		all = slices.Concat(all, s.ofEngines(), s.ofCloning(), s.ofData())
 	}
@@ -211,4 +212,31 @@ func (s sight) ofSpace() []api.Finding {
 	return []api.Finding{finding(false, "clone-space", fmt.Sprintf("%s has %s free, and %s has %s of tables", dir, console.Size(s.freeBytes),
 		model.Server, console.Size(model.Profile.TableBytes)), "CLONE fails without room for all of it",
 		"make room, or grow the file system that \"df -h "+quoteForShell(dir)+"\" shows")}
+}
+
+// ofDirectories warns of the master's innodb_directories that the server lacks. The watchers cannot tell whether a table is in one.
+func (s sight) ofDirectories() []api.Finding {
+	const name = "innodb_directories"
+	if !s.isEmpty() || s.grant.Model == nil {
+		return nil
+	}
+	split := func(list string) (dirs []string) {
+		for dir := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ';' }) {
+			dirs = append(dirs, filepath.Clean(dir))
+		}
+		return dirs
+	}
+	own := split(s.facts.Variables[name])
+	all, makes := slices.Clone(own), "install -d -o mysql -g mysql -m 750"
+	for _, dir := range split(s.grant.Model.Profile.Variables[name]) {
+		if !slices.Contains(all, dir) {
+			all, makes = append(all, dir), makes+" "+quoteForShell(dir)
+		}
+	}
+	if len(all) == len(own) {
+		return nil
+	}
+	found := fmt.Sprintf("%s has %s in %s", s.grant.Model.Server, listSome(all[len(own):]), name)
+	return []api.Finding{finding(false, "clone-directories", found, "CLONE fails if a table or tablespace is there",
+		fmt.Sprintf(`%s; put %s = "%s" into my.cnf; systemctl restart %s`, makes, name, strings.Join(all, ";"), s.unit))}
 }

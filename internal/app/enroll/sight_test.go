@@ -63,6 +63,9 @@ func TestLookTellsWhatRefusesFromWhatIsANote(t *testing.T) {
 	secondServer := func(s *sight) {
 		s.grant.Servers = append(s.grant.Servers, api.GrantServer{Name: "db3", UUID: "other", ServerID: 3, Version: "8.4.2"})
 	}
+	otherDisk := func(s *sight) {
+		s.grant.Model = &api.Model{Server: "db1", Profile: api.Profile{Variables: map[string]string{"innodb_directories": "/srv/ssd/"}}}
+	}
 	free := func(bytes int64) change {
 		return func(s *sight) {
 			s.freeBytes, s.grant.Model = bytes, &api.Model{Server: "db1", Profile: api.Profile{TableBytes: 5 << 30}}
@@ -111,6 +114,8 @@ func TestLookTellsWhatRefusesFromWhatIsANote(t *testing.T) {
 
 		"no room for the clone":   {[]change{empty, free(4 << 30)}, "warn clone-space", "df -h '/var/lib/mysql/'"},
 		"room for the clone":      {changes: []change{empty, free(5 << 30)}},
+		"tables on another disk":  {[]change{empty, otherDisk}, "warn clone-directories", `'/srv/ssd'; put innodb_directories = "/srv/ssd"`},
+		"that disk is here too":   {changes: []change{empty, otherDisk, set("innodb_directories", "/srv/hdd;/srv/ssd")}},
 		"unknown room":            {changes: []change{empty, free(-1)}},
 		"a replica needs no room": {changes: []change{replica, free(4 << 30)}},
 

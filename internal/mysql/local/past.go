@@ -14,7 +14,7 @@ import (
 
 // Past is what a server's earlier life has left in it, as far as that can stand in failoverd's way. Names are quoted for SQL.
 type Past struct {
-	// NotInnoDB lists the tables of other engines.
+	// NotInnoDB lists the tables of other engines that hold rows.
 	NotInnoDB []Table
 	// Keyless tables have no unique key. Backticks are the databases and tables that CLONE cannot drop. OrphanViews select from a database
 	// that is gone.
@@ -46,7 +46,8 @@ const ownTables = "TABLE_TYPE = 'BASE TABLE' AND t.TABLE_SCHEMA NOT IN " + syste
 // pastSQL has a query for each kind of fact. The first column names the kind. Users' text is in hexadecimal, because mysql escapes it.
 var pastSQL = []string{
 	"SELECT 'engine', HEX(TABLE_SCHEMA), HEX(TABLE_NAME), ENGINE, " + conn.EnginesNotCloned + ", TABLE_ROWS > 0, " +
-		"CREATE_OPTIONS LIKE '%row_format%' FROM information_schema.TABLES t WHERE ENGINE <> 'InnoDB' AND " + ownTables + " ORDER BY 2, 3",
+		"CREATE_OPTIONS LIKE '%row_format%' FROM information_schema.TABLES t WHERE " +
+		"ENGINE NOT IN ('InnoDB', 'BLACKHOLE', 'FEDERATED') AND " + ownTables + " ORDER BY 2, 3", // as InnoDB, those would begin to keep rows
 	"SELECT 'keyless', HEX(t.TABLE_SCHEMA), HEX(t.TABLE_NAME) FROM information_schema.TABLES t LEFT JOIN (SELECT DISTINCT TABLE_SCHEMA, " +
 		"TABLE_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE = 0) k USING (TABLE_SCHEMA, TABLE_NAME) " +
 		"WHERE k.TABLE_NAME IS NULL AND " + ownTables + " ORDER BY 2, 3",

@@ -30,12 +30,17 @@ var errorsWithValues = []int{1062, 1292, 1366, 1586, 1761, 1762, 1859}
 
 var (
 	anyQuote = regexp.MustCompile(`(?s)(['"]).*`)
+	// wrongPath matches CLONE's error for a file that the recipient cannot make. It looks like one with a row value.
+	wrongPath = regexp.MustCompile(`^[^'"]*Incorrect file path value: '`)
 	// changedRows matches the rest of a DML statement from the point where row values may follow.
 	changedRows = regexp.MustCompile(`(?is)\b((?:INSERT|REPLACE|UPDATE|DELETE)\s.*?\b(?:VALUES?|SET|SELECT|WHERE|ON))\b.*`)
 )
 
 // ErrorWithoutValues puts a question mark in the place of each row value in the message of a MySQL error or warning.
 func ErrorWithoutValues(number int, message string) string {
+	if wrongPath.MatchString(message) {
+		return message
+	}
 	known := false
 	for _, value := range quotedValues {
 		if value.MatchString(message) {

@@ -19,6 +19,8 @@ func TestErrorMessagesHaveRowValuesMasked(t *testing.T) {
 		{1366, `Incorrect string value: '\xFF ja' for column 'v' at row 1`, "Incorrect string value: '?' for column 'v' at row 1"},
 		{1292, "Truncated incorrect DOUBLE value: 'jane'", "Truncated incorrect DOUBLE value: '?"},
 		{1761, "table 'p', record 'jane' would lead to a duplicate entry in", "table 'p', record '?' would lead to a duplicate entry in"},
+		{1525, "Incorrect file path value: '/srv/ssd/t.ibd'", "Incorrect file path value: '/srv/ssd/t.ibd'"},
+		{1525, "Incorrect DATE value: 'Incorrect file path value: 'jane'", "Incorrect DATE value: '?"},
 		{1526, "Table has no partition for value 4711", "Table has no partition for value ?"},
 		{1146, "on query. Query: '/* a */ insert into t values (7, 'jane')'", "on query. Query: '/* a */ insert into t values …"},
 		{1146, "Query: 'UPDATE t SET a = 7'", "Query: 'UPDATE t SET …"},
