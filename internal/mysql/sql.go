@@ -422,7 +422,7 @@ ORDER BY GREATEST(COALESCE(statement_ms, 0), COALESCE(transaction_ms, 0)) DESC, 
 
 	// recordedSQL tells whether longSessionsSQL can see everything: performance_schema is on, the consumers that are off, whether
 	// transactions are timed, and whether digests have a text. 8.0. Privilege: SELECT on performance_schema.
-	recordedSQL = `SELECT @@GLOBAL.performance_schema,
+	recordedSQL = `SELECT /*+ SET_VAR(group_concat_max_len = 1024) */ @@GLOBAL.performance_schema,
  COALESCE((SELECT GROUP_CONCAT(QUOTE(NAME) SEPARATOR ', ') FROM performance_schema.setup_consumers WHERE ENABLED = 'NO' AND NAME IN
   ('global_instrumentation', 'thread_instrumentation', 'events_statements_current', 'statements_digest', 'events_transactions_current')), ''),
  EXISTS (SELECT 1 FROM performance_schema.setup_instruments WHERE NAME = 'transaction' AND ENABLED = 'YES' AND TIMED = 'YES'),

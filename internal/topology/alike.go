@@ -42,7 +42,7 @@ func (f *Fitness) FormerValues(target string) (out []FormerValue) {
 }
 
 // formerValues returns the former values that nobody has decided about. A person decides by changing the variable at the master or at the
-// former master, or by removing that server. One out of rotation may have the values of a clone or a restore for a while.
+// former master, or by removing that server. A value that is not saved decides nothing: a clone or a restore sets such ones for a while.
 func (f *Fitness) formerValues() (out []FormerValue) {
 	if f.chain.Last == nil {
 		return nil
@@ -53,7 +53,7 @@ func (f *Fitness) formerValues() (out []FormerValue) {
 			continue
 		}
 		there, _ := former.lasting.variables.Named(was.Name)
-		if former.server.Standing != In || former.lasting.variables == nil || there.effect() == was.variable().effect() {
+		if former.lasting.variables == nil || there.Unsaved || there.effect() == was.variable().effect() {
 			out = append(out, was)
 		}
 	}
@@ -216,8 +216,7 @@ func (f *Fitness) DescribeUnsaved(name string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s got %s by SET GLOBAL, which a restart may undo: \"failoverd doctor %s\" has the SQL", name, joinNames(names),
-		f.chain.Product)
+	return fmt.Sprintf("a restart of %s may change %s: \"failoverd doctor %s\" has the SQL", name, joinNames(names), f.chain.Product)
 }
 
 // Title names the variable or plugin for a message.

@@ -268,7 +268,7 @@ var Requirements = append([]Requirement{
 		Mend:   `"failoverd doctor PRODUCT" prints the repair`},
 	{Name: ReqSavedSettings,
 		Repair: manualRepair("only you know whether the value is meant to stay"),
-		Why:    "a restart undoes SET GLOBAL, unless my.cnf has the value too",
+		Why:    "a restart undoes a value that neither SET PERSIST nor my.cnf has saved",
 		Mend:   "SET PERSIST <variable> = <value>"},
 	{Name: "boots-not-waiting",
 		Repair: manualRepair("the setting may be in my.cnf"),

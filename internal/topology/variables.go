@@ -3,8 +3,10 @@ package topology
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // Likeness is a bit set that says how the servers of a chain must agree on a variable. Package mysql/variables has it for each variable.
@@ -37,7 +39,7 @@ type Variable struct {
 	// Means is compared instead of Value unless it is empty, for two values may have one effect.
 	Means    string
 	Likeness Likeness
-	// Unsaved is true if SET GLOBAL gave the value, and nothing shows that the next start gives it too.
+	// Unsaved is true if SET GLOBAL gave the value or the persisted one has changed, and nothing shows that the next start gives it too.
 	Unsaved bool
 }
 
@@ -60,6 +62,12 @@ var clonePacket = Variable{Name: varPacket, Value: strconv.Itoa(MinClonePacket),
 
 // Named returns the variable with this name.
 func (all Variables) Named(name string) (_ Variable, found bool) { return all.near(0, name) }
+
+// Settable returns a copy without character_set_server, which collation_server sets too. If it is persisted, MySQL 8.4 pairs it with the
+// collation of my.cnf at its start, and aborts if they do not fit.
+func (all Variables) Settable() Variables {
+	return slices.DeleteFunc(slices.Clone(all), func(v Variable) bool { return v.Name == VarCharacterSet })
+}
 
 // near is Named for a caller that expects the variable at index i or a little later.
 func (all Variables) near(i int, name string) (_ Variable, found bool) {
@@ -107,7 +115,7 @@ func (r Replacement) CloneAssignments() (out []Assignment) {
 	reference := r.Chain.Fitness(r.Facts).reference()
 	// Setting one character set changes the others, so all are set if one is.
 	assign := func(from Variables, persist bool) {
-		wanted := slices.DeleteFunc(slices.Clone(from), func(v Variable) bool { return !v.Likeness.Has(ForClone) || v.Likeness.Has(AtStart) })
+		wanted := slices.DeleteFunc(from.Settable(), func(v Variable) bool { return !v.Likeness.Has(ForClone) || v.Likeness.Has(AtStart) })
 		if slices.ContainsFunc(wanted, func(want Variable) bool {
 			has, known := own.Named(want.Name)
 			return known && (!has.satisfies(want) || persist && has.Unsaved)
@@ -138,7 +146,7 @@ func (r Replacement) settingsObjections() (out []Objection) {
 		if !want.Likeness.Has(ForClone | AtStart) {
 			continue
 		}
-		if has, known := own.near(i, want.Name); known && !has.satisfies(want) {
+		if has, known := own.near(i, want.Name); known && !has.satisfies(want) && !has.growsTo(want) {
 			out = append(out, hardObjection("%s has %s = %s and %s has %s, and a clone needs one value: at %[1]s put %[6]s into my.cnf, "+
 				"and start mysqld on a new data directory", r.Target, want.Name, has.Value, r.Source, want.Value, want.OptionLine()))
 		}
@@ -148,6 +156,19 @@ func (r Replacement) settingsObjections() (out []Objection) {
 			clonePacket.Value))
 	}
 	return out
+}
+
+// growingFile matches an innodb_data_file_path whose last file grows: what comes before that file's size, the size, and its unit.
+var growingFile = regexp.MustCompile(`(?i)^(.*:)([0-9]+)([KMG]):autoextend`)
+
+// growsTo reports whether v is an innodb_data_file_path that takes the larger last file of a donor.
+func (v Variable) growsTo(donor Variable) bool {
+	ours, theirs := growingFile.FindStringSubmatch(v.effect()), growingFile.FindStringSubmatch(donor.effect())
+	kilobytes := func(match []string) uint64 {
+		n, _ := strconv.ParseUint(match[2], 10, 64)
+		return n << (10 * strings.Index("KMG", strings.ToUpper(match[3])))
+	}
+	return ours != nil && theirs != nil && ours[1] == theirs[1] && kilobytes(ours) <= kilobytes(theirs)
 }
 
 // OptionLine returns the line of my.cnf that gives a variable with AtStart its value.

@@ -31,6 +31,7 @@ const (
 	codeNoSuchDatabase       = 1049
 	CodeNoSuchTable          = 1146
 	CodeCannotCreateThread   = 1135
+	CodeInitConnect          = 1184
 	CodeUnknownVariable      = 1193
 	CodeTooManyUserConns     = 1203
 	CodeUserLimitReached     = 1226

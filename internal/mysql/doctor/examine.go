@@ -307,6 +307,8 @@ func loginRemedy(err error, a mysql.Account) string {
 		return "give the server a certificate and TLSv1.2 or later: it requires TLS, and offers none that works"
 	case number == conn.CodeMustChangePassword || number == conn.CodePasswordExpired:
 		return "ALTER USER " + conn.Grantee(a) + " IDENTIFIED BY '<the configured password>' PASSWORD EXPIRE NEVER"
+	case number == conn.CodeInitConnect:
+		return "SET GLOBAL init_connect = '': it fails for this account, or needs what an unfinished clone has dropped"
 	case errors.As(err, &host), err != nil && strings.Contains(err.Error(), "x509: cannot validate certificate for"):
 		return "watcher.yaml: mysql.verify = ca, for the certificate names another host or none"
 	case errors.As(err, &authority):

@@ -99,7 +99,7 @@ func TestManualListsAllRequirements(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(before+begin+roles+others+end+after), 0o644))
 		return
 	}
-	assert.Equal(t, roles+others, table, "go test ./internal/mysql -run TestTheManual -update")
+	assert.Equal(t, roles+others, table, "go test ./internal/mysql/doctor -run TestManual -update")
 }
 
 func TestDoctorDoesNotReportUnreadableSettingsAsOK(t *testing.T) {

@@ -49,6 +49,7 @@ const (
 	byRestart
 	byNewData
 	byHostZone
+	byCopy
 	repairsOfSettings
 )
 
@@ -60,6 +61,8 @@ func repairOf(u topology.Unlike) settingsRepair {
 		return byRestart
 	case isHostZone(want) && strings.Contains(want.Means, " "): // with summer time, no offset will do
 		return byHostZone
+	case want.Value == variables.Hidden:
+		return byCopy
 	}
 	return bySQL
 }
@@ -98,6 +101,9 @@ func (e *serverState) unlikeFinding(fitness *topology.Fitness, repair settingsRe
 	case byNewData:
 		return f.withRemedy("my.cnf: " + strings.Join(lines, ", and ") + ", then start mysqld on a new data directory and rebuild the server" +
 			", while it is not the master")
+	case byCopy:
+		return f.withRemedy(fmt.Sprintf("run here what this prints at %s: mysql -Nre \"SELECT CONCAT('SET PERSIST %s = ', QUOTE(@@%[2]s))\"",
+			all[0].At, all[0].Want.Name))
 	case byHostZone:
 		return f.withRemedy(fmt.Sprintf("give this host the time zone of %s's host with timedatectl set-timezone, restart mysqld, then: "+
 			"SET PERSIST time_zone = 'SYSTEM'", all[0].At))
@@ -108,19 +114,18 @@ func (e *serverState) unlikeFinding(fitness *topology.Fitness, repair settingsRe
 // checkUnsaved returns the finding on the variables that a restart may undo.
 func (e *serverState) checkUnsaved(unsaved topology.Variables) Finding {
 	if len(unsaved) == 0 {
-		return e.place.met(topology.ReqSavedSettings, "none by SET GLOBAL alone")
+		return e.place.met(topology.ReqSavedSettings, "none that a restart would change")
 	}
 	var found []string
 	for _, v := range unsaved {
 		found = append(found, v.Name+" = "+showValue(v))
 	}
-	return e.place.unmet(topology.ReqSavedSettings, strings.Join(found, "; ")+": set by SET GLOBAL, and MySQL does not show what my.cnf has").
+	return e.place.unmet(topology.ReqSavedSettings, strings.Join(found, "; ")+": not persisted, and MySQL does not show what my.cnf has").
 		withRemedy(e.persistSQL(unsaved))
 }
 
 // persistSQL returns the statements that give the server these values for good.
 func (e *serverState) persistSQL(all topology.Variables) string {
-	// The character set brings its default collation along.
 	if _, sets := all.Named(topology.VarCharacterSet); sets {
 		if _, follows := all.Named(topology.VarCollation); !follows {
 			collation, _ := e.Facts.Variables.Named(topology.VarCollation)
@@ -128,7 +133,7 @@ func (e *serverState) persistSQL(all topology.Variables) string {
 		}
 	}
 	var statements []string
-	for _, v := range all {
+	for _, v := range all.Settable() {
 		statements = append(statements, variables.Statement(topology.Assignment{Variable: v, Persist: true}))
 	}
 	return strings.Join(statements, "; ")

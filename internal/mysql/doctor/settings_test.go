@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -59,12 +60,16 @@ func TestRepairsOfSettingsWorkAndOutlastARestart(t *testing.T) {
 	mysqltest.AsRoot(t, b, "SET PERSIST max_join_size = 1000000", "SET PERSIST foreign_key_checks = OFF",
 		"SET PERSIST_ONLY rpl_semi_sync_source_enabled = ON")
 	found := unmet()
-	require.Equal(t, []string{"a saved-settings warn", "b boots-not-waiting warn", "b same-settings warn"}, bad(found))
+	require.Equal(t, []string{"a saved-settings warn", "b boots-not-waiting warn", "b same-settings warn", "b same-settings warn"}, bad(found))
 	assert.Contains(t, found[2].Found, "(master a: -03:30)")
+	assert.NotContains(t, fmt.Sprint(found), "@b = 1", "init_connect may hold a key")
+	require.NoError(t, a.DB().QueryRowContext(ctx, strings.Split(found[3].Mend, `"`)[1]).Scan(&found[3].Mend))
 	for _, f := range found {
 		mysqltest.AsRoot(t, c.Server(f.Server), strings.Split(f.Mend, "; ")...)
 	}
 	require.Empty(t, unmet())
+	restart(b, "character_set_server = utf8mb4", "collation_server = utf8mb4_unicode_ci")
+	require.Empty(t, unmet(), "it starts, and with the repaired values")
 
 	// What was set before failoverd first looked shows too. A session's own value is no change.
 	restart(a, "innodb_ft_min_token_size = 2", "plugin_load_add = mysql_no_login.so", "wait_timeout = 600",

@@ -8,7 +8,8 @@ const (
 	// dropInMarkersSQL looks for the marker rows that the systemd drop-ins deploy/mysqld-stop.conf and mysqld-rewind.conf insert.
 	// It also reads the socket of a mysqld that has the temporary init file and socket which Debian's postinst gives to its own.
 	// Any version. Privilege: SELECT on performance_schema.
-	dropInMarkersSQL = `SELECT GROUP_CONCAT(USER), IF(@@GLOBAL.init_file LIKE '%/mysql-files/tmp.%', @@GLOBAL.socket, NULL) ` +
+	dropInMarkersSQL = `SELECT /*+ SET_VAR(group_concat_max_len = 1024) */ GROUP_CONCAT(USER), ` +
+		`IF(@@GLOBAL.init_file LIKE '%/mysql-files/tmp.%', @@GLOBAL.socket, NULL) ` +
 		`FROM performance_schema.setup_actors WHERE USER LIKE 'failoverd-%'`
 
 	// ownAccountSQL shows the definition of the session's own account, which needs no privilege. 8.0.

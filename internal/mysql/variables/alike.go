@@ -93,7 +93,7 @@ func (a answer) variables(before run) (topology.Variables, run) {
 		if !known || row.Alike == 0 {
 			continue
 		}
-		v := topology.Variable{Name: row.Name, Value: value, Means: a.meaning(row.Name), Likeness: row.Alike}
+		v := topology.Variable{Name: row.Name, Value: Shown(row.Name, value), Means: a.meaning(row.Name), Likeness: row.Alike}
 		start := a.nextStart(row, before)
 		v.Unsaved = start.Unsaved || start.Value != value
 		now, starts = append(now, v), append(starts, start)
@@ -119,6 +119,10 @@ func (a answer) meaning(name string) string {
 	case topology.VarCharacterSet, topology.VarCollation: // MySQL 8.0.30 has renamed them
 		if rest, old := strings.CutPrefix(value, "utf8"); old && !strings.HasPrefix(rest, "mb") {
 			means = "utf8mb3" + rest
+		}
+	case InitConnect: // it may hold a key, and viewers see what is compared
+		if value != "" {
+			means = fmt.Sprintf("%.8x", sha256.Sum256([]byte(value)))
 		}
 	case dataFilePath:
 		means = smallLastFile.ReplaceAllString(value, ":12M:autoextend")
@@ -172,10 +176,12 @@ func shared(all topology.Variables) topology.Variables {
 	return known.sets[key]
 }
 
-// Statement returns the SQL of an assignment, on one line.
+// Statement returns the SQL of an assignment, on one line. A hidden value stands for the one that the server has.
 func Statement(a topology.Assignment) string {
 	literal := Setting{a.Name, a.Value}.SQL()
-	if strings.HasPrefix(literal, "'") {
+	if a.Value == Hidden {
+		literal = "@@GLOBAL." + a.Name
+	} else if strings.HasPrefix(literal, "'") {
 		literal = sqltext.OneLineString(a.Value)
 	}
 	if a.Persist {

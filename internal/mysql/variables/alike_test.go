@@ -40,7 +40,10 @@ func TestValueIsUnsavedOnlyIfAPersonSetItAndARestartMayUndoIt(t *testing.T) {
 		"back to my.cnf":                  {[]answer{started, set(global, "2"), set(global, "1")}, false},
 		"SET PERSIST":                     {[]answer{set(global, "2"), persisted(set(global, "2"), "2")}, false},
 		"SET GLOBAL after it":             {[]answer{started, persisted(set(global, "2"), "2"), persisted(set(global, "1"), "2")}, true},
-		"SET PERSIST_ONLY":                {[]answer{persisted(started, "3")}, false},
+		"persisted in another spelling":   {[]answer{persisted(started, "0x1"), persisted(started, "0x1")}, false},
+		"SET PERSIST_ONLY":                {[]answer{started, persisted(started, "3"), persisted(started, "3")}, true},
+		"SET PERSIST after it":            {[]answer{started, persisted(started, "3"), persisted(set(global, "1"), "1")}, false},
+		"RESET PERSIST":                   {[]answer{persisted(started, "1"), started, started}, true},
 		"by failoverd":                    {[]answer{own}, false},
 		"put back by a restore":           {[]answer{set(global, "2", "10:01")}, false},
 		"seen during a restore":           {[]answer{set(session, "2", "10:01"), set(session, "1", "10:02")}, false},
@@ -73,6 +76,28 @@ func TestValuesWithOneEffectMeanTheSame(t *testing.T) {
 	} {
 		assert.Equal(t, try[3], answer{values: map[string]string{try[0]: try[1]}, offsets: try[2]}.meaning(try[0]))
 	}
+}
+
+func TestCharacterSetIsSavedWithItsCollation(t *testing.T) {
+	a := answer{values: map[string]string{topology.VarCharacterSet: "latin1", topology.VarCollation: "latin1_bin"},
+		statements: map[string]string{topology.VarCharacterSet: "10:00"}, changes: map[string]change{topology.VarCharacterSet: {At: "10:00"}}}
+	now, known := a.variables(run{})
+	assert.True(t, now[0].Unsaved)
+	a.persisted = map[string]string{topology.VarCollation: "latin1_bin"}
+	now, _ = a.variables(known)
+	assert.False(t, now[0].Unsaved)
+}
+
+func TestInitConnectIsComparedWithoutItsText(t *testing.T) {
+	read := func(value string) topology.Variable {
+		now, _ := answer{values: map[string]string{InitConnect: value}}.variables(run{})
+		return now[0]
+	}
+	one := read("SET @key = 'sesame'")
+	assert.NotContains(t, one.Value+one.Means, "sesame")
+	assert.NotEqual(t, one.Means, read("SET @key = 'other'").Means)
+	assert.Equal(t, "SET PERSIST init_connect = @@GLOBAL.init_connect", Statement(topology.Assignment{Variable: one, Persist: true}))
+	assert.Equal(t, "SET PERSIST init_connect = ''", Statement(topology.Assignment{Variable: read(""), Persist: true}))
 }
 
 func TestEqualServersShareTheirVariables(t *testing.T) {

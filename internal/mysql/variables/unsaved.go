@@ -15,7 +15,7 @@ import (
 type run struct {
 	start    string // when mysqld started
 	restored string // when a restore last set variables
-	// starts are the values that the next start is taken to give. Unsaved marks one that SET GLOBAL had hidden before it was first read.
+	// starts are the values that the next start is taken to give. Unsaved marks one that is not known. Means has what was persisted.
 	starts topology.Variables
 }
 
@@ -39,13 +39,21 @@ type change struct {
 // nextStart returns the entry of run.starts for the variable.
 func (a answer) nextStart(v Variable, before run) topology.Variable {
 	now := topology.Variable{Name: v.Name, Value: a.values[v.Name]}
-	set, isSet := a.changes[v.Name]
-	persisted, isPersisted := a.persisted[v.Name]
-	if !isSet || v.Alike.Has(fixed) || isPersisted && strings.EqualFold(persisted, now.Value) {
-		return now
+	if persisted, is := a.persisted[v.Name]; is {
+		now.Means = "persisted " + persisted
 	}
+	set, isSet := a.changes[v.Name]
+	known, seen := before.starts.Named(v.Name)
 	byRestores, restored := v.When&(Load|Replay|Haste) != 0, a.changes[restoreStamp].At
-	if known, seen := before.starts.Named(v.Name); seen && (!byRestores || restored == before.restored) {
+	switch {
+	case v.Alike.Has(fixed), a.isPersisted(v.Name), v.Name == topology.VarCharacterSet && a.isPersisted(topology.VarCollation):
+		return now
+	case seen && known.Means != now.Means: // SET PERSIST_ONLY or RESET PERSIST
+		now.Unsaved = true
+		return now
+	case !isSet && !known.Unsaved:
+		return now
+	case seen && (!byRestores || restored == before.restored || !isSet):
 		return known
 	}
 	at := a.statements[v.Name]
@@ -56,6 +64,12 @@ func (a answer) nextStart(v Variable, before run) topology.Variable {
 	}
 	now.Unsaved = at != "" && (!byRestores || at > restored)
 	return now
+}
+
+// isPersisted reports whether mysqld-auto.cnf has the value that the variable has now.
+func (a answer) isPersisted(name string) bool {
+	persisted, is := a.persisted[name]
+	return is && strings.EqualFold(persisted, a.values[name])
 }
 
 // statementsSQL finds the SET GLOBAL statements since the server's start, unless digests are off or their table was full. It reads up to

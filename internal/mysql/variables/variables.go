@@ -99,9 +99,9 @@ var All = []Variable{
 	{Name: "disabled_storage_engines", Alike: writes | fixed}, // a restore refuses a server that lacks the engine of a table
 
 	// These change what a definition means.
-	{Name: "lower_case_table_names", Keep: InFile, Alike: inData}, // a restore refuses a server with another value
-	{Name: "sql_mode", Keep: InFile | Persisted, Alike: results},  // see SQLMode
-	{Name: "character_set_server", Keep: InFile | Persisted, Alike: results | cloned},
+	{Name: "lower_case_table_names", Keep: InFile, Alike: inData},         // a restore refuses a server with another value
+	{Name: "sql_mode", Keep: InFile | Persisted, Alike: results},          // see SQLMode
+	{Name: "character_set_server", Keep: InFile, Alike: results | cloned}, // never persisted: see topology.Variables.Settable
 	{Name: "collation_server", Keep: InFile | Persisted, Alike: results | cloned},
 	{Name: "default_collation_for_utf8mb4", When: Session, Value: "utf8mb4_0900_ai_ci", Keep: InFile, Alike: results},
 	{Name: "explicit_defaults_for_timestamp", When: Session, Value: "ON", Keep: InFile | Persisted, Alike: writes},

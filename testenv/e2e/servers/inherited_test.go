@@ -179,9 +179,14 @@ func (a adoption) rebuild(old *testenv.Server) *testenv.Server {
 		renewed = e2e.ServerIn(a.t, a.Stage, topology.Candidate)
 	}
 	require.NoError(a.t, renewed.Renew(ctx))
-	require.NoError(a.t, a.Await(ctx, "the clone", func(p api.Product) bool {
-		return p.Open == nil && e2e.Standing(p, renewed.Name) == topology.In &&
-			renewed.DB().QueryRowContext(ctx, "SELECT 1 FROM performance_schema.clone_status WHERE STATE = 'Completed'").Scan(new(int)) == nil
+	require.EventuallyWithT(a.t, func(c *assert.CollectT) {
+		var state, failure string
+		require.NoError(c, renewed.DB().QueryRowContext(ctx, "SELECT RTRIM(STATE), ERROR_MESSAGE FROM performance_schema.clone_status").
+			Scan(&state, &failure))
+		assert.Equal(c, "Completed", state, failure)
+	}, e2e.Timeout, time.Second)
+	require.NoError(a.t, a.Await(ctx, "the end of the rebuild", func(p api.Product) bool {
+		return p.Open == nil && e2e.Standing(p, renewed.Name) == topology.In
 	}))
 	a.cure()
 	a.awaitNoError()
