@@ -119,8 +119,9 @@ func (r *round) obey(ctx context.Context) {
 		})
 	}) {
 		rebuild := []string{"rebuild", r.Product, s.Name, "--yes", "--wait", "0"}
+		onlyCopy := r.consented && len(r.trusted()) == 0 // the master has the only data that is not doubted
 		if r.command(ctx, rebuild...) == nil ||
-			r.Script.hindersClone() && !r.myISAM && r.command(ctx, append(rebuild, "--accept-data-loss")...) == nil {
+			(onlyCopy || r.Script.hindersClone()) && !r.myISAM && r.command(ctx, append(rebuild, "--accept-data-loss")...) == nil {
 			return
 		}
 	}
