@@ -20,7 +20,7 @@ var neighbours = []Trait{
 		Neighbour: "mysql -e 'SET max_execution_time = 0; SELECT SLEEP(300) FROM legacy.reported'", Holds: []string{table("reported")}},
 	{Name: "change-data-capture",
 		Neighbour: `mysqlbinlog --read-from-remote-server --stop-never --connection-server-id=5400 ` +
-			`"$(mysql -NBe 'SHOW BINARY LOGS' | tail -n 1 | cut -f 1)" >/dev/null`},
+			`"$(mysql -NBe 'SHOW BINARY LOGS' | tail -n 1 | cut -f 1)" >/dev/null`, Notes: []string{"outside-replica"}},
 	{Name: "filtered-replica", Outsider: []string{"replicate-ignore-table = shop.ledger"}, Notes: []string{"outside-replica"}},
 }
 
