@@ -70,7 +70,7 @@ formatted:
 
 ##@ Longer tests
 
-test-all: ## what "make test" leaves out, MySQL 8.0 and 8.4, 10,000 simulated worlds, three mutants (needs micromamba)
+test-all: ## what "make test" leaves out, MySQL 8.0 and 8.4, 5,000 simulated worlds, three mutants (needs micromamba)
 	@$(TESTS) all
 
 test-long: ## the slow cases, full sizes, upgrades and all mutants (about an hour; needs root and micromamba); RUN=expression chooses
