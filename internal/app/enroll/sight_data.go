@@ -26,9 +26,12 @@ func (s sight) ofEngines() (found []api.Finding) {
 	if len(s.past.NotInnoDB) == 0 {
 		return found
 	}
-	names, cures, barsClone := []string{}, []string{asTheyAre}, false
+	names, merges, cures, barsClone := []string{}, []string{}, []string{asTheyAre}, false
 	for _, table := range s.past.NotInnoDB {
 		cure := "ALTER TABLE " + table.Name + " ENGINE = InnoDB"
+		if table.Engine == "MRG_MYISAM" {
+			merges = append(merges, table.Name)
+		}
 		if table.HasRowFormat {
 			cure += ", ROW_FORMAT = DYNAMIC"
 		}
@@ -41,7 +44,12 @@ func (s sight) ofEngines() (found []api.Finding) {
 		f.Level = api.LevelError
 		f.Text += ". With GTIDs, a transaction that changes them and InnoDB tables fails with error 1785"
 	}
+	f.Text += ". Where ALTER TABLE fails with error 1075, add a key that begins with the AUTO_INCREMENT column"
 	f.Fix = strings.Join(cures, "; ")
+	if len(merges) > 0 {
+		f.Fix = "replace " + listSome(merges) + " by a view or a partitioned table: a MERGE table breaks when its parts become InnoDB. " +
+			"Then give this command again for the SQL"
+	}
 	return append(found, f)
 }
 

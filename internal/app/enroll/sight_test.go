@@ -83,6 +83,7 @@ func TestLookTellsWhatRefusesFromWhatIsANote(t *testing.T) {
 		"MyISAM in a running chain":   {[]change{table("MyISAM", true), withReplicas}, "warn engines", ""},
 		"MyISAM beside a reader of the log": {[]change{table("MyISAM", true), func(s *sight) { s.facts.HasReplicas = true }},
 			"error engines", ""},
+		"a MERGE table":         {[]change{table("MRG_MYISAM", true)}, "warn engines", "replace `shop`.`log` by a view"},
 		"MyISAM without rows":   {[]change{table("MyISAM", false)}, "warn engines", ""},
 		"MEMORY":                {[]change{table("MEMORY", true)}, "error engines", ""},
 		"MEMORY without rows":   {[]change{table("MEMORY", false)}, "warn engines", ""},
