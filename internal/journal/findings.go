@@ -26,6 +26,9 @@ func (s *State) applyFindings(p *Product, index uint64, c Command) error {
 	if f.Channels != nil {
 		p.Chain.Channels = f.Channels
 	}
+	if len(f.Decided) > 0 && p.Chain.Last != nil {
+		p.Chain.Last = p.Chain.Last.Without(f.Decided)
+	}
 	p.updateServers(func(server *topology.Server) {
 		now, news := f.Servers[server.Name]
 		if !news {

@@ -42,7 +42,7 @@ func (f *Fitness) FormerValues(target string) (out []FormerValue) {
 }
 
 // formerValues returns the former values that nobody has decided about. A person decides by changing the variable at the master or at the
-// former master, or by removing that server. A value that is not saved decides nothing: a clone or a restore sets such ones for a while.
+// former master, or by removing that server. One out of rotation may have the values of a clone or a restore for a while.
 func (f *Fitness) formerValues() (out []FormerValue) {
 	if f.chain.Last == nil {
 		return nil
@@ -53,11 +53,32 @@ func (f *Fitness) formerValues() (out []FormerValue) {
 			continue
 		}
 		there, _ := former.lasting.variables.Named(was.Name)
-		if former.lasting.variables == nil || there.Unsaved || there.effect() == was.variable().effect() {
+		if former.server.Standing != In || former.lasting.variables == nil || there.effect() == was.variable().effect() {
 			out = append(out, was)
 		}
 	}
 	return out
+}
+
+// decidedValues names the former values that a person has decided about. The journal drops them, or they would count again whenever the
+// former master is away.
+func (f *Fitness) decidedValues() (names []string) {
+	if f.chain.Last == nil {
+		return nil
+	}
+	open := f.formerValues()
+	for _, was := range f.chain.Last.Former {
+		if !slices.Contains(open, was) {
+			names = append(names, was.Name)
+		}
+	}
+	return names
+}
+
+// Without returns the promotion without the former values of these names.
+func (p Promotion) Without(decided []string) *Promotion {
+	p.Former = slices.DeleteFunc(slices.Clone(p.Former), func(was FormerValue) bool { return slices.Contains(decided, was.Name) })
+	return &p
 }
 
 func (was FormerValue) variable() Variable {

@@ -156,10 +156,13 @@ func TestFormerMasterStaysTheReferenceUntilAPersonDecides(t *testing.T) {
 	assert.Empty(t, unlikeAt(p, "b"))
 	assert.Equal(t, []string{VarCollation + "@b"}, unlikeAt(p, "d"))
 
-	away := together(having("a", VarCollation, "utf8mb4_0900_ai_ci"), listed("a", func(s *Server) { s.Standing = Maintenance }))
-	assert.Empty(t, unlikeAt(promotedUnlike(t, away), "b"), "the decision holds while a is out of rotation")
-	borrowed := at("a", func(f *Facts) { f.Variables[3].Unsaved = true })
-	assert.Equal(t, lost, unlikeAt(promotedUnlike(t, away, borrowed), "b"), "a has its donor's value until the clone ends")
+	found, news := p.Findings()
+	assert.True(t, news)
+	assert.Equal(t, []string{VarCollation}, found.Decided)
+	away := together(having("a", VarCollation, "utf8mb4_0900_ai_ci"), func(c *Case) { c.Chain.Servers[3].Standing = Quarantined })
+	found, _ = promotedUnlike(t, away).Findings()
+	assert.Empty(t, found.Decided, "a may have its donor's value until the clone ends")
+	assert.Empty(t, unlikeAt(promotedUnlike(t, away, func(c *Case) { c.Chain.Last = c.Chain.Last.Without([]string{VarCollation}) }), "b"))
 
 	assert.Empty(t, unlikeAt(promotedUnlike(t, func(c *Case) { c.Chain.Servers = c.Chain.Servers[:3] }), "b"), "a was removed")
 }
@@ -190,19 +193,6 @@ func TestCloneIsRefusedForWhatCannotBeSetAtTheRecipient(t *testing.T) {
 	assert.Equal(t, "b", donor)
 	_, why = changed(t, having("abcd", varPacket, "1048576")).Donor("c")
 	assert.Contains(t, why, "at a: run SET PERSIST max_allowed_packet = 2097152")
-}
-
-func TestCloneRecipientMayHaveASmallerGrowingSystemTablespace(t *testing.T) {
-	path := func(names, value string) change {
-		return at(names, func(f *Facts) {
-			f.Variables = Variables{{Name: "innodb_data_file_path", Value: value, Likeness: Everywhere | ForClone | AtStart}}
-		})
-	}
-	for recipient, clones := range map[string]bool{"ibdata1:12M:autoextend": true, "ibdata1:1024m:autoextend:max:9G": true,
-		"ibdata1:2G:autoextend": false, "ibdata1:12M": false, "ibdata1:12M;ibdata2:12M:autoextend": false} {
-		donor, why := changed(t, path("abd", "ibdata1:1G:autoextend"), path("c", recipient)).Donor("c")
-		assert.Equal(t, clones, donor != "", "%s: %s", recipient, why)
-	}
 }
 
 func TestCloneIsRefusedForSettingsAlsoIfAnotherWatchersProbeIsNewer(t *testing.T) {

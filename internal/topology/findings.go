@@ -11,6 +11,8 @@ type Findings struct {
 	Outsiders     []string                  `json:"outsiders,omitempty"`     // replicas that are not in the inventory
 	// Channels replaces Chain.Channels unless it is nil, as it is from leaders of earlier releases.
 	Channels []OutsideChannel `json:"channels,omitzero"`
+	// Decided names the entries of Promotion.Former that count no more.
+	Decided []string `json:"decidedSettings,omitempty"`
 }
 
 // ServerFindings holds what probes found out about one server, as new values for the fields of Server with the same names.
@@ -27,7 +29,7 @@ type ServerFindings struct {
 // Findings returns the probe results that must be stored in the Raft journal to outlast a restart or a change of leader, such as the roles
 // that a server is unfit for. news is true if they differ from what is stored already.
 func (p *Assessment) Findings() (_ Findings, news bool) {
-	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames()}
+	out := Findings{UnknownAckers: p.unknownAckers(), Outsiders: p.outsiderNames(), Decided: p.decidedValues()}
 	for _, e := range p.servers {
 		if e.facts == noFacts {
 			continue
@@ -59,7 +61,7 @@ func (p *Assessment) Findings() (_ Findings, news bool) {
 		out.Channels = channels
 	}
 	return out, len(out.Servers) > 0 || out.Channels != nil || !slices.Equal(out.UnknownAckers, p.Chain.UnknownAckers) ||
-		!slices.Equal(out.Outsiders, p.Chain.Outsiders)
+		!slices.Equal(out.Outsiders, p.Chain.Outsiders) || len(out.Decided) > 0
 }
 
 // outsiderNames returns the replicas outside the inventory, as they were when the master was last seen.

@@ -3,7 +3,6 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,7 +25,7 @@ const (
 	ForClone
 	// AtStart means that only my.cnf and a restart change the value. With ForClone, that takes a new data directory too.
 	AtStart
-	// Plugin marks an active plugin. Its value is its library.
+	// Plugin marks an active plugin. Its value is its library, or empty if it is built in.
 	Plugin
 )
 
@@ -146,7 +145,7 @@ func (r Replacement) settingsObjections() (out []Objection) {
 		if !want.Likeness.Has(ForClone | AtStart) {
 			continue
 		}
-		if has, known := own.near(i, want.Name); known && !has.satisfies(want) && !has.growsTo(want) {
+		if has, known := own.near(i, want.Name); known && !has.satisfies(want) {
 			out = append(out, hardObjection("%s has %s = %s and %s has %s, and a clone needs one value: at %[1]s put %[6]s into my.cnf, "+
 				"and start mysqld on a new data directory", r.Target, want.Name, has.Value, r.Source, want.Value, want.OptionLine()))
 		}
@@ -158,22 +157,11 @@ func (r Replacement) settingsObjections() (out []Objection) {
 	return out
 }
 
-// growingFile matches an innodb_data_file_path whose last file grows: what comes before that file's size, the size, and its unit.
-var growingFile = regexp.MustCompile(`(?i)^(.*:)([0-9]+)([KMG]):autoextend`)
-
-// growsTo reports whether v is an innodb_data_file_path that takes the larger last file of a donor.
-func (v Variable) growsTo(donor Variable) bool {
-	ours, theirs := growingFile.FindStringSubmatch(v.effect()), growingFile.FindStringSubmatch(donor.effect())
-	kilobytes := func(match []string) uint64 {
-		n, _ := strconv.ParseUint(match[2], 10, 64)
-		return n << (10 * strings.Index("KMG", strings.ToUpper(match[3])))
-	}
-	return ours != nil && theirs != nil && ours[1] == theirs[1] && kilobytes(ours) <= kilobytes(theirs)
-}
-
 // OptionLine returns the line of my.cnf that gives a variable with AtStart its value.
 func (v Variable) OptionLine() string {
 	switch {
+	case v.Likeness.Has(Plugin) && v.Value == "":
+		return strings.ToLower(v.Name) + " = ON"
 	case v.Likeness.Has(Plugin):
 		return fmt.Sprintf("plugin_load_add = %s=%s", v.Name, v.Value)
 	case v.Value == "":

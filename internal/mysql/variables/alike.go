@@ -19,8 +19,8 @@ import (
 
 // ComparedSQL reads the variables that the servers of a chain must agree on, as one row:
 //   - their values, and their persisted values;
-//   - a change for each variable that was set at run time;
-//   - the plugins that have a library;
+//   - a change for each variable that was set at run time, but not by the init_file, which each start runs again;
+//   - the plugins that have a library, and the storage engines that my.cnf can switch off;
 //   - the offsets of the time zone in winter and summer, for SYSTEM is another zone on each host;
 //   - which server it is, and when it started.
 //
@@ -30,9 +30,10 @@ var ComparedSQL = fmt.Sprintf(`SELECT /* compared */
  (SELECT JSON_OBJECTAGG(VARIABLE_NAME, VARIABLE_VALUE) FROM performance_schema.persisted_variables),
  (SELECT JSON_OBJECTAGG(VARIABLE_NAME, JSON_OBJECT('at', CAST(SET_TIME AS CHAR),
    'other', NOT CAST(SET_USER AS BINARY) <=> CAST(SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS BINARY)))
-  FROM performance_schema.variables_info WHERE VARIABLE_SOURCE = 'DYNAMIC'),
- (SELECT JSON_OBJECTAGG(PLUGIN_NAME, PLUGIN_LIBRARY) FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
-  AND PLUGIN_LIBRARY IS NOT NULL AND PLUGIN_NAME <> 'clone' AND PLUGIN_NAME NOT LIKE 'rpl_semi_sync%%'),
+  FROM performance_schema.variables_info WHERE VARIABLE_SOURCE = 'DYNAMIC' AND NOT (SET_USER <=> 'boot' AND SET_HOST IS NULL)),
+ (SELECT JSON_OBJECTAGG(PLUGIN_NAME, COALESCE(PLUGIN_LIBRARY, '')) FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE'
+  AND (PLUGIN_LIBRARY IS NOT NULL OR PLUGIN_NAME IN ('ARCHIVE', 'BLACKHOLE', 'FEDERATED'))
+  AND PLUGIN_NAME <> 'clone' AND PLUGIN_NAME NOT LIKE 'rpl_semi_sync%%'),
  CONCAT_WS(' and ', %[2]s, %[3]s), CONCAT_WS(' ', @@GLOBAL.server_uuid, @@GLOBAL.hostname, @@GLOBAL.port),
  COALESCE((SELECT UNIX_TIMESTAMP() - VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'), 0)`,
 	comparedNames(), offsetSQL(15), offsetSQL(195))
@@ -105,8 +106,11 @@ func (a answer) variables(before run) (topology.Variables, run) {
 	return shared(now), run{start: a.start, restored: a.changes[restoreStamp].At, starts: shared(starts)}
 }
 
-// smallLastFile matches the size of a growing system tablespace up to InnoDB's minimum of 12 MB, which older my.cnf files fall short of.
-var smallLastFile = regexp.MustCompile(`(?i):([0-9]|1[0-2])M:autoextend(:max:.*)?$`)
+// The parts of innodb_data_file_path on which servers need not agree. Only CLONE knows whether a growing file has the recipient's size by now.
+var (
+	fileDirectory = regexp.MustCompile(`[^;]*/`)
+	growingSize   = regexp.MustCompile(`(?i):[0-9]+[KMG]?:autoextend(:max:.*)?$`)
+)
 
 // meaning returns topology.Variable.Means.
 func (a answer) meaning(name string) string {
@@ -125,7 +129,7 @@ func (a answer) meaning(name string) string {
 			means = fmt.Sprintf("%.8x", sha256.Sum256([]byte(value)))
 		}
 	case dataFilePath:
-		means = smallLastFile.ReplaceAllString(value, ":12M:autoextend")
+		means = growingSize.ReplaceAllString(fileDirectory.ReplaceAllString(value, ""), ":autoextend")
 	}
 	if means == value {
 		return ""
@@ -184,7 +188,9 @@ func Statement(a topology.Assignment) string {
 	} else if strings.HasPrefix(literal, "'") {
 		literal = sqltext.OneLineString(a.Value)
 	}
-	if a.Persist {
+	if a.Persist && a.Likeness.Has(topology.AtStart) {
+		return "SET PERSIST_ONLY " + a.Name + " = " + literal
+	} else if a.Persist {
 		return "SET PERSIST " + a.Name + " = " + literal
 	}
 	return fmt.Sprintf(setGlobalSQL, a.Name, literal)

@@ -71,8 +71,9 @@ func TestValuesWithOneEffectMeanTheSame(t *testing.T) {
 		{topology.VarCollation, "utf8_general_ci", "", "utf8mb3_general_ci"},
 		{topology.VarCharacterSet, "utf8", "", "utf8mb3"},
 		{topology.VarCharacterSet, "utf8mb4", "", ""},
-		{dataFilePath, "ibdata1:10M:autoextend", "", "ibdata1:12M:autoextend"},
-		{dataFilePath, "ibdata1:110M:autoextend", "", ""},
+		{dataFilePath, "ibdata1:10M:autoextend", "", "ibdata1:autoextend"},
+		{dataFilePath, "/srv/a/ibdata1:1G;/srv/b/ibdata2:110M:autoextend:max:9G", "", "ibdata1:1G;ibdata2:autoextend"},
+		{dataFilePath, "ibdata1:110M", "", ""},
 	} {
 		assert.Equal(t, try[3], answer{values: map[string]string{try[0]: try[1]}, offsets: try[2]}.meaning(try[0]))
 	}

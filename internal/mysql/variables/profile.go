@@ -103,6 +103,8 @@ func ReadProfile(rowsOf func(query string) ([][]string, error)) (Profile, error)
 		switch {
 		case !plainName.MatchString(name):
 			delete(p.Variables, name)
+		case name == dataFilePath: // the directories are the host's, and the files are not
+			p.Variables[name] = fileDirectory.ReplaceAllString(value, "")
 		case isSecret(name, value):
 			p.Variables[name] = Hidden
 		case len(value) >= shownLength:

@@ -43,10 +43,11 @@ func (a answer) nextStart(v Variable, before run) topology.Variable {
 		now.Means = "persisted " + persisted
 	}
 	set, isSet := a.changes[v.Name]
+	isSet = isSet && !v.Alike.Has(fixed)
 	known, seen := before.starts.Named(v.Name)
 	byRestores, restored := v.When&(Load|Replay|Haste) != 0, a.changes[restoreStamp].At
 	switch {
-	case v.Alike.Has(fixed), a.isPersisted(v.Name), v.Name == topology.VarCharacterSet && a.isPersisted(topology.VarCollation):
+	case a.isPersisted(v.Name), v.Name == topology.VarCharacterSet && a.isPersisted(topology.VarCollation):
 		return now
 	case seen && known.Means != now.Means: // SET PERSIST_ONLY or RESET PERSIST
 		now.Unsaved = true
