@@ -534,7 +534,7 @@ LEFT JOIN performance_schema.persisted_variables p ON p.VARIABLE_NAME = i.VARIAB
 WHERE i.VARIABLE_NAME IN ('read_only', 'super_read_only', 'rpl_semi_sync_replica_enabled', 'rpl_semi_sync_slave_enabled',
  'rpl_semi_sync_source_enabled', 'rpl_semi_sync_master_enabled',
  'relay_log_recovery', 'binlog_transaction_dependency_tracking', 'binlog_expire_logs_seconds', 'binlog_expire_logs_auto_purge',
- 'expire_logs_days')`
+ 'expire_logs_days', 'binlog_format')`
 )
 
 // The heartbeat table, to which the watchers send test writes, and the privileges that the probe account needs on it.

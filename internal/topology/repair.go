@@ -5,6 +5,8 @@ type Repair struct {
 	Kind RepairKind
 	// Variable and Value are the system variable and its new value, for the kinds that use SET PERSIST.
 	Variable, Value string
+	// UntilRestart makes PersistWithApplierStopped use SET GLOBAL, for a variable that must not be persisted.
+	UntilRestart bool
 	// Note is shown with the repair. For Manual it is the reason why a person has to do it.
 	Note string
 }

@@ -52,6 +52,9 @@ func persistForNextStart(e serverState, r topology.Repair) (sqlChange, string) {
 // set some variables while the applier runs (errors 3017 and 3747).
 func withApplierStopped(e serverState, r topology.Repair) (sqlChange, string) {
 	statement := "SET PERSIST " + r.Variable + " = " + r.Value
+	if r.UntilRestart {
+		statement = "SET GLOBAL " + r.Variable + " = " + r.Value
+	}
 	switch {
 	case e.Facts.Link == nil, e.Facts.Link.SQL == topology.Off:
 		return sqlChange{statements: []string{statement}, note: r.Note}, ""

@@ -9,7 +9,7 @@ import (
 )
 
 func TestPrintedRepairWorksAtAReplica(t *testing.T) {
-	const format = "SET PERSIST binlog_format = ROW"
+	const format = "SET GLOBAL binlog_format = ROW /* and put it into my.cnf */"
 	for _, c := range []struct {
 		requirement string
 		link        *topology.Link

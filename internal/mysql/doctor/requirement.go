@@ -105,6 +105,11 @@ func (e *serverState) refineFinding(name string, f Finding) Finding {
 			return at.unmet(name, "rpl_semi_sync_source_enabled = ON at the next start")
 		}
 		return at.met(name, "not known to be on at the next start")
+	case "binlog-format-persisted":
+		if format := e.Boot["binlog_format"].Persisted; format != "" {
+			return at.unmet(name, "mysqld-auto.cnf has binlog_format = "+format)
+		}
+		return at.met(name, "binlog_format is not persisted")
 	case "semi-sync-plugins":
 		if old := slices.Sorted(maps.Values(e.Facts.Aliases)); len(old) > 0 {
 			return at.unmet(name, "an old plugin, with variables such as "+old[0])

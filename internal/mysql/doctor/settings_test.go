@@ -35,7 +35,8 @@ func TestRepairsOfSettingsWorkAndOutlastARestart(t *testing.T) {
 	}
 	unmet := func() []Finding {
 		return slices.DeleteFunc(ExamineChain(ctx, chain, credentials), func(f Finding) bool {
-			return f.Level == OK || !strings.HasSuffix(f.Requirement, "-settings") && f.Requirement != "boots-not-waiting"
+			return f.Level == OK || !strings.HasSuffix(f.Requirement, "-settings") && f.Requirement != "boots-not-waiting" &&
+				f.Requirement != "binlog-format-persisted"
 		})
 	}
 	restart := func(s *testenv.Server, lines ...string) {
@@ -72,7 +73,7 @@ func TestRepairsOfSettingsWorkAndOutlastARestart(t *testing.T) {
 	require.Empty(t, unmet(), "it starts, and with the repaired values")
 
 	// What was set before failoverd first looked shows too. A session's own value is no change.
-	restart(a, "innodb_ft_min_token_size = 2", "plugin_load_add = mysql_no_login.so", "wait_timeout = 600",
+	restart(a, "innodb_ft_min_token_size = 2", "plugin_load_add = mysql_no_login.so", "federated", "wait_timeout = 600",
 		"performance_schema_digests_size = 1000", "performance_schema_max_digest_length = 1024")
 	mysqltest.AsRoot(t, a, "SET SESSION wait_timeout = 5, div_precision_increment = 2", "SET @@GLOBAL.net_read_timeout = 29",
 		"SET GLOBAL sort_buffer_size = 65536, net_write_timeout = 59")
@@ -82,7 +83,14 @@ func TestRepairsOfSettingsWorkAndOutlastARestart(t *testing.T) {
 	found = unmet()
 	require.Equal(t, []string{"b same-settings warn"}, bad(found))
 	lines := strings.TrimSuffix(strings.TrimPrefix(found[0].Mend, "my.cnf: "), ", then restart")
+	assert.Contains(t, lines, "federated = ON")
 	restart(b, strings.Split(lines, ", and ")...)
+	require.Empty(t, unmet())
+
+	mysqltest.AsRoot(t, b, "SET PERSIST binlog_format = ROW")
+	mysqltest.AsRoot(t, b, finding(t, unmet(), "b", "binlog-format-persisted").Mend)
+	mysqltest.AsRoot(t, b, "SET PERSIST_ONLY innodb_rollback_on_timeout = ON, innodb_autoinc_lock_mode = 0")
+	mysqltest.AsRoot(t, b, strings.Split(finding(t, unmet(), "b", topology.ReqSavedSettings).Mend, "; ")...)
 	require.Empty(t, unmet())
 }
 

@@ -141,6 +141,11 @@ var statementEnd = regexp.MustCompile(`; (SET PERSIST|SET GLOBAL|START REPLICA)`
 func (a adoption) cure() {
 	_, out, errs := e2e.Command(a.t, a.Stage, "doctor", a.Product, "--fix", "--yes", "--config", filepath.Join(a.Dir, "w1.yaml"))
 	a.t.Log(out, errs) // it exits with 1 while an error is left
+	if strings.Contains(out, "SET GLOBAL binlog_format = ROW") { // its note asks for that
+		for _, server := range a.Chain.Servers {
+			require.NoError(a.t, server.Configure("binlog_format = ROW"))
+		}
+	}
 	for _, f := range a.findings() {
 		if !pasteable.MatchString(f.Fix) {
 			continue
