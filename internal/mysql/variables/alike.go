@@ -106,7 +106,7 @@ func (a answer) variables(before run) (topology.Variables, run) {
 	return shared(now), run{start: a.start, restored: a.changes[restoreStamp].At, starts: shared(starts)}
 }
 
-// The parts of innodb_data_file_path on which servers need not agree. Only CLONE knows whether a growing file has the recipient's size by now.
+// The parts of innodb_data_file_path on which servers need not agree. Only CLONE knows how large a growing file is by now.
 var (
 	fileDirectory = regexp.MustCompile(`[^;]*/`)
 	growingSize   = regexp.MustCompile(`(?i):[0-9]+[KMG]?:autoextend(:max:.*)?$`)
