@@ -215,14 +215,18 @@ func (s *Server) monitorClone(ctx context.Context, ended <-chan error, applies b
 	}
 }
 
-// advanceClone rolls back prepared XA transactions while clone c drops the old data. After the drop it sets super_read_only and removes the
-// replication link, and sealed is true. Setting super_read_only earlier would abort DROP DATA halfway.
+// advanceClone ends the sessions and prepared XA transactions that keep clone c from dropping the old data. After the drop it sets
+// super_read_only and removes the replication link, and sealed is true. Setting super_read_only earlier would abort DROP DATA halfway.
 func advanceClone(ctx context.Context, cn *sql.Conn, c *topology.Clone) (sealed bool, err error) {
 	switch {
 	case c == nil || c.State != topology.CloneInProgress || !c.Emptied:
 		return false, nil
 	case c.Stage != cloneDropStage:
 		return true, fenceEmptiedServer(ctx, cn)
+	}
+	blockers, _ := conn.Column[uint64](ctx, cn, dropBlockersSQL) // without them the clone waits until they end
+	for _, id := range blockers {
+		_ = killIfExists(ctx, cn, killSQL, id)
 	}
 	if err := rollBackXA(ctx, cn); conn.ErrorNumber(err) == 0 {
 		return false, err

@@ -79,7 +79,11 @@ func TestCloneReplacesAnErrantServer(t *testing.T) {
 	assert.Nil(t, before.Clone)
 	require.NoError(t, b.server.SetOffline(ctx, true))
 	b.server.cfg.CloneDataRate = 10 // of about 70 MiB: it is met under way, and soon over
+	report, err := b.mysqld.DB().BeginTx(ctx, nil)
+	require.NoError(t, err)
+	require.NoError(t, report.QueryRowContext(ctx, "SELECT COUNT(*) FROM shop.facts").Scan(new(int)))
 	require.NoError(t, b.server.Clone(ctx, a.Place()))
+	assert.Error(t, report.Commit(), "a session that uses a table which is to be dropped is ended")
 	during, err := b.server.Look(ctx)
 	if err == nil && during.Clone.State == topology.CloneInProgress { // else it was quick
 		assert.Equal(t, a.Place().Addr(), during.Clone.Source)

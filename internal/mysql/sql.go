@@ -325,6 +325,14 @@ UNION SELECT t.PROCESSLIST_ID, CONCAT(COALESCE(t.PROCESSLIST_USER, ''), '@', COA
  AND t.PROCESSLIST_TIME >= (SELECT MIN(IF(f.NAME REGEXP '^thread/sql/(replica|slave)_', 1, f.PROCESSLIST_TIME))
   FROM performance_schema.threads f WHERE f.PROCESSLIST_STATE = 'Waiting for table flush')`
 
+	// dropBlockersSQL lists the clients' sessions that use a table which a clone waits to drop. 8.0. Privilege: SELECT on performance_schema.
+	dropBlockersSQL = `SELECT DISTINCT t.PROCESSLIST_ID FROM performance_schema.metadata_locks p
+ JOIN performance_schema.metadata_locks g ON g.OBJECT_TYPE = 'TABLE' AND g.LOCK_STATUS = 'GRANTED'
+  AND g.OBJECT_SCHEMA = p.OBJECT_SCHEMA AND g.OBJECT_NAME = p.OBJECT_NAME AND g.OWNER_THREAD_ID <> p.OWNER_THREAD_ID
+ JOIN performance_schema.threads t ON t.THREAD_ID = g.OWNER_THREAD_ID AND t.PROCESSLIST_ID IS NOT NULL AND NOT ` + applies + `
+  AND CAST(t.PROCESSLIST_USER AS BINARY) <> CAST(SUBSTRING_INDEX(CURRENT_USER(), '@', 1) AS BINARY)
+ WHERE p.OBJECT_TYPE = 'TABLE' AND p.LOCK_STATUS = 'PENDING' AND p.LOCK_TYPE = 'EXCLUSIVE'`
+
 	// causeFirst picks the worker whose error stopped the applier. With error 3030 a worker only says that an earlier one failed.
 	causeFirst = `ORDER BY LAST_ERROR_NUMBER = 3030 LIMIT 1`
 
