@@ -140,7 +140,7 @@ var statementEnd = regexp.MustCompile(`; (SET PERSIST|SET GLOBAL|START REPLICA)`
 // cure runs "doctor --fix", and pastes the SQL of what that leaves.
 func (a adoption) cure() {
 	_, out, errs := e2e.Command(a.t, a.Stage, "doctor", a.Product, "--fix", "--yes", "--config", filepath.Join(a.Dir, "w1.yaml"))
-	a.t.Log(out, errs) // it exits with 1 while an error is left
+	a.t.Log(out, errs)                                           // it exits with 1 while an error is left
 	if strings.Contains(out, "SET GLOBAL binlog_format = ROW") { // its note asks for that
 		for _, server := range a.Chain.Servers {
 			require.NoError(a.t, server.Configure("binlog_format = ROW"))
