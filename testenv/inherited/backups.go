@@ -11,4 +11,5 @@ var notYetForBackups = []string{
 	"repaired-row",
 	"native-passwords",
 	"events",
+	"one-tablespace",
 }
