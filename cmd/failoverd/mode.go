@@ -64,7 +64,7 @@ func (c *cli) confirmAutoMode(ctx context.Context, client *api.Client, product s
 		toErr.printSteps(*e.Plan)
 	}
 	if e.StopsWrites() {
-		toErr.say(product+": ", "writes will wait from then on: no replica receives from the master, and so none can acknowledge")
+		toErr.say(product+": ", "in mode auto commits will wait, because no replica is connected to acknowledge them. Add or rebuild one first")
 	}
 	toErr.printFitness(e.Fitness)
 	for _, server := range e.Stake {

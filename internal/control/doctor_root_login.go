@@ -17,7 +17,7 @@ func (s *Service) withRootLogins(found []api.Finding, chain topology.Chain) []ap
 		if !s.Guards.isRootDenied(server) {
 			continue
 		}
-		const denied = "MySQL has denied root's login, by ~root/.my.cnf or the socket, and the guard does not repeat it lest root be locked"
+		const denied = "MySQL denied root's login by ~root/.my.cnf or the socket. The guard does not try again, which could lock the account"
 		found = slices.DeleteFunc(found, func(f api.Finding) bool { return f.Server == server.Name && slices.Contains(dropInChecks, f.Check) })
 		found = append(found, api.Finding{Product: chain.Product, Server: server.Name, Check: r.Name, Level: api.LevelWarn, Found: denied,
 			Text: denied + ": " + r.Why, Fix: r.Mend})
