@@ -96,7 +96,7 @@ func Reach(ctx context.Context, w World, chain topology.Chain, plan Plan, step S
 			var err error
 			note.Text, err = g.reach(ctx, stepContext{World: w, chain: chain, plan: plan, step: step, note: &note})
 			if err != nil {
-				return Note{}, fmt.Errorf("%s: %w", step, err)
+				return Note{}, fmt.Errorf("%s: %w", step, whileCloneRestarts(chain, plan, step, err))
 			}
 			return note, nil
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -111,17 +112,10 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// It restarts with its new data at a moment of its own, also between two questions.
-	restarting := func(err error) error {
-		if errors.Is(err, ErrUnreachable) && info.CloneMark != "" {
-			return fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, ErrUnderway, err)
-		}
-		return err
-	}
 	facts, err := server.Look(ctx)
 	switch {
 	case err != nil:
-		return "", restarting(err)
+		return "", err
 	case info.Replaced(facts):
 		if facts.Link != nil { // the donor's, with its delay and all else
 			err = server.ForgetSource(ctx)
@@ -130,10 +124,10 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 			return "", fmt.Errorf("%s executes what it received since it was cloned: %w (%w)", info.Name, ErrUnderway, err)
 		}
 		s.note.Donor = facts.Clone.Source
-		return "cloned from " + facts.Clone.Source, restarting(err)
+		return "cloned from " + facts.Clone.Source, err
 	case facts.Clone != nil && facts.Clone.State == topology.CloneInProgress:
 		if err := server.Clone(ctx, donor); err != nil { // the adapter closes a server that was emptied
-			return "", restarting(err)
+			return "", err
 		}
 		return "", fmt.Errorf("%s clones from %s, %s: %w", s.step.Server, facts.Clone.Source, facts.Clone.Stage, ErrUnderway)
 	case info.CloneFailure(facts) != "":
@@ -145,9 +139,21 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 		return "", err
 	}
 	if err := server.Clone(ctx, donor); err != nil {
-		return "", restarting(err)
+		return "", err
 	}
 	return "", fmt.Errorf("%s begins to clone from %s: %w", s.step.Server, donor.Name, ErrUnderway)
+}
+
+// whileCloneRestarts turns the error of a rebuild's step into ErrUnderway if its server may be restarting with its new data. A clone goes
+// on while its plan gives way, so that can happen in each step up to Cloned of the plan that resumes it.
+func whileCloneRestarts(chain topology.Chain, plan Plan, step Step, err error) error {
+	info, _ := chain.Server(step.Server)
+	cloned := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Cloned && s.Server == step.Server })
+	upToClone := slices.ContainsFunc(plan.Steps[:cloned+1], func(s Step) bool { return s.Goal == step.Goal })
+	if !upToClone || info.CloneMark == "" || !errors.Is(err, ErrUnreachable) {
+		return err
+	}
+	return fmt.Errorf("%s may be restarting with its new data: %w (%w)", info.Name, ErrUnderway, err)
 }
 
 // checkNotHeldElsewhere checks that no other server has a rebuilt server's errant transactions. It runs before the master commits empty

@@ -2,6 +2,7 @@ package promote
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -25,6 +26,10 @@ type lookedAt struct {
 }
 
 func (l lookedAt) Server(s topology.Server) Server { return l.servers[s.Name] }
+
+func (lookedAt) Each(ctx context.Context, servers []topology.Server, f func(context.Context, topology.Server) error) map[string]error {
+	return replaced{}.Each(ctx, servers, f)
+}
 
 // TestFailoverDoesNotWaitForARebuild: without a master no server can be rebuilt, so a server with the old transactions
 // is doubted from now on. A repair waits for its rebuild.
@@ -151,4 +156,20 @@ type saving struct {
 func (s *saving) Save(_ context.Context, _ string, _ topology.Server, set topology.GTIDSet) (string, error) {
 	s.saved = set
 	return "the store", nil
+}
+
+// A clone goes on while its rebuild gives way, and restarts its server in any step of the plan that resumes it.
+func TestResumedRebuildWaitsForAServerThatRestartsWithItsClone(t *testing.T) {
+	chain := topology.Chain{Product: "shop", Servers: []topology.Server{
+		{Name: "b", Seat: topology.Master, Standing: topology.In}, {Name: "d", Seat: topology.Dump, Standing: topology.Quarantined}}}
+	w := lookedAt{servers: map[string]looked{"b": {err: ErrUnreachable}, "d": {err: ErrUnreachable}}}
+	plan := Plan{Kind: Rebuild, Target: "d", Steps: []Step{{Goal: Revoked, Server: "d"}, {Goal: Drained, Server: "d"},
+		{Goal: Saved, Server: "d"}, {Goal: Cloned, Server: "d", Source: "b"}, {Goal: Following, Server: "d", Source: "b"}}}
+	for _, chain.Servers[1].CloneMark = range []string{"", "none"} {
+		for _, step := range plan.Steps {
+			_, err := Reach(t.Context(), w, chain, plan, step)
+			require.ErrorIs(t, err, ErrUnreachable, step)
+			assert.Equal(t, chain.Servers[1].CloneMark != "" && step.Goal != Following, errors.Is(err, ErrUnderway), step)
+		}
+	}
 }
