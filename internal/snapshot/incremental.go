@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
 // TableMethod says how a snapshot backs up one table: reused, as a delta, partly read again, or read in full.
@@ -273,12 +274,7 @@ func whyNoDelta(table Table, parent *ParentTable, added int64) string {
 	return ""
 }
 
-// autoIncrementOption matches the AUTO_INCREMENT=n table option in SHOW CREATE TABLE.
-var autoIncrementOption = regexp.MustCompile(`(?m)(^\).*?) AUTO_INCREMENT=\d+`)
-
 // sameDefinition reports whether two tables have the same definition. It ignores the AUTO_INCREMENT counter, which affects no row.
 func sameDefinition(a, b Table) bool {
-	return (a.Create == b.Create || autoIncrementOption.ReplaceAllString(a.Create, "$1") == autoIncrementOption.ReplaceAllString(b.Create,
-		"$1")) &&
-		slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)
+	return sqltext.Equal(a.Create, b.Create, sqltext.AutoIncrement) && slices.Equal(a.Columns, b.Columns) && slices.Equal(a.Key, b.Key)
 }

@@ -3,7 +3,6 @@ package dump
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -37,7 +36,7 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 		}
 		a.Create = create[0]
 		if own := defaults[[2]string{row[0], row[1]}]; len(own) > 0 {
-			a.Create = withoutDefaultRole(a.Create)
+			a.Create = sqltext.WithoutDefaultRole(a.Create) // a restore may create the roles only later
 			a.DefaultRole = "SET DEFAULT ROLE " + strings.Join(own, ", ") + " TO " + who
 		}
 		grants, err := s.rows(ctx, fmt.Sprintf(showGrantsSQL, who))
@@ -54,10 +53,3 @@ func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
 
 // quoteAccount returns 'user'@'host' for use in a statement.
 func quoteAccount(user, host string) string { return sqltext.String(user) + "@" + sqltext.String(host) }
-
-// defaultRole matches a CREATE USER with a DEFAULT ROLE clause, and captures the text before and after that clause.
-var defaultRole = regexp.MustCompile("^(CREATE USER `(?:[^`]|``)*`@`(?:[^`]|``)*` .*?) DEFAULT ROLE " +
-	"(?:`(?:[^`]|``)*`@`(?:[^`]|``)*`,?)+( REQUIRE )")
-
-// withoutDefaultRole removes the DEFAULT ROLE clause from a CREATE USER, because a restore may create the roles only later.
-func withoutDefaultRole(create string) string { return defaultRole.ReplaceAllString(create, "$1$2") }

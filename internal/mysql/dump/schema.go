@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -210,13 +209,6 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 	return readHistograms(ctx, s, tables, place)
 }
 
-var (
-	// These patterns match lines of SHOW CREATE TABLE. Names and comments cannot fake such a line: a line break in a comment is printed as \n,
-	// and one in a name is within backquotes.
-	uniqueLine    = regexp.MustCompile("(?m)^  UNIQUE KEY `((?:[^`]|``)*)` ")
-	autoIncrement = regexp.MustCompile(`(?m)^\)(?: /\*!50100 TABLESPACE .*? \*/)? ENGINE=\S+ AUTO_INCREMENT=(\d+)`)
-)
-
 // chooseKey returns the name and column positions of the primary key, or else of the first usable unique key, which is InnoDB's clustered
 // index (MySQL manual, "Clustered and Secondary Indexes"). create is the CREATE TABLE, and keys has the column positions of each usable
 // key, by name.
@@ -224,9 +216,10 @@ func chooseKey(create string, keys map[string][]int) (string, []int) {
 	if places := keys["PRIMARY"]; places != nil {
 		return "PRIMARY", places
 	}
-	for _, match := range uniqueLine.FindAllStringSubmatch(create, -1) {
-		name := strings.ReplaceAll(match[1], "``", "`")
-		if places := keys[name]; places != nil {
+	d, _ := sqltext.ParseDefinition(create) // a table in an unknown layout is read like one without a key
+	for _, item := range d.Items {
+		name := sqltext.Unquote(sqltext.KeyName(item))
+		if places := keys[name]; places != nil && strings.HasPrefix(item, "UNIQUE KEY ") {
 			return name, places
 		}
 	}
@@ -235,14 +228,7 @@ func chooseKey(create string, keys map[string][]int) (string, []int) {
 
 // autoIncrementOf returns the AUTO_INCREMENT table option of a CREATE TABLE, or 0 if it has none.
 func autoIncrementOf(create string) uint64 {
-	match := autoIncrement.FindStringSubmatch(create)
-	if match == nil {
-		return 0
-	}
-	next, err := strconv.ParseUint(match[1], 10, 64)
-	if err != nil {
-		return 0 // the pattern is of digits, and the server's counter fits
-	}
+	next, _ := strconv.ParseUint(sqltext.Option(create, sqltext.AutoIncrement), 10, 64)
 	return next
 }
 

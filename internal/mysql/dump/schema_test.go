@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -108,6 +109,6 @@ func TestDefaultRoleIsRemovedFromCreateUser(t *testing.T) {
 		"CREATE USER `x DEFAULT ROLE `@`%` IDENTIFIED WITH 'x' DEFAULT ROLE `a`@`%` REQUIRE NONE": "CREATE USER `x " +
 			"DEFAULT ROLE `@`%` IDENTIFIED WITH 'x' REQUIRE NONE",
 	} {
-		assert.Equal(t, want, withoutDefaultRole(was))
+		assert.Equal(t, want, sqltext.WithoutDefaultRole(was))
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -73,10 +72,10 @@ func unlockStatement(a snapshot.Account) string {
 
 // withAccountLock returns rest, the options after the password in a CREATE USER, with ACCOUNT LOCK set.
 func withAccountLock(rest string) string {
-	if at := indexUnquoted(rest, " ACCOUNT UNLOCK"); at >= 0 {
+	if at := sqltext.IndexUnquoted(rest, " ACCOUNT UNLOCK"); at >= 0 {
 		return rest[:at] + " ACCOUNT LOCK" + rest[at+len(" ACCOUNT UNLOCK"):]
 	}
-	if indexUnquoted(rest, " ACCOUNT LOCK") < 0 {
+	if sqltext.IndexUnquoted(rest, " ACCOUNT LOCK") < 0 {
 		rest += " ACCOUNT LOCK"
 	}
 	return rest
@@ -92,23 +91,23 @@ func redactError(err error) error {
 
 // cutPassword splits the text after CREATE USER into the account name, the IDENTIFIED WITH clause, and the rest.
 func cutPassword(create string) (name, how, rest string) {
-	from := indexUnquoted(create, " IDENTIFIED WITH ")
+	from := sqltext.IndexUnquoted(create, " IDENTIFIED WITH ")
 	if from < 0 {
 		return create, "", ""
 	}
-	to := indexUnquoted(create[from:], " REQUIRE ")
+	to := sqltext.IndexUnquoted(create[from:], " REQUIRE ")
 	if to < 0 {
 		to = len(create) - from
 	}
 	name, how, rest = create[:from], create[from:from+to], create[from+to:]
-	if emptyPassword.MatchString(how) {
+	if slices.ContainsFunc(passwordPlugins, func(plugin string) bool { return how == " IDENTIFIED WITH '"+plugin+"'" }) {
 		how += noPassword
 	}
 	return name, how, rest
 }
 
-// emptyPassword matches the IDENTIFIED WITH clause of an account without a password.
-var emptyPassword = regexp.MustCompile(`^ IDENTIFIED WITH '(?:caching_sha2_password|sha256_password|mysql_native_password)'$`)
+// passwordPlugins are the plugins with which an account that has no AS clause has an empty password.
+var passwordPlugins = []string{"caching_sha2_password", "sha256_password", "mysql_native_password"}
 
 // deferredGrant is a grant that must wait until its object exists.
 type deferredGrant struct {
@@ -129,7 +128,7 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []deferr
 			} else if conn.ErrorNumber(err) == 0 {
 				return nil, err
 			}
-			for _, part := range splitGrant(statement) {
+			for _, part := range sqltext.SplitGrant(statement) {
 				if err := exec(ctx, cn, part); conn.ErrorNumber(err) != 0 {
 					waiting = append(waiting, deferredGrant{a, part})
 				} else if err != nil {
@@ -160,7 +159,7 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferred
 			if exec(ctx, cn, statement) == nil {
 				continue
 			}
-			for _, part := range splitGrant(statement) {
+			for _, part := range sqltext.SplitGrant(statement) {
 				if err := s.grant(ctx, cn, deferredGrant{a, part}); err != nil {
 					return err
 				}
@@ -220,22 +219,16 @@ func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {
 	return nil
 }
 
-// onTable matches the table in a line of SHOW GRANTS, and columnNames its column lists.
-var (
-	onTable     = regexp.MustCompile("(?s) ON (`(?:[^`]|``)+`)\\.(`(?:[^`]|``)+`) TO `")
-	columnNames = regexp.MustCompile("(?s)\\(((?:`(?:[^`]|``)+`(?:, )?)+)\\)")
-)
-
 // tableOfGrant returns the table that a grant is on, and the quoted columns that it names.
 func tableOfGrant(statement string) (id snapshot.TableID, columns []string, found bool) {
-	m := onTable.FindStringSubmatchIndex(statement)
-	if m == nil {
+	g, ok := sqltext.ParseGrant(statement)
+	if !ok || g.On != sqltext.OnTable {
 		return id, nil, false
 	}
-	for _, list := range columnNames.FindAllStringSubmatch(statement[:m[0]], -1) {
-		columns = append(columns, splitList(list[1])...)
+	for _, column := range g.Columns() {
+		columns = append(columns, sqltext.Identifier(column))
 	}
-	return snapshot.TableID{Database: sqltext.Unquote(statement[m[2]:m[3]]), Name: sqltext.Unquote(statement[m[4]:m[5]])}, columns, true
+	return snapshot.TableID{Database: g.Database, Name: g.Name}, columns, true
 }
 
 // stubTable returns a CREATE TABLE with these quoted columns. The stub replaces a dropped table that a view or grant still names.

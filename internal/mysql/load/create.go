@@ -52,18 +52,18 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 			return err
 		}
 	}
-	d, err := parseDefinition(t.Create)
+	d, err := sqltext.ParseDefinition(t.Create)
 	if err != nil { // then the server is given all of it at once
 		return exec(ctx, cn, t.Create)
 	}
-	whole := d.without(isForeignKey)
-	keys := whole.deferrableKeys(t)
+	whole := d.Without(sqltext.IsForeignKey)
+	keys := deferrableKeys(whole, t)
 	if deferKeys && len(keys) > 0 {
 		waiting := map[string]bool{}
 		for _, k := range keys {
 			waiting[k] = true
 		}
-		exact, err := tryDeferredKeys(ctx, cn, t, whole, whole.without(func(item string) bool { return waiting[item] }), keys)
+		exact, err := tryDeferredKeys(ctx, cn, t, whole, whole.Without(func(item string) bool { return waiting[item] }), keys)
 		if err != nil || exact {
 			return err
 		}
@@ -71,13 +71,14 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 			return err
 		}
 	}
-	return exec(ctx, cn, whole.createStatement(t))
+	return exec(ctx, cn, createStatement(whole, t))
 }
 
 // tryDeferredKeys tests whether the indexes in keys can be built after the load. It creates the table from lean, the definition without
 // them, adds them, and reports whether the result is exactly whole, the full definition. If so, it drops them again.
-func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean definition, keys []string) (exact bool, err error) {
-	if err := exec(ctx, cn, lean.createStatement(t)); err != nil {
+func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean sqltext.Definition, keys []string) (
+	exact bool, err error) {
+	if err := exec(ctx, cn, createStatement(lean, t)); err != nil {
 		return false, err
 	}
 	if err := addKeys(ctx, cn, t, keys); err != nil {
@@ -92,7 +93,7 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 	}
 	drops := make([]string, len(keys))
 	for i, k := range keys {
-		drops[i] = "DROP KEY " + keyName(k)
+		drops[i] = "DROP KEY " + sqltext.KeyName(k)
 	}
 	return true, execf(ctx, cn, alterSQL, quoteID(t.ID()), strings.Join(drops, ", "))
 }
@@ -100,18 +101,18 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 // Index builds the secondary indexes that Create left out, and records that in the saved progress.
 func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
-		if want, err := parseDefinition(t.Create); err == nil {
+		if want, err := sqltext.ParseDefinition(t.Create); err == nil {
 			text, err := showCreate(ctx, cn, t.ID())
 			if err != nil {
 				return err
 			}
-			have, err := parseDefinition(text)
+			have, err := sqltext.ParseDefinition(text)
 			if err != nil {
 				return fmt.Errorf("%w: %s", err, text)
 			}
 			var keys []string
-			for _, item := range have.missing(want) {
-				if keyName(item) != "" {
+			for _, item := range have.Missing(want) {
+				if sqltext.KeyName(item) != "" {
 					keys = append(keys, item)
 				}
 			}
@@ -132,7 +133,7 @@ func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string
 	var together []string
 	var changes []string
 	for _, item := range items {
-		if isFulltext(item) {
+		if sqltext.IsFulltext(item) {
 			changes = append(changes, "ADD "+item)
 		} else {
 			together = append(together, "ADD "+item)
@@ -156,12 +157,12 @@ func finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapsho
 	if err != nil || text == t.Create {
 		return nil, err
 	}
-	want, wantErr := parseDefinition(t.Create)
-	have, haveErr := parseDefinition(text)
+	want, wantErr := sqltext.ParseDefinition(t.Create)
+	have, haveErr := sqltext.ParseDefinition(text)
 	if wantErr == nil && haveErr == nil {
 		var missing []string
-		for _, item := range have.missing(want) {
-			if isForeignKey(item) {
+		for _, item := range have.Missing(want) {
+			if sqltext.IsForeignKey(item) {
 				missing = append(missing, item)
 			}
 		}
@@ -177,10 +178,10 @@ func finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapsho
 	if text, err = showCreate(ctx, cn, t.ID()); err != nil {
 		return nil, err
 	}
-	switch sqltext.NormalizeCreateTable(text) {
-	case sqltext.NormalizeCreateTable(t.Create):
+	switch {
+	case sqltext.Equal(text, t.Create):
 		return nil, nil
-	case sqltext.NormalizeCreateTable(withoutLocation(t).Create):
+	case sqltext.Equal(text, withoutLocation(t).Create):
 		return []snapshot.Note{{Of: "table " + t.ID().String(),
 			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create}}, nil
 	}

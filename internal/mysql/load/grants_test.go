@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 )
 
 func TestSplitGrantReturnsOneStatementPerPrivilege(t *testing.T) {
@@ -16,7 +18,7 @@ func TestSplitGrantReturnsOneStatementPerPrivilege(t *testing.T) {
 		"GRANT PROXY ON ``@`` TO `u`@`%`":                 {"GRANT PROXY ON ``@`` TO `u`@`%`"},
 		"REVOKE SELECT, INSERT ON `mysql`.* FROM `u`@`%`": {"REVOKE SELECT, INSERT ON `mysql`.* FROM `u`@`%`"},
 	} {
-		assert.Equal(t, want, splitGrant(statement))
+		assert.Equal(t, want, sqltext.SplitGrant(statement))
 	}
 	assert.Equal(t, []string{"GRANT SET_ANY_DEFINER ON *.* TO `u`@`%`", "GRANT ALLOW_NONEXISTENT_DEFINER ON *.* TO `u`@`%`"},
 		successorGrants("GRANT SET_USER_ID ON *.* TO `u`@`%`"))

@@ -53,7 +53,7 @@ func (s *Server) fitEncryption(create string) string {
 // withoutEncryption returns the CREATE statement create with its ENCRYPTION option turned off.
 func withoutEncryption(create string) string {
 	for _, clause := range []string{encrypted, strings.Replace(encrypted, "'Y'", "'y'", 1)} {
-		if at := indexUnquoted(create, clause); at >= 0 {
+		if at := sqltext.IndexUnquoted(create, clause); at >= 0 {
 			return create[:at] + unencrypted + create[at+len(clause):]
 		}
 	}

@@ -22,7 +22,7 @@ type catalog struct {
 	// owners maps each foreign key, check and trigger in the destination databases to its table.
 	owners map[ownedName]nameOwner
 	// definitions has the destination tables that own such a name or are replaced, and their children and parents in any database.
-	definitions map[snapshot.TableID]definition
+	definitions map[snapshot.TableID]sqltext.Definition
 	// triggers has the CREATE statements of the triggers in the destination databases.
 	triggers map[ownedName]string
 	// references are all foreign keys of the server. Their real columns are not read: one unnamed column stands for them.
@@ -69,7 +69,7 @@ func readTables(ctx context.Context, cn *sql.Conn) (map[snapshot.TableID]bool, e
 
 // readCatalog reads the server's existing schema, as far as a restore of the selected tables (part) depends on it.
 func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restore.Selection) (c catalog, err error) {
-	c = catalog{owners: map[ownedName]nameOwner{}, definitions: map[snapshot.TableID]definition{}, triggers: map[ownedName]string{}}
+	c = catalog{owners: map[ownedName]nameOwner{}, definitions: map[snapshot.TableID]sqltext.Definition{}, triggers: map[ownedName]string{}}
 	if c.databases, err = conn.Column[string](ctx, cn, allDatabasesSQL); err != nil {
 		return c, err
 	}
@@ -84,7 +84,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 			var kind, name, table string
 			if err := conn.EachRow(ctx, cn, query, []any{&kind, &name, &table}, func() {
 				id := snapshot.TableID{Database: database, Name: table}
-				c.owners[ownedAs(kind, database, name)], c.definitions[id] = nameOwner{id, name}, definition{}
+				c.owners[ownedAs(kind, database, name)], c.definitions[id] = nameOwner{id, name}, sqltext.Definition{}
 			}, database); err != nil {
 				return c, err
 			}
@@ -94,7 +94,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 	into := []any{&k.Child.Database, &k.Child.Name, &k.Parent.Database, &k.Parent.Name, &k.OnDelete, &k.OnUpdate}
 	if err := conn.EachRow(ctx, cn, referencesSQL, into, func() {
 		if c.references = append(c.references, k); slices.Contains(databases, k.Parent.Database) {
-			c.definitions[k.Child] = definition{}
+			c.definitions[k.Child] = sqltext.Definition{}
 		}
 	}); err != nil {
 		return c, err
@@ -102,7 +102,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 	for id := range c.definitions {
 		text, err := showCreate(ctx, cn, id)
 		if err == nil {
-			c.definitions[id], err = parseDefinition(text)
+			c.definitions[id], err = sqltext.ParseDefinition(text)
 		}
 		if err != nil {
 			return c, fmt.Errorf("table %s: %w", id, err)
@@ -142,12 +142,12 @@ func (c *catalog) readReplaced(ctx context.Context, cn *sql.Conn, job restore.Jo
 			if err != nil && conn.ErrorNumber(err) == 0 {
 				return fmt.Errorf("table %s: %w", id, err)
 			}
-			if d, err := parseDefinition(text); err == nil {
+			if d, err := sqltext.ParseDefinition(text); err == nil {
 				c.definitions[id] = d
 			}
 		}
-		losesColumn = losesColumn || slices.ContainsFunc(c.definitions[t.ID()].items, func(item string) bool {
-			return columnOf(item) != "" && !strings.Contains(t.Create, "\n  "+firstToken(item))
+		losesColumn = losesColumn || slices.ContainsFunc(c.definitions[t.ID()].Items, func(item string) bool {
+			return sqltext.ColumnName(item) != "" && !strings.Contains(t.Create, "\n  "+sqltext.FirstToken(item))
 		})
 	}
 	var id snapshot.TableID

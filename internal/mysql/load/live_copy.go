@@ -17,7 +17,7 @@ func (p *planner) checkCopy() error {
 	for _, t := range p.job.Schema.Tables {
 		merges := strings.EqualFold(t.Engine, "MRG_MyISAM")
 		if p.Part.Renames() && (strings.EqualFold(t.Engine, "FEDERATED") ||
-			merges && (p.Part.As.Name != "" || indexUnquoted(p.restored[t.ID()].tail, ".") >= 0)) {
+			merges && (p.Part.As.Name != "" || sqltext.IndexUnquoted(p.restored[t.ID()].Tail, ".") >= 0)) {
 			return fmt.Errorf("%s has the engine %s, so a copy of it would write to the original's rows: "+
 				"restore copies of the tables that hold rows, one by one", t.ID(), t.Engine)
 		}
@@ -42,8 +42,8 @@ func (p *planner) copyObjects() {
 		folds: !slices.Contains([]string{"", "0"}, p.job.Schema.Settings["lower_case_table_names"])}
 	for id, d := range p.restored {
 		c.members[strings.ToLower(id.Name)] = true
-		for _, item := range d.items {
-			c.columns[strings.ToLower(columnOf(item))] = true
+		for _, item := range d.Items {
+			c.columns[strings.ToLower(sqltext.ColumnName(item))] = true
 		}
 	}
 	for _, o := range p.objects {

@@ -15,7 +15,7 @@ import (
 type foreignKey cascade.Key
 
 // foreignKeys returns the foreign keys in the definition of a table.
-func foreignKeys(table snapshot.TableID, d definition) (keys []foreignKey) {
+func foreignKeys(table snapshot.TableID, d sqltext.Definition) (keys []foreignKey) {
 	for _, k := range cascade.KeysOf(table, d.String()) {
 		keys = append(keys, foreignKey(k))
 	}
@@ -55,7 +55,7 @@ func (k foreignKey) countOrphansSQL() string {
 }
 
 // whyIncompatible says why MySQL would refuse the key between tables with these definitions. It is empty if no reason is known.
-func (k foreignKey) whyIncompatible(child, parent definition) string {
+func (k foreignKey) whyIncompatible(child, parent sqltext.Definition) string {
 	for i, column := range k.ParentColumns {
 		from, _ := keyTypeOf(child, k.Columns[i])
 		switch to, there := keyTypeOf(parent, column); {
@@ -66,34 +66,23 @@ func (k foreignKey) whyIncompatible(child, parent definition) string {
 		}
 	}
 	var primary []string // InnoDB appends it to every index
-	for _, item := range parent.items {
+	for _, item := range parent.Items {
 		if strings.HasPrefix(item, "PRIMARY KEY ") {
-			primary = indexColumns(item)
+			primary = sqltext.IndexColumns(item)
 		}
 	}
-	for _, item := range parent.items {
-		if keyName(item) == "" && !strings.HasPrefix(item, "PRIMARY KEY ") {
+	for _, item := range parent.Items {
+		if sqltext.KeyName(item) == "" && !strings.HasPrefix(item, "PRIMARY KEY ") {
 			continue
 		}
-		columns := slices.Concat(indexColumns(item), slices.DeleteFunc(slices.Clone(primary), func(c string) bool {
-			return slices.Contains(indexColumns(item), c)
+		columns := slices.Concat(sqltext.IndexColumns(item), slices.DeleteFunc(slices.Clone(primary), func(c string) bool {
+			return slices.Contains(sqltext.IndexColumns(item), c)
 		}))
 		if slices.EqualFunc(columns[:min(len(columns), len(k.ParentColumns))], k.ParentColumns, strings.EqualFold) {
 			return ""
 		}
 	}
 	return fmt.Sprintf("%s has no index on %s", k.Parent, strings.Join(k.ParentColumns, ", "))
-}
-
-// indexColumns returns the columns of an index, given its line in SHOW CREATE TABLE.
-func indexColumns(item string) (columns []string) {
-	tokens, _ := sqltext.Tokens(item, sqltext.Mode{})
-	for i := 1; i < len(tokens); i++ {
-		if tokens[i].Kind == sqltext.QuotedName && tokens[i-1].Is("(", ",") {
-			columns = append(columns, tokens[i].Name())
-		}
-	}
-	return columns
 }
 
 // keyType is what must be alike at both ends of a foreign key: an integer's size and sign, or a string's character set and
@@ -109,23 +98,23 @@ func (t keyType) conflictsWith(other keyType) bool {
 }
 
 // keyTypeOf returns a column's type and collation, as far as they matter to a foreign key, and whether the table has that column.
-func keyTypeOf(d definition, column string) (t keyType, there bool) {
-	at := slices.IndexFunc(d.items, func(item string) bool { return strings.EqualFold(columnOf(item), column) })
+func keyTypeOf(d sqltext.Definition, column string) (t keyType, there bool) {
+	at := slices.IndexFunc(d.Items, func(item string) bool { return strings.EqualFold(sqltext.ColumnName(item), column) })
 	if at < 0 {
 		return t, false
 	}
-	item := d.items[at]
-	if expression := indexUnquoted(item, " GENERATED "); expression >= 0 {
+	item := d.Items[at]
+	if expression := sqltext.IndexUnquoted(item, " GENERATED "); expression >= 0 {
 		item = item[:expression]
 	}
 	switch kind := sqltext.Head(item, sqltext.Mode{}, 2)[1]; {
 	case kind.Is("tinyint", "smallint", "mediumint", "int", "bigint"):
-		if t.base = kind.Text; indexUnquoted(item, " unsigned") >= 0 {
+		if t.base = kind.Text; sqltext.IndexUnquoted(item, " unsigned") >= 0 {
 			t.base += " unsigned"
 		}
 	case kind.Is("char", "varchar"):
-		if t = (keyType{wordAfter(item, " CHARACTER SET "), wordAfter(item, " COLLATE ")}); t.base == "" {
-			t = keyType{wordAfter(d.tail, " CHARSET="), cmp.Or(t.collation, tableCollation(d))}
+		if t = (keyType{sqltext.WordAfter(item, " CHARACTER SET "), sqltext.WordAfter(item, " COLLATE ")}); t.base == "" {
+			t = keyType{sqltext.Option(d.Tail, sqltext.CharacterSet), cmp.Or(t.collation, sqltext.Option(d.Tail, sqltext.Collate))}
 		}
 	}
 	if t.base == "utf8" { // its name before 8.0.30

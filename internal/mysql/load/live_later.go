@@ -2,7 +2,6 @@ package load
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -38,13 +37,13 @@ func (m tableElement) dropClause() string {
 }
 
 // elementsOf returns a table's columns, indexes and checks, with the names that they have after RENAME TABLE from TO to.
-func elementsOf(d definition, from, to snapshot.TableID) (all []tableElement) {
-	for _, item := range d.withInheritedCollation().items {
-		switch name, rest := cutCheck(item); {
-		case columnOf(item) != "":
-			all = append(all, tableElement{kindColumn, columnOf(item), item})
-		case keyName(item) != "":
-			all = append(all, tableElement{"INDEX", sqltext.Unquote(keyName(item)), item})
+func elementsOf(d sqltext.Definition, from, to snapshot.TableID) (all []tableElement) {
+	for _, item := range d.WithInheritedCollation().Items {
+		switch name, rest := sqltext.CutCheck(item); {
+		case sqltext.ColumnName(item) != "":
+			all = append(all, tableElement{kindColumn, sqltext.ColumnName(item), item})
+		case sqltext.KeyName(item) != "":
+			all = append(all, tableElement{"INDEX", sqltext.Unquote(sqltext.KeyName(item)), item})
 		case strings.HasPrefix(item, "PRIMARY KEY "):
 			all = append(all, tableElement{"PRIMARY KEY", "", item})
 		case name != "":
@@ -53,27 +52,6 @@ func elementsOf(d definition, from, to snapshot.TableID) (all []tableElement) {
 		}
 	}
 	return all
-}
-
-// normalize returns the tokens of a definition without those that servers print differently: the table's own collation, and character set
-// introducers.
-func normalize(text, collation string) (words []string) {
-	tokens, _ := sqltext.Tokens(text, sqltext.Mode{})
-	for i := 0; i < len(tokens); i++ {
-		switch rest := tokens[i:]; {
-		case sqltext.Begins(rest, "COLLATE "+collation):
-			i++
-		case len(rest) > 1 && rest[0].Text[0] == '_' && rest[1].Kind == sqltext.Literal:
-		default:
-			words = append(words, rest[0].Text)
-		}
-	}
-	return words
-}
-
-// normalized returns the element's tokens in a form that can be compared between servers. d is its table.
-func (m tableElement) normalized(d definition) []string {
-	return normalize(sqltext.NormalizeCreateTable("CREATE TABLE t ("+m.item+")"), tableCollation(d))
 }
 
 // noteLostChanges adds notes on the schema changes that a live table loses when the restored table replaces it. former is the live table's
@@ -92,7 +70,7 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 		switch at := slices.IndexFunc(had, m.hasSameName); {
 		case at < 0:
 			later, adds = append(later, m), append(adds, "ADD "+m.item)
-		case slices.Equal(m.normalized(now), had[at].normalized(then)):
+		case now.ComparableItem(m.item) == then.ComparableItem(had[at].item):
 		case m.kind == kindColumn:
 			changed, changes = append(changed, m), append(changes, "MODIFY "+m.item)
 		default:
@@ -131,21 +109,18 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 	}
 }
 
-// counterOption matches the AUTO_INCREMENT option in SHOW CREATE TABLE.
-var counterOption = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
-
 // noteOptions warns the operator of the table options and partitions that differ between the live table (now) and the restored one (then).
 // to is the table's name.
-func (p *planner) noteOptions(to snapshot.TableID, now, then definition) {
-	options, partitions, _ := strings.Cut(counterOption.ReplaceAllString(now.tail, ""), "\n")
-	oldOptions, oldPartitions, _ := strings.Cut(counterOption.ReplaceAllString(then.tail, ""), "\n")
-	unordered := func(text string) []string { return slices.Sorted(slices.Values(normalize(text, ""))) }
+func (p *planner) noteOptions(to snapshot.TableID, now, then sqltext.Definition) {
+	options, partitions, _ := strings.Cut(sqltext.Without(now.Tail, sqltext.AutoIncrement), "\n")
+	oldOptions, oldPartitions, _ := strings.Cut(sqltext.Without(then.Tail, sqltext.AutoIncrement), "\n")
+	unordered := func(text string) []string { return slices.Sorted(slices.Values(sqltext.ComparableWords(text))) }
 	if !slices.Equal(unordered(options), unordered(oldOptions)) {
 		p.note(fmt.Sprintf("%s loses its later options,%s, and gets%s", to, options, oldOptions),
 			fmt.Sprintf(alterSQL, quoteID(to), strings.TrimSpace(options)))
 	}
 	switch {
-	case slices.Equal(normalize(partitions, ""), normalize(oldPartitions, "")):
+	case slices.Equal(sqltext.ComparableWords(partitions), sqltext.ComparableWords(oldPartitions)):
 	case partitions == "":
 		p.note(fmt.Sprintf("%s gets back its partitions", to), fmt.Sprintf(alterSQL, quoteID(to), "REMOVE PARTITIONING"))
 	default:

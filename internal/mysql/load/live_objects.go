@@ -52,7 +52,7 @@ func (p *planner) planObjects() {
 func (p *planner) withEventStatus(o snapshot.Object) snapshot.Object {
 	if o.Kind == "event" && p.Part.Renames() {
 		o.AtMaster = snapshot.EventDisabled
-		if at := indexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
+		if at := sqltext.IndexUnquoted(o.Create, " PRESERVE ENABLE "); at >= 0 {
 			o.Create = o.Create[:at] + " PRESERVE DISABLE " + o.Create[at+len(" PRESERVE ENABLE "):]
 		}
 		p.note(fmt.Sprintf("event %s.%s of the copy is disabled", o.Database, o.Name), "")

@@ -71,7 +71,7 @@ type planner struct {
 	job  restore.Job
 	live catalog // the server's existing schema
 	// restored has the definitions of the job's tables, and triggers their triggers, by the tables' names in the backup.
-	restored map[snapshot.TableID]definition
+	restored map[snapshot.TableID]sqltext.Definition
 	triggers map[snapshot.TableID][]snapshot.Object
 	objects  []snapshot.Object // the job's objects, rewritten if a database is copied
 	// successor maps an existing table to the restored table that replaces it, and keptAs maps it to its name afterwards.
@@ -83,7 +83,7 @@ type planner struct {
 // moved. now goes into the new names of replaced tables.
 func planPlacement(job restore.Job, part restore.Selection, live catalog, now time.Time) (*placement, error) {
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
-		restored: map[snapshot.TableID]definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
+		restored: map[snapshot.TableID]sqltext.Definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
 		successor: map[snapshot.TableID]snapshot.TableID{}, keptAs: map[snapshot.TableID]snapshot.TableID{}, given: map[ownedName]bool{}}
 	if err := p.parseJob(); err != nil {
 		return nil, err
@@ -135,7 +135,7 @@ func checkNamesFree(tables []snapshot.TableID, part restore.Selection, isView ma
 // parseJob parses the job's tables and finds their triggers.
 func (p *planner) parseJob() (err error) {
 	for _, t := range p.job.Schema.Tables {
-		if p.restored[t.ID()], err = parseDefinition(t.Create); err != nil {
+		if p.restored[t.ID()], err = sqltext.ParseDefinition(t.Create); err != nil {
 			return fmt.Errorf("table %s: %w", t.ID(), err)
 		}
 	}
@@ -233,8 +233,8 @@ func (p *planner) ownedNamesOf(id snapshot.TableID) (names []ownedName) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
 		names = append(names, ownedAs(kindForeignKey, id.Database, k.Name))
 	}
-	for _, item := range p.restored[id].items {
-		if name, _ := cutCheck(item); name != "" {
+	for _, item := range p.restored[id].Items {
+		if name, _ := sqltext.CutCheck(item); name != "" {
 			names = append(names, ownedAs(kindCheck, id.Database, name))
 		}
 	}
@@ -247,7 +247,7 @@ func (p *planner) ownedNamesOf(id snapshot.TableID) (names []ownedName) {
 // childKeysInBackup returns the backup's foreign keys that lead from tables which are not restored to restored ones.
 func (p *planner) childKeysInBackup() (keys []foreignKey) {
 	for _, t := range p.job.Others {
-		d, _ := parseDefinition(t.Create) // one that cannot be read only lacks a note
+		d, _ := sqltext.ParseDefinition(t.Create) // one that cannot be read only lacks a note
 		keys = append(keys, slices.DeleteFunc(foreignKeys(t.ID(), d), func(k foreignKey) bool { return !hasKey(p.restored, k.Parent) })...)
 	}
 	return keys
@@ -341,8 +341,8 @@ func (p *planner) repointChildren() error {
 			}
 			// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
 			changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
-			for _, item := range p.live.definitions[child].items {
-				if name := keyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
+			for _, item := range p.live.definitions[child].Items {
+				if name := sqltext.KeyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
 					changes = append(changes, "RENAME INDEX "+name+" TO "+name)
 				}
 			}
@@ -389,15 +389,15 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 // planWorkTable defines a table in its temporary database, and gives its CHECK constraints names that are free in the destination database.
 // A check cannot be added or renamed later without copying the table, so a replaced table loses a check whose name is needed.
 func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
-	id, d := t.ID(), p.restored[t.ID()].without(isForeignKey)
-	d.head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
-	for i, item := range d.items {
-		name, rest := cutCheck(item)
+	id, d := t.ID(), p.restored[t.ID()].Without(sqltext.IsForeignKey)
+	d.Head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
+	for i, item := range d.Items {
+		name, rest := sqltext.CutCheck(item)
 		if name == "" {
 			continue
 		}
 		name = p.freeName(kindCheck, m.To, truncate(nameAfterRename(name, "_chk_", id, m.To), 64))
-		d.items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " " + rest
+		d.Items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " " + rest
 		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
 			nameAfterRename(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
 			p.Before = append(p.Before, step{Of: "table " + o.table.String(), Done: errNoCheck,
@@ -472,4 +472,10 @@ func sortedIDs[V any](m map[snapshot.TableID]V) []snapshot.TableID {
 	return slices.SortedFunc(maps.Keys(m), func(a, b snapshot.TableID) int {
 		return cmp.Or(cmp.Compare(a.Database, b.Database), cmp.Compare(a.Name, b.Name))
 	})
+}
+
+// truncate shortens name to at most the given number of characters.
+func truncate(name string, most int) string {
+	runes := []rune(name)
+	return string(runes[:min(len(runes), most)])
 }

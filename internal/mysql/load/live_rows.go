@@ -159,23 +159,23 @@ type valuePart struct {
 func insertTemplate(fields, set string) (columns []string, parts []valuePart) {
 	variables := map[string]int{}
 	var values []string
-	for i, field := range splitList(fields) {
+	for i, field := range sqltext.SplitList(fields) {
 		if !strings.HasPrefix(field, "@") {
 			columns, field = append(columns, field), fmt.Sprintf("@%d", i)
 			values = append(values, field)
 		}
 		variables[field] = i
 	}
-	for _, assignment := range splitList(strings.TrimPrefix(set, " SET ")) {
+	for _, assignment := range sqltext.SplitList(strings.TrimPrefix(set, " SET ")) {
 		if assignment == "" {
 			continue
 		}
-		end := len(firstToken(assignment))
+		end := len(sqltext.FirstToken(assignment))
 		columns, values = append(columns, assignment[:end]), append(values, strings.TrimPrefix(assignment[end:], " = "))
 	}
 	rest := "(" + strings.Join(values, ",") + ")"
-	for at := indexUnquoted(rest, "@"); at >= 0; at = indexUnquoted(rest, "@") {
-		end := at + 1 + len(firstToken(rest[at+1:]))
+	for at := sqltext.IndexUnquoted(rest, "@"); at >= 0; at = sqltext.IndexUnquoted(rest, "@") {
+		end := at + 1 + len(sqltext.FirstToken(rest[at+1:]))
 		parts, rest = append(parts, valuePart{rest[:at], variables[rest[at:end]]}), rest[end:]
 	}
 	return columns, append(parts, valuePart{rest, -1})

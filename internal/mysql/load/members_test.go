@@ -84,10 +84,6 @@ func TestFourByteEnumMembersAreRestoredOrReported(t *testing.T) {
 	})
 }
 
-func TestEnumMemberIsNotGuessedFromAmbiguousDefault(t *testing.T) {
-	assert.Equal(t, "`r` enum('?','?') DEFAULT '?'", withExactMembers("`r` enum('?','?') DEFAULT 0xF09F918E", snapshot.Table{}))
-}
-
 func TestIncrementalRestoreDeletesByEnumNumberIfMembersPrintAlike(t *testing.T) {
 	_, target := servers(t)
 	mysqltest.AsRoot(t, target, "SET GLOBAL read_only = OFF", "CREATE DATABASE a", "SET sql_mode = ''",

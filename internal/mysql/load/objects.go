@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -143,7 +142,7 @@ func createSQLOf(o snapshot.Object) string {
 		status = " DISABLE"
 	}
 	for _, asleep := range []string{" DISABLE ON REPLICA", " DISABLE ON SLAVE"} {
-		if at := indexUnquoted(o.Create, asleep); at >= 0 {
+		if at := sqltext.IndexUnquoted(o.Create, asleep); at >= 0 {
 			return o.Create[:at] + status + o.Create[at+len(asleep):]
 		}
 	}
@@ -174,18 +173,14 @@ func switchCollation(ctx context.Context, cn *sql.Conn, o snapshot.Object) (undo
 	return undo, exec(ctx, cn, do)
 }
 
-// definerClause matches the DEFINER of a CREATE statement.
-var definerClause = regexp.MustCompile("^CREATE (?:ALGORITHM=\\w+ )?DEFINER=`((?:[^`]|``)*)`@`((?:[^`]|``)*)` ")
-
 // missingDefiners returns the definers that exist neither in the snapshot nor on the server. A view on such a definer's view can only be
 // created while that account exists with read access. The caller drops them afterwards, so no account of the server's own is returned.
 func (s *Server) missingDefiners(ctx context.Context, cn *sql.Conn) (names []string, err error) {
 	for _, o := range s.job.Schema.Objects {
-		m := definerClause.FindStringSubmatch(o.Create)
-		if m == nil {
+		user, host, found := sqltext.Definer(o.Create)
+		if !found {
 			continue
 		}
-		user, host := strings.ReplaceAll(m[1], "``", "`"), strings.ReplaceAll(m[2], "``", "`")
 		name := quoteAccount(user, host)
 		if s.hasAccount(user+"@"+host) || slices.Contains(names, name) {
 			continue

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -18,12 +17,6 @@ import (
 // Others, such as a thread pool or a password policy, are left to the operator.
 var createdPartKinds = []string{"authentication plugin", "ftparser plugin", "library function", "server", "spatial reference system"}
 
-// pluginOf captures the plugin of an IDENTIFIED WITH clause. serverPassword matches the password in a CREATE SERVER.
-var (
-	pluginOf       = regexp.MustCompile(`^ IDENTIFIED WITH '(\w+)'`)
-	serverPassword = regexp.MustCompile(`PASSWORD '(?:[^'\\]|''|\\.)*'`)
-)
-
 // createParts creates the plugins, loadable functions, federated servers and spatial reference systems that accounts and tables need.
 func (s *Server) createParts(ctx context.Context, cn *sql.Conn) error {
 	there, err := conn.Column[string](ctx, cn, partsSQL)
@@ -32,11 +25,11 @@ func (s *Server) createParts(ctx context.Context, cn *sql.Conn) error {
 	}
 	parts := slices.Clone(s.job.Schema.Parts)
 	for _, a := range s.job.Schema.Accounts { // old snapshots have no parts
-		if m := pluginOf.FindStringSubmatch(a.Create[max(0, indexUnquoted(a.Create, " IDENTIFIED WITH ")):]); m != nil {
-			builtIn := m[1] == variables.NativePassword // no library has it
-			if !builtIn && !slices.ContainsFunc(parts, func(p snapshot.Part) bool { return p.Name == m[1] }) {
-				parts = append(parts, snapshot.Part{Kind: "authentication plugin", Name: m[1],
-					Create: "INSTALL PLUGIN " + sqltext.Identifier(m[1]) + " SONAME '" + m[1] + ".so'"})
+		if plugin := sqltext.AuthenticationPlugin(a.Create); plugin != "" {
+			builtIn := plugin == variables.NativePassword // no library has it
+			if !builtIn && !slices.ContainsFunc(parts, func(p snapshot.Part) bool { return p.Name == plugin }) {
+				parts = append(parts, snapshot.Part{Kind: "authentication plugin", Name: plugin,
+					Create: "INSTALL PLUGIN " + sqltext.Identifier(plugin) + " SONAME '" + plugin + ".so'"})
 			}
 		}
 	}
@@ -54,7 +47,7 @@ func (s *Server) createParts(ctx context.Context, cn *sql.Conn) error {
 			err = fmt.Errorf("%w. Remove that cause, then create it", err)
 		}
 		s.notify(snapshot.Note{Text: p.Kind + " " + p.Name + " is at the source and not here: " + err.Error(),
-			SQL: serverPassword.ReplaceAllString(p.Create, "PASSWORD '…'")})
+			SQL: sqltext.WithoutServerPassword(p.Create)})
 	}
 	return s.checkNativePassword(ctx, cn)
 }

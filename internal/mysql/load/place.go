@@ -10,12 +10,8 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// tablespace and directory match the clauses that say where a table or partition is stored.
-var (
-	tablespace = regexp.MustCompile("(?: /\\*!50100)? TABLESPACE ?=? ?(`(?:[^`]|``)+`)(?: \\*/)?")
-	directory  = regexp.MustCompile(` (?:DATA|INDEX) DIRECTORY ?= ?'(?:[^']|'')*'`)
-	fileName   = regexp.MustCompile("^`[A-Za-z0-9_-]+`$")
-)
+// fileName matches a quoted name that can be part of the name of a file.
+var fileName = regexp.MustCompile("^`[A-Za-z0-9_-]+`$")
 
 // createTable creates a table in its original tablespace or directory, or else in the server's default location. finishTable reports a
 // changed location to the operator. If deferKeys is true, secondary indexes may be left until after the load.
@@ -27,9 +23,9 @@ func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 		return err
 	}
 	if conn.ErrorNumber(err) == errNoTablespace {
-		for _, m := range tablespace.FindAllStringSubmatch(t.Create, -1) {
-			if fileName.MatchString(m[1]) {
-				_ = execf(ctx, cn, tablespaceSQL, m[1], sqltext.Unquote(m[1])) // another session may have made it: the table tells
+		for _, name := range sqltext.Options(t.Create, sqltext.Tablespace) {
+			if fileName.MatchString(name) {
+				_ = execf(ctx, cn, tablespaceSQL, name, sqltext.Unquote(name)) // another session may have made it: the table tells
 			}
 		}
 		if createTable(ctx, cn, t, deferKeys, s.job.Single) == nil {
@@ -44,11 +40,6 @@ func (s *Server) createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 
 // withoutLocation returns the table without its TABLESPACE and DIRECTORY clauses.
 func withoutLocation(t snapshot.Table) snapshot.Table {
-	d, err := parseDefinition(t.Create)
-	if err != nil {
-		return t
-	}
-	d.tail = directory.ReplaceAllString(tablespace.ReplaceAllString(d.tail, ""), "")
-	t.Create = d.String()
+	t.Create = sqltext.Without(t.Create, sqltext.Tablespace, sqltext.Directory)
 	return t
 }

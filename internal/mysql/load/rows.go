@@ -265,7 +265,7 @@ var rowWarnings = []int{1048, 1062, 1261, 1262, 1452, 1526, 3819}
 // hasExpressions says whether the server evaluates expressions for each row: of generated columns, checks or functional keys.
 func hasExpressions(t snapshot.Table) bool {
 	return slices.ContainsFunc([]string{" GENERATED ALWAYS AS ", " CHECK (", "((", ",("},
-		func(sign string) bool { return indexUnquoted(t.Create, sign) >= 0 })
+		func(sign string) bool { return sqltext.IndexUnquoted(t.Create, sign) >= 0 })
 }
 
 // firstLossWarning returns the first warning that means a value was changed, or "". It ignores warnings of expressions, such as CAST('12b'

@@ -59,7 +59,8 @@ func (w *scriptWriter) writeGrants(late bool) {
 	}
 	for _, a := range w.job.Schema.Accounts {
 		for _, statement := range a.Grants {
-			waits := indexUnquoted(statement, " ON PROCEDURE ") >= 0 || indexUnquoted(statement, " ON FUNCTION ") >= 0
+			g, _ := sqltext.ParseGrant(statement)
+			waits := g.On == sqltext.OnProcedure || g.On == sqltext.OnFunction
 			if id, columns, found := tableOfGrant(statement); found {
 				if waits = !tables[id]; waits && late {
 					w.stubMissingTable(id, columns)
@@ -78,7 +79,7 @@ func (w *scriptWriter) writeGrants(late bool) {
 
 // writeGrant writes a GRANT statement for account a, in parts that may each fail. A renamed privilege is tried under all its names.
 func (w *scriptWriter) writeGrant(a snapshot.Account, statement string) {
-	for _, part := range splitGrant(statement) {
+	for _, part := range sqltext.SplitGrant(statement) {
 		later := successorGrants(part)
 		if len(later) == 0 {
 			w.attempt("a grant to "+accountName(a), part)

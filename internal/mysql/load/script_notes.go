@@ -42,9 +42,8 @@ func staysDisabled(o snapshot.Object) bool { return o.Asleep && o.AtMaster == sn
 
 // losesLocation reports whether a table has a DATA or INDEX DIRECTORY, or a tablespace, that the script does not restore.
 func (s Script) losesLocation(t snapshot.Table) bool {
-	d, err := parseDefinition(t.Create)
-	return err == nil && (directory.MatchString(d.tail) || slices.ContainsFunc(tablespace.FindAllStringSubmatch(d.tail, -1),
-		func(m []string) bool { return !keepsTablespace(m[1], s.Job.Single) }))
+	return sqltext.Option(t.Create, sqltext.Directory) != "" ||
+		slices.ContainsFunc(sqltext.Options(t.Create, sqltext.Tablespace), func(name string) bool { return !keepsTablespace(name, s.Job.Single) })
 }
 
 // checkEngines writes a check that stops the load if the server lacks a table's storage engine.

@@ -3,7 +3,6 @@ package load
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -58,11 +57,10 @@ func (w *scriptWriter) writeObjects() {
 	}
 	for _, o := range w.job.Schema.Objects {
 		byKind[o.Kind] = append(byKind[o.Kind], o)
-		m := definerClause.FindStringSubmatch(o.Create)
-		if m == nil || o.Kind != "view" && o.Kind != "function" { // only these run while a view is made
+		user, host, found := sqltext.Definer(o.Create)
+		if !found || o.Kind != "view" && o.Kind != "function" { // only these run while a view is made
 			continue
 		}
-		user, host := strings.ReplaceAll(m[1], "``", "`"), strings.ReplaceAll(m[2], "``", "`")
 		if name := quoteAccount(user, host); !definers[name] {
 			definers[name] = true
 			w.stub(bind(accountExistsSQL, user, host), fmt.Sprintf(dropUserSQL, name), fmt.Sprintf(makeFormerSQL, name),
@@ -96,9 +94,6 @@ func (w *scriptWriter) writeObject(o snapshot.Object) {
 	}
 }
 
-// databaseDefaults matches the default character set and collation in SHOW CREATE DATABASE.
-var databaseDefaults = regexp.MustCompile(`/\*!40100 DEFAULT( CHARACTER SET \w+(?: COLLATE (\w+))?) \*/`)
-
 // defaultsToRestore returns the CHARACTER SET and COLLATE clauses of an object's database, if the object may have been created under other
 // defaults, or else "". In a partial restore it returns "", because the database may be in use.
 func (w *scriptWriter) defaultsToRestore(o snapshot.Object) string {
@@ -106,8 +101,13 @@ func (w *scriptWriter) defaultsToRestore(o snapshot.Object) string {
 		if d.Name != o.Database || o.DatabaseCollation == "" || w.job.Single {
 			continue
 		}
-		if m := databaseDefaults.FindStringSubmatch(d.Create); m != nil && m[2] != o.DatabaseCollation {
-			return m[1]
+		charset, collation := sqltext.Option(d.Create, sqltext.CharacterSet), sqltext.Option(d.Create, sqltext.Collate)
+		switch {
+		case charset == "" || collation == o.DatabaseCollation:
+		case collation == "":
+			return " CHARACTER SET " + charset
+		default:
+			return " CHARACTER SET " + charset + " COLLATE " + collation
 		}
 	}
 	return ""

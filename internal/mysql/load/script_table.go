@@ -24,9 +24,10 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 	w.comment(fmt.Sprintf("Table %q", t.ID()))
 	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
 	create := t.Create
-	if d, err := parseDefinition(create); err == nil {
-		d.tail = tablespace.ReplaceAllStringFunc(directory.ReplaceAllString(d.tail, ""), w.writeTablespace)
-		create = d.createStatement(t)
+	if d, err := sqltext.ParseDefinition(create); err == nil {
+		d.Tail = sqltext.WithoutFunc(sqltext.Without(d.Tail, sqltext.Directory), sqltext.Tablespace,
+			func(name string) bool { return !w.writeTablespace(name) })
+		create = createStatement(d, t)
 	}
 	w.statement(create)
 	if hasStoredColumns(t) {
@@ -49,18 +50,17 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 	return nil
 }
 
-// writeTablespace writes CREATE TABLESPACE for the general tablespace in clause, and returns the clause if the table can keep it. A partial
+// writeTablespace writes CREATE TABLESPACE for a general tablespace, and reports whether a table can stay in it. name is quoted. A partial
 // restore uses the default location, because its server may or may not have the tablespace.
-func (w *scriptWriter) writeTablespace(clause string) string {
-	name := tablespace.FindStringSubmatch(clause)[1]
+func (w *scriptWriter) writeTablespace(name string) bool {
 	switch {
 	case !keepsTablespace(name, w.job.Single):
-		return ""
+		return false
 	case !builtInTablespace(name) && !slices.Contains(w.tablespaces, name):
 		w.tablespaces = append(w.tablespaces, name)
 		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Unquote(name)))
 	}
-	return clause
+	return true
 }
 
 // keepsTablespace reports whether an exported table can stay in this tablespace. single is true for a partial export.

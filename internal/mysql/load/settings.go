@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -49,7 +50,7 @@ func (s *Server) checkStartupOptions(ctx context.Context, cn *sql.Conn) error {
 
 // definitionHas returns a test for tables whose CREATE TABLE contains text outside quotes.
 func definitionHas(text string) func(snapshot.Table) bool {
-	return func(t snapshot.Table) bool { return indexUnquoted(t.Create, text) >= 0 }
+	return func(t snapshot.Table) bool { return sqltext.IndexUnquoted(t.Create, text) >= 0 }
 }
 
 // applyStopwords rebuilds InnoDB's FULLTEXT indexes with the source's own stopword table, which was empty when they were first built.

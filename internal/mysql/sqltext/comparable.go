@@ -5,10 +5,33 @@ import (
 	"strings"
 )
 
-// NormalizeCreateTable returns the output of SHOW CREATE TABLE in a canonical form, so that equivalent tables compare equal. The result is
-// not meant to be executed.
-func NormalizeCreateTable(create string) string {
-	return normalizeCollations(withoutIntroducers(create))
+// Equal reports whether two outputs of SHOW CREATE TABLE define the same table, apart from the given options.
+func Equal(a, b string, ignoring ...OptionName) bool {
+	return a == b || Comparable(a, ignoring...) == Comparable(b, ignoring...)
+}
+
+// Comparable returns the output of SHOW CREATE TABLE in a form that is the same for Equal tables. It is not meant to be executed.
+func Comparable(create string, ignoring ...OptionName) string {
+	return normalizeCollations(withoutIntroducers(Without(create, ignoring...)))
+}
+
+// ComparableItem returns one of the table's columns, indexes or constraints as Comparable writes it.
+func (d Definition) ComparableItem(item string) string {
+	d.Head, d.Items = "CREATE TABLE t", []string{item}
+	alone, err := ParseDefinition(Comparable(d.String()))
+	if err != nil {
+		return item
+	}
+	return alone.Items[0]
+}
+
+// ComparableWords returns the tokens of a table's options or partitions as Comparable writes them, without version comments' marks.
+func ComparableWords(text string) (words []string) {
+	tokens, _ := Tokens(Comparable(text), Mode{})
+	for _, t := range tokens {
+		words = append(words, t.Text)
+	}
+	return words
 }
 
 // normalizeCollations rewrites each column's character set as a COLLATE clause, and omits it where it equals the table's. What the server

@@ -43,7 +43,7 @@ func CompareSchemas(want, have snapshot.Schema, own ...string) []Difference {
 	all = append(all, diffByName(want.Tables, have.Tables,
 		func(t snapshot.Table) Difference { return newDifference(kindTable, t.ID().String(), t.ID()) },
 		func(t snapshot.Table) []string {
-			return []string{sqltext.NormalizeCreateTable(t.Create), t.Engine, t.KeyName, columnsText(t),
+			return []string{sqltext.Comparable(t.Create), t.Engine, t.KeyName, columnsText(t),
 				fmt.Sprint(t.Key), fmt.Sprint(t.AutoIncrement)}
 		})...)
 	all = append(all, compareFingerprints(want, have)...)

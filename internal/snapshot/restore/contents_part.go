@@ -2,10 +2,9 @@ package restore
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
@@ -27,16 +26,10 @@ func (c Contents) Part(tables []snapshot.TableID, databases []string) (Contents,
 	return c, nil
 }
 
-// triggerTablePattern finds the table in a trigger's statement, whose head the server writes itself.
-var triggerTablePattern = regexp.MustCompile(
-	"(?s) (?:BEFORE|AFTER) (?:INSERT|UPDATE|DELETE) ON (`(?:[^`]|``)+`|\"(?:[^\"]|\"\")+\") FOR EACH ROW")
-
 // triggerTable returns the name of a trigger's table, or "" for other objects.
 func triggerTable(o snapshot.Object) string {
-	m := triggerTablePattern.FindStringSubmatch(o.Create)
-	if o.Kind != "trigger" || m == nil {
-		return ""
+	if _, table, found := sqltext.TriggerNames(o.Create); found && o.Kind == "trigger" {
+		return table.Name()
 	}
-	quote := m[1][:1]
-	return strings.ReplaceAll(m[1][1:len(m[1])-1], quote+quote, quote)
+	return ""
 }

@@ -1,21 +1,14 @@
 package restore
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-var (
-	// ignoredOptions matches what SHOW CREATE may print differently for the same table or database: AUTO_INCREMENT, a character set that the
-	// collation implies, and the location and encryption. A restore adds a note if it cannot keep those last two.
-	ignoredOptions = regexp.MustCompile(` AUTO_INCREMENT=\d+| CHARACTER SET \w+( COLLATE)| /\*!\d+ (?:DEFAULT )?ENCRYPTION='[YN]' \*/|` +
-		` ENCRYPTION='[YN]'| /\*!50100 TABLESPACE .*? \*/| (?:DATA|INDEX) DIRECTORY='[^']*'`)
-	// eventStatus matches the status of an event, which differs between a master and its replicas.
-	eventStatus = regexp.MustCompile(`( PRESERVE) (?:ENABLE|DISABLE(?: ON (?:REPLICA|SLAVE))?)`)
-)
+// ignoredOptions may differ for the same table or database. A restore adds a note if it cannot keep the location or the encryption.
+var ignoredOptions = []sqltext.OptionName{sqltext.AutoIncrement, sqltext.Encryption, sqltext.Tablespace, sqltext.Directory}
 
 // compareDefinitions compares the definitions of two servers, or of one at two times. Different series of MySQL print them
 // differently: unless exact is set, it compares only the columns of tables and the names of everything else.
@@ -26,24 +19,24 @@ func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
 // normalizeSchema strips a schema down to what can be compared between servers. Unless exact is set, only the columns of tables and the
 // names of other objects remain.
 func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
-	text := func(create string, without *regexp.Regexp) string {
+	text := func(create string) string {
 		if !exact {
 			return ""
 		}
-		return without.ReplaceAllString(create, "$1")
+		return create
 	}
 	for _, d := range s.Databases {
-		e.Databases = append(e.Databases, snapshot.Database{Name: d.Name, Create: text(d.Create, ignoredOptions)})
+		e.Databases = append(e.Databases, snapshot.Database{Name: d.Name, Create: text(sqltext.Without(d.Create, ignoredOptions...))})
 	}
 	for _, t := range s.Tables {
 		e.Tables = append(e.Tables, snapshot.Table{Database: t.Database, Name: t.Name, Columns: t.Columns, Key: t.Key,
-			Create: text(sqltext.NormalizeCreateTable(t.Create), ignoredOptions)})
+			Create: text(sqltext.Comparable(t.Create, ignoredOptions...))})
 	}
 	for _, o := range s.Objects {
 		if !exact {
 			o = snapshot.Object{Kind: o.Kind, Database: o.Database, Name: o.Name}
 		}
-		o.Create, o.Asleep, o.Proof, o.DatabaseCollation = text(o.Create, eventStatus), false, "", ""
+		o.Create, o.Asleep, o.Proof, o.DatabaseCollation = text(sqltext.WithoutEventStatus(o.Create)), false, "", ""
 		e.Objects = append(e.Objects, o)
 	}
 	for _, a := range s.Accounts {

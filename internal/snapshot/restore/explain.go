@@ -2,7 +2,6 @@ package restore
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -111,9 +110,6 @@ func viewDependencies(view snapshot.Object, s snapshot.Schema) (used []snapshot.
 	return used
 }
 
-// eventEndPattern matches the end time of a scheduled event, and its ON COMPLETION [NOT] PRESERVE clause.
-var eventEndPattern = regexp.MustCompile(`(?: (?:AT|ENDS) '([^']+)')? ON COMPLETION (NOT )?PRESERVE`)
-
 // isExpiredEvent reports whether d is about a scheduled event that may have expired by the given time. MySQL then drops it, and does not
 // always log that.
 func isExpiredEvent(d Difference, older snapshot.Schema, then time.Time) bool {
@@ -121,10 +117,6 @@ func isExpiredEvent(d Difference, older snapshot.Schema, then time.Time) bool {
 	if d.kind != "event" || !d.Extra {
 		return false
 	}
-	m := eventEndPattern.FindStringSubmatch(findObject(d, older).Create)
-	if m == nil || m[2] == "" {
-		return false
-	}
-	end, err := time.Parse(time.DateTime, m[1])
+	end, err := time.Parse(time.DateTime, sqltext.EventExpiry(findObject(d, older).Create))
 	return err == nil && end.Before(then.Add(eastmost))
 }

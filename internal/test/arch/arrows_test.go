@@ -43,7 +43,7 @@ var arrows = map[string][]string{
 	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console", "summary"},
 	"summary":         {"topology", "promote", "journal", "api/console"},
 	// Copies of whole servers: how they are made, and when.
-	"snapshot":         {"topology", "object"},
+	"snapshot":         {"topology", "object", "mysql/sqltext"},
 	"snapshot/binlog":  {"topology", "object", "snapshot"},
 	"snapshot/restore": {"topology", "object", "snapshot", "snapshot/binlog", "mysql/sqltext", "snapshot/cascade"},
 	"backup":           {"topology", "object", "snapshot", "snapshot/binlog", "snapshot/restore", "backup/wire"},

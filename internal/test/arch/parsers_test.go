@@ -16,8 +16,24 @@ var parsers = []struct {
 	{"internal/mysql/event", "reads an event's type byte", regexp.MustCompile(`(?i:raw|rawdata|header)\[4\]|replication\.EventType\(`)},
 	{"internal/mysql/sqltext", "looks for SQL comments or quotes", regexp.MustCompile(`"/\*!?"|/\\\*\[\^|/\\\*\.|(== |case )'` + "`'")},
 	{"internal/mysql/sqltext", "parses foreign keys", regexp.MustCompile(`FOREIGN KEY \\\(|REFERENCES \(\?`)},
+	{"internal/mysql/sqltext", "reads SHOW CREATE or SHOW GRANTS with a pattern", definitionPattern},
 	{"internal/topology", "parses MySQL's version", regexp.MustCompile(`Sscanf\(.*"%d\.%d|(Split|SplitN|Cut)\((?i:[\w.]*version), "\."`)},
 	{"internal/topology", "compares or builds MySQL's version", regexp.MustCompile(`\.AtLeast\(\d|topology\.(Version|Series)\{[^}]`)},
+}
+
+// definitionPattern matches a regular expression for a quoted name, or for a clause of SHOW CREATE or SHOW GRANTS.
+var definitionPattern = regexp.MustCompile(`regexp\.(Must)?Compile\(\s*(.*\+\n)*.*(\[\^` + "`" + `\]|AUTO_INCREMENT|TABLESPACE|DIRECTORY|` +
+	`ENCRYPTION|ENGINE=|CHARACTER SET|COLLATE|DEFINER|UNIQUE KEY|FOR EACH ROW|PRESERVE|IDENTIFIED|DEFAULT ROLE|PASSWORD '|GRANT | ON .* TO )`)
+
+func TestPatternsForDefinitionsAreRecognized(t *testing.T) {
+	for pattern, reads := range map[string]bool{
+		"` AUTO_INCREMENT=\\d+`":                       true,
+		"\n\t\"^CREATE \" +\n\t\"DEFINER=(.*)\"":       true,
+		"\"\\\\((`(?:[^`]|``)+`)\\\\)\"":               true,
+		"`^Table '([^.']+)\\.([^']+)' doesn't exist$`": false,
+	} {
+		assert.Equal(t, reads, definitionPattern.MatchString("regexp.MustCompile("+pattern+")"), pattern)
+	}
 }
 
 func TestNoParserIsImplementedTwice(t *testing.T) {

@@ -1,0 +1,58 @@
+package sqltext
+
+// objectHead returns the first tokens of a view or stored program, as SHOW CREATE prints it. The server writes these itself, with names
+// in double quotes under ANSI_QUOTES. The longest head, that of an event with a schedule, has fewer than 40 tokens.
+func objectHead(create string) (tokens []Token) {
+	for t := range Scan(create, Mode{ANSIQuotes: true}) {
+		if len(tokens) == 40 {
+			break
+		}
+		if t.Kind != Unclear {
+			tokens = append(tokens, t)
+		}
+	}
+	return tokens
+}
+
+// Definer returns the account in the DEFINER clause of a view or stored program.
+func Definer(create string) (user, host string, found bool) {
+	c := tokenCursor(objectHead(create))
+	if c.accept("CREATE"); c.accept("ALGORITHM =") {
+		c.parseName()
+	}
+	if !c.accept("DEFINER =") {
+		return "", "", false
+	}
+	return c.parseAccount()
+}
+
+// TriggerNames finds the name and the table of a trigger.
+func TriggerNames(create string) (name, table Token, found bool) {
+	head := after(objectHead(create), "TRIGGER")
+	if len(head) < 5 || !head[3].Is("ON") || !Begins(head[5:], "FOR EACH ROW") {
+		return name, table, false
+	}
+	return head[0], head[4], true
+}
+
+// EventExpiry returns the time at which MySQL drops an event, in the event's time zone. It is empty for an event that stays.
+func EventExpiry(create string) string {
+	head := objectHead(create)
+	for i := 2; i < len(head); i++ {
+		if end := head[i-1]; Begins(head[i:], "ON COMPLETION NOT PRESERVE") && head[i-2].Is("AT", "ENDS") && end.Kind == Literal {
+			return end.Text[1 : len(end.Text)-1]
+		}
+	}
+	return ""
+}
+
+// WithoutEventStatus removes ENABLE or DISABLE from an event, because that differs between a master and its replicas.
+func WithoutEventStatus(create string) string {
+	status := after(objectHead(create), "PRESERVE")
+	for _, phrase := range []string{"ENABLE", "DISABLE ON REPLICA", "DISABLE ON SLAVE", "DISABLE"} {
+		if rest := status; rest.accept(phrase) {
+			return create[:status[0].At-1] + create[status[len(status)-len(rest)-1].End():]
+		}
+	}
+	return create
+}
