@@ -67,10 +67,17 @@ func (c *Runner) findDamage(ctx context.Context, p snapshot.NamedStore, m snapsh
 	if m.Sealed() {
 		c.Logger.Warn("the scrub cannot read the snapshot without the identity, and only compares its size", "store", p.Name, "id", m.ID)
 		_, err := snapshot.ListOwnData(ctx, p.Store, m)
-		if errors.Is(err, snapshot.ErrDamaged) {
-			return err.Error(), nil
+		switch {
+		case !errors.Is(err, snapshot.ErrDamaged):
+			return "", err
+		case !m.Full && m.Totals.StoredBytes == 0: // nothing had changed, so it wrote no object
+			return "", nil
+		case m.Full: // an incremental one may have written objects that it does not need, and that a sweep has removed
+			if failed := snapshot.MarkIncomplete(ctx, p.Store, m.Product, m.ID); failed != nil {
+				err = fmt.Errorf("%w; it could not be marked as damaged: %w", err, failed)
+			}
 		}
-		return "", err
+		return err.Error(), nil
 	}
 	report, err := VerifySnapshot(ctx, c.Repository, p, m.ID, true)
 	if len(report.Damages) > 0 {

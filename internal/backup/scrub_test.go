@@ -157,3 +157,16 @@ func TestScrubMarksEarlierSnapshotsThatUseTheDamagedBytes(t *testing.T) {
 	}
 	assert.Equal(t, []bool{false, true, true}, damaged, "an earlier full snapshot, the parent and the child")
 }
+
+func TestScrubWithoutIdentityMarksASnapshotThatLostAnObject(t *testing.T) {
+	identity, err := age.GenerateX25519Identity()
+	require.NoError(t, err)
+	public, err := snapshot.NewEncryptedCodec(snapshot.EncryptionKeys{Recipients: []age.Recipient{identity.Recipient()}})
+	require.NoError(t, err)
+	runner, near, _ := scrubbed(t, newLife(t, 1, public, public))
+	require.NoError(t, runner.Scrub(t.Context()))
+	newest := runner.Survey(t.Context()).Newest.ID
+	require.NoError(t, near.Delete(t.Context(), snapshot.DataPrefix("shop", newest)+"catalog"))
+	require.ErrorContains(t, runner.Scrub(t.Context()), "snapshot "+newest)
+	assert.Contains(t, runner.Survey(t.Context()).Damaged, newest)
+}

@@ -13,6 +13,9 @@ import (
 // encrypted.
 const damageMarkText = `a part of it is not as it was written; "failoverd backup verify" says which`
 
+// incompleteMark is the content of a marker that rests only on the sizes of objects. A sweep removes it when they are right again.
+const incompleteMark = "an object of it is missing or cut off\n"
+
 // damagePrefix returns the key prefix of the marker objects that flag snapshots as damaged.
 func damagePrefix(product string) string { return Prefix(product) + "damaged/" }
 
@@ -27,6 +30,14 @@ func MarkDamage(ctx context.Context, store object.Store, product string, found V
 		err = store.Delete(ctx, damagePrefix(product)+found.ID)
 	}
 	return err
+}
+
+// MarkIncomplete marks a snapshot as damaged because one of its objects is missing or cut off. An earlier mark stays as it is.
+func MarkIncomplete(ctx context.Context, store object.Store, product, id string) error {
+	if _, err := store.Put(ctx, damagePrefix(product)+id, []byte(incompleteMark), object.IfAbsent); !errors.Is(err, object.ErrConflict) {
+		return err
+	}
+	return nil
 }
 
 // MarkSharedDamage marks the store's other snapshots that use a piece which a verification (found) reports as damaged, and returns their
@@ -66,7 +77,7 @@ func MarkSharedDamage(ctx context.Context, store object.Store, codec *Codec, pro
 	return marked, nil
 }
 
-// usesAnyPiece reports whether a restore of the snapshot with this id reads one of the pieces.
+// usesAnyPiece reports whether a restore of the snapshot with this id reads one of the pieces. Without its catalog it may.
 func usesAnyPiece(ctx context.Context, store object.Store, codec *Codec, product, id string, pieces map[Ref]bool) (bool, error) {
 	m, err := LoadManifest(ctx, store, codec, product, id)
 	if err != nil {
@@ -76,6 +87,11 @@ func usesAnyPiece(ctx context.Context, store object.Store, codec *Codec, product
 		return true, nil
 	}
 	catalog, err := LoadCatalog(ctx, store, codec, m)
+	if IsDamage(err) {
+		if _, err := readRaw(ctx, store, m.Catalog); IsDamage(err) {
+			return true, nil
+		}
+	}
 	return slices.ContainsFunc(catalog.Tables, func(t TableData) bool {
 		return slices.ContainsFunc(t.allChunks(), func(c Chunk) bool { return pieces[c.Ref] })
 	}), err

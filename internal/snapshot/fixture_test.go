@@ -113,6 +113,7 @@ func (c makeCopy) make(t *testing.T) madeCopy {
 	m.Totals = Totals{Tables: 1, Rows: summary.Rows, Bytes: summary.Bytes}
 	m.Schema = c.put(t, DataPrefix(madeProduct, id)+"schema", Schema{Tables: []Table{madeTable}})
 	m.Catalog = c.put(t, DataPrefix(madeProduct, id)+"catalog", Catalog{Tables: []TableData{data}})
+	m.Totals.StoredBytes = packer.stored + m.Schema.Bytes + m.Catalog.Bytes
 	if c.unlike != nil {
 		c.unlike(&m)
 	}

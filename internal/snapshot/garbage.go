@@ -32,6 +32,34 @@ const (
 	clockSlack = 6 * time.Hour
 )
 
+// keepDataOf marks the objects that kept snapshot m refers to, so that they stay. If these are not known, it marks all that m wrote. If m
+// is also incremental, it marks all earlier data since its full snapshot too. Data stays if its name or the store's clock speaks for it.
+func (v sweepView) keepDataOf(m Manifest, objects []usedObject) {
+	for _, o := range objects {
+		v.marked[o.key] = true
+	}
+	if objects != nil {
+		return
+	}
+	var written time.Time
+	if at := slices.IndexFunc(v.entries, func(e object.Entry) bool { return e.Key == ManifestKey(v.product, m.ID) }); at >= 0 {
+		written = v.entries[at].Modified
+	}
+	since := m.FullAt.Add(-clockSlack) // before all data if m does not say
+	for _, e := range v.entries {
+		area, rest := v.splitKey(e)
+		if area != "data" {
+			continue
+		}
+		id, _, _ := strings.Cut(rest, "/")
+		earlier := id < m.ID || !e.Modified.After(written)
+		beforeFull := id < since.UTC().Format(idTimeLayout) && e.Modified.Before(since)
+		if id == m.ID || !m.Full && earlier && !beforeFull {
+			v.marked[e.Key] = true
+		}
+	}
+}
+
 // expiredManifests returns the listing entries of the manifests that expire.
 func (v sweepView) expiredManifests() []object.Entry {
 	return slices.DeleteFunc(slices.Clone(v.entries), func(e object.Entry) bool { return !slices.Contains(v.expired, e.Key) })

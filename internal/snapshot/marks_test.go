@@ -10,13 +10,14 @@ import (
 
 func TestCatalogScanFindsObjectKeyOfEveryChunk(t *testing.T) {
 	piece := func(key string) Chunk { return Chunk{Ref: Ref{Key: key, Bytes: 1}} }
+	later := Chunk{Ref: Ref{Key: "d/1", Offset: 70, Bytes: 5}}
 	deletes, upserts := piece("d/<deletes>"), piece("d/upserts")
 	plain, err := json.Marshal(Catalog{Tables: []TableData{
-		{TableID: TableID{Database: `"key":"x","`, Name: `"key`}, Chunks: []Chunk{piece("d/1"), piece("d/2"), piece("d/1")}},
+		{TableID: TableID{Database: `"key":"x","`, Name: `"key`}, Chunks: []Chunk{piece("d/1"), later, piece("d/2"), piece("d/1")}},
 		{TableID: TableID{Database: "key", Name: "key"}, Deltas: []Delta{{Deletes: &deletes, Upserts: &upserts}}},
 	}})
 	require.NoError(t, err)
-	keys, err := catalogKeys(plain)
+	objects, err := catalogObjects(plain)
 	require.NoError(t, err)
-	assert.Equal(t, []string{"d/1", "d/2", "d/<deletes>", "d/upserts"}, keys)
+	assert.Equal(t, []usedObject{{"d/1", 75}, {"d/2", 1}, {"d/<deletes>", 1}, {"d/upserts", 1}}, objects)
 }

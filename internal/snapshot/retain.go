@@ -75,10 +75,10 @@ type Retained struct {
 	LogFrom time.Time
 }
 
-// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the last one from a server
-// not suspected of lacking rows, the last test-restored one, those that point-in-time restores need, and any dated in the future by a wrong
-// clock. Damaged snapshots and those with transactions lost in a failover never count as the first of an hour or day, because no restore
-// picks them by itself. They are kept as long as hourly ones, for inspection.
+// ApplyRetention decides which snapshots are kept and which expire. These always stay: the newest usable one, the newest whose objects can
+// be checked, the last one from a server not suspected of lacking rows, the last test-restored one, those that point-in-time restores need,
+// and any dated in the future by a wrong clock. Damaged snapshots and those with transactions lost in a failover never count as the first
+// of an hour or day, because no restore picks them by itself. They are kept as long as hourly ones, for inspection.
 func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retained) {
 	h.Manifests = slices.SortedFunc(slices.Values(h.Manifests), func(a, b Manifest) int { return a.Point.Compare(b.Point) })
 	if h.Timelines == nil {
@@ -98,6 +98,9 @@ func ApplyRetention(policy Retention, h StoreContents, now time.Time) (r Retaine
 	}
 	newest, _ := h.newest(func(Manifest) bool { return true })
 	starts := h.neededForRestores(now.Add(-policy.logRetention()))
+	if m, found := h.newest(canBeChecked); found {
+		starts[m.ID] = cmp.Or(starts[m.ID], "the newest that can be checked without the identity")
+	}
 	for _, m := range h.Manifests {
 		age := now.Sub(m.Point)
 		why := ""

@@ -61,9 +61,10 @@ type SweepReport struct {
 const parallelDeletes = 8
 
 // Sweep removes expired snapshots and unreferenced data from a store, except what a lease (in-use marker) protects. It removes manifests
-// first, so that no listed snapshot lacks data. It removes nothing if a listing fails or a listed manifest or catalog cannot be read, for
-// any reason (see SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one,
-// it removes one object at a time until the lease can be written.
+// first, so that no listed snapshot lacks data. It marks each snapshot that it would keep but that lacks an object, and keeps another in
+// its place. It removes nothing if the store does not answer clearly, or if no snapshot is known to have all its objects (see
+// SweepReport.Held). It returns ErrBusy if another sweep is running. In a store that accepts no lease, such as a full one, it removes one
+// object at a time until the lease can be written.
 func Sweep(ctx context.Context, r SweepRequest) (SweepReport, error) {
 	r.Retention = cmp.Or(r.Retention, DefaultRetention)
 	r.Grace = cmp.Or(r.Grace, DefaultGrace)
@@ -105,7 +106,6 @@ func (s *sweeper) run(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	bad = append(bad, unread...)
 	s.listed = ids
 	holdings, err := s.readContents(ctx, entries, manifests)
 	if err != nil {
@@ -113,52 +113,29 @@ func (s *sweeper) run(ctx context.Context) error {
 	}
 	view := sweepView{product: s.Product, entries: entries, now: now, grace: s.Grace, binlog: s.Retention.logRetention(),
 		marked: map[string]bool{}}
-	view.expired, view.logFrom = s.applyRetention(holdings, leasedSnapshots(live))
-	kept := slices.DeleteFunc(manifests, func(m Manifest) bool { return slices.Contains(s.report.Expired, m.ID) })
-	for _, m := range kept {
-		if err := s.markReferenced(ctx, m, view); err != nil {
-			bad = append(bad, err)
-		}
-	}
+	bad = append(bad, s.chooseKept(ctx, holdings, leasedSnapshots(live), &view)...)
+	bad = append(bad, s.keepUnreadable(unread, view)...)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	for _, err := range bad {
-		s.report.Warnings = append(s.report.Warnings, err.Error())
+		s.warn(err)
 	}
+	_, checked := holdings.newest(canBeChecked)
 	s.blockIf(len(bad) > 0, "not all of what is kept can be read")
 	s.blockIf(view.logFrom.IsZero(), "there is no whole snapshot")
-	s.blockIf(len(live[leaseWriter]) > 0, "a snapshot that is being written may refer to it")
-	if len(bad) > 0 || view.logFrom.IsZero() {
+	s.blockIf(!checked, "no snapshot is known to be whole: take a full one, or prune with the identity")
+	if s.report.Held != "" {
+		for _, id := range s.report.Expired {
+			s.report.Kept = append(s.report.Kept, Kept{ID: id, Why: "expired, but " + s.report.Held})
+		}
 		view.expired, s.report.Expired = nil, nil
 	}
+	s.blockIf(len(live[leaseWriter]) > 0, "a snapshot that is being written may refer to it")
 	if !view.logFrom.IsZero() { // points are of this machine's clock, objects of the store's
 		view.logFrom = now.Add(-time.Since(view.logFrom))
 	}
-	s.Marks.retainOnly(kept)
 	return s.sweep(ctx, view)
-}
-
-// markReferenced adds to view.marked the objects that kept snapshot m refers to, so that they stay. If m cannot be decrypted, it adds all
-// objects that m wrote. If m is also incremental, it adds all earlier data too, judged by name or by the store's clock.
-func (s *sweeper) markReferenced(ctx context.Context, m Manifest, view sweepView) error {
-	if !m.Sealed() {
-		return s.Marks.markReferenced(ctx, s.Store, s.Codec, m, view.marked)
-	}
-	own := DataPrefix(s.Product, m.ID)
-	var written time.Time
-	if at := slices.IndexFunc(view.entries, func(e object.Entry) bool { return e.Key == ManifestKey(s.Product, m.ID) }); at >= 0 {
-		written = view.entries[at].Modified
-	}
-	for _, e := range view.entries {
-		if !strings.HasPrefix(e.Key, Prefix(s.Product)+"data/") {
-			continue
-		}
-		if strings.HasPrefix(e.Key, own) || !m.Full && (e.Key < own || !e.Modified.After(written)) {
-			view.marked[e.Key] = true
-		}
-	}
-	return nil
 }
 
 // readContents reads the timelines (branches of the backup history), and combines them with the manifests into the input of the retention
@@ -181,7 +158,7 @@ func (s *sweeper) readContents(ctx context.Context, entries []object.Entry, mani
 // returns the keys of the expired manifests, and the time from which the binary log must be kept.
 func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired []string, logFrom time.Time) {
 	retained := ApplyRetention(s.Retention, h, time.Now())
-	s.report.Kept = retained.Kept
+	s.report.Kept, s.report.Expired = retained.Kept, nil
 	for _, id := range retained.Expired {
 		if read[id] {
 			s.report.Kept = append(s.report.Kept, Kept{ID: id, Why: "a restore reads it"})
@@ -192,6 +169,8 @@ func (s *sweeper) applyRetention(h StoreContents, read map[string]bool) (expired
 	}
 	return expired, retained.LogFrom
 }
+
+func (s *sweeper) warn(err error) { s.report.Warnings = append(s.report.Warnings, err.Error()) }
 
 // blockIf stops the sweep from removing data if holds is true. The report keeps the first reason (why).
 func (s *sweeper) blockIf(holds bool, why string) {
@@ -282,7 +261,7 @@ func (s *sweeper) sweep(ctx context.Context, view sweepView) error {
 	}
 	if s.report.Held == "" {
 		if err := s.checkNoHiddenManifest(ctx, garbage, view); err != nil {
-			s.report.Warnings = append(s.report.Warnings, err.Error())
+			s.warn(err)
 			s.blockIf(true, "a snapshot may be there that the store does not list")
 		}
 	}
@@ -291,7 +270,7 @@ func (s *sweeper) sweep(ctx context.Context, view sweepView) error {
 			return err
 		}
 		if err := s.discardStaleUploads(ctx, view.now); err != nil {
-			s.report.Warnings = append(s.report.Warnings, err.Error())
+			s.warn(err)
 		}
 	}
 	for _, e := range view.entries {

@@ -156,10 +156,20 @@ func TestSweepKeepsDataThatMayBeReferenced(t *testing.T) {
 		spoil func(b sweepBench, newest madeCopy)
 		held  string
 	}{
-		"a manifest that cannot be read": {func(b sweepBench, _ madeCopy) { b.put("snapshots/20000102T000000Z-e1-bbbbbb.json") }, "not all"},
-		"something that is no manifest":  {func(b sweepBench, _ madeCopy) { b.put("snapshots/what is this") }, "not all"},
-		"a catalog that is gone": {func(b sweepBench, newest madeCopy) {
-			require.NoError(b.t, b.store.Delete(b.t.Context(), newest.Catalog.Key))
+		"a manifest that is damaged":    {func(b sweepBench, _ madeCopy) { b.put("snapshots/20000102T000000Z-e1-bbbbbb.json") }, ""},
+		"something that is no manifest": {func(b sweepBench, _ madeCopy) { b.put("snapshots/what is this") }, "not all"},
+		"a manifest of a later release": {func(b sweepBench, _ madeCopy) {
+			key := ManifestKey(madeProduct, "20000102T000000Z-e1-bbbbbb")
+			_, err := b.store.Put(b.t.Context(), key, []byte(`{"format":99}`), object.Always)
+			require.NoError(b.t, err)
+		}, "not all"},
+		"a catalog that is listed and not found": {func(b sweepBench, newest madeCopy) {
+			b.store.Inject(func(_ context.Context, call objecttest.Call) objecttest.Fault {
+				if call.Method == "get" && call.Key == newest.Catalog.Key {
+					return objecttest.Fault{Err: object.ErrNotFound}
+				}
+				return objecttest.Fault{}
+			})
 		}, "not all"},
 		"no snapshot at all": {func(b sweepBench, _ madeCopy) {
 			for _, key := range b.keys("snapshots/") {
