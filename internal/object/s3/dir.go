@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,6 +25,7 @@ import (
 type dirStore struct {
 	root    string
 	timeout time.Duration
+	closed  sync.Once // the private areas, at the first write
 }
 
 const lockFile = ".lock" // no key can name it: see object.CheckKey

@@ -39,13 +39,15 @@ func (d *dirStore) upload(ctx context.Context, key string) (*dirUpload, error) {
 	if err := errors.Join(object.CheckKey(key), ctx.Err()); err != nil {
 		return nil, err
 	}
+	d.closed.Do(d.closePrivateAreas)
+	fileMode, dirMode := modesFor(key)
 	path := d.path(key)
 	name := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+randomName()+".part")
 	for try := 1; ; try++ {
-		if err := owned.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		if err := owned.MkdirAll(filepath.Dir(path), dirMode); err != nil {
 			return nil, err
 		}
-		file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+		file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fileMode)
 		if errors.Is(err, fs.ErrNotExist) && try < 10 {
 			continue // a Delete emptied the directory and removed it
 		}
