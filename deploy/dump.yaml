@@ -47,7 +47,7 @@ ship: {every: 5s, bytes: 16777216}   # what is lost when everything is
 # A large server is restored faster from a physical base. While one is taken, dir holds a copy of all its files.
 # base: {every: 24h, dir: /var/lib/failoverd-dump/base}
 
-# A restore drill runs once a week, on a temporary server in dir.
+# A restore drill runs after the first snapshot and then once a week, on a temporary server in dir.
 drill: {every: 168h, mysqld: /usr/sbin/mysqld, dir: /var/lib/failoverd-dump/drill}
 # Everything is read again, at the server and in the stores.
 scrub: {every: 24h}

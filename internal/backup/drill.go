@@ -41,7 +41,8 @@ func (s *Service) isDrillDue(now time.Time) bool {
 	if s.survey.Newest == nil || starting || s.whyUrgentLocked() != "" { // a snapshot that closes a gap goes first
 		return false
 	}
-	return s.survey.Drill == nil || s.survey.Drill.At.Before(LastDueTime(s.config.Product+"/drill", s.config.DrillEvery, now))
+	return DrillDue(DrillTiming{Product: s.config.Product, Every: s.config.DrillEvery, Now: now, Newest: s.survey.Newest.Started,
+		Last: s.survey.Drill, Days: s.survey.Days})
 }
 
 // drill runs a test restore. A drill that could not run counts as failed.

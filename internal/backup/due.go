@@ -73,6 +73,31 @@ func RestoreDue(t RestoreTiming) bool {
 	return !t.Now.Before(t.Failed.Add(backoffAfter(t.Failures, maxRestoreBackoff)))
 }
 
+// DrillTiming holds the facts that decide whether a drill is due.
+type DrillTiming struct {
+	Product string
+	Every   time.Duration // the interval between drills
+	Now     time.Time
+	// Newest is when the newest snapshot began. Last is the latest drill, or nil. Days counts the drills of the last weeks.
+	Newest time.Time
+	Last   *wire.DrillNote
+	Days   []wire.Day
+}
+
+// DrillDue reports whether a drill should start now: after the first snapshot, and then in each interval. Until one has passed, nobody
+// knows whether the site can be restored. So a failed one is then repeated on a newer snapshot, after an hour, two hours, and so on.
+func DrillDue(t DrillTiming) bool {
+	if t.Last == nil || t.Last.At.Before(LastDueTime(t.Product+"/drill", t.Every, t.Now)) {
+		return true
+	}
+	passed, failed := t.Last.Passed, 0
+	for _, day := range t.Days {
+		passed, failed = passed || day.Passed > 0, failed+day.Failed
+	}
+	wait := retry.Backoff{First: time.Hour, Max: t.Every}.After(max(failed, 1))
+	return !passed && t.Newest.After(t.Last.At) && t.Now.Sub(t.Last.At) >= wait
+}
+
 // isUrgent reports whether restores are incomplete without a new snapshot, and no snapshot has started since this was noticed.
 func (t Timing) isUrgent() bool { return t.Newest.Before(t.Needed) }
 

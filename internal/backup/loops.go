@@ -196,8 +196,8 @@ func (s *Service) surveyStores(ctx context.Context) {
 			survey.Bases[store.Name] = old
 		}
 	}
-	if survey.Drill == nil {
-		survey.Drill = s.survey.Drill
+	if old := s.survey.Drill; old != nil && (survey.Drill == nil || survey.Drill.At.Before(old.At)) { // its report could not be stored
+		survey.Drill = old
 	}
 	s.survey = survey
 	s.surveyed = s.surveyed || answered

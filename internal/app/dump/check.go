@@ -45,6 +45,9 @@ func (s *Setup) checkPolicy(ctx context.Context) (f Findings) {
 	if s.lacksDecryptionKey() {
 		f.Notes = append(f.Notes, "encryption.identity is not set: every snapshot is a full one, no drill can run here, and scrubs compare "+
 			"only the size of a snapshot")
+	} else if s.cfg.Drill.Every <= 0 {
+		f.Notes = append(f.Notes, fmt.Sprintf(`no drill is scheduled (drill.every): run "failoverd backup drill %s" after the first `+
+			"snapshot", s.cfg.Product))
 	}
 	if _, err := newCodec(s.policy.Policy.Recipients, s.cfg.Encryption.Identity); err != nil {
 		f.Problems = append(f.Problems, err.Error())
