@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/failoverd/failoverd/internal/mysql/changes"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -55,6 +56,7 @@ func failedCheckError(err error, product string, choice restore.Choice, r restor
 		first = r.startOverHint() + ", then "
 	}
 	differs, isDifferent := errors.AsType[*restore.DiffersError](err)
+	stopped, isStopped := errors.AsType[*changes.StoppedError](err)
 	_, inReplay := errors.AsType[*restore.ReplayError](err)
 	e := &exitError{code: exitFailed, message: err.Error(), cause: err}
 	switch {
@@ -65,6 +67,10 @@ func failedCheckError(err error, product string, choice restore.Choice, r restor
 		} else if !differs.Damaged {
 			e.hint += fmt.Sprintf(". To have them, %srepeat it with %s", first, from(differs.Newer))
 		}
+	case isStopped && stopped.Repairable && !r.member:
+		e.hint = fmt.Sprintf("the table was changed without the binary log, as with sql_log_bin = 0. To go on with its rows as the log has them, "+
+			"repeat the command with %s%s. With --before %s instead, it finishes without that transaction and all later ones",
+			from(choice.Manifest.ID), alone, stopped.GTID)
 	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrWrongPoint) && first != "":
 		e.hint = first + "give the same command again"
 	case inReplay || !snapshot.IsDamage(err):

@@ -59,3 +59,14 @@ func TestFailedRestoreSaysHowToContinue(t *testing.T) {
 	}
 	assert.Same(t, lost, explainRestoreError(t.Context(), lost, into, restoreOutput{}), "there is no advice")
 }
+
+func TestRestoreThatStopsAtUnloggedRepairNamesItsSnapshot(t *testing.T) {
+	choice := restore.Choice{}
+	choice.Manifest.ID = "s1"
+	stopped := &changes.StoppedError{GTID: "a:7", Number: 1032, Repairable: true}
+	var exit *exitError
+	require.ErrorAs(t, failedCheckError(stopped, "shop", choice, restoreFlags{into: "db9:3306"}), &exit)
+	assert.Regexp(t, "sql_log_bin = 0.* repeat the command with --snapshot s1.* --before a:7 ", exit.hint)
+	stopped.Repairable = false
+	assert.NoError(t, failedCheckError(stopped, "shop", choice, restoreFlags{into: "db9:3306"}))
+}

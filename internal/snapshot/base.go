@@ -97,6 +97,7 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packe
 	for i, t := range schema.Tables {
 		tables[t.ID()] = &schema.Tables[i]
 	}
+	images := newImageCheck(ctx, r, b.manifest.FullAt)
 	settle := func(id TableID, change *TableChanges) (TableChoice, error) {
 		choice, err := ChooseMethod(*tables[id], b.tables[id], change)
 		if err != nil {
@@ -107,6 +108,11 @@ func (b *parentSnapshot) chooseMethods(ctx context.Context, r TakeRequest, packe
 		}
 		if r.Full { // it needs only the sums
 			choice.Way = ByWhole
+		}
+		if choice.Way != ByWhole && change != nil {
+			if why := images.whyWhole(ctx, b.tables[id], change.Rows); why != "" { // the sums then show whether it has drifted
+				choice.Way, choice.Why, choice.Dirty = ByWhole, why, nil
+			}
 		}
 		err = b.tables[id].applyChoice(ctx, packer, choice)
 		return b.tables[id].settled, err

@@ -22,8 +22,11 @@ type fakeChanges struct {
 	changed ChangeSet
 	asked   int
 	// earlier did not fit into memory.
-	earlier []ChangeSet
+	earlier     []ChangeSet
+	readOnlySet time.Time
 }
+
+func (c *fakeChanges) ReadOnlySet(context.Context) (time.Time, error) { return c.readOnlySet, nil }
 
 func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory MemoryLimit) (ChangeSet, error) {
 	c.asked++

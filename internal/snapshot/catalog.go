@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,12 +58,8 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 		}
 		have.Rows += chunk.Rows
 		have.Bytes += chunk.Raw
-		have.Sum.Join(chunk.Sum)
 	}
-	for _, d := range t.Deltas {
-		have.Sum.Subtract(d.Replaces)
-		have.Sum.Join(chunkOrZero(d.Upserts).Sum)
-	}
+	have.Sum = t.predictedSum()
 	switch {
 	case len(t.Deltas) == 0 && (have.Rows != want.Rows || have.Bytes != want.Bytes || have.Sum != want.Sum):
 		return fmt.Errorf("its chunks have %d rows of %d bytes with the sum %s, and it is to have %d of %d with %s",
@@ -71,6 +68,31 @@ func (t TableData) check(m Manifest, want TableSummary) error {
 		return fmt.Errorf("its chunks and deltas add up to the sum %s, and it is to have %s", have.Sum, want.Sum)
 	}
 	return nil
+}
+
+// predictedSum returns the hash of the table's rows if each delta replaces what it records.
+func (t TableData) predictedSum() (sum Sum) {
+	for _, chunk := range t.Chunks {
+		sum.Join(chunk.Sum)
+	}
+	for _, d := range t.Deltas {
+		sum.Subtract(d.Replaces)
+		sum.Join(chunkOrZero(d.Upserts).Sum)
+	}
+	return sum
+}
+
+// inWrittenOrder reports whether each piece of a delta was written after the chunks and the pieces before it. Keys sort by time.
+func (t TableData) inWrittenOrder() bool {
+	var last Ref
+	for i, piece := range t.allChunks() {
+		if cmp.Or(cmp.Compare(piece.Key, last.Key), cmp.Compare(piece.Offset, last.Offset)) > 0 {
+			last = piece.Ref
+		} else if i >= len(t.Chunks) {
+			return false
+		}
+	}
+	return true
 }
 
 // lostPiecesText is the Manifest.Damage of an incremental snapshot in which a bug of old releases lost changed rows.

@@ -15,6 +15,8 @@ type ChangeReader interface {
 	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
 	// Changes that exceed the memory limit are flushed to memory.Settle. It is no error if the log cannot tell what changed.
 	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
+	// ReadOnlySet returns when the server's read_only or super_read_only was last set, or zero.
+	ReadOnlySet(ctx context.Context) (time.Time, error)
 }
 
 // MemoryLimit limits the memory for row changes read from the binary log, and says how to flush them.
@@ -43,12 +45,14 @@ type ChangeSet struct {
 type TableChanges struct {
 	// Whole is the reason why the table must be read in full. If it is set, the other fields are empty.
 	Whole string
-	// Rows maps each changed row's key, as AppendKeyRow encodes it, to its change.
+	// Rows maps each changed row's key, a row of the key columns alone, to its change.
 	Rows map[string]RowChange
 	// Added holds the rows that were inserted into a table that has no key.
 	Added [][]byte
 	// Bytes is the approximate memory that these changes take.
 	Bytes int64
+
+	keys *KeyEncoder
 }
 
 // RowChange is the net change of one row between two snapshots.
@@ -100,7 +104,7 @@ func (t *TableChanges) Note(table *Table, before, after []byte) error {
 		return nil
 	}
 	if t.Rows == nil {
-		t.Rows = map[string]RowChange{}
+		t.Rows, t.keys = map[string]RowChange{}, NewKeyEncoder(table)
 	}
 	oldKey, newKey := "", ""
 	for _, side := range []struct {
@@ -110,7 +114,7 @@ func (t *TableChanges) Note(table *Table, before, after []byte) error {
 		if side.row == nil {
 			continue
 		}
-		key, err := AppendKeyRow(nil, table, side.row)
+		key, err := t.keys.Of(side.row)
 		if err != nil {
 			return err
 		}
@@ -161,17 +165,29 @@ func (t *TableChanges) addRow(key string, after []byte) {
 	t.Rows[key] = change
 }
 
-// AppendKeyRow appends to dst a row that has only the key columns of row. Both rows are encoded in MySQL's binary protocol.
-func AppendKeyRow(dst []byte, table *Table, row []byte) ([]byte, error) {
-	fields, err := SplitRow(row, table.Wires(), make([][]byte, 0, len(table.Columns)))
-	if err != nil {
+// KeyEncoder extracts the keys of one table's rows, without an allocation for each.
+type KeyEncoder struct {
+	places          []int
+	wires, keyWires []Wire
+	fields, values  [][]byte
+	key             []byte
+}
+
+// NewKeyEncoder returns the encoder for the rows of t.
+func NewKeyEncoder(t *Table) *KeyEncoder {
+	return &KeyEncoder{places: t.Key, wires: t.Wires(), keyWires: keyTable(*t).Wires(), values: make([][]byte, len(t.Key))}
+}
+
+// Of returns a row that has only the key columns of row. It is valid until the next call.
+func (e *KeyEncoder) Of(row []byte) (key []byte, err error) {
+	if e.fields, err = SplitRow(row, e.wires, e.fields); err != nil {
 		return nil, err
 	}
-	wires, values := make([]Wire, len(table.Key)), make([][]byte, len(table.Key))
-	for i, place := range table.Key {
-		wires[i], values[i] = table.Columns[place].Wire, fields[place]
+	for i, place := range e.places {
+		e.values[i] = e.fields[place]
 	}
-	return JoinRow(dst, wires, values), nil
+	e.key = JoinRow(e.key[:0], e.keyWires, e.values)
+	return e.key, nil
 }
 
 // LimitMemory does nothing while the changes fit memory.Limit. Otherwise it passes the largest tables' changes to memory.Settle, until half

@@ -64,6 +64,16 @@ func TimeOfID(id string) (time.Time, error) {
 	return time.Parse(idTimeLayout, at)
 }
 
+// exactTimeOfID is TimeOfID with the fraction of the second. It returns zero for an invalid ID.
+func exactTimeOfID(id string) time.Time {
+	at, err := TimeOfID(id)
+	if err != nil {
+		return time.Time{}
+	}
+	digits, _ := hex.DecodeString(id[len(id)-6:]) // they match the pattern
+	return at.Add(time.Duration(digits[0]) * time.Second / 256)
+}
+
 // DescribeTables lists the first few table names for a message, and counts the others.
 func DescribeTables(tables []TableID) string {
 	names := make([]string, len(tables))

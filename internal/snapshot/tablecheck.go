@@ -99,7 +99,7 @@ func (c *TableCheck) Count(chunk Chunk, plain []byte) error {
 }
 
 // Finish reads the chunks that were not passed to Count, and returns the table's row count. The error wraps ErrDamaged if the table differs
-// from the manifest.
+// from the manifest, unless only the manifest is wrong: see Corrected.
 func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 	defer func() { c.changed = nil }()
 	var left []Chunk
@@ -123,11 +123,21 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 			err = read(c.data.Chunks, c.Count)
 		}
 	}
-	if err == nil && (c.have.Rows != c.want.Rows || c.have.Bytes != c.want.Bytes || c.have.Sum != c.want.Sum) {
+	if _, corrected := c.Corrected(); err == nil && !corrected && (c.have.Rows != c.want.Rows || c.have.Bytes != c.want.Bytes || c.have.Sum != c.want.Sum) {
 		err = fmt.Errorf("it has %d rows of %d bytes with the sum %s, and is to have %d of %d with %s: %w",
 			c.have.Rows, c.have.Bytes, c.have.Sum, c.want.Rows, c.want.Bytes, c.want.Sum, ErrDamaged)
 	}
 	return c.have.Rows, err
+}
+
+// Corrected returns the totals of the stored rows after Finish, and whether they replace the manifest's.
+//
+// A manifest's totals take each before image for the stored row. If a row was changed without the binary log they are wrong, while a
+// delta still has the right row. That is the only explanation if no piece is missing, repeated or out of place.
+func (c *TableCheck) Corrected() (totals TableSummary, corrected bool) {
+	totals = c.want
+	totals.Rows, totals.Bytes, totals.Sum = c.have.Rows, c.have.Bytes, c.have.Sum
+	return totals, c.have.Sum != c.want.Sum && len(c.data.Deltas) > 0 && c.data.predictedSum() == c.want.Sum && c.data.inWrittenOrder()
 }
 
 // addPiece verifies a stored block of rows, whose decoded content is plain. It adds a row to the totals if the row belongs to this pass and

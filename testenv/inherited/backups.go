@@ -8,7 +8,6 @@ var notYetForBackups = []string{
 	"view-broken-by-collation",
 	"half-converted-key",
 	"grants-on-dropped-things",
-	"repaired-row",
 	"native-passwords",
 	"events",
 	"one-tablespace",

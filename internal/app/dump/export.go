@@ -90,15 +90,19 @@ func (e Export) Write(ctx context.Context, choice restore.Choice, contents resto
 	if err := file(beginFile, script.WriteBegin); err != nil {
 		return done, err
 	}
+	var tables []restore.TableRows
 	err = file(snapshotFile, func(w io.Writer) error {
 		return script.WriteSnapshot(w, func(id snapshot.TableID) restore.TableRows {
 			rows := contents.Rows(ctx, id)
-			done.Tables, done.Rows = done.Tables+1, done.Rows+rows.Count
+			tables = append(tables, rows)
 			return rows
 		})
 	})
 	if err != nil {
 		return done, err
+	}
+	for _, rows := range tables {
+		done.Tables, done.Rows, done.Notes = done.Tables+1, done.Rows+rows.Count(), append(done.Notes, rows.Notes()...)
 	}
 	done.Commands = []string{"mysql < " + beginFile, mysqlCommand + " < " + snapshotFile}
 	if !script.Replayed.Empty() {

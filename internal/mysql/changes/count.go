@@ -5,10 +5,7 @@ import "github.com/go-mysql-org/go-mysql/replication"
 // CountRows counts the rows in images, the raw row data of a rows event, without decoding their values. It needs only the event's table
 // map. partial says that the event is a PARTIAL_UPDATE_ROWS_EVENT.
 func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int64, err error) {
-	l := rowDecoder{columns: make([]logColumn, e.Table.ColumnCount)} // none has a place, so none is decoded
-	for i := range l.columns {
-		l.columns[i] = logColumnOf(e.Table, i)
-	}
+	l := newImageSplitter(e.Table)
 	var empty []byte
 	for ; len(images) > 0; rows++ {
 		before := len(images)
@@ -36,4 +33,13 @@ func CountRows(e *replication.RowsEvent, images []byte, partial bool) (rows int6
 		}
 	}
 	return max(rows, 1), nil // with binlog_row_image=MINIMAL, a row of defaults has no bytes
+}
+
+// newImageSplitter returns a decoder that only finds where each row image ends: no column has a place, so none is decoded.
+func newImageSplitter(m *replication.TableMapEvent) *rowDecoder {
+	l := &rowDecoder{columns: make([]logColumn, m.ColumnCount)}
+	for i := range l.columns {
+		l.columns[i] = logColumnOf(m, i)
+	}
+	return l
 }

@@ -64,6 +64,8 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	switch {
 	case len(t.tables) == 0 && reachOf(t.statement) == reachNone && slices.Contains(noObjectErrors, number):
 		return r.skipTransaction(ctx, stopped)
+	case len(t.tables) > 0 && (number == keyNotFound || number == duplicateEntry):
+		return r.repairRows(ctx, t, stopped, message)
 	case again && r.standIns && !stopped.IsTransient() && !startsWith(t.statement, "CREATE TABLE"): // it needs the table's columns
 		return r.skipTransaction(ctx, stopped)
 	case number == duplicateKeyName: // each try removes an index, so this ends

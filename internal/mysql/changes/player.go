@@ -63,11 +63,12 @@ func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Not
 // replay is the state of one replay of stored binary logs into a restored server.
 type replay struct {
 	binlog.Replay
-	player *Player
-	db     *sql.DB
-	all    topology.GTIDSet // the server's GTIDs after a complete replay
-	source *source          // the replication source that this process runs for the server
-	notes  []snapshot.Note
+	player  *Player
+	db      *sql.DB
+	all     topology.GTIDSet // the server's GTIDs after a complete replay
+	source  *source          // the replication source that this process runs for the server
+	notes   []snapshot.Note
+	repairs []repairAttempt // at the latest transaction that needed one
 	leftOutState
 }
 

@@ -139,7 +139,7 @@ func keyed(t *testing.T, table *snapshot.Table, rows [][]byte) map[string]string
 	t.Helper()
 	byKey := map[string]string{}
 	for _, row := range rows {
-		key, err := snapshot.AppendKeyRow(nil, table, row)
+		key, err := snapshot.NewKeyEncoder(table).Of(row)
 		require.NoError(t, err)
 		byKey[string(key)] = string(row)
 	}

@@ -26,6 +26,8 @@ type StoppedError struct {
 	// Number and Message are the MySQL error.
 	Number  int
 	Message string
+	// Repairable is true if the table's rows are not those that the transaction found, and binlog.Replay.RepairRows would get past that.
+	Repairable bool
 }
 
 func (e *StoppedError) Error() string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -98,6 +99,9 @@ func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole,
 	return true, execf(ctx, cn, alterSQL, quoteID(t.ID()), strings.Join(drops, ", "))
 }
 
+// duplicateEntry is the server's error for two rows with one unique key.
+const duplicateEntry = 1062
+
 // Index builds the secondary indexes that Create left out, and records that in the saved progress.
 func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 	return s.withSession(ctx, func(cn *sql.Conn) error {
@@ -116,7 +120,9 @@ func (s *Server) Index(ctx context.Context, t snapshot.Table) error {
 					keys = append(keys, item)
 				}
 			}
-			if err := addKeys(ctx, cn, t, keys); err != nil {
+			if err := addKeys(ctx, cn, t, keys); conn.ErrorNumber(err) == duplicateEntry { // one of the rows was deleted without the binary log
+				return fmt.Errorf("%w: %w", err, snapshot.ErrDamaged)
+			} else if err != nil {
 				return err
 			}
 		}

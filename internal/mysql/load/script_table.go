@@ -100,8 +100,8 @@ func (w *scriptWriter) writeDeltas(t snapshot.Table, rows restore.TableRows) err
 			return err
 		}
 	}
-	w.expect(fmt.Sprintf("("+countSQL+") = %d", quoteID(t.ID()), rows.Count),
-		fmt.Sprintf("table %s does not have %d rows", t.ID(), rows.Count))
+	w.expect(fmt.Sprintf("("+countSQL+") = %d", quoteID(t.ID()), rows.Count()),
+		fmt.Sprintf("table %s does not have %d rows", t.ID(), rows.Count()))
 	return nil
 }
 

@@ -116,6 +116,9 @@ func KeyName(item string) string {
 	return ""
 }
 
+// IsUniqueKey reports whether a line of SHOW CREATE TABLE defines a unique index other than the primary key.
+func IsUniqueKey(item string) bool { return strings.HasPrefix(item, "UNIQUE KEY ") }
+
 // IsFulltext reports whether a line of SHOW CREATE TABLE defines a FULLTEXT index.
 func IsFulltext(item string) bool { return strings.HasPrefix(item, "FULLTEXT KEY ") }
 

@@ -10,7 +10,7 @@ import (
 
 // Event is one event of a binary log.
 type Event struct {
-	// Raw is the event without its checksum. It is valid only during the callback.
+	// Raw is the event as the server logged it. It is valid only during the callback.
 	Raw []byte
 	// Format is true for a format description event, which belongs to no transaction.
 	Format bool

@@ -13,6 +13,8 @@ type Replay struct {
 	// Settings has the backed-up server's variables. LeftOut lists the tables that the snapshot lacks, whose changes are skipped.
 	Settings map[string]string
 	LeftOut  []snapshot.TableID
+	// RepairRows lets the replay take a row from the binary log where the server lacks it, or has another in its place.
+	RepairRows bool
 	// Progress is called about twice a second and must not block. It may be nil.
 	Progress func(ReplayProgress)
 }

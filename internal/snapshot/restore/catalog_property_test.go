@@ -18,7 +18,7 @@ import (
 // all objects stay right, as when the program that wrote them was at fault.
 func TestAlteredCatalogNeverRestoresWrongRows(t *testing.T) {
 	refused, harmless := 0, 0
-	for seed := range uint64(12) {
+	for seed := range uint64(20) {
 		store, codec, made := madeIn(t)
 		packer := snapshot.NewPacker(store, codec, snapshot.DataPrefix(product, made.ID)+"random-")
 		data, want := randomTable(t, rand.New(rand.NewPCG(seed, 0)), packer)
@@ -29,6 +29,11 @@ func TestAlteredCatalogNeverRestoresWrongRows(t *testing.T) {
 			m.Tables[0].Rows++
 			m.Tables[0].Bytes += int64(len(row))
 			m.Tables[0].Sum.Add(row)
+		}
+		if seed >= 12 && len(data.Deltas) > 0 { // a before image of a row that was put back without the log
+			data.Deltas[0].Replaces.Add(itemRow(20, "put back"))
+			m.Tables[0].Sum.Remove(itemRow(20, "put back"))
+			m.Tables[0].Rows--
 		}
 		for how, altered := range alterations(data) {
 			plain, err := json.Marshal(snapshot.Catalog{Tables: []snapshot.TableData{altered}})

@@ -85,6 +85,7 @@ func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Opti
 		return err
 	}
 	replay := newReplay(c.Manifest, schema, c.History, o.Progress)
+	replay.RepairRows = c.wanted.Snapshot != "" && !c.wanted.CatchesUp // that restore may be the only way to the data
 	play := func(h *binlog.History) error {
 		replay.History = h
 		notes, err := server.Play(ctx, replay)

@@ -17,11 +17,13 @@ type Contents struct {
 	tables map[snapshot.TableID]snapshot.Table
 }
 
-// TableRows is the rows of a table: Base, with each of Deltas (later changes) applied in order. Count is the final number of rows.
+// TableRows is the rows of a table: Base, with each of Deltas (later changes) applied in order.
 type TableRows struct {
 	Base   Rows
 	Deltas []DeltaRows
-	Count  int64
+	// Count returns the final number of rows, and Notes what an operator must know of them. Call them after Base.
+	Count func() int64
+	Notes func() []snapshot.Note
 }
 
 // DeltaRows is one set of changes to a table: the keys to delete, and then the rows to insert or replace.
@@ -45,12 +47,13 @@ func (c Contents) Notes() []snapshot.Note { return c.stored.notes }
 // table, after its deltas, has the row count and hash in the manifest.
 func (c Contents) Rows(ctx context.Context, id snapshot.TableID) TableRows {
 	stored, data := c.stored.rowsOf(c.choice.From.Store, c.choice.codec, c.tables[id]), c.stored.data[id]
-	rows := TableRows{Count: c.stored.summaries[id].Rows, Base: func(yield func(row []byte) error) error {
+	rows := TableRows{Count: func() int64 { return stored.totals.Rows }, Notes: stored.notes}
+	rows.Base = func(yield func(row []byte) error) error {
 		if err := stored.chunks(ctx, data.Chunks)(yield); err != nil {
 			return err
 		}
 		return stored.verify(ctx)
-	}}
+	}
 	side := func(piece *snapshot.Chunk) Rows {
 		if piece == nil {
 			return func(func(row []byte) error) error { return nil }

@@ -176,7 +176,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 		return fmt.Errorf("start a server: %w", err)
 	}
 	defer func() { err = errors.Join(err, server.Close()) }()
-	if err := d.restore(ctx, server); err != nil {
+	if err := d.restore(ctx, server, p); err != nil {
 		return err
 	}
 	d.report.RTOSeconds = time.Since(began).Seconds()
@@ -210,7 +210,7 @@ func (d *drill) run(ctx context.Context) (err error) {
 }
 
 // restore loads the snapshot into the temporary server, and adds the timings and notes of the load to the report.
-func (d *drill) restore(ctx context.Context, server DrillServer) error {
+func (d *drill) restore(ctx context.Context, server DrillServer, p metadata) error {
 	if d.Manifest.Physical { // the server has started on its files
 		return nil
 	}
@@ -222,6 +222,9 @@ func (d *drill) restore(ctx context.Context, server DrillServer) error {
 	report, err := LoadSnapshot(ctx, d.choice().loadRequest(target, o, o.filterJob))
 	err = errors.Join(err, target.Close())
 	d.report.Phases = append(d.report.Phases, report.Phases...)
+	for _, totals := range report.corrected {
+		p.summaries[totals.TableID] = totals
+	}
 	d.report.Tables, d.report.Rows, d.report.Bytes = report.Tables, report.Rows, report.Bytes
 	for _, phase := range report.Phases {
 		if phase.Name == "load" && phase.Seconds > 0 {

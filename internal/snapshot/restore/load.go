@@ -52,6 +52,8 @@ type Report struct {
 	Bytes  int64            `json:"bytes"` // uncompressed, without what an earlier attempt loaded
 	Phases []snapshot.Phase `json:"phases"`
 	Notes  []snapshot.Note  `json:"notes,omitempty"`
+
+	corrected []snapshot.TableSummary // the tables whose stored rows have other totals than the manifest
 }
 
 // addNotes adds those of the notes that the report lacks.
@@ -146,6 +148,9 @@ func (r *loader) run(ctx context.Context) error {
 		return err
 	}
 	r.report.Bytes = r.progress.Bytes - before
+	if err := r.correctTotals(ctx, metadata.summaries); err != nil {
+		return err
+	}
 	if err := r.checkResumed(ctx, metadata.summaries); err != nil {
 		return err
 	}
@@ -317,10 +322,8 @@ func (r *loader) runTask(ctx context.Context, t task) error {
 			if err != nil {
 				return err
 			}
-			if rows != t.summary.Rows && t.resumed {
-				return fmt.Errorf("%w: it has %d rows, should have %d", ErrResumed, rows, t.summary.Rows)
-			} else if rows != t.summary.Rows {
-				return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d", rows, t.summary.Rows)
+			if err := t.checkCount(rows); err != nil {
+				return err
 			}
 		}
 		return r.Target.Index(ctx, t.table)

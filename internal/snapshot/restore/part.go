@@ -157,7 +157,9 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		job.Schema.Tables = slices.DeleteFunc(now.Tables, func(t snapshot.Table) bool { return !part.Has(t.ID()) })
 	}
 	result.Report.Notes = slices.DeleteFunc(result.Report.Notes,
-		func(n snapshot.Note) bool { return n.Of != newerSnapshotSubject && !noteConcerns(n, part) })
+		func(n snapshot.Note) bool {
+			return n.Of != newerSnapshotSubject && !n.Unlogged() && !noteConcerns(n, part)
+		})
 	job.Notes = result.Report.Notes
 	err = copyPart(ctx, job, point, target, o, &result.Report)
 	return result, err

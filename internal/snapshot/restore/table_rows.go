@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"github.com/failoverd/failoverd/internal/object"
@@ -16,11 +17,15 @@ type storedRows struct {
 
 	deltasRead sync.Once
 	deltasErr  error
+	// totals are the table's row count and hash. verify corrects them if the snapshot took a before image for a row that was stored otherwise.
+	totals              snapshot.TableSummary
+	verified, corrected bool
 }
 
 // rowsOf returns a reader of table t's rows in the snapshot, which verifies them against the manifest.
 func (m metadata) rowsOf(store object.Store, codec *snapshot.Codec, t snapshot.Table) *storedRows {
-	return &storedRows{store: store, codec: codec, check: snapshot.NewTableCheck(t, m.data[t.ID()], m.summaries[t.ID()])}
+	return &storedRows{store: store, codec: codec, totals: m.summaries[t.ID()],
+		check: snapshot.NewTableCheck(t, m.data[t.ID()], m.summaries[t.ID()])}
 }
 
 // chunks returns an iterator over the verified rows of some chunks. It may be called again, as when a statement is repeated.
@@ -46,11 +51,58 @@ func (s *storedRows) delta(ctx context.Context, piece *snapshot.Chunk) Rows {
 
 // verify compares the table's row count and hash, after the deltas, with the manifest. Call it after all chunks are read.
 func (s *storedRows) verify(ctx context.Context) error {
+	if s.verified {
+		return nil
+	}
 	err := s.readDeltas(ctx)
 	if err == nil {
 		_, err = s.check.Finish(s.reader(ctx))
 	}
+	if s.verified = err == nil; s.verified {
+		s.totals, s.corrected = s.check.Corrected()
+	}
 	return err
+}
+
+// notes names the table if verify has corrected its totals.
+func (s *storedRows) notes() []snapshot.Note {
+	if !s.corrected {
+		return nil
+	}
+	return []snapshot.Note{snapshot.UnloggedNote(s.totals.TableID, "It has the snapshot's stored rows, which are right where the log changed them")}
+}
+
+// checkCount compares the rows that the server counts in the table with the stored ones, after its deltas.
+func (w *tableWork) checkCount(rows int64) error {
+	switch want := w.rows.totals.Rows; {
+	case rows == want:
+		return nil
+	case w.resumed:
+		return fmt.Errorf("%w: it has %d rows, should have %d", ErrResumed, rows, want)
+	case rows < want: // a stored row was deleted without the binary log, and a later one has its unique key
+		return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d: %w", rows, want, snapshot.ErrDamaged)
+	default:
+		return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d", rows, want)
+	}
+}
+
+// correctTotals puts the totals of the stored rows into summaries and the report, where the manifest's are wrong.
+func (r *loader) correctTotals(ctx context.Context, summaries map[snapshot.TableID]snapshot.TableSummary) error {
+	for _, w := range r.tables {
+		if !w.hasDeltas {
+			continue
+		}
+		if err := w.rows.verify(ctx); err != nil { // an earlier attempt may have finished the table
+			return fmt.Errorf("table %s: %w", w.table.ID(), err)
+		}
+		if w.rows.corrected {
+			summaries[w.table.ID()] = w.rows.totals
+			r.report.corrected = append(r.report.corrected, w.rows.totals)
+			r.report.Rows += w.rows.totals.Rows - w.summary.Rows
+			r.report.addNotes(w.rows.notes())
+		}
+	}
+	return nil
 }
 
 // readDeltas passes the table's deltas (changed rows) to the row count and hash check, on the first call only.

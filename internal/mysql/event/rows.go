@@ -1,0 +1,38 @@
+package event
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+)
+
+// WithoutChecksum returns a copy of an event as binlog_checksum = NONE has it.
+func WithoutChecksum(raw []byte) []byte {
+	if raw = slices.Clone(raw); !HasChecksum(raw) {
+		return raw
+	}
+	end := len(raw) - crc32.Size
+	if Type(raw) == replication.FORMAT_DESCRIPTION_EVENT { // it always has one, and the byte before it speaks for the other events
+		raw[end-1] = byte(replication.BINLOG_CHECKSUM_ALG_OFF)
+		SetChecksum(raw)
+		return raw
+	}
+	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(end))
+	return raw[:end]
+}
+
+// NewRowsEvent builds an event without a checksum that writes or deletes whole rows of the table in tableMap (MySQL source documentation,
+// "Rows_event Binary Format"). It ends its statement, and foreign keys neither check nor cascade it.
+func NewRowsEvent(kind replication.EventType, tableMap []byte, columns uint64, images []byte) []byte {
+	const tableIDBytes, statementEnds, noForeignKeyChecks, noExtraData = 6, 1, 2, 2
+	raw := slices.Clone(tableMap[:replication.EventHeaderSize+tableIDBytes])
+	raw = binary.LittleEndian.AppendUint16(raw, statementEnds|noForeignKeyChecks)
+	raw = gomysql.AppendLengthEncodedInteger(binary.LittleEndian.AppendUint16(raw, noExtraData), columns)
+	raw = slices.Concat(raw, slices.Repeat([]byte{0xff}, int(columns+7)/8), images)
+	raw[typeAt] = byte(kind)
+	binary.LittleEndian.PutUint32(raw[sizeAt:], uint32(len(raw)))
+	return raw
+}

@@ -1,0 +1,18 @@
+package snapshot
+
+import (
+	"fmt"
+	"strings"
+)
+
+// unloggedSubject begins the Of of a note on rows that were changed without the binary log.
+const unloggedSubject = "rows of table "
+
+// UnloggedNote returns the note that a restore met rows of a table that were changed without the binary log. done says what it did.
+func UnloggedNote(id TableID, done string) Note {
+	return Note{Of: unloggedSubject + id.String(), Text: fmt.Sprintf("table %s was changed without the binary log, as with sql_log_bin = 0. "+
+		"%s. Other such changes to it may be missing", id, done)}
+}
+
+// Unlogged reports whether the note is an UnloggedNote.
+func (n Note) Unlogged() bool { return strings.HasPrefix(n.Of, unloggedSubject) }
