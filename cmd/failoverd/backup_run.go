@@ -179,6 +179,9 @@ func (c *cli) takeSnapshot(ctx context.Context, service *backup.Service) error {
 	}
 	if m.ID != "" && !m.Finished.IsZero() {
 		c.printNewSnapshot(backup.Summarize(m, c.now()))
+		if drift := m.DriftWarning(); drift != "" {
+			c.say("warning: ", drift)
+		}
 	}
 	return err
 }

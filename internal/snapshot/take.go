@@ -138,8 +138,8 @@ func takeOnce(ctx context.Context, r TakeRequest, warnings []string) (Manifest, 
 	if before != nil {
 		m.Drifted = before.driftedTables(m.Tables)
 	}
-	if len(m.Drifted) > 0 {
-		warnings = append(warnings, "rows were changed without the binary log, and were read again from the server: "+DescribeTables(m.Drifted))
+	if drift := m.DriftWarning(); drift != "" {
+		warnings = append(warnings, drift)
 	}
 	m.Totals.ReadBytes, m.Totals.StoredBytes = reading.progress.Bytes, reading.progress.Stored+deltas.stored
 	about = point.About()

@@ -16,3 +16,11 @@ func UnloggedNote(id TableID, done string) Note {
 
 // Unlogged reports whether the note is an UnloggedNote.
 func (n Note) Unlogged() bool { return strings.HasPrefix(n.Of, unloggedSubject) }
+
+// DriftWarning returns the warning that names the Drifted tables, or "" if there are none.
+func (m Manifest) DriftWarning() string {
+	if len(m.Drifted) == 0 {
+		return ""
+	}
+	return "rows were changed without the binary log, and were read again from the server: " + DescribeTables(m.Drifted)
+}
