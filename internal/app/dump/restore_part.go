@@ -28,11 +28,12 @@ type PartRestore struct {
 func (p PartRestore) Into(ctx context.Context, cfg mysql.Config, choice restore.Choice, o restore.Options) (restore.Result, error) {
 	// The server's lock keeps a second restore with this directory away.
 	dir := filepath.Join(cmp.Or(p.TempDir, os.TempDir()), "failoverd-restore-"+snapshot.Fingerprint(cfg.Addr))
-	return p.restore(ctx, cfg, dir, choice, o)
+	return p.restore(ctx, cfg, false, dir, choice, o)
 }
 
-// restore restores the selected tables into the server at cfg. dir is for the temporary server that replays the binary log.
-func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, choice restore.Choice, o restore.Options) (
+// restore restores the selected tables into the server at cfg. dir is for the temporary server that replays the binary log. isNew
+// is true for a server that was made for this restore, and so has no replicas.
+func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, isNew bool, dir string, choice restore.Choice, o restore.Options) (
 	result restore.Result, err error) {
 	schema, err := choice.Schema(ctx)
 	if err != nil {
@@ -41,7 +42,7 @@ func (p PartRestore) restore(ctx context.Context, cfg mysql.Config, dir string, 
 	if p.Part = p.Part.Folded(schema.Settings); p.Part.IsOwnCopy() {
 		return result, restore.ErrOwnCopy
 	}
-	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn}, p.Part)
+	target, finished, err := load.OpenLive(ctx, cfg, load.Options{Workers: o.Workers, Tell: p.Warn, Settle: isNew}, p.Part)
 	if err != nil {
 		return result, err
 	}
@@ -109,7 +110,7 @@ func (p PartRestore) loadNewServer(ctx context.Context, server *scratch.Server, 
 		temporary = filepath.Join(p.TempDir, "failoverd-restore-"+snapshot.Fingerprint(dir))
 	}
 	err = load.WithWriteAccess(ctx, server.Config(), func() (err error) {
-		result, err = p.restore(ctx, server.Config(), temporary, choice, o)
+		result, err = p.restore(ctx, server.Config(), true, temporary, choice, o)
 		return err
 	})
 	if o.Without.Accounts && (err == nil || errors.Is(err, restore.ErrIncomplete)) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/mysql"
@@ -19,18 +20,21 @@ import (
 )
 
 // Live is a restore.Target that restores selected tables or databases into a server in use. It writes like any client, so replicas and
-// backups get the rows, and it changes no setting. It loads the tables in temporary work databases, and Finish moves them into place at
-// once. The rows of an interrupted attempt are dropped.
+// backups get the rows, and it changes no setting. It loads work tables beside the real ones, and Finish moves them into place at
+// once. The rows of an interrupted attempt are dropped. live_replicas.go says how replicas with filters follow.
 type Live struct {
 	server  *Server
 	part    restore.Selection // the tables or databases to restore
 	release func()            // releases the lock that keeps other restores out
 	// began is when the restore started. It becomes part of the new names under which replaced tables are kept.
 	began time.Time
-	// work has each table of the job as it is defined in its temporary work database.
+	// work has each table of the job as its work table is defined.
 	work map[snapshot.TableID]snapshot.Table
-	// placing is true if the tables may have been renamed into place while later steps remain. The stored plan must then stay for the next
-	// attempt.
+	// loaded counts the bytes of the rows that each table was given.
+	loaded map[snapshot.TableID]*atomic.Int64
+	// created are the databases that were made for the work tables. A failed restore drops those that are empty.
+	created []string
+	// placing is true if tables in use may have been changed while later steps remain. The stored plan must then stay for the next attempt.
 	placing bool
 }
 
@@ -109,7 +113,7 @@ func checkMaster(ctx context.Context, cn *sql.Conn) error {
 	return nil
 }
 
-// Begin checks that the server is a compatible master, reports what the restore will change, and creates the temporary work databases. It
+// Begin checks that the server is a compatible master, reports what the restore will change, and creates the missing databases. It
 // returns an empty checkpoint, because a partial restore starts its rows afresh.
 func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
 	s := l.server
@@ -135,9 +139,13 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 			return err
 		}
 		l.notify(slices.Concat(job.Notes, p.Notes)...)
-		l.work = p.work
-		for i, d := range job.Schema.Databases {
-			if err := exec(ctx, cn, s.fitEncryption(createDatabaseAs(d, workDatabase(i+1)))); err != nil {
+		l.work, l.loaded = p.work, map[snapshot.TableID]*atomic.Int64{}
+		for id := range p.work {
+			l.loaded[id] = new(atomic.Int64)
+		}
+		for _, d := range p.databases {
+			l.created = append(l.created, d.Name)
+			if err := exec(ctx, cn, s.fitEncryption(d.Create)); err != nil {
 				return err
 			}
 		}
@@ -146,7 +154,7 @@ func (l *Live) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, 
 }
 
 // allowOlderServer allows a partial restore into an older MySQL series than the snapshot's, such as the master during a rolling upgrade. An
-// incompatible table fails in its temporary database, before anything is replaced.
+// incompatible table fails as a work table, before anything is replaced.
 func (l *Live) allowOlderServer(ctx context.Context, cn *sql.Conn) error {
 	s := l.server
 	version, err := one[string](ctx, cn, versionSQL)
@@ -165,31 +173,48 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	if err != nil {
 		return nil, err
 	}
+	if found.chain, err = l.server.readChainFacts(ctx, cn); err != nil {
+		return nil, err
+	}
+	found.loaded = map[snapshot.TableID]int64{}
+	for id, bytes := range l.loaded {
+		found.loaded[id] = bytes.Load()
+	}
 	return planPlacement(l.server.job, l.part, found, l.began)
 }
 
-// workDatabase names the temporary database into which the tables of the job's nth database are loaded. Number 0 holds the stored plan for
-// moving the tables into place.
-func workDatabase(n int) string { return fmt.Sprintf("%s%d", workPrefix, n) }
-
-// createDatabaseAs returns the statement that creates a database under another name.
+// createDatabaseAs returns the statement that creates a database under another name. A replica with filters may have kept the database.
 func createDatabaseAs(d snapshot.Database, name string) string {
-	return strings.Replace(d.Create, sqltext.Identifier(d.Name), sqltext.Identifier(name), 1)
+	return strings.Replace(d.Create, sqltext.Identifier(d.Name), "IF NOT EXISTS "+sqltext.Identifier(name), 1)
 }
 
-// Create creates an empty table in its temporary database, with all indexes: adding them to a full table would hold up every replica.
+// Create creates an empty work table, with all indexes: adding them to a full table would hold up every replica.
 func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
-	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
+	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
 }
 
-// Load inserts rows into the table's temporary copy, in many small transactions.
+// Load inserts rows into the work table, in many small transactions.
 func (l *Live) Load(ctx context.Context, t snapshot.Table, _ string, rows restore.Rows) error {
-	return l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], rows) })
+	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error {
+		return l.server.insertBatches(ctx, cn, "", l.work[t.ID()], l.counted(t, rows))
+	})
 }
 
-// Apply deletes and replaces rows in the table's temporary copy, in many small transactions.
+// counted returns rows that add their size to l.loaded when they are read.
+func (l *Live) counted(t snapshot.Table, rows restore.Rows) restore.Rows {
+	return func(yield func(row []byte) error) error {
+		var bytes int64
+		defer func() { l.loaded[t.ID()].Add(bytes) }()
+		return rows(func(row []byte) error {
+			bytes += int64(len(row))
+			return yield(row)
+		})
+	}
+}
+
+// Apply deletes and replaces rows in the work table, in many small transactions.
 func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, upserts restore.Rows) error {
-	return l.server.namedSession(ctx, func(cn *sql.Conn) error {
+	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error {
 		if deletes != nil {
 			if err := l.server.deleteBatches(ctx, cn, l.work[t.ID()], deletes); err != nil {
 				return err
@@ -198,11 +223,11 @@ func (l *Live) Apply(ctx context.Context, t snapshot.Table, _ string, deletes, u
 		if upserts == nil {
 			return nil
 		}
-		return l.server.insertBatches(ctx, cn, "REPLACE ", l.work[t.ID()], upserts)
+		return l.server.insertBatches(ctx, cn, "REPLACE ", l.work[t.ID()], l.counted(t, upserts))
 	})
 }
 
-// Count returns the number of rows in the table's temporary copy.
+// Count returns the number of rows in the work table.
 func (l *Live) Count(ctx context.Context, id snapshot.TableID) (int64, error) {
 	return l.server.Count(ctx, l.work[id].ID())
 }
@@ -224,9 +249,15 @@ func (l *Live) Finish(ctx context.Context) ([]snapshot.Note, error) {
 	return append(s.notes, s.zoneNotes()...), err
 }
 
-// prepare computes the histograms of the loaded temporary tables, and stores the plan for renaming those tables into place.
+// prepare computes the histograms of the loaded work tables, and stores the plan for renaming those tables into place.
 func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	for _, t := range l.server.job.Schema.Tables { // they follow the table when it is renamed
+		if len(t.Histograms) == 0 {
+			continue
+		}
+		if err := use(ctx, cn, l.work[t.ID()].Database); err != nil {
+			return nil, err
+		}
 		if err := l.server.createHistograms(ctx, cn, l.work[t.ID()]); err != nil {
 			return nil, err
 		}
@@ -239,34 +270,18 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	return p, l.savePlan(ctx, cn, p)
 }
 
-// cleanupTimeout bounds how long a partial restore's temporary databases may take to be dropped after a failure.
+// cleanupTimeout bounds how long a partial restore's work tables may take to be dropped after a failure.
 const cleanupTimeout = time.Minute
 
-// Close releases the lock against other restores, and drops the temporary databases of an unfinished restore.
+// Close releases the lock against other restores, and drops the work tables of an unfinished restore.
 func (l *Live) Close() (err error) {
 	defer l.release()
 	if l.work != nil && !l.placing {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
-		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return dropWorkDatabases(ctx, cn) }); err != nil {
-			err = fmt.Errorf("the databases %s… stay until the next restore of a table: %w", workPrefix, err)
+		if err = l.server.namedSession(ctx, func(cn *sql.Conn) error { return l.dropWork(ctx, cn) }); err != nil {
+			err = fmt.Errorf("the tables …_%sN stay until the next restore of a table: %w", workPrefix, err)
 		}
 	}
 	return errors.Join(err, l.server.Close())
-}
-
-// dropWorkDatabases drops the temporary databases of a restore. The database with the stored plan goes first, because a plan without its
-// temporary tables would look as if the tables had been renamed into place.
-func dropWorkDatabases(ctx context.Context, cn *sql.Conn) error {
-	names, err := conn.Column[string](ctx, cn, workDatabasesSQL)
-	if err != nil {
-		return err
-	}
-	slices.Sort(names)
-	for _, name := range names {
-		if err := execf(ctx, cn, dropSQL, "DATABASE", sqltext.Identifier(name)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

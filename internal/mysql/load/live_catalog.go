@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,6 +37,9 @@ type catalog struct {
 	grants map[string][]string
 	// distrustsFunctions is true if the server has a binary log and log_bin_trust_function_creators is off.
 	distrustsFunctions bool
+	chain              chainFacts
+	// loaded has the bytes that the work tables hold so far, by their names in the backup.
+	loaded map[snapshot.TableID]int64
 }
 
 // The kinds of names that are unique in a database, and not only in their table.
@@ -76,6 +80,7 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 	if c.isView, err = readTables(ctx, cn); err != nil {
 		return c, err
 	}
+	maps.DeleteFunc(c.isView, func(id snapshot.TableID, _ bool) bool { return isWorkTable(id.Name) })
 	var databases []string
 	for _, d := range job.Schema.Databases {
 		database := part.Destination(snapshot.TableID{Database: d.Name}).Database
@@ -83,6 +88,9 @@ func readCatalog(ctx context.Context, cn *sql.Conn, job restore.Job, part restor
 		for _, query := range []string{ownersSQL, triggerOwnersSQL} {
 			var kind, name, table string
 			if err := conn.EachRow(ctx, cn, query, []any{&kind, &name, &table}, func() {
+				if isWorkTable(table) {
+					return
+				}
 				id := snapshot.TableID{Database: database, Name: table}
 				c.owners[ownedAs(kind, database, name)], c.definitions[id] = nameOwner{id, name}, sqltext.Definition{}
 			}, database); err != nil {

@@ -95,6 +95,8 @@ type dottedName struct {
 	called, bracket bool
 	// member is true if the context proves that the first name is a database.
 	member bool
+	// column is true for the first two names of a.b.c. The second may then be an alias.
+	column bool
 }
 
 // dottedNames returns the names of the form a.b in a statement. For a.b.c it returns a.b.
@@ -110,8 +112,9 @@ func (c databaseCopy) dottedNames(tokens []sqltext.Token) (all []dottedName) {
 			id = id.Lower()
 		}
 		before, called, bracket := tokens[i-1], tokens[i-1].Is("CALL"), sqltext.Begins(tokens[i+3:], "(")
-		member := called || bracket || sqltext.Begins(tokens[i+3:], ".") || before.Is("JOIN", "INTO") || before.Is("FROM") && !fromValue
-		all = append(all, dottedName{id, tokens[i], called, bracket, member})
+		column := sqltext.Begins(tokens[i+3:], ".")
+		member := called || bracket || column || before.Is("JOIN", "INTO") || before.Is("FROM") && !fromValue
+		all = append(all, dottedName{id, tokens[i], called, bracket, member, column})
 	}
 	return all
 }
@@ -135,7 +138,7 @@ func (c databaseCopy) requalify(o snapshot.Object) string {
 
 // namesOriginal reports whether a dotted name may refer to a table or object of the original database.
 func (c databaseCopy) namesOriginal(d dottedName) bool {
-	return d.id.Database == c.from && c.members[strings.ToLower(d.id.Name)]
+	return d.id.Database == c.from && (d.column || c.members[strings.ToLower(d.id.Name)])
 }
 
 // isShadowedIn reports whether a statement may have a table or an alias that is named like the database.

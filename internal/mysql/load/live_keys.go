@@ -22,12 +22,19 @@ func foreignKeys(table snapshot.TableID, d sqltext.Definition) (keys []foreignKe
 	return keys
 }
 
+// String names the key in notes.
+func (k foreignKey) String() string { return "foreign key " + k.Name + " of " + k.Child.String() }
+
 // addSQL returns the ALTER TABLE that adds the key. With foreign_key_checks off, it changes only the definition.
 func (k foreignKey) addSQL() string { return fmt.Sprintf(alterSQL, quoteID(k.Child), k.addClause()) }
 
 func (k foreignKey) addClause() string {
+	parent := quoteID(k.Parent)
+	if k.Parent.Database == k.Child.Database {
+		parent = sqltext.Identifier(k.Parent.Name)
+	}
 	clause := fmt.Sprintf("ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)", sqltext.Identifier(k.Name),
-		sqltext.Identifiers(k.Columns, ", "), quoteID(k.Parent), sqltext.Identifiers(k.ParentColumns, ", "))
+		sqltext.Identifiers(k.Columns, ", "), parent, sqltext.Identifiers(k.ParentColumns, ", "))
 	if k.OnDelete != "" {
 		clause += " ON DELETE " + string(k.OnDelete)
 	}
@@ -83,6 +90,50 @@ func (k foreignKey) whyIncompatible(child, parent sqltext.Definition) string {
 		}
 	}
 	return fmt.Sprintf("%s has no index on %s", k.Parent, strings.Join(k.ParentColumns, ", "))
+}
+
+// isStandard reports whether the parent has a primary or unique key of exactly the referenced columns.
+func (k foreignKey) isStandard(parent sqltext.Definition) bool {
+	return slices.ContainsFunc(parent.Items, func(item string) bool {
+		return (strings.HasPrefix(item, "PRIMARY KEY ") || strings.HasPrefix(item, "UNIQUE KEY ")) &&
+			slices.EqualFunc(sqltext.IndexColumns(item), k.ParentColumns, strings.EqualFold)
+	})
+}
+
+// whyRestricted says why the server's settings forbid a key to a parent with this definition, or returns "".
+func (p *planner) whyRestricted(k foreignKey, parent sqltext.Definition) string {
+	if !p.live.chain.restrictsKeys || k.isStandard(parent) {
+		return ""
+	}
+	return fmt.Sprintf("%s has no unique key on %s. Set %s = OFF at this server and its replicas first", k.Parent,
+		strings.Join(k.ParentColumns, ", "), restrictKeys)
+}
+
+// wasBroken reports whether the two ends of a key did not fit each other at the restored point. MySQL lets that happen under
+// foreign_key_checks = 0, as when tables are converted to another character set one by one. k has the backup's names.
+func (p *planner) wasBroken(k foreignKey) bool {
+	child, hasChild := p.inBackup(k.Child)
+	parent, hasParent := p.inBackup(k.Parent)
+	return hasChild && hasParent && k.whyIncompatible(child, parent) != ""
+}
+
+// inBackup returns the definition that a table had at the restored point.
+func (p *planner) inBackup(id snapshot.TableID) (d sqltext.Definition, there bool) {
+	if d, there = p.restored[id]; there {
+		return d, true
+	}
+	at := slices.IndexFunc(p.job.Others, func(t snapshot.Table) bool { return t.ID() == id })
+	if at < 0 {
+		return d, false
+	}
+	d, err := sqltext.ParseDefinition(p.job.Others[at].Create)
+	return d, err == nil
+}
+
+// brokenKeyNote is the note on a key that is left out because its ends did not fit each other before the restore either.
+func brokenKeyNote(what, why, statement string) snapshot.Note {
+	return snapshot.Note{Of: what, SQL: strings.ToValidUTF8(statement, "?"),
+		Text: fmt.Sprintf("%s is left out, and did not fit before either: %s. Make both tables fit, then add it", what, why)}
 }
 
 // keyType is what must be alike at both ends of a foreign key: an integer's size and sign, or a string's character set and

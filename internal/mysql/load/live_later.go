@@ -95,9 +95,7 @@ func (p *planner) noteLostChanges(former, to snapshot.TableID) {
 		if m.kind == kindColumn {
 			p.noteColumnUsers(to, m.name)
 		} else if m.kind == kindCheck && !strings.HasPrefix(m.name, to.Name+"_chk_") { // its name must be free for the note's SQL
-			kept := p.keptAs[former]
-			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNoCheck,
-				SQL: fmt.Sprintf(alterSQL, quoteID(kept), m.dropClause())})
+			p.Before = append(p.Before, alterStep(former, m.dropClause(), errNoCheck))
 		}
 	}
 	restored := p.job.Schema.Tables[slices.IndexFunc(p.job.Schema.Tables, func(t snapshot.Table) bool { return t.ID() == to })]

@@ -10,6 +10,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv"
 )
 
 // snapshotAfter runs statements on an empty server, and takes a snapshot of it.
@@ -17,6 +18,11 @@ func snapshotAfter(t *testing.T, statements ...string) undoing {
 	t.Helper()
 	s, _ := servers(t)
 	do(t, s, statements...)
+	return snapshotOf(t, s)
+}
+
+func snapshotOf(t *testing.T, s *testenv.Server) undoing {
+	t.Helper()
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()

@@ -122,8 +122,10 @@ func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) er
 		return err
 	}
 	for _, grant := range p.Grants {
-		if err := exec(ctx, cn, grant); conn.ErrorNumber(err) != 0 {
-			s.addNote(snapshot.Note{Differs: true, Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
+		g, _ := sqltext.ParseGrant(grant)
+		if err := (step{In: g.Database, SQL: grant}).run(ctx, cn); conn.ErrorNumber(err) != 0 {
+			s.addNote(snapshot.Note{Differs: true,
+				Text: "a privilege on a replaced routine could not be granted again: " + err.Error(), SQL: grant})
 		} else if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
@@ -39,12 +40,12 @@ func (l *Live) savePlan(ctx context.Context, cn *sql.Conn, p *placement) error {
 	return exec(ctx, cn, addPlanSQL, string(text))
 }
 
-// finishInterrupted completes the stored plan of an earlier restore if its tables are in place, and drops whatever else that restore has
-// left. same is true if it completed a plan for the same selection of tables.
+// finishInterrupted completes the stored plan of an earlier restore if it has begun to change tables in use, and drops whatever else that
+// restore has left. same is true if it completed a plan for the same selection of tables.
 func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, err error) {
 	texts, err := conn.Column[string](ctx, cn, readPlanSQL)
 	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errUnknownDB || err == nil && len(texts) == 0 {
-		return false, dropWorkDatabases(ctx, cn)
+		return false, l.dropWork(ctx, cn)
 	} else if err != nil {
 		return false, err
 	}
@@ -56,10 +57,10 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 	if err != nil {
 		return false, err
 	}
-	if len(p.Moves) == 0 || hasKey(present, p.Moves[0].Work) {
-		return false, dropWorkDatabases(ctx, cn)
+	if len(p.Moves) == 0 || len(texts) == 1 && hasKey(present, p.Moves[0].Work) {
+		return false, l.dropWork(ctx, cn)
 	}
-	l.notify(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted after it had put %s in place: it is completed now",
+	l.notify(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted while it put %s in place: it is completed now",
 		p.Moves[0].To)})
 	err = l.applyPlan(ctx, cn, &p, true)
 	for _, n := range l.server.notes {
@@ -72,26 +73,23 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 	return reflect.DeepEqual(p.Part, l.part), err
 }
 
-// applyPlan renames the restored tables into place as p says, and drops the temporary databases. renamed says that an earlier attempt has
-// already run its RENAME TABLE.
-func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, renamed bool) error {
+// applyPlan renames the restored tables into place as p says, and drops the stored plan. begun says that an earlier attempt has
+// already changed tables in use.
+func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, begun bool) error {
 	s := l.server
-	l.placing = renamed
+	l.placing = begun
 	if err := exec(ctx, cn, shortLockWaitSQL); err != nil {
 		return err
 	}
-	if !renamed {
-		for _, statement := range p.Databases {
-			if err := exec(ctx, cn, s.fitEncryption(statement)); err != nil {
-				return err
-			}
-		}
-	}
 	if len(p.Moves) > 0 {
 		if err := l.retryOnLockWait(ctx, cn, p, func() error { return l.switchTables(ctx, cn, p) }); err != nil {
+			if l.placing {
+				return fmt.Errorf("%w. The tables are partly in place, and may lack keys and triggers until the command is repeated", err)
+			}
 			return err
 		}
 	}
+	l.created = nil
 	s.notes = append(s.notes, p.Notes...)
 	if err := l.retryOnLockWait(ctx, cn, &placement{}, func() error { return l.createObjects(ctx, cn, p) }); err != nil {
 		return err
@@ -99,7 +97,12 @@ func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, rename
 	if err := exec(ctx, cn, normalLockWaitSQL); err != nil {
 		return err
 	}
-	if err := dropWorkDatabases(ctx, cn); err != nil {
+	for _, m := range p.Moves { // a replica that ignores the table has filled its work table, and skipped the RENAME TABLE
+		if err := dropWorkTable(ctx, cn, m.Work); err != nil {
+			return err
+		}
+	}
+	if err := l.dropWork(ctx, cn); err != nil {
 		return err
 	}
 	l.placing = false
@@ -203,30 +206,67 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
 	defer cancel()
 	defer func() { err = errors.Join(err, exec(ctx, cn, unlockSQL)) }()
-	if !l.placing {
-		if err := l.rename(ctx, cn, p); err != nil {
-			return err
-		}
+	if err := l.rename(ctx, cn, p, present); err != nil {
+		return err
 	}
-	for _, step := range p.After {
-		if err := l.server.noteFailure(step.Of, step.SQL, step.run(ctx, cn)); err != nil {
-			return err
-		}
+	if err := l.runSteps(ctx, cn, p.After); err != nil {
+		return err
 	}
 	return l.server.createEach(ctx, cn, p.Triggers)
 }
 
+// runSteps runs the steps in order, and adds a note for each that the server refuses.
+func (l *Live) runSteps(ctx context.Context, cn *sql.Conn, steps []step) error {
+	for _, s := range steps {
+		err, statement := s.run(ctx, cn), s.SQL
+		if s.In != "" {
+			statement = fmt.Sprintf(useSQL+"; %s", sqltext.Identifier(s.In), s.SQL)
+		}
+		if n := conn.ErrorNumber(err); s.Broken && n != 0 && n != errLockWait && n != errDeadlock {
+			l.server.addNote(brokenKeyNote(s.Of, err.Error(), statement))
+		} else if err := l.server.noteFailure(s.Of, statement, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // run executes the statement, and ignores the error that means it has run before.
 func (s step) run(ctx context.Context, cn *sql.Conn) error {
-	if err := exec(ctx, cn, s.SQL); err != nil && conn.ErrorNumber(err) != s.Done {
+	if s.In != "" {
+		if err := use(ctx, cn, s.In); err != nil {
+			return err
+		}
+	}
+	if err := exec(ctx, cn, s.SQL); err != nil && (s.Done == 0 || conn.ErrorNumber(err) != s.Done) {
 		return err
 	}
 	return nil
 }
 
-// rename runs the RENAME TABLE that moves the tables into place. Each first takes over a higher AUTO_INCREMENT from the table that it
+// rename moves those work tables into place that are still present. Each has its own RENAME TABLE, because a replica may have only some.
+func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement, present map[snapshot.TableID]bool) error {
+	if hasKey(present, p.Moves[0].Work) { // afterwards these steps would meet the restored tables
+		if err := l.prepareRename(ctx, cn, p); err != nil {
+			return err
+		}
+	}
+	for _, m := range p.Moves {
+		if !hasKey(present, m.Work) {
+			continue
+		}
+		err := m.renameStep(present).run(ctx, cn)
+		l.placing = l.placing || conn.ErrorNumber(err) == 0 // without an answer it may have been done
+		if err != nil {
+			return fmt.Errorf("put %s in place: %w", m.To, err)
+		}
+	}
+	return nil
+}
+
+// prepareRename runs the steps before the first RENAME TABLE. Each work table takes over a higher AUTO_INCREMENT from the table that it
 // replaces, so that no ID is used twice.
-func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
+func (l *Live) prepareRename(ctx context.Context, cn *sql.Conn, p *placement) error {
 	for _, m := range p.Moves {
 		next, err := one[uint64](ctx, cn, counterSQL, m.Former.Database, m.Former.Name)
 		if err != nil {
@@ -235,19 +275,22 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement) error {
 		if own, err := one[uint64](ctx, cn, counterSQL, m.Work.Database, m.Work.Name); err != nil {
 			return err
 		} else if next > max(own, 1) {
-			if err := execf(ctx, cn, alterSQL, quoteID(m.Work), fmt.Sprintf(counterClause, next)); err != nil {
+			if err := alterStep(m.Work, fmt.Sprintf(counterClause, next), 0).run(ctx, cn); err != nil {
 				return err
 			}
 		}
 	}
-	for _, step := range p.Before {
-		if err := step.run(ctx, cn); err != nil {
-			return err
-		}
+	if len(p.Before) == 0 {
+		return nil
 	}
-	err := exec(ctx, cn, p.renameStatement())
-	l.placing = conn.ErrorNumber(err) == 0 // without an answer it may have been done
-	return err
+	// The session that holds LOCK TABLES cannot write to another table.
+	if err := l.server.withSession(ctx, func(other *sql.Conn) error {
+		return step{In: planDatabase, SQL: beginPlanSQL}.run(ctx, other)
+	}); err != nil {
+		return err
+	}
+	l.placing = true
+	return l.runSteps(ctx, cn, p.Before)
 }
 
 // noteOrphans adds notes on rows without a parent, which arise when only one of two related tables is restored. A failed check is only

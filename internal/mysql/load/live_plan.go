@@ -13,17 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
-// placement is the plan that moves a partial restore's loaded temporary (work) tables into place. One RENAME TABLE is its commit point:
-// before it the server is unchanged, and each later step can be repeated. The plan is stored on the server, so that the next restore can
-// complete it.
+// placement is the plan that moves a partial restore's loaded work tables into place. Its first change of a table in use is its commit
+// point, and each step can be repeated. The plan is stored on the server, so that the next restore can complete it.
 type placement struct {
-	Part      restore.Selection `json:"part"`
-	Databases []string          `json:"databases"` // CREATE statements for the missing databases
-	Moves     []tableMove       `json:"moves"`
+	Part  restore.Selection `json:"part"`
+	Moves []tableMove       `json:"moves"`
 	// Neighbours are the other tables that are locked during the move: parents, children, and tables that were renamed by hand.
 	Neighbours []snapshot.TableID `json:"neighbours"`
-	Before     []step             `json:"before"` // run before the RENAME TABLE
-	After      []step             `json:"after"`  // run after it
+	Before     []step             `json:"before"` // run before the first RENAME TABLE
+	After      []step             `json:"after"`  // run after the last
 	Triggers   []snapshot.Object  `json:"triggers"`
 	// Objects are views, routines and events. They are created after the tables are unlocked.
 	Objects []snapshot.Object `json:"objects"`
@@ -32,8 +30,9 @@ type placement struct {
 	// Notes tell the operator what is not restored or is lost. They are reported before the server is changed.
 	Notes []snapshot.Note `json:"notes"`
 
-	work map[snapshot.TableID]snapshot.Table // the work tables, by their names in the backup
-	keys []foreignKey                        // the keys between a restored table and another table
+	databases []snapshot.Database                 // the missing databases, under the names that they get
+	work      map[snapshot.TableID]snapshot.Table // the work tables, by their names in the backup
+	keys      []foreignKey                        // the keys between a restored table and another table
 }
 
 // tableMove renames a table from Work, its temporary name, to To. Kept is the new name of the table that is at To now, if there is one.
@@ -51,18 +50,24 @@ type step struct {
 	Of   string `json:"of"`
 	SQL  string `json:"sql"`
 	Done uint16 `json:"done,omitempty"`
+	// In is the default database of the statement. It is empty in a plan of release 0.4.0.
+	In string `json:"in,omitempty"`
+	// Broken is true if the statement makes a key that did not fit at the restored point, so that a refusal is no loss.
+	Broken bool `json:"broken,omitempty"`
 }
 
-// renameStatement returns the one RENAME TABLE that moves all tables into place.
-func (p *placement) renameStatement() string {
-	var away, in []string
-	for _, m := range p.Moves {
-		if m.Kept.Name != "" {
-			away = append(away, quoteID(m.To)+" TO "+quoteID(m.Kept))
-		}
-		in = append(in, quoteID(m.Work)+" TO "+quoteID(m.To))
+// alterStep returns the step that alters a table.
+func alterStep(id snapshot.TableID, clauses string, done uint16) step {
+	return step{Of: "table " + id.String(), In: id.Database, SQL: fmt.Sprintf(alterSQL, sqltext.Identifier(id.Name), clauses), Done: done}
+}
+
+// renameStep returns the one RENAME TABLE that moves the table into place. present are the server's tables.
+func (m tableMove) renameStep(present map[snapshot.TableID]bool) step {
+	names := sqltext.Identifiers([]string{m.Work.Name, m.To.Name}, " TO ")
+	if m.Kept.Name != "" && hasKey(present, m.To) {
+		names = sqltext.Identifiers([]string{m.To.Name, m.Kept.Name}, " TO ") + ", " + names
 	}
-	return fmt.Sprintf(renameSQL, strings.Join(append(away, in...), ", "))
+	return step{In: m.To.Database, SQL: fmt.Sprintf(renameSQL, names)}
 }
 
 // planner builds the plan that moves a partial restore's tables into a server in use.
@@ -77,6 +82,7 @@ type planner struct {
 	// successor maps an existing table to the restored table that replaces it, and keptAs maps it to its name afterwards.
 	successor, keptAs map[snapshot.TableID]snapshot.TableID
 	given             map[ownedName]bool // names that the plan uses
+	copied            int64              // the bytes of the tables that are copied while they are locked
 }
 
 // planPlacement plans how the job's tables are moved into a server in use, whose existing schema is in live. It fails if they cannot be
@@ -112,6 +118,7 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	}
 	p.planObjects()
 	p.noteRelatedTables()
+	p.noteReplicas()
 	return p.placement, nil
 }
 
@@ -159,22 +166,24 @@ func (p *planner) parseJob() (err error) {
 	return nil
 }
 
-// planMoves assigns each table its temporary database, and gives each existing table that is replaced a new name, which contains the time
+// planMoves assigns each table its work table, and gives each existing table that is replaced a new name, which contains the time
 // now.
 func (p *planner) planMoves(now time.Time) {
-	work := map[string]string{}
-	for i, d := range p.job.Schema.Databases {
-		work[d.Name] = workDatabase(i + 1)
+	for _, d := range p.job.Schema.Databases {
 		if to := p.Part.Destination(snapshot.TableID{Database: d.Name}).Database; !slices.Contains(p.live.databases, to) {
-			p.Databases = append(p.Databases, createDatabaseAs(d, to))
+			p.databases = append(p.databases, snapshot.Database{Name: to, Create: createDatabaseAs(d, to)})
 		}
 	}
 	taken := maps.Clone(p.live.isView)
+	for _, t := range p.job.Schema.Tables { // a backup that was taken during an undo has work tables too
+		taken[p.Part.Destination(t.ID())] = false
+	}
 	for _, t := range p.job.Schema.Tables {
 		to := p.Part.Destination(t.ID())
-		m := tableMove{Work: snapshot.TableID{Database: work[t.Database], Name: to.Name}, To: to}
+		m := tableMove{Work: freeWorkTable(to, taken), To: to}
+		taken[m.Work] = false
 		if _, there := p.live.isView[to]; there {
-			// The name leaves room for _ibfk_N, which the server appends for the keys that it has named.
+			// The name leaves room for _chk_N, which the server appends for the checks that it has named.
 			base := truncate(to.Name, 26) + "_replaced_" + now.UTC().Format("20060102_150405")
 			m.Kept = snapshot.TableID{Database: to.Database, Name: base}
 			for n := 2; hasKey(taken, m.Kept); n++ {
@@ -182,7 +191,8 @@ func (p *planner) planMoves(now time.Time) {
 			}
 			m.Former, taken[m.Kept], p.successor[to], p.keptAs[to] = to, false, to, m.Kept
 			p.note(fmt.Sprintf("the former %s is kept as %s, without its foreign keys and triggers. It has what was written after the "+
-				"restored point. Drop it when you no longer need that", to, m.Kept), "DROP TABLE "+quoteID(m.Kept))
+				"restored point. Drop it when you no longer need that", to, m.Kept),
+				fmt.Sprintf(useSQL+"; "+dropTableSQL, sqltext.Identifier(to.Database), sqltext.Identifier(m.Kept.Name)))
 		}
 		p.Moves = append(p.Moves, m)
 	}
@@ -264,13 +274,11 @@ func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
 }
 
 // detachReplaced plans to drop the foreign keys and triggers of the replaced tables. The keys would still restrict or cascade changes of
-// the parents, and the restored tables need the names.
+// the parents, and the restored tables need the names. They go while the tables have the names that replication filters know.
 func (p *planner) detachReplaced() {
 	for _, id := range sortedIDs(p.keptAs) {
-		kept := p.keptAs[id]
 		for _, k := range foreignKeys(id, p.live.definitions[id]) {
-			p.After = append(p.After, step{Of: "table " + kept.String(), Done: errNothingToDrop,
-				SQL: fmt.Sprintf(alterInPlace, quoteID(kept), "DROP FOREIGN KEY "+sqltext.Identifier(nameAfterRename(k.Name, "_ibfk_", id, kept)))})
+			p.Before = append(p.Before, alterStep(id, "DROP FOREIGN KEY "+sqltext.Identifier(k.Name)+inPlace, errNothingToDrop))
 			p.Neighbours = append(p.Neighbours, k.Parent)
 			k.Child = p.successor[id]
 			if parent, replaced := p.successor[k.Parent]; replaced {
@@ -295,8 +303,8 @@ func (p *planner) detachReplaced() {
 		if !replaced {
 			continue
 		}
-		p.After = append(p.After, step{Of: "trigger " + name.database + "." + o.name, Done: errNoTrigger,
-			SQL: "DROP TRIGGER " + sqltext.Identifier(name.database, o.name)})
+		p.Before = append(p.Before, step{Of: "trigger " + name.database + "." + o.name, Done: errNoTrigger,
+			In: name.database, SQL: "DROP TRIGGER " + sqltext.Identifier(o.name)})
 		now := snapshot.Object{Database: name.database, Name: o.name, Create: p.live.triggers[name]}
 		if _, err := tableOfTrigger(now); err == nil {
 			now = triggerAs(now, o.name, to)
@@ -325,30 +333,11 @@ func (p *planner) repointChildren() error {
 			continue
 		}
 		for _, k := range foreignKeys(child, p.live.definitions[child]) {
-			to, replaced := p.successor[k.Parent]
-			if replaced {
-				k.Parent = to
-			} else if p.Part.Renames() || !hasKey(p.restored, k.Parent) {
-				continue
-			}
-			if why := k.whyIncompatible(p.live.definitions[child], p.restored[k.Parent]); why != "" {
-				return fmt.Errorf("foreign key %s of %s would not fit the restored table, for %s: restore %s too, drop the key first, "+
-					"or restore the table under another name", k.Name, child, why, child)
-			}
-			if !replaced { // the parent was dropped, and the key finds it again by its name
-				p.keys, p.Neighbours = append(p.keys, k), append(p.Neighbours, child)
-				continue
-			}
-			// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
-			changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
-			for _, item := range p.live.definitions[child].Items {
-				if name := sqltext.KeyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
-					changes = append(changes, "RENAME INDEX "+name+" TO "+name)
+			if hasKey(p.successor, k.Parent) || !p.Part.Renames() && hasKey(p.restored, k.Parent) {
+				if err := p.repoint(k); err != nil {
+					return err
 				}
 			}
-			p.After = append(p.After, step{Of: "table " + child.String(), Done: errNothingToDrop,
-				SQL: fmt.Sprintf(alterInPlace, quoteID(child), strings.Join(changes, ", "))})
-			p.planAddForeignKey(k)
 		}
 	}
 	for _, k := range p.childKeysInBackup() {
@@ -359,11 +348,47 @@ func (p *planner) repointChildren() error {
 	return nil
 }
 
-// planAddForeignKey adds a step that creates foreign key k after the tables are restored.
-func (p *planner) planAddForeignKey(k foreignKey) {
-	p.After = append(p.After, step{Of: "foreign key " + k.Name + " of " + k.Child.String(), Done: errKeyNameTaken,
-		SQL: fmt.Sprintf(alterInPlace, quoteID(k.Child), k.addClause())})
-	p.Neighbours = append(p.Neighbours, k.Child, k.Parent)
+// repoint plans for one key of a child that stays. Its parent is replaced, or was dropped and comes back.
+func (p *planner) repoint(k foreignKey) error {
+	child := p.live.definitions[k.Child]
+	to, replaced := p.successor[k.Parent]
+	former, known := p.live.definitions[k.Parent]
+	broken := known && k.whyIncompatible(child, former) != ""
+	if replaced {
+		k.Parent = to
+	}
+	// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
+	changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
+	for _, item := range child.Items {
+		if name := sqltext.KeyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
+			changes = append(changes, "RENAME INDEX "+name+" TO "+name)
+		}
+	}
+	drop := alterStep(k.Child, strings.Join(changes, ", ")+inPlace, errNothingToDrop)
+	p.Neighbours = append(p.Neighbours, k.Child)
+	switch why, restricted := k.whyIncompatible(child, p.restored[k.Parent]), p.whyRestricted(k, p.restored[k.Parent]); {
+	case why != "" && (broken || !replaced && p.wasBroken(k)):
+		p.Before, p.Notes = append(p.Before, drop), append(p.Notes, brokenKeyNote(k.String(), why, k.addSQL()))
+	case why != "":
+		return fmt.Errorf("%s would not fit the restored table, for %s: restore %s too, drop the key first, "+
+			"or restore the table under another name", k, why, k.Child)
+	case restricted != "":
+		p.Before = append(p.Before, drop)
+		p.noteSkipped(k.String(), restricted, k.addSQL())
+	case replaced:
+		p.After = append(p.After, drop)
+		p.planAddForeignKey(k, false)
+	default: // the key finds its parent again by the name
+		p.keys = append(p.keys, k)
+	}
+	return nil
+}
+
+// planAddForeignKey adds a step that creates foreign key k after the tables are restored. broken is for step.Broken.
+func (p *planner) planAddForeignKey(k foreignKey, broken bool) {
+	add := alterStep(k.Child, k.addClause()+inPlace, errKeyNameTaken)
+	add.Of, add.Broken = k.String(), broken
+	p.After, p.Neighbours = append(p.After, add), append(p.Neighbours, k.Child, k.Parent)
 	if !p.Part.Renames() && hasKey(p.restored, k.Child) != hasKey(p.restored, k.Parent) {
 		p.keys = append(p.keys, k)
 	}
@@ -386,32 +411,15 @@ func (p *planner) freeName(kind string, table snapshot.TableID, name string) str
 	return free
 }
 
-// planWorkTable defines a table in its temporary database, and gives its CHECK constraints names that are free in the destination database.
-// A check cannot be added or renamed later without copying the table, so a replaced table loses a check whose name is needed.
-func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
-	id, d := t.ID(), p.restored[t.ID()].Without(sqltext.IsForeignKey)
-	d.Head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
-	for i, item := range d.Items {
-		name, rest := sqltext.CutCheck(item)
-		if name == "" {
-			continue
-		}
-		name = p.freeName(kindCheck, m.To, truncate(nameAfterRename(name, "_chk_", id, m.To), 64))
-		d.Items[i] = "CONSTRAINT " + sqltext.Identifier(name) + " " + rest
-		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
-			nameAfterRename(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
-			p.Before = append(p.Before, step{Of: "table " + o.table.String(), Done: errNoCheck,
-				SQL: fmt.Sprintf(alterSQL, quoteID(o.table), "DROP CHECK "+sqltext.Identifier(o.name))})
-		}
-	}
-	t.Database, t.Name, t.Create = m.Work.Database, m.Work.Name, d.String()
-	p.work[id] = t
-}
-
 // planForeignKeys plans a restored table's own foreign keys. A copy under another name gets no keys to tables in use: they would block
 // deletes there, or cascade into the copy.
 func (p *planner) planForeignKeys(id snapshot.TableID) {
 	for _, k := range foreignKeys(id, p.restored[id]) {
+		broken := p.wasBroken(k)
+		parent, known := p.restored[k.Parent]
+		if !known {
+			parent, known = p.live.definitions[k.Parent]
+		}
 		k.Child = p.Part.Destination(id)
 		k.Name = p.freeName(kindForeignKey, k.Child, truncate(nameAfterRename(k.Name, "_ibfk_", id, k.Child), 64))
 		switch {
@@ -423,13 +431,20 @@ func (p *planner) planForeignKeys(id snapshot.TableID) {
 		case !hasKey(p.live.isView, k.Parent):
 			p.note(fmt.Sprintf("%s refers to %s, which this server does not have: it takes no rows that refer to it until that table is "+
 				"restored too", k.Child, k.Parent), "")
-		case hasKey(p.live.definitions, k.Parent):
-			if why := k.whyIncompatible(p.restored[id], p.live.definitions[k.Parent]); why != "" {
-				p.noteSkipped("foreign key "+k.Name+" of "+k.Child.String(), why, k.addSQL())
+		case known:
+			if why := k.whyIncompatible(p.restored[id], parent); why != "" && broken {
+				p.Notes = append(p.Notes, brokenKeyNote(k.String(), why, k.addSQL()))
+				continue
+			} else if why != "" {
+				p.noteSkipped(k.String(), why, k.addSQL())
 				continue
 			}
 		}
-		p.planAddForeignKey(k)
+		if why := p.whyRestricted(k, parent); known && why != "" && !broken {
+			p.noteSkipped(k.String(), why, k.addSQL())
+			continue
+		}
+		p.planAddForeignKey(k, broken)
 	}
 }
 

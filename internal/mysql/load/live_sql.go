@@ -2,7 +2,8 @@ package load
 
 // This file has the statements that only a restore into a server in use sends. All run since 8.0.19.
 
-// workPrefix begins the names of the databases in which tables are filled before they are put in place.
+// workPrefix is in the names of the work tables, and begins that of the database with the stored plan. Release 0.4.0 filled its tables in
+// further such databases.
 const workPrefix = "failoverd_undo_"
 
 // Queries that read the state of a server in use.
@@ -14,6 +15,11 @@ const (
  JOIN performance_schema.replication_applier_status a USING (CHANNEL_NAME)
  WHERE c.HOST <> '' AND (@@GLOBAL.read_only OR r.SERVICE_STATE <> 'OFF' OR a.SERVICE_STATE <> 'OFF')`
 	workDatabasesSQL = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME REGEXP '^` + workPrefix + `[0-9]+$'`
+	// contentsSQL counts what a database holds.
+	contentsSQL = `SELECT COUNT(*) FROM (SELECT TABLE_SCHEMA AS db FROM information_schema.TABLES
+ UNION ALL SELECT ROUTINE_SCHEMA FROM information_schema.ROUTINES
+ UNION ALL SELECT EVENT_SCHEMA FROM information_schema.EVENTS) o WHERE db = ?`
+	sessionValuesSQL = `SELECT LOWER(VARIABLE_NAME), COALESCE(VARIABLE_VALUE, '') FROM performance_schema.session_variables`
 	allDatabasesSQL  = `SELECT SCHEMA_NAME FROM information_schema.SCHEMATA`
 	allTablesSQL     = `SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE = 'VIEW' FROM information_schema.TABLES`
 	// ownersSQL lists the foreign keys and checks of a database, with their tables. Their names are unique in the database.
@@ -49,14 +55,18 @@ var bodiesSQL = []string{
 
 // Statements for the placement plan, which is stored on the server (and so on its replicas) while it is carried out.
 const (
-	planTable   = workPrefix + "0.plan"
-	readPlanSQL = `SELECT plan FROM ` + planTable
-	addPlanSQL  = `INSERT INTO ` + planTable + ` VALUES (1, ?)`
+	planDatabase = workPrefix + "0"
+	planTable    = planDatabase + ".plan"
+	readPlanSQL  = `SELECT plan FROM ` + planTable + ` ORDER BY id`
+	// beginPlanSQL adds a second row, which says that a table in use may have been changed.
+	beginPlanSQL = `REPLACE INTO ` + planTable + ` VALUES (2, '')`
+	addPlanSQL   = `INSERT INTO ` + planTable + ` VALUES (1, ?)`
 )
 
 // makePlanSQL creates the table that stores the placement plan.
 var makePlanSQL = []string{
-	`CREATE DATABASE ` + workPrefix + `0`,
+	`CREATE DATABASE ` + planDatabase,
+	`USE ` + planDatabase,
 	`CREATE TABLE ` + planTable + ` (id INT NOT NULL PRIMARY KEY, plan LONGTEXT CHARACTER SET utf8mb4 NOT NULL) ENGINE = InnoDB`,
 }
 
@@ -72,11 +82,14 @@ const (
 	lockTablesSQL     = "LOCK TABLES %s WRITE"
 	unlockSQL         = "UNLOCK TABLES"
 	renameSQL         = "RENAME TABLE %s"
-	alterInPlace      = "ALTER TABLE %s %s, ALGORITHM = INPLACE"
+	inPlace           = ", ALGORITHM = INPLACE"
 )
 
 // The MySQL error numbers that a restore into a server in use handles.
 const (
+	errBadOption     = 1031
+	errTableFull     = 1114
+	errRowTooLarge   = 1118
 	errNothingToDrop = 1091
 	errLockWait      = 1205
 	errDeadlock      = 1213

@@ -111,6 +111,7 @@ func (u undoing) assertWhole(t *testing.T, nextID string) {
 	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT INTO a.orders (total) VALUES (-1)"), "'sane'")
 	assert.ErrorContains(t, u.Exec(t.Context(), "INSERT /*+ SET_VAR(foreign_key_checks = ON) */ INTO a.item VALUES (3, 99)"), "1452")
 	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+	assert.Empty(t, words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
 }
 
 func TestLiveRestoreReplacesDamagedTableOnRequest(t *testing.T) {
@@ -211,6 +212,7 @@ func TestLiveRestoreAwaitsLongTransactionWithoutBlockingClients(t *testing.T) {
 	require.ErrorIs(t, <-ended, context.Canceled)
 	assert.Equal(t, []string{"70"}, words(t, u.Server, "SELECT sum FROM a.totals"))
 	assert.Empty(t, words(t, u.Server, "SHOW DATABASES LIKE 'failoverd%'"))
+	assert.Empty(t, words(t, u.Server, "SHOW TABLES FROM a LIKE '%undo%'"))
 }
 
 // killedLive stops as a killed program does: after so many steps that follow the rename, or with a negative number before it.

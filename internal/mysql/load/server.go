@@ -114,12 +114,12 @@ func (s *Server) connect(ctx context.Context) error {
 	}
 	settings := conn.SessionSettings()
 	for _, name := range known {
-		if value, set := sessionSettings[name]; set && !(s.job.Single && (name == "sql_log_bin" || name == "unique_checks")) {
+		if value, set := sessionSettings[name]; set && s.maySet(name) {
 			settings[name] = value
 		}
 	}
 	for _, v := range variables.During(variables.Session, s.job.Schema.Settings) {
-		if slices.Contains(known, v.Name) {
+		if slices.Contains(known, v.Name) && s.maySet(v.Name) {
 			settings[v.Name] = v.SQL()
 		}
 	}
