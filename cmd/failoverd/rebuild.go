@@ -138,11 +138,11 @@ func (c *cli) restoreAndRejoin(ctx context.Context, product string, to api.CopyI
 	if err := c.confirmUnless(ctx, o.yes, question); err != nil {
 		return err
 	}
-	id, err := c.restoreChainServer(ctx, product, r)
+	done, err := c.restoreChainServer(ctx, product, r)
 	if err != nil {
 		return err
 	}
-	return c.rejoin(ctx, product, to, id, o)
+	return c.rejoin(ctx, product, to, done, o)
 }
 
 // printRestorePlan prints what would be restored into the server that to names.
@@ -162,14 +162,15 @@ func (c *cli) printRestorePlan(ctx context.Context, product string, to api.CopyI
 	return nil
 }
 
-// rejoin tells the watchers that the snapshot id was restored into the server that to names, and waits for them to bring the server back
+// rejoin tells the watchers that a snapshot was restored into the server that to names, and waits for them to bring the server back
 // into service. If they refuse, it stays out of rotation.
-func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, id string, o planFlags) error {
+func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, done restoreOutput, o planFlags) error {
 	client, err := c.client()
 	if err != nil {
 		return err
 	}
-	reply, err := c.reportRestored(ctx, client, product, api.RebuildRequest{Server: to.Server, Restored: id, Was: to.UUID, Reason: o.reason})
+	reply, err := c.reportRestored(ctx, client, product, api.RebuildRequest{Server: to.Server, Restored: done.Snapshot, Was: to.UUID,
+		Doubt: done.Report.Doubt(), Reason: o.reason})
 	if err != nil {
 		failed := toExitError(ctx, err)
 		return &exitError{code: exitUnknown, message: fmt.Sprintf("%s is restored, and stays out of rotation: %s", to.Server, failed.message),
@@ -199,13 +200,13 @@ func (c *cli) reportRestored(ctx context.Context, client *api.Client, product st
 
 // restoreChainServer restores a backup into a server that the watchers manage, and returns the snapshot's ID. The hints in its errors are
 // written for such a server.
-func (c *cli) restoreChainServer(ctx context.Context, product string, r restoreFlags) (id string, err error) {
+func (c *cli) restoreChainServer(ctx context.Context, product string, r restoreFlags) (restoreOutput, error) {
 	done, err := c.restoreBackup(ctx, product, r)
 	said, ok := errors.AsType[*exitError](err)
 	// it was the plan that failed, not the replay
 	if ok && said.code == exitRefused && errors.Is(err, binlog.ErrHistory) && done.Snapshot != "" {
-		return "", &exitError{code: exitRefused, message: err.Error(), cause: err,
+		return done, &exitError{code: exitRefused, message: err.Error(), cause: err,
 			hint: fmt.Sprintf("nothing was started. --snapshot %s restores what was there then, and nothing after it", done.Snapshot)}
 	}
-	return done.Snapshot, err
+	return done, err
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
@@ -86,6 +87,11 @@ func (c *cli) restoreBackup(ctx context.Context, product string, r restoreFlags)
 	if err != nil {
 		return done, err
 	}
+	if r.part.Empty() { // an earlier attempt may have replaced the account
+		asking, cancel := context.WithTimeout(ctx, time.Second)
+		server = load.WorkingLogin(asking, server)
+		cancel()
+	}
 	const hint = "the restore has stopped: run the same command again once the server answers"
 	err = c.abortIfFrozen(ctx, server, hint, func(ctx context.Context) (err error) {
 		done, err = c.chooseAndRestore(ctx, product, r)
@@ -134,7 +140,8 @@ func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFla
 	case err == nil && done.Report.Differs() && !r.member:
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed,
-			message: "the server is restored, but it differs from the backup", hint: "the notes say what differs"})
+			message: "the server is restored, but it differs from the backup", hint: "the notes say what differs, with the SQL for what is missing. " +
+				"Everything else is right"})
 	case errors.Is(err, restore.ErrIncomplete):
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed, message: err.Error(),

@@ -65,14 +65,17 @@ func failedCheckError(err error, product string, choice restore.Choice, r restor
 		if differs.Physical {
 			e.hint += ". --new with --method physical restores them"
 		} else if !differs.Damaged {
-			e.hint += fmt.Sprintf(". To have them, %srepeat it with %s", first, from(differs.Newer))
+			e.hint += ". To have them, repeat it with " + from(differs.Newer)
 		}
 	case isStopped && stopped.Repairable && !r.member:
 		e.hint = fmt.Sprintf("the table was changed without the binary log, as with sql_log_bin = 0. To go on with its rows as the log has them, "+
 			"repeat the command with %s%s. With --before %s instead, it finishes without that transaction and all later ones",
 			from(choice.Manifest.ID), alone, stopped.GTID)
-	case errors.Is(err, restore.ErrResumed), errors.Is(err, restore.ErrWrongPoint) && first != "":
+	case errors.Is(err, restore.ErrResumed):
 		e.hint = first + "give the same command again"
+	case errors.Is(err, restore.ErrWrongPoint) && first != "":
+		e.hint = "the data stays. All tables are right that the named transactions do not change: \"failoverd backup log\" lists those of " +
+			"the backup"
 	case inReplay || !snapshot.IsDamage(err):
 		return nil
 	case choice.Earlier == "":

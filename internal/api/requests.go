@@ -74,6 +74,8 @@ type RebuildRequest struct {
 	// UUID before the restore.
 	Restored string `json:"restored,omitempty"`
 	Was      string `json:"was,omitempty"`
+	// Doubt says why the restored server's rows may differ from those of the others. The server is then doubted.
+	Doubt string `json:"doubt,omitempty"`
 	// AcceptDataLoss allows the rebuild even if it loses data. The plan's Loss describes that data.
 	AcceptDataLoss bool   `json:"acceptDataLoss,omitempty"`
 	Reason         string `json:"reason,omitempty"`

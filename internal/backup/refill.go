@@ -15,6 +15,8 @@ type RestoreResult struct {
 	Snapshot string
 	// What describes what was restored, for the history.
 	What string
+	// Doubt says why the server's rows may differ from those of the others, or is empty.
+	Doubt string
 }
 
 // restoreState is the state of the automatic restore that the leader asked for.
@@ -81,7 +83,7 @@ func (s *Service) runRestore(ctx context.Context, order wire.Refill) {
 		r.cancel, r.status = nil, wire.Refilling{Server: order.Server, UUID: order.UUID}
 		switch {
 		case err == nil:
-			r.status.Restored, r.failures = done.Snapshot, 0
+			r.status.Restored, r.status.Doubt, r.failures = done.Snapshot, done.Doubt, 0
 		case !interrupted:
 			first = r.failures == 0
 			r.failures++

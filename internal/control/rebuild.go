@@ -23,7 +23,8 @@ func (s *Service) Rebuild(ctx context.Context, by Caller, product string, ask ap
 	if ask.Restored != "" {
 		return s.runRequest(ctx, by, product,
 			planRequest{epoch: ask.Epoch, dryRun: ask.DryRun, plan: func(live topology.Case) (*promote.Plan, error) {
-				return promote.ForRestored(live, ask.Server, ask.Restored, ask.Was, by.Actor, by.reason(ask.Reason))
+				return promote.ForRestored(live, ask.Server, promote.Restored{Snapshot: ask.Restored, Doubt: ask.Doubt}, ask.Was, by.Actor,
+					by.reason(ask.Reason))
 			}})
 	}
 	p, err := s.Product(product)

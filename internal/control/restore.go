@@ -101,7 +101,8 @@ func (d *DumpServices) Backups(product string, now time.Time) topology.Backups {
 	r, ready := d.restoreOf(product, now)
 	return topology.Backups{Ready: ready, Taking: d.serverInBackup(product, now),
 		MayHaveOrder: now.Sub(r.requestedAt) < topology.RestoreRequestTTL.Std(),
-		Server:       r.progress.Server, UUID: r.progress.UUID, Running: r.progress.Phase != "", Restored: r.progress.Restored}
+		Server:       r.progress.Server, UUID: r.progress.UUID, Running: r.progress.Phase != "", Restored: r.progress.Restored,
+		Doubt: r.progress.Doubt}
 }
 
 // RestoreStatus describes the progress of an automatic restore, or why there is none. It returns nil if no server needs one.

@@ -144,20 +144,23 @@ func TestRejoinAfterARestoreIsPlannedOnlyForEligibleServers(t *testing.T) {
 		return out
 	}
 	const was = "11111111-0000-0000-0000-000000000000"
-	plan, err := ForRestored(change(func(*topology.Facts) {}), "d", "S", was, "ann", "all gone")
+	plan, err := ForRestored(change(func(*topology.Facts) {}), "d", Restored{Snapshot: "S"}, was, "ann", "all gone")
 	require.NoError(t, err)
 	assert.Equal(t, []Step{{Goal: Standing, Server: "d", Standing: topology.Out, Why: "was restored from snapshot S"}}, plan.Steps,
 		"it then comes back by proof")
+	plan, err = ForRestored(change(func(*topology.Facts) {}), "d", Restored{Snapshot: "S", Doubt: "it lacks a trigger"}, was, "ann", "")
+	require.NoError(t, err)
+	assert.Contains(t, plan.Steps[0].Doubt.Why, "it lacks a trigger")
 	for says, how := range map[string]func(*topology.Facts){
 		"still has the UUID":     func(f *topology.Facts) { f.UUID = was },
 		"is writable":            func(f *topology.Facts) { f.ReadOnly, f.SuperReadOnly = false, false },
 		"holds no transaction":   func(f *topology.Facts) { f.Executed = topology.GTIDSet{} },
 		"replicates from b:3306": func(f *topology.Facts) { f.Link = &topology.Link{SourceAddr: "b:3306"} },
 	} {
-		_, err := ForRestored(change(how), "d", "S", was, "ann", "")
+		_, err := ForRestored(change(how), "d", Restored{Snapshot: "S"}, was, "ann", "")
 		assert.ErrorContains(t, err, says)
 	}
-	_, err = ForRestored(cases(t)["healthy/all-well"], "d", "S", was, "ann", "")
+	_, err = ForRestored(cases(t)["healthy/all-well"], "d", Restored{Snapshot: "S"}, was, "ann", "")
 	assert.ErrorContains(t, err, "only what is quarantined or in maintenance")
 }
 

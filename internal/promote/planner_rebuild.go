@@ -155,10 +155,10 @@ func planBurn(p *topology.Assessment, name string) Plan {
 	return Plan{Kind: Mend, Steps: []Step{{Goal: NotHeldElsewhere, Server: name}, {Goal: Burned, Server: p.Chain.Master(), Source: name}}}
 }
 
-// ForRestored plans the return of a server that an operator set up again from the backup named snapshot. was is the server's UUID before
+// ForRestored plans the return of a server that an operator set up again from a backup. was is the server's UUID before
 // the restore, if known. The server was out of rotation because of its old data. It rejoins after its GTIDs were checked, or is quarantined
 // for its present data.
-func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*Plan, error) {
+func ForRestored(c topology.Case, name string, restored Restored, was, actor, reason string) (*Plan, error) {
 	p, chain := c.Digest(), c.Chain
 	server, known := chain.Server(name)
 	facts, _ := p.Facts(name)
@@ -182,5 +182,5 @@ func ForRestored(c topology.Case, name, snapshot, was, actor, reason string) (*P
 	}
 	return &Plan{Kind: Maintain, Product: chain.Product, Epoch: chain.Epoch, Rule: topology.RuleOperator, Why: reason, Actor: actor,
 		Purpose: TakesInRestored, Target: name, Commit: 1,
-		Steps: []Step{{Goal: Standing, Server: name, Standing: topology.Out, Why: "was restored from snapshot " + snapshot}}}, nil
+		Steps: []Step{takeInRestored(name, restored)}}, nil
 }

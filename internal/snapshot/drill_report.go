@@ -61,6 +61,10 @@ type Note struct {
 	SQL string `json:"sql,omitempty"`
 	// Of is the kind and name of the object that the note is about, such as a table or an account.
 	Of string `json:"of,omitempty"`
+	// Key names the foreign key of that table which could not be made.
+	Key string `json:"key,omitempty"`
+	// Doubt is true if the server's rows differ from the source's, or may come to as it replicates: it lacks a key or a trigger.
+	Doubt bool `json:"doubt,omitempty"`
 }
 
 func (n Note) String() string { return n.Text }

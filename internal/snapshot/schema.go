@@ -27,6 +27,19 @@ type Schema struct {
 	// Prepared lists the XA transactions that were prepared and not ended. The snapshot has their GTIDs but not their rows, so a binary log
 	// replay on it cannot commit them.
 	Prepared []string `json:"prepared,omitempty"`
+	// Unread lists the views, stored programs and accounts that the server has and would not show.
+	Unread []Unread `json:"unread,omitempty"`
+	// Examined is true if each Defect is recorded. Releases up to 0.4.0 recorded none.
+	Examined bool `json:"examined,omitempty"`
+}
+
+// Defect says why a view, stored program, foreign key or grant did not work at the source. It is empty for one that did.
+type Defect string
+
+// Unread is an object whose definition the server would not show. Create is as much of it as is known, and often empty.
+type Unread struct {
+	Object
+	Why string `json:"why"`
 }
 
 // Part is an object of a server other than a database or an account: a plugin, a component, a loadable function, a
@@ -64,6 +77,8 @@ type Table struct {
 	Histograms []Histogram `json:"histograms,omitempty"`
 	// Members has the values of each ENUM or SET column that Create may not show exactly. Snapshots up to 0.3.0 have none.
 	Members []Members `json:"members,omitempty"`
+	// BrokenKeys has the defects of its foreign keys, by name.
+	BrokenKeys map[string]Defect `json:"brokenKeys,omitempty"`
 }
 
 // Histogram records the ANALYZE TABLE options of a column's histogram. A restore computes the histogram again.
@@ -147,7 +162,16 @@ type Object struct {
 	AtMaster string `json:"atMaster,omitempty"`
 	// Proof is a hash (Fingerprint) of Create as the server sent it. It is empty in older snapshots, and for events, whose status a restore
 	// changes.
-	Proof string `json:"proof,omitempty"`
+	Proof  string `json:"proof,omitempty"`
+	Defect Defect `json:"defect,omitempty"`
+}
+
+// Subject returns the object's kind and qualified name, such as "view shop.v", as notes name it.
+func (o Object) Subject() string {
+	if o.Database == "" { // an account
+		return o.Kind + " " + o.Name
+	}
+	return o.Kind + " " + o.Database + "." + o.Name
 }
 
 // The statuses of a scheduled event on the master, which a snapshot of a replica records separately.
@@ -180,4 +204,9 @@ type Account struct {
 	// SecondPassword is the hash, in hexadecimal, of the password that ALTER USER … RETAIN CURRENT PASSWORD keeps. It is a secret, and is not
 	// in Create.
 	SecondPassword string `json:"secondPassword,omitempty"`
+	// BrokenGrants has the defects of its Grants, by statement.
+	BrokenGrants map[string]Defect `json:"brokenGrants,omitempty"`
 }
+
+// RestoreUser is the temporary account under which a restore works. No snapshot holds it.
+const RestoreUser = "failoverd_loader"

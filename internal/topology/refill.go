@@ -67,6 +67,8 @@ type Backups struct {
 	UUID     string `json:"uuid,omitempty"`
 	Running  bool   `json:"running,omitempty"`
 	Restored string `json:"restored,omitempty"`
+	// Doubt says why the restored server's rows may differ from those of the others, or is empty.
+	Doubt string `json:"doubt,omitempty"`
 }
 
 const (

@@ -28,7 +28,7 @@ type past struct {
 // inherit gives db1 the shop and the traits of an inherited site.
 func (t *trial) inherit() {
 	first, choice := t.db(1), os.Getenv(inherited.Variable)
-	bed := inherited.Bed{Version: t.sql(first, "SELECT VERSION()"), Hosts: true, Backups: true}
+	bed := inherited.Bed{Version: t.sql(first, "SELECT VERSION()"), Hosts: true}
 	traits, err := inherited.Pick(cmp.Or(choice, "all"), bed)
 	if err == nil && choice == "" { // thousands of tables cost minutes, and a MyISAM table needs a cure
 		names := append(traits.Without("thousands-of-tables", "engines-disabled").Names(), "myisam-table")

@@ -19,8 +19,6 @@ type Bed struct {
 	Version string
 	// Hosts says that it enrolls Debian hosts, and Adopts that it runs the cures of doctor in a chain.
 	Hosts, Adopts bool
-	// Backups says that it takes backups.
-	Backups bool
 }
 
 // Site is some traits that fit together, in the order of the table.

@@ -23,7 +23,6 @@ func pick(t *testing.T, choice string, bed Bed) Site {
 func TestTableNamesEachTraitOnce(t *testing.T) {
 	names := Site(Traits).Names()
 	assert.Len(t, slices.Compact(slices.Sorted(slices.Values(names))), len(names))
-	assert.Subset(t, names, notYetForBackups)
 	assert.Len(t, probe, 30)
 	for _, trait := range Traits {
 		assert.False(t, trait.Initialize && trait.OnlyFirst, "%s: all servers of a chain have one template", trait.Name)

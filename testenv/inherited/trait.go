@@ -92,8 +92,6 @@ func (t Trait) fits(bed Bed) bool {
 	switch {
 	case len(t.Series) > 0 && !slices.ContainsFunc(t.Series, func(series string) bool { return strings.HasPrefix(bed.Version, series+".") }):
 		return false
-	case bed.Backups && slices.Contains(notYetForBackups, t.Name):
-		return false
 	case bed.Hosts:
 		return !needsChain
 	case bed.Adopts:

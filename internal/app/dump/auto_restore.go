@@ -38,7 +38,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 		return backup.RestoreResult{}, err
 	}
 	workers := s.cfg.Restore.Workers
-	result, err := choice.Restore(ctx, NewRestoreTarget(server, load.Options{Workers: workers, UUID: request.UUID, Passing: true}),
+	result, err := RestoreInto(ctx, server, load.Options{Workers: workers, UUID: request.UUID, Passing: true}, choice,
 		restore.Options{Workers: workers, Progress: func(p restore.Progress) { progress(p.Phase, p.Bytes, p.Total) }})
 	if err != nil {
 		return backup.RestoreResult{}, err
@@ -53,7 +53,7 @@ func (s *Setup) autoRestore(ctx context.Context, repository *snapshot.Repository
 	if around := choice.SkippedDamage(); around != "" {
 		what += "; " + around
 	}
-	return backup.RestoreResult{Snapshot: choice.Manifest.ID, What: what}, nil
+	return backup.RestoreResult{Snapshot: choice.Manifest.ID, What: what, Doubt: result.Report.Doubt()}, nil
 }
 
 // restoreLogin returns the connection settings for the server to restore. It fails if no restore account is configured.

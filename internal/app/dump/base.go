@@ -15,6 +15,7 @@ import (
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
+	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -64,7 +65,7 @@ func (n NewServer) restorePhysical(ctx context.Context, choice restore.Choice, o
 	if err == nil {
 		err = choice.AfterUnpack(ctx, NewRestoreTarget(server.Config(), load.Options{Tell: n.Warn}), server.Executed, o, &result)
 	}
-	if ctx.Err() == nil && isBaseOutdated(choice, err) {
+	if ctx.Err() == nil && isBaseOutdated(choice, err) && choice.HasFallback(ctx) {
 		return result, &UnusableBaseError{errors.Join(fmt.Errorf("physical base %s: %w", choice.Manifest.ID, err), server.Remove())}
 	}
 	if err == nil {
@@ -96,6 +97,9 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	}
 	if schema, err = choice.Schema(ctx); err != nil {
 		return nil, schema, unusable(err)
+	}
+	if !schema.Examined && load.HasNativeAccounts(schema) { // the bases of 0.4.0 lack this setting
+		schema.Settings[variables.NativePassword] = "ON"
 	}
 	endPhase := func(name string) {
 		report.Phases = append(report.Phases, snapshot.Phase{Name: name, Seconds: time.Since(began).Seconds()})

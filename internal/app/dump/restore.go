@@ -12,6 +12,7 @@ import (
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 )
 
@@ -72,16 +73,25 @@ func mayHoldRows(report restore.Report) bool {
 
 // NewRestoreTarget returns an adapter through which a backup can be restored into the running MySQL server at cfg.
 func NewRestoreTarget(cfg mysql.Config, options load.Options) restore.Server {
-	player := changes.NewPlayer(cfg)
-	player.Synced = options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
-	return restoreServer{player, cfg, options}
+	return restoreServer{cfg, options}
 }
 
 // restoreServer implements restore.Server with the MySQL adapters that load a snapshot and replay a binary log.
 type restoreServer struct {
-	*changes.Player
 	cfg     mysql.Config
 	options load.Options
+}
+
+// player returns the adapter that replays a binary log into the server.
+func (s restoreServer) player(ctx context.Context) *changes.Player {
+	player := changes.NewPlayer(load.WorkingLogin(ctx, s.cfg))
+	player.Synced = s.options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
+	return player
+}
+
+// CheckReplay returns an error if the replay is known to fail on this server.
+func (s restoreServer) CheckReplay(ctx context.Context, r binlog.Replay) error {
+	return s.player(ctx).CheckReplay(ctx, r)
 }
 
 // Lock keeps other restores out of the server until release is called.
@@ -98,10 +108,10 @@ func (s restoreServer) Open(replayFollows bool) (restore.ResumableTarget, error)
 
 // Read opens a consistent view of the restored data, for comparing it with the backup.
 func (s restoreServer) Read(ctx context.Context, workers int) (snapshot.Point, error) {
-	return source.New(s.cfg).Open(ctx, workers)
+	return source.New(load.WorkingLogin(ctx, s.cfg)).Open(ctx, workers)
 }
 
 // DisabledEvents returns messages for the operator about the MySQL scheduled events that the binary log replay left disabled.
 func (s restoreServer) DisabledEvents(ctx context.Context) ([]snapshot.Note, error) {
-	return load.DisabledEvents(ctx, s.cfg)
+	return load.DisabledEvents(ctx, load.WorkingLogin(ctx, s.cfg))
 }

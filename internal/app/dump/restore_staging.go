@@ -13,11 +13,15 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // RestoreInto restores a whole backup into the running, empty server at cfg.
 func RestoreInto(ctx context.Context, cfg mysql.Config, options load.Options, choice restore.Choice, o restore.Options) (
 	restore.Result, error) {
+	o.WrittenAt = func(ctx context.Context, set topology.GTIDSet) (topology.GTIDSet, string, error) {
+		return mysql.WrittenAt(ctx, load.WorkingLogin(ctx, cfg), set)
+	}
 	result, err := choice.Restore(ctx, NewRestoreTarget(cfg, options), o)
 	if err == nil && o.Without.Accounts {
 		err = addMissingAccounts(ctx, cfg, "", &result.Report)
@@ -37,7 +41,7 @@ func (s restoreServer) Play(ctx context.Context, r binlog.Replay) ([]snapshot.No
 			return nil, err
 		}
 	}
-	return s.Player.Play(ctx, r)
+	return s.player(ctx).Play(ctx, r)
 }
 
 // addMissingAccounts creates the definer accounts that a server needs after a restore without accounts. If dir is set (a new server), it

@@ -81,7 +81,7 @@ func (s sight) ofData() (found []api.Finding) {
 	}
 	if views := s.past.OrphanViews; len(views) > 0 {
 		found = append(found, finding(false, "orphan-views", listSome(views),
-			"no snapshot is taken while a view selects from a database that is gone", "DROP VIEW "+strings.Join(views, ", ")))
+			"snapshots leave out a view that selects from a database that is gone", "DROP VIEW "+strings.Join(views, ", ")))
 	}
 	if xids := s.past.PreparedXA; len(xids) > 0 {
 		found = append(found, s.unmet(false, "prepared-xa", listSome(xids)))

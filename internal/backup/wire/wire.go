@@ -189,6 +189,8 @@ type Refilling struct {
 	Failing string `json:"failing,omitempty"`
 	// Restored is the ID of the restored snapshot. It is set once the snapshot and the binary log after it are fully applied.
 	Restored string `json:"restored,omitempty"`
+	// Doubt says why the restored server's rows may differ from those of the others, such as a missing foreign key.
+	Doubt string `json:"doubt,omitempty"`
 }
 
 // Event is an entry about backups for the product's history.

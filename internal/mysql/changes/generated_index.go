@@ -19,11 +19,15 @@ import (
 // shows that an index is generated, so it is an ordinary one after a restore, and a replay keeps it.
 //
 //   - If the later index takes its name, the log proves that the source has dropped it. So does the replay.
+//   - If a statement names the index of a foreign key that the log has added, the source has replaced the old one by that. The replay
+//     renames it.
 //   - Otherwise nothing tells it from an index that a person made. It is kept, with a note.
 
 const (
 	// duplicateKeyName is MySQL's error ER_DUP_KEYNAME.
 	duplicateKeyName = 1061
+	// noSuchKey and cannotDrop are ER_KEY_DOES_NOT_EXITS and ER_CANT_DROP_FIELD_OR_KEY.
+	noSuchKey, cannotDrop = 1176, 1091
 	// twinPrefix begins the name of a temporary duplicate of a foreign key, which makes MySQL generate an index.
 	twinPrefix = "failoverd_twin_"
 )
@@ -36,6 +40,7 @@ type index struct {
 	columns string
 	// plain is true if the index is not unique. foreign is true if its columns are exactly those of a foreign key.
 	plain, foreign bool
+	key            string // the name of that foreign key
 }
 
 // readIndexes reads the B-tree indexes of all tables.
@@ -60,7 +65,9 @@ func (r *replay) readIndexes(ctx context.Context) (map[snapshot.TableID][]index,
 	all, err := read(indexColumnsSQL)
 	for table, of := range all {
 		for at, i := range of {
-			of[at].foreign = slices.ContainsFunc(keys[table], func(key index) bool { return key.columns == i.columns })
+			if k := slices.IndexFunc(keys[table], func(key index) bool { return key.columns == i.columns }); k >= 0 {
+				of[at].foreign, of[at].key = true, keys[table][k].name
+			}
 		}
 	}
 	return all, err
@@ -95,6 +102,11 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 				kept = append(kept, snapshot.Note{Text: fmt.Sprintf("table %s keeps index %s beside the later index %s. If MySQL made it for a "+
 					"foreign key, the source has dropped it", table, i.name, later),
 					SQL: fmt.Sprintf(dropIndexSQL, sqltext.Identifier(table.Database, table.Name), sqltext.Identifier(i.name))})
+			} else if sole && i.foreign && i.key != i.name && slices.ContainsFunc(was, func(old index) bool {
+				return old.name == i.name && old.key != i.key
+			}) {
+				kept = append(kept, snapshot.Note{Text: fmt.Sprintf("table %s keeps index %s for the later foreign key %s. If MySQL made it for "+
+					"the earlier one, it has another name at the source", table, i.name, i.key)})
 			}
 		}
 	}
@@ -147,6 +159,58 @@ func (r *replay) freeIndexName(ctx context.Context, t transaction, stopped *Stop
 	return r.restartApplier(ctx)
 }
 
+// supplyKey recovers from a statement that names an index or a foreign key which only the source has, and restarts the applier. Otherwise
+// it returns stopped, the applier's error in transaction t.
+func (r *replay) supplyKey(ctx context.Context, t transaction, stopped *StoppedError) error {
+	target, known := alteredTable(t)
+	if !known {
+		return stopped
+	}
+	change, note := r.standInKeySQL(target, t), ""
+	if change == "" {
+		var err error
+		if change, note, err = r.renameGeneratedSQL(ctx, target, t); err != nil || change == "" {
+			return cmp.Or(err, error(stopped))
+		}
+	}
+	if err := r.execUnlogged(ctx, []string{change}); err != nil {
+		return fmt.Errorf("%w, and %s failed: %w", stopped, change, err)
+	}
+	if note != "" {
+		r.addNote(note, "")
+	}
+	return r.restartApplier(ctx)
+}
+
+// renameGeneratedSQL returns the statement that gives an index of table id the name by which transaction t knows it, with a note. That is
+// the name of the index that MySQL made at the source for a foreign key of the log. change is empty if there is no such index.
+func (r *replay) renameGeneratedSQL(ctx context.Context, id snapshot.TableID, t transaction) (change, note string, err error) {
+	all, err := r.readIndexes(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	names := namesIn(t.statement)
+	_, err = r.findTransaction(ctx, r.From, func(earlier transaction) bool {
+		if earlier.gtid.Equal(t.gtid) {
+			return true
+		}
+		tokens, _ := earlier.statement.Tokens()
+		keys, _ := sqltext.ForeignKeys(sqltext.Join(tokens) + ")") // as in a CREATE TABLE
+		for _, key := range keys {
+			name, columns := cmp.Or(key.Name, key.Columns[0]), strings.ToLower(sqltext.Identifiers(key.Columns, ","))+","
+			at := slices.IndexFunc(all[id], func(i index) bool { return i.plain && i.columns == columns && !names.has(i.name) })
+			if at >= 0 && names.has(name) && !slices.ContainsFunc(all[id], func(i index) bool { return strings.EqualFold(i.name, name) }) {
+				old := all[id][at].name
+				change = fmt.Sprintf(renameIndexSQL, sqltext.Identifier(id.Database, id.Name), sqltext.Identifier(old), sqltext.Identifier(name))
+				note = fmt.Sprintf("table %s: transaction %s names index %s, which MySQL made for a foreign key in the place of %s. "+
+					"The replay has renamed that", id, t.gtid, name, old)
+			}
+		}
+		return false
+	})
+	return change, note, err
+}
+
 // regenerateIndexSQL returns the statements that replace the only index of a foreign key by a generated one of another name. A second,
 // equal foreign key makes that index and leaves it behind.
 func (r *replay) regenerateIndexSQL(ctx context.Context, i index) ([]string, error) {
@@ -185,11 +249,11 @@ func (r *replay) execUnlogged(ctx context.Context, statements []string) error {
 	return r.withoutBinlog(ctx, func(cn *sql.Conn) error { return conn.Exec(ctx, cn, statements...) })
 }
 
-// alteredTable returns the table of an ALTER TABLE or a CREATE INDEX.
+// alteredTable returns the table of an ALTER TABLE, a CREATE INDEX or a DROP INDEX.
 func alteredTable(t transaction) (id snapshot.TableID, known bool) {
 	tokens, _ := t.statement.Tokens()
 	at := slices.IndexFunc(tokens, func(token sqltext.Token) bool { return token.Is("TABLE", "ON") })
-	if at < 0 || at+2 >= len(tokens) {
+	if at < 0 || at+1 >= len(tokens) {
 		return id, false
 	}
 	if rest := tokens[at+1:]; len(rest) > 2 && rest[1].Text == "." {

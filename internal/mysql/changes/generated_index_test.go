@@ -42,3 +42,28 @@ func TestReplayDropsOrReportsImplicitForeignKeyIndex(t *testing.T) {
 		assert.Contains(t, fmt.Sprint(notes), said)
 	}
 }
+
+func TestReplayRenamesTheIndexThatAKeyOfTheLogHasReplaced(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	tables := []string{"renamed", "undone", "silent"}
+	for s, index := range map[*testenv.Server]string{a: "", b: "KEY old_%[1]s (p), "} { // b has the index as a restore makes it
+		exec(t, s, "CREATE TABLE work.parent (id INT PRIMARY KEY)")
+		for _, table := range tables {
+			exec(t, s, fmt.Sprintf("CREATE TABLE work.%[1]s (id INT PRIMARY KEY, p INT, "+index+
+				"CONSTRAINT old_%[1]s FOREIGN KEY (p) REFERENCES work.parent (id))", table))
+		}
+	}
+	var statements []string
+	for _, table := range tables {
+		statements = append(statements, fmt.Sprintf("ALTER TABLE work.%[1]s DROP FOREIGN KEY old_%[1]s", table),
+			fmt.Sprintf("ALTER TABLE work.%[1]s ADD CONSTRAINT new_%[1]s FOREIGN KEY (p) REFERENCES work.parent (id) ON DELETE CASCADE", table))
+	}
+	notes, err := NewPlayer(configOf(b)).Play(t.Context(), replayAfter(t, a, b, objecttest.NewMemory(), append(statements,
+		"ALTER TABLE work.renamed RENAME INDEX new_renamed TO by_parent", "ALTER TABLE work.undone DROP FOREIGN KEY new_undone",
+		"DROP INDEX new_undone ON work.undone")...))
+	require.NoError(t, err)
+	for _, table := range tables[:2] {
+		assert.Equal(t, tableAt(t, a, table).Create, tableAt(t, b, table).Create)
+	}
+	assert.Contains(t, fmt.Sprint(notes), "table work.silent keeps index old_silent for the later foreign key new_silent")
+}

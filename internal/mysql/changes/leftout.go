@@ -21,14 +21,17 @@ import (
 //   - Rows of a table that was left out are ignored, up to the next statement that names it.
 //   - For such a statement an empty table stands in, so that DROP and RENAME do the rest of their work. Whatever the
 //     stand-in is called afterwards is left out from then on.
-//   - A statement on an account, a view, a routine or an event is skipped if what it needs is missing. It changes no rows.
+//   - A view that could not be made gets a stand-in in the same way.
+//   - Any other statement on an account, a view, a routine, a trigger or an event is skipped, for it changes no rows. That is a difference,
+//     unless something that it needs is missing.
 
 // leftOutState is what a binary log replay needs to get past transactions on tables that the restore left out.
 type leftOutState struct {
-	pausing  bool             // the applier runs with an UNTIL condition
-	standIns bool             // placeholder tables may exist
-	tried    topology.GTIDSet // the latest transaction that was tried again
-	skipped  int              // number of skipped statements
+	pausing      bool             // the applier runs with an UNTIL condition
+	standIns     bool             // placeholder tables may exist
+	tried        topology.GTIDSet // the latest transaction that was tried again
+	suppliedKeys []string         // the missing foreign keys that got a stand-in
+	skipped      int              // number of skipped statements
 }
 
 var (
@@ -61,15 +64,22 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	stopped := newStoppedError(t, number, message)
 	again := r.tried.Equal(t.gtid)
 	r.tried = t.gtid
+	views := slices.DeleteFunc(slices.Clone(r.MissingViews), func(id snapshot.TableID) bool { return !namesIn(t.statement).hasTable(id) })
 	switch {
+	case !again && len(t.tables) == 0 && len(views) > 0 && slices.Contains(noTableErrors, number):
+		return r.applyWithViews(ctx, t, views)
 	case len(t.tables) == 0 && reachOf(t.statement) == reachNone && slices.Contains(noObjectErrors, number):
-		return r.skipTransaction(ctx, stopped)
+		return r.skipTransaction(ctx, stopped, snapshot.Note{})
 	case len(t.tables) > 0 && (number == keyNotFound || number == duplicateEntry):
 		return r.repairRows(ctx, t, stopped, message)
 	case again && r.standIns && !stopped.IsTransient() && !startsWith(t.statement, "CREATE TABLE"): // it needs the table's columns
-		return r.skipTransaction(ctx, stopped)
+		return r.skipTransaction(ctx, stopped, snapshot.Note{})
+	case len(t.tables) == 0 && !stopped.IsTransient() && (objectKind(t.statement) != "" || startsWith(t.statement, accountPrefixes...)):
+		return r.skipTransaction(ctx, stopped, snapshot.Note{Differs: true, Doubt: objectKind(t.statement) == "TRIGGER"})
 	case number == duplicateKeyName: // each try removes an index, so this ends
 		return r.freeIndexName(ctx, t, stopped)
+	case number == noSuchKey || number == cannotDrop: // each try adds a name that the statement has
+		return r.supplyKey(ctx, t, stopped)
 	case again || !slices.Contains(noTableErrors, number):
 		return stopped
 	}
@@ -122,13 +132,18 @@ func (r *replay) restartApplier(ctx context.Context) error {
 // maxSkipNotes bounds how many skipped statements get a note of their own.
 const maxSkipNotes = 50
 
-// skipTransaction adds the failed transaction to gtid_purged, notes that, and restarts the applier.
-func (r *replay) skipTransaction(ctx context.Context, e *StoppedError) error {
-	if r.skipped++; r.skipped <= maxSkipNotes {
-		r.addNote(fmt.Sprintf("the replay skipped transaction %s (%s), for this server lacks what it needs: %s", e.GTID, e.Statement, e.Message),
-			e.Statement)
-	} else {
-		r.addNote(fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", maxSkipNotes), "")
+// skipTransaction adds the failed transaction to gtid_purged, and restarts the applier. It completes the note n, and adds it.
+func (r *replay) skipTransaction(ctx context.Context, e *StoppedError, n snapshot.Note) error {
+	why := "this server lacks what it needs"
+	if n.Differs {
+		why = "this server refuses it"
+	}
+	n.Text, n.SQL = fmt.Sprintf("the replay skipped transaction %s (%s), for %s: %s", e.GTID, e.Statement, why, e.Message), e.Statement
+	if r.skipped++; r.skipped > maxSkipNotes {
+		n.Text, n.SQL = fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", maxSkipNotes), ""
+	}
+	if !slices.Contains(r.notes, n) {
+		r.notes = append(r.notes, n)
 	}
 	if err := r.exec(ctx, fmt.Sprintf(skipSQL, e.GTID)); err != nil {
 		return err
@@ -166,18 +181,39 @@ func (r *replay) applyWithPlaceholders(ctx context.Context, t transaction, missi
 	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
-// dropPlaceholders drops the placeholder tables under their current names, which then count as left out.
+// applyWithViews creates placeholders for the missing views, and lets the applier execute one statement.
+func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []snapshot.TableID) error {
+	r.standIns, r.pausing = true, true
+	for _, id := range missing {
+		// Its database may be gone by now, or a table may have its name. The statement then fails again.
+		if err := r.execPerTable(ctx, makeStandInViewSQL, []snapshot.TableID{id}); err != nil && conn.ErrorNumber(err) == 0 {
+			return err
+		}
+	}
+	r.MissingViews = slices.DeleteFunc(r.MissingViews, func(id snapshot.TableID) bool { return slices.Contains(missing, id) })
+	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
+}
+
+// dropPlaceholders drops the placeholder tables and views under their current names, which then count as left out.
 func (r *replay) dropPlaceholders(ctx context.Context) error {
-	var found []snapshot.TableID
+	var tables, views []snapshot.TableID
 	var id snapshot.TableID
-	if err := conn.EachRow(ctx, r.db, standInsSQL, []any{&id.Database, &id.Name}, func() { found = append(found, id) }); err != nil {
+	var isView bool
+	err := conn.EachRow(ctx, r.db, standInsSQL, []any{&id.Database, &id.Name, &isView}, func() {
+		if isView {
+			views = append(views, id)
+			r.notes = append(r.notes, snapshot.Note{Of: "view " + id.String(),
+				Text: fmt.Sprintf("view %s is left out: it could not be made under the name that it had in the snapshot", id)})
+		} else {
+			tables = append(tables, id)
+			r.addNote(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")
+		}
+	})
+	if err != nil {
 		return err
 	}
-	for _, id := range found {
-		r.addNote(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")
-	}
-	r.standIns, r.LeftOut = false, append(r.LeftOut, found...)
-	return r.execPerTable(ctx, dropStandInSQL, found)
+	r.standIns, r.LeftOut, r.MissingViews = false, append(r.LeftOut, tables...), append(r.MissingViews, views...)
+	return errors.Join(r.execPerTable(ctx, dropStandInSQL, tables), r.execPerTable(ctx, dropStandInViewSQL, views))
 }
 
 // execPerTable runs the statement format, with a table's name for %s, for each table, without binary logging.
@@ -188,7 +224,7 @@ func (r *replay) execPerTable(ctx context.Context, format string, tables []snaps
 	return r.withoutBinlog(ctx, func(cn *sql.Conn) error {
 		for _, id := range tables {
 			if _, err := cn.ExecContext(ctx, fmt.Sprintf(format, sqltext.Identifier(id.Database, id.Name))); err != nil {
-				return fmt.Errorf("stand-in for table %s: %w", id, err)
+				return fmt.Errorf("stand-in for %s: %w", id, err)
 			}
 		}
 		return nil

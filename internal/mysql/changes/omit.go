@@ -44,21 +44,23 @@ func (o *omitter) send(e binlog.Event, send func(raw []byte) error) error {
 
 // omits reports whether the replay leaves out this statement.
 func (o *omitter) omits(q event.Query) bool {
-	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && startsWith(q, accountPrefixes...) || o.omit.Events && isEventDDL(q)
+	return len(o.omit.AllButRowsOf) > 0 || o.omit.Accounts && startsWith(q, accountPrefixes...) || o.omit.Events && objectKind(q) == "EVENT"
 }
 
-// isEventDDL reports whether a statement creates, alters or drops a scheduled event.
-func isEventDDL(q event.Query) bool {
-	if !startsWith(q, "CREATE DEFINER", "ALTER DEFINER") {
-		return startsWith(q, "CREATE EVENT", "ALTER EVENT", "DROP EVENT")
+// objectKind returns VIEW, FUNCTION, PROCEDURE, TRIGGER or EVENT for a statement that creates, alters or drops one, and otherwise "".
+func objectKind(q event.Query) string {
+	isKind := func(t sqltext.Token) bool { return t.Is("EVENT", "VIEW", "TRIGGER", "FUNCTION", "PROCEDURE") }
+	if head := q.Head(2); len(head) < 2 || !head[0].Is("CREATE", "ALTER", "DROP") ||
+		!isKind(head[1]) && !head[1].Is("DEFINER", "OR", "ALGORITHM", "SQL") {
+		return ""
 	}
 	tokens, _ := q.Tokens()
-	for i := 2; i < len(tokens); i++ {
-		if tokens[i].Is("EVENT", "VIEW", "TRIGGER", "FUNCTION", "PROCEDURE") && !tokens[i-1].Is("=", "@", ".") { // or it is of the definer
-			return tokens[i].Is("EVENT")
+	for i := 1; i < len(tokens); i++ {
+		if isKind(tokens[i]) && !tokens[i-1].Is("=", "@", ".") { // or it is of the definer
+			return strings.ToUpper(tokens[i].Text)
 		}
 	}
-	return false
+	return ""
 }
 
 // grantTable matches the database and table name of a grant table in a table map event.

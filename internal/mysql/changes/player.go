@@ -52,7 +52,7 @@ func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Not
 	db := open(p.config)
 	defer db.Close()
 	r := &replay{Replay: wanted, player: p, db: db, all: wanted.From.Union(wanted.History.GTIDs)}
-	r.LeftOut = slices.Clone(r.LeftOut)
+	r.LeftOut, r.MissingViews = slices.Clone(r.LeftOut), slices.Clone(r.MissingViews)
 	err := r.run(ctx)
 	if err != nil {
 		err = fmt.Errorf("replay into %s: %w", p.config.Addr, err)
@@ -119,7 +119,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if len(r.LeftOut) > 0 { // a replay that was killed may have left some
+	if len(r.LeftOut)+len(r.MissingViews) > 0 { // a replay that was killed may have left some
 		if err := r.dropPlaceholders(ctx); err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if err := r.awaitEnd(ctx); err != nil {
 		return err
 	}
-	return r.noteKeptIndexes(ctx, indexes)
+	return errors.Join(r.noteKeptIndexes(ctx, indexes), r.noteLostCascades(ctx))
 }
 
 // checkServer refuses a server that has unexpected transactions or another replication source, and returns its MySQL version.
@@ -150,7 +150,7 @@ func (r *replay) checkServer(ctx context.Context) (version string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if more := have.Minus(r.all); !more.Empty() {
+	if more := have.Minus(r.all); !more.Empty() && !mysql.IsHarmless(ctx, r.player.config, more) {
 		return "", fmt.Errorf("%w: it has executed more than is wanted: %s", ErrServerChanged, more)
 	}
 	if err := r.db.QueryRowContext(ctx, otherSourcesSQL).Scan(&other); err == nil {

@@ -59,9 +59,14 @@ WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began
 	tableThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.
 	makeStandInSQL = `CREATE TABLE %s (failoverd_left_out INT PRIMARY KEY)`
-	standInsSQL    = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.COLUMNS WHERE COLUMN_NAME = 'failoverd_left_out'`
-	dropStandInSQL = `DROP TABLE %s`
-	withoutLogSQL  = `SET SESSION sql_log_bin = 0, foreign_key_checks = 0`
+	standInsSQL    = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME = 'failoverd_left_out_view' FROM information_schema.COLUMNS
+WHERE COLUMN_NAME IN ('failoverd_left_out', 'failoverd_left_out_view')`
+	makeStandInViewSQL = `CREATE SQL SECURITY INVOKER VIEW %s AS SELECT 1 AS failoverd_left_out_view`
+	dropStandInViewSQL = `DROP VIEW %s`
+	// A foreign key to a table that does not exist stands in for one that could not be made, until the statement that drops it.
+	makeStandInKeySQL = `ALTER TABLE %s ADD CONSTRAINT %s FOREIGN KEY (%[3]s) REFERENCES failoverd_left_out (%[3]s)`
+	dropStandInSQL    = `DROP TABLE %s`
+	withoutLogSQL     = `SET SESSION sql_log_bin = 0, foreign_key_checks = 0`
 
 	// Both list columns in their order: database, table, name, column, and whether it is not unique. A prefix is no column.
 	indexColumnsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, IF(SUB_PART IS NULL, COALESCE(COLUMN_NAME, ''), ''), NON_UNIQUE
@@ -72,6 +77,7 @@ FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL
 WHERE LOCATE('` + twinPrefix + `', CONSTRAINT_NAME) = 1`
 	showCreateSQL     = `SHOW CREATE TABLE %s`
 	dropIndexSQL      = `ALTER TABLE %s DROP INDEX %s`
+	renameIndexSQL    = `ALTER TABLE %s RENAME INDEX %s TO %s`
 	twinKeySQL        = `ALTER TABLE %s DROP INDEX %s, ADD CONSTRAINT %s FOREIGN KEY (%s) REFERENCES %s (%s)`
 	dropForeignKeySQL = `ALTER TABLE %s DROP FOREIGN KEY %s`
 )

@@ -39,7 +39,7 @@ func TestStatementClassificationIgnoresSQLComments(t *testing.T) {
 		g.addStatement(q)
 		t := transaction{statement: q}
 		return readWhole(g.changed), fmt.Sprintln(g.changed.Whole, mayChangeSchema(q, binlog.Scope{Tables: []snapshot.TableID{big}}),
-			(&omitter{omit: binlog.Omit{Accounts: true}}).omits(q), isEventDDL(q), tablesNamedIn(t, []snapshot.TableID{big}),
+			(&omitter{omit: binlog.Omit{Accounts: true}}).omits(q), objectKind(q), tablesNamedIn(t, []snapshot.TableID{big}),
 			withoutEncryption(queryEvent(sql)) != nil, newStoppedError(t, 1, "").Statement)
 	}
 	for statement, whole := range map[string][]string{

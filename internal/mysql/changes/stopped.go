@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -49,9 +50,7 @@ func (e *StoppedError) Error() string {
 func (e *StoppedError) LacksXA() bool { return e.Number == 1397 }
 
 // IsTransient reports whether the server ran out of disk, memory or time, or was interrupted, so that another try may succeed.
-func (e *StoppedError) IsTransient() bool {
-	return slices.Contains([]int{3, 1021, 1030, 1037, 1038, 1041, 1053, 1114, 1205, 1206, 1213, 1317}, e.Number)
-}
+func (e *StoppedError) IsTransient() bool { return conn.IsTransient(uint16(e.Number)) }
 
 // transaction is the GTID, statement and changed tables of one transaction in the binary log.
 type transaction struct {

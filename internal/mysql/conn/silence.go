@@ -26,7 +26,7 @@ func CancelOnSilence(ctx context.Context, l Login, limit time.Duration) (_ conte
 	silence := time.AfterFunc(limit, func() { cancel(&SilenceError{l.Addr, limit}) })
 	l.Timeout = limit
 	go func() {
-		var s *Session
+		s := Open(ctx, l, ForReading) // at once, for a restore may replace the account
 		for retry.Sleep(ctx, limit/6) {
 			if s == nil {
 				s = Open(ctx, l, ForReading)

@@ -10,45 +10,55 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// readAccounts reads users and roles with their passwords' hashes.
-func readAccounts(ctx context.Context, s *session) ([]snapshot.Account, error) {
+// readAccounts reads users and roles with their passwords' hashes. unread lists those that the server does not show, such as a row that
+// was inserted into mysql.user by hand.
+func readAccounts(ctx context.Context, s *session) (out []snapshot.Account, unread []snapshot.Unread, err error) {
 	rows, err := s.rows(ctx, accountsSQL)
 	if err != nil {
-		return nil, fmt.Errorf("accounts: %w", err)
+		return nil, nil, fmt.Errorf("accounts: %w", err)
 	}
 	slices.SortFunc(rows, slices.Compare)
 	roles, err := s.rows(ctx, defaultRolesSQL)
 	if err != nil {
-		return nil, fmt.Errorf("default roles: %w", err)
+		return nil, nil, fmt.Errorf("default roles: %w", err)
 	}
 	defaults := map[[2]string][]string{}
 	for _, row := range roles {
 		who := [2]string{row[0], row[1]}
 		defaults[who] = append(defaults[who], quoteAccount(row[2], row[3]))
 	}
-	var out []snapshot.Account
 	for _, row := range rows {
-		who := quoteAccount(row[0], row[1])
 		a := snapshot.Account{User: row[0], Host: row[1], SecondPassword: row[2]}
-		create, err := s.row(ctx, fmt.Sprintf(createUserSQL, who))
+		err := readAccount(ctx, s, &a, defaults[[2]string{a.User, a.Host}])
+		if err == nil {
+			out = append(out, a)
+			continue
+		}
+		u, err := leaveOut(ctx, s, snapshot.Object{Kind: "account", Name: a.User + "@" + a.Host}, err)
 		if err != nil {
-			return nil, fmt.Errorf("account %s: %w", who, err)
+			return nil, nil, err
 		}
-		a.Create = create[0]
-		if own := defaults[[2]string{row[0], row[1]}]; len(own) > 0 {
-			a.Create = sqltext.WithoutDefaultRole(a.Create) // a restore may create the roles only later
-			a.DefaultRole = "SET DEFAULT ROLE " + strings.Join(own, ", ") + " TO " + who
-		}
-		grants, err := s.rows(ctx, fmt.Sprintf(showGrantsSQL, who))
-		if err != nil {
-			return nil, fmt.Errorf("grants of %s: %w", who, err)
-		}
-		for _, grant := range grants {
-			a.Grants = append(a.Grants, grant[0])
-		}
-		out = append(out, a)
+		unread = append(unread, u)
 	}
-	return out, nil
+	return out, unread, nil
+}
+
+// readAccount fills in the statements that create a. defaultRoles are quoted.
+func readAccount(ctx context.Context, s *session, a *snapshot.Account, defaultRoles []string) error {
+	who := quoteAccount(a.User, a.Host)
+	create, err := s.row(ctx, fmt.Sprintf(createUserSQL, who))
+	if err != nil {
+		return err
+	}
+	if a.Create = create[0]; len(defaultRoles) > 0 { // a restore may create the roles only later
+		a.Create = sqltext.WithoutDefaultRole(a.Create)
+		a.DefaultRole = "SET DEFAULT ROLE " + strings.Join(defaultRoles, ", ") + " TO " + who
+	}
+	grants, err := s.rows(ctx, fmt.Sprintf(showGrantsSQL, who))
+	for _, grant := range grants {
+		a.Grants = append(a.Grants, grant[0])
+	}
+	return err
 }
 
 // quoteAccount returns 'user'@'host' for use in a statement.

@@ -32,12 +32,14 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.Databases, err = readDatabases(ctx, s); err != nil {
 		return err
 	}
-	if p.schema.Objects, err = readObjects(ctx, s); err != nil {
+	var objects, accounts []snapshot.Unread
+	if p.schema.Objects, objects, err = readObjects(ctx, s); err != nil {
 		return err
 	}
-	if p.schema.Accounts, err = readAccounts(ctx, s); err != nil {
+	if p.schema.Accounts, accounts, err = readAccounts(ctx, s); err != nil {
 		return err
 	}
+	p.schema.Unread = append(objects, accounts...)
 	if !p.superReadOnly {
 		if err := s.exec(ctx, unlockInstanceSQL); err != nil {
 			return err
@@ -53,7 +55,7 @@ func (p *point) readSchema(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.about.Warnings = slices.Concat(p.about.Warnings, own, enumResultWarnings(p.schema.Objects))
+	p.about.Warnings = slices.Concat(p.about.Warnings, own, enumResultWarnings(p.schema.Objects), unreadWarnings(p.schema.Unread))
 	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, missingTables(tables, whole)...)
 	return p.describeTables(ctx, whole)
 }
@@ -72,11 +74,7 @@ func missingTables(all, some []snapshot.Table) (ids []snapshot.TableID) {
 
 // readSettings returns the values of the server's global variables that a snapshot records, by name.
 func readSettings(ctx context.Context, s *session) (map[string]string, error) {
-	var names []string
-	for _, name := range variables.Names(func(v variables.Variable) bool { return !v.Unrecorded }) {
-		names = append(names, sqltext.String(name))
-	}
-	rows, err := s.rows(ctx, fmt.Sprintf(settingsSQL, variables.ValueSQL, strings.Join(names, ", "), sqltext.String(variables.NativePassword)))
+	rows, err := s.rows(ctx, variables.RecordedSQL)
 	if err != nil {
 		return nil, fmt.Errorf("settings: %w", err)
 	}
@@ -206,6 +204,7 @@ func (p *point) describeTables(ctx context.Context, tables []snapshot.Table) err
 		t.KeyName, t.Key = chooseKey(t.Create, keys[i])
 		t.AutoIncrement = autoIncrementOf(t.Create)
 	}
+	recordDefects(&p.schema, columns)
 	return readHistograms(ctx, s, tables, place)
 }
 

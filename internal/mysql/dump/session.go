@@ -22,6 +22,8 @@ type session struct {
 	wire *wire // reads binary-protocol results from conn
 	// link is the underlying network connection.
 	link net.Conn
+	// warnings counts those of the latest statement that rows ran.
+	warnings uint16
 }
 
 const connectTimeout = 10 * time.Second
@@ -106,6 +108,7 @@ func (s *session) rows(ctx context.Context, statement string) ([][]string, error
 			return err
 		}
 		defer result.Close()
+		s.warnings = result.Warnings
 		if result.Resultset == nil {
 			return nil
 		}

@@ -1,5 +1,7 @@
 package dump
 
+import "github.com/failoverd/failoverd/internal/snapshot"
+
 // The statements of this package, except those built from table and column names (read.go, locks.go, ranges.go). A comment gives the oldest
 // MySQL version for its statement, and after "Privilege" the least privilege that it needs (see Grants).
 const (
@@ -144,8 +146,8 @@ ORDER BY t.TABLE_SCHEMA, t.TABLE_NAME, c.CONSTRAINT_NAME`
 	membersSQL     = `SELECT HEX(v) FROM %s ORDER BY n`
 	dropMembersSQL = `DROP TEMPORARY TABLE %s`
 
-	// viewsSQL lists kind, database and name, as do the three after it. Privilege: SHOW VIEW, SELECT.
-	viewsSQL = `SELECT 'view', TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
+	// viewsSQL lists kind, database and name, as do the three after it. The comment of a valid view is VIEW. Privilege: SHOW VIEW, SELECT.
+	viewsSQL = `SELECT 'view', TABLE_SCHEMA, TABLE_NAME, TABLE_COMMENT FROM information_schema.TABLES
 WHERE TABLE_TYPE = 'VIEW' AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 
 	// routinesSQL and what follows. Privilege: SHOW_ROUTINE, EVENT, TRIGGER. Triggers come
@@ -159,11 +161,14 @@ ORDER BY EVENT_OBJECT_SCHEMA, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULAT
 FROM information_schema.EVENTS
 WHERE EVENT_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 	createObjectSQL = `SHOW CREATE %s %s`
+	warningsSQL     = `SHOW WARNINGS`
+	// viewTextSQL reads a view's query from the dictionary, without opening its tables.
+	viewTextSQL = `SELECT VIEW_DEFINITION FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s`
 
 	// accountsSQL lists users and roles but those that every server makes by itself.
 	// Privilege: SELECT on mysql.
 	accountsSQL = `SELECT User, Host, COALESCE(HEX(User_attributes->>'$.additional_password'), '') FROM mysql.user
-WHERE User NOT IN ('mysql.infoschema', 'mysql.session', 'mysql.sys')`
+WHERE User NOT IN ('mysql.infoschema', 'mysql.session', 'mysql.sys', '` + snapshot.RestoreUser + `')`
 	createUserSQL   = `SHOW CREATE USER %s`
 	showGrantsSQL   = `SHOW GRANTS FOR %s`
 	defaultRolesSQL = `SELECT USER, HOST, DEFAULT_ROLE_USER, DEFAULT_ROLE_HOST FROM mysql.default_roles
@@ -192,11 +197,6 @@ UNION ALL SELECT 'view', TABLE_SCHEMA, TABLE_NAME, 0 FROM information_schema.VIE
 UNION ALL SELECT LOWER(ROUTINE_TYPE), ROUTINE_SCHEMA, ROUTINE_NAME, 0 FROM information_schema.ROUTINES WHERE ROUTINE_SCHEMA IN ('mysql', 'sys') AND DEFINER <> 'mysql.sys@localhost'
 UNION ALL SELECT 'event', EVENT_SCHEMA, EVENT_NAME, 0 FROM information_schema.EVENTS WHERE EVENT_SCHEMA IN ('mysql', 'sys')
 ORDER BY 1, 2, 3`
-
-	// settingsSQL reads variables by name, and whether a built-in plugin is on. 8.0. Privilege: SELECT on performance_schema.
-	settingsSQL = `SELECT LOWER(VARIABLE_NAME), %s FROM performance_schema.global_variables WHERE VARIABLE_NAME IN (%s)
-UNION ALL SELECT PLUGIN_NAME, 'ON' FROM information_schema.PLUGINS
-WHERE PLUGIN_NAME = %s AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NULL`
 )
 
 // systemTables lists the tables of the database mysql in 8.0 to 9.7. Reading each one's definition instead would take longer than a small

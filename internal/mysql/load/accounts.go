@@ -16,8 +16,7 @@ import (
 )
 
 // createAccounts creates all accounts without their privileges, because grants name other accounts, and tables and
-// routines that do not exist yet. An existing account is replaced; the one of this session is altered, because it is
-// still needed.
+// routines that do not exist yet. An existing account is replaced.
 func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 	second := false
 	for _, a := range s.job.Schema.Accounts {
@@ -26,11 +25,7 @@ func (s *Server) createAccounts(ctx context.Context, cn *sql.Conn) error {
 			return fmt.Errorf("account %s: its statement is not CREATE USER: %w", accountName(a), snapshot.ErrDamaged)
 		}
 		name, how, rest := cutPassword(create)
-		if s.isSelf(a) {
-			if err := s.noteFailure("account "+accountName(a), "", redactError(exec(ctx, cn, "ALTER USER "+name+how+rest))); err != nil {
-				return err
-			}
-		} else if err := s.createAccount(ctx, cn, a, name, how, rest); err != nil {
+		if err := s.createAccount(ctx, cn, a, name, how, rest); err != nil {
 			return err
 		}
 		if a.SecondPassword != "" {
@@ -113,15 +108,13 @@ var passwordPlugins = []string{"caching_sha2_password", "sha256_password", "mysq
 type deferredGrant struct {
 	account   snapshot.Account
 	statement string
+	defect    snapshot.Defect
 }
 
 // grantFirst grants privileges before views and routines are created: a view on another view needs that view's definer to have read access.
 // It returns the grants that the server does not accept yet.
 func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []deferredGrant, err error) {
 	for _, a := range s.job.Schema.Accounts {
-		if s.isSelf(a) {
-			continue
-		}
 		for _, statement := range a.Grants {
 			if err := exec(ctx, cn, statement); err == nil {
 				continue
@@ -130,7 +123,7 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []deferr
 			}
 			for _, part := range sqltext.SplitGrant(statement) {
 				if err := exec(ctx, cn, part); conn.ErrorNumber(err) != 0 {
-					waiting = append(waiting, deferredGrant{a, part})
+					waiting = append(waiting, deferredGrant{a, part, a.BrokenGrants[statement]})
 				} else if err != nil {
 					return nil, err
 				}
@@ -140,8 +133,7 @@ func (s *Server) grantFirst(ctx context.Context, cn *sql.Conn) (waiting []deferr
 	return waiting, nil
 }
 
-// grantLast runs the deferred grants and sets default roles. It restores the privileges of this session's own account only now, because
-// that account may lose some that the restore needs.
+// grantLast runs the deferred grants and sets default roles.
 func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferredGrant) error {
 	for _, w := range waiting {
 		if err := s.grant(ctx, cn, w); err != nil {
@@ -149,28 +141,11 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferred
 		}
 	}
 	for _, a := range s.job.Schema.Accounts {
-		if !s.isSelf(a) {
-			continue
-		}
-		if err := revokeAll(ctx, cn, a); err != nil {
-			return fmt.Errorf("account %s: %w", accountName(a), err)
-		}
-		for _, statement := range a.Grants {
-			if exec(ctx, cn, statement) == nil {
-				continue
-			}
-			for _, part := range sqltext.SplitGrant(statement) {
-				if err := s.grant(ctx, cn, deferredGrant{a, part}); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	for _, a := range s.job.Schema.Accounts {
 		if a.DefaultRole == "" {
 			continue
 		}
-		if err := s.noteFailure("account "+accountName(a), a.DefaultRole, exec(ctx, cn, a.DefaultRole)); err != nil {
+		role := unmade{of: "account " + accountName(a), part: "the default role of", sql: a.DefaultRole}
+		if err := s.noteUnmade(role, exec(ctx, cn, a.DefaultRole)); err != nil {
 			return err
 		}
 	}
@@ -181,15 +156,8 @@ func (s *Server) grantLast(ctx context.Context, cn *sql.Conn, waiting []deferred
 // privilege's newer names. A grant that still fails is reported in a note for the operator.
 func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error {
 	err := exec(ctx, cn, w.statement)
-	table, _, isOnTable := tableOfGrant(w.statement)
-	stale := conn.ErrorNumber(err) == errNoSuchTable && isOnTable && !snapshotHas(s.job, table)
-	if n := conn.ErrorNumber(err); n == errNoSuchTable || n == errNoSuchColumn || n == errBadField {
+	if conn.ErrorNumber(err) != 0 {
 		err = s.grantOnDroppedTable(ctx, cn, w.statement, err)
-	}
-	if conn.ErrorNumber(err) == errNoSuchColumn {
-		s.addNote(snapshot.Note{Of: "account " + accountName(w.account),
-			Text: "a grant to " + accountName(w.account) + " is left out: its column does not exist", SQL: w.statement})
-		return nil
 	}
 	if later := successorGrants(w.statement); err != nil && len(later) > 0 {
 		err = nil
@@ -197,26 +165,7 @@ func (s *Server) grant(ctx context.Context, cn *sql.Conn, w deferredGrant) error
 			err = errors.Join(err, exec(ctx, cn, statement))
 		}
 	}
-	return s.noteFailureOrStale("account "+accountName(w.account), w.statement, err, stale)
-}
-
-// revokeAll revokes all privileges and roles of an account.
-func revokeAll(ctx context.Context, cn *sql.Conn, a snapshot.Account) error {
-	if err := execf(ctx, cn, revokeSQL, quoteAccount(a.User, a.Host)); err != nil {
-		return err
-	}
-	var roles []string
-	var user, host string
-	err := conn.EachRow(ctx, cn, rolesOfSQL, []any{&user, &host}, func() { roles = append(roles, quoteAccount(user, host)) }, a.User, a.Host)
-	if err != nil {
-		return err
-	}
-	for _, role := range roles {
-		if err := execf(ctx, cn, revokeRoleSQL, role, quoteAccount(a.User, a.Host)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return s.noteUnmade(unmade{of: "account " + accountName(w.account), part: "a grant to", sql: w.statement, defect: w.defect}, err)
 }
 
 // tableOfGrant returns the table that a grant is on, and the quoted columns that it names.
@@ -250,12 +199,21 @@ func (s *Server) grantOnDroppedTable(ctx context.Context, cn *sql.Conn, statemen
 	} else if there > 0 {
 		return cause // it is there, and lacks a column that is gone
 	}
-	do, undo := []string{stubTable(id, columns), statement}, "DROP TABLE "+quoteID(id)
-	if !slices.ContainsFunc(s.job.Schema.Databases, func(d snapshot.Database) bool { return d.Name == id.Database }) {
-		do = append([]string{"CREATE DATABASE IF NOT EXISTS " + sqltext.Identifier(id.Database)}, do...)
-		undo = "DROP DATABASE " + sqltext.Identifier(id.Database)
+	do, undo := []string{stubTable(id, columns), statement}, fmt.Sprintf(dropTableSQL, quoteID(id))
+	if there, err := one[int](ctx, cn, countDatabaseSQL, id.Database); err != nil {
+		return err
+	} else if there == 0 {
+		do = append([]string{"CREATE DATABASE " + sqltext.Identifier(id.Database)}, do...)
+		undo = "DROP DATABASE IF EXISTS " + sqltext.Identifier(id.Database)
 	}
-	return conn.Exec(ctx, cn, append(do, undo)...)
+	made := conn.Exec(ctx, cn, do...)
+	if err := exec(ctx, cn, undo); err != nil && (made == nil || conn.ErrorNumber(err) == 0) {
+		return err
+	}
+	if conn.ErrorNumber(made) != 0 {
+		return cause
+	}
+	return made
 }
 
 // noteExtraAccounts tells the operator of the accounts that the server has and the snapshot does not. If the server was started for the
@@ -264,10 +222,13 @@ func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 	if s.job.WithoutAccounts {
 		return nil
 	}
+	if s.hasAccount(s.self) {
+		s.addNote(snapshot.Note{Text: fmt.Sprintf("account %s, with which the restore began, has the password of the backup now", s.self)})
+	}
 	var user, host string
 	return conn.EachRow(ctx, cn, accountsSQL, []any{&user, &host}, func() {
 		name := user + "@" + host
-		if !s.hasAccount(name) && user != scratchUser && !(name == s.self && s.opts.Passing) {
+		if !s.hasAccount(name) && user != scratchUser && user != snapshot.RestoreUser && !(name == s.self && s.opts.Passing) {
 			s.addNote(snapshot.Note{Of: "account " + name,
 				Text: fmt.Sprintf("account %s is not of the snapshot: it was there before and still is", name)})
 		}
@@ -276,9 +237,6 @@ func (s *Server) noteExtraAccounts(ctx context.Context, cn *sql.Conn) error {
 
 // scratchUser is the temporary account of a restore into a mysqld that failoverd has started itself.
 const scratchUser = "failoverd_restore"
-
-// isSelf reports whether a is the account that the restore logs in with.
-func (s *Server) isSelf(a snapshot.Account) bool { return a.User+"@"+a.Host == s.self }
 
 // hasAccount reports whether the snapshot has the account user@host.
 func (s *Server) hasAccount(name string) bool {

@@ -18,11 +18,12 @@ import (
 // Begin checks that the server can take the restore, prepares it, and returns the progress of an earlier attempt. During the load no
 // scheduled events run, and only accounts that may write under read_only can write.
 func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint, error) {
-	s.job = job
+	s.job, s.cfg = job, WorkingLogin(ctx, s.cfg)
 	if err := s.connect(ctx); err != nil {
 		return nil, err
 	}
 	var done restore.Checkpoint
+	switches := s.cfg.Account.User != snapshot.RestoreUser && !job.WithoutAccounts // without them no login is replaced
 	err := s.namedSession(ctx, func(cn *sql.Conn) error {
 		resumed, err := s.checkTarget(ctx, cn)
 		if err != nil {
@@ -34,20 +35,42 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		if err := s.prepareGlobals(ctx, cn, resumed); err != nil {
 			return err
 		}
-		if !s.sealed {
-			if err := errors.Join(s.createParts(ctx, cn), s.createTimeZones(ctx, cn)); err != nil {
-				return err
-			}
+		if switches {
+			err = s.createTemporaryAccount(ctx, cn)
+		} else {
+			err = conn.EachRow(ctx, cn, loginSQL, []any{&s.self}, func() {})
 		}
-		done, err = s.readCheckpoint(ctx, cn)
+		if err != nil {
+			return err
+		}
+		if s.sealed {
+			err = s.readNotes(ctx, cn)
+		} else if err = errors.Join(s.createParts(ctx, cn), s.createTimeZones(ctx, cn)); err == nil {
+			err = s.createHalfConverted(ctx, cn)
+		}
+		if err == nil {
+			done, err = s.readCheckpoint(ctx, cn)
+		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.db.SetMaxIdleConns(0) // a session keeps the max_allowed_packet that it began with
-	s.db.SetMaxIdleConns(s.opts.Workers + 1)
-	return done, nil
+	return done, s.reconnect(ctx, switches)
+}
+
+// reconnect replaces the sessions, which keep the max_allowed_packet that they began with. With temporary, it changes to the temporary
+// account. After an error the old sessions stay.
+func (s *Server) reconnect(ctx context.Context, temporary bool) error {
+	cfg, db := s.cfg, s.db
+	if temporary {
+		s.cfg = temporaryLogin(cfg)
+	}
+	if err := s.connect(ctx); err != nil {
+		s.cfg, s.db = cfg, db
+		return err
+	}
+	return db.Close()
 }
 
 // checkTarget refuses a server that must not be restored into. resumed reports that it holds an unfinished attempt of this job.
@@ -170,7 +193,7 @@ func (s *Server) readSavedJob(ctx context.Context, cn *sql.Conn) (id string, err
 
 // Unfinished returns the job ID (which names the snapshot) of an unfinished restore into the server, or "" if there is none.
 func Unfinished(ctx context.Context, cfg mysql.Config) (id string, err error) {
-	err = plainSession(ctx, cfg, Options{}, func(s *Server, cn *sql.Conn) (err error) {
+	err = plainSession(ctx, WorkingLogin(ctx, cfg), Options{}, func(s *Server, cn *sql.Conn) (err error) {
 		id, err = s.readSavedJob(ctx, cn)
 		return err
 	})

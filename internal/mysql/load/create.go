@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -156,42 +157,39 @@ func addKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string
 	return nil
 }
 
-// finishTable adds a table's missing foreign keys and sets its AUTO_INCREMENT. It returns a note if the definition differs from the
-// source's.
-func finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) ([]snapshot.Note, error) {
+// finishTable adds a table's missing foreign keys and sets its AUTO_INCREMENT. It adds a note if the definition differs from the source's.
+func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table) error {
 	text, err := showCreate(ctx, cn, t.ID())
 	if err != nil || text == t.Create {
-		return nil, err
+		return err
 	}
 	want, wantErr := sqltext.ParseDefinition(t.Create)
 	have, haveErr := sqltext.ParseDefinition(text)
 	if wantErr == nil && haveErr == nil {
-		var missing []string
-		for _, item := range have.Missing(want) {
-			if sqltext.IsForeignKey(item) {
-				missing = append(missing, item)
-			}
+		missing := slices.DeleteFunc(have.Missing(want), func(item string) bool { return !sqltext.IsForeignKey(item) })
+		refused, err := s.addForeignKeys(ctx, cn, t, missing)
+		if err != nil {
+			return err
 		}
-		if err := addKeys(ctx, cn, t, missing); err != nil {
-			return nil, err
-		}
+		t.Create = want.Without(func(item string) bool { return slices.Contains(refused, item) }).String()
 	}
 	if t.AutoIncrement > 1 {
 		if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if text, err = showCreate(ctx, cn, t.ID()); err != nil {
-		return nil, err
+		return err
 	}
 	switch {
-	case sqltext.Equal(text, t.Create):
-		return nil, nil
+	case sqltext.Equal(text, t.Create), s.fitEncryption(t.Create) != t.Create: // checkKeyring has said how that differs
 	case sqltext.Equal(text, withoutLocation(t).Create):
-		return []snapshot.Note{{Of: "table " + t.ID().String(),
-			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create}}, nil
+		s.addNote(snapshot.Note{Of: "table " + t.ID().String(),
+			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create})
+	default:
+		s.addNote(snapshot.Note{Differs: true, Text: fmt.Sprintf("table %s is now %q, was %q", t.ID(), text, t.Create)})
 	}
-	return []snapshot.Note{{Differs: true, Text: fmt.Sprintf("table %s is now %q, was %q", t.ID(), text, t.Create)}}, nil
+	return nil
 }
 
 func showCreate(ctx context.Context, cn *sql.Conn, id snapshot.TableID) (text string, err error) {

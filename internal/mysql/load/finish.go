@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -39,10 +40,7 @@ func (s *Server) createRemaining(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	for _, t := range s.job.Schema.Tables {
-		notes, err := finishTable(ctx, cn, t)
-		if s.fitEncryption(t.Create) == t.Create { // or checkKeyring has said how it differs
-			s.notes = append(s.notes, notes...)
-		}
+		err := s.finishTable(ctx, cn, t)
 		if err == nil {
 			err = s.createHistograms(ctx, cn, t)
 		}
@@ -102,25 +100,20 @@ func (s *Server) seal(ctx context.Context, cn *sql.Conn) error {
 	}
 	last := dropStateSQL
 	if s.opts.Keep {
+		if err := s.saveNotes(ctx, cn); err != nil {
+			return err
+		}
 		last = sealedSQL
 	}
 	if err := exec(ctx, cn, last); err != nil {
 		return err
 	}
 	if !s.opts.Keep {
-		if err := s.dropTempAccount(ctx, cn); err != nil {
+		if err := s.dropTemporaryAccounts(ctx, cn); err != nil {
 			return err
 		}
 	}
 	return s.blockWrites(ctx, cn)
-}
-
-// dropTempAccount drops the account that the restore logs in with, if it exists only for the restore.
-func (s *Server) dropTempAccount(ctx context.Context, cn *sql.Conn) error {
-	if !s.opts.Passing || s.hasAccount(s.self) {
-		return nil
-	}
-	return execf(ctx, cn, dropUserSQL, quoteUserHost(s.self))
 }
 
 // finishSealed ends a restore whose snapshot an earlier attempt has already loaded completely.
@@ -130,7 +123,7 @@ func (s *Server) finishSealed(ctx context.Context) error {
 	}
 	if have, err := s.Executed(ctx); err != nil {
 		return err
-	} else if more := have.Minus(s.job.GTIDs); !more.Empty() {
+	} else if more := have.Minus(s.job.GTIDs); !more.Empty() && !mysql.IsHarmless(ctx, s.cfg, more) {
 		return fmt.Errorf("server %s: binary log was played into it after the snapshot, %d transactions: take an empty server",
 			s.cfg.Addr, more.Count())
 	}
@@ -153,7 +146,7 @@ func (s *Server) Forget(ctx context.Context) error {
 		if err := s.allowAdminWrites(ctx, cn); err != nil {
 			return err
 		}
-		if err := errors.Join(exec(ctx, cn, dropStateSQL), s.dropTempAccount(ctx, cn)); err != nil {
+		if err := errors.Join(exec(ctx, cn, dropStateSQL), s.dropTemporaryAccounts(ctx, cn)); err != nil {
 			return err
 		}
 		return s.blockWrites(ctx, cn)

@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"slices"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -16,7 +17,7 @@ func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool)
 	if s.sealed { // it is ready and closed, but a replay may have been killed
 		return s.cleanKilledReplay(ctx, cn)
 	}
-	wanted := variables.During(variables.Load, s.job.Schema.Settings)
+	wanted := loadGlobals(s.job.Schema.Settings)
 	changed := variables.During(variables.Load|variables.Replay|variables.Haste, s.job.Schema.Settings)
 	if err := s.allowAdminWrites(ctx, cn); err != nil {
 		return err
@@ -35,6 +36,13 @@ func (s *Server) prepareGlobals(ctx context.Context, cn *sql.Conn, resumed bool)
 		s.notify(snapshot.Note{Text: text})
 	}
 	return err
+}
+
+// loadGlobals returns the global variables for the load of a snapshot with these settings.
+func loadGlobals(recorded map[string]string) []variables.Setting {
+	recorded = maps.Clone(recorded)
+	delete(recorded, variables.FilePerTable)
+	return variables.During(variables.Load, recorded)
 }
 
 // createStateDB creates the database that records this job's progress, and saves there the current values of changed, the global variables

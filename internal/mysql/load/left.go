@@ -1,6 +1,9 @@
 package load
 
 import (
+	"context"
+	"database/sql"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,42 +12,103 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
 
-// serverWideErrors are MySQL errors that do not concern one object: missing privileges, exhausted resources, or a shutdown. Another
-// attempt may succeed.
-var serverWideErrors = []uint16{1021, 1037, 1038, 1040, 1041, 1044, 1045, 1053, 1114, 1205, 1206, 1213, 1227, 1290, 1317, 1410, 1836, 3024}
+// serverWideErrors are MySQL errors that do not concern one object: the transient ones, missing privileges, and a read-only server.
+var serverWideErrors = append([]uint16{1044, 1045, 1227, 1290, 1410, 1836}, conn.TransientErrors...)
 
 // noFeatureErrors are MySQL errors for a plugin, time zone, privilege or tablespace that only the source had. They are no fault of
 // the backup.
 var noFeatureErrors = []uint16{errPluginMissing, errNoPrivilege, errUnknownZone, errNoTablespace, errNoLibrary, errNoLibraryFile}
 
+// unmade is a view, stored program, key, account or grant that the server may refuse.
+type unmade struct {
+	of     string // the kind and name of the object, or of the table or account that it belongs to
+	part   string // what of that is refused, such as "a grant to"; empty for all of it
+	key    string // the name of a foreign key of that table
+	sql    string // the statement that creates it
+	defect snapshot.Defect
+	// changesRows is true for a key and a trigger.
+	changesRows bool
+}
+
 // noteFailure turns the server's refusal (err) of one object into a note for the operator, so that the restore continues. of is the
 // object's kind and name, such as "view shop.v", and statement would create it. Other errors are returned.
 func (s *Server) noteFailure(of, statement string, err error) error {
-	return s.noteFailureOrStale(of, statement, err, false)
+	return s.noteRefusal(unmade{of: of, sql: statement}, err, true)
 }
 
-// noteFailureOrStale turns the server's refusal (err) of one object into a note for the operator, and returns other errors. of is the
-// object's kind and name, and statement would create it. stale is true if the object was already broken at the source: its absence then
-// does not count as a difference from the backup.
-func (s *Server) noteFailureOrStale(of, statement string, err error, stale bool) error {
-	number := conn.ErrorNumber(err)
-	if err == nil || number == 0 || slices.Contains(serverWideErrors, number) {
-		if err != nil {
-			err = fmt.Errorf("%s: %w", of, err)
-		}
-		return err
+// noteUnmade is noteFailure for an object of the snapshot. Its absence is a difference only if the snapshot says that it worked.
+func (s *Server) noteUnmade(u unmade, err error) error {
+	return s.noteRefusal(u, err, s.job.Schema.Examined && u.defect == "")
+}
+
+func (s *Server) noteRefusal(u unmade, err error, worked bool) error {
+	if err == nil {
+		return nil
 	}
-	text := fmt.Sprintf("%s could not be made: %s", of, err)
-	if stale {
-		text += "; it refers to something that the backup does not have"
+	number, what := conn.ErrorNumber(err), strings.TrimPrefix(u.part+" "+u.of, " ")
+	if number == 0 || slices.Contains(serverWideErrors, number) {
+		return fmt.Errorf("%s: %w", what, err)
 	}
-	s.addNote(snapshot.Note{Of: of, Differs: !stale && !slices.Contains(noFeatureErrors, number), Text: text,
-		SQL: strings.ToValidUTF8(statement, "?")})
+	text := fmt.Sprintf("%s could not be made: %s", what, err)
+	if u.defect != "" {
+		text += ". It was broken at the source: " + string(u.defect)
+	}
+	s.addNote(snapshot.Note{Of: u.of, Key: u.key, Text: text, SQL: strings.ToValidUTF8(u.sql, "?"),
+		Differs: worked && !slices.Contains(noFeatureErrors, number), Doubt: u.changesRows && u.defect == ""})
 	return nil
 }
 
+// noteUnread adds a note on each object that the snapshot could not read.
+func (s *Server) noteUnread() {
+	for _, u := range s.job.Schema.Unread {
+		n := snapshot.Note{Of: u.Subject(), Text: u.Subject() + " is left out, for it was broken at the source: " + u.Why,
+			SQL: strings.ToValidUTF8(u.Create, "?")}
+		if u.Defect == "" {
+			n.Differs, n.Doubt, n.Text = true, u.Kind == "trigger", u.Subject()+" is missing, for the snapshot could not read it: "+u.Why
+		}
+		s.addNote(n)
+	}
+}
+
 // addNote records a message for the operator, which is returned when the restore ends.
-func (s *Server) addNote(n snapshot.Note) { s.notes = append(s.notes, n) }
+func (s *Server) addNote(n snapshot.Note) {
+	if !slices.Contains(s.notes, n) {
+		s.notes = append(s.notes, n)
+	}
+}
+
+// saveNotes keeps the notes of a finished load in the server, for an attempt that resumes the replay after it.
+func (s *Server) saveNotes(ctx context.Context, cn *sql.Conn) error {
+	if err := conn.Exec(ctx, cn, makeNotesSQL...); err != nil {
+		return err
+	}
+	for _, n := range s.notes {
+		text, err := json.Marshal(n)
+		if err == nil {
+			err = exec(ctx, cn, addNoteSQL, string(text))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readNotes adds the notes that saveNotes has kept. A restore that 0.4.0 began has none.
+func (s *Server) readNotes(ctx context.Context, cn *sql.Conn) error {
+	texts, err := conn.Column[string](ctx, cn, notesSQL)
+	if conn.ErrorNumber(err) == errNoSuchTable {
+		return nil
+	}
+	for _, text := range texts {
+		var n snapshot.Note
+		if err := json.Unmarshal([]byte(text), &n); err != nil {
+			return fmt.Errorf("the notes of an earlier attempt: %w", err)
+		}
+		s.addNote(n)
+	}
+	return err
+}
 
 // notify records a message for the operator, and reports it at once through the callback Options.Tell. It is for problems that are known
 // before the first row is loaded.

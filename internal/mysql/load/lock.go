@@ -12,7 +12,7 @@ import (
 // Lock keeps other restores out of a server until release is called: concurrent restores would mix up their saved progress. It waits some
 // seconds for the session of a killed restore to end.
 func Lock(ctx context.Context, cfg mysql.Config) (release func(), err error) {
-	s, err := New(cfg, Options{})
+	s, err := New(WorkingLogin(ctx, cfg), Options{})
 	if err != nil {
 		return nil, err
 	}

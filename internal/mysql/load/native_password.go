@@ -48,6 +48,9 @@ func (w *scriptWriter) checkNativePassword(logged []string) {
 	}
 }
 
+// HasNativeAccounts reports whether an account of the schema uses mysql_native_password.
+func HasNativeAccounts(schema snapshot.Schema) bool { return len(nativeAccounts(schema)) > 0 }
+
 // nativeAccounts returns the accounts that use mysql_native_password.
 func nativeAccounts(schema snapshot.Schema) (accounts []string) {
 	for _, a := range schema.Accounts {

@@ -29,6 +29,7 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 			return fmt.Errorf("definer %s: %w", name, err)
 		}
 	}
+	s.noteUnread()
 	byKind := map[string][]snapshot.Object{}
 	for _, o := range s.job.Schema.Objects {
 		byKind[o.Kind] = append(byKind[o.Kind], o)
@@ -48,17 +49,17 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 // createEach creates the objects in order, and adds a note for each that the server refuses.
 func (s *Server) createEach(ctx context.Context, cn *sql.Conn, objects []snapshot.Object) error {
 	for _, o := range objects {
-		made := s.createObject(ctx, cn, o)
-		if err := s.noteObjectFailure(o, made, isStale(s.job, o, made)); err != nil {
+		if err := s.noteObjectFailure(o, s.createObject(ctx, cn, o)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// noteObjectFailure tells the operator that the server refused to create o. stale is true if o was already broken at the source.
-func (s *Server) noteObjectFailure(o snapshot.Object, err error, stale bool) error {
-	return s.noteFailureOrStale(o.Kind+" "+o.Database+"."+o.Name, "USE "+sqltext.Identifier(o.Database)+"; "+createSQLOf(o), err, stale)
+// noteObjectFailure tells the operator that the server refused to create o.
+func (s *Server) noteObjectFailure(o snapshot.Object, err error) error {
+	return s.noteUnmade(unmade{of: o.Subject(), sql: "USE " + sqltext.Identifier(o.Database) + "; " + createSQLOf(o), defect: o.Defect,
+		changesRows: o.Kind == "trigger"}, err)
 }
 
 // createViews creates views in rounds, because views may depend on each other. Those that never succeed are tried with placeholders for
@@ -75,14 +76,13 @@ func (s *Server) createViews(ctx context.Context, cn *sql.Conn, views []snapshot
 			}
 		}
 		if len(waiting) == len(views) {
-			stale := staleViews(s.job, waiting, reasons)
 			for i, v := range waiting {
 				if err := s.createBrokenView(ctx, cn, v); err == nil {
 					continue
 				} else if conn.ErrorNumber(err) == 0 {
 					return err
 				}
-				if err := s.noteObjectFailure(v, reasons[i], stale[i]); err != nil {
+				if err := s.noteObjectFailure(v, reasons[i]); err != nil {
 					return err
 				}
 			}

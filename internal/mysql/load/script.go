@@ -45,7 +45,7 @@ func (s Script) WriteBegin(to io.Writer) error {
 		w.expect("NOT EXISTS ("+linksSQL+") AND ("+countReplicasSQL+") = 0", "it is a replica or has one; this load is not replicated")
 		w.expect(fmt.Sprintf(lacksGTIDsSQL, sqltext.String(s.Job.GTIDs.Union(s.Replayed).String())),
 			"its gtid_executed has transactions of this export. RESET BINARY LOGS AND GTIDS clears it")
-		for _, v := range variables.During(variables.Load, s.Job.Schema.Settings) {
+		for _, v := range loadGlobals(s.Job.Schema.Settings) {
 			globals[v.Name] = v.SQL()
 		}
 		delete(globals, "local_infile")
@@ -94,6 +94,7 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 	}
 	w.writeParts()
 	w.writeTimeZones()
+	w.halfConverted = findHalfConverted(s.Job.Schema.Tables)
 	for _, d := range s.Job.Schema.Databases {
 		w.statement("CREATE DATABASE IF NOT EXISTS " + strings.TrimPrefix(d.Create, "CREATE DATABASE "))
 	}
@@ -106,6 +107,7 @@ func (s Script) WriteSnapshot(to io.Writer, rowsOf func(snapshot.TableID) restor
 		return err
 	}
 	w.writeGrants(false)
+	w.writeHalfConverted()
 	w.writeObjects()
 	w.writeGrants(true)
 	for _, d := range s.Job.Schema.Databases {
@@ -145,6 +147,8 @@ type scriptWriter struct {
 	job restore.Job
 	// tablespaces are the quoted names of the tablespaces that the script has created.
 	tablespaces []string
+	// halfConverted are the foreign keys that are added after their tables, because a server may refuse them.
+	halfConverted []halfConverted
 	// stubCount counts the temporary stub objects. undo has the statements that remove them, and is run in reverse.
 	stubCount int
 	undo      []string

@@ -79,6 +79,10 @@ func (w *scriptWriter) writeObjects() {
 
 // writeObject writes a routine, trigger or event under the session settings that it was created with.
 func (w *scriptWriter) writeObject(o snapshot.Object) {
+	if o.Defect != "" { // a server would refuse it, and that would stop the load
+		w.noteIf("TRUE", o.Subject()+" is left out, for it was broken at the source: "+string(o.Defect))
+		return
+	}
 	w.comment(fmt.Sprintf("The %s %q", o.Kind, o.Database+"."+o.Name))
 	database := sqltext.Identifier(o.Database)
 	w.statement(fmt.Sprintf(useSQL, database))

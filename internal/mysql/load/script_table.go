@@ -27,7 +27,7 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 	if d, err := sqltext.ParseDefinition(create); err == nil {
 		d.Tail = sqltext.WithoutFunc(sqltext.Without(d.Tail, sqltext.Directory), sqltext.Tablespace,
 			func(name string) bool { return !w.writeTablespace(name) })
-		create = createStatement(d, t)
+		create = createStatement(d.Without(func(item string) bool { return w.isHalfConverted(t, item) }), t)
 	}
 	w.statement(create)
 	if hasStoredColumns(t) {
@@ -61,6 +61,20 @@ func (w *scriptWriter) writeTablespace(name string) bool {
 		w.statement(fmt.Sprintf(tablespaceSQL, name, sqltext.Unquote(name)))
 	}
 	return true
+}
+
+// isHalfConverted reports whether a line of table t is a foreign key that MySQL may refuse, and that writeHalfConverted tries to add.
+func (w *scriptWriter) isHalfConverted(t snapshot.Table, item string) bool {
+	return slices.ContainsFunc(w.halfConverted, func(k halfConverted) bool { return k.child.ID() == t.ID() && k.item() == item })
+}
+
+// writeHalfConverted adds the keys that writeTable has left out. One that is refused gets a note.
+func (w *scriptWriter) writeHalfConverted() {
+	for _, k := range w.halfConverted {
+		w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(k.child.Database)))
+		add := fmt.Sprintf(alterSQL, quoteID(k.child.ID()), "ADD "+k.item())
+		w.attempt("foreign key "+k.key.Name+" of "+k.child.ID().String()+", whose cascades the binary log then lacks,", add)
+	}
 }
 
 // keepsTablespace reports whether an exported table can stay in this tablespace. single is true for a partial export.

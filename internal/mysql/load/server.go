@@ -26,8 +26,8 @@ import (
 type Options struct {
 	// Workers is the number of sessions that load rows concurrently.
 	Workers int
-	// Passing is true if the login account exists only for the restore. It is dropped at the end (with Keep, by Forget). Otherwise the account
-	// stays, and gets its definition from the snapshot if it is in there.
+	// Passing is true if the login account exists only for the restore. It is dropped at the end (with Keep, by Forget), unless the snapshot
+	// has it too.
 	Passing bool
 	// Keep is true if the binary log is replayed after the snapshot. The server then records which snapshot it holds until Forget, so that
 	// another attempt can resume.
@@ -47,7 +47,7 @@ type Server struct {
 	opts Options
 	db   *sql.DB // opened by Begin
 	job  restore.Job
-	self string // CURRENT_USER()
+	self string // the account that the restore began with, as user@host
 	// before has the original values of the global variables that the restore changed.
 	before          []variables.Setting
 	mustBlockWrites bool // the restore has turned super_read_only off, and must turn it on again
@@ -195,12 +195,10 @@ const (
 	errSyntax       = 1064
 	errNoSuchTable  = 1146
 	errNoSuchColumn = 1054
-	errBadField     = 1143 // column access of a grant that names no column of the table
 	errUnknownDB    = 1049
 	errUnknownVar   = 1193
 	errUnknownZone  = 1298
 	errNoRoutine    = 1305
-	errInvalidView  = 1356
 
 	errNoLibrary     = 1126 // a library that cannot be opened
 	errNoLibraryFile = 1127 // a library without that function

@@ -1,6 +1,9 @@
 package load
 
-import "github.com/failoverd/failoverd/internal/snapshot/binlog"
+import (
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
 
 // This file has every statement that a restore sends, except for those in the snapshot itself. The account needs ALL
 // PRIVILEGES on *.* and PROXY on ''@'', both with GRANT OPTION, as root has, because a snapshot may contain any object
@@ -61,7 +64,8 @@ const (
 	// accountsSQL leaves out the locked accounts that every server has.
 	accountsSQL = `SELECT User, Host FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')`
 	// tableExistsSQL tells whether a table or view is there.
-	tableExistsSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	tableExistsSQL   = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	countDatabaseSQL = `SELECT COUNT(*) FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?`
 )
 
 // setZoneSQL sets the session's time zone.
@@ -82,12 +86,21 @@ const (
 	addTableSQL    = `REPLACE INTO ` + stateDatabase + `.tables (db, tab, indexed) VALUES (?, ?, 0)`
 	indexedSQL     = `UPDATE ` + stateDatabase + `.tables SET indexed = 1 WHERE db = ? AND tab = ?`
 	tablesSQL      = `SELECT db, tab, indexed FROM ` + stateDatabase + `.tables`
+	tablesBegunSQL = `SELECT COUNT(*) FROM ` + stateDatabase + `.tables`
 	addPieceSQL    = `INSERT INTO ` + stateDatabase + `.pieces (db, tab, piece) VALUES (?, ?, ?)`
 	piecesSQL      = `SELECT db, tab, piece FROM ` + stateDatabase + `.pieces`
 	forgetTableSQL = `DELETE t, p FROM ` + stateDatabase + `.tables t LEFT JOIN ` + stateDatabase +
 		`.pieces p ON p.db = t.db AND p.tab = t.tab WHERE t.db = ? AND t.tab = ?`
 	dropStateSQL = `DROP DATABASE IF EXISTS ` + stateDatabase
+	addNoteSQL   = `INSERT INTO ` + stateDatabase + `.notes (note) VALUES (?)`
+	notesSQL     = `SELECT note FROM ` + stateDatabase + `.notes ORDER BY id`
 )
+
+// makeNotesSQL creates an empty table for the notes of a load.
+var makeNotesSQL = []string{
+	`DROP TABLE IF EXISTS ` + stateDatabase + `.notes`,
+	`CREATE TABLE ` + stateDatabase + `.notes (id INT NOT NULL AUTO_INCREMENT PRIMARY KEY, note LONGTEXT NOT NULL) ENGINE = InnoDB`,
+}
 
 // makeStateSQL creates the tables for a restore's progress. The table job comes last: without its row, no earlier progress counts.
 var makeStateSQL = []string{
@@ -114,7 +127,10 @@ const (
 	readOnlySQL    = "ALTER DATABASE %s READ ONLY = 1"
 	collateSQL     = "ALTER DATABASE %s CHARACTER SET %s COLLATE %s"
 	collationOfSQL = "SELECT DEFAULT_COLLATION_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME = ?"
-	charsetOfSQL   = "SELECT CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE COLLATION_NAME = ?"
+	// columnCollationSQL reads the clauses that give a column the collation of another.
+	columnCollationSQL = `SELECT CONCAT('CHARACTER SET ', CHARACTER_SET_NAME, ' COLLATE ', COLLATION_NAME) FROM information_schema.COLUMNS
+ WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND COLUMN_NAME = ? AND COLLATION_NAME IS NOT NULL`
+	charsetOfSQL = "SELECT CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE COLLATION_NAME = ?"
 )
 
 // misreadsSQL tells whether the server loses digits of a DOUBLE in the text of a JSON document.
@@ -149,11 +165,8 @@ const enableEventsSQL = "SELECT CONCAT('ALTER DEFINER = `', REPLACE(REGEXP_REPLA
 
 // Statements for accounts.
 const (
-	dropUserSQL   = "DROP USER IF EXISTS %s"
-	revokeSQL     = "REVOKE ALL PRIVILEGES, GRANT OPTION FROM %s"
-	rolesOfSQL    = "SELECT FROM_USER, FROM_HOST FROM mysql.role_edges WHERE TO_USER = ? AND TO_HOST = ?"
-	revokeRoleSQL = "REVOKE %s FROM %s"
-	stubTableSQL  = "CREATE TABLE %s (%s)"
+	dropUserSQL  = "DROP USER IF EXISTS %s"
+	stubTableSQL = "CREATE TABLE %s (%s)"
 	// noPassword goes after a plugin: without it ALTER USER marks an empty password as
 	// expired, and a password policy refuses it.
 	noPassword = " AS ''"
@@ -171,6 +184,19 @@ const (
 	secondPasswordSQL = `UPDATE mysql.user SET User_attributes = JSON_SET(COALESCE(User_attributes, JSON_OBJECT()), '$.additional_password', CONVERT(UNHEX(?) USING utf8mb4))
  WHERE User = ? AND Host = ?`
 	flushPrivilegesSQL = "FLUSH PRIVILEGES"
+)
+
+// Statements for the temporary account of a restore. SHOW GRANTS includes those of the session's roles.
+const (
+	ownGrantsSQL         = "SHOW GRANTS"
+	withGrantOption      = " WITH GRANT OPTION"
+	clientSQL            = "SELECT USER()"
+	makeTemporarySQL     = "CREATE USER %s IDENTIFIED WITH 'caching_sha2_password'" + noPassword + " PASSWORD EXPIRE NEVER ACCOUNT LOCK"
+	openTemporarySQL     = "ALTER USER %s IDENTIFIED BY %s ACCOUNT UNLOCK"
+	temporaryAccountsSQL = "SELECT CONCAT(User, '@', Host) FROM mysql.user WHERE User = '" + snapshot.RestoreUser + "'"
+	// loginSetting is the row of the saved progress that names the account with which the restore began.
+	loginSetting = "login"
+	loginSQL     = "SELECT value FROM " + stateDatabase + ".setting WHERE name = '" + loginSetting + "'"
 )
 
 // Statements for plugins, tablespaces, persisted settings and time zones.

@@ -64,7 +64,7 @@ func (c Cloner) Clone(ctx context.Context, disabledEvents []string, tell func(by
 	if err != nil {
 		return clone, err
 	}
-	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.variables, Work: cloneWorkBytes,
+	server, err := New(ctx, Options{Dir: dir, Mysqld: c.Mysqld, Settings: d.settings, Work: cloneWorkBytes,
 		// Without a binary log nothing that is done to the copy gets a GTID.
 		more: []string{"--skip-log-bin", "--relay-log=" + filepath.Join(dir, "relay")},
 		Files: func(ctx context.Context, dataDir string) error {
@@ -94,7 +94,7 @@ func (c Cloner) receive(ctx context.Context, d donorInfo, dataDir string, tell f
 	if err != nil {
 		return fmt.Errorf("%q is not host:port", c.Donor.Addr)
 	}
-	recipient, err := New(ctx, Options{Dir: filepath.Join(c.workDir(), "recipient"), Mysqld: c.Mysqld, Settings: d.variables,
+	recipient, err := New(ctx, Options{Dir: filepath.Join(c.workDir(), "recipient"), Mysqld: c.Mysqld, Settings: d.settings,
 		Work: cloneWorkBytes,
 		more: []string{"--character-set-filesystem=" + d.variables["character_set_filesystem"]}})
 	if err != nil {
@@ -161,12 +161,7 @@ func (c Cloner) finalizeCopy(ctx context.Context, server *Server, d donorInfo, d
 	clone.Schema.Accounts = slices.DeleteFunc(clone.Schema.Accounts, func(a snapshot.Account) bool {
 		return a.User+"@"+a.Host == server.Own()
 	})
-	for name := range clone.Schema.Settings { // the files hold none of them
-		if value, known := d.variables[name]; known {
-			clone.Schema.Settings[name] = value
-		}
-	}
-	clone.Schema.Settings[dataFilePathSetting] = d.variables[dataFilePathSetting]
+	clone.Schema.Settings = d.settings // the files hold none of them
 	if err := errors.Join(server.Forget(ctx), server.Stop(ctx)); err != nil {
 		return err
 	}

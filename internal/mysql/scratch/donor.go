@@ -19,7 +19,8 @@ import (
 // donorInfo holds the variables and data size of the server to be cloned.
 type donorInfo struct {
 	variables map[string]string
-	bytes     int64 // the size of the server's InnoDB files
+	settings  map[string]string // those that a backup records
+	bytes     int64             // the size of the server's InnoDB files
 }
 
 // donorQueryTimeout limits the queries that inspect a donor. They open each of its tablespaces.
@@ -64,11 +65,15 @@ func (c Cloner) queryDonor(ctx context.Context) (donorInfo, error) {
 	defer cancel()
 	db := sql.OpenDB(c.Donor.Account.Connector(c.Donor.Login().UnlimitedConfig(conn.ConnectTimeout)))
 	defer db.Close()
-	d := donorInfo{variables: map[string]string{}}
+	d := donorInfo{variables: map[string]string{}, settings: map[string]string{}}
 	var name, value string
 	if err := conn.EachRow(ctx, db, variables.GlobalsSQL, []any{&name, &value}, func() { d.variables[name] = value }); err != nil {
 		return d, err
 	}
+	if err := conn.EachRow(ctx, db, variables.RecordedSQL, []any{&name, &value}, func() { d.settings[name] = value }); err != nil {
+		return d, err
+	}
+	d.settings[dataFilePathSetting] = d.variables[dataFilePathSetting]
 	if err := db.QueryRowContext(ctx, cloneBytesSQL).Scan(&d.bytes); err != nil {
 		return d, err
 	}

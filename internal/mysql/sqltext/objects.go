@@ -1,5 +1,7 @@
 package sqltext
 
+import "strings"
+
 // objectHead returns the first tokens of a view or stored program, as SHOW CREATE prints it. The server writes these itself, with names
 // in double quotes under ANSI_QUOTES. The longest head, that of an event with a schedule, has fewer than 40 tokens.
 func objectHead(create string) (tokens []Token) {
@@ -33,6 +35,20 @@ func TriggerNames(create string) (name, table Token, found bool) {
 		return name, table, false
 	}
 	return head[0], head[4], true
+}
+
+// TriggerColumns returns the columns that a trigger names with OLD or NEW. sqlMode is the one that it was created with.
+func TriggerColumns(create, sqlMode string) (columns []string) {
+	tokens, _ := Tokens(create, Mode{ANSIQuotes: strings.Contains(sqlMode, "ANSI_QUOTES"),
+		NoBackslashEscapes: strings.Contains(sqlMode, "NO_BACKSLASH_ESCAPES")})
+	for i := 1; i+2 < len(tokens); i++ {
+		row := tokens[i].Name()
+		qualifies := i+3 < len(tokens) && tokens[i+3].Is(".", "(") // a database of that name
+		if (strings.EqualFold(row, "OLD") || strings.EqualFold(row, "NEW")) && tokens[i+1].Is(".") && !tokens[i-1].Is(".") && !qualifies {
+			columns = append(columns, tokens[i+2].Name())
+		}
+	}
+	return columns
 }
 
 // EventExpiry returns the time at which MySQL drops an event, in the event's time zone. It is empty for an event that stays.

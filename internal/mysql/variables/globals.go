@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 )
@@ -30,6 +31,14 @@ const (
 	restoreStamp = "myisam_data_pointer_size"
 	stampSQL     = `SET GLOBAL ` + restoreStamp + ` = @@GLOBAL.` + restoreStamp
 )
+
+// RecordedSQL reads the name and value of each setting that a backup records: variables, and whether a built-in plugin is on. 8.0.
+// Privilege: SELECT on performance_schema.
+var RecordedSQL = fmt.Sprintf(`SELECT LOWER(VARIABLE_NAME), COALESCE(%s, '') FROM performance_schema.global_variables
+WHERE VARIABLE_NAME IN ('%s')
+UNION ALL SELECT PLUGIN_NAME, 'ON' FROM information_schema.PLUGINS
+WHERE PLUGIN_NAME = '%s' AND PLUGIN_STATUS = 'ACTIVE' AND PLUGIN_LIBRARY IS NULL`,
+	ValueSQL, strings.Join(Names(func(v Variable) bool { return !v.Unrecorded }), "', '"), NativePassword)
 
 // Global reads one global variable, which needs no privilege. The value is empty if the server has no such variable.
 func Global(ctx context.Context, server conn.Querier, name string) (value string, err error) {

@@ -110,7 +110,7 @@ var All = []Variable{
 	{Name: "default_storage_engine", When: Replay, Value: AsAtSource, Keep: InFile | Persisted, Alike: writes},
 	{Name: "innodb_default_row_format", When: Load | Replay, Value: AsAtSource, Keep: InFile, Alike: writes, GlobalOnly: true},
 	// Without it, a table that is altered is given to the system's tablespace by name.
-	{Name: "innodb_file_per_table", When: Load | Replay, Value: "ON"},
+	{Name: FilePerTable, When: Load | Replay, Value: AsAtSource, Default: "ON"},
 	{Name: "myisam_data_pointer_size", When: Load | Replay, Value: AsAtSource},
 	// Decides the types of a view's columns.
 	{Name: "group_concat_max_len", When: Replay, Value: AsAtSource, Keep: InFile | Persisted, Alike: limit},
@@ -254,6 +254,8 @@ const (
 	ReplayServerID = "4294967293"
 	// NativePassword names a startup option, not a variable. A backup records it as ON if that plugin is active.
 	NativePassword = "mysql_native_password"
+	// FilePerTable is ON during a load, where each definition names any other place of its table. A logged statement does not.
+	FilePerTable = "innodb_file_per_table"
 
 	dataFilePath = "innodb_data_file_path"
 )

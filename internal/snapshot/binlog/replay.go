@@ -15,6 +15,11 @@ type Replay struct {
 	LeftOut  []snapshot.TableID
 	// RepairRows lets the replay take a row from the binary log where the server lacks it, or has another in its place.
 	RepairRows bool
+	// MissingViews are the source's views that the server lacks. MissingKeys names its missing foreign keys by their table, and Tables then
+	// has the definitions of all tables.
+	MissingViews []snapshot.TableID
+	MissingKeys  map[snapshot.TableID][]string
+	Tables       []snapshot.Table
 	// Progress is called about twice a second and must not block. It may be nil.
 	Progress func(ReplayProgress)
 }

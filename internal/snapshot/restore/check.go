@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -77,6 +78,29 @@ func (c Choice) checkExecuted(ctx context.Context, read ExecutedFunc, result *Re
 	return c.checkPoint(executed)
 }
 
+// withoutClients returns read without the transactions that other clients wrote at the server during the restore, and notes them in
+// result. One without rows, such as a FLUSH, is no difference.
+func (c Choice) withoutClients(read ExecutedFunc, o Options, result *Result) ExecutedFunc {
+	return func(ctx context.Context) (topology.GTIDSet, error) {
+		executed, err := read(ctx)
+		more := executed.Minus(c.Reaches())
+		if err != nil || more.Empty() || o.WrittenAt == nil {
+			return executed, err
+		}
+		own, change, err := o.WrittenAt(ctx, more)
+		if err != nil || own.Empty() {
+			return executed, err
+		}
+		note := snapshot.Note{Text: fmt.Sprintf("another client wrote %s here during the restore, which changed no data", own)}
+		if change != "" {
+			note = snapshot.Note{Differs: true, Doubt: true, Text: fmt.Sprintf("another client wrote %s here during the restore, such as %s. "+
+				"All that these transactions do not change is right", own, change)}
+		}
+		result.Report.addNotes([]snapshot.Note{note})
+		return executed.Minus(own), nil
+	}
+}
+
 // replayAndVerify replays the binary log. If it passes a newer snapshot, it pauses there and compares the server with that. At the end
 // it verifies gtid_executed.
 func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Options, result *Result) error {
@@ -86,6 +110,7 @@ func (c Choice) replayAndVerify(ctx context.Context, server replayServer, o Opti
 	}
 	replay := newReplay(c.Manifest, schema, c.History, o.Progress)
 	replay.RepairRows = c.wanted.Snapshot != "" && !c.wanted.CatchesUp // that restore may be the only way to the data
+	addMissing(&replay, schema, result.Report.Notes)
 	play := func(h *binlog.History) error {
 		replay.History = h
 		notes, err := server.Play(ctx, replay)
@@ -131,6 +156,9 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 	want, have := o.filterSchema(n.schema), o.filterSchema(have)
 	differences := slices.DeleteFunc(compareDefinitions(want, have, sameSeries(n.Version, point.About().Version)), func(d Difference) bool {
 		changed := slices.ContainsFunc(n.redefined, func(r Difference) bool { return r.Of == d.Of })
+		if isExpiredEvent(d, have, n.Point) {
+			return true
+		}
 		if c.Manifest.Physical { // only the restore's own account is in neither snapshot
 			return !changed && d.Extra && d.kind == kindAccount
 		}
@@ -140,24 +168,41 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 		}
 		return !changed || slices.ContainsFunc(result.Report.Notes, func(note snapshot.Note) bool { return note.Of == d.Of })
 	})
-	names := namesOf(differences)
-	if c.Manifest.Physical {
-		names = append(names, eventsLeftDisabled(want, have)...)
+	names, there := namesOf(differences), map[snapshot.TableID]bool{}
+	for _, t := range have.Tables {
+		there[t.ID()] = true
+	}
+	right := slices.DeleteFunc(slices.Clone(want.Tables), func(t snapshot.Table) bool {
+		return slices.Contains(names, kindTable+" "+t.ID().String()) || !there[t.ID()]
+	})
+	unproved := slices.DeleteFunc(slices.Clone(right), func(t snapshot.Table) bool { return !n.unproved[t.ID()] || isMemoryTable(t) })
+	other, err := findRowMismatches(ctx, point, workers, unproved, n.Manifest.Summaries())
+	if err != nil {
+		return err
+	}
+	for _, t := range other {
+		names = append(names, describeRows(t.table.ID()))
 	}
 	if len(names) == 0 {
-		tables := slices.DeleteFunc(want.Tables, func(t snapshot.Table) bool {
-			return !n.unproved[t.ID()] || isMemoryTable(t) ||
-				!slices.ContainsFunc(have.Tables, func(h snapshot.Table) bool { return h.ID() == t.ID() })
-		})
-		other, err := findRowMismatches(ctx, point, workers, tables, n.Manifest.Summaries())
-		if err != nil {
-			return err
-		}
-		for _, t := range other {
-			names = append(names, describeRows(t.table.ID()))
-		}
+		return nil
 	}
-	return c.reportDifferences(names, result)
+	// A part is not in its place yet, and a base gives way to a snapshot that has these changes. Any other server goes on to its end.
+	if !o.part.Empty() || c.HasFallback(ctx) {
+		return c.reportDifferences(names, result)
+	}
+	c.noteDifferences(names, len(right)-len(other), result)
+	return nil
+}
+
+// noteDifferences tells which objects (names) of a server differ from the newer snapshot, and that its other tables, right in number, do not.
+func (c Choice) noteDifferences(names []string, right int, result *Result) {
+	n := c.newer
+	text := fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s. No difference "+
+		"was found in the other tables (%d)", n.ID, c.Manifest.ID, strings.Join(names, ", "), right)
+	if n.Damage == "" {
+		text += fmt.Sprintf(". A restore into another place with --snapshot %s --to-gtid '%s' has these changes", n.ID, c.Reaches())
+	}
+	result.Report.addNotes([]snapshot.Note{{Of: newerSnapshotSubject, Differs: true, Doubt: true, Text: text}})
 }
 
 // Defines reports whether a statement in binary log h may change the definition of an object in scope, or change its rows without row

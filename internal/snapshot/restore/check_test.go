@@ -82,6 +82,42 @@ func TestRestoreFailsIfServerLacksExpectedGTIDs(t *testing.T) {
 	require.ErrorIs(t, c.AfterUnpack(t.Context(), server, server.Executed, Options{}, &result), ErrWrongPoint)
 }
 
+func TestTransactionOfAnotherClientIsADifferenceOnlyIfItChangedData(t *testing.T) {
+	c, err := Choose(t.Context(), newShelf(t).Repository, Wanted{})
+	require.NoError(t, err)
+	const target = "0f000000-0000-4000-8000-00000000000f"
+	for _, change := range []string{"", "rows of shop.items"} {
+		var result Result
+		o := Options{WrittenAt: func(_ context.Context, set topology.GTIDSet) (topology.GTIDSet, string, error) {
+			return set.OfServer(target), change, nil
+		}}
+		has := func(set topology.GTIDSet) ExecutedFunc {
+			return c.withoutClients(func(context.Context) (topology.GTIDSet, error) { return set, nil }, o, &result)
+		}
+		flushed := topology.GTIDSpan(target, 1, 1)
+		require.NoError(t, c.checkExecuted(t.Context(), has(upto(40).Union(flushed)), &result))
+		assert.Equal(t, change != "", result.Report.Differs())
+		assert.Contains(t, result.Report.Notes[0].Text, flushed.String())
+		require.ErrorIs(t, c.checkExecuted(t.Context(), has(upto(41).Union(flushed)), &result), ErrWrongPoint)
+	}
+}
+
+func TestEventsAndBrokenObjectsAreNoDifferenceFromANewerSnapshot(t *testing.T) {
+	event := func(status string, asleep bool) snapshot.Object {
+		return snapshot.Object{Kind: "event", Database: "shop", Name: "tidy", Asleep: asleep, AtMaster: snapshot.EventEnabled,
+			Create: "CREATE EVENT `tidy` ON SCHEDULE EVERY 1 DAY ON COMPLETION NOT PRESERVE " + status + " DO SELECT 1"}
+	}
+	view := snapshot.Object{Kind: "view", Database: "shop", Name: "v", Create: "CREATE VIEW v AS SELECT 1"}
+	broken := view
+	broken.Create, broken.Defect = "as it is printed now", "its table is gone"
+	restored := snapshot.Schema{Objects: []snapshot.Object{event("DISABLE ON REPLICA", true), view}}
+	assert.Empty(t, compareDefinitions(snapshot.Schema{Objects: []snapshot.Object{event("ENABLE", false), broken}}, restored, true))
+	without := snapshot.Schema{Objects: []snapshot.Object{event("ENABLE", false)}}
+	assert.Equal(t, []string{"view shop.v"}, namesOf(compareDefinitions(without, restored, true)))
+	without.Unread = []snapshot.Unread{{Object: broken}}
+	assert.Empty(t, compareDefinitions(without, restored, true))
+}
+
 func TestResumedRestoreFailsIfLoadedRowsWereChanged(t *testing.T) {
 	store, codec, made := madeIn(t)
 	c, server := Choice{From: snapshot.NamedStore{Store: store}, Manifest: made.Manifest, codec: codec}, &recordingServer{}
@@ -127,15 +163,18 @@ func TestReplayedDataIsComparedWithNewerSnapshot(t *testing.T) {
 	c, err := Choose(t.Context(), s.Repository, Wanted{})
 	require.NoError(t, err)
 	server := &recordingServer{}
-	var differs *DiffersError
-	_, err = c.Restore(t.Context(), server, Options{})
-	require.ErrorAs(t, err, &differs)
-	assert.Equal(t, []string{"account app@%"}, differs.Names)
-	assert.Equal(t, upto(35), server.job.GTIDs, "it stays where a repeated command finds the same")
+	result, err := c.Restore(t.Context(), server, Options{})
+	require.NoError(t, err)
+	assert.True(t, result.Report.Differs())
+	assert.Contains(t, result.Report.Doubt(), "sql_log_bin = 0: account app@%. No difference was found in the other tables")
+	assert.Equal(t, upto(40), server.job.GTIDs, "the rest of the log is delivered")
 	assert.Equal(t, "+02:00", server.job.Schema.Settings["time_zone"])
 
 	_, err = c.Restore(t.Context(), &recordingServer{}, Options{Without: Without{Accounts: true}})
 	require.NoError(t, err)
+
+	_, err = c.Restore(t.Context(), &recordingServer{}, Options{part: Selection{Databases: []string{"shop"}}})
+	require.NoError(t, err, "a part has no accounts")
 
 	contents, err := c.Contents(t.Context())
 	require.NoError(t, err)
@@ -150,7 +189,7 @@ func TestReplayedDataIsComparedWithNewerSnapshot(t *testing.T) {
 
 	c, err = Choose(t.Context(), s.Repository, Wanted{Snapshot: s.ids[2], ToGTIDs: upto(40)})
 	require.NoError(t, err)
-	result, err := c.Restore(t.Context(), &recordingServer{}, Options{})
+	result, err = c.Restore(t.Context(), &recordingServer{}, Options{})
 	require.NoError(t, err)
 	assert.True(t, result.Report.Differs(), "a named snapshot is finished, and the report says what differs")
 	assert.Equal(t, master+":1-40", result.GTIDs)

@@ -44,6 +44,8 @@ type Wanted struct {
 
 // Choice is a snapshot and the binary log after it, as Choose selected them for a restore.
 type Choice struct {
+	// instead is the logical snapshot to fall back on if this physical base is unusable. It may be nil.
+	instead *candidate
 	// From is the store that the snapshot is read from.
 	From     snapshot.NamedStore
 	Manifest snapshot.Manifest

@@ -11,9 +11,12 @@ import (
 var ignoredOptions = []sqltext.OptionName{sqltext.AutoIncrement, sqltext.Encryption, sqltext.Tablespace, sqltext.Directory}
 
 // compareDefinitions compares the definitions of two servers, or of one at two times. Different series of MySQL print them
-// differently: unless exact is set, it compares only the columns of tables and the names of everything else.
+// differently: unless exact is set, it compares only the columns of tables and the names of everything else. Broken objects are not
+// compared.
 func compareDefinitions(want, have snapshot.Schema, exact bool) []Difference {
-	return CompareSchemas(normalizeSchema(want, exact), normalizeSchema(have, exact))
+	broken := brokenIn(want, have)
+	return slices.DeleteFunc(CompareSchemas(normalizeSchema(want, exact), normalizeSchema(have, exact)),
+		func(d Difference) bool { return broken[d.Of] })
 }
 
 // normalizeSchema strips a schema down to what can be compared between servers. Unless exact is set, only the columns of tables and the
@@ -48,17 +51,21 @@ func normalizeSchema(s snapshot.Schema, exact bool) (e snapshot.Schema) {
 	return e
 }
 
-// eventsLeftDisabled returns the scheduled events that are enabled on the master according to the snapshot's schema (want), but disabled in
-// the restored server's (have) after the replay.
-func eventsLeftDisabled(want, have snapshot.Schema) (names []string) {
-	for _, o := range have.Objects {
-		if o.Asleep && slices.ContainsFunc(want.Objects, func(w snapshot.Object) bool {
-			return w.Kind == o.Kind && w.Database == o.Database && w.Name == o.Name && w.AtMaster == snapshot.EventEnabled
-		}) {
-			names = append(names, "status of event "+o.Database+"."+o.Name)
+// brokenIn returns the subjects of the objects that did not work in one of the schemas, or could not be read. The server prints an invalid
+// view differently or not at all, and DDL on other objects makes it so.
+func brokenIn(schemas ...snapshot.Schema) map[string]bool {
+	broken := map[string]bool{}
+	for _, s := range schemas {
+		for _, o := range s.Objects {
+			if o.Defect != "" {
+				broken[o.Subject()] = true
+			}
+		}
+		for _, u := range s.Unread {
+			broken[u.Subject()] = true
 		}
 	}
-	return names
+	return broken
 }
 
 // namesOf returns the kind and name of each differing object.

@@ -57,7 +57,7 @@ type DrillRequest struct {
 	Progress func(Progress) // may be nil
 
 	chosen Choice          // set by Drills.Run; zero otherwise
-	notes  []snapshot.Note // notes on how the snapshot was chosen
+	notes  []snapshot.Note // on how the snapshot was chosen, and then those of the restore
 	// fallBack is called if a physical backup differs from a newer snapshot. If it returns true, the drill ends without a report.
 	fallBack func() bool
 	refusal  error // why a restore would be refused
@@ -106,7 +106,7 @@ func (d Drills) Run(ctx context.Context, name string) (snapshot.DrillReport, err
 func Drill(ctx context.Context, req DrillRequest) (snapshot.DrillReport, error) {
 	d := &drill{DrillRequest: req, report: snapshot.DrillReport{
 		Product: req.Manifest.Product, Snapshot: req.Manifest.ID, Started: time.Now(), GTIDs: req.Manifest.GTIDs,
-		RPOSeconds: time.Since(req.Manifest.Point).Seconds(), Store: req.chosen.From.Name, Notes: req.notes,
+		RPOSeconds: time.Since(req.Manifest.Point).Seconds(), Store: req.chosen.From.Name, Notes: slices.Clone(req.notes),
 	}}
 	if req.refusal != nil {
 		d.fail("a restore is refused: %s", req.refusal)
@@ -231,17 +231,23 @@ func (d *drill) restore(ctx context.Context, server DrillServer, p metadata) err
 			d.report.BytesPerSecond = float64(report.Bytes) / phase.Seconds
 		}
 	}
-	for _, note := range report.Notes {
+	d.addNotes(report.Notes)
+	if err != nil {
+		return fmt.Errorf("restore: %w", err)
+	}
+	return nil
+}
+
+// addNotes adds the notes of a restore to the report. Each difference fails the drill.
+func (d *drill) addNotes(notes []snapshot.Note) {
+	for _, note := range notes {
 		if note.Differs {
 			d.fail("%s", note.Text)
 		} else {
 			d.report.Notes = append(d.report.Notes, note)
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("restore: %w", err)
-	}
-	return nil
+	d.notes = append(d.notes, notes...)
 }
 
 // choice returns the snapshot and binary log that the drill restores.
@@ -275,12 +281,12 @@ func (s drillReader) executedGTIDs(ctx context.Context) (topology.GTIDSet, error
 // replay replays the stored binary log, with the same checks as a restore. There is no checksum to compare the final rows with, but the
 // applier stops if it does not find a row.
 func (d *drill) replay(ctx context.Context, server DrillServer) error {
-	began, result := time.Now(), Result{Report: Report{Notes: d.report.Notes}}
+	began, result := time.Now(), Result{Report: Report{Notes: slices.Clone(d.notes)}}
 	err := d.timed(PhaseReplay, func() error {
 		return d.choice().replayAndVerify(ctx, replayServer{server.Player(), drillReader{server}, drillReader{server}.executedGTIDs},
 			Options{Workers: d.Workers, Progress: d.Progress}, &result)
 	})
-	if d.report.Notes = result.Report.Notes; err != nil {
+	if d.addNotes(result.Report.Notes[len(d.notes):]); err != nil {
 		return err
 	}
 	d.report.RTOSeconds += time.Since(began).Seconds()
@@ -308,8 +314,9 @@ func (d *drill) verify(ctx context.Context, server DrillServer, p metadata) erro
 	if err != nil {
 		return err
 	}
+	broken := brokenIn(p.job.Schema)
 	for _, difference := range CompareSchemas(p.job.Schema, schema, server.DrillAccounts()...) {
-		if !d.alreadyNoted(difference) {
+		if !d.alreadyNoted(difference) && !broken[difference.Of] {
 			d.fail("%s", difference)
 		}
 	}

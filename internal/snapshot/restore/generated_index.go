@@ -31,7 +31,7 @@ func keptGeneratedIndex(d Difference, want, have snapshot.Schema) (note snapshot
 		}
 	}
 	alone := func(t snapshot.Table) snapshot.Schema { return snapshot.Schema{Tables: []snapshot.Table{t}} }
-	if kept <= 0 || !slices.Equal(had, wanted) || len(compareDefinitions(alone(source), alone(restored), true)) > 0 {
+	if kept < 0 || !slices.Equal(had, wanted) || len(compareDefinitions(alone(source), alone(restored), true)) > 0 {
 		return note, false
 	}
 	return snapshot.Note{Text: fmt.Sprintf("table %s keeps an index that MySQL made for a foreign key, and that a later index has replaced "+

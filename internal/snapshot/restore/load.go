@@ -70,6 +70,16 @@ func (r Report) Differs() bool {
 	return slices.ContainsFunc(r.Notes, func(n snapshot.Note) bool { return n.Differs })
 }
 
+// Doubt says why the restored server's rows may differ from its source's, now or as it replicates. It is empty if nothing suggests that.
+func (r Report) Doubt() string {
+	for _, n := range r.Notes {
+		if n.Doubt {
+			return n.Text
+		}
+	}
+	return ""
+}
+
 // LoadSnapshot loads a snapshot into a server: tables first, then each table's rows and indexes, then all other objects. It
 // verifies every chunk before it loads its rows. After an error, the same request resumes where it stopped.
 func LoadSnapshot(ctx context.Context, req LoadRequest) (Report, error) {

@@ -36,8 +36,6 @@ type Plan struct {
 	Choice
 	// Why is the reason why this kind of snapshot was chosen. It is empty if there is no physical backup.
 	Why string
-	// instead is the logical snapshot to fall back on if the physical backup is unusable. It may be nil.
-	instead *candidate
 }
 
 // Release ends the leases of the chosen snapshot and of its fallback.
@@ -59,15 +57,21 @@ func (p Plan) Method() Method {
 // FallBack switches the plan from an unusable physical backup to the logical snapshot. It returns false if no logical snapshot restores as
 // much, or if the physical backup was explicitly requested.
 func (p *Plan) FallBack(ctx context.Context) bool {
-	if p.instead == nil {
-		return false
-	}
-	if p.instead.loadHistory(ctx); p.instead.err != nil || !p.instead.choice.Reaches().Contains(p.Reaches()) {
+	if !p.HasFallback(ctx) {
 		return false
 	}
 	p.Choice.Release()
 	*p = Plan{Choice: p.instead.choice, Why: "the physical base is unusable"}
 	return true
+}
+
+// HasFallback reports whether a logical snapshot restores as much as this physical base, and may be taken instead.
+func (c Choice) HasFallback(ctx context.Context) bool {
+	if c.instead == nil {
+		return false
+	}
+	c.instead.loadHistory(ctx)
+	return c.instead.err == nil && c.instead.choice.Reaches().Contains(c.Reaches())
 }
 
 // reasonRequested is the Plan.Why of a restore method that the operator requested.
@@ -120,7 +124,8 @@ func PlanNewServer(ctx context.Context, repository *snapshot.Repository, w Wante
 		base.choice.Release()
 		return Plan{Choice: logical.choice, Why: why}, err
 	case method == Faster && logical.err == nil:
-		return Plan{Choice: base.choice, Why: why, instead: logical}, err
+		base.choice.instead = logical
+		return Plan{Choice: base.choice, Why: why}, err
 	}
 	logical.choice.Release()
 	return Plan{Choice: base.choice, Why: why}, err

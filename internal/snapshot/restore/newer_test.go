@@ -71,6 +71,7 @@ func TestSchemaCheckIgnoresDDLSpellingAndImplicitForeignKeyIndex(t *testing.T) {
 		accepted               bool
 	}{
 		{"the source has dropped its generated index", wide, narrow + renamed, true},
+		{"the source has made its generated index again", wide, renamed, true},
 		{"an index was added without the log", wide, narrow, false},
 		{"another index was dropped without the log", wide, wide + "  KEY `id` (`id`),\n", false},
 		{"a unique index was dropped without the log", wide, "  UNIQUE KEY `u` (`p`),\n" + wide, false},
@@ -92,12 +93,10 @@ func TestSchemaCheckIgnoresDDLSpellingAndImplicitForeignKeyIndex(t *testing.T) {
 			server := &recordingServer{}
 			server.meddle = func() { server.job.Schema = table(c.restored) }
 			result, err := choice.Restore(t.Context(), server, Options{})
-			if !c.accepted {
-				require.ErrorAs(t, err, new(*DiffersError))
+			require.NoError(t, err)
+			if require.Equal(t, !c.accepted, result.Report.Differs()); !c.accepted {
 				return
 			}
-			require.NoError(t, err)
-			assert.False(t, result.Report.Differs())
 			assert.Equal(t, c.source == wide, strings.Contains(fmt.Sprint(result.Report.Notes), "a.t keeps an index"))
 		})
 	}

@@ -227,11 +227,12 @@ func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 	return objects
 }
 
-// noteConcerns reports whether a note from the temporary server is about a selected object that could not be created there.
+// noteConcerns reports whether a note from the temporary server is about a selected object that could not be created there, or has wrong
+// rows.
 func noteConcerns(n snapshot.Note, part Selection) bool {
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")
-	return kind == "trigger" && part.touchesDatabase(database) ||
+	return kind == kindTable && n.Doubt && n.Key == "" && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 

@@ -1,11 +1,35 @@
 package restore
 
 import (
+	"slices"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 )
+
+// addMissing tells the replay which views and foreign keys of the schema the load has not made, according to its notes.
+func addMissing(r *binlog.Replay, schema snapshot.Schema, notes []snapshot.Note) {
+	keys := map[string][]string{}
+	for _, n := range notes {
+		keys[n.Of] = append(keys[n.Of], n.Key)
+	}
+	objects := slices.Clone(schema.Objects)
+	for _, u := range schema.Unread {
+		objects = append(objects, u.Object)
+	}
+	for _, o := range objects {
+		if o.Kind == "view" && keys[o.Subject()] != nil {
+			r.MissingViews = append(r.MissingViews, snapshot.TableID{Database: o.Database, Name: o.Name})
+		}
+	}
+	r.MissingKeys, r.Tables = map[snapshot.TableID][]string{}, schema.Tables
+	for _, t := range schema.Tables {
+		if names := keys[kindTable+" "+t.ID().String()]; names != nil {
+			r.MissingKeys[t.ID()] = names
+		}
+	}
+}
 
 // newReplay returns the request to replay the binary log h on snapshot m, which has that schema. progress may be nil.
 func newReplay(m snapshot.Manifest, schema snapshot.Schema, h *binlog.History, progress func(Progress)) binlog.Replay {

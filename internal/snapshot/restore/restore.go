@@ -41,6 +41,9 @@ type Options struct {
 	Without Without
 	// Progress is called often and must not block. It may be nil.
 	Progress func(Progress)
+	// WrittenAt returns those transactions of set that were written at the server itself, and describes the first that may have changed
+	// data. It is nil for a server that has no other clients.
+	WrittenAt func(ctx context.Context, set topology.GTIDSet) (own topology.GTIDSet, change string, err error)
 
 	// rowsOf limits a temporary server to the rows of these tables. Empty means the whole server.
 	rowsOf []snapshot.TableID
@@ -54,7 +57,7 @@ func (o Options) filterJob(job *Job) error {
 	if len(o.rowsOf) == 0 {
 		return nil
 	}
-	job.Schema.Objects, job.Schema.Accounts = nil, nil
+	job.Schema.Objects, job.Schema.Accounts, job.Schema.Unread = nil, nil, nil
 	job.Schema.Tables = slices.DeleteFunc(job.Schema.Tables, func(t snapshot.Table) bool { return !slices.Contains(o.rowsOf, t.ID()) })
 	return nil
 }
@@ -105,13 +108,13 @@ func (c Choice) Restore(ctx context.Context, server Server, o Options) (result R
 	}
 	result.GTIDs = c.Manifest.GTIDs.String()
 	if c.History == nil {
-		err = c.checkExecuted(ctx, target.Executed, &result)
+		err = c.checkExecuted(ctx, c.withoutClients(target.Executed, o, &result), &result)
 		return result, err
 	}
 	history := *c.History
 	history.Omit = o.omit()
 	c.History = &history
-	if err = c.replay(ctx, server, target.Executed, o, &result); err == nil {
+	if err = c.replay(ctx, server, c.withoutClients(target.Executed, o, &result), o, &result); err == nil {
 		err = target.Forget(ctx)
 	}
 	if err != nil {

@@ -76,7 +76,7 @@ func (e *MissingError) Error() string {
 // filterJob limits a job to the selection. All triggers of its databases stay, because only the target knows their tables.
 func (s Selection) filterJob(job *Job) error {
 	all := job.Schema
-	part := snapshot.Schema{Settings: all.Settings}
+	part := snapshot.Schema{Settings: all.Settings, Examined: all.Examined}
 	for _, id := range s.Tables {
 		if !slices.ContainsFunc(all.Tables, func(t snapshot.Table) bool { return t.ID() == id }) {
 			return &MissingError{"table", id.String()}
@@ -149,10 +149,12 @@ func (w Without) filterJob(job *Job) {
 	if w.Accounts {
 		job.ID += " without accounts"
 		job.Schema.Accounts, job.WithoutAccounts = nil, true
+		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Unread) bool { return u.Kind == kindAccount })
 		delete(job.Schema.Settings, "mandatory_roles")
 	}
 	if w.Events {
 		job.ID += " without events"
 		job.Schema.Objects = slices.DeleteFunc(job.Schema.Objects, func(o snapshot.Object) bool { return o.Kind == "event" })
+		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Unread) bool { return u.Kind == "event" })
 	}
 }

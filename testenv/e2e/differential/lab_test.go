@@ -50,7 +50,7 @@ func newLab(t *testing.T) *lab {
 		l.program = e2e.Program(t) // with the race detector, these megabytes would take many minutes
 	}
 	// mysqldump, which judges, stops at a broken view. Each transaction chooses its own form of the binary log.
-	l.inherited = e2e.Site(t, inherited.Bed{Backups: true}).Without("view-of-dropped-table", "view-of-dropped-column",
+	l.inherited = e2e.Site(t, inherited.Bed{}).Without("view-of-dropped-table", "view-of-dropped-column",
 		"view-of-dropped-database", "view-without-definer", "view-broken-by-collation", "minimal-row-image", "compressed-log")
 	chain, err := testenv.NewChain(t.Context(), l.inherited.Chain(testenv.Options{Bare: true, Relaxed: true,
 		Config: []string{"innodb_buffer_pool_size=256M", "loose_innodb_redo_log_capacity=128M", "innodb_doublewrite=OFF",

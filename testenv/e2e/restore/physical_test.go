@@ -23,7 +23,7 @@ import (
 // TestPhysicalBackupIsRestoredWithBinlogReplay takes a base of a replica that applies rows and definitions meanwhile, and restores it with
 // the log after it.
 func TestPhysicalBackupIsRestoredWithBinlogReplay(t *testing.T) {
-	site := e2e.Site(t, inherited.Bed{Backups: true})
+	site := e2e.Site(t, inherited.Bed{})
 	ctx, dir := t.Context(), t.TempDir()
 	chain, err := testenv.NewChain(ctx, site.Chain(testenv.Options{Relaxed: true,
 		Servers: []testenv.ServerSpec{{Name: "db1", Seat: testenv.Master}, {Name: "db4", Seat: testenv.Dump, Source: "db1"}}}))

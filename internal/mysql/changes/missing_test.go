@@ -1,0 +1,80 @@
+package changes
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/test/objecttest"
+	"github.com/failoverd/failoverd/testenv"
+)
+
+func tableAt(t *testing.T, s *testenv.Server, name string) snapshot.Table {
+	t.Helper()
+	table := snapshot.Table{Database: "work", Columns: []snapshot.Column{{Name: "id"}}}
+	require.NoError(t, s.DB().QueryRowContext(t.Context(), "SHOW CREATE TABLE work."+name).Scan(&table.Name, &table.Create))
+	return table
+}
+
+// Since MySQL 9.6 the log has the rows that a cascade changed, so none are wrong.
+func TestReplayNamesExactlyTheTablesThatAMissingKeyLeavesWrong(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	children := []string{"deleted", "renumbered", "touched", "released"}
+	tables, missing := []snapshot.Table{}, map[snapshot.TableID][]string{}
+	for _, name := range children {
+		for _, s := range []*testenv.Server{a, b} {
+			exec(t, s, "CREATE TABLE work.p_"+name+" (v INT, id INT PRIMARY KEY)", "INSERT INTO work.p_"+name+" VALUES (1, 1)",
+				"CREATE TABLE work."+name+" (id INT PRIMARY KEY, p INT, KEY (p))", "INSERT INTO work."+name+" VALUES (1, 1)")
+		}
+		exec(t, a, fmt.Sprintf("ALTER TABLE work.%[1]s ADD CONSTRAINT k_%[1]s FOREIGN KEY (p) REFERENCES work.p_%[1]s (id) "+
+			"ON DELETE CASCADE ON UPDATE CASCADE", name))
+		tables = append(tables, tableAt(t, a, "p_"+name), tableAt(t, a, name))
+		missing[snapshot.TableID{Database: "work", Name: name}] = []string{"k_" + name}
+	}
+	r := replayAfter(t, a, b, objecttest.NewMemory(), "DELETE FROM work.p_deleted", "UPDATE work.p_renumbered SET id = 2",
+		"UPDATE work.p_touched SET v = 2")
+	r.Tables, r.MissingKeys = tables, missing
+	notes, err := NewPlayer(configOf(b)).Play(t.Context(), r)
+	require.NoError(t, err)
+	for _, name := range children {
+		named := slices.ContainsFunc(notes, func(n snapshot.Note) bool { return n.Differs && n.Of == "table work."+name })
+		assert.Equal(t, !assert.ObjectsAreEqual(checksums(t, a, name), checksums(t, b, name)), named, name)
+	}
+
+	exec(t, b, "SET GLOBAL super_read_only = OFF")
+	r = replayAfter(t, a, b, objecttest.NewMemory(), "ALTER TABLE work.released DROP FOREIGN KEY k_released, ADD n INT",
+		"DELETE FROM work.p_released")
+	r.Tables, r.MissingKeys = tables, missing
+	notes, err = NewPlayer(configOf(b)).Play(t.Context(), r)
+	require.NoError(t, err)
+	assert.Empty(t, notes)
+	assert.Equal(t, tableAt(t, a, "released").Create, tableAt(t, b, "released").Create)
+}
+
+func TestReplayGoesPastMissingViewsRefusedObjectsAndAFlushAtTheServer(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	var missing []snapshot.TableID
+	for _, name := range []string{"dropped", "mended", "renamed"} {
+		exec(t, a, "CREATE VIEW work."+name+" AS SELECT 1 AS one")
+		missing = append(missing, snapshot.TableID{Database: "work", Name: name})
+	}
+	exec(t, a, "CREATE VIEW work.sound AS SELECT 1 AS one")
+	exec(t, b, "CREATE VIEW work.sound AS SELECT 1 AS one", "CREATE PROCEDURE work.taken () SELECT 1")
+	r := replayAfter(t, a, b, objecttest.NewMemory(), "DROP VIEW work.dropped, work.sound", "ALTER VIEW work.mended AS SELECT 2 AS two",
+		"RENAME TABLE work.renamed TO work.former", "DROP VIEW work.former", "CREATE PROCEDURE work.taken () SELECT 2",
+		"CREATE TABLE work.last (id INT PRIMARY KEY)")
+	r.MissingViews = missing
+	exec(t, b, "SET GLOBAL super_read_only = OFF", "FLUSH STATUS", "SET GLOBAL super_read_only = ON")
+	notes, err := NewPlayer(configOf(b)).Play(t.Context(), r)
+	require.NoError(t, err)
+	assert.Equal(t, uuidOf(t, b)+":1", executed(t, b).Minus(executed(t, a)).String())
+	assert.Equal(t, []string{"last", "mended"}, column(t, b, "SHOW TABLES FROM work"))
+	assert.Equal(t, []string{"2"}, column(t, b, "SELECT two FROM work.mended"))
+	differences := slices.DeleteFunc(notes, func(n snapshot.Note) bool { return !n.Differs })
+	require.Len(t, differences, 1)
+	assert.Contains(t, differences[0].SQL, "PROCEDURE")
+}
