@@ -68,8 +68,8 @@ func failedCheckError(err error, product string, choice restore.Choice, r restor
 			e.hint += ". To have them, repeat it with " + from(differs.Newer)
 		}
 	case isStopped && stopped.Repairable && !r.member:
-		e.hint = fmt.Sprintf("the table was changed without the binary log, as with sql_log_bin = 0. To go on with its rows as the log has them, "+
-			"repeat the command with %s%s. With --before %s instead, it finishes without that transaction and all later ones",
+		e.hint = fmt.Sprintf("the table was changed without the binary log, as with sql_log_bin = 0. To go on with its rows as the log "+
+			"has them, repeat the command with %s%s. With --before %s instead, it finishes without that transaction and all later ones",
 			from(choice.Manifest.ID), alone, stopped.GTID)
 	case errors.Is(err, restore.ErrResumed):
 		e.hint = first + "give the same command again"

@@ -137,7 +137,8 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 func (c *TableCheck) Corrected() (totals TableSummary, corrected bool) {
 	totals = c.want
 	totals.Rows, totals.Bytes, totals.Sum = c.have.Rows, c.have.Bytes, c.have.Sum
-	return totals, c.have.Sum != c.want.Sum && len(c.data.Deltas) > 0 && c.data.predictedSum() == c.want.Sum && c.data.inWrittenOrder()
+	differs := c.have.Sum != c.want.Sum && len(c.data.Deltas) > 0
+	return totals, differs && c.data.predictedSum() == c.want.Sum && c.data.inWrittenOrder()
 }
 
 // addPiece verifies a stored block of rows, whose decoded content is plain. It adds a row to the totals if the row belongs to this pass and

@@ -69,7 +69,8 @@ func (s *storedRows) notes() []snapshot.Note {
 	if !s.corrected {
 		return nil
 	}
-	return []snapshot.Note{snapshot.UnloggedNote(s.totals.TableID, "It has the snapshot's stored rows, which are right where the log changed them")}
+	return []snapshot.Note{snapshot.UnloggedNote(s.totals.TableID,
+		"It has the snapshot's stored rows, which are right where the log changed them")}
 }
 
 // checkCount compares the rows that the server counts in the table with the stored ones, after its deltas.
