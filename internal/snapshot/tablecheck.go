@@ -123,7 +123,8 @@ func (c *TableCheck) Finish(read PieceReader) (rows int64, err error) {
 			err = read(c.data.Chunks, c.Count)
 		}
 	}
-	if _, corrected := c.Corrected(); err == nil && !corrected && (c.have.Rows != c.want.Rows || c.have.Bytes != c.want.Bytes || c.have.Sum != c.want.Sum) {
+	_, corrected := c.Corrected()
+	if err == nil && !corrected && (c.have.Rows != c.want.Rows || c.have.Bytes != c.want.Bytes || c.have.Sum != c.want.Sum) {
 		err = fmt.Errorf("it has %d rows of %d bytes with the sum %s, and is to have %d of %d with %s: %w",
 			c.have.Rows, c.have.Bytes, c.have.Sum, c.want.Rows, c.want.Bytes, c.want.Sum, ErrDamaged)
 	}
