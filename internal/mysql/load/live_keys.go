@@ -112,6 +112,11 @@ func (p *planner) whyRestricted(k foreignKey, parent sqltext.Definition) string 
 // wasBroken reports whether the two ends of a key did not fit each other at the restored point. MySQL lets that happen under
 // foreign_key_checks = 0, as when tables are converted to another character set one by one. k has the backup's names.
 func (p *planner) wasBroken(k foreignKey) bool {
+	for _, t := range p.job.Schema.Tables {
+		if t.ID() == k.Child && t.BrokenKeys[k.Name] != "" {
+			return true
+		}
+	}
 	child, hasChild := p.inBackup(k.Child)
 	parent, hasParent := p.inBackup(k.Parent)
 	return hasChild && hasParent && k.whyIncompatible(child, parent) != ""

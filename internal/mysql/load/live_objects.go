@@ -105,9 +105,13 @@ func grantTarget(kind, database, name string) string {
 	return " ON " + strings.ToUpper(kind) + " " + sqltext.Identifier(database, name) + " TO "
 }
 
-// createObjects creates the plan's views, routines and events. It skips those that an interrupted attempt or another client has created.
+// createObjects runs the plan's last steps, and creates its views, routines and events. It skips those that an interrupted attempt or
+// another client has created.
 func (l *Live) createObjects(ctx context.Context, cn *sql.Conn, p *placement) error {
 	s := l.server
+	if err := l.runSteps(ctx, cn, p.Unlocked); err != nil {
+		return err
+	}
 	byKind := map[string][]snapshot.Object{}
 	for _, o := range p.Objects {
 		now, err := showObject(ctx, cn, o)

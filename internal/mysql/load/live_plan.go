@@ -23,6 +23,8 @@ type placement struct {
 	Before     []step             `json:"before"` // run before the first RENAME TABLE
 	After      []step             `json:"after"`  // run after the last
 	Triggers   []snapshot.Object  `json:"triggers"`
+	// Unlocked are the steps that MySQL refuses under LOCK TABLES.
+	Unlocked []step `json:"unlocked,omitempty"`
 	// Objects are views, routines and events. They are created after the tables are unlocked.
 	Objects []snapshot.Object `json:"objects"`
 	// Grants give the replaced routines their privileges again.
@@ -286,6 +288,9 @@ func (p *planner) detachReplaced() {
 			}
 			then := slices.DeleteFunc(foreignKeys(k.Child, p.restored[k.Child]),
 				func(b foreignKey) bool { return !slices.Equal(b.Columns, k.Columns) })
+			if slices.ContainsFunc(p.job.Notes, func(n snapshot.Note) bool { return n.Of == "table "+k.Child.String() && n.Key == k.Name }) {
+				continue // the temporary server has refused it, and that note has the reason
+			}
 			if len(then) == 0 {
 				p.note(fmt.Sprintf("%s loses the foreign key %s, which it did not have at the restored point", k.Child, k.Name), k.addSQL())
 			} else if !slices.ContainsFunc(then, k.isEquivalent) {

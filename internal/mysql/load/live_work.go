@@ -43,6 +43,10 @@ func isWorkTable(name string) bool {
 func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 	id, d := t.ID(), p.restored[t.ID()].Without(sqltext.IsForeignKey)
 	d.Head = "CREATE TABLE " + sqltext.Identifier(m.Work.Name)
+	// A MERGE table cannot be opened while its members have the names of work tables.
+	if rest, union := sqltext.CutUnion(d.Tail); union != "" {
+		d.Tail, p.Unlocked = rest, append(p.Unlocked, alterStep(m.To, union, 0))
+	}
 	var spares, renames []string
 	for i, item := range d.Items {
 		name, rest := sqltext.CutCheck(item)

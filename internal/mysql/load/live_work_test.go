@@ -131,3 +131,16 @@ func TestUndoDeliversRowsDespiteHalfConvertedKey(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoGivesMergeTableItsMembers(t *testing.T) {
+	u := snapshotAfter(t, "CREATE DATABASE a", "CREATE TABLE a.`t)` (n INT) ENGINE = MyISAM", "INSERT INTO a.`t)` VALUES (5)",
+		"CREATE TABLE a.merged (n INT) ENGINE = MRG_MYISAM UNION = (a.`t)`) INSERT_METHOD = LAST")
+	want := u.cell(t, "SHOW CREATE TABLE a.merged")
+	for _, accident := range []string{"UPDATE a.merged SET n = 0", "DROP DATABASE a"} {
+		do(t, u.Server, accident)
+		notes, err := u.restore(t.Context(), restore.Selection{Databases: []string{"a"}, Replace: true})
+		require.NoError(t, err, notes)
+		assert.Equal(t, []string{"5"}, words(t, u.Server, "SELECT n FROM a.merged"))
+		assert.Equal(t, want, u.cell(t, "SHOW CREATE TABLE a.merged"))
+	}
+}

@@ -66,6 +66,16 @@ func WithoutFunc(text string, name OptionName, drop func(value string) bool) str
 	return out.String() + text[done:]
 }
 
+// CutUnion takes the UNION option of a MERGE table out of the Tail of its Definition. union is empty for other tables.
+func CutUnion(tail string) (rest, union string) {
+	from := IndexUnquoted(tail, " UNION=(")
+	if from < 0 {
+		return tail, ""
+	}
+	to := from + IndexUnquoted(tail[from:], ")") + 1
+	return tail[:from] + tail[to:], strings.TrimSpace(tail[from:to])
+}
+
 // optionClause is the place of an option in a text, with the space before it, and with a version comment that holds nothing else.
 type optionClause struct {
 	from, to int

@@ -230,9 +230,13 @@ func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 // noteConcerns reports whether a note from the temporary server is about a selected object that could not be created there, or has wrong
 // rows.
 func noteConcerns(n snapshot.Note, part Selection) bool {
+	if n.Key != "" { // the definition that is copied from there lacks this foreign key
+		return slices.ContainsFunc(part.Tables, func(id snapshot.TableID) bool { return n.Of == kindTable+" "+id.String() }) ||
+			slices.ContainsFunc(part.Databases, func(name string) bool { return strings.HasPrefix(n.Of, kindTable+" "+name+".") })
+	}
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")
-	return kind == kindTable && n.Doubt && n.Key == "" && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
+	return kind == kindTable && n.Doubt && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 

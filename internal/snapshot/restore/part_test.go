@@ -65,3 +65,10 @@ func TestPartRestoreKeepsOnlyNotesAboutSelectedObjects(t *testing.T) {
 		assert.Equal(t, kept, noteConcerns(snapshot.Note{Of: subject}, part), subject)
 	}
 }
+
+func TestKeyThatTheTemporaryServerRefusedIsNamedForRestoredTables(t *testing.T) {
+	part := Selection{Tables: []snapshot.TableID{{Database: "a", Name: "towns"}}, Databases: []string{"b"}}
+	for table, named := range map[string]bool{"a.towns": true, "b.t": true, "a.other": false, "bb.t": false} {
+		assert.Equal(t, named, noteConcerns(snapshot.Note{Of: "table " + table, Key: "fk"}, part), table)
+	}
+}
