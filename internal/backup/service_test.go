@@ -130,7 +130,7 @@ func (w *fakeWork) RestoreServer(ctx context.Context, order wire.Refill, tell fu
 	if !retry.Sleep(ctx, lasts) {
 		return RestoreResult{}, ctx.Err()
 	}
-	return RestoreResult{"20261122T204500Z-e1-aabbcc", "snapshot 20261122T204500Z-e1-aabbcc"}, fails
+	return RestoreResult{Snapshot: "20261122T204500Z-e1-aabbcc", What: "snapshot 20261122T204500Z-e1-aabbcc"}, fails
 }
 
 func (w *fakeWork) Scrub(context.Context) error { return nil }

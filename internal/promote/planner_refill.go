@@ -22,7 +22,7 @@ func planRestore(p *topology.Assessment, v topology.Verdict) Plan {
 	return plan
 }
 
-// Restored is the outcome of a restore into a server of the chain. Doubt says why its rows may differ from those of the others, or is empty.
+// Restored is the outcome of a restore into a server of the chain. Doubt says why its rows may differ from the others', or is empty.
 type Restored struct{ Snapshot, Doubt string }
 
 // takeInRestored returns the step after which the rules judge a restored server by its GTIDs.

@@ -148,8 +148,8 @@ func cloneFromDonor(ctx context.Context, s stepContext) (string, error) {
 // on while its plan gives way, so that can happen in each step up to Cloned of the plan that resumes it.
 func whileCloneRestarts(chain topology.Chain, plan Plan, step Step, err error) error {
 	info, _ := chain.Server(step.Server)
-	cloned := slices.IndexFunc(plan.Steps, func(s Step) bool { return s.Goal == Cloned && s.Server == step.Server })
-	upToClone := slices.ContainsFunc(plan.Steps[:cloned+1], func(s Step) bool { return s.Goal == step.Goal })
+	upToClone := plan.Kind == Rebuild && step.Server == plan.Target &&
+		slices.Contains([]Goal{Disarmed, Revoked, Drained, Saved, Cloned}, step.Goal)
 	if !upToClone || info.CloneMark == "" || !errors.Is(err, ErrUnreachable) {
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
-	"github.com/failoverd/failoverd/internal/mysql/variables"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/restore"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -98,9 +97,7 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	if schema, err = choice.Schema(ctx); err != nil {
 		return nil, schema, unusable(err)
 	}
-	if !schema.Examined && load.HasNativeAccounts(schema) { // the bases of 0.4.0 lack this setting
-		schema.Settings[variables.NativePassword] = "ON"
-	}
+	load.CompleteBaseSettings(schema)
 	endPhase := func(name string) {
 		report.Phases = append(report.Phases, snapshot.Phase{Name: name, Seconds: time.Since(began).Seconds()})
 		began = time.Now()

@@ -13,7 +13,7 @@ import (
 	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 )
 
-// addForeignKeys adds items, which are foreign keys' lines of SHOW CREATE TABLE. It returns those that the server refuses, with a note each.
+// addForeignKeys adds items, which are foreign keys' lines of SHOW CREATE TABLE. It notes and returns those that the server refuses.
 func (s *Server) addForeignKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, items []string) (refused []string, err error) {
 	if err := addKeys(ctx, cn, t, items); conn.ErrorNumber(err) == 0 {
 		return nil, err

@@ -48,8 +48,13 @@ func (w *scriptWriter) checkNativePassword(logged []string) {
 	}
 }
 
-// HasNativeAccounts reports whether an account of the schema uses mysql_native_password.
-func HasNativeAccounts(schema snapshot.Schema) bool { return len(nativeAccounts(schema)) > 0 }
+// CompleteBaseSettings turns mysql_native_password on in the settings of a physical base up to 0.4.0, if an account needs it. Those bases
+// did not record that option.
+func CompleteBaseSettings(schema snapshot.Schema) {
+	if !schema.Examined && len(nativeAccounts(schema)) > 0 {
+		schema.Settings[variables.NativePassword] = "ON"
+	}
+}
 
 // nativeAccounts returns the accounts that use mysql_native_password.
 func nativeAccounts(schema snapshot.Schema) (accounts []string) {

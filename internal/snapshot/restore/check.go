@@ -194,7 +194,7 @@ func (c Choice) compareServer(ctx context.Context, server Readable, older snapsh
 	return nil
 }
 
-// noteDifferences tells which objects (names) of a server differ from the newer snapshot, and that its other tables, right in number, do not.
+// noteDifferences tells which objects (names) of a server differ from the newer snapshot, and how many tables (right) do not.
 func (c Choice) noteDifferences(names []string, right int, result *Result) {
 	n := c.newer
 	text := fmt.Sprintf("snapshot %s holds changes that %s and the binary log after it lack, as after sql_log_bin = 0: %s. No difference "+
