@@ -62,6 +62,7 @@ func (l *Live) finishInterrupted(ctx context.Context, cn *sql.Conn) (same bool, 
 	}
 	l.notify(snapshot.Note{Text: fmt.Sprintf("an earlier restore was interrupted while it put %s in place: it is completed now",
 		p.Moves[0].To)})
+	l.server.job.Schema.Examined = p.Examined
 	err = l.applyPlan(ctx, cn, &p, true)
 	for _, n := range l.server.notes {
 		if n.Differs && err == nil {

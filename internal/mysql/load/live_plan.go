@@ -29,6 +29,8 @@ type placement struct {
 	Objects []snapshot.Object `json:"objects"`
 	// Grants give the replaced routines their privileges again.
 	Grants []string `json:"grants,omitempty"`
+	// Examined is that of the snapshot's schema. It decides whether an object that the server refuses is a loss.
+	Examined bool `json:"examined,omitempty"`
 	// Notes tell the operator what is not restored or is lost. They are reported before the server is changed.
 	Notes []snapshot.Note `json:"notes"`
 
@@ -93,6 +95,7 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	p := planner{placement: &placement{Part: part, work: map[snapshot.TableID]snapshot.Table{}}, job: job, live: live,
 		restored: map[snapshot.TableID]sqltext.Definition{}, triggers: map[snapshot.TableID][]snapshot.Object{},
 		successor: map[snapshot.TableID]snapshot.TableID{}, keptAs: map[snapshot.TableID]snapshot.TableID{}, given: map[ownedName]bool{}}
+	p.Examined = job.Schema.Examined
 	if err := p.parseJob(); err != nil {
 		return nil, err
 	}
