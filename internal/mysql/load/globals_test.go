@@ -96,12 +96,12 @@ func TestRestoreResetsGlobalVariablesAfterKilledBinlogReplay(t *testing.T) {
 	}
 	before, err := variables.Globals(t.Context(), target.DB())
 	require.NoError(t, err)
-	try()
+	first := try()
 	do(t, target, "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = 1, SOURCE_USER = '"+binlog.ReplayUser+"'")
 	changed, _, err := variables.Change(t.Context(), target.DB(), variables.During(variables.Replay|variables.Haste, nil))
 	require.NoError(t, err)
 	require.NotEmpty(t, changed)
-	assert.Empty(t, try())
+	assert.Equal(t, first, try(), "the notes of the load, and no other")
 	after, err := variables.Globals(t.Context(), target.DB())
 	require.NoError(t, err)
 	for _, v := range variables.All {

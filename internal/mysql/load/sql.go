@@ -59,8 +59,9 @@ const (
 	stopReplicaSQL = `STOP REPLICA`
 	enginesSQL     = `SELECT LOWER(ENGINE) FROM information_schema.ENGINES WHERE SUPPORT <> 'NO'`
 	executedSQL    = `SELECT @@GLOBAL.gtid_executed`
-	// countReplicasSQL counts the replicas that are connected.
-	countReplicasSQL = `SELECT COUNT(*) FROM performance_schema.processlist WHERE COMMAND LIKE 'Binlog Dump%'`
+	// countReplicasSQL counts the replicas that are connected. A session with which failoverd has read the binary log may linger.
+	countReplicasSQL = `SELECT COUNT(*) FROM performance_schema.threads t WHERE PROCESSLIST_COMMAND LIKE 'Binlog Dump%' AND NOT EXISTS
+ (SELECT 1 FROM performance_schema.user_variables_by_thread v WHERE v.THREAD_ID = t.THREAD_ID AND v.VARIABLE_NAME = 'failoverd_reader')`
 	// accountsSQL leaves out the locked accounts that every server has.
 	accountsSQL = `SELECT User, Host FROM mysql.user WHERE User NOT IN ('mysql.sys', 'mysql.session', 'mysql.infoschema')`
 	// tableExistsSQL tells whether a table or view is there.
