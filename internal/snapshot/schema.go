@@ -28,19 +28,14 @@ type Schema struct {
 	// replay on it cannot commit them.
 	Prepared []string `json:"prepared,omitempty"`
 	// Unread lists the views, stored programs and accounts that the server has and would not show.
-	Unread []Unread `json:"unread,omitempty"`
+	// One without a Defect was hidden from the backup account. Create is as much as is known, and often empty.
+	Unread []Object `json:"unread,omitempty"`
 	// Examined is true if each Defect is recorded. Releases up to 0.4.0 recorded none.
 	Examined bool `json:"examined,omitempty"`
 }
 
 // Defect says why a view, stored program, foreign key or grant did not work at the source. It is empty for one that did.
 type Defect string
-
-// Unread is an object whose definition the server would not show. Create is as much of it as is known, and often empty.
-type Unread struct {
-	Object
-	Why string `json:"why"`
-}
 
 // Part is an object of a server other than a database or an account: a plugin, a component, a loadable function, a
 // server that FEDERATED tables refer to.

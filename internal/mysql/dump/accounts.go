@@ -12,7 +12,7 @@ import (
 
 // readAccounts reads users and roles with their passwords' hashes. unread lists those that the server does not show, such as a row that
 // was inserted into mysql.user by hand.
-func readAccounts(ctx context.Context, s *session) (out []snapshot.Account, unread []snapshot.Unread, err error) {
+func readAccounts(ctx context.Context, s *session) (out []snapshot.Account, unread []snapshot.Object, err error) {
 	rows, err := s.rows(ctx, accountsSQL)
 	if err != nil {
 		return nil, nil, fmt.Errorf("accounts: %w", err)

@@ -27,16 +27,16 @@ var deniedErrors = []uint16{1044, 1142, 1143, 1227}
 
 // leaveOut returns the record of an object whose definition could not be read because of cause. It returns an error instead if the
 // cause is not that object's, so that another try may read it.
-func leaveOut(ctx context.Context, s *session, o snapshot.Object, cause error) (snapshot.Unread, error) {
+func leaveOut(ctx context.Context, s *session, o snapshot.Object, cause error) (snapshot.Object, error) {
 	number := errorNumber(cause)
 	if number == 0 && !errors.Is(cause, errNotShown) || conn.IsTransient(number) {
-		return snapshot.Unread{}, fmt.Errorf("%s: %w", o.Subject(), cause)
+		return snapshot.Object{}, fmt.Errorf("%s: %w", o.Subject(), cause)
 	}
-	u := snapshot.Unread{Object: snapshot.Object{Kind: o.Kind, Database: o.Database, Name: o.Name}, Why: cause.Error()}
+	u := snapshot.Object{Kind: o.Kind, Database: o.Database, Name: o.Name}
 	if number == 0 || slices.Contains(deniedErrors, number) {
 		return u, nil
 	}
-	if u.Defect = snapshot.Defect(u.Why); o.Kind != "view" {
+	if u.Defect = snapshot.Defect(cause.Error()); o.Kind != "view" {
 		return u, nil
 	}
 	text, err := s.rows(ctx, fmt.Sprintf(viewTextSQL, sqltext.String(o.Database), sqltext.String(o.Name)))
@@ -47,10 +47,10 @@ func leaveOut(ctx context.Context, s *session, o snapshot.Object, cause error) (
 }
 
 // unreadWarnings returns the warning of a snapshot that lacks these objects, if there are any.
-func unreadWarnings(unread []snapshot.Unread) []string {
+func unreadWarnings(unread []snapshot.Object) []string {
 	var names []string
 	for _, u := range unread {
-		names = append(names, u.Subject()+" ("+u.Why+")")
+		names = append(names, u.Subject()+" ("+cmp.Or(string(u.Defect), "the backup account may not read it")+")")
 	}
 	if len(names) == 0 {
 		return nil

@@ -13,7 +13,7 @@ import (
 
 // readObjects reads views, routines, triggers and events. Their text is not converted: it is in the character set of the client that
 // created them. unread lists those that the server does not show.
-func readObjects(ctx context.Context, s *session) (out []snapshot.Object, unread []snapshot.Unread, err error) {
+func readObjects(ctx context.Context, s *session) (out []snapshot.Object, unread []snapshot.Object, err error) {
 	for _, list := range []struct {
 		what, query string
 		ordered     bool // the query's order has a meaning

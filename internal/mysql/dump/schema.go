@@ -32,7 +32,7 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.Databases, err = readDatabases(ctx, s); err != nil {
 		return err
 	}
-	var objects, accounts []snapshot.Unread
+	var objects, accounts []snapshot.Object
 	if p.schema.Objects, objects, err = readObjects(ctx, s); err != nil {
 		return err
 	}

@@ -66,6 +66,7 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 	assert.ElementsMatch(t, []string{"function a.refused", "view a.caller", "trigger a.refused"}, differing, "%v", report.Notes)
 	assert.Subset(t, noted, []string{"view a.v", "trigger a.tr", "view a.mixed", "view a.hinted", "view a.of_old", "account report@%"})
 	assert.Contains(t, fmt.Sprint(m.Warnings), "view a.of_old (ERROR 1049")
+	assert.Contains(t, fmt.Sprint(report.Notes), "view a.of_old is left out, for it was broken at the source: ERROR 1049")
 	assert.Contains(t, report.Doubt(), "trigger a.refused could not be made")
 	_, got := take(t, target, store, codec)
 	for _, difference := range restore.CompareSchemas(wanted, got) {

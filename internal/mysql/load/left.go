@@ -61,10 +61,10 @@ func (s *Server) noteRefusal(u unmade, err error, worked bool) error {
 // noteUnread adds a note on each object that the snapshot could not read.
 func (s *Server) noteUnread() {
 	for _, u := range s.job.Schema.Unread {
-		n := snapshot.Note{Of: u.Subject(), Text: u.Subject() + " is left out, for it was broken at the source: " + u.Why,
+		n := snapshot.Note{Of: u.Subject(), Text: u.Subject() + " is left out, for it was broken at the source: " + string(u.Defect),
 			SQL: strings.ToValidUTF8(u.Create, "?")}
 		if u.Defect == "" {
-			n.Differs, n.Doubt, n.Text = true, u.Kind == "trigger", u.Subject()+" is missing, for the snapshot could not read it: "+u.Why
+			n.Differs, n.Doubt, n.Text = true, u.Kind == "trigger", u.Subject()+" is missing, for the backup account may not read it"
 		}
 		s.addNote(n)
 	}

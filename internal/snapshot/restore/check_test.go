@@ -114,7 +114,7 @@ func TestEventsAndBrokenObjectsAreNoDifferenceFromANewerSnapshot(t *testing.T) {
 	assert.Empty(t, compareDefinitions(snapshot.Schema{Objects: []snapshot.Object{event("ENABLE", false), broken}}, restored, true))
 	without := snapshot.Schema{Objects: []snapshot.Object{event("ENABLE", false)}}
 	assert.Equal(t, []string{"view shop.v"}, namesOf(compareDefinitions(without, restored, true)))
-	without.Unread = []snapshot.Unread{{Object: broken}}
+	without.Unread = []snapshot.Object{broken}
 	assert.Empty(t, compareDefinitions(without, restored, true))
 }
 

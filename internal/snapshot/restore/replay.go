@@ -14,11 +14,7 @@ func addMissing(r *binlog.Replay, schema snapshot.Schema, notes []snapshot.Note)
 	for _, n := range notes {
 		keys[n.Of] = append(keys[n.Of], n.Key)
 	}
-	objects := slices.Clone(schema.Objects)
-	for _, u := range schema.Unread {
-		objects = append(objects, u.Object)
-	}
-	for _, o := range objects {
+	for _, o := range slices.Concat(schema.Objects, schema.Unread) {
 		if o.Kind == "view" && keys[o.Subject()] != nil {
 			r.MissingViews = append(r.MissingViews, snapshot.TableID{Database: o.Database, Name: o.Name})
 		}

@@ -149,12 +149,12 @@ func (w Without) filterJob(job *Job) {
 	if w.Accounts {
 		job.ID += " without accounts"
 		job.Schema.Accounts, job.WithoutAccounts = nil, true
-		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Unread) bool { return u.Kind == kindAccount })
+		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Object) bool { return u.Kind == kindAccount })
 		delete(job.Schema.Settings, "mandatory_roles")
 	}
 	if w.Events {
 		job.ID += " without events"
 		job.Schema.Objects = slices.DeleteFunc(job.Schema.Objects, func(o snapshot.Object) bool { return o.Kind == "event" })
-		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Unread) bool { return u.Kind == "event" })
+		job.Schema.Unread = slices.DeleteFunc(job.Schema.Unread, func(u snapshot.Object) bool { return u.Kind == "event" })
 	}
 }
