@@ -25,8 +25,10 @@ func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) erro
 	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
 	create := t.Create
 	if d, err := sqltext.ParseDefinition(create); err == nil {
+		// Under innodb_file_per_table = 0 MySQL prints the system tablespace for partitions, and refuses it for them.
+		partitioned := sqltext.IndexUnquoted(d.Tail, " PARTITION BY ") >= 0
 		d.Tail = sqltext.WithoutFunc(sqltext.Without(d.Tail, sqltext.Directory), sqltext.Tablespace,
-			func(name string) bool { return !w.writeTablespace(name) })
+			func(name string) bool { return partitioned && name == "`innodb_system`" || !w.writeTablespace(name) })
 		create = createStatement(d.Without(func(item string) bool { return w.isHalfConverted(t, item) }), t)
 	}
 	w.statement(create)
