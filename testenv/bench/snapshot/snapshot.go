@@ -25,6 +25,7 @@ func Flags(f *flag.FlagSet) harness.Run {
 	only := f.String("only", "growth,memory,tools", "the parts to run, in this order: of growth, memory, tools and versus")
 	sizes := f.String("gb", "0.5,5", "growth: the sizes, gigabytes of rows; versus takes the first")
 	f.StringVar(&o.other, "other", "", "versus: the `program` to compare with, such as an earlier release")
+	f.IntVar(&o.views, "views", 0, "versus: compare a second time, with so many views beside the rows")
 	f.IntVar(&o.tables, "tables", 5000, "memory: how many tables there are")
 	f.IntVar(&o.rows, "rows", 2_000_000, "tools: how many rows there are")
 	f.IntVar(&o.repeats, "runs", 1, "how often each is measured; in tools the fastest counts, in versus the median")
@@ -41,10 +42,10 @@ func Flags(f *flag.FlagSet) harness.Run {
 }
 
 type options struct {
-	rows, repeats, workers, tables int
-	dir, profile                   string
-	failoverd, other               string
-	sizes                          []float64
+	rows, repeats, workers, tables, views int
+	dir, profile                          string
+	failoverd, other                      string
+	sizes                                 []float64
 }
 
 // serverConfig is what a server of this size is given in earnest; all rows fit into

@@ -23,7 +23,7 @@ type rival struct {
 	results map[string][]result
 }
 
-// versus compares this program with another on one server. They take turns in going first, so that neither has the warmer caches.
+// versus compares this program with another on one server, and once more after that has got views.
 func versus(ctx context.Context, o options) error {
 	if o.other == "" {
 		return errors.New("-other names no program")
@@ -37,6 +37,34 @@ func versus(ctx context.Context, o options) error {
 	if err := p.grow(ctx, blocks); err != nil {
 		return err
 	}
+	rows := fmt.Sprintf("%.2f GB of rows", float64(blocks*blockRows*rowBytes)/1e9)
+	if err := p.compare(ctx, rows); err != nil || o.views == 0 {
+		return err
+	}
+	if err := p.createViews(ctx); err != nil {
+		return err
+	}
+	return p.compare(ctx, fmt.Sprintf("%s and %d views", rows, o.views))
+}
+
+// createViews gives each table a share of the views. Every tenth selects from the one before it.
+func (p *product) createViews(ctx context.Context) error {
+	harness.Sayf("making %d views", p.options.views)
+	for v := range p.options.views {
+		from := fmt.Sprint("t", v%growingTables)
+		if v%10 == 9 {
+			from = fmt.Sprint("v", v-1)
+		}
+		if err := p.exec(ctx, fmt.Sprintf("CREATE VIEW bench.v%d AS SELECT id, k, at FROM bench.%s WHERE k > %[1]d", v, from)); err != nil {
+			return err
+		}
+	}
+	return settle(ctx, p.server)
+}
+
+// compare measures both programs, and prints the figures. They take turns in going first, so that neither has the warmer caches.
+func (p *product) compare(ctx context.Context, data string) error {
+	o := p.options
 	this := &rival{product: *p, program: o.failoverd, results: map[string][]result{}}
 	other := &rival{product: *p, program: o.other, results: map[string][]result{}}
 	this.dir, other.dir = filepath.Join(p.dir, "this"), filepath.Join(p.dir, "other")
@@ -67,8 +95,8 @@ func versus(ctx context.Context, o options) error {
 		}
 		slices.Reverse(order)
 	}
-	fmt.Printf("%s against %s, %.2f GB of rows, medians of %d runs. CPU is that of the program and the server.\n\n%s", this.program,
-		other.program, float64(blocks*blockRows*rowBytes)/1e9, o.repeats, versusReport(this, other))
+	fmt.Printf("%s against %s, %s, medians of %d runs. CPU is that of the program and the server.\n\n%s\n", this.program,
+		other.program, data, o.repeats, versusReport(this, other))
 	return nil
 }
 
