@@ -165,7 +165,9 @@ func (h *history) proveCrossings(t *testing.T, ofLoad []crossing) (found []snaps
 	crossings := slices.Concat(everySeed, ofLoad)
 	counts := make([]int, len(crossings))
 	for _, s := range h.readStore(t) {
-		assert.Empty(t, s.Drifted, "snapshot %s takes tables for changed past the log", s.ID)
+		for _, id := range s.Drifted {
+			assert.Equal(t, repairedDatabase, id.Database, "snapshot %s takes %s for changed past the log", s.ID, id)
+		}
 		if *printSQL {
 			for i, table := range s.tables {
 				t.Logf("%s %s: %s, %d deltas; %s", s.ID, table.TableID, table.way, len(table.Deltas), s.Tables[i].Why)

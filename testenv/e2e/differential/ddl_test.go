@@ -77,7 +77,9 @@ func (w *site) replace(t *table) {
 			t.name, other.name = other.name, t.name
 		}
 	case 3: // as a tool for online schema changes does: the same definition has other rows
-		w.must("CREATE TABLE shop.ghost LIKE " + t.name)
+		if !w.try("CREATE TABLE shop.ghost LIKE " + t.name) { // refused for partitions in the system tablespace
+			return
+		}
 		w.try(w.rows("INSERT IGNORE", &table{name: "shop.ghost", key: t.key, columns: t.columns, partitioned: t.partitioned}, 1, 30))
 		w.must(fmt.Sprintf("RENAME TABLE %s TO shop.spare, shop.ghost TO %[1]s", t.name), "DROP TABLE shop.spare")
 	case 4:

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/failoverd/failoverd/testenv"
@@ -44,6 +45,14 @@ func planOf(seed int) plan {
 	return p
 }
 
+func (p plan) physical() bool {
+	return slices.ContainsFunc(p.restores, func(k restoreKind) bool { return k.physical })
+}
+
+func (p plan) exports() bool {
+	return slices.ContainsFunc(p.restores, func(k restoreKind) bool { return k.name == export })
+}
+
 func TestRestoredRandomDataEqualsTheSource(t *testing.T) {
 	e2e.SkipIfShort(t)
 	l := newLab(t)
@@ -57,7 +66,7 @@ func TestRestoredRandomDataEqualsTheSource(t *testing.T) {
 			}()
 			p := planOf(seed)
 			t.Logf("load: %s, S3: %t, encrypted: %t, workers: %d", p.load.name, p.s3, p.encrypted, p.workers)
-			h := record(t, l, p, dice{rand.New(rand.NewPCG(uint64(seed), 0))})
+			h := record(t, l, p, dice{rand.New(rand.NewPCG(uint64(seed), 0))}, newScript(dice{rand.New(rand.NewPCG(uint64(seed), 1))}, p))
 			for _, m := range h.proveCrossings(t, p.load.crossings) {
 				t.Run("snapshot", func(t *testing.T) { h.restoreSnapshot(t, m) })
 			}

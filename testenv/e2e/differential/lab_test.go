@@ -39,6 +39,8 @@ type lab struct {
 	install        testenv.Install
 	program        string
 	inherited      inherited.Site
+	// accounts are those that both servers have before a seed.
+	accounts [][]string
 }
 
 func newLab(t *testing.T) *lab {
@@ -49,9 +51,7 @@ func newLab(t *testing.T) *lab {
 	if l.program == "" {
 		l.program = e2e.Program(t) // with the race detector, these megabytes would take many minutes
 	}
-	// mysqldump, which judges, stops at a broken view. Each transaction chooses its own form of the binary log.
-	l.inherited = e2e.Site(t, inherited.Bed{}).Without("view-of-dropped-table", "view-of-dropped-column",
-		"view-of-dropped-database", "view-without-definer", "view-broken-by-collation", "minimal-row-image", "compressed-log")
+	l.inherited = e2e.Site(t, inherited.Bed{})
 	chain, err := testenv.NewChain(t.Context(), l.inherited.Chain(testenv.Options{Bare: true, Relaxed: true,
 		Config: []string{"innodb_buffer_pool_size=256M", "loose_innodb_redo_log_capacity=128M", "innodb_doublewrite=OFF",
 			"innodb_flush_method=nosync"},
@@ -66,15 +66,21 @@ func newLab(t *testing.T) *lab {
 			"GRANT ALL ON *.* TO restorer WITH GRANT OPTION", "GRANT PROXY ON ''@'' TO restorer WITH GRANT OPTION")
 		s.must(dump.Grants(conn.Account{User: "copier", Password: password})...)
 	}
+	l.accounts = rowsOf(t, l.source.DB(), accountsSQL)
 	return l
 }
 
-// empty leaves a server writable, without databases and GTIDs. That is faster than a new one.
+// empty leaves a server writable, without databases, GTIDs and a seed's accounts. That is faster than a new one.
 func (l *lab) empty(t *testing.T, server *testenv.Server) {
 	s := openSession(t, server)
 	s.must("SET GLOBAL read_only = OFF", "SET foreign_key_checks = OFF", "STOP REPLICA", "RESET REPLICA ALL")
 	for _, name := range e2e.Must(conn.Column[string](t.Context(), server.DB(), userDatabasesSQL)) {
 		s.must("DROP DATABASE " + name)
+	}
+	for _, account := range rowsOf(t, server.DB(), accountsSQL) {
+		if !slices.ContainsFunc(l.accounts, func(own []string) bool { return slices.Equal(own, account) }) {
+			s.must("DROP USER " + quoteAccount(account))
+		}
 	}
 	s.must(l.install.Words("RESET BINARY LOGS AND GTIDS"))
 }

@@ -17,24 +17,44 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
+	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
-// picture is what mysqldump and CHECKSUM TABLE say of a server.
+// picture is what mysqldump, CHECKSUM TABLE and the grant tables say of a server.
 type picture struct {
 	gtids string
-	// objects has the lines of each "database.table", and under "database." those of the database and its routines.
+	// objects has the lines of each "database.table", and under "database." those of the database, its routines and events.
+	// An account has its grants. A view's first line is from information_schema, and is the only one if it is broken.
 	objects map[string][]string
 	// counters are the tables' AUTO_INCREMENT. The binary log lacks the values that a rollback used up, so only a snapshot has them.
 	counters map[string]string
+	// flaws are what is or was broken at a source, and notes what the restore of a target said.
+	flaws []flaw
+	notes notes
 }
 
 const userDatabasesSQL = "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA " +
 	"WHERE SCHEMA_NAME NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') ORDER BY 1"
 
+const (
+	accountsSQL = "SELECT User, Host FROM mysql.user"
+	// objectGrantsSQL has a row for each column, where SHOW GRANTS has one line for a table.
+	objectGrantsSQL = `SELECT User, Host, Db, Table_name, '', Table_priv FROM mysql.tables_priv WHERE Table_priv <> ''
+		UNION ALL SELECT User, Host, Db, Table_name, Column_name, Column_priv FROM mysql.columns_priv
+		UNION ALL SELECT User, Host, Db, CONVERT(Routine_name USING utf8mb4) COLLATE utf8mb4_bin, '', Proc_priv FROM mysql.procs_priv
+		ORDER BY 1, 2, 3, 4, 5`
+	viewsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME, VIEW_DEFINITION, CHECK_OPTION, DEFINER, SECURITY_TYPE, CHARACTER_SET_CLIENT,
+		COLLATION_CONNECTION FROM information_schema.VIEWS WHERE TABLE_SCHEMA <> 'sys'`
+)
+
 var (
-	heading = regexp.MustCompile("^-- (?:Current Database: `(.*)`|.* for (?:table|view) `(.*)`|Dumping routines .*)$")
-	counter = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+	objectGrant = regexp.MustCompile("^GRANT .* ON (PROCEDURE |FUNCTION )?`[^`]*`\\.`")
+	heading     = regexp.MustCompile("^-- (?:Current Database: `(.*)`|.* for (?:table|view) `(.*)`|Dumping (?:routines|events) .*)$")
+	counter     = regexp.MustCompile(` AUTO_INCREMENT=\d+`)
+	keyLine     = regexp.MustCompile(`^  (PRIMARY KEY|UNIQUE KEY|KEY|CONSTRAINT) `)
+	// With innodb_file_per_table = 0, MySQL prints the system tablespace or not, by how the table was last altered.
+	systemTablespace = regexp.MustCompile(" /\\*!50100 TABLESPACE `innodb_system` \\*/| TABLESPACE = `innodb_system`")
 	// MySQL prints a column's character set or not, by how the column got its collation. The collation implies it.
 	impliedCharset = regexp.MustCompile(` CHARACTER SET \w+ COLLATE`)
 	// MySQL prints a column's collation, too, if that was named and is the table's.
@@ -44,7 +64,7 @@ var (
 // picture looks at the server on a socket, to which nobody writes meanwhile.
 func (l *lab) picture(t *testing.T, socket string) picture {
 	t.Helper()
-	db := e2e.Must(sql.Open("mysql", "root@unix("+socket+")/"))
+	db := e2e.Must(sql.Open("mysql", "root@unix("+socket+")/?sql_mode=''"))
 	defer db.Close()
 	values := func(query string) []string {
 		found, err := conn.Column[string](t.Context(), db, query)
@@ -52,10 +72,18 @@ func (l *lab) picture(t *testing.T, socket string) picture {
 		return found
 	}
 	p := picture{gtids: values("SELECT @@GLOBAL.gtid_executed")[0], objects: map[string][]string{}, counters: map[string]string{}}
+	p.readGrants(t, db)
+	arguments := append([]string{"--events", "--databases"}, values(userDatabasesSQL)...)
+	for _, view := range rowsOf(t, db, viewsSQL) {
+		p.objects[view[0]+"."+view[1]] = []string{strings.Join(view, " ")}
+	}
+	for _, view := range findBrokenViews(t, db) { // mysqldump stops at them
+		arguments = append(arguments, "--ignore-table="+view.object)
+	}
 	var complaints strings.Builder
 	dump := exec.CommandContext(t.Context(), l.install.Mysqldump, append([]string{"--no-defaults", "-uroot", "-S", socket, "--routines",
 		"--hex-blob", "--skip-extended-insert", "--skip-lock-tables", "--skip-add-locks", "--skip-disable-keys", "--set-gtid-purged=OFF",
-		"--column-statistics=0", "--default-character-set=utf8mb4", "--databases"}, values(userDatabasesSQL)...)...)
+		"--column-statistics=0", "--default-character-set=utf8mb4"}, arguments...)...)
 	dump.Stderr = &complaints
 	lines := bufio.NewScanner(e2e.Must(dump.StdoutPipe()))
 	lines.Buffer(make([]byte, 1<<20), 64<<20)
@@ -73,6 +101,45 @@ func (l *lab) picture(t *testing.T, socket string) picture {
 	return p
 }
 
+func (p picture) readGrants(t *testing.T, db *sql.DB) {
+	for _, account := range rowsOf(t, db, accountsSQL) {
+		for _, grant := range rowsOf(t, db, "SHOW GRANTS FOR "+quoteAccount(account)) {
+			if !objectGrant.MatchString(grant[0]) {
+				p.objects[accountObject(account)] = append(p.objects[accountObject(account)], grant[0])
+			}
+		}
+	}
+	for _, grant := range rowsOf(t, db, objectGrantsSQL) {
+		p.objects[accountObject(grant)] = append(p.objects[accountObject(grant)], strings.Join(grant, " "))
+	}
+}
+
+// accountObject and quoteAccount take a row that begins with a user and a host.
+func accountObject(row []string) string { return "account " + quoteAccount(row) }
+
+func quoteAccount(row []string) string {
+	return sqltext.Identifier(row[0]) + "@" + sqltext.Identifier(row[1])
+}
+
+// rowsOf returns the result of a query that has no NULL.
+func rowsOf(t *testing.T, db *sql.DB, query string) (all [][]string) {
+	t.Helper()
+	rows, err := db.QueryContext(t.Context(), query)
+	require.NoError(t, err, query)
+	defer rows.Close()
+	for rows.Next() {
+		row := make([]string, len(e2e.Must(rows.Columns())))
+		var into []any
+		for i := range row {
+			into = append(into, &row[i])
+		}
+		require.NoError(t, rows.Scan(into...), query)
+		all = append(all, row)
+	}
+	require.NoError(t, rows.Err(), query)
+	return all
+}
+
 // read takes a dump apart. It sorts the rows, whose order a table without a key does not keep, and abridges long ones.
 func (p picture) read(lines *bufio.Scanner) {
 	var database, object string
@@ -82,7 +149,7 @@ func (p picture) read(lines *bufio.Scanner) {
 			rows[object] = append(rows[object], fmt.Sprintf("%s… %x", row[:min(len(row), 200)], sha256.Sum256(row)))
 			continue
 		}
-		line := lines.Text()
+		line := systemTablespace.ReplaceAllString(lines.Text(), "")
 		if found := heading.FindStringSubmatch(line); found != nil {
 			if found[1] != "" {
 				database = found[1]
@@ -91,6 +158,9 @@ func (p picture) read(lines *bufio.Scanner) {
 		}
 		if object == "" || line == "" || strings.HasPrefix(line, "--") || strings.Contains(line, "=@OLD_") {
 			continue
+		}
+		if keyLine.MatchString(line) { // the next line may be excused
+			line = strings.TrimSuffix(line, ",")
 		}
 		if strings.HasPrefix(line, ") ENGINE=") {
 			p.counters[object], line = counter.FindString(line), counter.ReplaceAllString(line, "")
@@ -126,12 +196,17 @@ func (p picture) assertPartEqual(t *testing.T, got picture, counts func(object s
 			continue
 		}
 		compared++
-		if source, restored := p.objects[object], got.objects[object]; !slices.Equal(source, restored) {
+		if source, restored := p.excuse(object, got); !slices.Equal(source, restored) {
 			t.Errorf("%s differs: %d lines at the source, %d restored\nonly at the source: %s\nonly restored: %s", object, len(source),
 				len(restored), surplus(source, restored), surplus(restored, source))
 		}
 	}
 	require.NotZero(t, compared)
+	if t.Failed() || *printSQL {
+		for _, n := range got.notes {
+			t.Log("note:", n)
+		}
+	}
 }
 
 func surplus(lines, others []string) string {

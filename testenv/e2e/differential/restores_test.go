@@ -28,13 +28,15 @@ type restoreKind struct {
 	physical bool
 }
 
+const export = "export"
+
 // restoreGroups each have one kind that makes a server of its own, which takes longest. An undo changes the source, and comes last.
 var restoreGroups = [][]restoreKind{
 	{{name: "to a time", check: (*history).restoreToTime}, {name: "undo of tables", check: (*history).undoTables}},
 	{{name: "to the end", check: (*history).restoreToEnd}, {name: "drill", check: (*history).drill}},
 	{{name: "to a GTID", check: (*history).restoreToGTID}, {name: "undo of a database", check: (*history).undoDatabase}},
 	{{name: "resumed", check: (*history).resume}, {name: "new logical", check: (*history).restoreLogical}},
-	{{name: "export", check: (*history).export}, {name: "new physical", check: (*history).restorePhysical, physical: true}},
+	{{name: export, check: (*history).export}, {name: "new physical", check: (*history).restorePhysical, physical: true}},
 }
 
 func into(server *testenv.Server, flags ...string) []string {
@@ -44,8 +46,34 @@ func into(server *testenv.Server, flags ...string) []string {
 // restoreInto restores into the emptied target, and returns its picture.
 func (h *history) restoreInto(t *testing.T, flags ...string) picture {
 	h.empty(t, h.target)
-	h.run(t, into(h.target, flags...)...)
-	return h.picture(t, h.target.Socket)
+	return h.restoreAt(t, h.target, flags...)
+}
+
+// restoreAt restores into a server as it is, and returns its picture.
+func (h *history) restoreAt(t *testing.T, server *testenv.Server, flags ...string) picture {
+	said := h.report(t, into(server, flags...)...)
+	return h.notedPicture(t, server.Socket, said.Report.Notes)
+}
+
+// report is what a restore or an export says.
+type report struct {
+	Method   string
+	Report   struct{ Notes notes }
+	Commands []string
+	Notes    notes
+}
+
+// report runs a command that must succeed: a restore that is refused is as wrong as one that differs.
+func (h *history) report(t *testing.T, args ...string) (said report) {
+	t.Helper()
+	require.NoError(t, json.Unmarshal([]byte(h.run(t, append(args, "-o", "json")...)), &said))
+	return said
+}
+
+func (h *history) notedPicture(t *testing.T, socket string, said notes) picture {
+	p := h.picture(t, socket)
+	p.notes = said
+	return p
 }
 
 func (h *history) restoreSnapshot(t *testing.T, m snapshot.Manifest) {
@@ -81,10 +109,10 @@ func (h *history) resume(t *testing.T) {
 		interrupted = !restore.ProcessState.Success()
 	}
 	require.Eventually(t, func() bool {
-		return holds(t, h.target, "SELECT COUNT(*) = 0 FROM information_schema.PROCESSLIST WHERE USER = 'restorer'")
+		return holds(t, h.target, "SELECT COUNT(*) = 0 FROM information_schema.PROCESSLIST "+
+			"WHERE USER NOT IN ('root', 'event_scheduler', 'system user')")
 	}, e2e.Timeout, 50*time.Millisecond)
-	h.run(t, into(h.target)...)
-	h.end.assertEqual(t, h.picture(t, h.target.Socket))
+	h.end.assertEqual(t, h.restoreAt(t, h.target))
 }
 
 func (h *history) restoreLogical(t *testing.T) { h.end.assertEqual(t, h.restoreNew(t, "logical")) }
@@ -94,8 +122,7 @@ func (h *history) restorePhysical(t *testing.T) { h.end.assertEqual(t, h.restore
 // restoreNew restores into a new server, starts that, and returns its picture.
 func (h *history) restoreNew(t *testing.T, method string) picture {
 	dir := filepath.Join(h.dir, method)
-	var said struct{ Method string }
-	require.NoError(t, json.Unmarshal([]byte(h.run(t, "restore", product, "--new", dir, "--method", method, "-o", "json")), &said))
+	said := h.report(t, "restore", product, "--new", dir, "--method", method)
 	require.Equal(t, method, said.Method)
 	socket := h.target.Socket + "2" // its path is short enough
 	server := start(t, exec.Command(h.install.Mysqld, "--defaults-file="+filepath.Join(dir, "my.cnf"), "--socket="+socket,
@@ -103,7 +130,7 @@ func (h *history) restoreNew(t *testing.T, method string) picture {
 	db := e2e.Must(sql.Open("mysql", "root@unix("+socket+")/"))
 	defer db.Close()
 	require.True(t, server.await(t, 100*time.Millisecond, func() bool { return db.PingContext(t.Context()) == nil }), "mysqld ended")
-	return h.picture(t, socket)
+	return h.notedPicture(t, socket, said.Report.Notes)
 }
 
 // drill can only be asked for its own verdict: its server is gone when it ends.
@@ -113,8 +140,7 @@ func (h *history) drill(t *testing.T) { h.run(t, "drill", product) }
 func (h *history) export(t *testing.T) {
 	h.empty(t, h.target)
 	dir := filepath.Join(h.dir, "export")
-	var said struct{ Commands []string }
-	require.NoError(t, json.Unmarshal([]byte(h.run(t, "export", product, "--to", dir, "-o", "json")), &said))
+	said := h.report(t, "export", product, "--to", dir)
 	clients := fmt.Sprintf(`set -o pipefail; mysql() { %q --no-defaults -uroot -S %q "$@"; }; mysqlbinlog() { %q --no-defaults "$@"; }; `,
 		h.install.Mysql, h.target.Socket, h.install.Mysqlbinlog)
 	for _, command := range said.Commands {
@@ -122,16 +148,18 @@ func (h *history) export(t *testing.T) {
 		shell.Dir = dir
 		out, err := shell.CombinedOutput()
 		require.NoError(t, err, "%s: %.2000s", command, out)
+		for line := range strings.Lines(string(out)) {
+			said.Notes = append(said.Notes, snapshot.Note{Text: line})
+		}
 	}
-	h.end.assertEqual(t, h.picture(t, h.target.Socket))
+	h.end.assertEqual(t, h.notedPicture(t, h.target.Socket, said.Notes))
 }
 
 // undo restores a part into the source, as it was at the late moment, and returns the source's picture.
 func (h *history) undo(t *testing.T, flags ...string) picture {
 	uuid, _, _ := strings.Cut(h.late.gtids, ":")
 	next := fmt.Sprintf("%s:%d", uuid, e2e.Must(topology.ParseGTIDSet(h.late.gtids)).Count()+1)
-	h.run(t, into(h.source, append(flags, "--before", next)...)...)
-	return h.picture(t, h.source.Socket)
+	return h.restoreAt(t, h.source, append(flags, "--before", next)...)
 }
 
 func (h *history) undoTables(t *testing.T) {

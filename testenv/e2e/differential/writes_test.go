@@ -41,8 +41,8 @@ func (w *site) transaction() {
 	setting := pick(w.dice, "", "", "", "", "binlog_transaction_compression = ON", "binlog_row_value_options = PARTIAL_JSON",
 		"binlog_rows_query_log_events = ON", "binlog_row_image = "+pick(w.dice, "MINIMAL", "NOBLOB"))
 	if variable, _, is := strings.Cut(setting, " = "); is {
-		w.must("SET " + setting)
-		defer w.must("SET " + variable + " = DEFAULT")
+		w.must("SET @before = @@"+variable, "SET "+setting)
+		defer w.must("SET " + variable + " = @before")
 	}
 	w.must("BEGIN")
 	w.write(pick(w.dice, tables...))
