@@ -57,7 +57,7 @@ func (c *imageCheck) whyWhole(ctx context.Context, parent *ParentTable, rows map
 	case err != nil:
 		return fmt.Sprintf("it is not known when super_read_only was set: %v", err)
 	case at.After(c.fullAt) && at.After(parent.readAt()):
-		return "super_read_only was set since it was read, so rows may have been changed without the binary log"
+		return "super_read_only was set since it was read, or the server restarted, so rows may have been changed without the binary log"
 	}
 	return ""
 }

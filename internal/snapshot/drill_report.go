@@ -67,4 +67,7 @@ type Note struct {
 	Doubt bool `json:"doubt,omitempty"`
 }
 
+// IndexesOf is the subject of a note on a table's indexes. Unlike a note on the table, it excuses no other difference.
+func IndexesOf(id TableID) string { return "indexes " + id.String() }
+
 func (n Note) String() string { return n.Text }

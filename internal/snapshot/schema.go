@@ -169,6 +169,16 @@ func (o Object) Subject() string {
 	return o.Kind + " " + o.Database + "." + o.Name
 }
 
+// UnreadNote returns the note of a restore on an object of Schema.Unread.
+func (o Object) UnreadNote() Note {
+	if o.Defect == "" {
+		return Note{Of: o.Subject(), Differs: true, Doubt: o.Kind == "trigger",
+			Text: o.Subject() + " is missing, for the backup account may not read it"}
+	}
+	return Note{Of: o.Subject(), SQL: strings.ToValidUTF8(o.Create, "?"),
+		Text: o.Subject() + " is left out, for it was broken at the source: " + string(o.Defect)}
+}
+
 // The statuses of a scheduled event on the master, which a snapshot of a replica records separately.
 const (
 	EventEnabled  = "enabled"

@@ -47,7 +47,7 @@ var schema = []Trait{
 		SQL: []string{"CREATE TABLE online (id INT PRIMARY KEY) ENGINE = MEMORY"}, Holds: []string{table("online")}},
 	{Name: "zero-dates",
 		SQL: []string{"CREATE TABLE posts (id INT PRIMARY KEY, made DATETIME NOT NULL DEFAULT '0000-00-00 00:00:00', born DATE)",
-			"INSERT INTO posts (id, born) VALUES (1, '1980-00-00')"},
+			"INSERT INTO posts (id, born) VALUES (1, '1980-00-00')", "ALTER TABLE posts ALTER born DROP DEFAULT"},
 		Holds: []string{exists("legacy.posts WHERE CONCAT(made, born) = '0000-00-00 00:00:001980-00-00'")}},
 	{Name: "utf8-in-latin1",
 		SQL: []string{"CREATE TABLE people (id INT PRIMARY KEY, a VARCHAR(9), b VARCHAR(9) CHARACTER SET utf8mb3) CHARACTER SET latin1",
@@ -56,6 +56,8 @@ var schema = []Trait{
 	{Name: "half-converted-key",
 		SQL: []string{"CREATE TABLE lands (code CHAR(2) PRIMARY KEY) CHARACTER SET utf8mb3",
 			"CREATE TABLE towns (id INT PRIMARY KEY, land CHAR(2), FOREIGN KEY (land) REFERENCES lands (code)) CHARACTER SET utf8mb3",
+			"CREATE TABLE ports (id INT PRIMARY KEY, land VARCHAR(255), FOREIGN KEY (land) REFERENCES lands (code)) " +
+				"CHARACTER SET utf8mb3 ROW_FORMAT = COMPACT",
 			"SET foreign_key_checks = OFF", "ALTER TABLE lands CONVERT TO CHARACTER SET utf8mb4"},
 		Holds: []string{table("towns")}},
 	{Name: "orphans",

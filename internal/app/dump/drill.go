@@ -8,7 +8,6 @@ import (
 	"github.com/failoverd/failoverd/internal/host/config"
 	"github.com/failoverd/failoverd/internal/host/owned"
 	"github.com/failoverd/failoverd/internal/mysql"
-	"github.com/failoverd/failoverd/internal/mysql/changes"
 	source "github.com/failoverd/failoverd/internal/mysql/dump"
 	"github.com/failoverd/failoverd/internal/mysql/load"
 	"github.com/failoverd/failoverd/internal/mysql/scratch"
@@ -32,7 +31,7 @@ func DrillServers(cfg *config.Dump, o DrillOptions) (restore.Scratch, error) {
 			return load.New(server, load.Options{Workers: 4, Settle: true})
 		},
 		Source: func(server mysql.Config) (snapshot.Source, error) { return source.New(server), nil },
-		Player: func(server mysql.Config) binlog.Player { return changes.NewPlayer(server) }}
+		Player: func(server mysql.Config) binlog.Player { return newPlayer(server) }}
 	if cfg != nil {
 		s.Dir, s.Mysqld = cmp.Or(o.Dir, cfg.Drill.Dir), cmp.Or(o.Mysqld, cfg.Drill.Mysqld, cfg.Base.Mysqld)
 	}

@@ -84,8 +84,15 @@ type restoreServer struct {
 
 // player returns the adapter that replays a binary log into the server.
 func (s restoreServer) player(ctx context.Context) *changes.Player {
-	player := changes.NewPlayer(load.WorkingLogin(ctx, s.cfg))
+	player := newPlayer(load.WorkingLogin(ctx, s.cfg))
 	player.Synced = s.options.Passing // an automatic restore resumes after a power cut, and nobody reads its notes
+	return player
+}
+
+// newPlayer returns the adapter that replays a binary log into a server that holds a snapshot.
+func newPlayer(cfg mysql.Config) *changes.Player {
+	player := changes.NewPlayer(cfg)
+	player.Loader = load.Loaded{Config: cfg}
 	return player
 }
 

@@ -96,17 +96,17 @@ func (r *replay) noteKeptIndexes(ctx context.Context, before map[snapshot.TableI
 			was, known := before[table]
 			// A table of another name may have been renamed.
 			sole := !known && i.foreign || slices.ContainsFunc(was, func(old index) bool {
-				return old.name == i.name && old.plain && old.foreign && old.coveredBy(was) == ""
+				return old.columns == i.columns && old.plain && old.foreign && old.coveredBy(was) == ""
 			})
 			if later := i.coveredBy(now); sole && i.plain && later != "" && (known || hadSoleKeyIndex(before, after, i.name)) {
-				kept = append(kept, snapshot.Note{Text: fmt.Sprintf("table %s keeps index %s beside the later index %s. If MySQL made it for a "+
-					"foreign key, the source has dropped it", table, i.name, later),
+				kept = append(kept, snapshot.Note{Of: snapshot.IndexesOf(table), Text: fmt.Sprintf("table %s keeps index %s beside the later "+
+					"index %s. If MySQL made it for a foreign key, the source has dropped it, and the later one may have its name", table, i.name, later),
 					SQL: fmt.Sprintf(dropIndexSQL, sqltext.Identifier(table.Database, table.Name), sqltext.Identifier(i.name))})
 			} else if sole && i.foreign && i.key != i.name && slices.ContainsFunc(was, func(old index) bool {
 				return old.name == i.name && old.key != i.key
 			}) {
-				kept = append(kept, snapshot.Note{Text: fmt.Sprintf("table %s keeps index %s for the later foreign key %s. If MySQL made it for "+
-					"the earlier one, it has another name at the source", table, i.name, i.key)})
+				kept = append(kept, snapshot.Note{Of: snapshot.IndexesOf(table), Text: fmt.Sprintf("table %s keeps index %s for the later "+
+					"foreign key %s. If MySQL made it for the earlier one, it has another name at the source", table, i.name, i.key)})
 			}
 		}
 	}

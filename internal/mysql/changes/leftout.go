@@ -57,6 +57,11 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	case err != nil:
 		return err
 	}
+	if half, err := r.noteHalfApplied(ctx, executed, number, message, gtid); err != nil {
+		return err
+	} else if half {
+		return r.restartApplier(ctx)
+	}
 	t, err := r.findTransaction(ctx, executed, func(t transaction) bool { return gtid == "" || t.gtid.String() == gtid })
 	if err != nil || t.gtid.Empty() {
 		return errors.Join(fmt.Errorf("the server stopped: %s (error %d)", newStoppedError(t, number, message).Message, number), err)
@@ -68,6 +73,8 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	switch {
 	case !again && len(t.tables) == 0 && len(views) > 0 && slices.Contains(noTableErrors, number):
 		return r.applyWithViews(ctx, t, views)
+	case !again && number == cannotUser && startsWith(t.statement, "CREATE USER", "CREATE ROLE"):
+		return r.freeAccountNames(ctx, message)
 	case len(t.tables) == 0 && reachOf(t.statement) == reachNone && slices.Contains(noObjectErrors, number):
 		return r.skipTransaction(ctx, stopped, snapshot.Note{})
 	case len(t.tables) > 0 && (number == keyNotFound || number == duplicateEntry):
@@ -142,8 +149,8 @@ func (r *replay) skipTransaction(ctx context.Context, e *StoppedError, n snapsho
 	if r.skipped++; r.skipped > maxSkipNotes {
 		n.Text, n.SQL = fmt.Sprintf("the replay skipped more than these %d statements: \"failoverd backup log\" lists all", maxSkipNotes), ""
 	}
-	if !slices.Contains(r.notes, n) {
-		r.notes = append(r.notes, n)
+	if err := r.addDifference(ctx, n); err != nil {
+		return err
 	}
 	if err := r.exec(ctx, fmt.Sprintf(skipSQL, e.GTID)); err != nil {
 		return err
@@ -183,6 +190,13 @@ func (r *replay) applyWithPlaceholders(ctx context.Context, t transaction, missi
 
 // applyWithViews creates placeholders for the missing views, and lets the applier execute one statement.
 func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []snapshot.TableID) error {
+	views := slices.DeleteFunc(slices.Clone(r.Broken), func(o snapshot.Object) bool { return o.Kind != "view" })
+	if made, err := r.createMended(ctx, views); err != nil {
+		return err
+	} else if made {
+		r.tried = topology.GTIDSet{}
+		return r.restartApplier(ctx)
+	}
 	r.standIns, r.pausing = true, true
 	for _, id := range missing {
 		// Its database may be gone by now, or a table may have its name. The statement then fails again.
@@ -194,6 +208,30 @@ func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []sn
 	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
+// cannotUser is MySQL's error ER_CANNOT_USER.
+const cannotUser = 1396
+
+// freeAccountNames drops the accounts that the binary log creates and that the server had before the restore, such as the one that a
+// person gave for it. The applier's message names them. Then it restarts the applier.
+func (r *replay) freeAccountNames(ctx context.Context, message string) error {
+	var user, host string
+	var drops []string
+	message = applierErrorNoise.ReplaceAllString(message, "")
+	err := conn.EachRow(ctx, r.db, accountsSQL, []any{&user, &host}, func() {
+		if user != r.player.config.Account.User && strings.Contains(message, sqltext.String(user)+"@"+sqltext.String(host)) {
+			drops = append(drops, "DROP USER "+sqltext.Identifier(user)+"@"+sqltext.Identifier(host))
+			r.addNote(fmt.Sprintf("account %s@%s of this server is replaced by the one that the binary log creates", user, host), "")
+		}
+	})
+	if err == nil {
+		err = r.execUnlogged(ctx, drops)
+	}
+	if err != nil {
+		return err
+	}
+	return r.restartApplier(ctx)
+}
+
 // dropPlaceholders drops the placeholder tables and views under their current names, which then count as left out.
 func (r *replay) dropPlaceholders(ctx context.Context) error {
 	var tables, views []snapshot.TableID
@@ -203,7 +241,7 @@ func (r *replay) dropPlaceholders(ctx context.Context) error {
 		if isView {
 			views = append(views, id)
 			r.notes = append(r.notes, snapshot.Note{Of: "view " + id.String(),
-				Text: fmt.Sprintf("view %s is left out: it could not be made under the name that it had in the snapshot", id)})
+				Text: fmt.Sprintf("view %s is left out: it is, or selects from, a view that could not be made", id)})
 		} else {
 			tables = append(tables, id)
 			r.addNote(fmt.Sprintf("table %s is left out: the snapshot lacks it, or the table that it was made from", id), "")

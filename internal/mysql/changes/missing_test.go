@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -53,6 +54,70 @@ func TestReplayNamesExactlyTheTablesThatAMissingKeyLeavesWrong(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, notes)
 	assert.Equal(t, tableAt(t, a, "released").Create, tableAt(t, b, "released").Create)
+}
+
+// loader creates objects as they are, and records what it should remember.
+type loader struct {
+	*testenv.Server
+	remembered []snapshot.Note
+}
+
+func (l *loader) CreateMissing(ctx context.Context, o snapshot.Object) (bool, error) {
+	r := &replay{db: open(configOf(l.Server))}
+	defer r.db.Close()
+	return r.execUnlogged(ctx, []string{"USE work", o.Create}) == nil, nil
+}
+
+func (l *loader) Remember(_ context.Context, n snapshot.Note) error {
+	l.remembered = append(l.remembered, n)
+	return nil
+}
+
+func TestReplayNamesATableThatAFailedStatementChangedInPart(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	for _, s := range []*testenv.Server{a, b} {
+		for _, name := range []string{"first", "last"} {
+			exec(t, s, "CREATE TABLE work."+name+" (id INT PRIMARY KEY, v INT) ENGINE = MyISAM",
+				"INSERT INTO work."+name+" VALUES (1, 0), (2, 0), (3, 0)")
+		}
+	}
+	exec(t, b, "DELETE FROM work.first WHERE id = 2", "DELETE FROM work.last WHERE id = 2")
+	player, kept := NewPlayer(configOf(b)), &loader{Server: b}
+	player.Loader = kept
+	notes, err := player.Play(t.Context(), replayAfter(t, a, b, objecttest.NewMemory(), "UPDATE work.first SET v = 1",
+		"CREATE TABLE work.between (id INT PRIMARY KEY)", "UPDATE work.last SET v = 1"))
+	require.NoError(t, err)
+	require.Len(t, notes, 2)
+	assert.Equal(t, []string{"table work.first", "table work.last"}, []string{notes[0].Of, notes[1].Of})
+	assert.True(t, notes[0].Differs && notes[1].Differs)
+	assert.Equal(t, notes, kept.remembered)
+}
+
+func TestReplayMakesWhatTheLogMendsAndReplacesAnAccountThatItCreates(t *testing.T) {
+	a, b := mysqld(t, "a"), mysqld(t, "b")
+	var broken []snapshot.Object
+	for _, name := range []string{"mended", "gone"} {
+		broken = append(broken, snapshot.Object{Kind: "view", Database: "work", Name: name,
+			Create: "CREATE VIEW work." + name + " AS SELECT fax FROM work.t"})
+	}
+	broken = append(broken, snapshot.Object{Kind: "trigger", Database: "work", Name: "tr",
+		Create: "CREATE TRIGGER tr BEFORE INSERT ON t FOR EACH ROW SET NEW.fax = 1"})
+	exec(t, a, "CREATE TABLE work.t (id INT PRIMARY KEY, fax INT)", broken[0].Create, broken[1].Create,
+		"CREATE TRIGGER work.tr BEFORE INSERT ON work.t FOR EACH ROW SET NEW.fax = 1", "ALTER TABLE work.t DROP fax")
+	exec(t, b, "CREATE TABLE work.t (id INT PRIMARY KEY)", "CREATE USER restorer", "GRANT ALL ON *.* TO restorer")
+	r := replayAfter(t, a, b, objecttest.NewMemory(), "DROP VIEW IF EXISTS work.gone", "ALTER TABLE work.t ADD fax INT",
+		"CREATE VIEW work.later AS SELECT * FROM work.mended", "CREATE USER restorer")
+	r.Broken, r.MissingViews = broken, []snapshot.TableID{{Database: "work", Name: "mended"}, {Database: "work", Name: "gone"}}
+	player := NewPlayer(configOf(b))
+	player.Loader = &loader{Server: b}
+	_, err := player.Play(t.Context(), r)
+	require.NoError(t, err)
+	for _, query := range []string{"SHOW TABLES FROM work", "SHOW GRANTS FOR restorer",
+		"SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'work'"} {
+		assert.Equal(t, column(t, a, query), column(t, b, query))
+	}
+	exec(t, a, "DROP USER restorer")
+	exec(t, b, "SET GLOBAL super_read_only = OFF", "DROP USER restorer")
 }
 
 func TestReplayGoesPastMissingViewsRefusedObjectsAndAFlushAtTheServer(t *testing.T) {

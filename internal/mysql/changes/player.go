@@ -32,9 +32,19 @@ var _ binlog.Player = (*Player)(nil)
 type Player struct {
 	// Synced keeps the server's own durability settings during the replay. It is then slower, but can be resumed after a power cut.
 	Synced bool
+	// Loader makes what the load has left out, and keeps differences for an attempt that resumes. It may be nil.
+	Loader Loader
 
 	config      mysql.Config
 	idleTimeout time.Duration // how long a replay may make no progress while the server is idle
+}
+
+// Loader is what a replay needs of the load that came before it.
+type Loader interface {
+	// CreateMissing creates an object of the snapshot, and reports whether it did. It does not if the server has one, or refuses it.
+	CreateMissing(ctx context.Context, o snapshot.Object) (made bool, err error)
+	// Remember keeps a note in the server until the restore is finished.
+	Remember(ctx context.Context, n snapshot.Note) error
 }
 
 // NewPlayer returns a Player that replays into the server that config names. config.Account needs all privileges.
@@ -52,7 +62,7 @@ func (p *Player) Play(ctx context.Context, wanted binlog.Replay) ([]snapshot.Not
 	db := open(p.config)
 	defer db.Close()
 	r := &replay{Replay: wanted, player: p, db: db, all: wanted.From.Union(wanted.History.GTIDs)}
-	r.LeftOut, r.MissingViews = slices.Clone(r.LeftOut), slices.Clone(r.MissingViews)
+	r.LeftOut, r.MissingViews, r.Broken = slices.Clone(r.LeftOut), slices.Clone(r.MissingViews), slices.Clone(r.Broken)
 	err := r.run(ctx)
 	if err != nil {
 		err = fmt.Errorf("replay into %s: %w", p.config.Addr, err)
@@ -101,8 +111,11 @@ func (r *replay) run(ctx context.Context) (err error) {
 		}
 		err = errors.Join(err, r.cleanUp(context.WithoutCancel(ctx), before))
 	}()
+	if err := r.stopApplier(ctx); err != nil { // that of a replay that was killed
+		return err
+	}
 	// The link comes before the settings: a restore that finds one knows that they must be put back.
-	if err := r.exec(ctx, stopReplicaSQL, forgetSourceSQL); err != nil {
+	if err := r.exec(ctx, forgetSourceSQL); err != nil {
 		return err
 	}
 	if _, err := r.db.ExecContext(ctx, r.source.linkStatement(), host, r.source.user, r.source.password); err != nil {
@@ -135,6 +148,12 @@ func (r *replay) run(ctx context.Context) (err error) {
 		return err
 	}
 	if err := r.awaitEnd(ctx); err != nil {
+		return err
+	}
+	if err := r.stopApplier(ctx); err != nil {
+		return err
+	}
+	if _, err := r.createMended(ctx, r.Broken); err != nil {
 		return err
 	}
 	return errors.Join(r.noteKeptIndexes(ctx, indexes), r.noteLostCascades(ctx))
@@ -196,6 +215,17 @@ func (r *replay) addNote(text, statement string) {
 	if n := (snapshot.Note{Text: text, SQL: statement}); !slices.Contains(r.notes, n) {
 		r.notes = append(r.notes, n)
 	}
+}
+
+// addDifference adds a note that must outlast this attempt, because the next one does not come past its cause again.
+func (r *replay) addDifference(ctx context.Context, n snapshot.Note) error {
+	if slices.Contains(r.notes, n) {
+		return nil
+	}
+	if r.notes = append(r.notes, n); r.player.Loader == nil || !n.Differs {
+		return nil
+	}
+	return r.player.Loader.Remember(ctx, n)
 }
 
 // localIPFor returns the local IP address that this machine uses to connect to addr.

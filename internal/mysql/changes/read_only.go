@@ -7,10 +7,12 @@ import (
 )
 
 // readOnlyAgeSQL reads how many seconds ago one of the two variables was set, or NULL. Privilege: SELECT on performance_schema.
-const readOnlyAgeSQL = `SELECT UNIX_TIMESTAMP(NOW(6)) - UNIX_TIMESTAMP(MAX(SET_TIME)) FROM performance_schema.variables_info
-WHERE VARIABLE_NAME IN ('read_only', 'super_read_only')`
+const readOnlyAgeSQL = `SELECT LEAST(UNIX_TIMESTAMP(NOW(6)) - COALESCE(UNIX_TIMESTAMP(MAX(SET_TIME)), 0),
+ (SELECT VARIABLE_VALUE + 0 FROM performance_schema.global_status WHERE VARIABLE_NAME = 'Uptime'))
+FROM performance_schema.variables_info WHERE VARIABLE_NAME IN ('read_only', 'super_read_only')`
 
-// ReadOnlySet returns when read_only or super_read_only was last set, by this machine's clock. It is zero if the server knows of no SET.
+// ReadOnlySet returns when read_only or super_read_only was last set, by this machine's clock. Without a SET that is the server's start,
+// for it has forgotten those before.
 func (r *Reader) ReadOnlySet(ctx context.Context) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -56,6 +56,7 @@ WHERE CHANNEL_NAME = ''`
  UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, '', NULL FROM performance_schema.replication_applier_status_by_coordinator) e
 WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began LIMIT 1`
 
+	accountsSQL   = `SELECT User, Host FROM mysql.user`
 	tableThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.
 	makeStandInSQL = `CREATE TABLE %s (failoverd_left_out INT PRIMARY KEY)`

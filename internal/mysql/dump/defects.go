@@ -81,7 +81,7 @@ func recordDefects(schema *snapshot.Schema, columns [][]string) {
 			delete(u.columns, snapshot.TableID{Database: o.Database, Name: o.Name}.Lower())
 		case o.Kind == "trigger":
 			if _, table, found := sqltext.TriggerNames(o.Create); found {
-				schema.Objects[i].Defect = u.lacks(o.Database, table.Name(), sqltext.TriggerColumns(o.Create, o.SQLMode))
+				schema.Objects[i].Defect = u.triggerDefect(o, table.Name())
 			}
 		default:
 			u.routines[strings.ToLower(o.Subject())] = true
@@ -124,6 +124,31 @@ func (u usable) lacks(database, table string, columns []string) snapshot.Defect 
 		}
 	}
 	return ""
+}
+
+// triggerDefect says which column a trigger names that its table lacks. It is empty in doubt, for an export leaves a broken trigger out.
+func (u usable) triggerDefect(o snapshot.Object, table string) snapshot.Defect {
+	has := func(database, name string) bool {
+		return u.columns[snapshot.TableID{Database: database, Name: name}.Lower()] != nil
+	}
+	if !has(o.Database, table) { // its name is in the client's character set
+		return ""
+	}
+	return u.lacks(o.Database, table, slices.DeleteFunc(sqltext.TriggerColumns(o.Create, o.SQLMode),
+		func(name string) bool { return has("old", name) || has("new", name) }))
+}
+
+// markViewsOn records a defect for each view that uses one of the objects which the snapshot lacks, directly or through other views.
+func markViewsOn(objects []snapshot.Object, lacking []snapshot.TableID) {
+	for lacking = slices.Clone(lacking); len(lacking) > 0; lacking = lacking[1:] {
+		name := sqltext.Identifier(lacking[0].Database, lacking[0].Name)
+		for i, o := range objects {
+			if o.Kind == "view" && o.Defect == "" && strings.Contains(o.Create, name) {
+				objects[i].Defect = snapshot.Defect("it uses " + lacking[0].String() + ", which the backup lacks")
+				lacking = append(lacking, snapshot.TableID{Database: o.Database, Name: o.Name})
+			}
+		}
+	}
 }
 
 // grantDefect says what a line of SHOW GRANTS refers to that is missing. MySQL keeps grants when their object is dropped.

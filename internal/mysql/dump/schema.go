@@ -51,12 +51,13 @@ func (p *point) readSchema(ctx context.Context) error {
 	if p.schema.TimeZones, err = readTimeZones(ctx, s); err != nil {
 		return err
 	}
-	own, ownTables, err := systemSchemaWarnings(ctx, s)
+	own, ownTables, ownOthers, err := systemSchemaWarnings(ctx, s)
 	if err != nil {
 		return err
 	}
 	p.about.Warnings = slices.Concat(p.about.Warnings, own, enumResultWarnings(p.schema.Objects), unreadWarnings(p.schema.Unread))
 	p.schema.Tables, p.schema.LeftOut = whole, append(ownTables, missingTables(tables, whole)...)
+	markViewsOn(p.schema.Objects, slices.Concat(p.schema.LeftOut, ownOthers))
 	return p.describeTables(ctx, whole)
 }
 
@@ -270,12 +271,12 @@ func columnOf(name, dataType, columnType, charset string) (snapshot.Column, erro
 // maxWarningNames is the most names that one warning lists.
 const maxWarningNames = 10
 
-// systemSchemaWarnings warns of objects that users created in the databases mysql and sys, and returns the tables among them. These
-// databases are not backed up, because the target of a restore has its own.
-func systemSchemaWarnings(ctx context.Context, s *session) (warnings []string, tables []snapshot.TableID, err error) {
+// systemSchemaWarnings warns of objects that users created in the databases mysql and sys, and returns the tables and the others.
+// These databases are not backed up, because the target of a restore has its own.
+func systemSchemaWarnings(ctx context.Context, s *session) (warnings []string, tables, others []snapshot.TableID, err error) {
 	rows, err := s.rows(ctx, ownSQL)
 	if err != nil {
-		return nil, nil, fmt.Errorf("what was made in the database mysql: %w", err)
+		return nil, nil, nil, fmt.Errorf("what was made in the database mysql: %w", err)
 	}
 	var own []string
 	for _, row := range rows {
@@ -283,7 +284,7 @@ func systemSchemaWarnings(ctx context.Context, s *session) (warnings []string, t
 		if row[3] == "1" { // only the definition tells
 			create, err := s.row(ctx, fmt.Sprintf(createTableSQL, sqltext.Identifier(row[1], row[2])))
 			if err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", what, err)
+				return nil, nil, nil, fmt.Errorf("%s: %w", what, err)
 			}
 			if strings.Contains(create[1], mysqlTablespace) {
 				continue
@@ -291,14 +292,16 @@ func systemSchemaWarnings(ctx context.Context, s *session) (warnings []string, t
 		}
 		if own = append(own, what); row[0] == "table" {
 			tables = append(tables, snapshot.TableID{Database: row[1], Name: row[2]})
+		} else {
+			others = append(others, snapshot.TableID{Database: row[1], Name: row[2]})
 		}
 	}
 	if len(own) == 0 {
-		return nil, nil, nil
+		return nil, nil, nil, nil
 	}
 	return []string{fmt.Sprintf("not backed up, for the databases mysql and sys are the server's own: %s. "+
 		"Move them to a database of yours (RENAME TABLE moves a table), and the next snapshot has them",
-		printable.List(own, maxWarningNames))}, tables, nil
+		printable.List(own, maxWarningNames))}, tables, others, nil
 }
 
 // mysqlTablespace is the tablespace of the server's own tables. User tables are refused there (error 3723).

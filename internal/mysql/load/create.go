@@ -73,14 +73,14 @@ func createTable(ctx context.Context, cn *sql.Conn, t snapshot.Table, deferKeys,
 			return err
 		}
 	}
-	return exec(ctx, cn, createStatement(whole, t))
+	return conn.Exec(ctx, cn, createStatements(whole, t)...)
 }
 
 // tryDeferredKeys tests whether the indexes in keys can be built after the load. It creates the table from lean, the definition without
 // them, adds them, and reports whether the result is exactly whole, the full definition. If so, it drops them again.
 func tryDeferredKeys(ctx context.Context, cn *sql.Conn, t snapshot.Table, whole, lean sqltext.Definition, keys []string) (
 	exact bool, err error) {
-	if err := exec(ctx, cn, createStatement(lean, t)); err != nil {
+	if err := conn.Exec(ctx, cn, createStatements(lean, t)...); err != nil {
 		return false, err
 	}
 	if err := addKeys(ctx, cn, t, keys); err != nil {
@@ -187,7 +187,11 @@ func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 		s.addNote(snapshot.Note{Of: "table " + t.ID().String(),
 			Text: fmt.Sprintf("table %s is in the server's usual place: that of the source cannot be here", t.ID()), SQL: t.Create})
 	default:
-		s.addNote(snapshot.Note{Differs: true, Text: fmt.Sprintf("table %s is now %q, was %q", t.ID(), text, t.Create)})
+		now, was := strings.Split(text, "\n"), strings.Split(t.Create, "\n")
+		only := func(lines, other []string) []string {
+			return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return slices.Contains(other, line) })
+		}
+		s.addNote(snapshot.Note{Differs: true, Text: fmt.Sprintf("table %s is now %q, was %q", t.ID(), only(now, was), only(was, now))})
 	}
 	return nil
 }

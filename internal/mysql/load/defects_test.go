@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -33,6 +34,8 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 		"CREATE TABLE a.checked (p INT, s VARCHAR(9), CHECK (s IN ('new', 'paid')), FOREIGN KEY (p) REFERENCES a.t (id)) CHARSET latin1",
 		"CREATE TABLE a.legacy (s VARCHAR(9), e ENUM('x'), KEY (s)) CHARSET latin1", "ALTER TABLE a.legacy DEFAULT CHARSET utf8mb4",
 		"CREATE TABLE a.sorted (s TEXT) CHARSET utf8mb3", "ALTER TABLE a.sorted COLLATE utf8mb3_unicode_ci",
+		"CREATE TABLE a.page (touched BINARY(14) DEFAULT '', at TIMESTAMP NULL, doc JSON, body TEXT, p POINT, n INT INVISIBLE)",
+		"ALTER TABLE a.page ALTER touched DROP DEFAULT, ALTER at DROP DEFAULT, ALTER doc DROP DEFAULT, ALTER n DROP DEFAULT",
 		"CREATE VIEW a.v AS SELECT * FROM a.t", "CREATE VIEW a.atop AS SELECT z.x FROM a.v z",
 		"CREATE TRIGGER a.tr BEFORE INSERT ON a.t FOR EACH ROW SET NEW.x = 1", "ALTER TABLE a.t DROP x",
 		"CREATE FUNCTION a.f() RETURNS INT DETERMINISTIC RETURN 1", "CREATE VIEW a.calls AS SELECT a.f() x", "DROP FUNCTION a.f",
@@ -43,12 +46,17 @@ func TestOnlyObjectsThatWorkedAtTheSourceAreADifference(t *testing.T) {
 		"CREATE DATABASE old", "CREATE TABLE old.t (id INT PRIMARY KEY)", "CREATE PROCEDURE old.p() SELECT 1", "CREATE USER report",
 		"CREATE VIEW a.of_old AS SELECT id FROM old.t", "GRANT EXECUTE ON PROCEDURE old.p TO report", "GRANT SELECT (id) ON old.t TO report",
 		"DROP DATABASE old",
+		"CREATE FUNCTION mysql.own() RETURNS INT DETERMINISTIC RETURN 1", "CREATE VIEW a.of_own AS SELECT mysql.own() x",
+		"CREATE TRIGGER a.sound AFTER DELETE ON a.t FOR EACH ROW INSERT INTO old.t VALUES (OLD.id + @new.seen)",
 		"INSERT INTO mysql.user (User, Host, ssl_cipher, x509_issuer, x509_subject) VALUES ('by_hand', '%', '', '', '')")
-	defer do(t, source, "DELETE FROM mysql.user WHERE User = 'by_hand'")
+	defer do(t, source, "DELETE FROM mysql.user WHERE User = 'by_hand'", "DROP FUNCTION mysql.own")
 	codec, err := snapshot.NewCodec()
 	require.NoError(t, err)
 	store := objecttest.NewMemory()
 	m, wanted := take(t, source, store, codec)
+	for _, o := range wanted.Objects {
+		assert.Equal(t, o.Name == "sound", o.Defect == "", o.Subject())
+	}
 	into := newTarget(t, target, Options{Workers: 2})
 	report, err := restore.LoadSnapshot(t.Context(), restore.LoadRequest{Store: store, Codec: codec, Manifest: m,
 		Target: misread{into}, Workers: 2})
@@ -96,8 +104,8 @@ func TestSnapshotWithoutRecordedDefectsGetsNotes(t *testing.T) {
 	assert.Contains(t, fmt.Sprint(report.Notes), "function a.refused could not be made")
 }
 
-// The key of a.long cannot be made: its index would be too long in the parent's character set. An attempt that resumes the replay still
-// knows that, and logs in although the backup has given its account another password.
+// The key of a.long would be too long in the parent's character set, and that of a.odd is made to be refused. An attempt that resumes the
+// replay still knows that, and logs in although the backup has given its account another password.
 func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *testing.T) {
 	source, target := servers(t)
 	ctx := t.Context()
@@ -110,6 +118,7 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	require.NoError(t, conn.Exec(ctx, cn, "CREATE DATABASE a", "CREATE TABLE a.lands (code CHAR(2) PRIMARY KEY) CHARSET latin1",
 		"CREATE TABLE a.towns (id INT PRIMARY KEY, land CHAR(2) NOT NULL DEFAULT 'de' COMMENT 'ISO', "+key(", KEY (id, land)"),
 		"CREATE TABLE a.long (id INT PRIMARY KEY, land VARCHAR(1000), "+key(""),
+		"CREATE TABLE a.refused (id INT PRIMARY KEY)", "CREATE TABLE a.odd (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES a.refused (id))",
 		"INSERT INTO a.lands VALUES ('de')", "INSERT INTO a.towns VALUES (1, 'de')", "INSERT INTO a.long VALUES (1, 'de')",
 		"SET foreign_key_checks = 0", "ALTER TABLE a.lands CONVERT TO CHARACTER SET utf8mb4", "SET foreign_key_checks = 1",
 		"CREATE USER admin IDENTIFIED BY 'production'"))
@@ -122,13 +131,19 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	for _, last := range []bool{false, true} {
 		into, err := New(mysql.Config{Addr: target.Addr(), Account: mysql.Account{User: "admin", Password: "fresh"}}, Options{Keep: true})
 		require.NoError(t, err)
-		report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into})
+		report, err := restore.LoadSnapshot(ctx, restore.LoadRequest{Store: store, Codec: codec, Manifest: m, Target: into,
+			Reduce: func(job *restore.Job) error {
+				for i, table := range job.Schema.Tables {
+					job.Schema.Tables[i].Create = strings.Replace(table.Create, "`refused` (`id`)", "`lands` (`code`)", 1)
+				}
+				return nil
+			}})
 		require.NoError(t, err)
 		differences := slices.DeleteFunc(report.Notes, func(n snapshot.Note) bool { return !n.Differs })
 		require.Len(t, differences, 1)
-		assert.Equal(t, "long_ibfk_1", differences[0].Key)
+		assert.Equal(t, "odd_ibfk_1", differences[0].Key)
 		assert.True(t, differences[0].Doubt)
-		assert.Contains(t, differences[0].SQL, "ALTER TABLE `a`.`long` ADD CONSTRAINT `long_ibfk_1` FOREIGN KEY")
+		assert.Contains(t, differences[0].SQL, "ALTER TABLE `a`.`odd` ADD CONSTRAINT `odd_ibfk_1` FOREIGN KEY")
 		if last {
 			require.NoError(t, into.Forget(ctx))
 		}
@@ -140,5 +155,5 @@ func TestHalfConvertedKeysAreMadeAndAResumedRestoreKeepsItsNotesAndLogin(t *test
 	_, got := take(t, target, store, codec)
 	differences := restore.CompareSchemas(wanted, got)
 	require.Len(t, differences, 1)
-	assert.Equal(t, "table a.long", differences[0].Of)
+	assert.Equal(t, "table a.odd", differences[0].Of)
 }

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -19,6 +20,15 @@ func createStatement(d sqltext.Definition, t snapshot.Table) string {
 		}
 	}
 	return d.String()
+}
+
+// createStatements returns all statements after which SHOW CREATE TABLE prints d. They run in the table's database.
+func createStatements(d sqltext.Definition, t snapshot.Table) []string {
+	statements := []string{createStatement(d, t)}
+	if clauses := d.DroppedDefaults(); len(clauses) > 0 {
+		statements = append(statements, fmt.Sprintf(alterSQL, sqltext.Identifier(t.Name), strings.Join(clauses, ", ")))
+	}
+	return statements
 }
 
 // deferrableKeys returns the indexes that can be built after the load. It excludes the key that identifies rows, indexes on an

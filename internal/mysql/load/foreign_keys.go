@@ -42,6 +42,7 @@ type halfConverted struct {
 	key           cascade.Key
 	child, parent snapshot.Table
 	definition    sqltext.Definition // the child's
+	viaParent     bool               // the parent is converted instead of the child, whose index may get too long
 }
 
 // item returns the key's line of SHOW CREATE TABLE.
@@ -73,7 +74,7 @@ func findHalfConverted(tables []snapshot.Table) (found []halfConverted) {
 			for i, column := range key.Columns {
 				from, _ := keyTypeOf(child, column)
 				if to, has := keyTypeOf(parent, key.ParentColumns[i]); has && from != to {
-					found = append(found, halfConverted{key, t, tables[at], child})
+					found = append(found, halfConverted{key: key, child: t, parent: tables[at], definition: child})
 					break
 				}
 			}
@@ -82,7 +83,7 @@ func findHalfConverted(tables []snapshot.Table) (found []halfConverted) {
 	return found
 }
 
-// createHalfConverted creates the tables of half converted keys, with these keys. That takes a conversion of the child there and back,
+// createHalfConverted creates the tables of half converted keys, with these keys. That takes a conversion of one table there and back,
 // which is free and harmless only while it is empty. If that fails, the tables are left to Create, and the keys to finishTable's notes.
 func (s *Server) createHalfConverted(ctx context.Context, cn *sql.Conn) error {
 	keys := findHalfConverted(s.job.Schema.Tables)
@@ -101,7 +102,7 @@ func (s *Server) createHalfConverted(ctx context.Context, cn *sql.Conn) error {
 	if begun, err := one[int](ctx, cn, tablesBegunSQL); err != nil || begun > 0 {
 		return err
 	}
-	for { // each round gives up one key
+	for { // each round tries one key in the other way, or gives it up
 		if err := execf(ctx, cn, dropTableSQL, strings.Join(names, ", ")); err != nil || len(keys) == 0 {
 			return err
 		}
@@ -120,7 +121,9 @@ func (s *Server) createHalfConverted(ctx context.Context, cn *sql.Conn) error {
 		if failed < 0 {
 			break
 		}
-		keys = slices.Delete(keys, failed, failed+1)
+		if keys[failed].viaParent = !keys[failed].viaParent; !keys[failed].viaParent {
+			keys = slices.Delete(keys, failed, failed+1)
+		}
 	}
 	if err := exec(ctx, cn, "START TRANSACTION"); err != nil {
 		return err
@@ -147,43 +150,48 @@ func addHalfConverted(ctx context.Context, cn *sql.Conn, keys []halfConverted) (
 	return -1, nil
 }
 
-// add adds the key, and reports whether the child is otherwise as before.
+// add adds the key, and reports whether the converted table is otherwise as before.
 func (k halfConverted) add(ctx context.Context, cn *sql.Conn) (exact bool, err error) {
-	before, err := showCreate(ctx, cn, k.child.ID())
+	table, columns, other, otherColumns := k.child, k.key.Columns, k.parent, k.key.ParentColumns
+	if k.viaParent {
+		table, columns, other, otherColumns = other, otherColumns, table, columns
+	}
+	before, err := showCreate(ctx, cn, table.ID())
 	if err != nil {
 		return false, err
 	}
+	definition, _ := sqltext.ParseDefinition(table.Create)
 	var there, back []string
-	key := []string{k.item()}
-	for _, item := range k.definition.WithInheritedCollation().Items {
+	for _, item := range definition.WithInheritedCollation().Items {
 		name := sqltext.ColumnName(item)
-		at := slices.IndexFunc(k.child.Columns, func(c snapshot.Column) bool { return c.Name == name })
-		place := slices.Index(k.key.Columns, name)
+		at := slices.IndexFunc(table.Columns, func(c snapshot.Column) bool { return c.Name == name })
+		place := slices.Index(columns, name)
 		if at < 0 || place < 0 {
 			continue
 		}
-		clauses, err := conn.Column[string](ctx, cn, columnCollationSQL, k.parent.Database, k.parent.Name, k.key.ParentColumns[place])
+		clauses, err := conn.Column[string](ctx, cn, columnCollationSQL, other.Database, other.Name, otherColumns[place])
 		if err != nil {
 			return false, err
 		}
 		for _, clause := range clauses { // none for a number
-			there = append(there, "MODIFY "+sqltext.Identifier(name)+" "+k.child.Columns[at].Type+" "+clause)
+			there = append(there, "MODIFY "+sqltext.Identifier(name)+" "+table.Columns[at].Type+" "+clause)
 			back = append(back, "MODIFY "+item)
 		}
 	}
-	if err := execf(ctx, cn, alterSQL, quoteID(k.child.ID()), strings.Join(there, ", ")); err != nil {
+	if err := execf(ctx, cn, alterSQL, quoteID(table.ID()), strings.Join(there, ", ")); err != nil {
 		return false, err
 	}
-	if err := addKeys(ctx, cn, k.child, key); err != nil {
+	key := k.item()
+	if err := addKeys(ctx, cn, k.child, []string{key}); err != nil {
 		return false, err
 	}
-	if err := execf(ctx, cn, alterSQL, quoteID(k.child.ID()), strings.Join(back, ", ")); err != nil {
+	if err := execf(ctx, cn, alterSQL, quoteID(table.ID()), strings.Join(back, ", ")); err != nil {
 		return false, err
 	}
-	after, err := showCreate(ctx, cn, k.child.ID())
+	after, err := showCreate(ctx, cn, table.ID())
 	if err != nil {
 		return false, err
 	}
 	now, err := sqltext.ParseDefinition(after)
-	return err == nil && sqltext.Equal(before, now.Without(func(item string) bool { return slices.Contains(key, item) }).String()), nil
+	return err == nil && sqltext.Equal(before, now.Without(func(item string) bool { return item == key }).String()), nil
 }

@@ -51,23 +51,11 @@ func (s *Server) noteRefusal(u unmade, err error, worked bool) error {
 	}
 	text := fmt.Sprintf("%s could not be made: %s", what, err)
 	if u.defect != "" {
-		text += ". It was broken at the source: " + string(u.defect)
+		text += ". The snapshot has recorded why: " + string(u.defect)
 	}
 	s.addNote(snapshot.Note{Of: u.of, Key: u.key, Text: text, SQL: strings.ToValidUTF8(u.sql, "?"),
 		Differs: worked && !slices.Contains(noFeatureErrors, number), Doubt: u.changesRows && u.defect == ""})
 	return nil
-}
-
-// noteUnread adds a note on each object that the snapshot could not read.
-func (s *Server) noteUnread() {
-	for _, u := range s.job.Schema.Unread {
-		n := snapshot.Note{Of: u.Subject(), Text: u.Subject() + " is left out, for it was broken at the source: " + string(u.Defect),
-			SQL: strings.ToValidUTF8(u.Create, "?")}
-		if u.Defect == "" {
-			n.Differs, n.Doubt, n.Text = true, u.Kind == "trigger", u.Subject()+" is missing, for the backup account may not read it"
-		}
-		s.addNote(n)
-	}
 }
 
 // addNote records a message for the operator, which is returned when the restore ends.
@@ -83,15 +71,19 @@ func (s *Server) saveNotes(ctx context.Context, cn *sql.Conn) error {
 		return err
 	}
 	for _, n := range s.notes {
-		text, err := json.Marshal(n)
-		if err == nil {
-			err = exec(ctx, cn, addNoteSQL, string(text))
-		}
-		if err != nil {
+		if err := saveNote(ctx, cn, n); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func saveNote(ctx context.Context, cn *sql.Conn, n snapshot.Note) error {
+	text, err := json.Marshal(n)
+	if err != nil {
+		return err
+	}
+	return exec(ctx, cn, addNoteSQL, string(text))
 }
 
 // readNotes adds the notes that saveNotes has kept. A restore that 0.4.0 began has none.

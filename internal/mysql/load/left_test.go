@@ -123,7 +123,7 @@ func TestRestoreReportsObjectsItCannotCreate(t *testing.T) {
 		"before the first row")
 	assert.Contains(t, notes["ALTER USER `dba`@`%` IDENTIFIED BY '…' ACCOUNT UNLOCK"], "account dba@% is locked")
 	assert.Contains(t, notes["GRANT NO_SUCH_ADMIN ON *.* TO `dba`@`%`"], "account dba@%")
-	assert.Contains(t, notes["GRANT SELECT (`mail`) ON `a`.`person` TO `report`@`%`"], "broken at the source: a.person has no column mail")
+	assert.Contains(t, notes["GRANT SELECT (`mail`) ON `a`.`person` TO `report`@`%`"], "recorded why: a.person has no column mail")
 
 	copied, got := take(t, target, store, codec)
 	assert.NotContains(t, strings.Join(copied.Warnings, "\n"), "the server's own", "what every server has is not named")

@@ -92,23 +92,6 @@ func (k foreignKey) whyIncompatible(child, parent sqltext.Definition) string {
 	return fmt.Sprintf("%s has no index on %s", k.Parent, strings.Join(k.ParentColumns, ", "))
 }
 
-// isStandard reports whether the parent has a primary or unique key of exactly the referenced columns.
-func (k foreignKey) isStandard(parent sqltext.Definition) bool {
-	return slices.ContainsFunc(parent.Items, func(item string) bool {
-		return (strings.HasPrefix(item, "PRIMARY KEY ") || strings.HasPrefix(item, "UNIQUE KEY ")) &&
-			slices.EqualFunc(sqltext.IndexColumns(item), k.ParentColumns, strings.EqualFold)
-	})
-}
-
-// whyRestricted says why the server's settings forbid a key to a parent with this definition, or returns "".
-func (p *planner) whyRestricted(k foreignKey, parent sqltext.Definition) string {
-	if !p.live.chain.restrictsKeys || k.isStandard(parent) {
-		return ""
-	}
-	return fmt.Sprintf("%s has no unique key on %s. Set %s = OFF at this server and its replicas first", k.Parent,
-		strings.Join(k.ParentColumns, ", "), restrictKeys)
-}
-
 // wasBroken reports whether the two ends of a key did not fit each other at the restored point. MySQL lets that happen under
 // foreign_key_checks = 0, as when tables are converted to another character set one by one. k has the backup's names.
 func (p *planner) wasBroken(k foreignKey) bool {

@@ -374,15 +374,15 @@ func (p *planner) repoint(k foreignKey) error {
 	}
 	drop := alterStep(k.Child, strings.Join(changes, ", ")+inPlace, errNothingToDrop)
 	p.Neighbours = append(p.Neighbours, k.Child)
-	switch why, restricted := k.whyIncompatible(child, p.restored[k.Parent]), p.whyRestricted(k, p.restored[k.Parent]); {
-	case why != "" && (broken || !replaced && p.wasBroken(k)):
+	switch why := k.whyIncompatible(child, p.restored[k.Parent]); {
+	case why != "" && broken: // MySQL enforces a half converted key, so a table that nobody asked for loses something
+		p.Before = append(p.Before, drop)
+		p.noteSkipped(k.String(), why+". Make both tables fit, then add it", k.addSQL())
+	case why != "" && !replaced && p.wasBroken(k):
 		p.Before, p.Notes = append(p.Before, drop), append(p.Notes, brokenKeyNote(k.String(), why, k.addSQL()))
 	case why != "":
 		return fmt.Errorf("%s would not fit the restored table, for %s: restore %s too, drop the key first, "+
 			"or restore the table under another name", k, why, k.Child)
-	case restricted != "":
-		p.Before = append(p.Before, drop)
-		p.noteSkipped(k.String(), restricted, k.addSQL())
 	case replaced:
 		p.After = append(p.After, drop)
 		p.planAddForeignKey(k, false)
@@ -447,10 +447,6 @@ func (p *planner) planForeignKeys(id snapshot.TableID) {
 				p.noteSkipped(k.String(), why, k.addSQL())
 				continue
 			}
-		}
-		if why := p.whyRestricted(k, parent); known && why != "" && !broken {
-			p.noteSkipped(k.String(), why, k.addSQL())
-			continue
 		}
 		p.planAddForeignKey(k, broken)
 	}

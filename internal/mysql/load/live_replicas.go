@@ -20,17 +20,16 @@ import (
 // Session variables that a restore may set at a server with replicas. Any other could let the server do what a replica then refuses, or
 // does in another way.
 var (
-	// loggedVariables are written to the binary log with each statement. An applier generates no invisible primary key either.
+	// loggedVariables are written to the binary log with each statement. An applier generates no invisible primary key either, and
+	// takes foreign keys to columns that are not unique.
 	loggedVariables = []string{"sql_mode", "time_zone", "foreign_key_checks", "lc_time_names", "explicit_defaults_for_timestamp",
-		"default_collation_for_utf8mb4", "sql_require_primary_key", "default_table_encryption", "sql_generate_invisible_primary_key"}
+		"default_collation_for_utf8mb4", "sql_require_primary_key", "default_table_encryption", "sql_generate_invisible_primary_key",
+		"restrict_fk_on_non_standard_key"}
 	// clientVariables change only what the session is shown, and how it waits.
 	clientVariables = []string{"character_set_results", "show_gipk_in_create_table_and_information_schema", "sql_quote_show_create",
 		"show_create_table_verbosity", "information_schema_stats_expiry", "transaction_isolation", "lock_wait_timeout", "max_error_count",
 		"net_read_timeout", "net_write_timeout", "wait_timeout"}
 )
-
-// restrictKeys is the variable with which MySQL refuses a foreign key to columns that are no unique key, since 8.4.
-const restrictKeys = "restrict_fk_on_non_standard_key"
 
 // maySet reports whether the restore's sessions may set a variable. A partial restore is logged, also on a server that was set up for it.
 func (s *Server) maySet(name string) bool {
@@ -40,8 +39,7 @@ func (s *Server) maySet(name string) bool {
 
 // chainFacts are what a partial restore must know for the sake of the server's replicas.
 type chainFacts struct {
-	replicas      int  // how many are connected
-	restrictsKeys bool // restrictKeys is ON in the restore's sessions
+	replicas int // how many are connected
 	// otherSettings are the source's settings that the sessions may not take over, and that this server does not have.
 	otherSettings []string
 }
@@ -55,7 +53,6 @@ func (s *Server) readChainFacts(ctx context.Context, cn *sql.Conn) (f chainFacts
 	if err := conn.EachRow(ctx, cn, sessionValuesSQL, []any{&name, &value}, func() { own[name] = value }); err != nil {
 		return f, err
 	}
-	f.restrictsKeys = own[restrictKeys] == "ON"
 	for _, v := range variables.All {
 		was, recorded := s.job.Schema.Settings[v.Name]
 		if now, known := own[v.Name]; v.When&variables.Session != 0 && v.Value == variables.AsAtSource && recorded && known && now != was {

@@ -151,29 +151,25 @@ func TestUndoDoesNotRelaxSettingsThatReplicasKeep(t *testing.T) {
 	requireApplied(t, u.Server, replica)
 }
 
-func TestUndoLeavesOutKeyThatReplicasWouldRefuse(t *testing.T) {
-	if source, _ := servers(t); len(words(t, source, "SELECT 1 FROM performance_schema.global_variables WHERE VARIABLE_NAME = '"+
-		restrictKeys+"' AND VARIABLE_VALUE = 'ON'")) == 0 {
-		t.Skip("this MySQL takes any foreign key")
-	}
+// An applier takes such a key, whatever restrict_fk_on_non_standard_key is at its server.
+func TestUndoKeepsAKeyToColumnsThatAreNotUnique(t *testing.T) {
 	u, replica := followed(t, "CREATE DATABASE a", "CREATE TABLE a.orders (id INT PRIMARY KEY, n INT, KEY (n))",
 		"INSERT INTO a.orders VALUES (1, 5)")
 	for _, s := range []*testenv.Server{replica, u.Server} {
 		do(t, s, "SET GLOBAL super_read_only = OFF")
 		cn, err := s.DB().Conn(t.Context())
 		require.NoError(t, err)
-		for _, statement := range []string{"SET sql_log_bin = 0, " + restrictKeys + " = OFF",
+		for _, statement := range []string{"SET sql_log_bin = 0 /*!80400 , restrict_fk_on_non_standard_key = OFF */",
 			"CREATE TABLE a.item (n INT, CONSTRAINT loose FOREIGN KEY (n) REFERENCES a.orders (n))",
-			"SET sql_log_bin = 1, " + restrictKeys + " = ON"} {
+			"SET sql_log_bin = 1 /*!80400 , restrict_fk_on_non_standard_key = ON */"} {
 			require.NoError(t, exec(t.Context(), cn, statement))
 		}
 		require.NoError(t, cn.Close())
 	}
 	do(t, u.Server, "UPDATE a.orders SET id = 2")
-	told, statements, err := u.forewarned(t, orders(true))
-	require.ErrorIs(t, err, restore.ErrIncomplete)
-	assert.Contains(t, told, "foreign key loose of a.item cannot be made")
-	assert.Contains(t, statements, "ALTER TABLE `a`.`item` ADD CONSTRAINT `loose` FOREIGN KEY (`n`) REFERENCES `orders` (`n`)")
+	notes, err := u.restore(t.Context(), orders(true))
+	require.NoError(t, err, notes)
 	requireApplied(t, u.Server, replica)
+	assert.Contains(t, created(t, replica, "a.item"), "CONSTRAINT `loose` FOREIGN KEY (`n`) REFERENCES `orders` (`n`)")
 	assert.Equal(t, []string{"1"}, words(t, replica, "SELECT id FROM a.orders"))
 }

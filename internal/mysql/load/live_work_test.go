@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -124,8 +125,13 @@ func TestUndoDeliversRowsDespiteHalfConvertedKey(t *testing.T) {
 			part.Tables = append(part.Tables, snapshot.TableID{Database: "a", Name: name})
 		}
 		notes, err := u.restore(t.Context(), part)
-		require.NoError(t, err, notes)
-		assert.Contains(t, notes, "foreign key fk of a.towns is left out", names)
+		if slices.Contains(names, "towns") {
+			require.NoError(t, err, notes)
+			assert.Contains(t, notes, "foreign key fk of a.towns is left out", names)
+		} else {
+			require.ErrorIs(t, err, restore.ErrIncomplete, "a table that was not restored has lost its key")
+			assert.Contains(t, notes, "foreign key fk of a.towns cannot be made")
+		}
 		for _, name := range names {
 			assert.Equal(t, []string{"5"}, words(t, u.Server, "SELECT n FROM a."+name))
 		}

@@ -29,7 +29,9 @@ func (s *Server) createObjects(ctx context.Context, cn *sql.Conn) (err error) {
 			return fmt.Errorf("definer %s: %w", name, err)
 		}
 	}
-	s.noteUnread()
+	for _, o := range s.job.Schema.Unread {
+		s.addNote(o.UnreadNote())
+	}
 	byKind := map[string][]snapshot.Object{}
 	for _, o := range s.job.Schema.Objects {
 		byKind[o.Kind] = append(byKind[o.Kind], o)

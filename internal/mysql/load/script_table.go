@@ -23,15 +23,17 @@ const (
 func (w *scriptWriter) writeTable(t snapshot.Table, rows restore.TableRows) error {
 	w.comment(fmt.Sprintf("Table %q", t.ID()))
 	w.statement(fmt.Sprintf(useSQL, sqltext.Identifier(t.Database)))
-	create := t.Create
-	if d, err := sqltext.ParseDefinition(create); err == nil {
+	create := []string{t.Create}
+	if d, err := sqltext.ParseDefinition(t.Create); err == nil {
 		// Under innodb_file_per_table = 0 MySQL prints the system tablespace for partitions, and refuses it for them.
 		partitioned := sqltext.IndexUnquoted(d.Tail, " PARTITION BY ") >= 0
 		d.Tail = sqltext.WithoutFunc(sqltext.Without(d.Tail, sqltext.Directory), sqltext.Tablespace,
 			func(name string) bool { return partitioned && name == "`innodb_system`" || !w.writeTablespace(name) })
-		create = createStatement(d.Without(func(item string) bool { return w.isHalfConverted(t, item) }), t)
+		create = createStatements(d.Without(func(item string) bool { return w.isHalfConverted(t, item) }), t)
 	}
-	w.statement(create)
+	for _, statement := range create {
+		w.statement(statement)
+	}
 	if hasStoredColumns(t) {
 		w.statement("SET time_zone = " + w.sourceZone())
 	}

@@ -2,6 +2,7 @@ package sqltext
 
 import (
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -153,4 +154,20 @@ func IndexColumns(item string) (columns []string) {
 		}
 	}
 	return columns
+}
+
+// DroppedDefaults returns the clauses of an ALTER TABLE that a table needs after it was created from d. A nullable column that is printed
+// without a default has lost it by DROP DEFAULT, and CREATE TABLE would give it DEFAULT NULL. TEXT and BLOB do not show that.
+func (d Definition) DroppedDefaults() (clauses []string) {
+	for _, item := range d.Items {
+		if !strings.HasPrefix(item, "`") || slices.ContainsFunc([]string{" NOT NULL", " DEFAULT ", " GENERATED ", " AUTO_INCREMENT"},
+			func(word string) bool { return IndexUnquoted(item, word) >= 0 }) {
+			continue
+		}
+		head := Head(item, Mode{}, 2)
+		if len(head) == 2 && !strings.HasSuffix(head[1].Text, "text") && !strings.HasSuffix(head[1].Text, "blob") {
+			clauses = append(clauses, "ALTER "+head[0].Text+" DROP DEFAULT")
+		}
+	}
+	return clauses
 }

@@ -1,6 +1,9 @@
 package sqltext
 
-import "strings"
+import (
+	"strings"
+	"unicode"
+)
 
 // objectHead returns the first tokens of a view or stored program, as SHOW CREATE prints it. The server writes these itself, with names
 // in double quotes under ANSI_QUOTES. The longest head, that of an event with a schedule, has fewer than 40 tokens.
@@ -37,15 +40,18 @@ func TriggerNames(create string) (name, table Token, found bool) {
 	return head[0], head[4], true
 }
 
-// TriggerColumns returns the columns that a trigger names with OLD or NEW. sqlMode is the one that it was created with.
+// TriggerColumns returns the names after OLD or NEW in a trigger: columns, or the tables of a database of that name. It leaves out those
+// that are not ASCII, whose bytes depend on the client. sqlMode is the one that the trigger was created with.
 func TriggerColumns(create, sqlMode string) (columns []string) {
 	tokens, _ := Tokens(create, Mode{ANSIQuotes: strings.Contains(sqlMode, "ANSI_QUOTES"),
 		NoBackslashEscapes: strings.Contains(sqlMode, "NO_BACKSLASH_ESCAPES")})
 	for i := 1; i+2 < len(tokens); i++ {
-		row := tokens[i].Name()
-		qualifies := i+3 < len(tokens) && tokens[i+3].Is(".", "(") // a database of that name
-		if (strings.EqualFold(row, "OLD") || strings.EqualFold(row, "NEW")) && tokens[i+1].Is(".") && !tokens[i-1].Is(".") && !qualifies {
-			columns = append(columns, tokens[i+2].Name())
+		row, name := strings.ToUpper(tokens[i].Name()), tokens[i+2].Name()
+		qualifies := i+3 < len(tokens) && tokens[i+3].Is(".", "(")
+		ascii := !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
+		if (row == "OLD" || row == "NEW") && tokens[i+1].Is(".") && name != "" && ascii && !qualifies &&
+			!tokens[i-1].Is(".", "@", "INTO", "INSERT", "REPLACE", "IGNORE", "UPDATE", "FROM", "JOIN", "TABLE", "CALL") {
+			columns = append(columns, name)
 		}
 	}
 	return columns

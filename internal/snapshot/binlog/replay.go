@@ -20,6 +20,8 @@ type Replay struct {
 	MissingViews []snapshot.TableID
 	MissingKeys  map[snapshot.TableID][]string
 	Tables       []snapshot.Table
+	// Broken are the missing views and triggers that were broken when the snapshot was taken. The binary log may mend them.
+	Broken []snapshot.Object
 	// Progress is called about twice a second and must not block. It may be nil.
 	Progress func(ReplayProgress)
 }

@@ -148,6 +148,11 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 		return result, &TemporaryError{err}
 	}
 	now = withEncryption(now, schema)
+	for _, o := range slices.Concat(schema.Unread, now.Unread) {
+		if findObject(Difference{kind: o.Kind, id: snapshot.TableID{Database: o.Database, Name: o.Name}}, now).Name == "" {
+			result.Report.addNotes([]snapshot.Note{o.UnreadNote()})
+		}
+	}
 	if redefined {
 		job.Schema.Databases, job.Schema.Tables, job.Schema.Objects = now.Databases, now.Tables, withUnknownEventStatus(now.Objects)
 		if err := reduce(&job); err != nil {
@@ -236,7 +241,9 @@ func noteConcerns(n snapshot.Note, part Selection) bool {
 	}
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")
-	return kind == kindTable && n.Doubt && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
+	indexes := strings.HasPrefix(n.Of, snapshot.IndexesOf(snapshot.TableID{Database: database})) &&
+		part.Has(snapshot.TableID{Database: database, Name: strings.TrimPrefix(name, database+".")})
+	return indexes || kind == kindTable && n.Doubt && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 

@@ -19,6 +19,11 @@ func addMissing(r *binlog.Replay, schema snapshot.Schema, notes []snapshot.Note)
 			r.MissingViews = append(r.MissingViews, snapshot.TableID{Database: o.Database, Name: o.Name})
 		}
 	}
+	for _, o := range schema.Objects {
+		if o.Defect != "" && keys[o.Subject()] != nil {
+			r.Broken = append(r.Broken, o)
+		}
+	}
 	r.MissingKeys, r.Tables = map[snapshot.TableID][]string{}, schema.Tables
 	for _, t := range schema.Tables {
 		if names := keys[kindTable+" "+t.ID().String()]; names != nil {
