@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
 )
@@ -38,22 +39,45 @@ func (r *replay) keepUnlessDropped(ctx context.Context, o snapshot.Object) (kept
 	if err != nil {
 		return false, err
 	}
+	id := snapshot.TableID{Database: o.Database, Name: o.Name}
 	_, table, _ := sqltext.TriggerNames(o.Create)
 	drop, err := r.findTransaction(ctx, r.all.Minus(executed).Union(r.From), func(t transaction) bool {
-		names := namesIn(t.statement)
-		removes := startsWith(t.statement, "DROP", "RENAME") || startsWith(t.statement, "ALTER TABLE") && names.has("rename") &&
+		q, names := t.statement, namesIn(t.statement)
+		removes := startsWith(q, "DROP", "RENAME") && !startsWith(q, "DROP INDEX") || startsWith(q, "ALTER TABLE") && names.has("rename") &&
 			!names.has("column") && !names.has("index") && !names.has("key")
-		return removes && (names.has(o.Name) || o.Kind == "trigger" && !startsWith(t.statement, "DROP INDEX") && names.has(table.Name()) ||
-			startsWith(t.statement, dropDatabasePrefixes...) && names.has(o.Database))
+		return removes && (mayName(q, id) || o.Kind == "trigger" && mayName(q, snapshot.TableID{Database: o.Database, Name: table.Name()}) ||
+			startsWith(q, dropDatabasePrefixes...) && names.has(o.Database))
 	})
 	if err != nil {
 		return false, err
 	}
-	id := snapshot.TableID{Database: o.Database, Name: o.Name}
 	if !drop.gtid.Empty() {
 		return false, r.execUnlogged(ctx, []string{"DROP " + strings.ToUpper(o.Kind) + " " + sqltext.Identifier(id.Database, id.Name)})
 	}
 	r.MissingViews = slices.DeleteFunc(r.MissingViews, func(other snapshot.TableID) bool { return o.Kind == "view" && other == id })
-	r.notes = append(r.notes, snapshot.Note{Of: o.Subject(), Text: o.Subject() + " is made after all: the binary log has mended it"})
-	return true, nil
+	n := snapshot.Note{Of: o.Subject(), Text: o.Subject() + " is made after all: the binary log has mended it"}
+	if o.Kind == "trigger" {
+		if err := r.db.QueryRowContext(ctx, firesAfterOthersSQL, o.Database, o.Name).Scan(&n.Differs); err != nil {
+			return true, err
+		}
+		if n.Differs {
+			n.Text += ". It fires after the table's other triggers now, and may have come before them at the source"
+		}
+	}
+	return true, r.addDifference(ctx, n)
+}
+
+// mayName reports whether a statement has the name of id, with its database or while that is the default one.
+func mayName(q event.Query, id snapshot.TableID) bool {
+	tokens, certain := q.Tokens()
+	for i, t := range tokens {
+		database := q.Database
+		if i >= 2 && tokens[i-1].Is(".") {
+			database = tokens[i-2].Name()
+		}
+		if strings.EqualFold(t.Name(), id.Name) && strings.EqualFold(database, id.Database) {
+			return true
+		}
+	}
+	return !certain
 }

@@ -105,7 +105,8 @@ func TestReplayMakesWhatTheLogMendsAndReplacesAnAccountThatItCreates(t *testing.
 	exec(t, a, "CREATE TABLE work.t (id INT PRIMARY KEY, fax INT)", broken[0].Create, broken[1].Create,
 		"CREATE TRIGGER work.tr BEFORE INSERT ON work.t FOR EACH ROW SET NEW.fax = 1", "ALTER TABLE work.t DROP fax")
 	exec(t, b, "CREATE TABLE work.t (id INT PRIMARY KEY)", "CREATE USER restorer", "GRANT ALL ON *.* TO restorer")
-	r := replayAfter(t, a, b, objecttest.NewMemory(), "DROP VIEW IF EXISTS work.gone", "ALTER TABLE work.t ADD fax INT",
+	r := replayAfter(t, a, b, objecttest.NewMemory(), "DROP VIEW IF EXISTS work.gone", "DROP TABLE IF EXISTS mysql.t",
+		"ALTER TABLE work.t ADD fax INT",
 		"CREATE VIEW work.later AS SELECT * FROM work.mended", "CREATE USER restorer")
 	r.Broken, r.MissingViews = broken, []snapshot.TableID{{Database: "work", Name: "mended"}, {Database: "work", Name: "gone"}}
 	player := NewPlayer(configOf(b))

@@ -56,8 +56,9 @@ WHERE CHANNEL_NAME = ''`
  UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, '', NULL FROM performance_schema.replication_applier_status_by_coordinator) e
 WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began LIMIT 1`
 
-	accountsSQL   = `SELECT User, Host FROM mysql.user`
-	tableThereSQL = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	accountsSQL         = `SELECT User, Host FROM mysql.user`
+	firesAfterOthersSQL = `SELECT ACTION_ORDER > 1 FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ? AND TRIGGER_NAME = ?`
+	tableThereSQL       = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.
 	makeStandInSQL = `CREATE TABLE %s (failoverd_left_out INT PRIMARY KEY)`
 	standInsSQL    = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME = 'failoverd_left_out_view' FROM information_schema.COLUMNS

@@ -173,6 +173,11 @@ func (s *Server) finishTable(ctx context.Context, cn *sql.Conn, t snapshot.Table
 		}
 		t.Create = want.Without(func(item string) bool { return slices.Contains(refused, item) }).String()
 	}
+	if isMerge(t) { // if that is refused, the note below says what differs
+		if err := conn.Exec(ctx, cn, dropDefaults(want, quoteID(t.ID()))...); err != nil && conn.ErrorNumber(err) == 0 {
+			return err
+		}
+	}
 	if t.AutoIncrement > 1 {
 		if err := execf(ctx, cn, alterSQL, quoteID(t.ID()), fmt.Sprintf(counterClause, t.AutoIncrement)); err != nil {
 			return err

@@ -22,14 +22,24 @@ func createStatement(d sqltext.Definition, t snapshot.Table) string {
 	return d.String()
 }
 
-// createStatements returns all statements after which SHOW CREATE TABLE prints d. They run in the table's database.
+// createStatements returns the statements after which SHOW CREATE TABLE prints d. They run in the table's database. A MERGE table cannot be
+// altered before its members exist.
 func createStatements(d sqltext.Definition, t snapshot.Table) []string {
-	statements := []string{createStatement(d, t)}
-	if clauses := d.DroppedDefaults(); len(clauses) > 0 {
-		statements = append(statements, fmt.Sprintf(alterSQL, sqltext.Identifier(t.Name), strings.Join(clauses, ", ")))
+	if isMerge(t) {
+		return []string{createStatement(d, t)}
 	}
-	return statements
+	return append([]string{createStatement(d, t)}, dropDefaults(d, sqltext.Identifier(t.Name))...)
 }
+
+// dropDefaults returns the statement that drops the defaults which d lacks from a table of this quoted name, if there are any.
+func dropDefaults(d sqltext.Definition, table string) []string {
+	if clauses := d.DroppedDefaults(); len(clauses) > 0 {
+		return []string{fmt.Sprintf(alterSQL, table, strings.Join(clauses, ", "))}
+	}
+	return nil
+}
+
+func isMerge(t snapshot.Table) bool { return strings.EqualFold(t.Engine, "MRG_MYISAM") }
 
 // deferrableKeys returns the indexes that can be built after the load. It excludes the key that identifies rows, indexes on an
 // AUTO_INCREMENT column (which needs one), and InnoDB's FTS_DOC_ID_INDEX.

@@ -2,7 +2,7 @@ package sqltext
 
 import (
 	"strings"
-	"unicode"
+	"unicode/utf8"
 )
 
 // objectHead returns the first tokens of a view or stored program, as SHOW CREATE prints it. The server writes these itself, with names
@@ -41,16 +41,15 @@ func TriggerNames(create string) (name, table Token, found bool) {
 }
 
 // TriggerColumns returns the names after OLD or NEW in a trigger: columns, or the tables of a database of that name. It leaves out those
-// that are not ASCII, whose bytes depend on the client. sqlMode is the one that the trigger was created with.
+// that a client wrote in another character set than UTF-8. sqlMode is the one that the trigger was created with.
 func TriggerColumns(create, sqlMode string) (columns []string) {
 	tokens, _ := Tokens(create, Mode{ANSIQuotes: strings.Contains(sqlMode, "ANSI_QUOTES"),
 		NoBackslashEscapes: strings.Contains(sqlMode, "NO_BACKSLASH_ESCAPES")})
 	for i := 1; i+2 < len(tokens); i++ {
 		row, name := strings.ToUpper(tokens[i].Name()), tokens[i+2].Name()
 		qualifies := i+3 < len(tokens) && tokens[i+3].Is(".", "(")
-		ascii := !strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII })
-		if (row == "OLD" || row == "NEW") && tokens[i+1].Is(".") && name != "" && ascii && !qualifies &&
-			!tokens[i-1].Is(".", "@", "INTO", "INSERT", "REPLACE", "IGNORE", "UPDATE", "FROM", "JOIN", "TABLE", "CALL") {
+		if (row == "OLD" || row == "NEW") && tokens[i+1].Is(".") && name != "" && utf8.ValidString(name) && !qualifies &&
+			!tokens[i-1].Is(".", "@", "INTO", "INSERT", "REPLACE", "IGNORE", "UPDATE", "JOIN", "TABLE", "CALL") {
 			columns = append(columns, name)
 		}
 	}

@@ -163,7 +163,7 @@ func (c Choice) replayAndCopy(ctx context.Context, part Selection, target Target
 	}
 	result.Report.Notes = slices.DeleteFunc(result.Report.Notes,
 		func(n snapshot.Note) bool {
-			return n.Of != newerSnapshotSubject && !n.Unlogged() && !noteConcerns(n, part)
+			return n.Of != newerSnapshotSubject && !n.Unlogged() && !noteConcerns(n, part, needed)
 		})
 	job.Notes = result.Report.Notes
 	err = copyPart(ctx, job, point, target, o, &result.Report)
@@ -233,17 +233,18 @@ func withUnknownEventStatus(objects []snapshot.Object) []snapshot.Object {
 }
 
 // noteConcerns reports whether a note from the temporary server is about a selected object that could not be created there, or has wrong
-// rows.
-func noteConcerns(n snapshot.Note, part Selection) bool {
+// rows. needed has the selected tables and their ancestors.
+func noteConcerns(n snapshot.Note, part Selection, needed []snapshot.Table) bool {
 	if n.Key != "" { // the definition that is copied from there lacks this foreign key
 		return slices.ContainsFunc(part.Tables, func(id snapshot.TableID) bool { return n.Of == kindTable+" "+id.String() }) ||
 			slices.ContainsFunc(part.Databases, func(name string) bool { return strings.HasPrefix(n.Of, kindTable+" "+name+".") })
 	}
 	kind, name, _ := strings.Cut(n.Of, " ")
 	database, _, _ := strings.Cut(name, ".")
-	indexes := strings.HasPrefix(n.Of, snapshot.IndexesOf(snapshot.TableID{Database: database})) &&
-		part.Has(snapshot.TableID{Database: database, Name: strings.TrimPrefix(name, database+".")})
-	return indexes || kind == kindTable && n.Doubt && part.touchesDatabase(database) || kind == "trigger" && part.touchesDatabase(database) ||
+	id := snapshot.TableID{Database: database, Name: strings.TrimPrefix(name, database+".")}
+	isNeeded := part.Has(id) || slices.ContainsFunc(needed, func(t snapshot.Table) bool { return t.ID() == id })
+	return n.Of == snapshot.IndexesOf(id) && part.Has(id) || kind == kindTable && n.Doubt && isNeeded ||
+		kind == "trigger" && part.touchesDatabase(database) ||
 		slices.Contains([]string{"view", "function", "procedure", "event"}, kind) && slices.Contains(part.Databases, database)
 }
 

@@ -62,13 +62,14 @@ func TestPartRestoreKeepsOnlyNotesAboutSelectedObjects(t *testing.T) {
 		"view crm.v": true, "event crm.nightly": true, "trigger crm.t": true, "trigger shop.t": true,
 		"view shop.v": false, "trigger other.t": false, "account crm": false, "": false,
 	} {
-		assert.Equal(t, kept, noteConcerns(snapshot.Note{Of: subject}, part), subject)
+		assert.Equal(t, kept, noteConcerns(snapshot.Note{Of: subject}, part, nil), subject)
 	}
 }
 
 func TestKeyThatTheTemporaryServerRefusedIsNamedForRestoredTables(t *testing.T) {
 	part := Selection{Tables: []snapshot.TableID{{Database: "a", Name: "towns"}}, Databases: []string{"b"}}
 	for table, named := range map[string]bool{"a.towns": true, "b.t": true, "a.other": false, "bb.t": false} {
-		assert.Equal(t, named, noteConcerns(snapshot.Note{Of: "table " + table, Key: "fk"}, part), table)
+		assert.Equal(t, named, noteConcerns(snapshot.Note{Of: "table " + table, Key: "fk"}, part, nil), table)
+		assert.Equal(t, named, noteConcerns(snapshot.Note{Of: "table " + table, Doubt: true}, part, nil), "wrong rows in "+table)
 	}
 }
