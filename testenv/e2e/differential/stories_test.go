@@ -33,6 +33,9 @@ func newScript(d dice, p plan) (s script) {
 			s.add(acts[step], "USE "+database+"; "+strings.ReplaceAll(text, "#", fmt.Sprintf("s%d_", i)))
 		}
 	}
+	// The definition that MySQL prints of this column would create it with DEFAULT NULL.
+	s.add(beforeSecondSnapshot, "CREATE TABLE blog.files (n INT PRIMARY KEY, at BINARY(14) DEFAULT '')")
+	s.add(beforeSecondSnapshot, "ALTER TABLE blog.files ALTER at DROP DEFAULT")
 	for i, r := range repairs(d) {
 		named := strings.NewReplacer("#", fmt.Sprintf("%s.t%d", repairedDatabase, i))
 		s.add(beforeFirstSnapshot, named.Replace(r.create+"; "+unlogged(r.drift)))
