@@ -29,6 +29,7 @@ func (s *Server) Begin(ctx context.Context, job restore.Job) (restore.Checkpoint
 		if err != nil {
 			return err
 		}
+		s.first = !resumed
 		if err := s.checkStartupOptions(ctx, cn); err != nil {
 			return err
 		}

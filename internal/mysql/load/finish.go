@@ -20,6 +20,7 @@ func (s *Server) Finish(ctx context.Context) (notes []snapshot.Note, err error) 
 	if s.sealed {
 		return s.notes, s.finishSealed(ctx)
 	}
+	defer func() { s.first = false }()
 	err = s.namedSession(ctx, func(cn *sql.Conn) error {
 		if err := s.createRemaining(ctx, cn); err != nil {
 			return err

@@ -100,8 +100,10 @@ func (s *Server) createObject(ctx context.Context, cn *sql.Conn, o snapshot.Obje
 	if err := execf(ctx, cn, useSQL, sqltext.Identifier(o.Database)); err != nil {
 		return err
 	}
-	if err := execf(ctx, cn, dropSQL, strings.ToUpper(o.Kind), sqltext.Identifier(o.Name)); err != nil {
-		return err
+	if !s.first {
+		if err := execf(ctx, cn, dropSQL, strings.ToUpper(o.Kind), sqltext.Identifier(o.Name)); err != nil {
+			return err
+		}
 	}
 	restore, err := switchCollation(ctx, cn, o)
 	if err != nil {

@@ -51,6 +51,7 @@ type Server struct {
 	// before has the original values of the global variables that the restore changed.
 	before          []variables.Setting
 	mustBlockWrites bool // the restore has turned super_read_only off, and must turn it on again
+	first           bool // the server was empty, so no object has to be dropped before it is made
 	sealed          bool // an earlier attempt has loaded the whole snapshot
 	// misreads is true if the server loses digits of some DOUBLEs when it parses JSON text.
 	misreads bool
