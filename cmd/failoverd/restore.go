@@ -141,7 +141,7 @@ func (c *cli) chooseAndRestore(ctx context.Context, product string, r restoreFla
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed,
 			message: "the server is restored, but it differs from the backup",
-			hint:    "the notes say what differs, with the SQL for what is missing. Everything else is right"})
+			hint:    "the notes say what differs, with the SQL for what is missing. No other check failed"})
 	case errors.Is(err, restore.ErrIncomplete):
 		done.Ms = time.Since(began).Milliseconds()
 		return done, errors.Join(c.printRestored(done, choice.History, r), &exitError{code: exitFailed, message: err.Error(),

@@ -74,8 +74,7 @@ func failedCheckError(err error, product string, choice restore.Choice, r restor
 	case errors.Is(err, restore.ErrResumed):
 		e.hint = first + "give the same command again"
 	case errors.Is(err, restore.ErrWrongPoint) && first != "":
-		e.hint = "the data stays. All tables are right that the named transactions do not change: \"failoverd backup log\" lists those of " +
-			"the backup"
+		e.hint = "the data stays. The named transactions are the only known difference. \"failoverd backup log\" shows their tables"
 	case inReplay || !snapshot.IsDamage(err):
 		return nil
 	case choice.Earlier == "":

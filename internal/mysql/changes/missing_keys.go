@@ -86,7 +86,7 @@ func (c *cascades) readCauses(ctx context.Context, h *binlog.History, key cascad
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(rows *replication.RowsEvent, data []byte) error {
 		at, err := rows.DecodeHeader(data)
-		if err != nil || binary.LittleEndian.Uint16(data[6:])&(noForeignKeyChecks|cascadesAreLogged) != 0 || !c.cascadesUpdates(tableOf(rows)) {
+		if err != nil || binary.LittleEndian.Uint16(data[6:])&(noForeignKeyChecks|cascadesAreLogged) != 0 || !c.cascadesUpdates(tableIDOf(rows.Table)) {
 			return err
 		}
 		return rows.DecodeData(at, data)
@@ -121,10 +121,6 @@ func (c *cascades) readCauses(ctx context.Context, h *binlog.History, key cascad
 	})
 }
 
-func tableOf(rows *replication.RowsEvent) snapshot.TableID {
-	return snapshot.TableID{Database: string(rows.Table.Schema), Name: string(rows.Table.Table)}
-}
-
 // noteStatement records the parents that a statement names: DDL may move their columns, and anything else may change their rows.
 func (c *cascades) noteStatement(q event.Query) {
 	reach := reachOf(q)
@@ -145,7 +141,7 @@ func (c *cascades) noteStatement(q event.Query) {
 
 // noteRows records a delete, or the columns that an update has changed.
 func (c *cascades) noteRows(rows *replication.RowsEvent) {
-	id := tableOf(rows).Lower()
+	id := tableIDOf(rows.Table).Lower()
 	switch kind := rows.Type(); {
 	case kind == replication.EnumRowsEventTypeDelete:
 		c.noteDelete(id)

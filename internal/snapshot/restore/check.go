@@ -94,7 +94,7 @@ func (c Choice) withoutClients(read ExecutedFunc, o Options, result *Result) Exe
 		note := snapshot.Note{Text: fmt.Sprintf("another client wrote %s here during the restore, which changed no data", own)}
 		if change != "" {
 			note = snapshot.Note{Differs: true, Doubt: true, Text: fmt.Sprintf("another client wrote %s here during the restore, such as %s. "+
-				"All that these transactions do not change is right", own, change)}
+				"The tables that these transactions change may be wrong", own, change)}
 		}
 		result.Report.addNotes([]snapshot.Note{note})
 		return executed.Minus(own), nil
