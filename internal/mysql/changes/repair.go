@@ -68,15 +68,31 @@ func (r *replay) repairRows(ctx context.Context, t transaction, stopped *Stopped
 	if err := r.withoutBinlog(ctx, func(cn *sql.Conn) error { return images.apply(ctx, cn, stopped.Number == duplicateEntry) }); err != nil {
 		return errors.Join(stopped, fmt.Errorf("repair the rows of %s: %w", id, err))
 	}
-	note := snapshot.UnloggedNote(id, "The replay put back the rows that the log changes, and deleted those in the way of its new rows")
-	if !slices.Contains(r.notes, note) {
-		r.notes = append(r.notes, note)
+	if err := r.noteRepair(ctx, id); err != nil {
+		return err
 	}
 	r.tried = topology.GTIDSet{}
 	if r.pausing { // the applier has forgotten its UNTIL
 		return r.restartApplier(ctx)
 	}
 	return r.exec(ctx, startApplierSQL)
+}
+
+// noteRepair names a table whose rows the replay has repaired, once. Without a unique key that is a difference: a row that was changed
+// looks like a missing one, and stays beside the row that is put back.
+func (r *replay) noteRepair(ctx context.Context, id snapshot.TableID) error {
+	note := snapshot.UnloggedNote(id, "The replay put back the rows that the log changes, and deleted those in the way of its new rows")
+	if slices.ContainsFunc(r.notes, func(n snapshot.Note) bool { return n.Of == note.Of }) {
+		return nil
+	}
+	indexes, err := r.readIndexes(ctx)
+	if err != nil {
+		return err
+	}
+	if note.Doubt = true; !slices.ContainsFunc(indexes[id], func(i index) bool { return !i.plain }) {
+		note.Differs, note.Text = true, note.Text+". The table has no unique key, so it may hold an extra row"
+	}
+	return r.addDifference(ctx, note)
 }
 
 // tableImages are the row images of one table in one transaction.

@@ -58,6 +58,10 @@ FROM (VALUES ROW(2), ROW(3), ROW(4)) n (id)`, repairEventBytes), "INSERT INTO wo
 			for _, table := range []string{"numbered", "named", "keyless"} {
 				assert.Contains(t, fmt.Sprint(notes), "table work."+table+" was changed without the binary log")
 			}
+			for _, n := range notes {
+				assert.True(t, n.Doubt, n.Text)
+				assert.Equal(t, n.Of == "rows of table work.keyless", n.Differs, n.Text)
+			}
 			assert.Equal(t, []string{"1"}, column(t, b, "SELECT @@super_read_only"))
 		})
 	}
