@@ -86,7 +86,8 @@ func (c *cascades) readCauses(ctx context.Context, h *binlog.History, key cascad
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(rows *replication.RowsEvent, data []byte) error {
 		at, err := rows.DecodeHeader(data)
-		if err != nil || binary.LittleEndian.Uint16(data[6:])&(noForeignKeyChecks|cascadesAreLogged) != 0 || !c.cascadesUpdates(tableIDOf(rows.Table)) {
+		if err != nil || binary.LittleEndian.Uint16(data[6:])&(noForeignKeyChecks|cascadesAreLogged) != 0 ||
+			!c.cascadesUpdates(tableIDOf(rows.Table)) {
 			return err
 		}
 		return rows.DecodeData(at, data)
