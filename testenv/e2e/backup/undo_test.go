@@ -98,8 +98,10 @@ func undone(t *testing.T, s *stage.Stage) {
 		assert.Equal(t, []string{"orders"}, column(t, server.DB(),
 			"SELECT EVENT_OBJECT_TABLE FROM information_schema.TRIGGERS WHERE TRIGGER_NAME = 'surcharge'"))
 		assert.Empty(t, column(t, server.DB(), `SHOW DATABASES LIKE 'failoverd\_%'`))
-		executed := e2e.Executed(t, server)
-		assert.True(t, e2e.Executed(t, master).Contains(executed), "%s has an errant transaction", server.Name)
+		// The master commits after the acknowledgement, so a replica may have executed a write before it.
+		executed := e2e.Executed(t, server).String()
+		assert.Equal(t, []string{"0"}, column(t, master.DB(), "SELECT WAIT_FOR_EXECUTED_GTID_SET('"+executed+"', 30)"),
+			"%s has an errant transaction: %s", server.Name, executed)
 	}
 }
 
