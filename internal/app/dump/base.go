@@ -97,7 +97,7 @@ func (n NewServer) startFromPhysical(ctx context.Context, choice restore.Choice,
 	if schema, err = choice.Schema(ctx); err != nil {
 		return nil, schema, unusable(err)
 	}
-	load.CompleteBaseSettings(schema)
+	schema.Settings = scratch.BaseSettings(schema)
 	endPhase := func(name string) {
 		report.Phases = append(report.Phases, snapshot.Phase{Name: name, Seconds: time.Since(began).Seconds()})
 		began = time.Now()

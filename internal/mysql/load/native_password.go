@@ -48,14 +48,6 @@ func (w *scriptWriter) checkNativePassword(logged []string) {
 	}
 }
 
-// CompleteBaseSettings turns mysql_native_password on in the settings of a physical base up to 0.4.0, if an account needs it. Those bases
-// did not record that option.
-func CompleteBaseSettings(schema snapshot.Schema) {
-	if !schema.Examined && len(nativeAccounts(schema)) > 0 {
-		schema.Settings[variables.NativePassword] = "ON"
-	}
-}
-
 // nativeAccounts returns the accounts that use mysql_native_password.
 func nativeAccounts(schema snapshot.Schema) (accounts []string) {
 	for _, a := range schema.Accounts {

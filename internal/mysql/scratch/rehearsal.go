@@ -57,6 +57,7 @@ func (s Scratch) Version(ctx context.Context) (string, error) { return Version(c
 // the backed-up server's settings. It implements restore.Scratch.
 func (s Scratch) StartOn(ctx context.Context, schema snapshot.Schema,
 	files func(context.Context, string) error) (restore.DrillServer, error) {
+	schema.Settings = BaseSettings(schema)
 	r, err := s.start(ctx, Options{Settings: schema.Settings, Files: files})
 	if err != nil {
 		return nil, err
