@@ -185,6 +185,13 @@ func (c *cli) rejoin(ctx context.Context, product string, to api.CopyInstead, do
 	}
 	aside.sayf("", "%s comes back into rotation once the master answers and has all that it holds. If no server of %s ever comes back, "+
 		"\"failoverd apply\" makes it the master of a new chain.", to.Server, product)
+	if doubt := done.Report.Doubt(); doubt != "" {
+		aside.sayf("", "%s is doubted: %s", to.Server, doubt)
+	}
+	if done.Report.Differs() {
+		return &exitError{code: exitFailed, message: to.Server + " is restored, but it differs from the backup",
+			hint: "the notes say what differs, with the SQL for what is missing. No other check failed"}
+	}
 	return nil
 }
 

@@ -68,6 +68,11 @@ func TestServerIsRebuiltFromBackupWhenAllOthersAreDead(t *testing.T) {
 		}
 	}
 	e2e.AwaitHealthy(t, s)
+	for _, server := range e2e.Must(s.Status(ctx)).Servers {
+		if server.Name == slave.Name && server.Doubt != nil {
+			assert.NotContains(t, server.Doubt.Why, "its restore", "what was broken at the source is no reason")
+		}
+	}
 	e2e.AssertSameData(t, s)
 }
 
