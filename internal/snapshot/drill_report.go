@@ -61,6 +61,8 @@ type Note struct {
 	SQL string `json:"sql,omitempty"`
 	// Of is the kind and name of the object that the note is about, such as a table or an account.
 	Of string `json:"of,omitempty"`
+	// Extra is the user@host of an account that the server had before the restore, and that the source lacked.
+	Extra string `json:"extra,omitempty"`
 	// Key names the foreign key of that table which could not be made.
 	Key string `json:"key,omitempty"`
 	// Doubt is true if the server's rows differ from the source's, or may come to as it replicates: it lacks a key or a trigger.

@@ -175,9 +175,15 @@ func (o Object) UnreadNote() Note {
 		return Note{Of: o.Subject(), Differs: true, Doubt: o.Kind == "trigger",
 			Text: o.Subject() + " is missing, for the backup account may not read it"}
 	}
-	return Note{Of: o.Subject(), SQL: strings.ToValidUTF8(o.Create, "?"),
-		Text: o.Subject() + " is left out, for it was broken at the source: " + string(o.Defect)}
+	text := o.Subject() + " is left out, for it was broken at the source: " + string(o.Defect)
+	if o.Create != "" {
+		text += ". Its SQL is from information_schema, which has no ALGORITHM and no list of columns"
+	}
+	return Note{Of: o.Subject(), SQL: strings.ToValidUTF8(o.Create, "?"), Text: text}
 }
+
+// BrokenViewTable is the missing table from which a view selects that stands in for a broken one.
+const BrokenViewTable = "failoverd_view_was_broken_at_the_source"
 
 // The statuses of a scheduled event on the master, which a snapshot of a replica records separately.
 const (

@@ -19,8 +19,6 @@ type Bed struct {
 	Version string
 	// Hosts says that it enrolls Debian hosts, and Adopts that it runs the cures of doctor in a chain.
 	Hosts, Adopts bool
-	// Restores says that it restores logical snapshots, so that dead views are not checked.
-	Restores bool
 }
 
 // Site is some traits that fit together, in the order of the table.
@@ -30,11 +28,6 @@ type Site []Trait
 // A seed takes about every second trait, and keeps its others when the table grows.
 func Pick(choice string, bed Bed) (Site, error) {
 	fitting := Site(Traits).where(func(t Trait) bool { return t.fits(bed) })
-	for i, t := range fitting {
-		if bed.Restores && t.Dead {
-			fitting[i].Holds = nil
-		}
-	}
 	if seed, err := strconv.ParseUint(choice, 10, 64); err == nil {
 		lot := func(t Trait) []byte { sum := sha256.Sum256(fmt.Append(nil, seed, " ", t.Name)); return sum[:] }
 		drawn := fitting.where(func(t Trait) bool { return lot(t)[0]%2 == 0 && t.Scope != Costly })

@@ -45,8 +45,6 @@ type Trait struct {
 
 	// Holds are SQL conditions that are true after a failover and a rebuild; those of a trait with SQL after a restore too.
 	Holds []string
-	// Dead is true for a view that no server can make again. A restore of a logical snapshot leaves it out with a note.
-	Dead bool
 	// Notes and Refusals are the checks of doctor that warn and that fail when a chain is adopted. doctor prints their cures.
 	Notes, Refusals []string
 	// Cure is SQL for the first server, without which "failoverd init" refuses it.

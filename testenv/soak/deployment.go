@@ -71,7 +71,7 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 	if err != nil {
 		return nil, err
 	}
-	site, err := inherited.Pick(sh.site, inherited.Bed{Version: install.Version, Restores: sh.backups})
+	site, err := inherited.Pick(sh.site, inherited.Bed{Version: install.Version})
 	if err != nil {
 		return nil, err
 	}

@@ -71,10 +71,8 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	r.tried = t.gtid
 	views := slices.DeleteFunc(slices.Clone(r.MissingViews), func(id snapshot.TableID) bool { return !namesIn(t.statement).hasTable(id) })
 	switch {
-	case !again && len(t.tables) == 0 && len(views) > 0 && slices.Contains(noTableErrors, number):
+	case !again && len(t.tables) == 0 && len(views) > 0 && (slices.Contains(noTableErrors, number) || number == invalidView):
 		return r.applyWithViews(ctx, t, views)
-	case !again && number == cannotUser && startsWith(t.statement, "CREATE USER", "CREATE ROLE"):
-		return r.freeAccountNames(ctx, message)
 	case len(t.tables) == 0 && reachOf(t.statement) == reachNone && slices.Contains(noObjectErrors, number):
 		return r.skipTransaction(ctx, stopped, snapshot.Note{})
 	case len(t.tables) > 0 && (number == keyNotFound || number == duplicateEntry):
@@ -208,29 +206,8 @@ func (r *replay) applyWithViews(ctx context.Context, t transaction, missing []sn
 	return r.exec(ctx, noFiltersSQL, fmt.Sprintf(startThroughSQL, t.gtid))
 }
 
-// cannotUser is MySQL's error ER_CANNOT_USER.
-const cannotUser = 1396
-
-// freeAccountNames drops the accounts that the binary log creates and that the server had before the restore, such as the one that a
-// person gave for it. The applier's message names them. Then it restarts the applier.
-func (r *replay) freeAccountNames(ctx context.Context, message string) error {
-	var user, host string
-	var drops []string
-	message = applierErrorNoise.ReplaceAllString(message, "")
-	err := conn.EachRow(ctx, r.db, accountsSQL, []any{&user, &host}, func() {
-		if user != r.player.config.Account.User && strings.Contains(message, sqltext.String(user)+"@"+sqltext.String(host)) {
-			drops = append(drops, "DROP USER "+sqltext.Identifier(user)+"@"+sqltext.Identifier(host))
-			r.addNote(fmt.Sprintf("account %s@%s of this server is replaced by the one that the binary log creates", user, host), "")
-		}
-	})
-	if err == nil {
-		err = r.execUnlogged(ctx, drops)
-	}
-	if err != nil {
-		return err
-	}
-	return r.restartApplier(ctx)
-}
+// invalidView is MySQL's error ER_VIEW_INVALID, which the load's stand-in for a broken view gives.
+const invalidView = 1356
 
 // dropPlaceholders drops the placeholder tables and views under their current names, which then count as left out.
 func (r *replay) dropPlaceholders(ctx context.Context) error {
@@ -271,6 +248,8 @@ func (r *replay) execPerTable(ctx context.Context, format string, tables []snaps
 
 // withoutBinlog runs do with sql_log_bin=0, and with super_read_only turned off meanwhile.
 func (r *replay) withoutBinlog(ctx context.Context, do func(*sql.Conn) error) (err error) {
+	r.unlogged.Lock()
+	defer r.unlogged.Unlock()
 	before, _, err := variables.Change(ctx, r.db, []variables.Setting{{Name: "super_read_only", Value: "OFF"}})
 	defer func() {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)

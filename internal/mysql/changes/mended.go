@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
 	"github.com/failoverd/failoverd/internal/snapshot"
@@ -65,6 +66,20 @@ func (r *replay) keepUnlessDropped(ctx context.Context, o snapshot.Object) (kept
 		}
 	}
 	return true, r.addDifference(ctx, n)
+}
+
+// noteRenamedStandIns names the load's stand-ins for broken views that have other names by now.
+func (r *replay) noteRenamedStandIns(ctx context.Context) error {
+	if len(r.MissingViews) == 0 {
+		return nil
+	}
+	var id snapshot.TableID
+	return conn.EachRow(ctx, r.db, brokenStandInsSQL, []any{&id.Database, &id.Name}, func() {
+		if !slices.Contains(r.MissingViews, id) {
+			r.notes = append(r.notes, snapshot.Note{Of: "view " + id.String(),
+				Text: "view " + id.String() + " is only a stand-in for one that was broken at the source"})
+		}
+	})
 }
 
 // mayName reports whether a statement has the name of id, with its database or while that is the default one.

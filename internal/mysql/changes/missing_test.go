@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
 	"github.com/failoverd/failoverd/internal/test/objecttest"
 	"github.com/failoverd/failoverd/testenv"
 )
@@ -104,21 +105,32 @@ func TestReplayMakesWhatTheLogMendsAndReplacesAnAccountThatItCreates(t *testing.
 		Create: "CREATE TRIGGER tr BEFORE INSERT ON t FOR EACH ROW SET NEW.fax = 1"})
 	exec(t, a, "CREATE TABLE work.t (id INT PRIMARY KEY, fax INT)", broken[0].Create, broken[1].Create,
 		"CREATE TRIGGER work.tr BEFORE INSERT ON work.t FOR EACH ROW SET NEW.fax = 1", "ALTER TABLE work.t DROP fax")
-	exec(t, b, "CREATE TABLE work.t (id INT PRIMARY KEY)", "CREATE USER restorer", "GRANT ALL ON *.* TO restorer")
+	exec(t, b, "CREATE TABLE work.t (id INT PRIMARY KEY)", "CREATE USER restorer, maybe, renamed, twice",
+		"GRANT ALL ON *.* TO restorer, maybe, renamed, twice")
 	r := replayAfter(t, a, b, objecttest.NewMemory(), "DROP VIEW IF EXISTS work.gone", "DROP TABLE IF EXISTS mysql.t",
 		"ALTER TABLE work.t ADD fax INT",
-		"CREATE VIEW work.later AS SELECT * FROM work.mended", "CREATE USER restorer")
+		"CREATE VIEW work.later AS SELECT * FROM work.mended", "CREATE USER restorer", "CREATE USER IF NOT EXISTS restorer, maybe, twice",
+		"CREATE USER former", "RENAME USER former TO renamed", "GRANT SELECT ON work.* TO twice", "CREATE USER IF NOT EXISTS twice")
+	r.OwnAccounts = []string{"restorer@%", "maybe@%", "renamed@%", "twice@%"}
 	r.Broken, r.MissingViews = broken, []snapshot.TableID{{Database: "work", Name: "mended"}, {Database: "work", Name: "gone"}}
 	player := NewPlayer(configOf(b))
 	player.Loader = &loader{Server: b}
-	_, err := player.Play(t.Context(), r)
+	last, err := (&replay{Replay: r}).findTransaction(t.Context(), r.From,
+		func(t transaction) bool { return slices.Equal(newAccounts(t.statement), []string{"twice@%"}) })
 	require.NoError(t, err)
-	for _, query := range []string{"SHOW TABLES FROM work", "SHOW GRANTS FOR restorer",
+	first := r
+	first.History = r.History.Upto(executed(t, a).Minus(last.gtid))
+	for _, attempt := range []binlog.Replay{first, r} { // the second must keep the account that the first has made
+		_, err := player.Play(t.Context(), attempt)
+		require.NoError(t, err)
+	}
+	for _, query := range []string{"SHOW TABLES FROM work", "SHOW GRANTS FOR restorer", "SHOW GRANTS FOR maybe", "SHOW GRANTS FOR renamed",
+		"SHOW GRANTS FOR twice",
 		"SELECT TRIGGER_NAME FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = 'work'"} {
 		assert.Equal(t, column(t, a, query), column(t, b, query))
 	}
-	exec(t, a, "DROP USER restorer")
-	exec(t, b, "SET GLOBAL super_read_only = OFF", "DROP USER restorer")
+	exec(t, a, "DROP USER restorer, maybe, renamed, twice")
+	exec(t, b, "SET GLOBAL super_read_only = OFF", "DROP USER restorer, maybe, renamed, twice")
 }
 
 func TestReplayGoesPastMissingViewsRefusedObjectsAndAFlushAtTheServer(t *testing.T) {

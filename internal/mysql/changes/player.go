@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
@@ -79,6 +80,9 @@ type replay struct {
 	source  *source          // the replication source that this process runs for the server
 	notes   []snapshot.Note
 	repairs []repairAttempt // at the latest transaction that needed one
+	own     ownAccounts
+	// unlogged lets one goroutine at a time turn super_read_only off: the source has its own.
+	unlogged sync.Mutex
 	leftOutState
 }
 
@@ -103,9 +107,15 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if r.source, err = startSource(ctx, host, version, r.History, hasKeyring, encrypted); err != nil {
 		return err
 	}
+	if len(r.OwnAccounts) > 0 {
+		r.source.beforeEvent.Store(new(eventHook(r.freeAccountNames)))
+	}
 	var before []variables.Setting
 	defer func() {
 		r.source.close()
+		for _, name := range r.own.replaced {
+			r.addNote(fmt.Sprintf("account %s of this server is replaced by the one that the binary log creates", name), "")
+		}
 		if r.source.unencrypted.Load() {
 			r.addNote("tables or databases that the binary log encrypts are NOT ENCRYPTED here, for this server has no keyring", "")
 		}
@@ -156,7 +166,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if _, err := r.createMended(ctx, r.Broken); err != nil {
 		return err
 	}
-	return errors.Join(r.noteKeptIndexes(ctx, indexes), r.noteLostCascades(ctx))
+	return errors.Join(r.noteKeptIndexes(ctx, indexes), r.noteLostCascades(ctx), r.noteRenamedStandIns(ctx))
 }
 
 // checkServer refuses a server that has unexpected transactions or another replication source, and returns its MySQL version.

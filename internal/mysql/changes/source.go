@@ -42,7 +42,11 @@ type source struct {
 	sent        atomic.Int64 // bytes of events
 	complete    atomic.Bool  // the latest event stream has sent the whole history
 	unencrypted atomic.Bool  // encryption was turned off in a statement that was sent
+	beforeEvent atomic.Pointer[eventHook]
 }
+
+// eventHook is called before the last event of the transaction gtid is sent. An error ends the replay.
+type eventHook func(ctx context.Context, gtid topology.GTIDSet, e binlog.Event) error
 
 func (s *source) port() int { return s.listener.Addr().(*net.TCPAddr).Port }
 
@@ -206,6 +210,7 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topol
 		return nil // the source is closed
 	}
 	skip, omitting := false, omitter{omit: s.history.Omit}
+	var gtid topology.GTIDSet
 	var files fileRotations
 	var payloads event.PayloadCodec
 	err := s.history.Play(ctx, has, func(e binlog.Event) error {
@@ -213,7 +218,7 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topol
 			return files.setFormat(e.Raw)
 		}
 		if e.Begins {
-			skip = has.Contains(e.GTID)
+			gtid, skip = e.GTID, has.Contains(e.GTID)
 			first, err := files.eventsBefore(e.Raw)
 			if err != nil {
 				return err
@@ -226,6 +231,11 @@ func (s *source) sendHistory(ctx context.Context, stream *eventWriter, has topol
 		}
 		if skip {
 			return nil
+		}
+		if hook := s.beforeEvent.Load(); hook != nil && e.Ends {
+			if err := (*hook)(ctx, gtid, e); err != nil {
+				return err
+			}
 		}
 		var err error
 		if e.Raw, err = withoutSecondCascade(&payloads, e.Raw); err != nil {

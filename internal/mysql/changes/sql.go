@@ -1,6 +1,9 @@
 package changes
 
-import "github.com/failoverd/failoverd/internal/snapshot/binlog"
+import (
+	"github.com/failoverd/failoverd/internal/snapshot"
+	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+)
 
 // The statements that this package sends, with the privileges that they need. All work since MySQL 8.0.22.
 const (
@@ -56,7 +59,8 @@ WHERE CHANNEL_NAME = ''`
  UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, '', NULL FROM performance_schema.replication_applier_status_by_coordinator) e
 WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began LIMIT 1`
 
-	accountsSQL         = `SELECT User, Host FROM mysql.user`
+	brokenStandInsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.VIEWS
+WHERE LOCATE('` + snapshot.BrokenViewTable + `', VIEW_DEFINITION)`
 	firesAfterOthersSQL = `SELECT ACTION_ORDER > 1 FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ? AND TRIGGER_NAME = ?`
 	tableThereSQL       = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.

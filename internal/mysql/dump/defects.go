@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -41,9 +42,23 @@ func leaveOut(ctx context.Context, s *session, o snapshot.Object, cause error) (
 	}
 	text, err := s.rows(ctx, fmt.Sprintf(viewTextSQL, sqltext.String(o.Database), sqltext.String(o.Name)))
 	if len(text) == 1 && text[0][0] != "" {
-		u.Create = "CREATE VIEW " + sqltext.Identifier(o.Database, o.Name) + " AS " + text[0][0]
+		defineView(&u, text[0])
 	}
 	return u, err
+}
+
+// defineView fills in v from a row of viewTextSQL. The query there is in UTF-8, whatever its client wrote.
+func defineView(v *snapshot.Object, row []string) {
+	query, definer, security, check, charset := row[0], row[1], row[2], row[3], row[4]
+	at := strings.LastIndexByte(definer, '@')
+	v.Create = fmt.Sprintf("CREATE DEFINER=%s@%s SQL SECURITY %s VIEW %s AS %s", sqltext.Identifier(definer[:max(at, 0)]),
+		sqltext.Identifier(definer[at+1:]), security, sqltext.Identifier(v.Database, v.Name), query)
+	if check != "NONE" {
+		v.Create += " WITH " + check + " CHECK OPTION"
+	}
+	if v.Collation = row[5]; utf8.RuneCountInString(v.Create) == len(v.Create) {
+		v.Charset = charset
+	}
 }
 
 // unreadWarnings returns the warning of a snapshot that lacks these objects, if there are any.
@@ -81,9 +96,9 @@ func recordDefects(schema *snapshot.Schema, columns [][]string) {
 			delete(u.columns, snapshot.TableID{Database: o.Database, Name: o.Name}.Lower())
 		case o.Kind == "trigger":
 			if _, table, found := sqltext.TriggerNames(o.Create); found {
-				schema.Objects[i].Defect = u.triggerDefect(o, table.Name())
+				schema.Objects[i].Defect = cmp.Or(o.Defect, u.triggerDefect(o, table.Name()))
 			}
-		default:
+		case o.Defect == "":
 			u.routines[strings.ToLower(o.Subject())] = true
 		}
 	}
@@ -167,5 +182,5 @@ func (u usable) grantDefect(statement string) snapshot.Defect {
 	if u.routines[strings.ToLower(routine.Subject())] {
 		return ""
 	}
-	return snapshot.Defect("the backup has no " + routine.Subject())
+	return snapshot.Defect("the backup has no working " + routine.Subject())
 }

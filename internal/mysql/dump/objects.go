@@ -42,7 +42,7 @@ func readObjects(ctx context.Context, s *session) (out []snapshot.Object, unread
 			unread = append(unread, u)
 		}
 	}
-	return out, unread, nil
+	return out, unread, recordUnknownVariables(ctx, s, out)
 }
 
 // readDefinition fills in o from the result of SHOW CREATE, whose first column is the name.

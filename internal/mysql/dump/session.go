@@ -142,6 +142,17 @@ func (s *session) row(ctx context.Context, statement string) ([]string, error) {
 	return rows[0], nil
 }
 
+// parse has the server prepare a statement, and does not run it. That takes no privilege until the statement is parsed.
+func (s *session) parse(ctx context.Context, statement string) error {
+	return s.runCancelable(ctx, func() error {
+		prepared, err := s.conn.Prepare(statement)
+		if err != nil {
+			return err
+		}
+		return prepared.Close()
+	})
+}
+
 // stream runs a query and gives its rows in the binary protocol to yield. check first gets the result's columns, and may refuse them.
 func (s *session) stream(ctx context.Context, statement string, check func([]column) error, yield func(row []byte) error) error {
 	return s.runCancelable(ctx, func() error { return s.wire.query(statement, check, yield) })

@@ -161,9 +161,11 @@ ORDER BY EVENT_OBJECT_SCHEMA, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULAT
 FROM information_schema.EVENTS
 WHERE EVENT_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')`
 	createObjectSQL = `SHOW CREATE %s %s`
+	setModeSQL      = `SET SESSION sql_mode = %s`
 	warningsSQL     = `SHOW WARNINGS`
 	// viewTextSQL reads a view's query from the dictionary, without opening its tables.
-	viewTextSQL = `SELECT VIEW_DEFINITION FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s`
+	viewTextSQL = `SELECT VIEW_DEFINITION, DEFINER, SECURITY_TYPE, CHECK_OPTION, CHARACTER_SET_CLIENT, COLLATION_CONNECTION
+FROM information_schema.VIEWS WHERE TABLE_SCHEMA = %s AND TABLE_NAME = %s`
 
 	// accountsSQL lists users and roles but those that every server makes by itself.
 	// Privilege: SELECT on mysql.

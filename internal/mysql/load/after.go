@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"database/sql"
+	"strings"
 
 	"github.com/failoverd/failoverd/internal/mysql"
 	"github.com/failoverd/failoverd/internal/mysql/conn"
@@ -12,12 +13,17 @@ import (
 // Loaded is a read-only server that holds a snapshot, during the replay of the binary log after it. It implements changes.Loader.
 type Loaded struct{ Config mysql.Config }
 
-// CreateMissing creates an object of the snapshot, and reports whether it did. It does not if the server has one, or refuses it.
+// CreateMissing creates an object of the snapshot, and reports whether it did. It does not if the server refuses it, or has one that
+// is no stand-in.
 func (l Loaded) CreateMissing(ctx context.Context, o snapshot.Object) (made bool, err error) {
 	err = withoutBinlog(ctx, l.Config, func(cn *sql.Conn) error {
 		now, err := showObject(ctx, cn, o)
-		if err == nil && now == "" {
-			err = new(Server).createObject(ctx, cn, o)
+		standsIn := o.Kind == "view" && strings.Contains(now, snapshot.BrokenViewTable)
+		if standsIn {
+			o.Create = "CREATE OR REPLACE" + strings.TrimPrefix(o.Create, "CREATE")
+		}
+		if err == nil && (now == "" || standsIn) {
+			err = (&Server{first: true}).createObject(ctx, cn, o)
 			made = err == nil
 		}
 		if number := conn.ErrorNumber(err); number != 0 && !conn.IsTransient(number) {

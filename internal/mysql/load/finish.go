@@ -69,6 +69,9 @@ func (s *Server) createRemaining(ctx context.Context, cn *sql.Conn) error {
 	if err := s.grantLast(ctx, cn, waiting); err != nil {
 		return err
 	}
+	if err := s.createViewStandIns(ctx, cn); err != nil { // after the grants, which a broken view may refuse
+		return err
+	}
 	for _, d := range s.job.Schema.Databases {
 		if strings.Contains(d.Create, "/* READ ONLY=1 */") {
 			if err := execf(ctx, cn, readOnlySQL, sqltext.Identifier(d.Name)); err != nil {

@@ -31,6 +31,15 @@ func Definer(create string) (user, host string, found bool) {
 	return c.parseAccount()
 }
 
+// InDatabase puts a database before the name of a stored program of this kind, unless it has one.
+func InDatabase(create, kind, database string) string {
+	head := after(objectHead(create), kind)
+	if len(head) < 2 || head[1].Is(".") {
+		return create
+	}
+	return Replace(create, head[0], Identifier(database)+"."+head[0].Text)
+}
+
 // TriggerNames finds the name and the table of a trigger.
 func TriggerNames(create string) (name, table Token, found bool) {
 	head := after(objectHead(create), "TRIGGER")

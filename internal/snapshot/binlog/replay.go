@@ -20,8 +20,10 @@ type Replay struct {
 	MissingViews []snapshot.TableID
 	MissingKeys  map[snapshot.TableID][]string
 	Tables       []snapshot.Table
-	// Broken are the missing views and triggers that were broken when the snapshot was taken. The binary log may mend them.
+	// Broken are the missing views and stored programs that were broken when the snapshot was taken. The binary log may mend them.
 	Broken []snapshot.Object
+	// OwnAccounts are the user@host of the accounts that the server had before the restore, and that the source lacked.
+	OwnAccounts []string
 	// Progress is called about twice a second and must not block. It may be nil.
 	Progress func(ReplayProgress)
 }

@@ -19,9 +19,14 @@ func addMissing(r *binlog.Replay, schema snapshot.Schema, notes []snapshot.Note)
 			r.MissingViews = append(r.MissingViews, snapshot.TableID{Database: o.Database, Name: o.Name})
 		}
 	}
-	for _, o := range schema.Objects {
-		if o.Defect != "" && keys[o.Subject()] != nil {
+	for _, o := range slices.Concat(schema.Objects, schema.Unread) {
+		if o.Defect != "" && o.Create != "" && keys[o.Subject()] != nil {
 			r.Broken = append(r.Broken, o)
+		}
+	}
+	for _, n := range notes {
+		if n.Extra != "" {
+			r.OwnAccounts = append(r.OwnAccounts, n.Extra)
 		}
 	}
 	r.MissingKeys, r.Tables = map[snapshot.TableID][]string{}, schema.Tables

@@ -54,6 +54,7 @@ type Options struct {
 // filterJob removes from a job what the options exclude.
 func (o Options) filterJob(job *Job) error {
 	o.Without.filterJob(job)
+	job.Temporary = !o.part.Empty()
 	if len(o.rowsOf) == 0 {
 		return nil
 	}

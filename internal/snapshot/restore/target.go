@@ -54,6 +54,8 @@ type Job struct {
 	// At is the time of the snapshot. Objects are created with the session's clock set to it.
 	At    time.Time
 	GTIDs topology.GTIDSet
+	// Temporary is true for a server from which a part is copied afterwards.
+	Temporary bool
 }
 
 // Checkpoint records, for each table, what an interrupted restore has already done.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/sqltext"
+	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/testenv/e2e"
 )
 
@@ -75,7 +76,9 @@ func (l *lab) picture(t *testing.T, socket string) picture {
 	p.readGrants(t, db)
 	arguments := append([]string{"--events", "--databases"}, values(userDatabasesSQL)...)
 	for _, view := range rowsOf(t, db, viewsSQL) {
-		p.objects[view[0]+"."+view[1]] = []string{strings.Join(view, " ")}
+		if !strings.Contains(view[2], snapshot.BrokenViewTable) { // a stand-in needs the same excuse as a missing view
+			p.objects[view[0]+"."+view[1]] = []string{strings.Join(view, " ")}
+		}
 	}
 	for _, view := range findBrokenViews(t, db) { // mysqldump stops at them
 		arguments = append(arguments, "--ignore-table="+view.object)

@@ -8,6 +8,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	e2e.Inherit(inherited.Bed{Restores: true})
+	e2e.Inherit(inherited.Bed{})
 	m.Run()
 }
