@@ -22,7 +22,12 @@ func (s *Server) inSourceZone(ctx context.Context, cn *sql.Conn, t snapshot.Tabl
 	if !hasStoredColumns(t) {
 		return do()
 	}
-	zone, err := s.sourceZone(ctx, cn)
+	return s.inZoneOf(ctx, cn, s.job.Schema.Settings, do)
+}
+
+// inZoneOf runs do in the global time zone of a source with these settings.
+func (s *Server) inZoneOf(ctx context.Context, cn *sql.Conn, settings map[string]string, do func() error) error {
+	zone, err := s.sourceZone(ctx, cn, settings)
 	if err != nil || zone == "" {
 		return errors.Join(err, do())
 	}
@@ -42,8 +47,7 @@ func (s *Server) inSourceZone(ctx context.Context, cn *sql.Conn, t snapshot.Tabl
 
 // sourceZone returns the source's time zone, or "" for UTC. For SYSTEM only the abbreviation is known, so an equal abbreviation on this
 // server counts as the same zone.
-func (s *Server) sourceZone(ctx context.Context, cn *sql.Conn) (string, error) {
-	settings := s.job.Schema.Settings
+func (s *Server) sourceZone(ctx context.Context, cn *sql.Conn, settings map[string]string) (string, error) {
 	zone := settings["time_zone"]
 	if zone != "SYSTEM" {
 		return zone, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,8 +21,8 @@ import (
 )
 
 // Live is a restore.Target that restores selected tables or databases into a server in use. It writes like any client, so replicas and
-// backups get the rows, and it changes no setting. It loads work tables beside the real ones, and Finish moves them into place at
-// once. The rows of an interrupted attempt are dropped. live_replicas.go says how replicas with filters follow.
+// backups get the rows, and it changes no setting. It loads work tables beside the real ones, and Finish moves their rows into place
+// at once. The rows of an interrupted attempt are dropped. live_replicas.go says how replicas with filters follow.
 type Live struct {
 	server  *Server
 	part    restore.Selection // the tables or databases to restore
@@ -32,6 +33,8 @@ type Live struct {
 	work map[snapshot.TableID]snapshot.Table
 	// loaded counts the bytes of the rows that each table was given.
 	loaded map[snapshot.TableID]*atomic.Int64
+	// replicas is how many connected replicas may list a restored table in a filter.
+	replicas int
 	// created are the databases that were made for the work tables. A failed restore drops those that are empty.
 	created []string
 	// placing is true if tables in use may have been changed while later steps remain. The stored plan must then stay for the next attempt.
@@ -80,7 +83,10 @@ func OpenLive(ctx context.Context, cfg mysql.Config, opts Options, part restore.
 // dedupeNotes returns a callback that passes each distinct note to tell only once. tell may be nil.
 func dedupeNotes(tell func(snapshot.Note)) func(snapshot.Note) {
 	told := map[snapshot.Note]bool{}
+	var mu sync.Mutex
 	return func(n snapshot.Note) {
+		mu.Lock()
+		defer mu.Unlock()
 		if tell != nil && !told[n] {
 			told[n] = true
 			tell(n)
@@ -180,6 +186,12 @@ func (l *Live) plan(ctx context.Context, cn *sql.Conn) (*placement, error) {
 	for id, bytes := range l.loaded {
 		found.loaded[id] = bytes.Load()
 	}
+	if found.chain.mayHaveReplicas && !l.part.Renames() {
+		l.replicas = found.chain.replicas
+		if found.extents, err = l.measure(ctx, cn, found); err != nil {
+			return nil, err
+		}
+	}
 	return planPlacement(l.server.job, l.part, found, l.began)
 }
 
@@ -189,7 +201,10 @@ func createDatabaseAs(d snapshot.Database, name string) string {
 }
 
 // Create creates an empty work table, with all indexes: adding them to a full table would hold up every replica.
-func (l *Live) Create(ctx context.Context, t snapshot.Table, _ int64) error {
+func (l *Live) Create(ctx context.Context, t snapshot.Table, bytes int64) error {
+	if bytes > maxLockedCopy && l.replicas > 0 { // the plan knows that only after the load
+		l.notify(renamedNote(t.ID(), tooLarge))
+	}
 	return l.inWorkDatabase(ctx, t, func(cn *sql.Conn) error { return l.server.createTable(ctx, cn, l.work[t.ID()], false) })
 }
 
@@ -267,6 +282,13 @@ func (l *Live) prepare(ctx context.Context, cn *sql.Conn) (*placement, error) {
 		return nil, err
 	}
 	l.notify(slices.Concat(l.server.notes, l.server.zoneNotes(), p.Notes)...) // the server may have changed since Begin
+	for _, m := range p.Moves {
+		if m.refills() {
+			if err := l.server.createTable(ctx, cn, m.Own.spare, false); err != nil {
+				return nil, fmt.Errorf("make a table for the former rows of %s: %w", m.To, err)
+			}
+		}
+	}
 	return p, l.savePlan(ctx, cn, p)
 }
 

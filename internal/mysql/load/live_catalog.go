@@ -40,6 +40,8 @@ type catalog struct {
 	chain              chainFacts
 	// loaded has the bytes that the work tables hold so far, by their names in the backup.
 	loaded map[snapshot.TableID]int64
+	// extents has the sizes of the tables, once they are loaded.
+	extents map[snapshot.TableID]extents
 }
 
 // The kinds of names that are unique in a database, and not only in their table.

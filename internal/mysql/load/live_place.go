@@ -99,8 +99,10 @@ func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, begun 
 		return err
 	}
 	for _, m := range p.Moves { // a replica that ignores the table has filled its work table, and skipped the RENAME TABLE
-		if err := dropWorkTable(ctx, cn, m.Work); err != nil {
-			return err
+		for _, id := range m.workTables() {
+			if err := dropWorkTable(ctx, cn, id); err != nil {
+				return err
+			}
 		}
 	}
 	if err := l.dropWork(ctx, cn); err != nil {
@@ -111,11 +113,21 @@ func (l *Live) applyPlan(ctx context.Context, cn *sql.Conn, p *placement, begun 
 	return nil
 }
 
+// workTables returns the tables that exist only during the move.
+func (m tableMove) workTables() []snapshot.TableID {
+	if m.Own == nil {
+		return []snapshot.TableID{m.Work}
+	}
+	return []snapshot.TableID{m.Work, m.Own.Spare}
+}
+
 // tables returns the tables of the plan, by all names that they have before and after it.
 func (p *placement) tables() map[snapshot.TableID]bool {
 	all := map[snapshot.TableID]bool{}
 	for _, m := range p.Moves {
-		all[m.Work], all[m.To], all[m.Kept] = true, true, true
+		for _, id := range append(m.workTables(), m.To, m.Kept) {
+			all[id] = true
+		}
 	}
 	for _, id := range p.Neighbours {
 		all[id] = true
@@ -187,6 +199,9 @@ func findLongLock(ctx context.Context, cn *sql.Conn, tables map[snapshot.TableID
 // switchTables renames the tables into place and creates their foreign keys and triggers. It holds LOCK TABLES, so that no client writes in
 // between.
 func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (err error) {
+	if err := l.createMissing(ctx, cn, p); err != nil {
+		return err
+	}
 	present, err := readTables(ctx, cn)
 	if err != nil {
 		return err
@@ -200,8 +215,13 @@ func (l *Live) switchTables(ctx context.Context, cn *sql.Conn, p *placement) (er
 	if len(names) == 0 {
 		return nil // somebody has dropped them since an interrupted restore
 	}
+	refills := slices.ContainsFunc(p.Moves, tableMove.refills)
+	if refills {
+		names = append(names, planTable)
+	}
 	// A server with GTIDs does not lock tables with and without transactions together. Then only the renaming is one step.
-	if err := execf(ctx, cn, lockTablesSQL, strings.Join(names, " WRITE, ")); err != nil && conn.ErrorNumber(err) != errMixedEngines {
+	if err := execf(ctx, cn, lockTablesSQL, strings.Join(names, " WRITE, ")); err != nil &&
+		(refills || conn.ErrorNumber(err) != errMixedEngines) {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), switchTimeout)
@@ -252,9 +272,16 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement, present m
 			return err
 		}
 	}
-	for _, m := range p.Moves {
+	for i, m := range p.Moves {
 		if !hasKey(present, m.Work) {
 			continue
+		}
+		if m.Own != nil {
+			if done, err := l.moveUnderOwnName(ctx, cn, m, firstRefillID+i, present); err != nil {
+				return fmt.Errorf("put %s in place: %w", m.To, err)
+			} else if done {
+				continue
+			}
 		}
 		err := m.renameStep(present).run(ctx, cn)
 		l.placing = l.placing || conn.ErrorNumber(err) == 0 // without an answer it may have been done
@@ -269,29 +296,40 @@ func (l *Live) rename(ctx context.Context, cn *sql.Conn, p *placement, present m
 // replaces, so that no ID is used twice.
 func (l *Live) prepareRename(ctx context.Context, cn *sql.Conn, p *placement) error {
 	for _, m := range p.Moves {
-		next, err := one[uint64](ctx, cn, counterSQL, m.Former.Database, m.Former.Name)
-		if err != nil {
+		if err := raiseCounter(ctx, cn, m.Work, m.Former); err != nil {
 			return err
 		}
-		if own, err := one[uint64](ctx, cn, counterSQL, m.Work.Database, m.Work.Name); err != nil {
-			return err
-		} else if next > max(own, 1) {
-			if err := alterStep(m.Work, fmt.Sprintf(counterClause, next), 0).run(ctx, cn); err != nil {
-				return err
-			}
-		}
 	}
-	if len(p.Before) == 0 {
-		return nil
+	var err error
+	if slices.ContainsFunc(p.Moves, tableMove.refills) {
+		err = l.markBegun(ctx, cn)
+	} else if len(p.Before) > 0 { // the plan's table is not locked, so this session cannot write to it
+		err = l.server.withSession(ctx, func(other *sql.Conn) error { return l.markBegun(ctx, other) })
 	}
-	// The session that holds LOCK TABLES cannot write to another table.
-	if err := l.server.withSession(ctx, func(other *sql.Conn) error {
-		return step{In: planDatabase, SQL: beginPlanSQL}.run(ctx, other)
-	}); err != nil {
+	if err != nil {
 		return err
 	}
-	l.placing = true
 	return l.runSteps(ctx, cn, p.Before)
+}
+
+// markBegun records that a table in use may be changed from now on.
+func (l *Live) markBegun(ctx context.Context, cn *sql.Conn) error {
+	err := step{In: planDatabase, SQL: beginPlanSQL}.run(ctx, cn)
+	l.placing = l.placing || err == nil
+	return err
+}
+
+// raiseCounter gives a table the AUTO_INCREMENT of another, if that is higher.
+func raiseCounter(ctx context.Context, cn *sql.Conn, table, other snapshot.TableID) error {
+	next, err := one[uint64](ctx, cn, counterSQL, other.Database, other.Name)
+	if err != nil {
+		return err
+	}
+	own, err := one[uint64](ctx, cn, counterSQL, table.Database, table.Name)
+	if err != nil || next <= max(own, 1) {
+		return err
+	}
+	return alterStep(table, fmt.Sprintf(counterClause, next), 0).run(ctx, cn)
 }
 
 // noteOrphans adds notes on rows without a parent, which arise when only one of two related tables is restored. A failed check is only

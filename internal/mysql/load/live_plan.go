@@ -46,6 +46,8 @@ type tableMove struct {
 	Kept snapshot.TableID `json:"kept,omitzero"`
 	// Former is the existing table that the restored table replaces, if any, by its name before the move.
 	Former snapshot.TableID `json:"former,omitzero"`
+	// Own is set if the rows of Work are copied to To instead, so that they are logged under that name.
+	Own *ownName `json:"own,omitempty"`
 }
 
 // step is one repeatable statement in the plan that moves restored tables into place. Of names the object that it changes. Done is the
@@ -87,6 +89,7 @@ type planner struct {
 	successor, keptAs map[snapshot.TableID]snapshot.TableID
 	given             map[ownedName]bool // names that the plan uses
 	copied            int64              // the bytes of the tables that are copied while they are locked
+	refilled          extents            // the sizes of the tables that are refilled while they are locked
 }
 
 // planPlacement plans how the job's tables are moved into a server in use, whose existing schema is in live. It fails if they cannot be
@@ -105,13 +108,14 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	if err := p.checkCopy(); err != nil {
 		return nil, err
 	}
-	p.planMoves(now)
+	taken := p.planMoves(now)
 	if err := p.findRenamed(); err != nil {
 		return nil, err
 	}
 	for _, former := range sortedIDs(p.successor) {
 		p.noteLostChanges(former, p.successor[former])
 	}
+	p.planOwnNames(taken)
 	p.detachReplaced()
 	if err := p.repointChildren(); err != nil {
 		return nil, err
@@ -123,7 +127,7 @@ func planPlacement(job restore.Job, part restore.Selection, live catalog, now ti
 	}
 	p.planObjects()
 	p.noteRelatedTables()
-	p.noteReplicas()
+	p.noteSettings()
 	return p.placement, nil
 }
 
@@ -172,8 +176,8 @@ func (p *planner) parseJob() (err error) {
 }
 
 // planMoves assigns each table its work table, and gives each existing table that is replaced a new name, which contains the time
-// now.
-func (p *planner) planMoves(now time.Time) {
+// now. It returns the names that are taken.
+func (p *planner) planMoves(now time.Time) map[snapshot.TableID]bool {
 	for _, d := range p.job.Schema.Databases {
 		if to := p.Part.Destination(snapshot.TableID{Database: d.Name}).Database; !slices.Contains(p.live.databases, to) {
 			p.databases = append(p.databases, snapshot.Database{Name: to, Create: createDatabaseAs(d, to)})
@@ -201,6 +205,7 @@ func (p *planner) planMoves(now time.Time) {
 		}
 		p.Moves = append(p.Moves, m)
 	}
+	return taken
 }
 
 // findRenamed finds the tables that an operator has renamed to make room for the restore. It recognizes them by their triggers, constraint
@@ -283,7 +288,7 @@ func (p *planner) liveKey(k foreignKey) (found foreignKey, there bool) {
 func (p *planner) detachReplaced() {
 	for _, id := range sortedIDs(p.keptAs) {
 		for _, k := range foreignKeys(id, p.live.definitions[id]) {
-			p.Before = append(p.Before, alterStep(id, "DROP FOREIGN KEY "+sqltext.Identifier(k.Name)+inPlace, errNothingToDrop))
+			p.Before = append(p.Before, p.dropKeyStep(k))
 			p.Neighbours = append(p.Neighbours, k.Parent)
 			k.Child = p.successor[id]
 			if parent, replaced := p.successor[k.Parent]; replaced {
@@ -356,6 +361,18 @@ func (p *planner) repointChildren() error {
 	return nil
 }
 
+// dropKeyStep returns the step that drops a foreign key of an existing table. An index that the server made for the key would be built
+// again for a new key. One that was renamed is left alone.
+func (p *planner) dropKeyStep(k foreignKey) step {
+	changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
+	for _, item := range p.live.definitions[k.Child].Items {
+		if name := sqltext.KeyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
+			changes = append(changes, "RENAME INDEX "+name+" TO "+name)
+		}
+	}
+	return alterStep(k.Child, strings.Join(changes, ", ")+inPlace, errNothingToDrop)
+}
+
 // repoint plans for one key of a child that stays. Its parent is replaced, or was dropped and comes back.
 func (p *planner) repoint(k foreignKey) error {
 	child := p.live.definitions[k.Child]
@@ -365,14 +382,7 @@ func (p *planner) repoint(k foreignKey) error {
 	if replaced {
 		k.Parent = to
 	}
-	// An index that the server made for the key would be built again for the new key. One that was renamed is left alone.
-	changes := []string{"DROP FOREIGN KEY " + sqltext.Identifier(k.Name)}
-	for _, item := range child.Items {
-		if name := sqltext.KeyName(item); name != "" && strings.HasPrefix(item, "KEY "+name+" ("+sqltext.Identifier(k.Columns[0])) {
-			changes = append(changes, "RENAME INDEX "+name+" TO "+name)
-		}
-	}
-	drop := alterStep(k.Child, strings.Join(changes, ", ")+inPlace, errNothingToDrop)
+	drop := p.dropKeyStep(k)
 	p.Neighbours = append(p.Neighbours, k.Child)
 	switch why := k.whyIncompatible(child, p.restored[k.Parent]); {
 	case why != "" && broken: // MySQL enforces a half converted key, so a table that nobody asked for loses something

@@ -16,6 +16,7 @@ import (
 // This file is about the replicas of a server in use. Their filters judge a row by its table, and a statement by its default database and
 // the first of its tables that a rule matches (MySQL manual, "How Servers Evaluate Replication Filtering Rules"). So a work table is in
 // the database of its table and begins with its name, and each statement is about one table and runs after a USE of its database.
+// For a filter that lists the table itself, see live_own_plan.go.
 
 // Session variables that a restore may set at a server with replicas. Any other could let the server do what a replica then refuses, or
 // does in another way.
@@ -40,12 +41,19 @@ func (s *Server) maySet(name string) bool {
 // chainFacts are what a partial restore must know for the sake of the server's replicas.
 type chainFacts struct {
 	replicas int // how many are connected
+	// mayHaveReplicas is false for a server that was made for the restore. Any other may have some that are not connected now.
+	mayHaveReplicas bool
+	logsRows        bool // binlog_format is ROW
 	// otherSettings are the source's settings that the sessions may not take over, and that this server does not have.
 	otherSettings []string
 }
 
 func (s *Server) readChainFacts(ctx context.Context, cn *sql.Conn) (f chainFacts, err error) {
 	if f.replicas, err = one[int](ctx, cn, countReplicasSQL); err != nil {
+		return f, err
+	}
+	f.mayHaveReplicas = !s.opts.Settle
+	if f.logsRows, err = one[bool](ctx, cn, logsRowsSQL); err != nil {
 		return f, err
 	}
 	own := map[string]string{}
@@ -62,14 +70,16 @@ func (s *Server) readChainFacts(ctx context.Context, cn *sql.Conn) (f chainFacts
 	return f, nil
 }
 
-// noteReplicas says what the restore cannot arrange for replicas. It logs in to none, and the master does not know their filters.
-func (p *planner) noteReplicas() {
-	if p.live.chain.replicas > 0 && len(p.Moves) > 0 && !p.Part.Renames() {
-		to := p.Moves[0].To
-		pattern := strings.NewReplacer(`\`, `\\`, "_", `\_`, "%", `\%`).Replace(to.Database+"."+workTablePrefix(to.Name)) + "%"
-		p.note("the replicas' filters are not known here. A replica that lists a restored table in replicate-do-table stops at the RENAME "+
-			"TABLE, unless it takes its work table too, as with replicate-wild-do-table="+pattern, "")
-	}
+// renamedNote warns of a table whose rows are logged only under the name of its work table. The restore logs in to no replica, and the
+// master does not know their filters.
+func renamedNote(to snapshot.TableID, why string) snapshot.Note {
+	pattern := strings.NewReplacer(`\`, `\\`, "_", `\_`, "%", `\%`).Replace(to.Database+"."+workTablePrefix(to.Name)) + "%"
+	return snapshot.Note{Text: fmt.Sprintf("%s is put in place by RENAME TABLE: %s. The replicas' filters are not known here. One that lists "+
+		"it in replicate-do-table stops there, unless it has also had replicate-wild-do-table=%s since the restore began", to, why, pattern)}
+}
+
+// noteSettings says which of the source's settings the restore does not take over, because the replicas would not.
+func (p *planner) noteSettings() {
 	computes := func(t snapshot.Table) bool {
 		return hasExpressions(t) || slices.ContainsFunc(p.restored[t.ID()].Items, sqltext.IsFulltext)
 	}

@@ -65,11 +65,13 @@ func requireApplied(t *testing.T, source, replica *testenv.Server) {
 func TestUndoReachesReplicasWithFilters(t *testing.T) {
 	testenv.Long(t)
 	for filter, restored := range map[string]string{
-		"REPLICATE_DO_DB = (a)":                    "orders item",
-		"REPLICATE_IGNORE_DB = (b, mysql)":         "orders item",
-		"REPLICATE_WILD_DO_TABLE = ('a.%')":        "orders item",
-		"REPLICATE_WILD_IGNORE_TABLE = ('a.ord%')": "item log",
-		"REPLICATE_IGNORE_TABLE = (a.orders)":      "item log",
+		"REPLICATE_DO_DB = (a)":                          "orders item",
+		"REPLICATE_IGNORE_DB = (b, mysql)":               "orders item",
+		"REPLICATE_WILD_DO_TABLE = ('a.%')":              "orders item",
+		"REPLICATE_WILD_IGNORE_TABLE = ('a.ord%')":       "item log",
+		"REPLICATE_IGNORE_TABLE = (a.orders)":            "item log",
+		"REPLICATE_DO_TABLE = (a.orders)":                "orders",
+		"REPLICATE_DO_TABLE = (a.orders, a.item, b.log)": "orders item log",
 		`REPLICATE_DO_TABLE = (a.orders), REPLICATE_WILD_DO_TABLE = ('a.orders\\_failoverd\\_undo\\_%')`: "orders",
 	} {
 		t.Run(filter, func(t *testing.T) {
@@ -88,7 +90,7 @@ func TestUndoReachesReplicasWithFilters(t *testing.T) {
 				Replace: true}
 			notes, err := u.restore(t.Context(), part)
 			require.NoError(t, err, notes)
-			assert.Contains(t, notes, `\_failoverd\_undo\_%`)
+			assert.NotContains(t, notes, "replicate-do-table")
 			requireApplied(t, u.Server, replica)
 			for _, id := range part.Tables {
 				want := []string{"0"}

@@ -70,7 +70,7 @@ func (s *Server) deleteBatches(ctx context.Context, cn *sql.Conn, t snapshot.Tab
 		if err := s.loadRows(ctx, cn, "", doomed, join.keys, portion); err != nil {
 			return err
 		}
-		return conn.Exec(ctx, cn, join.delete, fmt.Sprintf(emptyKeysSQL, doomed))
+		return conn.Exec(ctx, cn, join.delete, fmt.Sprintf(deleteAllSQL, doomed))
 	})
 	if err != nil {
 		return err

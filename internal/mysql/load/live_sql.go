@@ -63,6 +63,34 @@ const (
 	addPlanSQL   = `INSERT INTO ` + planTable + ` VALUES (1, ?)`
 )
 
+// Statements that give a table its rows under its own name.
+const (
+	logsRowsSQL = `SELECT @@SESSION.binlog_format = 'ROW'`
+	lengthSQL   = "COALESCE(LENGTH(%s), 0)"
+	extentSQL   = "SELECT /*+ MAX_EXECUTION_TIME(20000) */ COUNT(*), COALESCE(SUM(n), 0) FROM (SELECT %s AS n FROM %s LIMIT %d) r"
+	selectSQL   = " SELECT %s FROM %s"
+	copyRowsSQL = "INSERT INTO %s (%s)"
+	markClause  = "CONSTRAINT %s CHECK (1 = 1)"
+
+	createLikeSQL    = "CREATE TABLE IF NOT EXISTS %s LIKE %s"
+	dropHistogramSQL = "ANALYZE TABLE %s DROP HISTOGRAM ON %s"
+	manualCommitSQL  = "SET autocommit = 0"
+	autocommitSQL    = "SET autocommit = 1"
+	sessionIDSQL     = "SELECT CONNECTION_ID()"
+
+	waitsSQL = `SELECT COUNT(*) > 0 FROM performance_schema.threads
+ WHERE PROCESSLIST_ID = ? AND PROCESSLIST_STATE = 'Waiting for table metadata lock'`
+	hasTableSQL   = `SELECT COUNT(*) > 0 FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	hasTriggerSQL = `SELECT COUNT(*) > 0 FROM information_schema.TRIGGERS WHERE EVENT_OBJECT_SCHEMA = ? AND EVENT_OBJECT_TABLE = ?`
+	hasCheckSQL   = `SELECT COUNT(*) > 0 FROM information_schema.TABLE_CONSTRAINTS
+ WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND CONSTRAINT_NAME = ?`
+
+	// The rows of the plan's table from firstRefillID on say which moves have refilled their table.
+	firstRefillID = 3
+	refilledSQL   = `INSERT INTO ` + planTable + ` VALUES (%d, '')`
+	isRefilledSQL = `SELECT COUNT(*) > 0 FROM ` + planTable + ` WHERE id = ?`
+)
+
 // makePlanSQL creates the table that stores the placement plan.
 var makePlanSQL = []string{
 	`CREATE DATABASE ` + planDatabase,
@@ -75,7 +103,7 @@ const (
 	insertSQL      = "%s INTO %s (%s) VALUES "
 	parameterSQL   = "CAST(? AS BINARY)"
 	packetLimitSQL = "SELECT @@SESSION.max_allowed_packet"
-	emptyKeysSQL   = `DELETE FROM %s`
+	deleteAllSQL   = `DELETE FROM %s`
 	// shortLockWaitSQL sets the shortest possible timeout, because other sessions queue behind one that waits for a table.
 	shortLockWaitSQL  = "SET lock_wait_timeout = 1"
 	normalLockWaitSQL = "SET lock_wait_timeout = 60"

@@ -54,7 +54,7 @@ func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 			continue
 		}
 		name = p.freeName(kindCheck, m.To, truncate(nameAfterRename(name, "_chk_", id, m.To), maxName))
-		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there &&
+		if o, there := p.live.owners[ownedAs(kindCheck, m.To.Database, name)]; there && !m.refills() &&
 			nameAfterRename(o.name, "_chk_", o.table, p.keptAs[o.table]) == o.name {
 			p.Before = append(p.Before, alterStep(o.table, "DROP CHECK "+sqltext.Identifier(o.name), errNoCheck))
 		}
@@ -65,10 +65,13 @@ func (p *planner) planWorkTable(t snapshot.Table, m tableMove) {
 			renames = append(renames, "DROP CHECK "+sqltext.Identifier(meanwhile)+", ADD CONSTRAINT "+sqltext.Identifier(name)+" "+rest)
 		}
 		d.Items[i] = "CONSTRAINT " + sqltext.Identifier(meanwhile) + " " + rest
+		if m.creates() {
+			m.Own.Checks = append(m.Own.Checks, d.Items[i])
+		}
 	}
 	// MySQL renames a check only by copying the table, and computes stored columns again when it does.
 	switch rename := alterStep(m.To, strings.Join(renames, ", "), errNoCheck); {
-	case len(renames) == 0:
+	case len(renames) == 0 || m.Own != nil:
 	case p.copied+p.live.loaded[id] <= maxLockedCopy && !hasStoredColumns(t):
 		p.copied, p.After = p.copied+p.live.loaded[id], append(p.After, rename)
 	default:
