@@ -26,7 +26,7 @@ type fakeChanges struct {
 	readOnlySet time.Time
 }
 
-func (c *fakeChanges) ReadOnlySet(context.Context) (time.Time, error) { return c.readOnlySet, nil }
+func (c *fakeChanges) LastRepairChance(context.Context) (time.Time, error) { return c.readOnlySet, nil }
 
 func (c *fakeChanges) Since(_ context.Context, _, _ topology.GTIDSet, _ Schema, memory MemoryLimit) (ChangeSet, error) {
 	c.asked++

@@ -25,19 +25,20 @@ type imageCheck struct {
 	request TakeRequest
 	fullAt  time.Time
 	left    int64 // of maxComparedBytes
-	// unlocked returns the result of ChangeReader.ReadOnlySet, and asks the server only once.
+	// unlocked returns the result of ChangeReader.LastRepairChance, and asks the server only once.
 	unlocked func() (time.Time, error)
 }
 
 // newImageCheck returns the check for one snapshot. fullAt is the Point of the full snapshot that it builds on.
 func newImageCheck(ctx context.Context, r TakeRequest, fullAt time.Time) *imageCheck {
 	return &imageCheck{request: r, fullAt: fullAt, left: maxComparedBytes,
-		unlocked: sync.OnceValues(func() (time.Time, error) { return r.Changes.ReadOnlySet(ctx) })}
+		unlocked: sync.OnceValues(func() (time.Time, error) { return r.Changes.LastRepairChance(ctx) })}
 }
 
 // whyWhole returns why a table must be read in full although the binary log has its changed rows, or "".
 //
-// Where a comparison costs too much or proves too little, super_read_only decides: nobody repairs a replica without switching it off.
+// Where a comparison costs too much or proves too little, the server decides: nobody repairs a replica without switching
+// super_read_only off, and where that is always off, the Performance Schema shows the write.
 func (c *imageCheck) whyWhole(ctx context.Context, parent *ParentTable, rows map[string]RowChange) string {
 	if len(rows) == 0 {
 		return ""
@@ -49,22 +50,23 @@ func (c *imageCheck) whyWhole(ctx context.Context, parent *ParentTable, rows map
 			return fmt.Sprintf("its stored rows cannot be read: %v", err)
 		case !same:
 			return "its stored rows are not those that the binary log changed"
-		case collidesOnlyByKeyBytes(parent.Table):
+		case parent.Table.CollidesOnlyByKeyBytes():
 			return ""
 		}
 	}
 	switch at, err := c.unlocked(); {
 	case err != nil:
-		return fmt.Sprintf("it is not known when super_read_only was set: %v", err)
+		return fmt.Sprintf("it is not known whether rows were changed without the binary log: %v", err)
 	case at.After(c.fullAt) && at.After(parent.readAt()):
-		return "super_read_only was set since it was read, or the server restarted, so rows may have been changed without the binary log"
+		return "since it was read, super_read_only was set, a client wrote or the server restarted, so rows may have been changed without " +
+			"the binary log"
 	}
 	return ""
 }
 
-// collidesOnlyByKeyBytes reports whether a new row can displace only the stored row with the same key. A second unique key, or a
+// CollidesOnlyByKeyBytes reports whether a new row can displace only the stored row with the same key. A second unique key, or a
 // collation, lets it displace a row of which the binary log has no image.
-func collidesOnlyByKeyBytes(t Table) bool {
+func (t Table) CollidesOnlyByKeyBytes() bool {
 	d, _ := sqltext.ParseDefinition(t.Create)
 	return t.Seekable() && !slices.ContainsFunc(d.Items, func(item string) bool {
 		return sqltext.IsUniqueKey(item) && sqltext.KeyName(item) != sqltext.Identifier(t.KeyName)

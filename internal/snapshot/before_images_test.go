@@ -121,6 +121,6 @@ func TestSecondUniqueKeyOrCollationMayHideCollision(t *testing.T) {
 		table := accountTable
 		table.Key, table.KeyName = []int{c.key}, c.keyName
 		table.Create = "CREATE TABLE `account` (\n  `id` int" + c.sql + "\n) ENGINE=InnoDB"
-		assert.Equal(t, c.only, collidesOnlyByKeyBytes(table), name)
+		assert.Equal(t, c.only, table.CollidesOnlyByKeyBytes(), name)
 	}
 }

@@ -15,8 +15,8 @@ type ChangeReader interface {
 	// Since returns the row changes, by table, of the transactions that are in upto and not in from. schema is the server's schema at upto.
 	// Changes that exceed the memory limit are flushed to memory.Settle. It is no error if the log cannot tell what changed.
 	Since(ctx context.Context, from, upto topology.GTIDSet, schema Schema, memory MemoryLimit) (ChangeSet, error)
-	// ReadOnlySet returns when the server's read_only or super_read_only was last set. A start of the server counts as that.
-	ReadOnlySet(ctx context.Context) (time.Time, error)
+	// LastRepairChance returns when the server last started, had read_only or super_read_only set, or took a client's write as a replica.
+	LastRepairChance(ctx context.Context) (time.Time, error)
 }
 
 // MemoryLimit limits the memory for row changes read from the binary log, and says how to flush them.

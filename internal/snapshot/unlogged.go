@@ -14,7 +14,12 @@ func UnloggedNote(id TableID, done string) Note {
 		"%s. Other such changes to it may be missing", id, done)}
 }
 
-// Unlogged reports whether the note is an UnloggedNote.
+// WrongRowsNote returns the note that such changes have left a table with rows that are not known to be right.
+func WrongRowsNote(id TableID, why string) Note {
+	return Note{Of: unloggedSubject + id.String(), Differs: true, Doubt: true, Text: "ROWS MAY BE WRONG: " + why}
+}
+
+// Unlogged reports whether the note is an UnloggedNote or a WrongRowsNote.
 func (n Note) Unlogged() bool { return strings.HasPrefix(n.Of, unloggedSubject) }
 
 // DriftWarning returns the warning that names the Drifted tables, or "" if there are none.

@@ -57,10 +57,10 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 	case err != nil:
 		return err
 	}
-	if half, err := r.noteHalfApplied(ctx, executed, number, message, gtid); err != nil {
+	if half, err := r.settleFailures(ctx); err != nil {
 		return err
 	} else if half {
-		return r.restartApplier(ctx)
+		return r.continueAfterRepair(ctx)
 	}
 	t, err := r.findTransaction(ctx, executed, func(t transaction) bool { return gtid == "" || t.gtid.String() == gtid })
 	if err != nil || t.gtid.Empty() {
@@ -77,6 +77,8 @@ func (r *replay) resumeApplier(ctx context.Context, executed topology.GTIDSet) e
 		return r.skipTransaction(ctx, stopped, snapshot.Note{})
 	case len(t.tables) > 0 && (number == keyNotFound || number == duplicateEntry):
 		return r.repairRows(ctx, t, stopped, message)
+	case len(t.tables) > 0 && isForeignKeyError(number):
+		return r.passForeignKey(ctx, t, stopped, message)
 	case again && r.standIns && !stopped.IsTransient() && !startsWith(t.statement, "CREATE TABLE"): // it needs the table's columns
 		return r.skipTransaction(ctx, stopped, snapshot.Note{})
 	case len(t.tables) == 0 && !stopped.IsTransient() && (objectKind(t.statement) != "" || startsWith(t.statement, accountPrefixes...)):

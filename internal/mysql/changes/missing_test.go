@@ -83,10 +83,13 @@ func TestReplayNamesATableThatAFailedStatementChangedInPart(t *testing.T) {
 		}
 	}
 	exec(t, b, "DELETE FROM work.first WHERE id = 2", "DELETE FROM work.last WHERE id = 2")
+	exec(t, a, "SET GLOBAL binlog_row_image = MINIMAL") // from whole rows the replay would finish the statement
+	endSessions(a)
+	defer endSessions(a)
 	player, kept := NewPlayer(configOf(b)), &loader{Server: b}
 	player.Loader = kept
 	notes, err := player.Play(t.Context(), replayAfter(t, a, b, objecttest.NewMemory(), "UPDATE work.first SET v = 1",
-		"CREATE TABLE work.between (id INT PRIMARY KEY)", "UPDATE work.last SET v = 1"))
+		"CREATE TABLE work.between (id INT PRIMARY KEY)", "UPDATE work.last SET v = 1", "SET GLOBAL binlog_row_image = FULL"))
 	require.NoError(t, err)
 	require.Len(t, notes, 2)
 	assert.Equal(t, []string{"table work.first", "table work.last"}, []string{notes[0].Of, notes[1].Of})

@@ -83,6 +83,9 @@ type replay struct {
 	own     ownAccounts
 	// unlogged lets one goroutine at a time turn super_read_only off: the source has its own.
 	unlogged sync.Mutex
+	// finished are the transactions that were half applied and are whole now.
+	finished topology.GTIDSet
+	orphaned []string // the queries for orphans that notes have
 	leftOutState
 }
 
@@ -135,7 +138,11 @@ func (r *replay) run(ctx context.Context) (err error) {
 	if r.player.Synced {
 		phases = variables.Replay
 	}
-	before, refused, err := variables.Change(ctx, r.db, variables.During(phases, r.Settings))
+	settings, err := r.withSafeWorkers(ctx, variables.During(phases, r.Settings))
+	if err != nil {
+		return err
+	}
+	before, refused, err := variables.Change(ctx, r.db, settings)
 	for _, text := range refused {
 		r.addNote("during the replay "+text, "")
 	}
@@ -198,7 +205,7 @@ const cleanupTimeout = 2 * time.Minute
 func (r *replay) cleanUp(ctx context.Context, before []variables.Setting) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	err := errors.Join(r.exec(ctx, stopReplicaSQL), variables.PutBack(ctx, r.db, before))
+	err := errors.Join(r.stopApplier(ctx), variables.PutBack(ctx, r.db, before))
 	if err == nil && r.standIns {
 		err = r.dropPlaceholders(ctx)
 	}
@@ -232,7 +239,7 @@ func (r *replay) addDifference(ctx context.Context, n snapshot.Note) error {
 	if slices.Contains(r.notes, n) {
 		return nil
 	}
-	if r.notes = append(r.notes, n); r.player.Loader == nil || !n.Differs {
+	if r.notes = append(r.notes, n); r.player.Loader == nil || !n.Differs && !n.Doubt {
 		return nil
 	}
 	return r.player.Loader.Remember(ctx, n)

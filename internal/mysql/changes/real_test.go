@@ -2,6 +2,7 @@ package changes
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,7 +32,7 @@ func mysqld(t *testing.T, name string) *testenv.Server {
 	if testing.Short() {
 		t.Skip("needs real MySQL servers")
 	}
-	chain, err := realServers.Chain(testenv.Options{Bare: true, Relaxed: true, Config: horrors.Config,
+	chain, err := realServers.Chain(testenv.Options{Bare: true, Relaxed: true, Config: slices.Concat(horrors.Config, testenv.RecordSessions),
 		Servers: []testenv.ServerSpec{{Name: "a", Seat: testenv.Master}, {Name: "b", Seat: testenv.Dump}}}, nil)
 	require.NoError(t, err)
 	s := chain.Server(name)

@@ -2,20 +2,18 @@ package changes
 
 import (
 	"context"
-	"database/sql"
-	"database/sql/driver"
-	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/failoverd/failoverd/internal/mysql/conn"
 	"github.com/failoverd/failoverd/internal/mysql/event"
 	"github.com/failoverd/failoverd/internal/snapshot"
 	"github.com/failoverd/failoverd/internal/snapshot/binlog"
+	"github.com/failoverd/failoverd/internal/snapshot/cascade"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -28,11 +26,6 @@ const (
 	duplicateEntry = 1062
 	// maxRepairBytes limits the row images that are held for one repair, and repairEventBytes is the target size of one of its events.
 	maxRepairBytes, repairEventBytes = 128 << 20, 256 << 10
-
-	beginRepairSQL = `SET SESSION rbr_exec_mode = 'IDEMPOTENT'`
-	// ownGTIDSQL follows a format description, after which a session expects a GTID event.
-	ownGTIDSQL = `SET SESSION gtid_next = 'AUTOMATIC'`
-	binlogSQL  = `BINLOG '%s'`
 )
 
 // repairAttempt is a repair that was made. The same error again means that it did not help.
@@ -45,9 +38,7 @@ type repairAttempt struct {
 // repairRows makes the rows that the applier stopped at agree with the binary log, and restarts the applier. It returns stopped if it
 // cannot, or may not. message is the applier's, which alone names the table.
 func (r *replay) repairRows(ctx context.Context, t transaction, stopped *StoppedError, message string) error {
-	at := slices.IndexFunc(t.tables, func(id snapshot.TableID) bool {
-		return strings.Contains(message, " on table "+id.Database+"."+id.Name+";")
-	})
+	at := slices.IndexFunc(t.tables, func(id snapshot.TableID) bool { return failedAt(id, message) })
 	if at < 0 {
 		return stopped
 	}
@@ -58,6 +49,9 @@ func (r *replay) repairRows(ctx context.Context, t transaction, stopped *Stopped
 	}
 	r.repairs = append(slices.DeleteFunc(r.repairs, func(a repairAttempt) bool { return a.gtid != attempt.gtid }), attempt)
 	images, err := r.readImages(ctx, t.gtid, id)
+	if err == nil && images.empty() {
+		err = fmt.Errorf("the transaction has no images of the rows of %s", id)
+	}
 	if err != nil {
 		return errors.Join(stopped, err)
 	}
@@ -65,12 +59,31 @@ func (r *replay) repairRows(ctx context.Context, t transaction, stopped *Stopped
 		stopped.Repairable = true
 		return stopped
 	}
-	if err := r.withoutBinlog(ctx, func(cn *sql.Conn) error { return images.apply(ctx, cn, stopped.Number == duplicateEntry) }); err != nil {
-		return errors.Join(stopped, fmt.Errorf("repair the rows of %s: %w", id, err))
-	}
 	if err := r.noteRepair(ctx, id); err != nil {
 		return err
 	}
+	err = r.writeImages(ctx, images.format, topology.GTIDSet{}, func(w *imageWriter) error {
+		if stopped.Number == duplicateEntry { // an idempotent write replaces what collides with it in any unique key
+			w.write(images, images.written)
+			w.delete(images, images.written)
+		}
+		w.delete(images, images.found) // or a table without a key would have them twice
+		w.write(images, images.found)
+		return w.err
+	})
+	if err != nil {
+		return errors.Join(stopped, fmt.Errorf("repair the rows of %s: %w", id, err))
+	}
+	return r.continueAfterRepair(ctx)
+}
+
+// failedAt reports whether the applier's message is about a row of table id.
+func failedAt(id snapshot.TableID, message string) bool {
+	return strings.Contains(message, " on table "+id.Database+"."+id.Name+";")
+}
+
+// continueAfterRepair starts the applier again.
+func (r *replay) continueAfterRepair(ctx context.Context) error {
 	r.tried = topology.GTIDSet{}
 	if r.pausing { // the applier has forgotten its UNTIL
 		return r.restartApplier(ctx)
@@ -78,25 +91,30 @@ func (r *replay) repairRows(ctx context.Context, t transaction, stopped *Stopped
 	return r.exec(ctx, startApplierSQL)
 }
 
-// noteRepair names a table whose rows the replay has repaired, once. Without a unique key that is a difference: a row that was changed
-// looks like a missing one, and stays beside the row that is put back.
+// noteRepair names a table whose rows the replay repairs.
 func (r *replay) noteRepair(ctx context.Context, id snapshot.TableID) error {
 	note := snapshot.UnloggedNote(id, "The replay put back the rows that the log changes, and deleted those in the way of its new rows")
-	if slices.ContainsFunc(r.notes, func(n snapshot.Note) bool { return n.Of == note.Of }) {
-		return nil
-	}
-	indexes, err := r.readIndexes(ctx)
-	if err != nil {
+	note.Doubt = true
+	if err := r.addDifference(ctx, note); err != nil {
 		return err
 	}
-	if note.Doubt = true; !slices.ContainsFunc(indexes[id], func(i index) bool { return !i.plain }) {
-		note.Differs, note.Text = true, note.Text+". The table has no unique key, so it may hold an extra row"
+	return r.noteKeyless(ctx, id)
+}
+
+// noteKeyless names a table that the replay writes to as a difference, if it has no key. A row that was changed then looks like a missing
+// one, and equal rows cannot be told apart.
+func (r *replay) noteKeyless(ctx context.Context, id snapshot.TableID) error {
+	var keyed bool
+	if err := r.db.QueryRowContext(ctx, hasKeySQL, id.Database, id.Name).Scan(&keyed); err != nil || keyed {
+		return err
 	}
-	return r.addDifference(ctx, note)
+	return r.addDifference(ctx, snapshot.WrongRowsNote(id,
+		fmt.Sprintf("table %s has no unique key, so the replay's repair may have left it a row too many or too few", id)))
 }
 
 // tableImages are the row images of one table in one transaction.
 type tableImages struct {
+	id               snapshot.TableID
 	format, tableMap []byte // raw events
 	columns          uint64
 	// found are the rows that were there before the transaction, and written are all after images.
@@ -104,11 +122,29 @@ type tableImages struct {
 	own            map[string]int // the after images that no later row event has changed
 	bytes          int
 	partial        bool // the current event has parts of JSON documents
+	// causes are the deletes and updates whose cascades the log lacks.
+	causes []cascade.Cause
+	// statements is true if the transaction has more than rows, or does not end in a commit, as with XA.
+	statements bool
+}
+
+func (m *tableImages) empty() bool { return len(m.found)+len(m.written) == 0 }
+
+// left returns the rows that the transaction left in the place of those that it found.
+func (m *tableImages) left() (images [][]byte) {
+	own := maps.Clone(m.own)
+	for _, image := range m.written {
+		if own[string(image)] > 0 {
+			own[string(image)]--
+			images = append(images, image)
+		}
+	}
+	return images
 }
 
 // readImages reads the row images of a table in the transaction gtid. It fails unless they are whole rows.
 func (r *replay) readImages(ctx context.Context, gtid topology.GTIDSet, id snapshot.TableID) (*tableImages, error) {
-	images := &tableImages{own: map[string]int{}}
+	images := &tableImages{id: id, own: map[string]int{}}
 	parser := replication.NewBinlogParser()
 	parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
 		at, err := e.DecodeHeader(data)
@@ -127,6 +163,9 @@ func (r *replay) readImages(ctx context.Context, gtid topology.GTIDSet, id snaps
 			images.format = raw
 			_, err := parser.Parse(raw)
 			return err
+		case replication.QUERY_EVENT:
+			q, _ := event.ParseQuery(raw)
+			images.statements = images.statements || !startsWith(q, "BEGIN", "COMMIT", "SAVEPOINT")
 		case replication.TABLE_MAP_EVENT:
 			raw = slices.Clone(raw)
 			parsed, err := parser.Parse(raw)
@@ -146,9 +185,6 @@ func (r *replay) readImages(ctx context.Context, gtid topology.GTIDSet, id snaps
 		return nil
 	}
 	err := r.History.Upto(gtid).Play(ctx, topology.GTIDSet{}, func(e binlog.Event) error { return take(event.WithoutChecksum(e.Raw)) })
-	if err == nil && len(images.found)+len(images.written) == 0 {
-		err = errors.New("the transaction has no images of them")
-	}
 	if err != nil {
 		return nil, fmt.Errorf("the rows of %s cannot be taken from the binary log: %w", id, err)
 	}
@@ -165,6 +201,11 @@ func (m *tableImages) add(e *replication.RowsEvent, rest []byte) error {
 		if m.partial || !isBitSet(e.ColumnBitmap1, i) || e.ColumnBitmap2 != nil && !isBitSet(e.ColumnBitmap2, i) {
 			return errors.New("it has only parts of them, by binlog_row_image or binlog_row_value_options")
 		}
+	}
+	cause := cascade.Cause{Change: cascade.Change{Table: m.id, Deletes: e.Type() == replication.EnumRowsEventTypeDelete}}
+	if e.Type() != replication.EnumRowsEventTypeInsert && e.Flags&(noForeignKeyChecks|cascadesAreLogged) == 0 &&
+		!slices.Contains(m.causes, cause) {
+		m.causes = append(m.causes, cause)
 	}
 	splitter := newImageSplitter(e.Table)
 	for before := e.Type() != replication.EnumRowsEventTypeInsert; len(rest) > 0; before = before != (e.ColumnBitmap2 != nil) {
@@ -184,36 +225,4 @@ func (m *tableImages) add(e *replication.RowsEvent, rest []byte) error {
 		}
 	}
 	return nil
-}
-
-// apply gives the table the rows that the transaction found. With makeRoom it first deletes those that collide with the transaction's.
-func (m *tableImages) apply(ctx context.Context, cn *sql.Conn, makeRoom bool) (err error) {
-	exec := func(statement string) {
-		if err == nil {
-			_, err = cn.ExecContext(ctx, statement)
-		}
-	}
-	send := func(raw []byte) { exec(fmt.Sprintf(binlogSQL, base64.StdEncoding.EncodeToString(raw))) }
-	change := func(kind replication.EventType, images [][]byte) {
-		for len(images) > 0 {
-			var rows []byte
-			for ; len(images) > 0 && len(rows) < repairEventBytes; images = images[1:] {
-				rows = append(rows, images[0]...)
-			}
-			send(slices.Concat(m.tableMap, event.NewRowsEvent(kind, m.tableMap, m.columns, rows)))
-		}
-	}
-	exec(beginRepairSQL)
-	send(m.format)
-	exec(ownGTIDSQL)
-	exec("BEGIN")
-	if makeRoom { // an idempotent write replaces what collides with it in any unique key
-		change(replication.WRITE_ROWS_EVENTv2, m.written)
-		change(replication.DELETE_ROWS_EVENTv2, m.written)
-	}
-	change(replication.DELETE_ROWS_EVENTv2, m.found) // or a table without a key would have them twice
-	change(replication.WRITE_ROWS_EVENTv2, m.found)
-	exec("COMMIT")
-	_ = cn.Raw(func(any) error { return driver.ErrBadConn }) // ends the session, which is like no other now, and what it has not committed
-	return conn.WithoutValues(err)
 }

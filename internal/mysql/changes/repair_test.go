@@ -60,8 +60,9 @@ FROM (VALUES ROW(2), ROW(3), ROW(4)) n (id)`, repairEventBytes), "INSERT INTO wo
 			}
 			for _, n := range notes {
 				assert.True(t, n.Doubt, n.Text)
-				assert.Equal(t, n.Of == "rows of table work.keyless", n.Differs, n.Text)
+				assert.True(t, !n.Differs || n.Of == "rows of table work.keyless", n.Text)
 			}
+			assert.Len(t, differencesIn(notes), 1)
 			assert.Equal(t, []string{"1"}, column(t, b, "SELECT @@super_read_only"))
 		})
 	}
@@ -87,7 +88,28 @@ func TestReaderKnowsWhenSuperReadOnlyWasSet(t *testing.T) {
 	s := mysqld(t, "a")
 	before := time.Now()
 	exec(t, s, "SET GLOBAL super_read_only = OFF")
-	at, err := NewReader(configOf(s)).ReadOnlySet(t.Context())
+	at, err := NewReader(configOf(s)).LastRepairChance(t.Context())
 	require.NoError(t, err)
+	assert.WithinRange(t, at, before, time.Now())
+}
+
+func TestReaderSeesARepairThatNeededNoUnlocking(t *testing.T) {
+	s := mysqld(t, "a")
+	exec(t, s, "CREATE TABLE work.t (id INT PRIMARY KEY)", "INSERT INTO work.t VALUES (1)",
+		"TRUNCATE performance_schema.events_statements_summary_by_digest", "SET GLOBAL read_only = ON")
+	cn, err := s.DB().Conn(t.Context())
+	require.NoError(t, err)
+	defer cn.Close()
+	run := func(statement string) (before, at time.Time) {
+		before = time.Now()
+		_, err := cn.ExecContext(t.Context(), statement)
+		require.NoError(t, err)
+		at, err = NewReader(configOf(s)).LastRepairChance(t.Context())
+		require.NoError(t, err)
+		return before, at
+	}
+	run("SET sql_log_bin = 0")
+	defer run("SET sql_log_bin = 1")
+	before, at := run("DELETE FROM work.t")
 	assert.WithinRange(t, at, before, time.Now())
 }

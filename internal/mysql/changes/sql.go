@@ -51,18 +51,24 @@ LEFT JOIN (SELECT APPLYING_TRANSACTION AS gtid, PROCESSLIST_STATE AS state
  FROM performance_schema.replication_applier_status_by_worker LEFT JOIN performance_schema.threads USING (THREAD_ID)
  WHERE APPLYING_TRANSACTION <> '' ORDER BY APPLYING_TRANSACTION_START_APPLY_TIMESTAMP LIMIT 1) w ON TRUE
 WHERE CHANNEL_NAME = ''`
-	// applierErrorSQL reads why the applier stopped. The coordinator only says that a worker failed, and with error 3030 a
+	// applierErrorsSQL reads why the applier stopped. The coordinator only says that a worker failed, and with error 3030 a
 	// worker only says that another did.
-	applierErrorSQL = `SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, gtid FROM (
+	applierErrorsSQL = `SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, gtid FROM (
  SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, APPLYING_TRANSACTION AS gtid, APPLYING_TRANSACTION_START_APPLY_TIMESTAMP AS began
  FROM performance_schema.replication_applier_status_by_worker
  UNION ALL SELECT LAST_ERROR_NUMBER, LAST_ERROR_MESSAGE, '', NULL FROM performance_schema.replication_applier_status_by_coordinator) e
-WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began LIMIT 1`
+WHERE LAST_ERROR_NUMBER <> 0 ORDER BY LAST_ERROR_NUMBER = 3030, gtid = '', began`
+	applierErrorSQL = applierErrorsSQL + ` LIMIT 1`
 
 	brokenStandInsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.VIEWS
 WHERE LOCATE('` + snapshot.BrokenViewTable + `', VIEW_DEFINITION)`
 	firesAfterOthersSQL = `SELECT ACTION_ORDER > 1 FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA = ? AND TRIGGER_NAME = ?`
 	tableThereSQL       = `SELECT COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ?`
+	// withoutTransactionsSQL lists the users' tables whose changes cannot be rolled back.
+	withoutTransactionsSQL = `SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES
+WHERE ENGINE NOT IN ('InnoDB', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA <> 'mysql'`
+	// hasKeySQL also counts a unique key of NOT NULL columns.
+	hasKeySQL = `SELECT COUNT(*) > 0 FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ? AND TABLE_NAME = ? AND COLUMN_KEY = 'PRI'`
 	// An empty table stands in for one that was left out, for the length of a statement. It is known by its column.
 	makeStandInSQL = `CREATE TABLE %s (failoverd_left_out INT PRIMARY KEY)`
 	standInsSQL    = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME = 'failoverd_left_out_view' FROM information_schema.COLUMNS

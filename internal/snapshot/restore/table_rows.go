@@ -20,6 +20,8 @@ type storedRows struct {
 	// totals are the table's row count and hash. verify corrects them if the snapshot took a before image for a row that was stored otherwise.
 	totals              snapshot.TableSummary
 	verified, corrected bool
+	// displaced is how many stored rows the server lacks, because a delta's row has their unique key.
+	displaced int64
 }
 
 // rowsOf returns a reader of table t's rows in the snapshot, which verifies them against the manifest.
@@ -80,14 +82,18 @@ func (w *tableWork) checkCount(rows int64) error {
 		return nil
 	case w.resumed:
 		return fmt.Errorf("%w: it has %d rows, should have %d", ErrResumed, rows, want)
-	case rows < want: // a stored row was deleted without the binary log, and a later one has its unique key
+	case rows < want && !w.table.CollidesOnlyByKeyBytes():
+		w.rows.displaced = want - rows
+		return nil
+	case rows < want:
 		return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d: %w", rows, want, snapshot.ErrDamaged)
 	default:
 		return fmt.Errorf("it has %d rows after the restore, and the snapshot recorded %d", rows, want)
 	}
 }
 
-// correctTotals puts the totals of the stored rows into summaries and the report, where the manifest's are wrong.
+// correctTotals puts the totals of the stored rows into summaries and the report, where the manifest's are wrong. It names the tables
+// that have lost rows to a unique key.
 func (r *loader) correctTotals(ctx context.Context, summaries map[snapshot.TableID]snapshot.TableSummary) error {
 	for _, w := range r.tables {
 		if !w.hasDeltas {
@@ -95,6 +101,12 @@ func (r *loader) correctTotals(ctx context.Context, summaries map[snapshot.Table
 		}
 		if err := w.rows.verify(ctx); err != nil { // an earlier attempt may have finished the table
 			return fmt.Errorf("table %s: %w", w.table.ID(), err)
+		}
+		if n := w.rows.displaced; n > 0 {
+			r.report.Rows -= n
+			r.report.addNotes([]snapshot.Note{snapshot.WrongRowsNote(w.table.ID(), fmt.Sprintf("table %s lacks %d of its stored rows, whose "+
+				"unique keys later rows have taken. The source deleted or changed them without the binary log, as with sql_log_bin = 0. "+
+				"If it deleted them, the table is right", w.table.ID(), n))})
 		}
 		if w.rows.corrected {
 			summaries[w.table.ID()] = w.rows.totals

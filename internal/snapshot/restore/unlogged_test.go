@@ -53,3 +53,21 @@ func TestStoredRowsAreDeliveredAfterUnloggedRepair(t *testing.T) {
 	assert.Empty(t, report.Failed)
 	assert.Contains(t, fmt.Sprint(report.Notes), named)
 }
+
+func TestRowThatALaterOneDisplacedIsNamedAndStopsNothing(t *testing.T) {
+	unique := itemTable
+	unique.Create = "CREATE TABLE `items` (\n  `id` int,\n  UNIQUE KEY `u` (`note`(9))\n) ENGINE=InnoDB"
+	work := func(table snapshot.Table) *tableWork {
+		w := &tableWork{rows: &storedRows{verified: true, totals: snapshot.TableSummary{Rows: 3}}}
+		w.table, w.hasDeltas = table, true
+		return w
+	}
+	assert.ErrorIs(t, work(itemTable).checkCount(2), snapshot.ErrDamaged, "nothing can displace a row there")
+	assert.Error(t, work(unique).checkCount(4))
+
+	r := &loader{tables: []*tableWork{work(unique)}}
+	require.NoError(t, r.tables[0].checkCount(2))
+	require.NoError(t, r.correctTotals(t.Context(), nil))
+	assert.True(t, r.report.Differs())
+	assert.Contains(t, r.report.Doubt(), "table shop.items lacks 1 of its stored rows")
+}
