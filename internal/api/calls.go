@@ -169,6 +169,11 @@ func (c *Client) Pause(ctx context.Context, product string, ask PauseRequest) er
 	return c.post(ctx, productPath(product, "pause"), ask)
 }
 
+// Acknowledge silences present problems of a product.
+func (c *Client) Acknowledge(ctx context.Context, product string, ask AckRequest) (AckReply, error) {
+	return call[AckReply](ctx, c, productPath(product, "ack"), ask, true)
+}
+
 // Resume ends a product's pause, so that automatic failovers and repairs run again.
 func (c *Client) Resume(ctx context.Context, product string) error {
 	return c.post(ctx, productPath(product, "resume"), struct{}{})

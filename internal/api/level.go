@@ -9,9 +9,31 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// Level returns the product's overall health level. The CLI, the web UI, checks, metrics and notifications all derive theirs from it.
-func (p Product) Level() summary.Level {
-	answers, ready, v := p.SummaryOrFallback(), p.FailoverReadiness().Worst(), p.Verdict
+// Level returns the level of the product's worst problem.
+func (p Product) Level() summary.Level { return p.Problems().Level() }
+
+// Problems returns the present problems of the product and of the installation. A watcher of an earlier release sends no list. Its verdict
+// is then the one problem, with the level that its release gave it.
+func (p Product) Problems() summary.Problems {
+	if p.Summary != nil && p.Summary.Problems != nil {
+		return p.Summary.Problems
+	}
+	answers := p.SummaryOrFallback()
+	level := p.earlierLevel(answers)
+	if level == summary.Healthy {
+		return nil
+	}
+	one := summary.Problem{Kind: summary.StateUnknown, Level: level, Remedy: answers.Do,
+		Text: "The watcher is of an earlier release, and lists no problems."}
+	if p.Verdict.Action != topology.None && p.Verdict.Why != "" {
+		one.Kind, one.Subject, one.Text = summary.ProblemKind(p.Verdict.Rule), p.Verdict.Server, p.Verdict.Why
+	}
+	return summary.Problems{one}
+}
+
+// earlierLevel returns the level of a product whose watcher lists no problems.
+func (p Product) earlierLevel(answers Summary) summary.Level {
+	ready, v := p.FailoverReadiness().Worst(), p.Verdict
 	switch {
 	case !p.hasVerdict():
 		return summary.Unknown

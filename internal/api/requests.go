@@ -5,6 +5,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
@@ -87,6 +88,20 @@ type RebuildRequest struct {
 type ModeRequest struct {
 	Mode  topology.Mode `json:"mode"`
 	Epoch uint64        `json:"epoch,omitempty"` // if not 0, the request is refused unless the promotion count is still this
+}
+
+// AckRequest asks to silence the present problems of a product.
+type AckRequest struct {
+	// Kind limits it to one kind of problem.
+	Kind   summary.ProblemKind `json:"kind,omitempty"`
+	Reason string              `json:"reason"`
+	// For is how long they stay silent unless they get worse, such as "4h". The default is a day.
+	For string `json:"for,omitempty"`
+}
+
+// AckReply has the problems that were acknowledged.
+type AckReply struct {
+	Problems summary.Problems `json:"problems"`
 }
 
 // PauseRequest asks to suspend automatic failovers and repairs of a product. Repairs that keep commits from waiting go on.

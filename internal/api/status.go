@@ -5,6 +5,7 @@ import (
 
 	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/pki"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
@@ -26,7 +27,9 @@ type Status struct {
 	More  bool  `json:"more,omitempty"`
 	Brake Brake `json:"brake"` // the global stop on automatic failovers
 	Head  Head  `json:"head"`  // the state of the web servers' published config
-	// Expiring lists the certificates seen by this watcher that expire within a month.
+	// Problems has those of the installation. Each product's summary has them too. It is nil from a watcher of an earlier release.
+	Problems summary.Problems `json:"problems,omitzero"`
+	// Expiring lists the certificates seen by this watcher that are due for renewal.
 	Expiring []Certificate `json:"expiring,omitempty"`
 	// Refusing lists the web servers that reject the newest config from this watcher.
 	Refusing []Refusing `json:"refusing,omitempty"`
@@ -173,6 +176,13 @@ type Certificate struct {
 	Role    string    `json:"role"` // empty for the CA
 	Name    string    `json:"name"`
 	Expires time.Time `json:"expires"`
+	// Begins is zero from a watcher of an earlier release.
+	Begins time.Time `json:"begins,omitzero"`
+}
+
+// ForSummary returns the certificate as the list of problems judges it.
+func (c Certificate) ForSummary() summary.Certificate {
+	return summary.Certificate{Role: c.Role, Name: c.Name, OfPerson: pki.IsPersonRole(c.Role), Begins: c.Begins, Expires: c.Expires}
 }
 
 // Brake is the state of the global brake, which stops automatic failovers when many products fail at once.

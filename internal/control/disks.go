@@ -52,6 +52,13 @@ func (g *Guards) reportedDisks(addr string, now time.Time) api.Disks {
 
 // lowDiskWarning returns the status warning for a server that is short of space on the disks in low.
 func lowDiskWarning(server string, low api.Disks) topology.Warning {
+	return topology.Warning{Check: api.CheckDiskSpace, Server: server,
+		Text: fmt.Sprintf("%s is low on disk space: %s. MySQL stops writing when a disk is full", server, describeFree(low))}
+}
+
+// describeFree says how much is free on the disks, and what they hold.
+func describeFree(low api.Disks) string {
+	low = slices.Clone(low)
 	words := map[api.FileKind]string{api.DataFiles: "data", api.BinaryLog: "binary log", api.RelayLog: "relay log"}
 	var parts []string
 	for len(low) > 0 { // kinds of files on one file system are named together
@@ -66,6 +73,5 @@ func lowDiskWarning(server string, low api.Disks) topology.Warning {
 		parts = append(parts, fmt.Sprintf("%s of %s free (%s)", console.Size(first.FreeBytes), console.Size(first.SizeBytes),
 			strings.Join(kinds, ", ")))
 	}
-	return topology.Warning{Check: api.CheckDiskSpace, Server: server,
-		Text: fmt.Sprintf("%s is low on disk space: %s. MySQL stops writing when a disk is full", server, strings.Join(parts, "; "))}
+	return strings.Join(parts, "; ")
 }

@@ -38,14 +38,8 @@ func (s *Service) installationFindings(chain topology.Chain) (found []api.Findin
 			Fix: "free some space"})
 	}
 	const lost = "the data may not survive the loss of all servers, or a wrong statement"
-	switch backups := s.newSummarizer(s.watcher.State(), watchers,
-		now).backupHealth(s.DumpServices.BackupStatus(product, now)); backups.State {
-	case summary.BackupsNoService:
+	if s.DumpServices.BackupStatus(product, now) == nil && s.WebServers.setLeading(true, now) > dumpSilenceTimeout {
 		warn("backups", "no dump service reports, so no backups are taken", lost, "set one up beside a replica: failoverd backup run --help")
-	case summary.BackupsNoSnapshot:
-		warn("backups", "there is no backup yet", lost, "failoverd backup now "+product)
-	case summary.BackupsFailing:
-		warn("backups", "the backups fail or are behind", lost, "find the cause beside "+backups.Server+": journalctl -u failoverd-dump")
 	}
 	return found
 }

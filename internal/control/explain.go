@@ -52,16 +52,8 @@ func (s *Service) Explain(ctx context.Context, name string) (api.Explanation, er
 
 // statusFromProbes builds a product's status from its probe results (live), their evaluation and the plan in progress (open, or nil).
 func (s *Service) statusFromProbes(live Live, assessment *topology.Assessment, open *promote.Progress) api.Product {
-	now, p := s.clock.Now(), productStatus(live, assessment, open)
-	watchers := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Watchers: s.cluster.Watchers()}
-	if watchers.Leads {
-		s.Guards.addDiskSpace(&p, now)
-		p.Backups = s.DumpServices.BackupStatus(p.Name, now)
-	}
-	summaries := s.newSummarizer(s.watcher.State(), watchers, now)
-	summaries.setReadiness(&p, assessment)
-	p.Summary = summaries.summarize(p, assessment)
-	return p
+	state, now := s.watcher.State(), s.clock.Now()
+	return s.examineProduct(s.newSummarizer(state, s.installationStatus(Caller{}, state, now), now), live, assessment, open, now)
 }
 
 // needsManualFailover reports whether the master is lost and the failover is blocked, not allowed or waiting for a server.

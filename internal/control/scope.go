@@ -50,7 +50,7 @@ func (s *Service) StatusFor(ctx context.Context, by Caller, wanted api.Filter) a
 	if wanted.Products = by.visibleProducts(wanted.Products); len(wanted.Products) == 0 {
 		wanted.Products = by.Identity.Products
 	}
-	status := s.Status(ctx, wanted)
+	status := s.status(ctx, by, wanted)
 	status.Total, status.Brake = len(by.visibleProducts(s.watcher.State().Names())), s.BrakeFor(by)
 	status.Refusing = nil // they are known by name only, and FollowersFor has those of these products
 	return status

@@ -4,8 +4,10 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/host/memo"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/pki"
@@ -33,7 +35,10 @@ type Service struct {
 	members         Members
 	authorities     []string // the key IDs of the trusted CAs
 
-	trends       trendStore
+	trends    trendStore
+	firstSeen firstSeen
+	// certificates lists those in use. It is nil until the API is served.
+	certificates atomic.Pointer[func(now time.Time) []api.Certificate]
 	activity     *memo.Cache[topology.Activity]
 	readActivity ActivityFunc
 	readClients  ClientsFunc

@@ -33,7 +33,11 @@ type Cluster interface {
 
 // Status returns the state of the cluster and of the products that match the filter.
 func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
-	state, now := s.watcher.State(), s.clock.Now()
+	return s.status(ctx, Caller{}, wanted)
+}
+
+// installationStatus returns the status without its products.
+func (s *Service) installationStatus(by Caller, state *journal.State, now time.Time) api.Status {
 	out := api.Status{Watcher: s.cluster.ID(), Leads: s.cluster.IsLeader(), Term: s.cluster.Term(), Entries: s.cluster.Entries(),
 		Watchers: s.cluster.Watchers(), Products: []api.Product{},
 		Brake: brakeStatus(state, now), Refusing: s.WebServers.Refusing(now)}
@@ -48,7 +52,13 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 			out.Head.Stores = stores
 		}
 	}
-	names := state.Names()
+	s.addSharedProblems(by, &out, state, now)
+	return out
+}
+
+func (s *Service) status(ctx context.Context, by Caller, wanted api.Filter) api.Status {
+	state, now := s.watcher.State(), s.clock.Now()
+	out, names := s.installationStatus(by, state, now), state.Names()
 	out.Total = len(names)
 	summaries := s.newSummarizer(state, out, now)
 	for _, name := range names {
@@ -60,18 +70,13 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 			live = Live{Case: topology.Case{Chain: state.Products[name].Chain, Watchers: len(out.Watchers), Now: now},
 				Verdict: topology.Verdict{Rule: "unknown", Action: topology.None, Why: err.Error()}}
 		}
-		assessment := live.Case.Digest()
-		p := productStatus(live, assessment, state.Products[name].Open)
+		p := s.examineProduct(summaries, live, live.Case.Digest(), state.Products[name].Open, now)
 		p.Scheduled, p.Verification = state.Products[name].Scheduled, verifySummary(state.Products[name].Verification)
 		p.Rolling = s.unfinishedRolling(state.Products[name], live)
 		s.trends.addLags(name, live.Case.Chain, p.Servers, now)
-		if out.Leads { // a watcher that led before has old reports
-			s.Guards.addDiskSpace(&p, now)
-			p.Backups = s.DumpServices.BackupStatus(name, now)
+		if out.Leads {
 			p.Restore = s.DumpServices.RestoreStatus(live, now)
 		}
-		summaries.setReadiness(&p, assessment)
-		p.Summary = summaries.summarize(p, assessment)
 		if !wanted.MatchesState(p) {
 			continue
 		}
@@ -82,6 +87,28 @@ func (s *Service) Status(ctx context.Context, wanted api.Filter) api.Status {
 		out.Products = append(out.Products, p)
 	}
 	return out
+}
+
+// examineProduct returns the status of one product with its readiness, its summary and its problems. open is its open plan, or nil.
+func (s *Service) examineProduct(summaries summarizer, live Live, assessment *topology.Assessment, open *promote.Progress,
+	now time.Time) api.Product {
+	p := productStatus(live, assessment, open)
+	var alerts []topology.Verdict
+	if p.Verdict.Action != topology.None {
+		alerts = assessment.Alerts()
+		p.Also = otherAlerts(alerts, p.Verdict)
+	}
+	stalled := func(v topology.Verdict) bool { return v.Rule == topology.RuleWritesStalled }
+	p.WritesStalled = stalled(p.Verdict) || slices.ContainsFunc(p.Also, stalled)
+	if summaries.leads { // a watcher that led before has old reports
+		s.Guards.addDiskSpace(&p, now)
+		p.Backups = s.DumpServices.BackupStatus(p.Name, now)
+	}
+	summaries.setReadiness(&p, assessment)
+	if p.Summary = summaries.summarize(p, assessment, alerts); p.Summary != nil {
+		*p.Summary = p.Summary.Dated(s.firstSeen.date(p.Name, p.Summary.Problems, now))
+	}
+	return p
 }
 
 // productStatus builds the status of one product from what the watchers see now (live) and its open plan, which is nil if there is none.
@@ -101,11 +128,6 @@ func productStatus(live Live, assessment *topology.Assessment, open *promote.Pro
 	if live.Verdict.Row().Name != "" { // the leader's verdict is that of its last tick, and a step of a plan may take long
 		p.Verdict = assessment.Headline(live.Verdict, live.Waiting)
 	}
-	if p.Verdict.Action != topology.None {
-		p.Also = otherAlerts(assessment, p.Verdict)
-	}
-	stalled := func(v topology.Verdict) bool { return v.Rule == topology.RuleWritesStalled }
-	p.WritesStalled = stalled(p.Verdict) || slices.ContainsFunc(p.Also, stalled)
 	p.Protected, p.ProtectedWhy = assessment.Protection()
 	p.Warnings = assessment.Warnings()
 	p.Versions, p.Promise = summary.Versions(assessment), assessment.Promise()
@@ -155,13 +177,13 @@ func isExcluded(a *topology.Assessment, name string) bool {
 	})
 }
 
-// otherAlerts returns the alerts to list besides the problem that the status shows first (shown). It omits alerts from the same rule as
-// shown, and most alerts about the same server.
-func otherAlerts(a *topology.Assessment, shown topology.Verdict) []topology.Verdict {
-	return slices.DeleteFunc(a.Alerts(), func(v topology.Verdict) bool {
+// otherAlerts returns the alerts to list besides the problem that the status shows first (shown). It omits most alerts about the same
+// server.
+func otherAlerts(all []topology.Verdict, shown topology.Verdict) []topology.Verdict {
+	return slices.DeleteFunc(slices.Clone(all), func(v topology.Verdict) bool {
 		row := v.Row()
 		ownNews := v.Rule == topology.RuleWritesStalled || row.Severity == topology.Critical && !row.AboutMaster
-		return v.Rule == shown.Rule || v.Server != "" && v.Server == shown.Server && !ownNews
+		return v.Rule == shown.Rule && v.Server == shown.Server || v.Server != "" && v.Server == shown.Server && !ownNews
 	})
 }
 

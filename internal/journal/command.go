@@ -52,6 +52,7 @@ type Command struct {
 	Encryption    *SetEncryption     `json:"encryption,omitempty"`
 	Host          *HostRecord        `json:"host,omitempty"`
 	Passwords     *PasswordChange    `json:"passwords,omitempty"`
+	Acknowledge   *Acknowledge       `json:"acknowledge,omitempty"`
 }
 
 // SetInventory is the command that adds or updates the products in Chains, and deletes those in Remove.
@@ -213,7 +214,7 @@ func (c Command) ProductName() string {
 // command.
 func (c Command) IsBookkeeping() bool {
 	return c.HighWater != nil || c.Publish != nil || c.UUIDs != nil || c.Events != nil || c.Skipped != nil || c.BackupEvent != nil ||
-		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil ||
+		c.Revoke != nil || c.Refusal != nil || c.Host != nil || c.Passwords != nil || c.Acknowledge != nil ||
 		c.Stale != nil || c.SessionChange != nil || c.Hooked != nil || c.News != nil || c.Moved != nil || c.Schedule != nil ||
 		c.Roll != nil || c.TokenChange != nil || c.Found != nil || c.Verified != nil || c.Encryption != nil
 }
@@ -272,6 +273,8 @@ func (s *State) dispatch(index uint64, c Command) error {
 		return s.applyHost(index, c)
 	case c.Passwords != nil:
 		return s.applyPasswords(index, c)
+	case c.Acknowledge != nil:
+		return s.applyAcknowledge(index, c)
 	case c.Hooked != nil:
 		return s.applyToProduct(index, c, s.applyHooksDone)
 	case c.News != nil:
@@ -319,7 +322,7 @@ func (s *State) applyMode(p *Product, index uint64, c Command) error {
 		return nil
 	}
 	p.Chain.Mode = c.Mode.Mode
-	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: "mode " + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
+	s.appendHistory(Entry{ID: index, At: c.At, Product: c.Mode.Product, What: modeSet + string(c.Mode.Mode), Actor: c.Actor, Via: c.Via,
 		Epoch: p.Chain.Epoch})
 	return nil
 }
@@ -329,7 +332,7 @@ func (s *State) applyPause(p *Product, index uint64, c Command) error {
 	p.Chain.Pause = c.Pause.Pause
 	entry := Entry{ID: index, At: c.At, Product: c.Pause.Product, What: "resume", Actor: c.Actor, Via: c.Via, Epoch: p.Chain.Epoch}
 	if c.Pause.Pause != nil {
-		entry.What, entry.Why, entry.Until = "pause", c.Pause.Pause.Reason, c.Pause.Pause.Until
+		entry.What, entry.Why, entry.Until = paused, c.Pause.Pause.Reason, c.Pause.Pause.Until
 	}
 	s.appendHistory(entry)
 	return nil

@@ -27,6 +27,18 @@ func (s *State) HistoryByProduct() map[string][]*Entry {
 // AddsProduct reports whether the entry records that its product was added.
 func (e Entry) AddsProduct() bool { return e.What == productAdded }
 
+// The names of the entries for a change of mode, before the mode, and for a pause.
+const (
+	modeSet = "mode "
+	paused  = "pause"
+)
+
+// Observes reports whether the entry records the change to mode observe.
+func (e Entry) Observes() bool { return e.What == modeSet+string(topology.Observe) }
+
+// Pauses reports whether the entry records the start of a pause.
+func (e Entry) Pauses() bool { return e.What == paused }
+
 // Promoted reports whether the entry's plan made another server the master.
 func (e Entry) Promoted() bool {
 	return promote.Kind(e.What).Promotes() && (e.Result == ResultDone || e.Result == ResultSuperseded)

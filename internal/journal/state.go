@@ -40,6 +40,8 @@ type State struct {
 	Passwords map[string]Passwords `json:"passwords,omitempty"`
 	// Incidents lists the incidents that have not ended, or whose notifications are not all delivered, oldest first.
 	Incidents []Incident `json:"incidents,omitempty"`
+	// Acknowledged has the silenced problems of the installation.
+	Acknowledged []Acknowledgement `json:"acknowledged,omitempty"`
 	// Told is the ID of the latest history entry that has been checked for incidents, or 0 before the first check.
 	Told uint64 `json:"told,omitempty"`
 }
@@ -65,6 +67,8 @@ type Product struct {
 	Verification *Verification `json:"verification,omitempty"`
 	// Encryption tells how the backups are encrypted. It is nil until a dump service has reported.
 	Encryption *Encryption `json:"encryption,omitempty"`
+	// Acknowledged has the product's silenced problems.
+	Acknowledged []Acknowledgement `json:"acknowledged,omitempty"`
 }
 
 // Head is the newest signed config for web servers. The journal assigns its version, so watchers and the object store serve the same

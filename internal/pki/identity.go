@@ -24,8 +24,9 @@ type Identity struct {
 	Issued bool
 
 	// Since is when the key got its first certificate. `tls renew` keeps it.
-	Since   time.Time
-	Expires time.Time
+	Since time.Time
+	// Begins and Expires are the validity of the certificate.
+	Begins, Expires time.Time
 	// Authority is the SHA-256 of the root CA's public key, in hexadecimal.
 	Authority string
 }
@@ -48,7 +49,7 @@ func Identify(cs *tls.ConnectionState) Identity {
 		return Identity{}
 	}
 	return Identity{Role: c.Role, Name: c.Name, Products: c.Products, Hosts: c.Hosts, Key: c.Key, Issued: issued, Since: c.Since,
-		Expires: c.NotAfter, Authority: sha256Hex(root.RawSubjectPublicKeyInfo)}
+		Begins: c.NotBefore, Expires: c.NotAfter, Authority: sha256Hex(root.RawSubjectPublicKeyInfo)}
 }
 
 // Covers reports whether the certificate is valid for the product.

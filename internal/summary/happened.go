@@ -3,7 +3,6 @@ package summary
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/api/console"
@@ -12,33 +11,46 @@ import (
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// happened answers "What happened": trouble at the master first, then the latest event and the latest failover, then trouble at other
-// servers. past is the product's history, and recent its entries that are still reported.
-func (s Situation) happened(past, recent history) []Happening {
+// happened answers "What happened": the promotion that is under way, the first of the present problems, then the latest event and the
+// latest failover.
+func (e *examined) happened(problems Problems) []Happening {
 	out := []Happening{}
-	open, serious := s.openPromotion(), s.Verdict.Row().Severity == topology.Critical
-	switch {
-	case open != nil:
-		out = append(out, Happening{Kind: Underway, At: s.Product.OpenedAt, Plan: open.Plan.ID, Text: describeOpenPlan(*open)})
-	case s.lacksViews():
-		out = append(out, Happening{Kind: Trouble, Text: "The watchers cannot tell how the servers are now."})
-	case serious:
-		out = append(out, s.describeTrouble())
-	case s.Seen.Missed(s.Seen.Chain.Master()): // the verdict is about what has to come before a failover
-		out = append(out, Happening{Kind: Trouble, Text: fmt.Sprintf("Master %s does not answer.", s.Seen.Chain.Master())})
+	open := e.openPromotion()
+	if open != nil {
+		out = append(out, Happening{Kind: Underway, At: e.Product.OpenedAt, Plan: open.Plan.ID, Text: describeOpenPlan(*open)})
+	} else if i := slices.IndexFunc(problems, e.isNews); i >= 0 {
+		out = append(out, Happening{Kind: Trouble, At: problems[i].Since, Text: problems[i].Text})
 	}
-	for _, e := range s.reportedEntries(past, recent) {
-		h := happeningOf(e)
-		if before := len(recent.filterFailovers(true)) - 1; e.FailedOver() && before > 0 {
+	if master := e.Seen.Chain.Master(); open == nil && !e.blind && e.Seen.Missed(master) && !e.Verdict.Row().AboutMaster {
+		// The verdict is about what has to come before a failover.
+		out = slices.Insert(out, 0, Happening{Kind: Trouble, Text: fmt.Sprintf("Master %s does not answer.", master)})
+	}
+	if lost := problems.Of(MasterLost); len(lost) > 0 && (len(out) == 0 || out[0].Text != lost[0].Text) { // nothing hides it
+		out = slices.Insert(out, 0, Happening{Kind: Trouble, At: lost[0].Since, Text: lost[0].Text})
+	}
+	for _, entry := range e.reportedEntries(e.past, e.recent) {
+		h := happeningOf(entry)
+		if before := len(e.recent.filterFailovers(true)) - 1; entry.FailedOver() && before > 0 {
 			h.Text += fmt.Sprintf(" %s came shortly before it.", plural(int64(before), "other failover"))
 		}
 		out = append(out, h)
 	}
-	wrong := s.Verdict.Action != topology.None && s.Verdict.Action != topology.Wait && s.Verdict.Action != topology.Publish
-	if open == nil && !s.lacksViews() && !serious && wrong && !s.repeatsFailover(s.Verdict, past, recent) {
-		out = append(out, Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)})
-	}
 	return out
+}
+
+// isNews reports whether the problem is a fault that the events do not tell of. A choice, or a look that is awaited, is none.
+func (e *examined) isNews(p Problem) bool {
+	switch {
+	case p.Acknowledged != nil, slices.Contains([]ProblemKind{Loss, HoldDown, Observed, Paused}, p.Kind):
+		return false
+	case p.Kind == StateUnknown:
+		return e.blind
+	case p.Kind == Repairing:
+		return needsPlan(e.Verdict) && e.Verdict.Action != topology.Publish || e.Verdict.Row().Severity == topology.Critical
+	case p.Kind == ProblemKind(topology.RuleServerMissing):
+		return !e.failedRecently(p.Subject)
+	}
+	return p.Level == NeedsYou || p.Cause == "" && p.Kind != Unprotected && p.Kind != NotReady && p.Kind != BrakeHolds
 }
 
 // reportedEntries returns the history entries that Summary.Happened reports: the latest event, and the latest failover. past is the
@@ -58,32 +70,11 @@ func (s Situation) reportedEntries(past, recent history) (out history) {
 	return out
 }
 
-// repeatsFailover reports whether the verdict only says that the old master of a recent failover does not answer. past is the product's
-// history, and recent its entries that are still reported.
-func (s Situation) repeatsFailover(v topology.Verdict, past, recent history) bool {
-	return v.Rule == topology.RuleServerMissing && slices.ContainsFunc(recent, func(e *journal.Entry) bool {
-		return e.FailedOver() && e.From == v.Server && past.rejoinEntry(e) == nil
+// failedRecently reports whether the named server is the old master of a recent failover, and has not come back.
+func (e *examined) failedRecently(name string) bool {
+	return slices.ContainsFunc(e.recent, func(entry *journal.Entry) bool {
+		return entry.FailedOver() && entry.From == name && e.past.rejoinEntry(entry) == nil
 	})
-}
-
-// describeTrouble describes the present problem by which writes have stopped or are at risk.
-func (s Situation) describeTrouble() Happening {
-	h, master := Happening{Kind: Trouble, Text: sentence(s.Verdict.Why)}, s.Seen.Chain.Master()
-	if lasted := s.Seen.TroubleFor(); lasted > 0 {
-		h.At = s.Seen.Now.Add(-lasted.Std()).Round(time.Second)
-	}
-	switch {
-	case s.failoverDue():
-		h.Text = fmt.Sprintf("Master %s has failed, and %s.", master, s.whyNoFailover())
-	case s.Verdict.Rule == topology.RuleMasterClosedByHand:
-		h.Text = fmt.Sprintf("Somebody made master %s read-only.", master)
-	case s.Verdict.Rule == topology.RuleMasterSuspect:
-		h.Text = fmt.Sprintf("Master %s is %s. It is not proven dead.", master, s.Seen.Contacts(master))
-	case s.Verdict.Rule == topology.RuleWritesStalled && s.Seen.ReadLock() != "": // the verdict names it
-	case s.Verdict.Rule == topology.RuleWritesStalled || s.Verdict.Rule == topology.RuleCommitsStalled:
-		h.Text = fmt.Sprintf("Master %s gets no acknowledgement from %s.", master, strings.Join(s.Seen.Chain.Ackers, ", "))
-	}
-	return h
 }
 
 // whyNoFailover returns a phrase that explains why no other server has taken over from the lost master.

@@ -1,5 +1,7 @@
 package summary
 
+import "slices"
+
 // Level says how much a product needs an operator. The values are a wire format: append, never rename.
 type Level string
 
@@ -14,6 +16,10 @@ const (
 
 // Levels has all levels, the worst first.
 var Levels = []Level{NeedsYou, InProgress, AtRisk, Unknown, Healthy}
+
+func (l Level) worseThan(other Level) bool {
+	return slices.Index(Levels, l) < slices.Index(Levels, other)
+}
 
 // levelWords has the display text of the levels.
 var levelWords = map[Level]string{NeedsYou: "Needs you", InProgress: "In progress", AtRisk: "At risk", Healthy: "Healthy"}

@@ -1,5 +1,6 @@
 // Package summary answers the four questions of the person on call: what happened and when, do writes work, was anything lost, and
-// what must I do. It is pure. The CLI, the panel, the messages and the post-mortem only print its answers.
+// what must I do. It also lists all present problems. It is pure.
+// The CLI, the panel, the messages and the post-mortem only print its answers.
 package summary
 
 import (
@@ -20,7 +21,10 @@ type Summary struct {
 	Writes topology.Claim `json:"writes"`
 	// Lost says whether the events in Happened lost a write that a client was told is committed.
 	Lost topology.Claim `json:"lost"`
-	Do   Task           `json:"do"`
+	// Do is the first remedy of Problems that nobody has acknowledged.
+	Do Task `json:"do"`
+	// Problems has those of the product and of the installation. It is nil from a watcher of an earlier release.
+	Problems Problems `json:"problems,omitzero"`
 }
 
 // Happening is one past or present event of a product, such as a failover.
@@ -50,7 +54,7 @@ const (
 type Task struct {
 	// Needed is false when nothing has to be done now.
 	Needed bool `json:"needed"`
-	// Chosen is true if the task only undoes an operator's own choice: a pause, mode observe or the global brake. Such a task may wait.
+	// Chosen is true if the task may wait, as one that undoes an operator's own pause.
 	Chosen bool `json:"chosen,omitempty"`
 	// Command is the first thing to type, and is set whenever Needed is. It never accepts a loss of data.
 	Command string `json:"command,omitempty"`
@@ -64,7 +68,7 @@ type Task struct {
 type Situation struct {
 	// Seen is what the watchers see now. Its Now is the present time.
 	Seen *topology.Assessment
-	// Verdict is the leader's verdict; on a watcher that does not lead, it names no rule. Also lists the other alerts.
+	// Verdict is the leader's verdict; on a watcher that does not lead, it names no rule. Also lists all alerts.
 	Verdict topology.Verdict
 	Also    []topology.Verdict
 	// Waiting is what the running plan or a repair waits for. It is empty if that is merely slow.
@@ -81,21 +85,24 @@ type Situation struct {
 	// BrakedBy is the person who has put the global brake on, empty for none.
 	BrakedBy string
 	Backups  Backups
-	// LowDisks lists the servers whose guard (host agent) reports little free space.
-	LowDisks []string
-	// Voters is the number of voting watchers, 0 if it is not known.
-	Voters int
-	// SilentWatchers is a sentence that names the watchers that do not answer, empty when all do.
-	SilentWatchers string
+	LowDisks []LowDisk
+	Warnings []topology.Warning
+	// Shared has the problems of the installation.
+	Shared Problems
 }
 
 // Of returns the summary of a product.
 func Of(s Situation) Summary {
-	s = s.sincePromotion()
-	past := s.history()
-	recent := past.recent(s.Seen.Chain, s.Seen.Now)
-	return Summary{Happened: s.happened(past, recent), Writes: s.writes(), Lost: s.lost(past, recent),
-		Do: s.withChannels(s.task(past, recent))}
+	e := examine(s.sincePromotion())
+	problems := e.problems()
+	do := problems.task(e.moving)
+	switch {
+	case do.Needed && !e.blind && !e.moving:
+		do.Text = e.channelWarnings() + do.Text
+	case !do.Needed && e.Seen.VersionMix() != "" && e.Product.Open == nil && e.Verdict.Action == topology.None:
+		do.Text += " To go on with the upgrade of MySQL, " + nextUpgradeStep(e.Seen) + "."
+	}
+	return Summary{Happened: e.happened(problems), Writes: e.writesWork, Lost: e.lost(e.past, e.recent), Do: do, Problems: problems}
 }
 
 // OfPlan returns the summary of the finished plan e. past has the product's history, oldest first, including e. Writes and Do describe the
@@ -114,6 +121,17 @@ func OfPlan(e *journal.Entry, past []*journal.Entry, present *Summary) Summary {
 		}
 	}
 	return out
+}
+
+// Dated returns the summary with these problems, which are its own with more of their times known.
+func (s Summary) Dated(problems Problems) Summary {
+	s.Problems = problems
+	for i, h := range s.Happened {
+		if at := slices.IndexFunc(problems, func(p Problem) bool { return p.Text == h.Text }); h.Kind == Trouble && at >= 0 {
+			s.Happened[i].At = problems[at].Since
+		}
+	}
+	return s
 }
 
 // Failover returns the latest failover in Happened, nil if there is none.

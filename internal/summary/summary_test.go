@@ -154,6 +154,12 @@ func (s *shop) summary() summary.Summary {
 	return summary.Of(situation)
 }
 
+// shares gives the product the problems of this installation.
+func (s *shop) shares(in summary.Installation) {
+	in.Now = s.c.Now
+	s.change = func(situation *summary.Situation) { situation.Shared = in.Problems() }
+}
+
 func (s *shop) text() string {
 	var b strings.Builder
 	for _, line := range s.summary().Lines(s.c.Now) {
@@ -191,7 +197,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 			s.failOver()
 		}, yes, yes, start, []string{"b lacks at least 4 transactions that a had committed"}},
 		{"an async master that came back with more", masterDead, func(s *shop) { s.async(); s.failOver(); s.takeBack(promote.Rebuild, "a") },
-			yes, yes, "failoverd history shop", []string{"saved 3 transactions that only a had in s3://bucket/errant/1.sql"}},
+			yes, yes, "failoverd errant shop", []string{"saved 3 transactions that only a had in s3://bucket/errant/1.sql"}},
 		{"an async master came back with nothing more", masterDead, func(s *shop) { s.async(); s.failOver(); s.takeBack(promote.Rejoin, "a") },
 			yes, unknown, "", []string{"a has rejoined"}},
 		{"semi-sync was off", masterDead, func(s *shop) { s.facts("a").Source.On = false; s.failOver() }, yes, unknown, start,
@@ -232,7 +238,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 			s.failOver()
 			s.run(promote.RewindPlan(*s.chain(), "a", promote.Rewind{Cut: s.gtids("101-103")}, "s3://bucket/errant/1.sql", "a"), nil)
 		}, yes, no, "", []string{"Master a failed", "3 transactions that only a had and nobody acknowledged in s3://bucket/errant/1.sql"}},
-		{"somebody wrote at a replica", "", func(s *shop) { s.takeBack(promote.Rebuild, "c") }, yes, yes, "failoverd history shop",
+		{"somebody wrote at a replica", "", func(s *shop) { s.takeBack(promote.Rebuild, "c") }, yes, yes, "failoverd errant shop",
 			[]string{"c had 3 transactions that the master lacks", "s3://bucket/errant/1.sql"}},
 		{"a switchover", "", func(s *shop) { s.run(promote.ForSwitchover(s.now(), "", "ann", "kernel")); s.seeAllWell() }, yes, no, "",
 			[]string{"Master a handed over to b in a switchover by ann"}},
@@ -247,7 +253,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 			s.takeBack(promote.Rebuild, "a")
 			s.run(promote.ForSwitchover(s.now(), "", "ann", "back"))
 			s.seeAllWell()
-		}, yes, yes, "failoverd history shop", []string{"handed over", "Master a failed"}},
+		}, yes, yes, "failoverd errant shop", []string{"handed over", "Master a failed"}},
 		{"a failover is under way", masterDead, func(s *shop) { s.accept(s.duePlan()) }, no, no, "", []string{"A failover to b is under way"}},
 		{"an async failover is under way", masterDead, func(s *shop) { s.async(); s.accept(s.duePlan()) }, no, unknown, "", nil},
 		{"a failover waits", masterDead, func(s *shop) {
@@ -288,7 +294,7 @@ func TestSummaryAnswersTheFourOnCallQuestions(t *testing.T) {
 			s.failOver()
 			s.change = func(in *summary.Situation) { in.Verdict = topology.Verdict{Rule: "not-leading", Action: topology.None} }
 		}, unknown, unknown, "failoverd watchers", []string{"Master a failed"}},
-		{"a watcher is missing", "", func(s *shop) { s.change = func(in *summary.Situation) { in.SilentWatchers = "w3 does not answer" } },
+		{"a watcher is missing", "", func(s *shop) { s.shares(summary.Installation{Silent: []summary.Fault{{Name: "w3"}}}) },
 			yes, no, "failoverd watchers", []string{"w3 does not answer"}},
 	} {
 		t.Run(c.fact, func(t *testing.T) {

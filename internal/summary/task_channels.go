@@ -2,42 +2,24 @@ package summary
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// withChannels adds to the task other the advice about replication channels from outside the chain that a promotion left at an old master.
-// No other task hides this advice, because the new master receives nothing from those sources until an operator acts. It is left out only
-// while there is no master.
-func (s Situation) withChannels(other Task) Task {
-	if s.lacksViews() || s.openPromotion() != nil || s.failoverDue() {
-		return other
-	}
-	var t Task
-	first := ""
+// channelWarnings returns what the operator must know of the channels that a promotion left behind, before any other task.
+func (s Situation) channelWarnings() (text string) {
 	for _, c := range s.Seen.ChannelsLeft() {
-		first += s.channelWarning(c)
-		next := s.taskForChannel(c)
-		if t.Needed {
-			t.Text += " " + next.Text
-		} else {
-			t = next
-		}
+		text += s.channelWarning(c)
 	}
-	switch later, has := strings.CutPrefix(other.Text, nothingNow); {
-	case !t.Needed:
-		return other
-	case other.Needed && !other.Chosen:
-		other.Text = first + other.Text + " " + t.Text
-		return other
-	case other.Needed:
-		t.Text += " " + other.Text
-	case has:
-		t.Text += later
+	return text
+}
+
+// describeChannel returns what is wrong with a channel from outside the chain.
+func (s Situation) describeChannel(c topology.OutsideChannel) string {
+	if c.Replaced {
+		return fmt.Sprintf("%s still has %s.", c.Server, c)
 	}
-	t.Text = first + t.Text
-	return t
+	return fmt.Sprintf("Master %s does not receive from %s.", s.Seen.Chain.Master(), c)
 }
 
 // channelWarning returns what the operator must know about a channel at an old master before starting or rebuilding it, with a trailing

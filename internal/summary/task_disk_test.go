@@ -10,8 +10,8 @@ import (
 
 func TestLowDiskSpaceGivesTheOperatorATask(t *testing.T) {
 	s := newShop(t, "healthy/all-well")
-	s.change = func(situation *summary.Situation) { situation.LowDisks = []string{"a"} }
+	s.change = func(situation *summary.Situation) { situation.LowDisks = []summary.LowDisk{{Name: "a"}} }
 	do := s.summary().Do
 	assert.True(t, do.Needed)
-	assert.Contains(t, do.Text, "a is low on disk space")
+	assert.Contains(t, s.text(), "a is low on disk space")
 }

@@ -19,8 +19,9 @@ func TestRepairThatKeepsFailingIsATaskWithMySQLsReason(t *testing.T) {
 	failure.Times, failure.Lasting = 5, true
 	do := s.summary().Do
 	assert.True(t, do.Needed)
-	assert.Equal(t, "A repair at c has failed 5 times: error 1236 (100% purged). "+
-		`Remove the cause: "failoverd doctor shop" checks the servers.`, do.Text)
+	assert.Equal(t, `Remove the cause: "failoverd doctor shop" checks the servers.`, do.Text)
+	assert.Equal(t, "A repair at c has failed 5 times.", s.summary().Problems[0].Text)
+	assert.Equal(t, "error 1236 (100% purged)", s.summary().Problems[0].Detail)
 
 	for running, needed := range map[time.Duration]bool{time.Second: true, time.Hour: false} {
 		s.change = func(situation *summary.Situation) {

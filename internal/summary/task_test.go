@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/test/rulecase"
@@ -114,8 +115,8 @@ func (s *shop) loseMasterWith(standing topology.Standing) {
 
 func TestTaskNamesTheCommandThatFixesTheProblem(t *testing.T) {
 	with := func(change func(*summary.Situation)) func(*shop) { return func(s *shop) { s.change = change } }
-	backups := func(state summary.BackupState) func(*shop) {
-		return with(func(in *summary.Situation) { in.Backups = summary.Backups{State: state, Server: "d"} })
+	backups := func(report *wire.Report) func(*shop) {
+		return with(func(in *summary.Situation) { in.Backups = summary.Backups{Report: report, Heard: true} })
 	}
 	against := func(obstacle promote.Obstacle, why string) promote.Readiness {
 		return promote.Readiness{{Server: "a", Answer: no, Obstacle: obstacle, Why: why}}
@@ -149,21 +150,22 @@ func TestTaskNamesTheCommandThatFixesTheProblem(t *testing.T) {
 		{"the product is observed", "", func(s *shop) { s.chain().Mode = topology.Observe }, "failoverd mode shop auto", "the mode is observe"},
 		{"the product is paused", "", func(s *shop) { s.chain().Pause = &topology.Pause{Actor: "ann", Until: s.c.Now.Add(time.Hour)} },
 			"failoverd resume shop", "until 2026-11-22 13:00"},
-		{"the hold-down lasts", masterDead, func(s *shop) { s.failOver(); s.takeBack(promote.Rejoin, "a") }, "", "until 2026-11-22 "},
+		{"the hold-down lasts", masterDead, func(s *shop) { s.failOver(); s.takeBack(promote.Rejoin, "a") }, "", "Until 2026-11-22 "},
 		{"a person put the brake on", "", with(func(in *summary.Situation) {
-			in.BrakedBy, in.Readiness = "ann", against(promote.ObstacleBrake, "")
+			in.Braked, in.BrakedBy = true, "ann"
 		}), "failoverd brake watch", "ann has put"},
-		{"the brake holds by itself", "", with(func(in *summary.Situation) { in.Readiness = against(promote.ObstacleBrake, "") }),
+		{"the brake holds by itself", "", with(func(in *summary.Situation) { in.Braked = true }),
 			"failoverd brake off --for 10m --reason TEXT", "many products"},
 		{"a watcher cannot store entries", "", with(func(in *summary.Situation) {
 			in.Readiness = against(promote.ObstacleWatchers, "watcher w3 has a full disk")
 		}), "failoverd watchers", "w3 has a full disk"},
 		{"a step could not finish", "", with(func(in *summary.Situation) { in.Readiness = against(promote.ObstacleServers, "b is stuck") }),
 			"failoverd doctor shop", "b is stuck"},
-		{"there are two watchers", "", with(func(in *summary.Situation) { in.Voters = 2 }), "failoverd watchers", "only 2 watchers"},
-		{"backups fail", "", backups(summary.BackupsFailing), "journalctl -u failoverd-dump", "beside d"},
-		{"no dump service reports", "", backups(summary.BackupsNoService), "systemctl status failoverd-dump", "beside d"},
-		{"no snapshot exists", "", backups(summary.BackupsNoSnapshot), "failoverd backup now shop", "no backup yet"},
+		{"there are two watchers", "", func(s *shop) { s.shares(summary.Installation{Voters: 2}) }, "failoverd watchers",
+			"only 2 watchers"},
+		{"backups fail", "", backups(&wire.Report{Server: "d", Failing: "503"}), "journalctl -u failoverd-dump", "beside d"},
+		{"no dump service reports", "", backups(nil), "systemctl status failoverd-dump", "beside d"},
+		{"no snapshot exists", "", backups(&wire.Report{Server: "d"}), "failoverd backup now shop", "no backup yet"},
 	} {
 		t.Run(c.fact, func(t *testing.T) {
 			s := newShop(t, c.begins)
@@ -171,7 +173,11 @@ func TestTaskNamesTheCommandThatFixesTheProblem(t *testing.T) {
 			do := s.summary().Do
 			require.Equal(t, c.command, do.Command, s.text())
 			assert.Equal(t, c.command != "", do.Needed)
-			assert.Contains(t, do.Text, c.says)
+			first := s.summary().Problems
+			if len(first) == 0 {
+				first = summary.Problems{{}}
+			}
+			assert.Contains(t, first[0].Text+first[0].Detail+do.Text, c.says)
 			s.assertAccepted("the task", do.Text)
 		})
 	}

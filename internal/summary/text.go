@@ -33,7 +33,7 @@ func (s Summary) HappenedText(now time.Time) string {
 	}
 	var parts []string
 	for i, h := range s.Happened {
-		if h.At.IsZero() && i > 0 { // it must not seem to share the time of the one before
+		if h.At.IsZero() && i > 0 && !s.Happened[i-1].At.IsZero() { // it must not seem to share the time of the one before
 			h.Text = "Now: " + h.Text
 		}
 		parts = append(parts, h.Dated(now))

@@ -65,7 +65,7 @@ func TestLockedOutAccountsNeedAnOperator(t *testing.T) {
 	s := upgrading(t, "")
 	s.facts("a").Logins = &topology.Logins{NoPlugin: []string{"app@%"}}
 	assert.True(t, s.summary().Do.Needed)
-	assert.Contains(t, s.summary().Do.Text, "app@% cannot log in at master a")
+	assert.Contains(t, s.text(), "app@% cannot log in at master a")
 }
 
 func TestDryRunWarnsIfAReplicaWithOlderMySQLMustAcknowledge(t *testing.T) {

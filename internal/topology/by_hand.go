@@ -71,7 +71,7 @@ func (p *Assessment) stoppedByHand(s *serverState) (time.Time, bool) {
 
 // replicaStopped matches a replica that an operator stopped, for as long as failoverd leaves it stopped.
 func replicaStopped(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() {
 			continue

@@ -66,6 +66,8 @@ type Assessment struct {
 	seen map[string]*serverState
 	// consented is true in the result of WithConsent.
 	consented bool
+	// alerted names the servers for which Alerts has a verdict of the rule that it is trying.
+	alerted []string
 }
 
 // serverState is one server's state, merged from the fresh views of all watchers.

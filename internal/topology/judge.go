@@ -2,6 +2,7 @@ package topology
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -36,6 +37,8 @@ type Verdict struct {
 	Server string `json:"server,omitempty"`
 	// Why is one sentence for a person.
 	Why string `json:"why"`
+	// Detail is MySQL's own text, where Why says it in short.
+	Detail string `json:"detail,omitempty"`
 	// Cause is the part of Why that says why a lost master is not replaced, without advice. It is empty for most rules.
 	Cause string `json:"-"`
 	// Errant are the transactions that a quarantine is about.
@@ -93,6 +96,7 @@ func (p *Assessment) WritesAtRisk(v Verdict) bool {
 type ruleMatch struct {
 	server string
 	why    string
+	detail string  // MySQL's own text
 	cause  string  // why a lost master is not replaced, without advice
 	errant GTIDSet // the transactions that a quarantine is about
 }
@@ -110,23 +114,34 @@ func (p *Assessment) Judge() Verdict {
 	panic("topology: the last rule did not fit")
 }
 
-// Alerts returns the verdicts of all alert rules that match. Judge returns one at most, which may hide another problem.
+// Alerts returns the verdicts of all alert rules that match, for each server at which they do. Judge returns one at most, which may hide
+// another problem.
 func (p *Assessment) Alerts() []Verdict {
 	var out []Verdict
+	rest := *p
 	for _, rule := range Rules {
 		if rule.Action != Alert {
 			continue
 		}
-		if f, ok := rule.when(p); ok {
-			out = append(out, rule.verdict(f))
+		rest.alerted = nil
+		for f, ok := rule.when(&rest); ok && !slices.Contains(rest.alerted, f.server); f, ok = rule.when(&rest) {
+			out, rest.alerted = append(out, rule.verdict(f)), append(rest.alerted, f.server)
 		}
 	}
 	return out
 }
 
+// notAlerted returns the servers that a rule about single servers has yet to look at.
+func (p *Assessment) notAlerted() []Server {
+	if len(p.alerted) == 0 {
+		return p.Chain.Servers
+	}
+	return slices.DeleteFunc(slices.Clone(p.Chain.Servers), func(s Server) bool { return slices.Contains(p.alerted, s.Name) })
+}
+
 // verdict builds the verdict for a match of this rule.
 func (r Rule) verdict(f ruleMatch) Verdict {
-	return Verdict{Rule: r.Name, Action: r.Action, Server: f.server, Why: f.why, Cause: f.cause, Errant: f.errant}
+	return Verdict{Rule: r.Name, Action: r.Action, Server: f.server, Why: f.why, Detail: f.detail, Cause: f.cause, Errant: f.errant}
 }
 
 // Fit is the result of evaluating one rule, as Explain lists it.

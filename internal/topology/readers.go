@@ -20,10 +20,7 @@ func (p *Assessment) Stale() (names []string) {
 }
 
 func (p *Assessment) isStale(s *serverState) bool {
-	was, limit := slices.Contains(p.Chain.Stale, s.server.Name), maxReaderLag
-	if was {
-		limit = readerReturnLag
-	}
+	was, limit := slices.Contains(p.Chain.Stale, s.server.Name), p.readerLagLimit(s.server.Name)
 	switch {
 	case p.isLostReader(s), was && s.missed() > 0 && s.answered < p.quorum():
 		return true
@@ -36,6 +33,24 @@ func (p *Assessment) isStale(s *serverState) bool {
 	}
 	link := s.facts.Link
 	return link != nil && (p.isLinkSilent(s) || link.Behind > limit || link.Delay > limit)
+}
+
+// readerLagLimit returns the lag above which the named replica gets no reads. It is lower for one that gets none now.
+func (p *Assessment) readerLagLimit(name string) Duration {
+	if slices.Contains(p.Chain.Stale, name) {
+		return readerReturnLag
+	}
+	return MaxReaderLag
+}
+
+// ReaderLag returns the lag of a replica that would serve reads, and whether it gets none because of that lag.
+func (p *Assessment) ReaderLag(name string) (lag Duration, tooLong bool) {
+	s := p.seen[name]
+	if !s.up() || s.facts == nil || s.facts.Link == nil || s.server.Standing != In || s.server.Seat == Master || s.server.Seat == Dump ||
+		s.facts.Link.Delay > 0 {
+		return 0, false
+	}
+	return s.facts.Link.Behind, s.facts.Link.Behind > p.readerLagLimit(name)
 }
 
 // isLostReader reports whether the replica is unreachable for so long that it must get no reads. If the watchers miss several servers,

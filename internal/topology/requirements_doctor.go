@@ -102,7 +102,7 @@ var doctorRequirements = []Requirement{
 	{Name: "outside-source",
 		Why:  "a channel from outside stays at its server when the master changes",
 		Mend: "remove the channel before a switchover, and create it again at the new master"},
-	{Name: "missing-accounts",
+	{Name: CheckMissingAccounts,
 		Why:  "an account that exists only at the master cannot log in after a promotion",
 		Mend: "at the master: CREATE USER IF NOT EXISTS <account> IDENTIFIED BY '<password>', and its GRANTs again, so that they replicate"},
 	{Name: "acker-zone",

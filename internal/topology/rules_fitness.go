@@ -50,7 +50,7 @@ func (p *Assessment) hideExcluded() {
 
 // serverUnfit matches a server that a failed requirement bars from a role that the inventory expects of it.
 func serverUnfit(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if u := seen.excluded; u != nil && s.Standing != Maintenance {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s cannot take part and is left alone (%s). To change that: %s", s.Name, u, u.Mend)},

@@ -138,7 +138,7 @@ func (s Server) CloneFailure(f Facts) string {
 
 // serverQuarantined matches a quarantined server, and explains why it is not being rebuilt.
 func serverQuarantined(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		if s.Standing == Quarantined {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s is quarantined: %s%s", s.Name, s.Why, p.whyNotRebuilt(s.Name))}, true
 		}

@@ -202,7 +202,7 @@ func eventsAsleep(p *Assessment) (ruleMatch, bool) {
 
 // replicaBroken matches a server whose SQL thread has stopped with an error, unless it is in maintenance.
 func replicaBroken(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing != Maintenance && seen.up() && seen.facts != nil && seen.applierFailed() {
 			return ruleMatch{server: s.Name, why: cmp.Or(p.FallbackError(s.Name), s.Name+": "+seen.facts.Link.SQLError)}, true
@@ -213,7 +213,7 @@ func replicaBroken(p *Assessment) (ruleMatch, bool) {
 
 // serverMissing matches a server that no watcher can query, unless it is in maintenance.
 func serverMissing(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing == Maintenance {
 			continue

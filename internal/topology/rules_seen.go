@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// A replica whose link is silent for more than maxLinkSilence, or whose applier lags by more than maxReaderLag, raises an alert and gets
-// no reads. It gets reads again once it lags by no more than readerReturnLag.
+// A replica whose link is silent for more than maxLinkSilence raises an alert and gets no reads. One that lags by more than MaxReaderLag
+// gets no reads until it lags by no more than readerReturnLag, and raises an alert from MaxReplicaLag on.
 const (
 	maxLinkSilence  = Duration(time.Minute)
-	maxReaderLag    = Duration(5 * time.Minute)
-	readerReturnLag = Duration(time.Minute)
+	MaxReaderLag    = Duration(time.Minute)
+	readerReturnLag = Duration(15 * time.Second)
+	MaxReplicaLag   = Duration(5 * time.Minute)
 )
 
 // isLinkSilent reports whether the server's source answers and nothing comes from it.
@@ -26,7 +27,7 @@ func (p *Assessment) isLinkSilent(s *serverState) bool {
 
 // linkSilent matches a replica that has long received nothing from its source, although the source answers.
 func linkSilent(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		if seen := p.seen[s.Name]; p.Up(p.master.Name) && p.isLinkSilent(seen) {
 			link := seen.facts.Link
 			why := fmt.Sprintf("%s has received nothing from %s for %s", s.Name, link.SourceAddr, formatLong(link.Silence))
@@ -54,14 +55,14 @@ func formatLong(d Duration) string {
 // maxMeasured caps measured durations: a link that is silent for this long counts as never heard.
 const maxMeasured = 24 * time.Hour
 
-// replicaBehind matches a replica without a SOURCE_DELAY whose applier lags by more than maxReaderLag.
+// replicaBehind matches a replica without a SOURCE_DELAY whose applier lags by more than MaxReplicaLag.
 func replicaBehind(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if s.Standing != In || s.Name == p.master.Name || !seen.up() || seen.facts == nil || seen.facts.Link == nil || seen.facts.Link.Delay > 0 {
 			continue
 		}
-		if behind := seen.facts.Link.Behind; behind > maxReaderLag {
+		if behind := seen.facts.Link.Behind; behind > MaxReplicaLag {
 			return ruleMatch{server: s.Name, why: fmt.Sprintf("%s executes what was committed %s before the newest transaction that it received. "+
 				"Long transactions, tables without a primary key and replica_parallel_workers = 1 do that; readers are sent to other servers",
 				s.Name, formatLong(behind))}, true
@@ -83,7 +84,7 @@ func (p *Assessment) writeProbeRefusal(s *serverState) (why string) {
 
 // accountRefused matches a server that refuses one of failoverd's accounts: probe, control or replication.
 func accountRefused(p *Assessment) (ruleMatch, bool) {
-	for _, s := range p.Chain.Servers {
+	for _, s := range p.notAlerted() {
 		seen := p.seen[s.Name]
 		if !seen.up() || seen.facts == nil {
 			continue

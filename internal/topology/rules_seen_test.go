@@ -28,10 +28,10 @@ func TestStaleServersServeReadsAgainOnceTheyCatchUp(t *testing.T) {
 		stale []string
 	}{
 		{"well", nil, Link{}, nil},
-		{"a little behind", nil, Link{Behind: 3 * minute}, nil},
-		{"far behind", nil, Link{Behind: 6 * minute}, was},
-		{"not yet well again", was, Link{Behind: 3 * minute}, was},
-		{"well again", was, Link{Behind: minute / 2}, nil},
+		{"a little behind", nil, Link{Behind: minute - minute/6}, nil},
+		{"far behind", nil, Link{Behind: minute + minute/6}, was},
+		{"not yet well again", was, Link{Behind: minute / 2}, was},
+		{"well again", was, Link{Behind: minute / 6}, nil},
 		{"silent", nil, Link{Silence: 2 * minute}, was},
 		{"silent, with a heartbeat that comes rarely", nil, Link{Silence: minute + minute/4, Heartbeat: minute / 2}, nil},
 		{"delayed on purpose", nil, Link{Delay: 60 * minute}, was},

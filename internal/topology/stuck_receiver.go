@@ -42,7 +42,7 @@ func (p *Assessment) ReceiverStuck(name string) bool { return p.seen[name].isRec
 
 // receiverStuck matches a replica whose IO thread is stuck, because its disk is full or hangs.
 func receiverStuck(p *Assessment) (ruleMatch, bool) {
-	for _, server := range p.Chain.Servers {
+	for _, server := range p.notAlerted() {
 		if s := p.seen[server.Name]; s.isReceiverStuck() {
 			return ruleMatch{server: server.Name, why: fmt.Sprintf("%s (%s) %s: its disk is full or stands still. It is not promoted, "+
 				"and no server replicates from it", server.Name, server.Seat, s.jam)}, true

@@ -43,6 +43,9 @@ func (f *Fitness) Warnings() []Warning {
 	return out
 }
 
+// CheckMissingAccounts names the warning that a server lacks accounts of the master.
+const CheckMissingAccounts = "missing-accounts"
+
 // accountWarnings returns a warning for each promotable server that lacks accounts of the master. Accounts that log in from the
 // master's own host are named only at a promotion: packages and monitoring create them there.
 func (f *Fitness) accountWarnings() (out []Warning) {
@@ -51,7 +54,7 @@ func (f *Fitness) accountWarnings() (out []Warning) {
 			continue
 		}
 		if text := f.describeMissing(s.Name, slices.DeleteFunc(f.missingAccounts(s.Name), isLocalAccount)); text != "" {
-			out = append(out, Warning{"missing-accounts", s.Name, text})
+			out = append(out, Warning{CheckMissingAccounts, s.Name, text})
 		}
 	}
 	return out

@@ -29,6 +29,12 @@ func Claimf(answer Answer, format string, args ...any) Claim {
 	return Claim{Answer: answer, Text: word + ". " + fmt.Sprintf(format, args...)}
 }
 
+// Reason returns the text without the answer's word.
+func (c Claim) Reason() string {
+	_, reason, _ := strings.Cut(c.Text, ". ")
+	return reason
+}
+
 // Writes says whether the master commits its clients' writes now. The answer yes needs fresh reports from a majority of the watchers and a
 // recent status probe.
 func (p *Assessment) Writes() Claim {

@@ -42,16 +42,13 @@ func (s seenCertificate) inUse(now time.Time) bool {
 // maxCertificates limits the number of tracked certificates, to bound memory use.
 const maxCertificates = 10_000
 
-// expiryWarning is the remaining lifetime below which the status warns of a certificate.
-const expiryWarning = 30 * 24 * time.Hour
-
 // Record records the certificate of the other end of a connection.
 func (c *Certificates) Record(state tls.ConnectionState, now time.Time) {
 	who := pki.Identify(&state)
 	if c == nil || who.Role == "" {
 		return
 	}
-	met := api.Certificate{Role: who.Role, Name: who.Name, Expires: who.Expires}
+	met := api.Certificate{Role: who.Role, Name: who.Name, Begins: who.Begins, Expires: who.Expires}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.seen == nil || len(c.seen) >= maxCertificates {
@@ -117,21 +114,10 @@ func (h *handler) certificatesInUse(now time.Time) []api.Certificate {
 	c.mu.Unlock()
 	for _, file := range c.Own {
 		if own, err := pki.Inspect(file); err == nil { // an unreadable file causes an error at each connection
-			known[[2]string{own.Role, own.Name}] = api.Certificate{Role: own.Role, Name: own.Name, Expires: own.NotAfter}
+			known[[2]string{own.Role, own.Name}] = api.Certificate{Role: own.Role, Name: own.Name, Begins: own.NotBefore, Expires: own.NotAfter}
 		}
 	}
 	return slices.SortedFunc(maps.Values(known), func(a, b api.Certificate) int {
 		return cmp.Or(a.Expires.Compare(b.Expires), cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name))
 	})
-}
-
-// expiringCerts returns the certificates that have expired or expire within a month. A caller limited to products sees only its own.
-func (h *handler) expiringCerts(caller pki.Identity, now time.Time) []api.Certificate {
-	all := slices.DeleteFunc(h.certificatesInUse(now), func(one api.Certificate) bool {
-		return len(caller.Products) > 0 && (one.Role != caller.Role || one.Name != caller.Name)
-	})
-	n, _ := slices.BinarySearchFunc(all, now.Add(expiryWarning), func(one api.Certificate, end time.Time) int {
-		return one.Expires.Compare(end)
-	})
-	return all[:n]
 }

@@ -89,6 +89,7 @@ func NewHandler(o Config) Handler {
 	raw := func(pattern string, who access, next http.Handler) {
 		mux.Handle(pattern, h.authorize(who, next))
 	}
+	o.Control.WatchCertificates(h.certificatesInUse)
 	// For readers, so that no scraper holds a certificate that may change anything.
 	raw("GET /metrics", readers, metrics.NewHandler(metrics.Sources{Status: o.Control.Status, Journal: o.Journal.State,
 		Certificates: h.certificatesInUse, Notifier: o.Notifier, Now: o.Now,

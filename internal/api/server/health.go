@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/failoverd/failoverd/internal/api"
 	"github.com/failoverd/failoverd/internal/backup/wire"
@@ -18,7 +19,7 @@ func (h *handler) health(ctx context.Context, c *call) (any, error) {
 // monitoringView returns only the status fields that monitoring may see. It is an allowlist, so new fields stay hidden.
 func monitoringView(s api.Status) api.Status {
 	out := api.Status{Watcher: s.Watcher, Leads: s.Leads, Leader: s.Leader, Term: s.Term, Watchers: s.Watchers, Products: []api.Product{},
-		Total: s.Total, Followers: s.Followers,
+		Total: s.Total, Followers: s.Followers, Problems: problemsForMonitoring(s.Problems),
 		Brake: api.Brake{Mode: s.Brake.Mode, Holds: s.Brake.Holds},
 		Head:  api.Head{Version: s.Head.Version, StoredVersion: s.Head.StoredVersion, Stores: s.Head.Stores}}
 	for _, p := range s.Products {
@@ -31,7 +32,7 @@ func monitoringView(s api.Status) api.Status {
 		}
 		if all := p.Summary; all != nil { // the texts of the past name people, and places in the stores
 			one.Summary = &api.Summary{Happened: []summary.Happening{}, Writes: all.Writes, Lost: topology.Claim{Answer: all.Lost.Answer},
-				Do: summary.Task{Needed: all.Do.Needed, Chosen: all.Do.Chosen}}
+				Do: summary.Task{Needed: all.Do.Needed, Chosen: all.Do.Chosen}, Problems: problemsForMonitoring(all.Problems)}
 		}
 		for _, server := range p.Servers {
 			seen := api.Server{Server: topology.Server{Name: server.Name, Zone: server.Zone, Seat: server.Seat, Standing: server.Standing},
@@ -43,9 +44,22 @@ func monitoringView(s api.Status) api.Status {
 		}
 		if c := p.Backups; c != nil {
 			one.Backups = &api.Copies{Report: wire.Report{Server: c.Server, EveryMs: c.EveryMs, Newest: c.Newest, Drill: c.Drill,
-				Stores: []wire.StoreReport{}}, SilentMs: c.SilentMs, Away: c.Away, Recovery: c.Recovery}
+				Schedule: c.Schedule, Stores: []wire.StoreReport{}}, SilentMs: c.SilentMs, Away: c.Away, Recovery: c.Recovery}
 		}
 		out.Products = append(out.Products, one)
+	}
+	return out
+}
+
+// problemsForMonitoring leaves out details and remedies, which may quote rows and name hosts, and who has acknowledged a problem.
+func problemsForMonitoring(all summary.Problems) summary.Problems {
+	out := slices.Clone(all)
+	for i, p := range out {
+		out[i] = summary.Problem{Kind: p.Kind, Level: p.Level, Subject: p.Subject, Shared: p.Shared, Since: p.Since, Text: p.Text,
+			Grade: p.Grade, Cause: p.Cause}
+		if p.Acknowledged != nil {
+			out[i].Acknowledged = &summary.Acknowledged{Until: p.Acknowledged.Until}
+		}
 	}
 	return out
 }

@@ -113,6 +113,8 @@ func (h *handler) routes() []route {
 			"Set what failoverd may do by itself. Auto is refused when the master cannot take part, or no server could acknowledge."},
 		{"POST /v1/products/{product}/pause", people, leaderOnly, shortTimeout, withAck(h.Control.Pause),
 			"Stop automatic action for a while."},
+		{"POST /v1/products/{product}/ack", people, leaderOnly, shortTimeout, withProductMethod(h.Control.Acknowledge),
+			"Silence present problems until they get worse, by default for a day at most."},
 		{"POST /v1/products/{product}/resume", people, leaderOnly, shortTimeout, withAck(h.resume), "End a pause."},
 		{"GET /v1/products/{product}/verify", viewers, leaderOnly, shortTimeout, noBody[api.VerifyState](h.getVerifyState),
 			"How far a comparison of the data is, and the latest result."},

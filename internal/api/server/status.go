@@ -14,9 +14,7 @@ func (h *handler) getStatus(ctx context.Context, c *call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	status := h.Control.StatusFor(ctx, c.caller(), wanted)
-	status.Expiring = h.expiringCerts(c.caller().Identity, h.Now())
-	return status.WithPresence(), nil
+	return h.Control.StatusFor(ctx, c.caller(), wanted).WithPresence(), nil
 }
 
 // defaultHistoryEntries is the number of history entries returned unless the request says otherwise.

@@ -41,7 +41,7 @@ var arrows = map[string][]string{
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
 	"notify":          {"topology", "journal", "api", "api/console", "notify/incident"},
 	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console", "summary"},
-	"summary":         {"topology", "promote", "journal", "api/console"},
+	"summary":         {"topology", "promote", "journal", "api/console", "backup/wire"},
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},
 	"snapshot/binlog":  {"topology", "object", "snapshot"},

@@ -1,0 +1,237 @@
+package summary
+
+import (
+	"slices"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// ProblemKind names a row of ProblemKinds. The values are a wire format and metric labels: append, never rename. Each rule whose verdict
+// is an alert is a kind too, under the rule's name.
+type ProblemKind string
+
+// The kinds that are not the name of a rule.
+const (
+	NoMajority          ProblemKind = "no-majority"
+	TooFewViews         ProblemKind = "too-few-views"
+	MasterLost          ProblemKind = "master-lost"
+	PlanWaits           ProblemKind = "plan-waits"
+	Promotion           ProblemKind = "promotion"
+	RepairFailing       ProblemKind = "repair-failing"
+	Repairing           ProblemKind = "repair"
+	WritesStopped       ProblemKind = "writes-stopped"
+	OutsideChannel      ProblemKind = "outside-channel"
+	AccountsLockedOut   ProblemKind = "accounts-locked-out"
+	WatcherSilent       ProblemKind = "watcher-silent"
+	WatcherCannotStore  ProblemKind = "watcher-cannot-store"
+	TooFewWatchers      ProblemKind = "too-few-watchers"
+	DiskLow             ProblemKind = "disk-low"
+	CertificateEnds     ProblemKind = "certificate-ends"
+	NotReady            ProblemKind = "not-ready"
+	StoreFailing        ProblemKind = "store-failing"
+	DumpServiceMissing  ProblemKind = "dump-service-missing"
+	BackupStoreFailing  ProblemKind = "backup-store-failing"
+	SnapshotFailing     ProblemKind = "snapshot-failing"
+	SnapshotMissing     ProblemKind = "snapshot-missing"
+	SnapshotLate        ProblemKind = "snapshot-late"
+	BinlogNotShipped    ProblemKind = "binlog-not-shipped"
+	RecoveryPointBehind ProblemKind = "recovery-point-behind"
+	DrillFailed         ProblemKind = "drill-failed"
+	Observed            ProblemKind = "observed"
+	Paused              ProblemKind = "paused"
+	BrakeHolds          ProblemKind = "brake-holds"
+	Unprotected         ProblemKind = "unprotected"
+	ReaderLagging       ProblemKind = "reader-lagging"
+	ServersDiffer       ProblemKind = "servers-differ"
+	WatcherDiskLow      ProblemKind = "watcher-disk-low"
+	WebServersBehind    ProblemKind = "web-servers-behind"
+	DrillLate           ProblemKind = "drill-late"
+	HoldDown            ProblemKind = "hold-down"
+	StateUnknown        ProblemKind = "state-unknown"
+	Loss                ProblemKind = "loss"
+)
+
+// Topic is the kind of incident under which a problem is notified. Receivers subscribe to it.
+type Topic string
+
+// The topics. A problem without one is told by the journal's events, as a failover is, or is no news.
+const (
+	TopicAttention Topic = "attention"
+	TopicCopies    Topic = "copies"
+	TopicWatcher   Topic = "watcher"
+)
+
+// KindRow is one row of ProblemKinds.
+type KindRow struct {
+	Kind ProblemKind
+	// When is the manual's line, with the threshold. The kind of a rule has the rule's line.
+	When string
+	// Topic and TellAfter say how a problem is notified, and how long it must last first. Critical is false for a warning.
+	Topic     Topic
+	TellAfter time.Duration
+	Critical  bool
+	// EffectOf lists the kinds that explain this one, so that one fault makes one message.
+	EffectOf []ProblemKind
+	// Past is true for what is over. An acknowledgement removes it from the list.
+	Past bool
+
+	// A row has one of these. It returns the problems without their kind.
+	ofProduct      func(*examined) []Problem
+	ofInstallation func(Installation) []Problem
+}
+
+// Shared reports whether the kind is about the installation.
+func (r KindRow) Shared() bool { return r.ofInstallation != nil }
+
+// The kinds that explain a weakness of the chain, and those that explain missing backups.
+var (
+	chainFaults  = append([]ProblemKind{TooFewViews, MasterLost, PlanWaits, Promotion, RepairFailing, Repairing}, alertKinds()...)
+	backupFaults = []ProblemKind{DumpServiceMissing, StoreFailing, BackupStoreFailing}
+)
+
+// ProblemKinds has a row for each kind of problem. Among problems of one level, the earlier row comes first.
+var ProblemKinds = slices.Concat([]KindRow{
+	{Kind: NoMajority, ofInstallation: Installation.noMajority,
+		When: "No watcher leads, so no failover is possible."},
+	{Kind: TooFewViews, ofProduct: (*examined).tooFewViews, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
+		When: "No majority of the watchers sees the chain."},
+	{Kind: MasterLost, ofProduct: (*examined).masterLost,
+		When: "A failover is due."},
+	{Kind: PlanWaits, ofProduct: (*examined).planWaits, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
+		When: "A step of a plan cannot finish.", EffectOf: []ProblemKind{RepairFailing}},
+	{Kind: Promotion, ofProduct: (*examined).promotion,
+		When: "A failover or switchover is under way."},
+	{Kind: RepairFailing, ofProduct: (*examined).repairFailing, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "A repair keeps failing."},
+	{Kind: Repairing, ofProduct: (*examined).repair, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "A repair is due or under way.", EffectOf: []ProblemKind{RepairFailing, PlanWaits}},
+}, alertRows(topology.Critical), []KindRow{
+	{Kind: WritesStopped, ofProduct: (*examined).writesStopped, Topic: TopicAttention, TellAfter: time.Minute, Critical: true,
+		When: "The master commits no writes.", EffectOf: masterFaults()},
+	{Kind: OutsideChannel, ofProduct: (*examined).outsideChannels, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "A promotion left a channel behind."},
+}, alertRows(topology.Minor), []KindRow{
+	{Kind: AccountsLockedOut, ofProduct: (*examined).accountsLockedOut, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "The master lacks the plugin of some accounts."},
+	{Kind: WatcherSilent, ofInstallation: Installation.silentWatchers, Topic: TopicWatcher, TellAfter: 90 * time.Second,
+		When: "A watcher has not answered for 3 s."},
+	{Kind: WatcherCannotStore, ofInstallation: Installation.watchersThatCannotStore, Topic: TopicWatcher, TellAfter: time.Minute,
+		When: "A watcher cannot write its journal."},
+	{Kind: TooFewWatchers, ofInstallation: Installation.tooFewWatchers, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "There are fewer than three."},
+	{Kind: NotReady, ofProduct: (*examined).notReady, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When:     "Writes would not return after the loss of a host.",
+		EffectOf: append([]ProblemKind{WatcherSilent, WatcherCannotStore, TooFewWatchers}, chainFaults...)},
+	{Kind: DiskLow, ofProduct: (*examined).lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "A server has less than a tenth free."},
+	{Kind: CertificateEnds, ofInstallation: Installation.endingCertificates, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "Within 30 days, the CA within a year; at most a quarter of its life."},
+	{Kind: StoreFailing, ofInstallation: Installation.failingStores, Topic: TopicAttention, TellAfter: 2 * time.Minute,
+		When: "A store of the config fails, or lacks it for a minute."},
+	{Kind: DumpServiceMissing, ofProduct: (*examined).dumpServiceMissing, Topic: TopicCopies, TellAfter: 2 * time.Minute,
+		When: "Silent for 10 s, where there is a dump seat or once was a service."},
+	{Kind: BackupStoreFailing, ofProduct: (*examined).failingBackupStores, Topic: TopicCopies, TellAfter: 2 * time.Minute,
+		When: "A store of backups fails, or lacks five snapshots.", EffectOf: []ProblemKind{StoreFailing}},
+	{Kind: SnapshotFailing, ofProduct: (*examined).snapshotFailing, Topic: TopicCopies, TellAfter: 5 * time.Minute,
+		When: "The latest try failed.", EffectOf: backupFaults},
+	{Kind: SnapshotMissing, ofProduct: (*examined).snapshotMissing, Topic: TopicCopies, TellAfter: 5 * time.Minute,
+		When: "There is none, or the newest has diverged.", EffectOf: append([]ProblemKind{SnapshotFailing}, backupFaults...)},
+	{Kind: SnapshotLate, ofProduct: (*examined).snapshotLate, Topic: TopicCopies, TellAfter: 2 * time.Minute,
+		When: "Older than two intervals and a minute.", EffectOf: append([]ProblemKind{SnapshotFailing}, backupFaults...)},
+	{Kind: BinlogNotShipped, ofProduct: (*examined).binlogNotShipped, Topic: TopicCopies, TellAfter: 2 * time.Minute,
+		When: "The binary log does not reach a store.", EffectOf: backupFaults},
+	{Kind: RecoveryPointBehind, ofProduct: (*examined).recoveryPointBehind, Topic: TopicCopies, TellAfter: 5 * time.Minute,
+		When:     "Older than two shipping intervals and a minute.",
+		EffectOf: append([]ProblemKind{SnapshotFailing, SnapshotMissing, SnapshotLate, BinlogNotShipped}, backupFaults...)},
+	{Kind: DrillFailed, ofProduct: (*examined).drillFailed, Topic: TopicCopies, TellAfter: 2 * time.Minute,
+		When: "The latest drill failed."},
+	{Kind: Observed, ofProduct: (*examined).observed, Topic: TopicAttention, TellAfter: time.Hour,
+		When: "The mode is observe."},
+	{Kind: Paused, ofProduct: (*examined).paused, Topic: TopicAttention, TellAfter: time.Hour,
+		When: "The product is paused."},
+	{Kind: BrakeHolds, ofProduct: (*examined).brakeHolds, Topic: TopicAttention, TellAfter: time.Hour,
+		When: "The global brake would refuse a failover."},
+	{Kind: Unprotected, ofProduct: (*examined).unprotected, Topic: TopicAttention, TellAfter: time.Minute,
+		When:     "Acknowledged writes are not proved to be on two servers.",
+		EffectOf: append([]ProblemKind{Observed, WritesStopped}, chainFaults...)},
+	{Kind: ReaderLagging, ofProduct: (*examined).laggingReaders, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "A replica is a minute behind, and gets no reads."},
+	{Kind: ServersDiffer, ofProduct: (*examined).serversDiffer, Topic: TopicAttention, TellAfter: time.Hour,
+		When: "A replica's settings or accounts differ from the master's."},
+	{Kind: WatcherDiskLow, ofInstallation: Installation.lowDisks, Topic: TopicAttention, TellAfter: time.Minute,
+		When: "A watcher has less than a tenth free.", EffectOf: []ProblemKind{WatcherCannotStore}},
+	{Kind: WebServersBehind, ofInstallation: Installation.webServersBehind, Topic: TopicAttention, TellAfter: 2 * time.Minute,
+		When: "Web servers have run on an old config for a minute."},
+	{Kind: DrillLate, ofProduct: (*examined).drillLate, Topic: TopicCopies, TellAfter: time.Hour,
+		When: "Older than two intervals; without a schedule, 14 days.", EffectOf: []ProblemKind{DumpServiceMissing, DrillFailed}},
+	{Kind: HoldDown, ofProduct: (*examined).holdDown,
+		When: "The last promotion was within `holdDown`."},
+	{Kind: StateUnknown, ofProduct: (*examined).stateUnknown, Topic: TopicAttention, TellAfter: 5 * time.Minute,
+		When: "Recent facts do not tell.", EffectOf: append([]ProblemKind{NoMajority, WritesStopped}, chainFaults...)},
+	{Kind: Loss, ofProduct: (*examined).losses, Topic: TopicAttention, Past: true,
+		When: "Writes were lost, or a stray write was removed, within a day."},
+})
+
+// kindIndex has the position of each kind in ProblemKinds.
+var kindIndex = map[ProblemKind]int{}
+
+func init() {
+	for i, row := range ProblemKinds {
+		kindIndex[row.Kind] = i
+	}
+	kindRows = ProblemKinds
+}
+
+// kindRows is ProblemKinds, for the functions that its rows refer to.
+var kindRows []KindRow
+
+// Row returns the kind's row. A kind of a later release has a row without a name, which is notified as a warning.
+func (k ProblemKind) Row() KindRow {
+	if i, known := kindIndex[k]; known {
+		return kindRows[i]
+	}
+	return KindRow{Topic: TopicAttention, TellAfter: 5 * time.Minute}
+}
+
+// alertRules returns the rules whose verdict is a problem of its own kind. A blocked failover is MasterLost.
+func alertRules() []topology.Rule {
+	return slices.DeleteFunc(slices.Clone(topology.Rules), func(r topology.Rule) bool {
+		return r.Action != topology.Alert || r.BlocksFailover != ""
+	})
+}
+
+func alertKinds() (kinds []ProblemKind) {
+	for _, rule := range alertRules() {
+		kinds = append(kinds, ProblemKind(rule.Name))
+	}
+	return kinds
+}
+
+// masterFaults returns the kinds that explain why writes stand.
+func masterFaults() []ProblemKind {
+	kinds := []ProblemKind{MasterLost, PlanWaits, Promotion}
+	for _, rule := range alertRules() {
+		if rule.AboutMaster || rule.Name == topology.RuleAckerBehind {
+			kinds = append(kinds, ProblemKind(rule.Name))
+		}
+	}
+	return kinds
+}
+
+// alertRows returns a row for each alert of this severity. The rule table has their thresholds.
+func alertRows(severity topology.Severity) (rows []KindRow) {
+	for _, rule := range alertRules() {
+		if rule.Severity != severity {
+			continue
+		}
+		row := KindRow{Kind: ProblemKind(rule.Name), Topic: TopicAttention, TellAfter: time.Minute,
+			Critical:  rule.Severity == topology.Critical,
+			ofProduct: func(e *examined) []Problem { return e.alerts(rule.Name) }}
+		if rule.Name == topology.RuleWritesStalled { // its threshold has passed already
+			row.TellAfter = 0
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}

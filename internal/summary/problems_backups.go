@@ -1,0 +1,255 @@
+package summary
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/failoverd/failoverd/internal/api/console"
+	"github.com/failoverd/failoverd/internal/backup/wire"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Backups is what the leader knows of a product's backups.
+type Backups struct {
+	// Report is the dump service's latest, with its ages as of now. It is nil if none has reported.
+	Report *wire.Report
+	// Away is true if the service has stopped or is silent. SilentMs is the time since its report.
+	Away     bool
+	SilentMs int64
+	// Heard is true if the watcher has led for so long that every running service has reported to it.
+	Heard bool
+}
+
+// live returns the report of a service that runs, or nil. What one that is away said last is no longer known to hold.
+func (b Backups) live() *wire.Report {
+	if b.Away {
+		return nil
+	}
+	return b.Report
+}
+
+// dumpJournalTask returns the task of reading the dump service's log.
+func dumpJournalTask(server string) Task {
+	const command = "journalctl -u failoverd-dump"
+	return Task{Needed: true, Command: command, Text: fmt.Sprintf("Remove the cause. The dump service tries again; %q beside %s has its log.",
+		command, server)}
+}
+
+// dumpServiceMissing finds nothing at a site that keeps its own backups: one without a dump seat, whose product never had a service.
+func (e *examined) dumpServiceMissing() []Problem {
+	const command = "systemctl status failoverd-dump"
+	b := e.Backups
+	dump, hasSeat := e.Seen.Chain.At(topology.Dump)
+	switch {
+	case b.Report != nil && b.Away:
+		return withRemedy(Problem{Since: agoMs(e.Seen.Now, b.SilentMs),
+			Text: fmt.Sprintf("No backups are taken: the dump service beside %s does not report.", b.Report.Server)},
+			Task{Needed: true, Command: command, Text: fmt.Sprintf("Start the dump service beside %s: %q there says why it stopped.",
+				b.Report.Server, command)}, "")
+	case b.Report == nil && b.Heard && (hasSeat || e.Product.Encryption != nil):
+		return withRemedy(Problem{Text: "No backups are taken: no dump service reports."}, Task{Needed: true, Command: command,
+			Text: fmt.Sprintf("Set a dump service up beside %s, or check it there with %q.", cmp.Or(dump.Name, "a replica"), command)}, "")
+	}
+	return nil
+}
+
+// maxSnapshotsBehind is how many snapshots a store may lack while they are copied to it.
+const maxSnapshotsBehind = 4
+
+func (e *examined) failingBackupStores() (out []Problem) {
+	r := e.Backups.live()
+	if r == nil {
+		return nil
+	}
+	for _, s := range r.Stores {
+		switch {
+		case s.Error != "":
+			out = append(out, Problem{Subject: s.Name, Level: NeedsYou, Detail: s.Error, Remedy: dumpJournalTask(r.Server),
+				Text: fmt.Sprintf("The dump service cannot use %s.", describeStore(s.Name))})
+		case s.Behind > maxSnapshotsBehind:
+			out = append(out, Problem{Subject: s.Name, Level: AtRisk, Remedy: Task{Text: nothingNow + " The dump service copies them."},
+				Text: fmt.Sprintf("Backups are missing in %s: another has %d more.", describeStore(s.Name), s.Behind)})
+		}
+	}
+	return out
+}
+
+// firstStore is the name of the store that is given without one.
+const firstStore = "store"
+
+func describeStore(name string) string {
+	if name == firstStore {
+		return "the object store"
+	}
+	return "the object store " + name
+}
+
+func (e *examined) snapshotFailing() []Problem {
+	r := e.Backups.live()
+	if r == nil || r.Failing == "" {
+		return nil
+	}
+	return withRemedy(Problem{Since: agoMs(e.Seen.Now, r.FailingMs), Text: "The backups fail.", Detail: r.Failing},
+		dumpJournalTask(r.Server), "")
+}
+
+// taskToSnapshot returns the remedy for a missing or late snapshot.
+func (e *examined) taskToSnapshot(r *wire.Report) Task {
+	switch product := e.Seen.Chain.Product; {
+	case r.Running != nil:
+		return Task{Text: nothingNow + " A snapshot is being taken."}
+	case r.Waiting != "":
+		return commandTask("explain "+product, "The snapshot waits: %[2]s. %[1]s has the details.", r.Waiting)
+	default:
+		return commandTask("backup now "+product, "Take a backup now: %s.")
+	}
+}
+
+func (e *examined) snapshotMissing() []Problem {
+	switch r := e.Backups.live(); {
+	case r == nil:
+	case r.Newest == nil:
+		return withRemedy(Problem{Text: "There is no backup yet."}, e.taskToSnapshot(r), AtRisk)
+	case r.Newest.Diverged:
+		return withRemedy(Problem{Text: "The newest backup holds transactions that the chain does not, so a restore does not use it.",
+			Detail: r.Newest.ID}, e.taskToSnapshot(r), AtRisk)
+	}
+	return nil
+}
+
+// SnapshotLimitMs returns the age from which the newest snapshot is late. Where one takes longer than the interval, that time counts.
+func SnapshotLimitMs(r wire.Report) int64 {
+	const slackMs = 60_000
+	if r.Newest == nil {
+		return 2*r.EveryMs + slackMs
+	}
+	return 2*max(r.EveryMs, r.Newest.TookMs) + slackMs
+}
+
+func (e *examined) snapshotLate() []Problem {
+	r := e.Backups.Report
+	if r == nil || r.Newest == nil || r.Newest.AgeMs <= SnapshotLimitMs(*r) {
+		return nil
+	}
+	limit := SnapshotLimitMs(*r)
+	p := Problem{Since: agoMs(e.Seen.Now, r.Newest.AgeMs-limit), Grade: gradeOver(r.Newest.AgeMs, limit),
+		Text:   fmt.Sprintf("The backups are late: one is due every %s.", console.Age(r.EveryMs)),
+		Detail: fmt.Sprintf("the newest is %s old", console.Age(r.Newest.AgeMs))}
+	remedy := e.taskToSnapshot(r)
+	if e.Backups.Away || !remedy.Needed && r.Running.ForMs > maxRunningLimits*limit {
+		remedy = dumpJournalTask(r.Server)
+	}
+	return withRemedy(p, remedy, AtRisk)
+}
+
+// maxRunningLimits is how many times its limit a snapshot may run before a person is asked. A full one takes far longer than the others.
+const maxRunningLimits = 10
+
+// gradeOver returns 1 for an age of more than twice its limit.
+func gradeOver(ageMs, limitMs int64) int {
+	if ageMs > 2*limitMs {
+		return 1
+	}
+	return 0
+}
+
+// binlogNotShipped asks for nobody while the dump slave is away or is being repaired: that has its own remedy.
+func (e *examined) binlogNotShipped() (out []Problem) {
+	r := e.Backups.live()
+	if r == nil {
+		return nil
+	}
+	for _, s := range r.Stores {
+		p := Problem{Subject: s.Name, Level: NeedsYou, Since: agoMs(e.Seen.Now, s.ShippedMs), Detail: s.ShipError,
+			Text: fmt.Sprintf("The binary log does not reach %s.", describeStore(s.Name)), Remedy: dumpJournalTask(r.Server)}
+		switch {
+		case s.ShipError != "":
+			out = append(out, e.afterDumpSlave(p, r.Server))
+		case s.Gap != "":
+			p.Level, p.Detail, p.Remedy = AtRisk, s.Gap, e.taskToSnapshot(r)
+			p.Text = fmt.Sprintf("The binary log has a gap in %s.", describeStore(s.Name))
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// afterDumpSlave makes p an effect of what is wrong at the server that is backed up, if anything is.
+func (e *examined) afterDumpSlave(p Problem, server string) Problem {
+	for _, v := range e.shownAlerts() {
+		if v.Server == server {
+			p.Cause, p.Remedy = ProblemKind(v.Rule), commandTask("explain "+e.Seen.Chain.Product,
+				"Bring %[2]s back to work: the backups stand still until then. %[1]s says what is wrong there.", server)
+			return p
+		}
+	}
+	if open := e.Product.Open; open != nil && open.Plan.Target == server || needsPlan(e.Verdict) && e.Verdict.Server == server {
+		p.Cause, p.Level, p.Remedy = Repairing, AtRisk, Task{}
+	}
+	return p
+}
+
+func (e *examined) recoveryPointBehind() []Problem {
+	r := e.Backups.Report
+	if r == nil || r.Newest == nil {
+		return nil
+	}
+	point := r.RecoveryPoint()
+	stalled := r.Stalled()
+	if !point.Behind() && stalled == "" {
+		return nil
+	}
+	p := Problem{Level: NeedsYou, Since: agoMs(e.Seen.Now, point.AgeMs), Grade: gradeOver(point.AgeMs, point.LimitMs),
+		Text: "The backups stand still: a restore would lose the latest writes.", Remedy: dumpJournalTask(r.Server),
+		Detail: fmt.Sprintf("it would lose the last %s", console.Age(point.AgeMs))}
+	switch {
+	case !point.Known():
+		p.Text, p.Detail = "No backup is known to be restorable.", ""
+	case !point.Behind(): // the cause is known, and the limit is not reached yet
+		p.Level, p.Remedy = AtRisk, Task{}
+	}
+	if p = e.afterDumpSlave(p, r.Server); p.Cause == "" && !point.Behind() {
+		return nil
+	}
+	if p.Cause == "" && stalled != "" {
+		p.Detail += "; " + stalled
+	}
+	return []Problem{p}
+}
+
+func (e *examined) drillFailed() []Problem {
+	r := e.Backups.Report
+	if r == nil || r.Drill == nil || r.Drill.Passed {
+		return nil
+	}
+	return withRemedy(Problem{Since: agoMs(e.Seen.Now, r.Drill.AgeMs), Text: "The last restore drill failed.", Detail: r.Drill.Why},
+		commandTask("backup drill "+e.Seen.Chain.Product, "Remove the cause, then try again beside %[2]s: %[1]s.", r.Server), "")
+}
+
+// DrillLimitMs returns the age from which the last drill is late.
+func DrillLimitMs(r wire.Report) int64 {
+	const unscheduledMs = 14 * 24 * 3600_000
+	if r.Schedule == nil || r.Schedule.DrillEveryMs == 0 {
+		return unscheduledMs
+	}
+	took := int64(0)
+	if r.Drill != nil {
+		took = r.Drill.TookMs
+	}
+	return 2*max(r.Schedule.DrillEveryMs, took) + 60_000
+}
+
+func (e *examined) drillLate() []Problem {
+	r := e.Backups.Report
+	if r == nil || r.Drill == nil || r.Drill.AgeMs <= DrillLimitMs(*r) {
+		return nil
+	}
+	limit := DrillLimitMs(*r)
+	p := Problem{Level: AtRisk, Since: agoMs(e.Seen.Now, r.Drill.AgeMs-limit), Grade: gradeOver(r.Drill.AgeMs, limit),
+		Text: "The restore drill is late.", Detail: fmt.Sprintf("the last one was %s ago", console.Age(r.Drill.AgeMs)),
+		Remedy: commandTask("backup drill "+e.Seen.Chain.Product, "Test a backup, beside %[2]s: %[1]s.", r.Server)}
+	if r.Drilling {
+		p.Remedy = Task{Text: nothingNow + " A drill is running."}
+	}
+	return []Problem{p}
+}

@@ -1,0 +1,186 @@
+package summary
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/topology"
+)
+
+// Installation is what a watcher knows of all that the products share.
+type Installation struct {
+	Now time.Time
+	// Watcher is the one that tells. Leaderless is true if it is in a cluster and knows of no leader.
+	Watcher    string
+	Leaderless bool
+	// Voters is the number of voting watchers, 0 if it is not known.
+	Voters int
+	// Silent has the watchers that do not answer, CannotStore those that cannot write their journal, and Stores the stores of the config
+	// that fail or lack the newest version.
+	Silent, CannotStore, Stores []Fault
+	LowDisks                    []LowDisk
+	Certificates                []Certificate
+	// WebServersBehind counts those that run on an old config or refuse the newest.
+	WebServersBehind int
+	Acknowledged     []journal.Acknowledgement
+}
+
+// Fault is a watcher or a store that does not work. Since is zero and Error is empty if they are not known.
+type Fault struct {
+	Name  string
+	Since time.Time
+	Error string
+}
+
+// LowDisk is a server or a watcher with little free space.
+type LowDisk struct {
+	Name string
+	Full bool
+	// Free says how much is free, and for which files.
+	Free string
+}
+
+// Certificate is one that is in use.
+type Certificate struct {
+	// Role is empty for the CA. OfPerson is true if no host depends on it.
+	Role, Name string
+	OfPerson   bool
+	// Begins is zero when it is not known.
+	Begins, Expires time.Time
+}
+
+// Problems returns the present problems of the installation.
+func (in Installation) Problems() Problems {
+	all := Problems{}
+	for _, row := range kindRows {
+		if row.Shared() {
+			all = append(all, row.named(row.ofInstallation(in))...)
+		}
+	}
+	return all.acknowledge(in.Acknowledged, in.Now).settle()
+}
+
+func (in Installation) noMajority() []Problem {
+	if !in.Leaderless {
+		return nil
+	}
+	return withRemedy(Problem{Text: fmt.Sprintf("No failover is possible: %s reaches no majority of the watchers.", in.Watcher)},
+		commandTask("watchers", "Start the watchers that are missing, or repair their network: %s names them."), "")
+}
+
+func (in Installation) silentWatchers() (out []Problem) {
+	const command = "systemctl start failoverd-watcher"
+	for _, w := range in.Silent {
+		out = append(out, Problem{Subject: w.Name, Level: NeedsYou, Since: w.Since, Text: fmt.Sprintf("Watcher %s does not answer.", w.Name),
+			Remedy: commandTask("watchers", "Start %[2]s, for example with %[3]q on its host, and check with %[1]s.", w.Name, command)})
+	}
+	return out
+}
+
+func (in Installation) watchersThatCannotStore() (out []Problem) {
+	for _, w := range in.CannotStore {
+		out = append(out, Problem{Subject: w.Name, Level: NeedsYou, Detail: w.Error,
+			Text:   fmt.Sprintf("Watcher %s cannot store entries, and does not count for a majority.", w.Name),
+			Remedy: commandTask("watchers", "Free some space on the disk of %[2]s, or repair it, and check with %[1]s.", w.Name)})
+	}
+	return out
+}
+
+func (in Installation) tooFewWatchers() []Problem {
+	if in.Voters == 0 || in.Voters >= EnoughWatchers {
+		return nil
+	}
+	has := "is only one watcher"
+	if in.Voters > 1 {
+		has = fmt.Sprintf("are only %d watchers", in.Voters)
+	}
+	return withRemedy(Problem{Text: fmt.Sprintf("There %s, and no failover is possible after the loss of one.", has),
+		Grade: EnoughWatchers - 1 - in.Voters},
+		commandTask("watchers", "Add watchers on other hosts until %s lists %d.", EnoughWatchers), "")
+}
+
+func (in Installation) lowDisks() (out []Problem) {
+	for _, d := range in.LowDisks {
+		out = append(out, d.problem(AtRisk))
+	}
+	return out
+}
+
+func (d LowDisk) problem(level Level) Problem {
+	const command = "df -h"
+	p := Problem{Subject: d.Name, Level: level, Text: d.Name + " is low on disk space.", Detail: d.Free,
+		Remedy: Task{Needed: true, Command: command, Text: fmt.Sprintf("Free some space at %s, and check there with %q.", d.Name, command)}}
+	if d.Full {
+		p.Text, p.Grade = "A disk of "+d.Name+" is full.", 1
+	}
+	return p
+}
+
+// Ends reports whether the certificate is due for renewal at now. One that is made to be renewed often is due in the last quarter of its
+// life.
+func (c Certificate) Ends(now time.Time) bool {
+	warning := 30 * 24 * time.Hour
+	if c.Role == "" {
+		warning = 365 * 24 * time.Hour
+	}
+	if !c.Begins.IsZero() {
+		warning = min(warning, c.Expires.Sub(c.Begins)/4)
+	}
+	return c.Expires.Sub(now) < warning
+}
+
+func (in Installation) endingCertificates() (out []Problem) {
+	for _, c := range in.Certificates {
+		if !c.Ends(in.Now) {
+			continue
+		}
+		who := c.Role + " " + c.Name
+		remedy := commandTask("tls renew", "Where ca.key is, run %s, and copy the new file to its owner. An enrolled host renews its own: "+
+			`run "systemctl start failoverd-refresh" there.`)
+		if c.Role == "" {
+			who, remedy = "the CA "+c.Name, commandTask("tls renew", "Replace the CA: %s tells how, where ca.key is.")
+		}
+		p := Problem{Subject: who, Level: NeedsYou, Remedy: remedy,
+			Text: fmt.Sprintf("The certificate of %s ends at %s.", who, topology.FormatTime(c.Expires))}
+		switch left := c.Expires.Sub(in.Now); {
+		case left <= 0:
+			p.Grade, p.Text = 2, fmt.Sprintf("The certificate of %s has ended, at %s.", who, topology.FormatTime(c.Expires))
+		case left < 7*24*time.Hour:
+			p.Grade = 1
+		}
+		if c.OfPerson {
+			p.Level = AtRisk
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// StoreLagLimit is how long a store may lack the newest config.
+const StoreLagLimit = time.Minute
+
+func (in Installation) failingStores() (out []Problem) {
+	for _, s := range in.Stores {
+		p := Problem{Subject: s.Name, Level: NeedsYou, Since: s.Since, Detail: s.Error,
+			Text:   fmt.Sprintf("The watchers cannot use %s.", describeStore(s.Name)),
+			Remedy: commandTask("store check", "Bring the store back; failoverd then catches up. On a watcher, %s says what it lacks.")}
+		if s.Error == "" {
+			if in.Now.Sub(s.Since) <= StoreLagLimit {
+				continue
+			}
+			p.Text = fmt.Sprintf("The newest config is missing in %s.", describeStore(s.Name))
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+func (in Installation) webServersBehind() []Problem {
+	if in.WebServersBehind == 0 {
+		return nil
+	}
+	return []Problem{{Level: AtRisk, Grade: in.WebServersBehind - 1,
+		Text:   fmt.Sprintf("The newest config is missing at %s.", plural(int64(in.WebServersBehind), "web server")),
+		Remedy: commandTask("followers", "See which, and why: %s.")}}
+}
