@@ -175,7 +175,7 @@ func assertMessagesAgree(t *testing.T, state *journal.State, p api.Product, now 
 	t.Helper()
 	follow := incident.Tracker{Targets: func(incident.Kind, string) []string { return []string{"chat"} }}
 	seen := incident.Observation{At: now, Chains: map[string]incident.Chain{
-		"shop": {Verdict: p.Verdict, Also: p.Also, Summary: p.Summary, Level: p.Level()}}}
+		"shop": {Verdict: p.Verdict, Summary: p.Summary}}}
 	follow.Next(state, seen, now)
 	seen.At = now.Add(10 * time.Minute)
 	news := follow.Next(state, seen, seen.At)

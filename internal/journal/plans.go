@@ -274,6 +274,9 @@ func (s *State) closePlan(index uint64, p *Product, at time.Time, end Entry) {
 	e := p.OpenEntry()
 	e.ID, e.At, e.Result, e.Outcome, e.GaveWay = index, at, end.Result, end.Outcome, end.GaveWay
 	e.Ms = max(0, at.Sub(p.OpenedAt).Milliseconds())
+	if p.Open.Plan.Kind == promote.Quarantine {
+		e.Rule = p.Open.Plan.Rule
+	}
 	s.appendHistory(*e)
 	s.rollingPlanEnded(index, p, at, end)
 	p.Open, p.OpenedAt, p.Hooks = nil, time.Time{}, nil

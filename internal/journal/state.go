@@ -88,7 +88,7 @@ type Entry struct {
 	// Result is how the event ended, and Outcome is the same as text for people. Result is empty for events such as a pause.
 	Result  Result `json:"result,omitempty"`
 	Outcome string `json:"outcome,omitempty"`
-	// Rule names the failover rule that called for a recovery, if that recovery was skipped.
+	// Rule names the rule that called for a quarantine, or for a recovery that was skipped.
 	Rule topology.RuleName `json:"rule,omitempty"`
 	// GaveWay is true if the plan did not fail, but was displaced by other work.
 	GaveWay bool   `json:"gaveWay,omitempty"`

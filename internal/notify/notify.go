@@ -17,7 +17,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/failoverd/failoverd/internal/api"
-	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/retry"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/notify/incident"
@@ -234,36 +233,9 @@ func (n *Notifier) Test(ctx context.Context, names []string) []api.Delivery {
 
 // observationOf extracts what incident detection needs from the leader's status. at is when the status was requested.
 func observationOf(s api.Status, at time.Time) incident.Observation {
-	out := incident.Observation{At: at, Leader: s.Watcher, Chains: map[string]incident.Chain{}, Silent: map[string]time.Duration{}}
+	out := incident.Observation{At: at, Chains: map[string]incident.Chain{}, Shared: s.Problems}
 	for _, p := range s.Products {
-		chain := incident.Chain{Verdict: p.Verdict, Also: p.Also, Summary: p.Summary, Level: p.Level()}
-		if !p.Underway {
-			chain.Waiting = p.Waiting
-		}
-		if p.Backups != nil {
-			chain.Dump = &incident.Dump{Report: p.Backups.Report, SilentMs: p.Backups.SilentMs, Away: p.Backups.Away}
-		}
-		out.Chains[p.Name] = chain
-		for _, w := range p.Warnings {
-			if w.Check == api.CheckDiskSpace {
-				out.LowDisks = append(out.LowDisks, incident.LowDisk{Product: p.Name, Name: w.Server, Text: w.Text})
-			}
-		}
-	}
-	for _, w := range s.Watchers {
-		if text := w.DiskWarning(console.Size); text != "" {
-			out.LowDisks = append(out.LowDisks, incident.LowDisk{Name: w.ID, Text: text})
-		}
-		switch {
-		case w.ID == s.Watcher || !w.Voter:
-		case w.LastContactMs < 0: // not since this one leads
-			out.Silent[w.ID] = neverHeardSilence
-		default:
-			out.Silent[w.ID] = time.Duration(w.LastContactMs) * time.Millisecond
-		}
+		out.Chains[p.Name] = incident.Chain{Verdict: p.Verdict, Summary: p.Summary}
 	}
 	return out
 }
-
-// neverHeardSilence is the silence that is assumed for a watcher from which the leader has never heard.
-const neverHeardSilence = 24 * time.Hour

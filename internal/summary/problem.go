@@ -61,6 +61,23 @@ func (p Problem) counted() Level {
 	return p.Level
 }
 
+// Pages reports whether a person is to be told of the problem once it has lasted for TellAfter. A repair is told to nobody, so it does not
+// cover what puts writes at risk.
+func (p Problem) Pages() bool {
+	return p.Acknowledged == nil && p.Level != InProgress && (p.Cause == "" || p.Cause == Repairing && p.Kind.Row().Critical)
+}
+
+// maxTaskDelay is the longest that a problem which needs a person stays untold.
+const maxTaskDelay = 5 * time.Minute
+
+// TellAfter returns how long the problem must last before a person is told.
+func (p Problem) TellAfter() time.Duration {
+	if p.Level == NeedsYou {
+		return min(p.Kind.Row().TellAfter, maxTaskDelay)
+	}
+	return p.Kind.Row().TellAfter
+}
+
 // Open returns those that nobody has acknowledged.
 func (all Problems) Open() Problems {
 	return slices.DeleteFunc(slices.Clone(all), func(p Problem) bool { return p.Acknowledged != nil })
@@ -110,6 +127,9 @@ func (all Problems) settle() Problems {
 	for i := range all {
 		p := &all[i]
 		p.Remedy.Chosen = p.Remedy.Needed && p.Level != NeedsYou
+		if !slices.ContainsFunc(all, func(other Problem) bool { return other.Kind == p.Cause && other.Acknowledged == nil }) {
+			p.Cause = "" // nobody is told of it
+		}
 		effectOf := p.Kind.Row().EffectOf
 		for _, other := range all {
 			if p.Cause == "" && slices.Contains(effectOf, other.Kind) && other.Acknowledged == nil && !p.Level.worseThan(other.Level) {

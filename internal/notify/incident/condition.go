@@ -1,93 +1,136 @@
 package incident
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
 
-// condition is a state, such as a quarantined server, that keeps an incident open for as long as it holds.
+// condition is a state, such as a problem or a server in maintenance, that keeps an incident open for as long as it holds.
 type condition struct {
 	about   string // the key that identifies the incident
 	kind    Kind
 	product string
 	epoch   uint64 // the product's promotion counter, for a failover or switchover
-	// minor is true if writes are not affected. The incident's severity is then warning, whatever its kind.
-	minor bool
-	// covered is true if another condition reports the same fault. This condition then opens no incident, but keeps an existing one open.
+	// problem has no kind if the condition comes from the journal.
+	problem summary.Problem
+	// covered is true if the condition opens no incident, and only keeps an existing one open.
 	covered bool
-	// ownTask is true if the message keeps its own advice, instead of the advice in the product's summary.
-	ownTask bool
 	// lasts is how long the condition must hold before it opens an incident, so that a brief fault pages nobody.
 	lasts   time.Duration
 	message journal.Message
 }
 
-const (
-	// attentionDelay is how long a chain must need an operator before a notification is sent.
-	attentionDelay = time.Minute
-	// lateBackupDelay is how long backups must be late before a notification is sent, because a report may be missing briefly.
-	lateBackupDelay = 2 * time.Minute
-	// watcherMissingAfter is the silence after which a watcher is missing.
-	watcherMissingAfter = 30 * time.Second
-)
+func (c condition) severity() string {
+	if c.kind == Attention && !c.problem.Kind.Row().Critical {
+		return warning
+	}
+	return c.kind.severity()
+}
 
-// currentConditions returns all conditions that hold now, from the journal and the leader's status.
+// currentConditions returns all conditions that hold now, from the journal and the lists of problems.
 func currentConditions(s *journal.State, seen Observation) []condition {
 	var out []condition
 	for _, name := range s.Names() {
-		p := s.Products[name]
+		p, chain := s.Products[name], seen.Chains[name]
 		if open := p.Open; open != nil && open.Plan.Kind.Promotes() {
 			kind := Kind(open.Plan.Kind)
 			out = append(out, condition{about: promotionKey(name, kind, open.Plan.Epoch), kind: kind, product: name, epoch: open.Plan.Epoch,
 				message: withOpenPlanSummary(planStartMessage(open.Plan), p)})
 		}
 		for _, server := range p.Chain.Servers {
-			about := func(kind Kind) string { return fmt.Sprintf("%s/%s/%s", name, kind, server.Name) }
-			switch server.Standing {
-			case topology.Quarantined:
-				out = append(out, condition{about: about(Quarantine), kind: Quarantine, product: name, message: quarantineMessage(p.Chain, server)})
-			case topology.Maintenance:
-				out = append(out, condition{about: about(Maintenance), kind: Maintenance, product: name, message: maintenanceMessage(name, server)})
+			listed := slices.ContainsFunc(chain.problems(), func(one summary.Problem) bool {
+				return one.Kind == quarantined && one.Subject == server.Name
+			})
+			switch {
+			case server.Standing == topology.Quarantined && !listed:
+				out = append(out, condition{about: serverKey(name, Quarantine, server.Name), kind: Quarantine, product: name, covered: true})
+			case server.Standing == topology.Maintenance:
+				out = append(out, condition{about: serverKey(name, Maintenance, server.Name), kind: Maintenance, product: name,
+					message: maintenanceMessage(name, server)})
 			}
 		}
-		if chain, known := seen.Chains[name]; known {
-			out = append(out, chainConditions(*p, chain)...)
+		for _, problem := range chain.problems() {
+			switch {
+			case problem.Shared, problem.Level == summary.InProgress:
+			case problem.Kind == summary.MasterLost:
+				out = append(out, lostMasterConditions(s, p, chain.Verdict, problem)...)
+			case problem.Kind.Row().Topic != "":
+				out = append(out, problemCondition(name, problem))
+			}
 		}
 	}
-	if blind := unjudgedProducts(seen); len(blind) > 0 { // one cause, and one message
-		out = append(out, condition{about: "watchers/" + string(topology.RuleTooFewViews), kind: Attention, lasts: attentionDelay,
-			message: tooFewViewsMessage(blind)})
-	}
-	for _, id := range slices.Sorted(maps.Keys(seen.Silent)) {
-		if silent := seen.Silent[id]; silent >= watcherMissingAfter {
-			out = append(out, condition{about: "watchers/" + id, kind: Watcher, lasts: attentionDelay,
-				message: missingWatcherMessage(seen.Leader, id)})
+	for _, problem := range seen.Shared {
+		if problem.Kind.Row().Topic != "" {
+			out = append(out, problemCondition("", problem))
 		}
-	}
-	out = append(out, openTaskConditions(s, seen, out)...)
-	for _, d := range seen.LowDisks { // after the tasks: it may last for days, and tells of none
-		out = append(out, condition{about: cmp.Or(d.Product, "watchers") + "/disk/" + d.Name, kind: Attention, product: d.Product, minor: true,
-			ownTask: true, lasts: attentionDelay, message: journal.Message{Happened: asSentence(d.Text), Do: "Free some space there.",
-				Subject: fmt.Sprintf("%s: %s is low on disk space", cmp.Or(d.Product, "watchers"), d.Name)}})
 	}
 	return out
 }
 
-// unjudgedProducts returns the products whose health is unknown, because too few watchers can probe them.
-func unjudgedProducts(seen Observation) []string {
-	var out []string
-	for name, chain := range seen.Chains {
-		if chain.Verdict.Rule == topology.RuleTooFewViews {
-			out = append(out, name)
+const quarantined = summary.ProblemKind(topology.RuleServerQuarantined)
+
+// problemCondition returns the condition for a problem of a product, or of the installation if product is empty.
+func problemCondition(product string, p summary.Problem) condition {
+	c := condition{kind: Kind(p.Kind.Row().Topic), product: product, problem: p, covered: !p.Pages(), lasts: p.TellAfter(),
+		message: problemMessage(product, p)}
+	if p.Kind == quarantined {
+		c.kind = Quarantine
+	}
+	key, named := problemKeys[p.Kind]
+	switch {
+	case !named && product == "":
+		key = "watchers/attention/KIND/SUBJECT"
+	case !named:
+		key = "PRODUCT/" + string(c.kind) + "/KIND/SUBJECT"
+	}
+	c.about = strings.TrimSuffix(strings.NewReplacer("PRODUCT", product, "KIND", string(p.Kind),
+		"SUBJECT", strings.ReplaceAll(p.Subject, " ", "/")).Replace(key), "/")
+	return c
+}
+
+// problemKeys has the keys of incidents that are not named after their kind. Leaders of earlier releases use the same ones, so an incident
+// outlives an upgrade. Problems with the same key make one incident.
+var problemKeys = map[summary.ProblemKind]string{
+	summary.TooFewViews:         "watchers/KIND",
+	summary.BrakeHolds:          "watchers/KIND",
+	summary.WatcherSilent:       "watchers/SUBJECT",
+	summary.WatcherDiskLow:      "watchers/disk/SUBJECT",
+	summary.DiskLow:             "PRODUCT/disk/SUBJECT",
+	quarantined:                 "PRODUCT/quarantine/SUBJECT",
+	summary.PlanWaits:           "PRODUCT/attention/SUBJECT",
+	summary.Unprotected:         "PRODUCT/attention/protection-unproved",
+	summary.DumpServiceMissing:  "PRODUCT/copies/service",
+	summary.SnapshotFailing:     "PRODUCT/copies/snapshot",
+	summary.SnapshotMissing:     "PRODUCT/copies/snapshot",
+	summary.SnapshotLate:        "PRODUCT/copies/snapshot",
+	summary.BinlogNotShipped:    "PRODUCT/copies/binlog/SUBJECT",
+	summary.RecoveryPointBehind: "PRODUCT/copies/recovery-point",
+	summary.DrillFailed:         "PRODUCT/copies/drill",
+}
+
+// lostMasterConditions returns nothing unless a person has acknowledged the loss of the master: the journal's events tell of it. Its
+// incidents then end, and one begins when the acknowledgement is over.
+func lostMasterConditions(s *journal.State, p *journal.Product, v topology.Verdict, lost summary.Problem) (out []condition) {
+	if !slices.ContainsFunc(p.Acknowledged, func(a journal.Acknowledgement) bool { return a.Kind == string(lost.Kind) }) {
+		return nil
+	}
+	name := p.Chain.Product
+	c := condition{about: skippedKey(name, v.Rule), kind: Skipped, product: name, problem: lost, message: problemMessage(name, lost)}
+	for _, i := range s.Incidents {
+		if i.Product == name && Kind(i.Kind) == Skipped && i.Ended == nil {
+			c.about = i.About
+			out = append(out, c)
 		}
 	}
-	slices.Sort(out)
+	if len(out) == 0 {
+		return []condition{c}
+	}
 	return out
 }
 
@@ -96,56 +139,12 @@ func promotionKey(product string, kind Kind, epoch uint64) string {
 	return fmt.Sprintf("%s/%s/%d", product, kind, epoch)
 }
 
-// chainConditions returns the conditions of one product that come from the leader's status: alerts, a stuck plan and late backups.
-func chainConditions(p journal.Product, seen Chain) []condition {
-	var out []condition
-	name := p.Chain.Product
-	add := func(kind Kind, about string, lasts time.Duration, m journal.Message) {
-		out = append(out, condition{about: fmt.Sprintf("%s/%s/%s", name, kind, about), kind: kind, product: name, lasts: lasts, message: m})
-	}
-	told := map[string]bool{}
-	for _, v := range append([]topology.Verdict{seen.Verdict}, seen.Also...) {
-		about := string(v.Rule)
-		if v.Server != "" {
-			about += "/" + v.Server
-		}
-		if needsOwnIncident(p.Chain, v) && !told[about] {
-			told[about] = true
-			add(Attention, about, pageDelay(v), attentionMessage(name, seen.Level, v))
-			out[len(out)-1].minor = v.Row().Severity == topology.Minor
-		}
-	}
-	if p.Open != nil && seen.Waiting != "" {
-		add(Attention, fmt.Sprintf("plan/%d", p.Open.Plan.ID), attentionDelay, stuckPlanMessage(p.Open.Plan, seen.Waiting))
-	}
-	if seen.Dump != nil {
-		for _, late := range backupProblems(name, *seen.Dump) {
-			add(Copies, late.about, lateBackupDelay, late.message)
-		}
-	}
-	return out
+func serverKey(product string, kind Kind, server string) string {
+	return fmt.Sprintf("%s/%s/%s", product, kind, server)
 }
 
-// needsOwnIncident reports whether the health verdict v opens a general "needs an operator" incident. It is false for faults that are
-// reported otherwise: a due or blocked failover, a quarantined server that is not rebuilt automatically, and too few watchers that can
-// probe.
-func needsOwnIncident(chain topology.Chain, v topology.Verdict) bool {
-	switch {
-	case isFailoverDue(v) || v.Rule == topology.RuleTooFewViews || v.Rule == topology.RuleServerQuarantined &&
-		chain.Policy.Rebuild != topology.RebuildAuto:
-		return false
-	case v.Action == topology.Wait:
-		return v.Row().Do != ""
-	}
-	return v.Action == topology.Alert
-}
-
-// pageDelay returns how long a verdict must last before it is notified. Stalled writes have lasted long enough already.
-func pageDelay(v topology.Verdict) time.Duration {
-	if v.Rule == topology.RuleWritesStalled {
-		return 0
-	}
-	return attentionDelay
+func skippedKey(product string, rule topology.RuleName) string {
+	return product + "/skipped/" + string(rule)
 }
 
 // isFailoverDue reports whether the verdict says that the master is dead, and a failover is due or blocked.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/summary"
 	"github.com/failoverd/failoverd/internal/topology"
 )
@@ -56,41 +55,27 @@ func (k Kind) severity() string {
 	return warning
 }
 
-// Observation is the leader's live status of products, watchers and disks: the input of incident detection beside the journal.
+// Observation is the leader's live status: the input of incident detection beside the journal.
 type Observation struct {
 	// At is when the status was requested.
 	At time.Time
-	// Leader is the ID of the watcher that supplied the status.
-	Leader string
-	// Chains holds the status of each product that the leader can judge, by name.
+	// Chains holds the status of each product, by name.
 	Chains map[string]Chain
-	// Silent holds, for each other watcher, the time since the leader last heard from it.
-	Silent map[string]time.Duration
-	// LowDisks are the warnings of low disk space.
-	LowDisks []LowDisk
+	// Shared has the problems of the installation.
+	Shared summary.Problems
 }
-
-// LowDisk is a warning of low disk space on a product's server, or on a watcher if Product is empty.
-type LowDisk struct{ Product, Name, Text string }
 
 // Chain is the leader's live status of one product.
 type Chain struct {
-	// Verdict is the product's current health verdict. Also lists further alerts that rank below it.
+	// Verdict says whether a failover is still due.
 	Verdict topology.Verdict
-	Also    []topology.Verdict
-	// Waiting is the reason why the running plan (such as a failover) makes no progress, or empty.
-	Waiting string
-	// Summary has the answers that every message about the product begins with. It may be nil.
+	// Summary has the product's problems, and the answers that every message about it has. It may be nil.
 	Summary *summary.Summary
-	// Level is the product's health level, which shows whether it needs an operator.
-	Level summary.Level
-	// Dump is what the dump service reports, nil without one.
-	Dump *Dump
 }
 
-// Dump is the latest report of a product's dump service, with its age.
-type Dump struct {
-	wire.Report
-	SilentMs int64 // since its last report, in milliseconds
-	Away     bool  // true if the service has been silent for too long
+func (c Chain) problems() summary.Problems {
+	if c.Summary == nil {
+		return nil
+	}
+	return c.Summary.Problems
 }

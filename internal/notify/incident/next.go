@@ -2,11 +2,13 @@ package incident
 
 import (
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
+	"github.com/failoverd/failoverd/internal/topology"
 )
 
 // Tracker detects when incidents begin and end. It keeps in memory since when each condition holds, so a new leader starts afresh.
@@ -14,8 +16,9 @@ type Tracker struct {
 	// Targets returns the names of the receivers that subscribe to this kind of incident for the product.
 	Targets func(kind Kind, product string) []string
 
-	since map[string]time.Time // when a condition was first seen
-	gone  map[string]time.Time // when an open incident's condition was first seen to be gone
+	firstLook time.Time
+	lasting   map[conditionID]*lasting
+	gone      map[string]time.Time // when an open incident's condition was first seen to be gone
 
 	awaitsProbe bool // true if a notification waits for a newer status
 }
@@ -51,37 +54,74 @@ func (f *Tracker) Next(s *journal.State, seen Observation, now time.Time) []jour
 	if len(out) > 0 {
 		return out // the rest is judged by what the journal says then
 	}
-	held := map[string]bool{}
-	for _, c := range currentConditions(s, seen) {
-		held[c.about] = true
-		delete(f.gone, c.about)
-		if findOpenIncident(s, c.about) != nil {
+	return f.updatesForConditions(s, seen, last, now)
+}
+
+// updatesForConditions opens the incidents that are due, and ends those that nothing holds open. last is the latest history entry.
+func (f *Tracker) updatesForConditions(s *journal.State, seen Observation, last uint64, now time.Time) []journal.IncidentChange {
+	if f.firstLook.IsZero() {
+		f.firstLook = seen.At
+	}
+	all := currentConditions(s, seen)
+	f.follow(all, now)
+	held, acknowledged := map[string]bool{}, map[string]*summary.Acknowledged{}
+	var untold []condition
+	for _, c := range all {
+		keys := f.incidentsOf(s, c, f.lasting[c.id()].since)
+		for _, key := range keys {
+			if c.problem.Acknowledged != nil {
+				acknowledged[key] = c.problem.Acknowledged
+			} else {
+				held[key] = true
+				delete(f.gone, key)
+			}
+		}
+		if len(keys) == 0 && !c.covered && c.problem.Acknowledged == nil {
+			untold = append(untold, c)
+		}
+	}
+	out := f.openDue(untold, seen, now)
+	for _, i := range s.Incidents {
+		var m journal.Message
+		switch {
+		case i.Ended != nil, held[i.About]:
+			continue
+		case acknowledged[i.About] != nil:
+			m = acknowledgedMessage(i, *acknowledged[i.About], seen, now)
+		case f.isResolved(s, i, seen, now) &&
+			(s.Products[i.Product] == nil || !f.shouldAwaitProbe(seen, i.Product, lastEventTime(s, i), now, false)):
+			m = resolveMessage(s, i, seen, now)
+		default:
 			continue
 		}
-		since, known := f.since[c.about]
-		if !known {
-			since = now
-		}
-		if now.Sub(since) >= c.lasts && !c.covered {
-			out = append(out, f.openWithSummary(c, since, seen, now)...)
-		}
-		if f.since == nil {
-			f.since = map[string]time.Time{}
-		}
-		f.since[c.about] = since
+		m.At = now
+		out = append(out, journal.IncidentChange{End: &journal.IncidentEnd{ID: i.ID, Message: m}, Told: last})
 	}
-	for about := range f.since {
-		if !held[about] {
-			delete(f.since, about)
+	return out
+}
+
+// openDue opens an incident for each of the untold conditions that has lasted long enough, or one for many.
+func (f *Tracker) openDue(untold []condition, seen Observation, now time.Time) (out []journal.IncidentChange) {
+	opened := map[string]bool{}
+	for _, c := range untold {
+		l := f.lasting[c.id()]
+		if opened[c.about] || !l.isDue(c, now) {
+			continue
 		}
-	}
-	for _, i := range s.Incidents {
-		if i.Ended == nil && !held[i.About] && f.isResolved(s, i, seen, now) &&
-			(s.Products[i.Product] == nil || !f.shouldAwaitProbe(seen, i.Product, lastEventTime(s, i), now, false)) {
-			m := resolveMessage(s, i, seen, now)
-			m.At = now
-			out = append(out, journal.IncidentChange{End: &journal.IncidentEnd{ID: i.ID, Message: m}, Told: last})
+		opened[c.about] = true
+		members := toldWith(c, untold)
+		if members == nil {
+			out = append(out, f.openWithSummary(c, l.since, seen, now)...)
+			continue
 		}
+		for _, member := range members {
+			opened[member.about] = true
+		}
+		if !c.isOfAllProducts() {
+			c.about = groupKey(c.problem.Kind) + strconv.FormatInt(now.Unix(), 10)
+		}
+		c.product, c.message = "", groupMessage(members)
+		out = append(out, f.openIncident(c, now, journal.IncidentChange{}, productsOf(members)...)...)
 	}
 	return out
 }
@@ -96,18 +136,22 @@ func findOpenIncident(s *journal.State, about string) *journal.Incident {
 }
 
 // openIncident returns the journal update that opens an incident for c at the time at, or nil if no target subscribes to it. The update
-// also carries the changes that are already set in with.
-func (f *Tracker) openIncident(c condition, at time.Time, with journal.IncidentChange) []journal.IncidentChange {
-	targets := f.Targets(c.kind, c.product)
+// also carries the changes that are already set in with. An incident about several products goes to the targets of each.
+func (f *Tracker) openIncident(c condition, at time.Time, with journal.IncidentChange, several ...string) []journal.IncidentChange {
+	var targets []string
+	if len(several) == 0 {
+		targets = f.Targets(c.kind, c.product)
+	}
+	for _, product := range several {
+		targets = slices.Concat(targets, f.Targets(c.kind, product))
+		slices.Sort(targets)
+		targets = slices.Compact(targets)
+	}
 	if len(targets) == 0 {
 		return nil
 	}
 	c.message.At = at
-	severity := c.kind.severity()
-	if c.minor {
-		severity = warning
-	}
-	with.Begin = &journal.Incident{About: c.about, Kind: string(c.kind), Severity: severity, Product: c.product, Epoch: c.epoch,
+	with.Begin = &journal.Incident{About: c.about, Kind: string(c.kind), Severity: c.severity(), Product: c.product, Epoch: c.epoch,
 		Began: c.message}
 	for _, name := range targets {
 		with.Begin.Targets = append(with.Begin.Targets, journal.NotifyTarget{Name: name})
@@ -120,8 +164,8 @@ func (f *Tracker) openWithSummary(c condition, since time.Time, seen Observation
 	if c.product == "" || c.message.Writes != nil || len(f.Targets(c.kind, c.product)) == 0 {
 		return f.openIncident(c, now, journal.IncidentChange{})
 	}
-	if c.kind != Quarantine && c.kind != Maintenance { // only these are in the journal before a look shows them
-		c.message = withSummary(c.message, since, seen.summarySince(c.product, time.Time{}, now), c.kind == Attention && !c.ownTask)
+	if c.kind != Maintenance { // only that is in the journal before a look shows it
+		c.message = withSummary(c.message, since, seen.summarySince(c.product, time.Time{}, now), false)
 		return f.openIncident(c, now, journal.IncidentChange{})
 	}
 	if f.shouldAwaitProbe(seen, c.product, since, now, false) {
@@ -137,11 +181,14 @@ func (f *Tracker) updatesForEntry(s *journal.State, e journal.Entry, present *su
 	if e.What == string(journal.ActionHandOver) { // what the stop does to writes is told by itself
 		return nil
 	}
+	if e.Rule == topology.RuleServerErrant && e.Plan != 0 {
+		return f.updatesForErrantServer(s, e, present)
+	}
 	missed := e.Result == journal.ResultSkipped && e.What == string(promote.Switchover) // it was scheduled
 	if e.Result == journal.ResultSkipped && !missed {
-		c := condition{about: e.Product + "/skipped/" + string(e.Rule), kind: Skipped, product: e.Product,
+		c := condition{about: skippedKey(e.Product, e.Rule), kind: Skipped, product: e.Product,
 			message: withSummary(skippedFailoverMessage(e), e.At, present, present != nil && present.Do.Needed)}
-		if findOpenIncident(s, c.about) != nil {
+		if findOpenIncident(s, c.about) != nil || present != nil && isAcknowledged(present.Problems.Of(summary.MasterLost)) {
 			return nil
 		}
 		return f.openIncident(c, e.At, journal.IncidentChange{Told: e.ID})
@@ -177,15 +224,34 @@ func (f *Tracker) updatesForEntry(s *journal.State, e journal.Entry, present *su
 	return out
 }
 
+func isAcknowledged(all summary.Problems) bool { return len(all) > 0 && len(all.Open()) == 0 }
+
+// updatesForErrantServer opens an incident for the server that entry e has quarantined for its errant transactions. Any other quarantine,
+// as that of a new server, is a step of a repair: it is told only if it becomes a problem.
+func (f *Tracker) updatesForErrantServer(s *journal.State, e journal.Entry, present *summary.Summary) []journal.IncidentChange {
+	p := s.Products[e.Product]
+	if p == nil {
+		return nil
+	}
+	for _, server := range p.Chain.Servers {
+		about := serverKey(e.Product, Quarantine, server.Name)
+		if server.Standing == topology.Quarantined && server.Why == e.Why && findOpenIncident(s, about) == nil {
+			return f.openIncident(condition{about: about, kind: Quarantine, product: e.Product,
+				message: withSummary(quarantineMessage(p.Chain, server), e.At, present, false)}, e.At, journal.IncidentChange{Told: e.ID})
+		}
+	}
+	return nil
+}
+
 // isResolved reports whether an incident whose condition no longer holds has ended. It is false if the status is older than the incident,
-// or if the leader has no verdict.
+// or if the leader cannot tell how the product is.
 func (f *Tracker) isResolved(s *journal.State, i journal.Incident, seen Observation, now time.Time) bool {
 	p := s.Products[i.Product]
 	if p == nil && i.Product != "" {
 		return true // nobody watches it any more
 	}
 	switch kind := Kind(i.Kind); kind {
-	case Quarantine, Maintenance, Switchover:
+	case Maintenance, Switchover:
 		return true
 	case Failover, Skipped:
 		if kind == Failover && p.Chain.Epoch >= i.Epoch {
@@ -193,12 +259,10 @@ func (f *Tracker) isResolved(s *journal.State, i journal.Incident, seen Observat
 		}
 		chain := seen.Chains[i.Product]
 		return seen.At.After(lastEventTime(s, i)) && isConclusive(chain.Verdict) && !isFailoverDue(chain.Verdict)
-	case Attention, Copies:
-		if chain := seen.Chains[i.Product]; i.Product != "" && chain.Verdict.Row().Name == "" || seen.At.IsZero() {
-			return false
-		}
-	case Watcher:
-		if seen.At.IsZero() {
+	case Attention, Copies, Quarantine, Watcher:
+		chain := seen.Chains[i.Product]
+		if seen.At.IsZero() || i.Product != "" && (chain.Verdict.Row().Name == "" || len(chain.problems().Of(summary.TooFewViews)) > 0) {
+			delete(f.gone, i.About)
 			return false
 		}
 	default: // a later version knows it

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/failoverd/failoverd/internal/backup/wire"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
 	"github.com/failoverd/failoverd/internal/summary"
@@ -56,22 +56,13 @@ func (s *story) do(c journal.Command) {
 	require.NoError(s, s.state.Apply(s.index, c.Encode()))
 }
 
-// see sets the verdict that the leader has from now on.
-func (s *story) see(rule, server string, also ...topology.Verdict) {
+// see sets the verdict that the leader has from now on, with the problem that it is.
+func (s *story) see(rule, server string) {
 	v := topology.Verdict{Rule: topology.RuleName(rule)}.Row()
-	s.seen.Leader, s.seen.Chains = "w1",
-		map[string]Chain{"shop": {Verdict: topology.Verdict{Rule: topology.RuleName(rule), Action: v.Action, Server: server,
-			Why: server + " is as the test says"}, Also: also}}
-	if v.Action == topology.Alert {
-		s.is(summary.NeedsYou)
+	s.seen.Chains = map[string]Chain{"shop": {Verdict: topology.Verdict{Rule: v.Name, Action: v.Action, Server: server}}}
+	if v.Action == topology.Alert && v.BlocksFailover == "" || v.Name == topology.RuleTooFewViews {
+		s.has(problem(summary.ProblemKind(rule), server))
 	}
-}
-
-// is sets the product's level.
-func (s *story) is(level summary.Level) {
-	chain := s.seen.Chains["shop"]
-	chain.Level = level
-	s.seen.Chains["shop"] = chain
 }
 
 // passes lets time go by, in which the leader looks every five seconds.
@@ -166,13 +157,15 @@ func (s *story) standing(kind promote.Kind, server string, standing topology.Sta
 	s.finish()
 }
 
-// stories are what happens, and what people are told of it.
-var stories = []struct {
+// tale is what happens, and what people are told of it.
+type tale struct {
 	fact string
 	play func(s *story)
 	told []string
-}{
-	{"all is well", func(s *story) { s.passes(time.Minute) }, nil},
+}
+
+var stories = []tale{
+	{"all is well", func(s *story) { s.passes(2 * time.Hour) }, nil},
 	{"a scheduled switchover that is not done", func(s *story) {
 		order := journal.Scheduled{At: s.now.Add(time.Hour), To: "db2", Epoch: 1, Actor: "ann", Why: "kernel", Ordered: s.now}
 		s.do(journal.Command{Actor: "ann", Schedule: &journal.Schedule{Product: "shop", Switchover: &order}})
@@ -258,8 +251,7 @@ var stories = []struct {
 		s.see("healthy", "")
 	}, []string{"trigger shop/attention/server-missing/db3", "resolve shop/attention/server-missing/db3"}},
 	{"two alerts, one behind the other", func(s *story) {
-		s.see("replica-broken", "db4", topology.Verdict{Rule: "server-missing", Action: topology.Alert, Server: "db3",
-			Why: "db3 does not answer"})
+		s.has(problem(broken, "db4"), problem(missing, "db3"))
 		s.passes(70 * time.Second)
 	}, []string{"trigger shop/attention/replica-broken/db4", "trigger shop/attention/server-missing/db3"}},
 	{"writes that stall while a plan is open", func(s *story) {
@@ -268,24 +260,16 @@ var stories = []struct {
 		s.look()
 		s.see("healthy", "")
 	}, []string{"trigger shop/attention/writes-stalled/db1", "resolve shop/attention/writes-stalled/db1"}},
-	{"an alert that can wait", func(s *story) { s.see("server-missing", "db3"); s.is(summary.AtRisk); s.passes(6 * time.Minute) },
-		[]string{"trigger shop/attention/server-missing/db3"}},
-	{"a task that no verdict stands for", func(s *story) { s.is(summary.NeedsYou); s.passes(6 * time.Minute); s.is(summary.Healthy) },
-		[]string{"trigger shop/attention/task", "resolve shop/attention/task"}},
-	{"a task that an alert tells of", func(s *story) { s.see("replica-broken", "db4"); s.passes(6 * time.Minute) },
-		[]string{"trigger shop/attention/replica-broken/db4"}},
-	{"a planned pause", func(s *story) { s.is(summary.AtRisk); s.passes(6 * time.Minute) }, nil},
-	{"a repair", func(s *story) { s.see("replica-astray", "db3"); s.passes(5 * time.Minute) }, nil},
 	{"a plan that waits for a person", func(s *story) {
 		s.accept(promote.Failover, "failoverd", "db1 is refused for 3 of 3 watchers")
-		s.seen.Chains["shop"] = Chain{Verdict: topology.Verdict{Rule: "master-dead", Action: topology.Failover, Server: "db1"},
-			Waiting: "fed db2: db3 does not answer"}
+		s.see("master-dead", "db1")
+		s.has(problem(summary.Promotion, "db2", at(summary.InProgress)), problem(summary.PlanWaits, "plan 1"))
 		s.passes(70 * time.Second)
 		s.finish()
 		s.see("healthy", "")
 	}, []string{"trigger shop/failover/2", "trigger shop/attention/plan/1", "resolve shop/failover/2", "resolve shop/attention/plan/1"}},
 	{"a server in quarantine", func(s *story) {
-		s.standing(promote.Quarantine, "db3", topology.Quarantined, "db3 holds 2 transactions that master db1 never had", time.Time{})
+		s.quarantine(topology.RuleServerErrant, "db3 holds 2 transactions that master db1 never had")
 		s.passes(time.Minute)
 		s.standing(promote.Rejoin, "db3", topology.In, "", time.Time{})
 	}, []string{"trigger shop/quarantine/db3", "resolve shop/quarantine/db3"}},
@@ -294,42 +278,6 @@ var stories = []struct {
 		s.look()
 		s.standing(promote.Rejoin, "db3", topology.Out, "", time.Time{})
 	}, []string{"trigger shop/maintenance/db3", "resolve shop/maintenance/db3"}},
-	{"copies that are late", func(s *story) {
-		chain := s.seen.Chains["shop"]
-		chain.Dump = &Dump{Report: wire.Report{Server: "db4", EveryMs: 900_000, Failing: "store s3: access denied",
-			Newest: &wire.Copy{AgeMs: 7_200_000}, Drill: &wire.DrillNote{Why: "table shop.orders: 2 rows differ"},
-			Stores: []wire.StoreReport{{Name: "s3", ShipError: "access denied"}}}}
-		s.seen.Chains["shop"] = chain
-		s.passes(3 * time.Minute)
-		chain.Dump = &Dump{Report: wire.Report{Server: "db4", EveryMs: 900_000, Newest: &wire.Copy{AgeMs: 1000}}}
-		s.seen.Chains["shop"] = chain
-	}, []string{"trigger shop/copies/snapshot", "trigger shop/copies/binlog/s3", "trigger shop/copies/drill",
-		"resolve shop/copies/snapshot", "resolve shop/copies/binlog/s3", "resolve shop/copies/drill"}},
-	{"a dump service that is away", func(s *story) {
-		chain := s.seen.Chains["shop"]
-		chain.Dump = &Dump{Report: wire.Report{Server: "db4", EveryMs: 900_000}, Away: true}
-		s.seen.Chains["shop"] = chain
-		s.passes(3 * time.Minute)
-	}, []string{"trigger shop/copies/service"}},
-	{"a watcher that is missing", func(s *story) {
-		s.seen.Silent = map[string]time.Duration{"w2": time.Second, "w3": time.Minute}
-		s.passes(2 * time.Minute)
-		s.seen.Silent["w3"] = 0
-	}, []string{"trigger watchers/w3", "resolve watchers/w3"}},
-	{"watchers that see too little", func(s *story) {
-		s.see("too-few-views", "")
-		for i := range 11 {
-			s.seen.Chains[fmt.Sprintf("blog%d", i)] = s.seen.Chains["shop"]
-		}
-		s.passes(2 * time.Minute)
-		s.see("healthy", "")
-	}, []string{"trigger watchers/too-few-views", "resolve watchers/too-few-views"}},
-	{"a low disk, which hides no task", func(s *story) {
-		s.seen.LowDisks = []LowDisk{{Product: "shop", Name: "db1", Text: "db1 is low on disk space"}}
-		s.is(summary.NeedsYou)
-		s.passes(6 * time.Minute)
-		s.seen.LowDisks = nil
-	}, []string{"trigger shop/disk/db1", "trigger shop/attention/task", "resolve shop/disk/db1"}},
 	{"another leader", func(s *story) {
 		s.see("server-missing", "db3")
 		s.passes(70 * time.Second)
@@ -350,7 +298,7 @@ var stories = []struct {
 func TestIncidentMessagesMatchTheGoldenFile(t *testing.T) {
 	const golden = "testdata/stories.txt"
 	var texts strings.Builder
-	for _, c := range stories {
+	for _, c := range slices.Concat(stories, problemStories) {
 		t.Run(c.fact, func(t *testing.T) {
 			s := newStory(t)
 			s.look()

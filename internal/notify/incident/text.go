@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/failoverd/failoverd/internal/api/console"
 	"github.com/failoverd/failoverd/internal/host/printable"
 	"github.com/failoverd/failoverd/internal/journal"
 	"github.com/failoverd/failoverd/internal/promote"
@@ -64,7 +63,7 @@ func skippedFailoverMessage(e journal.Entry) journal.Message {
 		Does:     "failoverd goes on by itself when the reason is gone.",
 		Do:       fmt.Sprintf("`failoverd explain %s` shows the command that goes on at once.", e.Product)}
 	if row := (topology.Verdict{Rule: e.Rule}).Row(); row.Do != "" && row.BlocksFailover != "" {
-		m.Do = fillPlaceholders(row.Do, e.Product, "")
+		m.Do = strings.ReplaceAll(row.Do, "PRODUCT", e.Product)
 	}
 	return m
 }
@@ -73,7 +72,8 @@ func skippedFailoverMessage(e journal.Entry) journal.Message {
 func quarantineMessage(chain topology.Chain, s topology.Server) journal.Message {
 	m := journal.Message{Subject: fmt.Sprintf("%s: %s is quarantined", chain.Product, s.Name), Happened: asSentence(s.Why),
 		Does: "failoverd saves what only this server has, and then replaces its data by a clone.",
-		Do:   fmt.Sprintf("Find out who wrote there. `failoverd explain %s` shows more.", chain.Product)}
+		Do: fmt.Sprintf("Find out who wrote there. After the rebuild, `failoverd errant %[1]s` shows the transactions, and "+
+			"`failoverd ack %[1]s loss --reason TEXT` ends this incident if it is still open.", chain.Product)}
 	if chain.Policy.Rebuild != topology.RebuildAuto {
 		m.Does = "failoverd keeps it out of rotation."
 		m.Do = fmt.Sprintf("Find out who wrote there. Then rebuild it: `failoverd status %s` names the command.", chain.Product)
@@ -91,92 +91,44 @@ func maintenanceMessage(product string, s topology.Server) journal.Message {
 	return m
 }
 
-// levelPhrases maps a health level to the phrase that follows the product's name in a message's subject.
-var levelPhrases = map[summary.Level]string{summary.NeedsYou: "needs you", summary.InProgress: "is being repaired",
-	summary.AtRisk: "is at risk"}
-
-// attentionMessage returns the message for a product whose verdict needs an operator's attention.
-func attentionMessage(product string, level summary.Level, v topology.Verdict) journal.Message {
-	subject := fmt.Sprintf("%s %s: %s", product, cmp.Or(levelPhrases[level], "has an alert"), v.Rule)
-	if v.Server != "" {
-		subject += " " + v.Server
+// problemMessage returns the message about a problem of a product, or of the installation if product is empty.
+func problemMessage(product string, p summary.Problem) journal.Message {
+	m := journal.Message{Subject: asSentence(p.Text), Happened: asSentence(p.Text + " " + asSentence(detailOf(p))), Do: p.Remedy.Text}
+	if product != "" {
+		m.Subject = product + ": " + m.Subject
+		m.Do = cmp.Or(m.Do, fmt.Sprintf("\"failoverd explain %s\" has the details.", product))
 	}
-	rule := v.Row()
-	return journal.Message{Subject: subject, Happened: asSentence(v.Why) + " " + rule.Why, Do: fillPlaceholders(rule.Do, product, v.Server)}
+	return m
 }
 
-// stuckPlanMessage returns the message for an operation, such as a failover, that makes no progress. waiting is the reason.
-func stuckPlanMessage(plan promote.Plan, waiting string) journal.Message {
-	return journal.Message{Subject: fmt.Sprintf("%s needs you: the %s waits", plan.Product, plan.Name()),
-		Happened: asSentence(console.StepCause(waiting)), Does: "failoverd keeps retrying.",
-		Do: fmt.Sprintf("`failoverd explain %s` shows what it waits for.", plan.Product)}
+// detailOf returns a problem's detail with a label, because it is no sentence of ours.
+func detailOf(p summary.Problem) string {
+	if p.Detail == "" {
+		return ""
+	}
+	return "Detail: " + p.Detail
 }
 
-// tooFewViewsMessage returns the message for the products that too few watchers can probe.
-func tooFewViewsMessage(products []string) journal.Message {
-	rule := topology.Verdict{Rule: topology.RuleTooFewViews}.Row()
-	return journal.Message{Subject: "the watchers need you: " + string(topology.RuleTooFewViews),
-		Happened: rule.Why + " It is about " + shortList(products) + ".",
-		Does:     "failoverd promotes nothing there until that is over.", Do: rule.Do}
+// groupMessage returns the one message about problems of the same kind in several products. It has the words of the first.
+func groupMessage(members []condition) journal.Message {
+	products, m := productsOf(members), members[0].message
+	if len(products) > 1 {
+		m.Subject = fmt.Sprintf("%d products, such as %s", len(products), m.Subject)
+		m.Happened = fmt.Sprintf("%s have a problem of the kind %s. %s: %s", printable.List(products, 10), members[0].problem.Kind,
+			products[0], m.Happened)
+		m.Do += " \"failoverd status --attention\" shows all."
+	}
+	return m
 }
 
-// shortList formats product names for a message, and names at most ten.
-func shortList(products []string) string { return printable.List(products, 10) }
-
-// missingWatcherMessage returns the message that watcher id does not answer the leading watcher, leader.
-func missingWatcherMessage(leader, id string) journal.Message {
-	return journal.Message{Subject: fmt.Sprintf("watcher %s does not answer", id),
-		Happened: fmt.Sprintf("%s leads and hears nothing from %s.", leader, id),
-		Does:     "The other watchers go on. While too few of them run, nothing is promoted.",
-		Do:       "Start it again on its machine: `systemctl start failoverd-watcher`. `failoverd watchers` shows all."}
-}
-
-// backupProblem is one problem with a product's backups: its key and its message.
-type backupProblem struct {
-	about   string
-	message journal.Message
-}
-
-// backupProblems returns the problems that d, the report of the product's backup service, shows.
-func backupProblems(product string, d Dump) []backupProblem {
-	var out []backupProblem
-	say := func(about, subject, happened, do string) {
-		out = append(out, backupProblem{about, journal.Message{Subject: product + ": " + subject, Happened: asSentence(happened), Do: do}})
+// acknowledgedMessage returns the message that ends an incident because a person has acknowledged its problem.
+func acknowledgedMessage(i journal.Incident, by summary.Acknowledged, seen Observation, now time.Time) journal.Message {
+	m := journal.Message{Subject: "acknowledged: " + i.Began.Subject, Does: "failoverd tells you again then, or when it gets worse.",
+		Happened: asSentence(fmt.Sprintf("%s has acknowledged it until %s: %s", by.Actor, topology.FormatTime(by.Until), by.Reason))}
+	if i.Product == "" {
+		return m
 	}
-	status := fmt.Sprintf("`failoverd status %s` shows more.", product)
-	if d.Away {
-		say("service", "its dump service does not report",
-			fmt.Sprintf("The dump service beside %s has not reported for a while. Neither snapshots nor the binary log reach the stores if it "+
-				"does not run", d.Server),
-			"Look at it on the dump machine: `systemctl status failoverd-dump`.")
-		return out // what it said last is old
-	}
-	if n := d.Newest; n == nil && d.Failing != "" || n != nil && n.AgeMs > 2*d.EveryMs+(5*time.Minute).Milliseconds() {
-		happened := "One is due every " + console.Age(d.EveryMs)
-		if n != nil {
-			happened = fmt.Sprintf("The newest is %s old, and one is due every %s", console.Age(n.AgeMs), console.Age(d.EveryMs))
-		}
-		for _, why := range []string{d.Failing, d.Waiting} {
-			if why != "" {
-				happened += ". " + why
-				break
-			}
-		}
-		say("snapshot", "its backups are late", happened, status)
-	}
-	for _, s := range d.Stores {
-		if s.ShipError != "" {
-			say("binlog/"+s.Name, "the binary log does not reach the store "+s.Name, s.ShipError, status)
-		}
-	}
-	// It is said only where nothing above explains it, so that one cause makes one message.
-	if point := d.RecoveryPoint(); len(out) == 0 && point.AgeMs > point.LimitMs+(5*time.Minute).Milliseconds() {
-		say("recovery-point", "its recovery point is behind", "A restore would lose the last "+console.Age(point.AgeMs), status)
-	}
-	if d.Drill != nil && !d.Drill.Passed {
-		say("drill", "a restore drill failed", d.Drill.Why, fmt.Sprintf("Try it again: `failoverd backup drill %s`.", product))
-	}
-	return out
+	return withSummary(m, now, seen.summarySince(i.Product, time.Time{}, now), false)
 }
 
 // resolveMessage returns the message for an incident that has ended by itself.
@@ -197,15 +149,6 @@ func resolveMessage(s *journal.State, i journal.Incident, seen Observation, now 
 		m.Subject, m.Happened = i.Product+": no failover is due any more", p.Chain.Master()+" is the master."
 	}
 	return withSummary(m, now, present, false)
-}
-
-// fillPlaceholders replaces PRODUCT and SERVER in do, an advice text, by the real names.
-func fillPlaceholders(do, product, server string) string {
-	do = strings.ReplaceAll(do, "PRODUCT", product)
-	if server != "" {
-		do = strings.ReplaceAll(do, "SERVER", server)
-	}
-	return do
 }
 
 // asSentence trims text, cuts it to maxTextBytes bytes, and ends it with a full stop if it has no final punctuation.

@@ -39,8 +39,8 @@ var arrows = map[string][]string{
 		"host/yamlfile", "host/systemd",
 		"follow/answer", "follow/consul", "follow/proxysql", "follow/rfc2136", "follow/route53", "follow/haproxy", "follow/proxy"},
 	"watcher/hook":    {"topology", "promote", "journal", "host/process"},
-	"notify":          {"topology", "journal", "api", "api/console", "notify/incident"},
-	"notify/incident": {"topology", "promote", "journal", "backup/wire", "api/console", "summary"},
+	"notify":          {"topology", "journal", "api", "notify/incident"},
+	"notify/incident": {"topology", "promote", "journal", "summary"},
 	"summary":         {"topology", "promote", "journal", "api/console", "backup/wire"},
 	// Copies of whole servers: how they are made, and when.
 	"snapshot":         {"topology", "object", "mysql/sqltext"},

@@ -1,0 +1,84 @@
+package incident
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/failoverd/failoverd/internal/journal"
+	"github.com/failoverd/failoverd/internal/summary"
+)
+
+const (
+	// maxSeparate is the most products that get separate warnings of one kind at a time. More than that probably share a cause.
+	maxSeparate = 5
+	// settleTime is how long a new leader takes to learn of all problems that its predecessor knew.
+	settleTime = 30 * time.Second
+)
+
+// groupKey begins the key of each incident about this kind of problem in many products.
+func groupKey(kind summary.ProblemKind) string { return fmt.Sprintf("products/%s/", kind) }
+
+// isOfAllProducts reports whether the condition is about a product, and has its cause at the watchers.
+func (c condition) isOfAllProducts() bool {
+	return c.product != "" && strings.HasPrefix(problemKeys[c.problem.Kind], "watchers/")
+}
+
+// productsOf returns the products of conditions that are in the order of their products.
+func productsOf(all []condition) (products []string) {
+	for _, c := range all {
+		products = append(products, c.product)
+	}
+	return slices.Compact(products)
+}
+
+// toldWith returns those of untold that make one message with c, including c, or nil if c has a message of its own.
+func toldWith(c condition, untold []condition) []condition {
+	if c.product == "" || c.problem.Kind == "" {
+		return nil
+	}
+	alike := slices.DeleteFunc(slices.Clone(untold), func(other condition) bool { return other.problem.Kind != c.problem.Kind })
+	if c.isOfAllProducts() || c.severity() == warning && len(productsOf(alike)) > maxSeparate {
+		return alike
+	}
+	return nil
+}
+
+// incidentsOf returns the keys of the open incidents that tell of c, which has held since the given time.
+func (f *Tracker) incidentsOf(s *journal.State, c condition, since time.Time) (keys []string) {
+	if findOpenIncident(s, c.about) != nil {
+		return []string{c.about}
+	}
+	if c.problem.Kind == "" {
+		return nil
+	}
+	for _, i := range s.Incidents {
+		if i.Ended != nil {
+			continue
+		}
+		known := !since.After(i.Began.At) || since.Sub(f.firstLook) < settleTime // a later problem is news
+		if known && (strings.HasPrefix(i.About, groupKey(c.problem.Kind)) || isTaskFor(i, c)) || isQuarantineFor(s, i, c) {
+			keys = append(keys, i.About)
+		}
+	}
+	return keys
+}
+
+// isTaskFor reports whether a leader of an earlier release has told of c with incident i, which says only that a task is open.
+func isTaskFor(i journal.Incident, c condition) bool {
+	ofProduct := i.About == i.Product+"/attention/task" && (c.product == "" || c.product == i.Product)
+	return (ofProduct || i.About == "products/task") && c.severity() == warning &&
+		(c.problem.Level == summary.NeedsYou || c.problem.Kind == summary.Loss)
+}
+
+// isQuarantineFor reports whether c is the loss of the transactions for which incident i says that a server is quarantined.
+func isQuarantineFor(s *journal.State, i journal.Incident, c condition) bool {
+	if c.problem.Kind != summary.Loss || Kind(i.Kind) != Quarantine || i.Product != c.product {
+		return false
+	}
+	first := slices.IndexFunc(s.History, func(e journal.Entry) bool {
+		return !e.At.Before(i.Began.At) && e.Saved() != nil && i.About == serverKey(e.Product, Quarantine, e.Saved().Server)
+	})
+	return first >= 0 && s.History[first].At.Equal(c.problem.Since)
+}
