@@ -50,8 +50,9 @@ func (s shape) String() string {
 type deployment struct {
 	*stage.Stage
 	*observer
-	load *load
-	site inherited.Site
+	load  *load
+	pager *pager
+	site  inherited.Site
 	// spare is not in the inventory, and does not run between rounds.
 	spare *testenv.Server
 	// readers has the server in which restores are checked. It is nil without backups.
@@ -83,16 +84,20 @@ func deploy(ctx context.Context, binary string, sh shape) (*deployment, error) {
 	}
 	starting, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	s, err := stage.New(starting, stage.Options{Binary: binary, Chain: chain, Webs: -1, Rewind: sh.guards, Policy: sh.policy,
-		Beside: sh.compact && chain.Network == testenv.Netns, Disks: sh.compact && testenv.DisksWork() == nil})
+	pager, toPager, err := newPager()
 	if err != nil {
 		return nil, err
 	}
+	s, err := stage.New(starting, stage.Options{Binary: binary, Chain: chain, Webs: -1, Rewind: sh.guards, Policy: sh.policy,
+		Beside: sh.compact && chain.Network == testenv.Netns, Disks: sh.compact && testenv.DisksWork() == nil, Watcher: toPager})
+	if err != nil {
+		return nil, errors.Join(err, pager.close())
+	}
 	d := &deployment{Stage: s, observer: &observer{stage: s}, spare: s.Chain.At(testenv.Spare), eras: []*era{{began: time.Now()}},
-		site: site, binary: binary, chance: rand.New(rand.NewPCG(sh.seed, 0))}
+		pager: pager, site: site, binary: binary, chance: rand.New(rand.NewPCG(sh.seed, 0))}
 	d.spare.Kill()
 	if d.load, err = newLoad(starting, s); err != nil {
-		return nil, errors.Join(err, s.Close())
+		return nil, errors.Join(err, s.Close(), pager.close())
 	}
 	ctx, d.cancel = context.WithCancel(ctx)
 	d.busy.Go(func() { d.observe(ctx) })
@@ -115,7 +120,7 @@ func (d *deployment) close() error {
 	d.cancel()
 	d.busy.Wait()
 	if d.readers == nil {
-		return d.Close()
+		return errors.Join(d.Close(), d.pager.close())
 	}
-	return errors.Join(d.Close(), d.readers.Close())
+	return errors.Join(d.Close(), d.readers.Close(), d.pager.close())
 }

@@ -123,6 +123,10 @@ func (r *round) finish(ctx context.Context) {
 	if r.Dump != nil && len(r.Findings) == 0 && r.Lost == 0 && !r.Script.triesStatus() {
 		r.checkBackups(ctx)
 	}
+	if len(r.Findings) == 0 && r.Lost == 0 {
+		r.checkProblemsEnd(ctx)
+	}
+	r.checkNobodyPaged()
 	writes, said := r.load.writer.Since(r.began), r.said()
 	ofThisChain := writes.Where(func(w ledger.Write) bool { return !w.Sent.Before(r.era().began) })
 	r.Findings = append(r.Findings, judgeStandstills(ofThisChain, said)...)

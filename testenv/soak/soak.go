@@ -10,6 +10,8 @@
 // A dump service backs the chain up. Each round begins with megabytes of changes and a snapshot. After each round the backups are
 // restored to their end and to random moments, and held against those changes and what clients were told until then.
 //
+// After each round the list of problems must become empty. A round that only waits, such as PLAY=1h, must notify nobody.
+//
 // Two rounds in five try the status instead, and leave the backups alone: see round.tryStatus.
 //
 // A new operation is a row of operations, a new way to break a requirement a row of breaches.
