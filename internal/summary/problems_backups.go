@@ -65,10 +65,10 @@ func (e *examined) failingBackupStores() (out []Problem) {
 		switch {
 		case s.Error != "":
 			out = append(out, Problem{Subject: s.Name, Level: NeedsYou, Detail: s.Error, Remedy: dumpJournalTask(r.Server),
-				Text: fmt.Sprintf("The dump service cannot use %s.", describeStore(s.Name))})
+				Text: fmt.Sprintf("The dump service cannot use %s.", DescribeStore(s.Name))})
 		case s.Behind > maxSnapshotsBehind:
 			out = append(out, Problem{Subject: s.Name, Level: AtRisk, Remedy: Task{Text: nothingNow + " The dump service copies them."},
-				Text: fmt.Sprintf("Backups are missing in %s: another has %d more.", describeStore(s.Name), s.Behind)})
+				Text: fmt.Sprintf("Backups are missing in %s: another has %d more.", DescribeStore(s.Name), s.Behind)})
 		}
 	}
 	return out
@@ -77,7 +77,8 @@ func (e *examined) failingBackupStores() (out []Problem) {
 // firstStore is the name of the store that is given without one.
 const firstStore = "store"
 
-func describeStore(name string) string {
+// DescribeStore returns the words for a store in a sentence.
+func DescribeStore(name string) string {
 	if name == firstStore {
 		return "the object store"
 	}
@@ -161,13 +162,13 @@ func (e *examined) binlogNotShipped() (out []Problem) {
 	}
 	for _, s := range r.Stores {
 		p := Problem{Subject: s.Name, Level: NeedsYou, Since: agoMs(e.Seen.Now, s.ShippedMs), Detail: s.ShipError,
-			Text: fmt.Sprintf("The binary log does not reach %s.", describeStore(s.Name)), Remedy: dumpJournalTask(r.Server)}
+			Text: fmt.Sprintf("The binary log does not reach %s.", DescribeStore(s.Name)), Remedy: dumpJournalTask(r.Server)}
 		switch {
 		case s.ShipError != "":
 			out = append(out, e.afterDumpSlave(p, r.Server))
 		case s.Gap != "":
 			p.Level, p.Detail, p.Remedy = AtRisk, s.Gap, e.taskToSnapshot(r)
-			p.Text = fmt.Sprintf("The binary log has a gap in %s.", describeStore(s.Name))
+			p.Text = fmt.Sprintf("The binary log has a gap in %s.", DescribeStore(s.Name))
 			out = append(out, p)
 		}
 	}

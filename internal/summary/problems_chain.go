@@ -112,7 +112,7 @@ func (e *examined) promotion() []Problem {
 
 func (e *examined) planWaits() []Problem {
 	open, explain := e.Product.Open, "explain "+e.Seen.Chain.Product
-	if e.Waiting == "" || e.blind || e.failoverDue() && e.openPromotion() == nil {
+	if e.Waiting == "" || e.blind || e.retriesApplier() || e.failoverDue() && e.openPromotion() == nil {
 		return nil
 	}
 	p := Problem{Text: "A repair does not get on.", Detail: console.StepCause(e.Waiting)}
@@ -131,7 +131,7 @@ func planSubject(id uint64) string { return fmt.Sprintf("plan %d", id) }
 func (e *examined) repairFailing() []Problem {
 	f, open := e.Failing, e.Product.Open
 	switch {
-	case f == nil, e.blind, e.moving, !f.Lasting && (open != nil || f.Kind != promote.Rebuild):
+	case f == nil, e.blind, e.moving, e.retriesApplier(), !f.Lasting && (open != nil || f.Kind != promote.Rebuild):
 		return nil
 	case open != nil && (open.Plan.Rule == topology.RuleOperator || e.repairLasts()):
 		return nil
@@ -147,6 +147,19 @@ func (e *examined) repairFailing() []Problem {
 	return withRemedy(p, commandTask("doctor "+e.Seen.Chain.Product, "Remove the cause: %s checks the servers."), "")
 }
 
+// retriesApplier reports whether all that failoverd does is to start an applier that has stopped again. The applier's error is then the
+// problem, and the tries, which come and go, are none.
+func (e *examined) retriesApplier() bool {
+	f, open := e.Failing, e.Product.Open
+	if f == nil || f.Kind == promote.Rebuild || open != nil && open.Plan.Rule != topology.RuleApplierStopped ||
+		needsPlan(e.Verdict) && e.Verdict.Rule != topology.RuleApplierStopped {
+		return false
+	}
+	return e.Verdict.Server == f.Server && slices.ContainsFunc(e.shownAlerts(), func(v topology.Verdict) bool {
+		return v.Rule == topology.RuleReplicaBroken && v.Server == f.Server
+	})
+}
+
 // maxShortRepair is the longest that a plan takes if it neither waits nor copies data.
 const maxShortRepair = 10 * time.Second
 
@@ -159,7 +172,7 @@ func (e *examined) repair() []Problem {
 	v, open := e.Verdict, e.Product.Open
 	waits := v.Action == topology.Wait && v.Rule != topology.RuleProtectionUnproved
 	switch {
-	case e.blind, e.moving, open == nil && !waits && !needsPlan(v):
+	case e.blind, e.moving, e.retriesApplier(), open == nil && !waits && !needsPlan(v):
 		return nil
 	case !waits && !needsPlan(v):
 		return withRemedy(Problem{Subject: open.Plan.Target, Since: e.Product.OpenedAt, Detail: open.Plan.Why,
@@ -255,6 +268,8 @@ func (e *examined) awaitedBy(v topology.Verdict) ProblemKind {
 		return Promotion
 	case e.failoverDue():
 		return MasterLost
+	case e.retriesApplier():
+		return ""
 	case v.Server != "" && !v.Row().AboutMaster && len(e.repairFailing()) > 0 && v.Server == e.Failing.Server:
 		return RepairFailing
 	case v.Rule == e.Verdict.Rule && v.Server == e.Verdict.Server, v.Rule == topology.RuleServerMissing && e.mayHoldWrites(v.Server):

@@ -163,13 +163,13 @@ const StoreLagLimit = time.Minute
 func (in Installation) failingStores() (out []Problem) {
 	for _, s := range in.Stores {
 		p := Problem{Subject: s.Name, Level: NeedsYou, Since: s.Since, Detail: s.Error,
-			Text:   fmt.Sprintf("The watchers cannot use %s.", describeStore(s.Name)),
+			Text:   fmt.Sprintf("The watchers cannot use %s.", DescribeStore(s.Name)),
 			Remedy: commandTask("store check", "Bring the store back; failoverd then catches up. On a watcher, %s says what it lacks.")}
 		if s.Error == "" {
 			if in.Now.Sub(s.Since) <= StoreLagLimit {
 				continue
 			}
-			p.Text = fmt.Sprintf("The newest config is missing in %s.", describeStore(s.Name))
+			p.Text = fmt.Sprintf("The newest config is missing in %s.", DescribeStore(s.Name))
 		}
 		out = append(out, p)
 	}
